@@ -3,13 +3,14 @@
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { freeAddress } from "@sampan/env/testing/ports";
+import { isInstalled } from "#clients/command";
 import { distributionConfiguration } from "#clients/replication/sites";
-import { type Contender, hasProgram, startServer } from "../harness/process.ts";
+import { type Contender, startServer } from "../harness/process.ts";
 
 export const distribution: Contender = {
   name: "distribution",
   missing: () =>
-    hasProgram("docker-registry") ? null : "docker-registry: apt-get install docker-registry",
+    isInstalled("docker-registry") ? null : "docker-registry: apt-get install docker-registry",
   start: async (directory) => {
     const data = join(directory, "distribution");
     mkdirSync(data, { recursive: true });

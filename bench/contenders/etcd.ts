@@ -3,7 +3,8 @@
 
 import { join } from "node:path";
 import { freeAddress } from "@sampan/env/testing/ports";
-import { type Command, hasProgram } from "../harness/process.ts";
+import { isInstalled } from "#clients/command";
+import { type Command } from "../harness/process.ts";
 import { startGroup } from "../harness/process-group.ts";
 import type { KvContender } from "../kv/comparison.ts";
 
@@ -19,7 +20,7 @@ export function createEtcd(memberCount: number): KvContender {
   return {
     name: "etcd",
     missing: () =>
-      hasProgram("etcd")
+      isInstalled("etcd")
         ? null
         : "etcd: apt-get install etcd-server, which may start a service: systemctl disable --now etcd",
     start: async (directory) => {

@@ -5,6 +5,7 @@ import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { freeAddress } from "@sampan/env/testing/ports";
+import { waitFor } from "#clients/wait";
 import type { Command } from "../harness/process.ts";
 import { type Group, startGroup } from "../harness/process-group.ts";
 import type { KvContender } from "../kv/comparison.ts";
@@ -101,15 +102,12 @@ const replicationMsMax = 60_000;
 
 /** Waits for the replicas. The first region starts on one store and gets its other peers later. */
 async function untilReplicated(pd: string): Promise<void> {
-  let before = "";
-  for (const endMs = performance.now() + replicationMsMax; performance.now() < endMs; ) {
-    const answer = await fetch(`${pd}/pd/api/v1/regions`);
-    const page = await answer.text();
-    if (page === before && isPlaced(JSON.parse(page) as RegionsPage)) return;
-    before = page;
-    await sleep(stableMs);
-  }
-  throw new Error(`not every region has ${storeCount} voters and one leader: ${before}`);
+  const read = async () => await (await fetch(`${pd}/pd/api/v1/regions`)).text();
+  const readTwice = async () => ({ before: await read(), after: await sleep(stableMs).then(read) });
+  await waitFor(`every region to have ${storeCount} voters and one leader`, readTwice, {
+    until: ({ before, after }) => before === after && isPlaced(JSON.parse(after)),
+    timeoutMs: replicationMsMax,
+  });
 }
 
 function isPlaced({ regions }: RegionsPage): boolean {

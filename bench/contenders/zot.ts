@@ -4,14 +4,15 @@
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { freePort } from "@sampan/env/testing/ports";
-import { type Contender, hasProgram, startServer } from "../harness/process.ts";
+import { isInstalled } from "#clients/command";
+import { type Contender, startServer } from "../harness/process.ts";
 
 const program = process.env["BENCH_ZOT"] || "zot";
 
 export const zot: Contender = {
   name: "zot",
   missing: () =>
-    hasProgram(program)
+    isInstalled(program)
       ? null
       : `${program}: put zot's minimal build on the PATH as zot, or name it in BENCH_ZOT`,
   start: async (directory) => {

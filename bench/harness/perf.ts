@@ -1,10 +1,9 @@
 // Samples Sampan's processes with `perf` and attributes each sample to a category.
 
-import { spawn, spawnSync } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { hasProgram } from "./process.ts";
+import { isInstalled, launch, tryRunSync } from "#clients/command";
 import { categoryOf } from "./profile-categories.ts";
 import { BenchRefusal, median, type Row, row } from "./result.ts";
 
@@ -19,7 +18,7 @@ export function removeSymbols(pids: readonly number[]): void {
 }
 
 export function perfMissing(): string | null {
-  return hasProgram("perf") ? null : "perf is missing: apt-get install linux-perf";
+  return isInstalled("perf") ? null : "perf is missing: apt-get install linux-perf";
 }
 
 interface ProfiledWork {
@@ -59,13 +58,10 @@ async function sampled(
   const data = join(directory, "perf.data");
   try {
     const args = ["record", "-F", samplesPerSecond, "-o", data, "-p", pids.join(",")];
-    const recorder = spawn("perf", args, { stdio: "ignore" });
-    const ended = new Promise((resolve) => recorder.once("exit", resolve));
+    const recorder = launch("perf", args);
     // perf does not signal when it has attached. Missing the start affects all categories equally.
     await new Promise((resolve) => setTimeout(resolve, 500));
-    await work();
-    recorder.kill("SIGINT");
-    await ended;
+    await work().finally(() => recorder.kill("SIGINT"));
     return shares(data);
   } finally {
     rmSync(directory, { recursive: true, force: true });
@@ -74,11 +70,8 @@ async function sampled(
 
 function shares(data: string): Map<string, number> {
   const fields = ["--fields", "comm,ip,sym,dso", "--ns"];
-  const script = spawnSync("perf", ["script", "-i", data, ...fields], {
-    encoding: "utf8",
-    maxBuffer: 1 << 30,
-  });
-  if (script.status !== 0) throw new BenchRefusal(`perf script failed:\n${script.stderr}`);
+  const script = tryRunSync("perf", ["script", "-i", data, ...fields]);
+  if (script.code !== 0) throw new BenchRefusal(`perf script failed:\n${script.stderr}`);
   const lines = script.stdout.split("\n").filter((line) => line.trim() !== "");
   if (lines.length === 0)
     throw new BenchRefusal("perf took no samples: is the kernel's PMU there?");

@@ -1,7 +1,7 @@
-// Starts a server for a benchmark, reads its CPU time and memory, and stops it.
+// Runs servers and commands for a benchmark, and reads their CPU time and memory.
 
-import { type ChildProcess, spawn, spawnSync } from "node:child_process";
 import { readFileSync, writeFileSync } from "node:fs";
+import { launch } from "#clients/command";
 
 export interface Running {
   readonly name: string;
@@ -51,26 +51,17 @@ export interface Command {
 
 /** Generous, because several servers start at once, possibly on a busy machine. */
 const readyMsDefault = 60_000;
+const memorySampleMs = 10;
 const ticksPerSecond = 100;
 
 export async function startServer(command: Command): Promise<Running> {
-  const child = spawn(command.file, command.args, {
-    env: { ...process.env, ...command.env },
-    cwd: command.directory ?? process.cwd(),
-    stdio: ["ignore", "ignore", "pipe"],
-  });
-  let complaint = "";
-  child.stderr.on("data", (chunk: Buffer) => {
-    complaint = (complaint + chunk.toString()).slice(-4000);
-  });
-  const pid = child.pid;
+  const { env: environment = {}, directory, readyMsMax: timeoutMs = readyMsDefault } = command;
+  // Some peers log every request on standard output.
+  const child = launch(command.file, command.args, { environment, directory, stdout: "ignore" });
+  const { pid } = child.process;
   if (pid === undefined) throw new Error(`${command.name}: ${command.file} did not start`);
-  try {
-    await untilReady(command, child);
-  } catch (cause) {
-    child.kill("SIGKILL");
-    throw new Error(`${command.name} did not become ready: ${complaint}`, { cause });
-  }
+  const isReady = async () => (await fetch(command.url + command.readyPath)).status < 500;
+  await child.ready(isReady, { timeoutMs, retryErrors: true });
   let peakBefore = 0;
   const memory = () => {
     const { now, recent } = readMemory(pid);
@@ -86,22 +77,31 @@ export async function startServer(command: Command): Promise<Running> {
       peakBefore = memory().peak;
       resetPeak(pid);
     },
-    stop: () => stop(child),
+    stop: () => child.kill("SIGTERM"),
   };
 }
 
-async function untilReady(command: Command, child: ChildProcess): Promise<void> {
-  const { url, readyPath, readyMsMax = readyMsDefault } = command;
-  const end = performance.now() + readyMsMax;
-  while (performance.now() < end && child.exitCode === null) {
-    const status = await fetch(url + readyPath).then(
-      (response) => response.status,
-      () => 0,
-    );
-    if (status > 0 && status < 500) return;
-    await new Promise((resolve) => setTimeout(resolve, 50));
-  }
-  throw new Error(child.exitCode === null ? "timed out" : `exit code ${child.exitCode}`);
+export interface Usage {
+  readonly seconds: number;
+  /** The peak of resident memory. */
+  readonly megabytes: number;
+}
+
+/** Runs a command to its end. Throws with the end of its output if it fails. */
+export async function measureCommand(
+  file: string,
+  args: readonly string[],
+  environment: Readonly<Record<string, string>> = {},
+): Promise<Usage> {
+  const startMs = performance.now();
+  const child = launch(file, args, { environment });
+  let megabytes = 0;
+  const sampling = setInterval(() => {
+    // The kernel tracks the peak, but reports none for a process that has exited.
+    if (child.isRunning()) megabytes = readMemory(child.process.pid ?? 0).recent || megabytes;
+  }, memorySampleMs);
+  await child.succeeded().finally(() => clearInterval(sampling));
+  return { seconds: (performance.now() - startMs) / 1000, megabytes };
 }
 
 /** User and system CPU seconds that a process has spent. */
@@ -138,18 +138,6 @@ export function readMemory(pid: number): { now: number; recent: number } {
 /** Resets the kernel's peak RSS to the current RSS (proc(5), clear_refs). */
 function resetPeak(pid: number): void {
   writeFileSync(`/proc/${pid}/clear_refs`, "5");
-}
-
-function stop(child: ChildProcess): Promise<void> {
-  if (child.exitCode !== null || child.signalCode !== null) return Promise.resolve();
-  return new Promise((resolve) => {
-    child.once("exit", () => resolve());
-    child.kill("SIGTERM");
-  });
-}
-
-export function hasProgram(name: string): boolean {
-  return spawnSync("sh", ["-c", `command -v ${name}`], { stdio: "ignore" }).status === 0;
 }
 
 /** A server that is idle for this long has finished its background work. */

@@ -1,7 +1,7 @@
 // The result of a benchmark: rows of Sampan's and a peer's medians, as a table and as JSON.
 
-import { execFileSync } from "node:child_process";
 import { writeFileSync } from "node:fs";
+import { runSync } from "#clients/command";
 
 export interface Row {
   readonly work: string;
@@ -122,7 +122,7 @@ export interface Run {
 }
 
 export function runOf(bench: string, rows: readonly Row[]): Run {
-  const commit = execFileSync("git", ["rev-parse", "--short", "HEAD"], { encoding: "utf8" }).trim();
+  const commit = runSync("git", ["rev-parse", "--short", "HEAD"]).trim();
   return { bench, commit, node: process.versions.node, taken: new Date().toISOString(), rows };
 }
 

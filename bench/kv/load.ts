@@ -1,13 +1,10 @@
 // Runs the Go load generator in kv/load, building it on first use.
 
-import { execFile } from "node:child_process";
 import { join } from "node:path";
-import { promisify } from "node:util";
 import { build, isBuilt, ownProgram, programFolder } from "#clients/built-programs";
+import { run } from "#clients/command";
 import { root } from "#clients/root";
 import type { Served } from "../harness/process-group.ts";
-
-const run = promisify(execFile);
 
 export interface KvLoad {
   readonly work: "put" | "read-modify-write" | "get" | "scan";
@@ -47,8 +44,7 @@ export async function kvLoadProgram(): Promise<KvLoadProgram> {
   /** The server's name selects the load generator's client. */
   const ask = async (server: Served, ...args: (string | number)[]): Promise<string> => {
     const address = new URL(server.url).host;
-    const { stdout } = await run(program, [server.name, address, ...args.map(String)]);
-    return stdout;
+    return await run(program, [server.name, address, ...args.map(String)]);
   };
   return {
     fill: async (server) => void (await ask(server, "fill", fillersInFlight, 1)),

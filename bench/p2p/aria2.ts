@@ -4,7 +4,7 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { hasProgram } from "../harness/process.ts";
+import { isInstalled } from "#clients/command";
 import { untilAnswers } from "./origin.ts";
 import type { Host } from "./star.ts";
 import { torrentOf } from "./torrent.ts";
@@ -30,7 +30,7 @@ const options = [
 
 export const aria2: Way = {
   name: "aria2",
-  missing: () => (hasProgram("aria2c") ? null : "aria2: apt-get install aria2"),
+  missing: () => (isInstalled("aria2c") ? null : "aria2: apt-get install aria2"),
   async prepare({ star, directory, blob }: Scene): Promise<Ready> {
     const { origin } = star;
     const tracker = `${origin.address}:${trackerPort}`;
@@ -41,10 +41,10 @@ export const aria2: Way = {
     writeFileSync(complete, "#!/bin/sh\necho complete\n", { mode: 0o755 });
 
     const program = fileURLToPath(new URL("./torrent-tracker.js", import.meta.url));
-    origin.spawn(process.execPath, [program, tracker], { stdio: "ignore" });
+    origin.launch(process.execPath, [program, tracker], { stdout: "ignore" });
     await untilAnswers(origin, url);
     const seed = ["--bt-seed-unverified=true", `--dir=${dirname(blob.file)}`, torrent];
-    origin.spawn("aria2c", [...options, ...seed], { stdio: "ignore" });
+    origin.launch("aria2c", [...options, ...seed], { stdout: "ignore" });
     return {
       fetch: (node, index) => leech(node, join(directory, String(index)), { torrent, complete }),
     };
@@ -58,12 +58,11 @@ async function leech(
 ): Promise<string> {
   const hook = `--on-bt-download-complete=${files.complete}`;
   const args = [...options, hook, `--dir=${directory}`, files.torrent];
-  const child = node.spawn("aria2c", args, { stdio: ["ignore", "pipe", "ignore"] });
-  await new Promise<void>((resolve, reject) => {
-    child.once("exit", (code) => reject(new Error(`aria2c ended with ${code}`)));
-    child.stdout?.on("data", (chunk: Buffer) => {
-      if (chunk.toString().includes("complete\n")) resolve();
-    });
+  const child = node.launch("aria2c", args);
+  // The round has its own time limit.
+  await child.waitFor("the download", () => child.output().includes("complete\n"), {
+    timeoutMs: Number.POSITIVE_INFINITY,
+    pollMs: 10,
   });
   return join(directory, "blob");
 }

@@ -1,7 +1,6 @@
 // Measures a supernode with thousands of agents: the memory of each idle connection, and the
 // latency when 1,000 agents request the same small blob simultaneously.
 
-import { type ChildProcess, fork } from "node:child_process";
 import { randomBytes } from "node:crypto";
 import { existsSync, mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -9,9 +8,10 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { freeAddress } from "@sampan/env/testing/ports";
 import { parseDigest } from "@sampan/oci/model";
+import { type Child, launch } from "#clients/command";
 import { sampanProgram } from "../contenders/sampan.ts";
 import { type Running, startServer } from "../harness/process.ts";
-import { BenchRefusal, type Row, row } from "../harness/result.ts";
+import { type Row, row } from "../harness/result.ts";
 import { serveCounted } from "./counted-source.ts";
 import type { Ask, CrowdMessage } from "./crowd-nodes.ts";
 import { authorization, joinToken } from "./local-nodes.ts";
@@ -31,7 +31,7 @@ export async function benchCrowd(rounds: number): Promise<Row[]> {
   const directory = mkdtempSync(join(tmpdir(), "sampan-crowd-"));
   // Thousands of nodes each sync a key file, so use a tmpfs if there is one.
   const keys = mkdtempSync(join(existsSync("/dev/shm") ? "/dev/shm" : tmpdir(), "sampan-keys-"));
-  const children: ChildProcess[] = [];
+  const children: Child[] = [];
   let supernode: Running | null = null;
   try {
     const address = await freeAddress();
@@ -39,10 +39,11 @@ export async function benchCrowd(rounds: number): Promise<Row[]> {
     const before = supernode.memory().now;
     const token = joinToken(join(directory, "data"));
     for (let count = 0; count < processes; count += 1) {
-      const file = new URL(import.meta.url.replace(/crowd\.(.s)$/, "crowd-nodes.$1"));
-      children.push(fork(file, [address, token, keys, String(nodes / processes)]));
+      const file = join(import.meta.dirname, "crowd-nodes.js");
+      const args = [file, address, token, keys, String(nodes / processes)];
+      children.push(launch(process.execPath, args, { ipc: true }));
     }
-    await Promise.all(children.map((child) => heard(child, "linked")));
+    await Promise.all(children.map((child) => child.nextMessage()));
     await sleep(quiesceMs);
     const memory = ((supernode.memory().now - before) * 1000) / nodes;
     console.error(`${nodes} nodes are linked: ${memory.toFixed(0)} KB each`);
@@ -53,7 +54,7 @@ export async function benchCrowd(rounds: number): Promise<Row[]> {
     }
     return rowsOf(memory, crowds);
   } finally {
-    for (const child of children) child.kill("SIGKILL");
+    for (const child of children) await child.kill();
     await supernode?.stop();
     for (const folder of [directory, keys]) rmSync(folder, { recursive: true, force: true });
   }
@@ -87,7 +88,7 @@ interface Crowd {
 }
 
 /** All nodes use the same credentials, as they would with a shared pull secret. */
-async function askAtOnce(children: readonly ChildProcess[], supernode: Running): Promise<Crowd> {
+async function askAtOnce(children: readonly Child[], supernode: Running): Promise<Crowd> {
   const content = randomBytes(blobBytes);
   const digest = parseDigest(`sha256:${sha256(content)}`);
   if (!digest.ok) throw new Error("cannot parse the generated digest");
@@ -99,9 +100,9 @@ async function askAtOnce(children: readonly ChildProcess[], supernode: Running):
     credential: authorization,
   };
   const ask: Ask = { requesters: requesters / children.length, wanted };
-  const answers = children.map((child) => heard(child, "answered"));
+  const answers = children.map((child) => child.nextMessage<CrowdMessage>());
   const cpuBefore = supernode.cpuSeconds();
-  for (const child of children) child.send(ask);
+  for (const child of children) child.process.send(ask);
   const ms = (await Promise.all(answers)).flatMap((message) => {
     return message.type === "answered" ? message.ms : [];
   });
@@ -112,20 +113,6 @@ async function askAtOnce(children: readonly ChildProcess[], supernode: Running):
   const crowd = { p99, cpu, ...source.asked };
   console.error(`${requesters} nodes request at once: ${JSON.stringify(crowd)}`);
   return crowd;
-}
-
-function heard(child: ChildProcess, type: CrowdMessage["type"]): Promise<CrowdMessage> {
-  return new Promise((resolve, reject) => {
-    const hear = (message: CrowdMessage): void => {
-      if (message.type !== type) return;
-      child.off("message", hear).off("exit", ended);
-      resolve(message);
-    };
-    const ended = (code: number | null): void => {
-      reject(new BenchRefusal(`the crowd's process ended with ${code}`));
-    };
-    child.on("message", hear).once("exit", ended);
-  });
 }
 
 function rowsOf(memory: number, crowds: readonly Crowd[]): Row[] {

@@ -4,9 +4,10 @@
 import { existsSync, mkdirSync, readdirSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
+import { waitFor } from "#clients/wait";
 import { type FileSharing, outputOf, urlOf } from "./file-ways.ts";
 import type { Host } from "./star.ts";
-import { finished, type Scene, until } from "./way.ts";
+import { type Scene } from "./way.ts";
 
 export const dragonflyFolder = process.env["BENCH_DRAGONFLY"] ?? "";
 
@@ -32,7 +33,7 @@ export const dragonfly: FileSharing = {
       async dfget(node, blob, flags = []) {
         const output = outputOf(scene, node, blob);
         const args = [urlOf(scene, blob), "--output", output, "--endpoint", socketOf(scene, node)];
-        await finished(node.spawn(program("dfget"), [...args, ...flags], {}));
+        await node.launch(program("dfget"), [...args, ...flags]).succeeded();
         const seeded = readdirSync(join(homeOf(scene, origin), "storage", "content", "tasks"));
         if (seeded.length === 0) throw new Error("Dragonfly did not use its seed peer");
         return output;
@@ -56,8 +57,8 @@ async function startScheduler({ directory, star: { origin }, start }: Scene): Pr
   });
   const args = ["--config", config, "--dynconfig", join(home, "dynconfig.yaml")];
   const pid = start(origin, "scheduler", [program("scheduler"), ...args]);
-  const listeners = () => finished(origin.spawn("ss", ["-Hltn", `sport = ${schedulerPort}`], {}));
-  await until("Dragonfly's scheduler", async () => (await listeners()) !== "");
+  const listeners = () => origin.launch("ss", ["-Hltn", `sport = ${schedulerPort}`]).succeeded();
+  await waitFor("Dragonfly's scheduler", async () => (await listeners()) !== "");
   return pid;
 }
 
@@ -80,7 +81,7 @@ async function startDaemon(scene: Scene, host: Host): Promise<number> {
   const logs = join(scene.directory, "logs", name);
   const args = ["--config", config, "--dynconfig", dynconfig, "--log-dir", logs];
   const pid = scene.start(host, name, [program("dfdaemon"), ...args]);
-  await until(name, async () => existsSync(socketPath));
+  await waitFor(name, async () => existsSync(socketPath));
   return pid;
 }
 

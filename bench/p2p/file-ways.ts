@@ -8,7 +8,7 @@ import { direct } from "./direct.ts";
 import { joinToken } from "./local-nodes.ts";
 import { untilAnswers } from "./origin.ts";
 import type { Host } from "./star.ts";
-import { type Blob, finished, type Scene, type Way } from "./way.ts";
+import { type Blob, type Scene, type Way } from "./way.ts";
 
 const serverPort = 8080;
 const supernodePort = 8002;
@@ -73,7 +73,7 @@ export function sampanFiles(name: string, options: SampanFilesOptions = {}): Fil
           const output = outputOf(scene, node, blob);
           const dfget = join(dirname(program), "dfget.cjs");
           const args = [dfget, urlOf(scene, blob), "--output", output, ...dfgetFlags, ...flags];
-          await finished(node.spawn(process.execPath, args, {}));
+          await node.launch(process.execPath, args).succeeded();
           return output;
         },
       };
@@ -110,7 +110,7 @@ export const directDownload: Way = {
       async fetch(node) {
         const output = outputOf(scene, node, scene.blob);
         const args = ["-sS", "--fail", "--output", output, urlOf(scene, scene.blob)];
-        await finished(node.spawn("curl", args, {}));
+        await node.launch("curl", args).succeeded();
         return output;
       },
     };

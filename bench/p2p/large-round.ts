@@ -2,6 +2,7 @@
 
 import { rmSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
+import { waitFor } from "#clients/wait";
 import {
   childrenCpuSeconds,
   cpuSeconds,
@@ -12,7 +13,7 @@ import { type Daemons, type FileSharing, mirror, outputOf, startSharing } from "
 import { pull } from "./origin.ts";
 import { verifyCopy } from "./random-blob.ts";
 import { sum } from "./star.ts";
-import { type Scene, until } from "./way.ts";
+import { type Scene } from "./way.ts";
 
 export type Workload = "first dfget" | "cached dfget" | "hard link" | "runtime pull";
 
@@ -88,8 +89,8 @@ async function measure(daemons: Daemons, download: () => Promise<unknown>): Prom
   };
 }
 
-function untilIdle(pids: readonly number[]): Promise<void> {
-  return until("idle daemons", async () => {
+async function untilIdle(pids: readonly number[]): Promise<void> {
+  await waitFor("idle daemons", async () => {
     const before = sum(pids.map(cpuSeconds));
     await sleep(idle.intervalMs);
     return sum(pids.map(cpuSeconds)) - before < idle.cpuSeconds;

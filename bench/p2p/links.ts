@@ -1,7 +1,6 @@
 // Benchmarks connections between nodes: the throughput of one, its CPU cost on both sides, and a
 // supernode's memory per idle agent. The agents run in a separate process (link-agents.ts).
 
-import { type ChildProcess, fork } from "node:child_process";
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -9,6 +8,7 @@ import { performance } from "node:perf_hooks";
 import { createNodeEnv } from "@sampan/env/node";
 import { type Cluster, openCluster } from "@sampan/p2p/identity";
 import { createLinkServer, dataBytesMax, type Link } from "@sampan/p2p/wire";
+import { type Child, launch } from "#clients/command";
 import { type BenchOptions, type Row, row } from "../harness/result.ts";
 
 const bytes = 2 * 1024 ** 3;
@@ -70,9 +70,10 @@ interface Setup {
   readonly directory: string;
 }
 
-function startAgents({ address, cluster, directory }: Setup, links: number): ChildProcess {
-  const file = new URL(import.meta.url.replace(/links\.(.s)$/, "link-agents.$1"));
-  return fork(file, [address, cluster.createToken(60_000), directory, String(links)]);
+function startAgents({ address, cluster, directory }: Setup, links: number): Child {
+  const file = join(import.meta.dirname, "link-agents.js");
+  const args = [file, address, cluster.createToken(60_000), directory, String(links)];
+  return launch(process.execPath, args, { stderr: "inherit" });
 }
 
 async function sendPieces(coming: Promise<Link>, setup: Setup): Promise<Omit<Figures, "memory">> {
@@ -94,7 +95,7 @@ async function sendPieces(coming: Promise<Link>, setup: Setup): Promise<Omit<Fig
   const receivingMs = await received;
   const ms = performance.now() - start;
   const { user, system } = process.cpuUsage(startCpu);
-  agents.kill();
+  await agents.stop();
   const rate = (spentMs: number): number => bytes / 1000 / spentMs;
   return { speed: rate(ms), sending: rate((user + system) / 1000), receiving: rate(receivingMs) };
 }
@@ -106,6 +107,6 @@ async function holdIdle(next: () => Promise<Link>, setup: Setup): Promise<number
   const agents = startAgents(setup, idleLinks);
   for (const link of await Promise.all(coming)) link.receive(() => undefined);
   const after = process.memoryUsage.rss();
-  agents.kill();
+  await agents.stop();
   return (after - before) / 1024 / idleLinks;
 }

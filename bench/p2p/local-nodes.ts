@@ -1,15 +1,15 @@
 // Starts a registry with its supernode, and agents, on free local ports, for benchmarks that need
 // no rate-limited links.
 
-import { spawnSync } from "node:child_process";
 import { randomBytes } from "node:crypto";
 import { existsSync, mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { freeAddress } from "@sampan/env/testing/ports";
+import { runSync } from "#clients/command";
+import { waitFor } from "#clients/wait";
 import { adminPassword, createSampan, sampanProgram } from "../contenders/sampan.ts";
 import { type Running, startServer } from "../harness/process.ts";
 import { sha256 } from "./random-blob.ts";
-import { until } from "./way.ts";
 
 export interface Cluster {
   /** `host:port` of the supernode. */
@@ -31,7 +31,7 @@ export async function startRegistry(directory: string): Promise<LocalRegistry> {
   const data = join(directory, contender.name, "data");
   try {
     // The registry is ready slightly before its supernode.
-    await until("the address of its supernode", async () => existsSync(join(data, "supernode")));
+    await waitFor("the address of its supernode", async () => existsSync(join(data, "supernode")));
     return { server, supernode, token: joinToken(data) };
   } catch (error) {
     await server.stop();
@@ -41,10 +41,7 @@ export async function startRegistry(directory: string): Promise<LocalRegistry> {
 
 export function joinToken(data: string, program = sampanProgram): string {
   const args = [program, "supernode", "token", "--json"];
-  const env = { ...process.env, SAMPAN_DATA: data };
-  const { status, stderr, stdout } = spawnSync(process.execPath, args, { encoding: "utf8", env });
-  if (status !== 0) throw new Error(`no join token: ${stderr}`);
-  return JSON.parse(stdout).token;
+  return JSON.parse(runSync(process.execPath, args, { environment: { SAMPAN_DATA: data } })).token;
 }
 
 /** Joins the cluster or, if `cluster` is null, restarts with the data in `directory`. */

@@ -2,9 +2,10 @@
 // curl.
 
 import { join } from "node:path";
+import { eventually } from "#clients/wait";
 import { adminPassword, sampanProgram } from "../contenders/sampan.ts";
 import type { Host } from "./star.ts";
-import { finished, type Ready, type Scene, until } from "./way.ts";
+import { type Ready, type Scene } from "./way.ts";
 
 const repository = "library/bench";
 const registryPort = 8080;
@@ -36,12 +37,8 @@ export async function startOrigin({
 }
 
 export async function untilAnswers(host: Host, url: string): Promise<void> {
-  await until(url, () =>
-    curl(host, ["--max-time", "1", url]).then(
-      () => true,
-      () => false,
-    ),
-  );
+  // Each try starts a process, which takes CPU time from the servers that are starting.
+  await eventually(url, () => curl(host, ["--max-time", "1", url]), { pollMs: 2_000 });
 }
 
 export interface Pull {
@@ -75,10 +72,6 @@ export function readyToPull(scene: Scene, address: string): Ready {
 }
 
 async function curl(host: Host, args: readonly string[]): Promise<string> {
-  const stdio = ["ignore", "pipe", "pipe"] as const;
-  return await finished(
-    host.spawn("curl", ["-sS", "--fail", "--user", `admin:${adminPassword}`, ...args], {
-      stdio: [...stdio],
-    }),
-  );
+  const options = ["-sS", "--fail", "--user", `admin:${adminPassword}`];
+  return await host.launch("curl", [...options, ...args]).succeeded();
 }

@@ -1,9 +1,9 @@
 // Generates blobs of new, incompressible content, and verifies their copies.
 
-import { spawn } from "node:child_process";
 import { createHash, randomFillSync } from "node:crypto";
 import { closeSync, fsyncSync, openSync, writeFileSync } from "node:fs";
-import { type Blob, finished } from "./way.ts";
+import { launch } from "#clients/command";
+import { type Blob } from "./way.ts";
 
 const chunkBytes = 1024 * 1024;
 
@@ -24,7 +24,7 @@ export function randomBlob(file: string, bytes: number): Blob {
 
 /** Throws if the file differs from the blob. */
 export async function verifyCopy(file: string, blob: Blob): Promise<void> {
-  await finished(spawn("cmp", [file, blob.file]));
+  await launch("cmp", [file, blob.file]).succeeded();
 }
 
 /** Returns the hash in hex. */

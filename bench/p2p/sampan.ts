@@ -4,7 +4,7 @@
 import { join } from "node:path";
 import { sampanProgram } from "../contenders/sampan.ts";
 import { pull, readyToPull, startOrigin, untilAnswers } from "./origin.ts";
-import { finished, type Ready, type Scene, type Way } from "./way.ts";
+import { type Ready, type Scene, type Way } from "./way.ts";
 
 const mirror = "127.0.0.1:4001";
 const supernodePort = 8002;
@@ -45,7 +45,8 @@ export const sampan: Way = {
 async function joinToken({ star, directory }: Scene, registry: string): Promise<string> {
   const settings = { SAMPAN_DATA: join(directory, "origin"), SAMPAN_LISTEN: registry };
   const args = [sampanProgram, "supernode", "token", "--json"];
-  const env = { ...process.env, ...settings };
-  const output = await finished(star.origin.spawn(process.execPath, args, { env }));
+  const output = await star.origin
+    .launch(process.execPath, args, { environment: settings })
+    .succeeded();
   return JSON.parse(output).token;
 }

@@ -1,7 +1,7 @@
 // The network, directory and servers of one round. If the round fails or a server exits, the logs of
 // all servers are kept. SAMPAN_BENCH_LOGS=DIR keeps those of every round.
 
-import { closeSync, cpSync, mkdirSync, mkdtempSync, openSync, rmSync } from "node:fs";
+import { cpSync, mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -33,10 +33,8 @@ export async function withScene<Value>(
   const exits: string[] = [];
 
   const start: Scene["start"] = (host, name, [file = "", ...args], settings = {}) => {
-    const log = openSync(join(logs, `${name}.log`), "a");
-    const env = { ...process.env, ...settings };
-    const child = host.spawn(file, args, { env, stdio: ["ignore", log, log] });
-    closeSync(log);
+    const logFile = join(logs, `${name}.log`);
+    const child = host.launch(file, args, { environment: settings, logFile }).process;
     child.once("exit", (code, signal) => exits.push(`${name} exited with ${signal ?? code}`));
     if (child.pid === undefined) throw new Error(`cannot start ${name}`);
     return child.pid;

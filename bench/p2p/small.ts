@@ -1,17 +1,16 @@
 // Benchmarks small requests: a 1 KB blob through an agent compared with curl from the registry, and
 // a supernode with thousands of agents (crowd.ts).
 
-import { spawn } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { run } from "#clients/command";
 import { adminPassword } from "../contenders/sampan.ts";
 import type { Running } from "../harness/process.ts";
 import { type BenchOptions, BenchRefusal, median, type Row, row } from "../harness/result.ts";
 import { benchCrowd } from "./crowd.ts";
 import { direct } from "./direct.ts";
 import { pullBlob, pushBlob, startAgent, startRegistry } from "./local-nodes.ts";
-import { finished } from "./way.ts";
 
 const blobBytes = 1_000;
 const pullsPerRound = 30;
@@ -69,7 +68,7 @@ function medians(pulls: readonly Pulls[]): Pulls {
 async function curlMs(url: string): Promise<number> {
   const login = ["--user", `admin:${adminPassword}`];
   const args = ["-sS", "--fail", ...login, "-o", "/dev/null", "-w", "%{time_total}", url];
-  const output = await finished(spawn("curl", args, { stdio: ["ignore", "pipe", "pipe"] }));
+  const output = await run("curl", args);
   return Number(output) * 1000;
 }
 

@@ -2,9 +2,9 @@
 // both directions. The names contain this process's ID, so that a later run can clean up after a
 // killed one.
 
-import { type ChildProcess, type SpawnOptions, spawn, spawnSync } from "node:child_process";
 import { existsSync } from "node:fs";
-import { cpuSeconds, hasProgram, readMemory } from "../harness/process.ts";
+import { type Child, isInstalled, type LaunchOptions, launch, tryRunSync } from "#clients/command";
+import { cpuSeconds, readMemory } from "../harness/process.ts";
 import { BenchRefusal } from "../harness/result.ts";
 import type { Links } from "./bound.ts";
 
@@ -19,7 +19,7 @@ const network = "10.77.0.0/16";
 export interface Host {
   readonly address: string;
   /** Starts a program in the host's network. */
-  spawn(file: string, args: readonly string[], options: SpawnOptions): ChildProcess;
+  launch(file: string, args: readonly string[], options?: LaunchOptions): Child;
   /** Returns the bytes that the host has sent. */
   sentBytes(): number;
   /** Returns the CPU time of the host's running processes. */
@@ -37,7 +37,7 @@ export interface Star {
 }
 
 export function starMissing(): string | null {
-  if (!hasProgram("ip") || !hasProgram("tc")) return "ip and tc: apt-get install iproute2";
+  if (!isInstalled("ip") || !isInstalled("tc")) return "ip and tc: apt-get install iproute2";
   if (process.getuid?.() !== 0) return "network namespaces need root: sudo npm run bench -- p2p …";
   return null;
 }
@@ -84,7 +84,7 @@ function addHost(hub: string, index: number, rate: number): Host {
   }
   return {
     address,
-    spawn: (file, args, options) => spawn("ip", ["netns", "exec", name, file, ...args], options),
+    launch: (file, args, options) => launch("ip", ["netns", "exec", name, file, ...args], options),
     sentBytes: () => sentBytes(name),
     cpuSeconds: () => sum(eachPid(name, cpuSeconds)),
     memoryPeak: () => Math.max(0, ...eachPid(name, (pid) => readMemory(pid).recent)),
@@ -146,7 +146,7 @@ function ip(...args: string[]): void {
 }
 
 function run(file: string, args: readonly string[]): string {
-  const { status, stdout, stderr } = spawnSync(file, args, { encoding: "utf8" });
-  if (status !== 0) throw new BenchRefusal(`${file} ${args.join(" ")}: ${stderr.trim()}`);
+  const { code, stdout, stderr } = tryRunSync(file, args);
+  if (code !== 0) throw new BenchRefusal(`${file} ${args.join(" ")}: ${stderr.trim()}`);
   return stdout;
 }

@@ -8,7 +8,9 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { performance } from "node:perf_hooks";
+import { setTimeout as sleep } from "node:timers/promises";
 import { freeAddress } from "@sampan/env/testing/ports";
+import { waitFor } from "#clients/wait";
 import { createSampan } from "../contenders/sampan.ts";
 import type { Running } from "../harness/process.ts";
 import { type BenchOptions, type Row, row } from "../harness/result.ts";
@@ -149,7 +151,10 @@ async function deleteAll(server: Running, round: number) {
     await client.send("DELETE", `/v2/${repositoryOf(index)}/manifests/${digest}`);
   });
   const ended = performance.now();
-  while (!(await isMarkPhaseDone(client))) await pause(askEveryMs);
+  await waitFor("the mark phase", () => isMarkPhaseDone(client), {
+    timeoutMs: collectionMsMax,
+    pollMs: askEveryMs,
+  });
   client.close();
   return {
     deletesPerSecond: (imagesCount * 1000) / (ended - started),
@@ -174,7 +179,7 @@ async function collect(server: Running, metrics: string, round: number) {
     return pushSmallImage(client, `library/pushed-${index % 10}`, [`v${index}`], image);
   });
   const { firstMs, lastMs } = await watch(watcher);
-  await pause(afterMs);
+  await sleep(afterMs);
   await load.stop();
   client.close();
   watcher.close();
@@ -183,21 +188,22 @@ async function collect(server: Running, metrics: string, round: number) {
 
 /** Returns when the first and the last record were deleted. */
 async function watch(watcher: Client): Promise<{ firstMs: number; lastMs: number }> {
-  const giveUpMs = performance.now() + collectionMsMax;
   let firstMs: number | null = null;
   let quietMs = performance.now();
-  while (performance.now() < giveUpMs) {
+  const probe = async () => {
     const { body } = await watcher.send("GET", "/metrics");
     const deleted = Number(/^sampan_collector_deleted_total (\d+)/m.exec(body.toString())?.[1]);
     const nowMs = performance.now();
     if (deleted === 0) quietMs = nowMs;
     else firstMs ??= quietMs;
-    if (firstMs !== null && deleted >= imagesCount * recordsPerImage) {
-      return { firstMs, lastMs: nowMs };
-    }
-    await pause(watchEveryMs);
-  }
-  throw new Error("garbage collection did not finish in time");
+    return (
+      firstMs !== null && deleted >= imagesCount * recordsPerImage && { firstMs, lastMs: nowMs }
+    );
+  };
+  return await waitFor("garbage collection", probe, {
+    timeoutMs: collectionMsMax,
+    pollMs: watchEveryMs,
+  });
 }
 
 function split(
@@ -212,8 +218,4 @@ function split(
     else during.push(ms);
   }
   return { undisturbed, during };
-}
-
-function pause(ms: number): Promise<void> {
-  return new Promise((resolve) => setTimeout(resolve, ms));
 }

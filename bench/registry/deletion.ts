@@ -4,7 +4,7 @@
 import { cpSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { setTimeout } from "node:timers/promises";
+import { waitFor } from "#clients/wait";
 import { type Running, untilQuiet } from "../harness/process.ts";
 import { type BenchOptions, type Row, row } from "../harness/result.ts";
 import { largeRepository } from "./management-seed.ts";
@@ -12,7 +12,7 @@ import type { Client } from "./requests.ts";
 import { contender, seedOnce, withClient } from "./seeded-registry.ts";
 
 const answerSecondsTarget = 1;
-const pollMs = 200;
+const polling = { timeoutMs: 3_600_000, pollMs: 200 };
 const [project, repository] = largeRepository.split("/");
 
 const workloads = [
@@ -88,7 +88,7 @@ async function measure(
   const startMs = performance.now();
   await client.send("DELETE", `/api/v2.0/projects/${project}/repositories/${repository}`);
   const answered = (performance.now() - startMs) / 1000;
-  while ((await stored()) > 0) await setTimeout(pollMs);
+  await waitFor("the deletion", async () => (await stored()) === 0, polling);
   const emptied = (performance.now() - startMs) / 1000;
   await untilQuiet(server);
   return { answered, emptied, cpu: server.cpuSeconds() - cpuBefore };

@@ -10,7 +10,7 @@ import { connectHarbor, type Harbor } from "#clients/harbor/servers";
 import { createManagementClient } from "#clients/replication/management-client";
 import { createRegistryClient } from "#clients/replication/registry-client";
 import { adminPassword, createSampan, sampanProgram } from "../contenders/sampan.ts";
-import { measureCommand, type Usage } from "../harness/command.ts";
+import { measureCommand, type Usage } from "../harness/process.ts";
 import { type BenchOptions, BenchRefusal, type Row, row } from "../harness/result.ts";
 import { skopeoMissing } from "./skopeo.ts";
 

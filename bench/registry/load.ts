@@ -1,20 +1,17 @@
 // Runs the external load generators wrk, ab and curl, so that a JavaScript client is not the
 // bottleneck.
 
-import { execFile } from "node:child_process";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { promisify } from "node:util";
-import { hasProgram } from "../harness/process.ts";
+import { isInstalled, run } from "#clients/command";
 
-const run = promisify(execFile);
 const abSecondsMax = 15;
 
 type HeaderFields = Readonly<Record<string, string>>;
 
 export function loadProgramsMissing(): string | null {
   const packages = { wrk: "wrk", ab: "apache2-utils", curl: "curl" };
-  const missing = Object.entries(packages).filter(([program]) => !hasProgram(program));
+  const missing = Object.entries(packages).filter(([program]) => !isInstalled(program));
   if (missing.length === 0) return null;
   return `load generators missing: apt-get install ${missing.map(([, name]) => name).join(" ")}`;
 }
@@ -64,7 +61,7 @@ async function wrk(url: string, requests: string, options: WrkOptions): Promise<
   writeFileSync(script, lines.join("") + requests);
   const load = ["-t1", `-c${options.connections ?? 64}`, `-d${options.seconds}s`];
   const args = [...load, "--latency", "--timeout", "60s", "-s", script, url];
-  const { stdout } = await run("wrk", args);
+  const stdout = await run("wrk", args);
   if (/Non-2xx or 3xx responses|Socket errors/.test(stdout)) {
     throw new Error(`wrk saw errors:\n${stdout}`);
   }
@@ -90,7 +87,7 @@ export async function abHead(url: string, headers: HeaderFields, count: number):
   // `-t` resets the count, so it comes first.
   const limits = ["-t", String(abSecondsMax), "-n", String(count)];
   const args = ["-q", "-i", "-k", "-c", "64", ...limits, ...headerFlags(headers), url];
-  const { stdout } = await run("ab", args);
+  const stdout = await run("ab", args);
   if (/Non-2xx responses/.test(stdout)) throw new Error(`ab saw errors:\n${stdout}`);
   return {
     perSecond: Number(/Requests per second:\s+([\d.]+)/.exec(stdout)?.[1]),
@@ -104,7 +101,7 @@ function headerFlags(headers: HeaderFields): string[] {
 
 /** Returns the seconds that one download with curl takes. */
 export async function curlGet(url: string, headers: HeaderFields = {}): Promise<number> {
-  const { stdout } = await run("curl", [
+  const stdout = await run("curl", [
     "-sf",
     "-o",
     "/dev/null",
@@ -124,6 +121,6 @@ export async function curlPut(
   const type = "Content-Type: application/octet-stream";
   const output = ["-sf", "-o", "/dev/null", "-w", "%{time_total}", ...headerFlags(headers)];
   const args = [...output, "-X", "PUT", "-H", type, "-H", "Expect:", "-T", file, url];
-  const { stdout } = await run("curl", args);
+  const stdout = await run("curl", args);
   return Number(stdout);
 }

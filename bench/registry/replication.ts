@@ -18,6 +18,7 @@ import {
   type Image,
   type RegistryClient,
 } from "#clients/replication/registry-client";
+import { waitFor } from "#clients/wait";
 import { createSampan } from "../contenders/sampan.ts";
 import { childrenCpuSeconds, type Running } from "../harness/process.ts";
 import { type BenchOptions, BenchRefusal, median, type Row, row } from "../harness/result.ts";
@@ -159,10 +160,10 @@ async function delayAfterPush({ options, directory, source }: Setup): Promise<Ro
       const image = smallImage(index);
       await source.registry.push(repository, image, `v${index}`);
       const startMs = performance.now();
-      while ((await target.registry.resolve(repository, `v${index}`)) === null) {
-        if (performance.now() - startMs > delayTimeoutMs) throw new Error("a push did not arrive");
-        await setTimeout(10);
-      }
+      await waitFor("a push to arrive", () => target.registry.resolve(repository, `v${index}`), {
+        timeoutMs: delayTimeoutMs,
+        pollMs: 10,
+      });
       delaysMs.push(performance.now() - startMs);
       await target.registry.expectImage(repository, `v${index}`, image);
     }

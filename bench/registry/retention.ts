@@ -6,6 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout } from "node:timers/promises";
 import type { ApiRetentionExecution } from "@sampan/registry/schema";
+import { waitFor } from "#clients/wait";
 import { type Running, untilQuiet } from "../harness/process.ts";
 import { type BenchOptions, BenchRefusal, type Row, row } from "../harness/result.ts";
 import { percentileOf, startSteadyLoad } from "../harness/steady-load.ts";
@@ -17,7 +18,7 @@ import { contender, seedOnce, withClient } from "./seeded-registry.ts";
 const secondsTarget = 60;
 const pullsPerSecond = 200;
 const undisturbedMs = 5_000;
-const pollMs = 100;
+const polling = { timeoutMs: 3_600_000, pollMs: 100 };
 /** The dry run would delete all but these, which is its most expensive case. */
 const newest = 10;
 
@@ -67,10 +68,11 @@ async function measure(client: Client, server: Running, artifacts: number): Prom
     let execution: ApiRetentionExecution | undefined;
     const latencies = await whilePulling(async () => {
       await call("POST", `${policy}/executions`, { dry_run: isDryRun });
-      do {
-        await setTimeout(pollMs);
+      const hasEnded = async () => {
         [execution] = await call("GET", `${policy}/executions`);
-      } while (execution?.status === "Running");
+        return execution?.status !== "Running";
+      };
+      await waitFor(work, hasEnded, polling);
     });
     const seconds = (performance.now() - startMs) / 1000;
     if (execution?.total !== artifacts || execution.deleted_artifacts !== deleted) {

@@ -1,10 +1,8 @@
 // Measures the server's cost of a 286 MB image push by skopeo.
 
-import { execFile } from "node:child_process";
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { performance } from "node:perf_hooks";
-import { promisify } from "node:util";
 import {
   buildImage,
   content,
@@ -13,11 +11,9 @@ import {
   type TestImage,
   writeLayout,
 } from "@sampan/oci/testing";
-import { hasProgram } from "../harness/process.ts";
+import { isInstalled, run } from "#clients/command";
 import { accessTo } from "./tokens.ts";
 import type { Work } from "./works.ts";
-
-const run = promisify(execFile);
 
 const layersCount = 3;
 const layerBytes = 95_333_333;
@@ -25,7 +21,7 @@ const layerBytes = 95_333_333;
 const gzipTimeAt = 4;
 
 export function skopeoMissing(): string | null {
-  return hasProgram("skopeo") ? null : "skopeo is missing: apt-get install skopeo";
+  return isInstalled("skopeo") ? null : "skopeo is missing: apt-get install skopeo";
 }
 
 /** The layers are incompressible and differ in each push, so that no server already has them. */

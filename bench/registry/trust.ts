@@ -5,7 +5,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { run } from "#clients/command";
-import { eventually } from "#clients/trust/wait";
+import { eventually } from "#clients/wait";
 import { createSampan, sampanProgram } from "../contenders/sampan.ts";
 import type { Running } from "../harness/process.ts";
 import { type BenchOptions, BenchRefusal, type Row, row } from "../harness/result.ts";
@@ -65,7 +65,7 @@ async function prepare(server: Running, directory: string): Promise<void> {
   const sampan = (...args: string[]) =>
     run(process.execPath, [sampanProgram, ...args], { environment, directory });
   const waitForStatus = (expected: number) =>
-    eventually(async () => {
+    eventually(`status ${expected}`, async () => {
       const response = await fetch(manifestUrl(server, "gated"), { headers });
       const body = await response.text();
       if (response.status !== expected) throw new Error(`expected ${expected}, but got ${body}`);

@@ -4,9 +4,9 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { setTimeout } from "node:timers/promises";
 import type { ApiRestoreJob, ApiRetentionExecution } from "@sampan/registry/schema";
 import { prepareReleasedNodes, releasedProgram } from "#clients/swarm/released";
+import { waitFor } from "#clients/wait";
 import { createSampan, sampanProgram } from "../contenders/sampan.ts";
 import { type Running, untilQuiet } from "../harness/process.ts";
 import { type BenchOptions, BenchRefusal, type Row, row } from "../harness/result.ts";
@@ -24,7 +24,7 @@ import { compareWriteCost } from "./write-cost.ts";
 const release = "0.2.0";
 const secondsTarget = 60;
 const megabytesTarget = 300;
-const pollMs = 100;
+const polling = { timeoutMs: 3_600_000, pollMs: 100 };
 const quietMs = 500;
 
 export async function benchUndo(options: BenchOptions): Promise<Row[]> {
@@ -101,25 +101,26 @@ async function wipe(client: Client): Promise<number> {
   const rule = ruleOf("always", 0, { decoration: "matches", pattern: "release-*" });
   await callApi(client, "PUT", policy, { rules: [rule] });
   await callApi(client, "POST", `${policy}/executions`, { dry_run: false });
-  for (;;) {
-    await setTimeout(pollMs);
+  const endedId = async () => {
     const [{ id, status }]: [ApiRetentionExecution] = await callApi(
       client,
       "GET",
       `${policy}/executions`,
     );
-    if (status !== "Running") return id;
-  }
+    return status !== "Running" && id;
+  };
+  return await waitFor("the retention run", endedId, polling);
 }
 
 async function restore(client: Client, execution: number): Promise<void> {
   const request = { retention_execution: execution };
   await callApi(client, "POST", "restores/plan", request);
-  let job: ApiRestoreJob = await callApi(client, "POST", "restores", request);
-  while (job.status === "Pending" || job.status === "Running") {
-    await setTimeout(pollMs);
-    job = await callApi(client, "GET", `restores/${job.id}`);
-  }
+  const { id }: ApiRestoreJob = await callApi(client, "POST", "restores", request);
+  const read = (): Promise<ApiRestoreJob> => callApi(client, "GET", `restores/${id}`);
+  const job = await waitFor("the restore", read, {
+    ...polling,
+    until: ({ status }) => status !== "Pending" && status !== "Running",
+  });
   if (job.status !== "Success") throw new Error(`the restore failed: ${JSON.stringify(job)}`);
 }
 

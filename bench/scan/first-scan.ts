@@ -3,10 +3,8 @@
 // Both scanners start with their advisories on disk and nothing in memory, and read the image from
 // the same registry. Trivy's figures are those of its own process, without the registry's work.
 
-import { spawn } from "node:child_process";
-import { once } from "node:events";
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { text } from "node:stream/consumers";
 import { gunzipSync, gzipSync } from "node:zlib";
 import { buildImage, content, type TestImage } from "@sampan/oci/testing";
 import { debianLayer, npmLayer } from "@sampan/scanner/testing";
@@ -16,7 +14,7 @@ import {
   trivyProgram,
   writeTrivyDatabase,
 } from "#clients/scan/trivy";
-import { childrenCpuSeconds, readMemory, untilQuiet } from "../harness/process.ts";
+import { childrenCpuSeconds, measureCommand, untilQuiet } from "../harness/process.ts";
 import { type BenchOptions, type Row, row } from "../harness/result.ts";
 import { type Cost, costOf, pushImage, scanImage, withRegistry } from "./registry.ts";
 import { costRow, memoryTarget, target } from "./rows.ts";
@@ -84,22 +82,15 @@ export async function benchFirstScan(
 
 async function runTrivy(cache: string, reference: string): Promise<Scanned> {
   const cpuBefore = childrenCpuSeconds();
-  const startMs = performance.now();
+  const output = join(cache, "report.json");
   const args = [...trivyArguments(cache), "--image-src=remote", "--insecure", reference];
-  const child = spawn(trivyProgram(), args, { stdio: ["ignore", "pipe", "inherit"] });
-  let megabytes = 0;
-  const sampling = setInterval(() => {
-    // A process that is exiting has no memory figures.
-    if (child.exitCode === null && child.signalCode === null && child.pid !== undefined) {
-      megabytes = readMemory(child.pid).recent || megabytes;
-    }
-  }, 20);
-  const [output, [status]] = await Promise.all([text(child.stdout), once(child, "close")]).finally(
-    () => clearInterval(sampling),
+  const { seconds, megabytes } = await measureCommand(trivyProgram(), [
+    ...args,
+    `--output=${output}`,
+  ]);
+  const report: { Results: { Vulnerabilities?: unknown[] }[] } = JSON.parse(
+    readFileSync(output, "utf8"),
   );
-  if (status !== 0) throw new Error(`trivy exited with status ${status}`);
-  const seconds = (performance.now() - startMs) / 1000;
-  const report: { Results: { Vulnerabilities?: unknown[] }[] } = JSON.parse(output);
   const findings = report.Results.flatMap((result) => result.Vulnerabilities ?? []).length;
   return [{ seconds, cpuSeconds: childrenCpuSeconds() - cpuBefore, megabytes }, findings];
 }

@@ -1,16 +1,15 @@
 // A registry with a local advisory feed, and the requests that the scan benchmarks send to it.
 
-import { setTimeout as sleep } from "node:timers/promises";
 import type { Content, TestImage } from "@sampan/oci/testing";
 import type { ApiScanSummary } from "@sampan/registry/schema";
+import { waitFor } from "#clients/wait";
 import { createSampan } from "../contenders/sampan.ts";
 import type { Running } from "../harness/process.ts";
 import { type Client, createClient } from "../registry/requests.ts";
 
 export const connections = 16;
 /** Each poll costs the server CPU time, which counts against it. */
-const pollMs = 250;
-const waitMsMax = 30 * 60_000;
+export const polling = { timeoutMs: 30 * 60_000, pollMs: 250 };
 
 export interface ScanRegistry {
   readonly server: Running;
@@ -56,14 +55,15 @@ export async function pushImage(
 export async function scanImage(client: Client, name: string, image: TestImage): Promise<number> {
   const path = `/projects/library/repositories/${name}/artifacts/${image.manifest.digest}`;
   await post(client, `${path}/scan`, {});
-  const scan = await waitFor(`the scan of ${name}`, async () => {
+  const readScan = async () => {
     const artifact = await get<{ scan_overview?: Record<string, ApiScanSummary> }>(
       client,
       `${path}?with_scan_overview=true`,
     );
     const [overview] = Object.values(artifact.scan_overview ?? {});
     return overview?.complete_percent === 100 ? overview : null;
-  });
+  };
+  const scan = await waitFor(`the scan of ${name}`, readScan, polling);
   if (scan.scan_status !== "Success" || !scan.coverage?.covered || scan.summary === undefined) {
     throw new Error(`the scan of ${name} failed: ${JSON.stringify(scan)}`);
   }
@@ -79,20 +79,6 @@ export async function post(client: Client, path: string, body: unknown): Promise
     headers: { "Content-Type": "application/json" },
     body: Buffer.from(JSON.stringify(body)),
   });
-}
-
-/** Polls until `check` returns something other than null. */
-export async function waitFor<T>(
-  what: string,
-  check: () => Promise<T | null>,
-  everyMs = pollMs,
-): Promise<T> {
-  for (const endMs = performance.now() + waitMsMax; performance.now() < endMs; ) {
-    await sleep(everyMs);
-    const result = await check();
-    if (result !== null) return result;
-  }
-  throw new Error(`${what} did not finish in ${waitMsMax / 60_000} minutes`);
 }
 
 export interface Cost {

@@ -10,6 +10,7 @@ import { buildImage, type TestLayer } from "@sampan/oci/testing";
 import type { ApiScanAllStats, ApiSecuritySummary } from "@sampan/registry/schema";
 import { npmLayer } from "@sampan/scanner/testing";
 import { advisoryFolder } from "#clients/scan/trivy";
+import { waitFor } from "#clients/wait";
 import { untilQuiet } from "../harness/process.ts";
 import type { Row } from "../harness/result.ts";
 import { type Client, eachAtOnce } from "../registry/requests.ts";
@@ -19,9 +20,9 @@ import {
   connections,
   costOf,
   get,
+  polling,
   post,
   pushImage,
-  waitFor,
   withRegistry,
 } from "./registry.ts";
 import { costRow, memoryTarget, target } from "./rows.ts";
@@ -58,7 +59,10 @@ export function benchRematch(directory: string, base: TestLayer, rounds: number)
       publishAdvisory(join(feed, "Debian"), `DEBIAN-CVE-2099-${1000 + round}`);
       const [cost] = await costOf(server, async () => {
         await post(client, "/system/advisories/update", {});
-        await waitFor("the re-match", async () => (await findings()) === expected || null, pollMs);
+        await waitFor("the re-match", async () => (await findings()) === expected, {
+          ...polling,
+          pollMs,
+        });
       });
       costs.push(cost);
       console.error(`new advisory: round ${round} of ${rounds}`);
@@ -96,7 +100,7 @@ async function scanAllImages(client: Client): Promise<void> {
     const stats = await get<ApiScanAllStats>(client, "/scans/all/metrics");
     return stats.ongoing ? null : stats;
   };
-  const stats = await waitFor("the scan of all images", check, 2_000);
+  const stats = await waitFor("the scan of all images", check, { ...polling, pollMs: 2_000 });
   if (stats.metrics?.["Success"] !== imageCount) {
     throw new Error(`not every image was scanned: ${JSON.stringify(stats)}`);
   }

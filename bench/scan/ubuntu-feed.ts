@@ -10,16 +10,17 @@ import { pipeline } from "node:stream";
 import { buildImage } from "@sampan/oci/testing";
 import type { ApiAdvisoryStatus } from "@sampan/registry/schema";
 import { dpkgStatus, filesLayer, osRelease } from "@sampan/scanner/testing";
+import { waitFor } from "#clients/wait";
 import { BenchRefusal, type Row } from "../harness/result.ts";
 import type { Client } from "../registry/requests.ts";
 import {
   type Cost,
   costOf,
   get,
+  polling,
   post,
   pushImage,
   scanImage,
-  waitFor,
   withRegistry,
 } from "./registry.ts";
 import { costRow, memoryTarget, target } from "./rows.ts";
@@ -96,10 +97,11 @@ export async function benchUbuntuFeed(directory: string, rounds: number): Promis
 /** Updates the feed, checks that it has every record, and returns the time of the newest. */
 async function update(client: Client, count: number): Promise<string> {
   await post(client, "/system/advisories/update", { ecosystems: ["Ubuntu"] });
-  const status = await waitFor("the update", async () => {
+  const readStatus = async () => {
     const [ubuntu] = (await get<ApiAdvisoryStatus>(client, "/system/advisories")).ecosystems;
     return ubuntu === undefined || ["queued", "updating"].includes(ubuntu.state) ? null : ubuntu;
-  });
+  };
+  const status = await waitFor("the update", readStatus, polling);
   if (status.state !== "ok" || status.advisories !== count || status.skipped > 0) {
     throw new Error(`the update failed: ${JSON.stringify(status)}`);
   }

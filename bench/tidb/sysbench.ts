@@ -1,7 +1,6 @@
 // Runs sysbench's OLTP scripts against a TiDB on this machine, and reads their reports.
 
-import { execFile } from "node:child_process";
-import { promisify } from "node:util";
+import { launch } from "#clients/command";
 
 export interface Table {
   readonly sqlPort: number;
@@ -53,10 +52,5 @@ async function sysbench(
 ): Promise<string> {
   const server = ["--mysql-host=127.0.0.1", `--mysql-port=${sqlPort}`, "--mysql-user=root"];
   const table = [`--mysql-db=${database}`, `--table-size=${rows}`];
-  try {
-    return (await promisify(execFile)("sysbench", [...server, ...table, ...args])).stdout;
-  } catch (cause) {
-    // sysbench prints its errors on standard output.
-    throw new Error(`sysbench failed: ${(cause as { stdout?: string }).stdout}`, { cause });
-  }
+  return await launch("sysbench", [...server, ...table, ...args]).succeeded();
 }

@@ -4,11 +4,12 @@
 import { existsSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { isInstalled } from "#clients/command";
 import { tidbProgram } from "#clients/tidb/servers";
 import { connect, type Session } from "#clients/tidb/sql";
 import { createSampanKv } from "../contenders/sampan-kv.ts";
 import { startTidb, type Tidb } from "../contenders/tidb.ts";
-import { childrenCpuSeconds, hasProgram, type Running } from "../harness/process.ts";
+import { childrenCpuSeconds, type Running } from "../harness/process.ts";
 import { type BenchOptions, BenchRefusal, type Better, type Row, row } from "../harness/result.ts";
 import { type Load, prepare, run, type Table } from "./sysbench.ts";
 
@@ -49,7 +50,7 @@ interface Workload {
 export async function benchTidb({ peers, rounds, only, tableRows }: BenchOptions): Promise<Row[]> {
   if (peers.some((peer) => peer !== "unistore"))
     throw new BenchRefusal("tidb's only peer is unistore");
-  if (!hasProgram("sysbench"))
+  if (!isInstalled("sysbench"))
     throw new BenchRefusal("sysbench is missing: apt-get install sysbench");
   if (!existsSync(tidbProgram())) {
     throw new BenchRefusal(

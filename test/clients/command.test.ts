@@ -40,6 +40,15 @@ test("a timeout sends SIGKILL, and stop sends SIGTERM", async () => {
   equal((await child.ended).signal, "SIGTERM");
 });
 
+test("a server that does not become ready is stopped", async () => {
+  const child = launch("sleep", ["600"]);
+  await rejects(
+    child.ready(() => false, { timeoutMs: 0 }),
+    /waiting for sleep 600 to be ready/,
+  );
+  equal(child.isRunning(), false);
+});
+
 test("nextMessage returns a message, and throws once the program has ended", async () => {
   const child = launch(process.execPath, ["-e", "process.send(7)"], { ipc: true });
   equal(await child.nextMessage(), 7);

@@ -54,6 +54,8 @@ export interface Child {
   succeeded(): Promise<string>;
   /** Like `waitFor`, but also throws if the process ends first. Errors show the end of the output. */
   waitFor<T>(what: string, probe: Probe<T>, options?: WaitOptions<T>): Promise<T>;
+  /** Waits until the probe succeeds. If it never does, stops the process and throws. */
+  ready(probe: Probe<unknown>, options?: WaitOptions): Promise<void>;
   /** Resolves to the next message on the channel. Throws if the process ends first. */
   nextMessage<T>(): Promise<T>;
   /** Sends a signal, by default SIGKILL. Resolves when the process has exited. */
@@ -116,32 +118,43 @@ export function launch(
       : cause.message;
     throw new Error(`${problem}\n${output().slice(-shownCharsMax)}`.trim(), { cause });
   };
+  const waitWhileRunning: Child["waitFor"] = (what, probe, waiting) =>
+    waitFor(what, probe, { ...waiting, signal: gone.signal }).catch((cause) =>
+      failWait(what, cause),
+    );
   const kill = async (signal: NodeJS.Signals = "SIGKILL") => {
     if (child.pid === undefined || !isRunning()) return;
     child.kill(signal);
     await once(child, "exit");
+  };
+  const stop = async () => {
+    const late = setTimeout(() => child.kill("SIGKILL"), stopGraceMs);
+    await kill("SIGTERM");
+    clearTimeout(late);
   };
   return {
     process: child,
     ended,
     isRunning,
     output,
-    succeeded: async () => stdoutOf(name, await ended),
-    waitFor: (what, probe, waiting) =>
-      waitFor(what, probe, { ...waiting, signal: gone.signal }).catch((cause) =>
-        failWait(what, cause),
-      ),
+    succeeded: async () => {
+      if ((await ended).code === 0) return stdout();
+      throw new Error(`${name} ${await ending}: ${output().trim().slice(-shownCharsMax)}`);
+    },
+    waitFor: waitWhileRunning,
+    ready: async (probe, waiting) => {
+      await waitWhileRunning(`${name} to be ready`, probe, waiting).catch(async (error) => {
+        await stop();
+        throw error;
+      });
+    },
     nextMessage: () =>
       once(child, "message", { signal: gone.signal }).then(
         ([message]) => message,
         (cause) => failWait("a message", cause),
       ),
     kill,
-    stop: async () => {
-      const late = setTimeout(() => child.kill("SIGKILL"), stopGraceMs);
-      await kill("SIGTERM");
-      clearTimeout(late);
-    },
+    stop,
   };
 }
 

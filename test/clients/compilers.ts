@@ -1,11 +1,10 @@
 // Builds Go, Rust and Java programs. Each toolchain fetches the dependencies that the lock file or
 // project file pins.
 
-import { spawn } from "node:child_process";
 import { copyFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import type { BuiltNeed } from "./client.ts";
-import { interruptions } from "./command.ts";
+import { launch } from "./command.ts";
 
 export interface Compiler {
   /** Names or paths of the compiler. The first that is installed is used. */
@@ -97,28 +96,13 @@ async function compile(
   args: readonly string[],
   { directory, environment, packageLine, progress }: Compilation,
 ): Promise<void> {
-  const child = spawn(program, args, {
-    cwd: directory,
-    env: { ...process.env, ...environment },
-    stdio: ["ignore", "pipe", "pipe"],
-    timeout: buildTimeoutMs,
-  });
-  let said = "";
-  let packages = 0;
-  for (const output of [child.stdout, child.stderr]) {
-    output.setEncoding("utf8").on("data", (text: string) => {
-      packages += text.split("\n").filter((line) => packageLine.test(line)).length;
-      said = `${said}${text}`.slice(-2_000);
-    });
-  }
-  const timer = setInterval(() => progress(packages), progressMs);
-  const interrupt = () => void child.kill("SIGTERM");
-  for (const signal of interruptions) process.on(signal, interrupt);
-  const code = await new Promise<number | null>((resolve, reject) =>
-    child.on("error", reject).on("close", resolve),
-  ).finally(() => {
-    clearInterval(timer);
-    for (const signal of interruptions) process.off(signal, interrupt);
-  });
-  if (code !== 0) throw new Error(`${program} ${args[0]} exited with ${code}: ${said.trim()}`);
+  const options = { directory, environment, timeoutMs: buildTimeoutMs };
+  const child = launch(program, args, { ...options, onInterrupt: "SIGTERM" });
+  const built = () =>
+    child
+      .output()
+      .split("\n")
+      .filter((line) => packageLine.test(line));
+  const timer = setInterval(() => progress(built().length), progressMs);
+  await child.succeeded().finally(() => clearInterval(timer));
 }

@@ -3,12 +3,11 @@
 // in /etc/hosts, a non-loopback address (docker trusts loopback), ports 443 and 8080, and CA
 // certificates in the clients' standard locations.
 
-import { spawn } from "node:child_process";
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { Need } from "./client.ts";
-import { interruptions, isInstalled } from "./command.ts";
+import { isInstalled, launch } from "./command.ts";
 
 export const machineNeeds: readonly Need[] = [
   { command: "unshare", packages: ["util-linux"] },
@@ -52,16 +51,16 @@ export async function runOnOwnMachine(): Promise<number> {
   const folder = await mkdtemp(join(tmpdir(), "sampan-clients-machine-"));
   const again = [process.execPath, ...process.execArgv, ...process.argv.slice(1)];
   const namespaces = ["--mount", "--net", "--propagation", "private"];
-  const child = spawn("unshare", [...namespaces, "sh", "-c", setUp, "sh", folder, ...again], {
+  const child = launch("unshare", [...namespaces, "sh", "-c", setUp, "sh", folder, ...again], {
     // No proxy is reachable from the new network.
-    env: { ...process.env, NO_PROXY: "*", no_proxy: "*", [marker]: "1" },
-    stdio: "inherit",
+    environment: { NO_PROXY: "*", no_proxy: "*", [marker]: "1" },
+    stdin: "inherit",
+    stdout: "inherit",
+    stderr: "inherit",
+    onInterrupt: "forward",
   });
-  for (const signal of interruptions) process.on(signal, () => void child.kill(signal));
   try {
-    return await new Promise((resolve, reject) =>
-      child.on("error", reject).on("exit", (code) => resolve(code ?? 1)),
-    );
+    return (await child.ended).code ?? 1;
   } finally {
     await rm(folder, { recursive: true, force: true });
   }

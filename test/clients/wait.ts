@@ -19,7 +19,7 @@ export interface WaitOptions<T = unknown> {
 }
 
 /** Only there to end a wait that hangs, so it is generous enough for a busy machine. */
-const timeoutMsDefault = 120_000;
+const timeoutMsDefault = 180_000;
 const pollMsFirst = 5;
 const pollMsDefault = 50;
 const shownCharsMax = 4_000;

@@ -1,10 +1,10 @@
 // `npm run crash`: runs kill -9 and power-loss rounds against real servers. On a failure it prints
 // the replay command and exits with 1.
 
-import { spawnSync } from "node:child_process";
 import { existsSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
 import { unreachable } from "@sampan/env";
+import { tryRunSync } from "../clients/command.ts";
 import { isOwnMachine, runOnOwnMachine } from "../clients/own-machine.ts";
 import { runBackupSeries } from "./backup/series.ts";
 import { type PlainCommand, type PlainOptions, parseCommandLine, usage } from "./command-line.ts";
@@ -342,11 +342,11 @@ interface Measured {
 }
 
 function writeJson(file: string, { name, line, rounds, reports, passed }: Measured): void {
-  const git = spawnSync("git", ["rev-parse", "HEAD"], { encoding: "utf8" });
+  const git = tryRunSync("git", ["rev-parse", "HEAD"]);
   const document = {
     name: `crash ${name}`,
     command: line,
-    commit: git.status === 0 ? git.stdout.trim() : null,
+    commit: git.code === 0 ? git.stdout.trim() : null,
     node: process.versions.node,
     rounds,
     passed,

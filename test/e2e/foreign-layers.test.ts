@@ -9,7 +9,6 @@ import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import test, { type TestContext } from "node:test";
-import { setTimeout } from "node:timers/promises";
 import type { Clock } from "@sampan/env";
 import { createNodeEnv } from "@sampan/env/node";
 import { openEmbeddedStore } from "@sampan/kv/embedded";
@@ -33,13 +32,13 @@ import { createHttpServer, createRegistry, initialise } from "@sampan/registry";
 import { createMemoryBlobs } from "@sampan/registry/blobs/memory";
 import { run } from "../clients/command.ts";
 import { missingNeeds } from "../clients/install.ts";
+import { waitFor } from "../clients/wait.ts";
 
 const repository = "library/app";
 const foreignType = "application/vnd.oci.image.layer.nondistributable.v1.tar+gzip";
 /** Above 30 s, so that the collection job does not wait for the grace period in real time. */
 const graceMs = 60_000;
 const collectionsMax = 10;
-const pollMs = 50;
 
 const isMissing = missingNeeds([{ command: "skopeo", packages: ["skopeo"] }]).length > 0;
 const skip = isMissing && "skopeo is not installed";
@@ -206,10 +205,9 @@ async function collect(api: string): Promise<void> {
   });
   assert.equal(started.status, 201);
   const id = started.headers.get("location")?.split("/").at(-1);
-  for (;;) {
+  await waitFor("garbage collection", async () => {
     const job = (await (await fetch(`${api}/${id}`)).json()) as { job_status: string };
-    if (job.job_status === "Success") return;
-    assert.match(job.job_status, /^(Pending|Running)$/);
-    await setTimeout(pollMs);
-  }
+    assert.match(job.job_status, /^(Pending|Running|Success)$/);
+    return job.job_status === "Success";
+  });
 }

@@ -1,9 +1,7 @@
 // A store whose disk is full accepts deletes, frees their space and accepts writes again.
 
 import assert from "node:assert/strict";
-import { spawn, spawnSync } from "node:child_process";
 import { randomBytes } from "node:crypto";
-import { once } from "node:events";
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -12,7 +10,9 @@ import { errorCode } from "@sampan/env";
 import { createNodeEnv } from "@sampan/env/node";
 import { freePort } from "@sampan/env/testing/ports";
 import { createGrpcTransport, openClient } from "@sampan/kv/client";
+import { launch, tryRunSync } from "../clients/command.ts";
 import { root } from "../clients/root.ts";
+import { waitFor } from "../clients/wait.ts";
 
 const env = createNodeEnv({ service: "test", log: { level: "error", format: "json" } });
 const program = join(root, "packages/cli/bin/sampan.cjs");
@@ -23,7 +23,7 @@ function onSmallDisk(directory: string, command: readonly string[]): string[] {
   return ["--map-root-user", "--mount", "sh", "-c", script, directory, ...command];
 }
 
-const canMount = spawnSync("unshare", onSmallDisk(tmpdir(), ["true"])).status === 0;
+const canMount = tryRunSync("unshare", onSmallDisk(tmpdir(), ["true"])).code === 0;
 const options = { skip: !canMount && "cannot mount a tmpfs in a namespace", timeout: 300_000 };
 
 test(
@@ -42,13 +42,9 @@ test(
       join(directory, "kv"),
       ...ports,
     ];
-    const node = spawn("unshare", onSmallDisk(directory, command), {
-      stdio: ["ignore", "ignore", "inherit"],
-    });
-    const exited = once(node, "exit");
+    const node = launch("unshare", onSmallDisk(directory, command), { stderr: "inherit" });
     context.after(async () => {
-      node.kill("SIGKILL");
-      await exited;
+      await node.kill();
       await rm(directory, { recursive: true });
     });
     const transport = createGrpcTransport();
@@ -76,7 +72,11 @@ test(
 
     await client.raw.batchDelete(keys.filter((_, at) => at % 2 === 1));
     while (keys.length < filled + 40 * 16) {
-      if (!(await write())) await env.clock.sleep(200, context.signal);
+      await waitFor("free space", write, {
+        timeoutMs: options.timeout,
+        pollMs: 200,
+        signal: context.signal,
+      });
     }
     assert.equal((await client.raw.get("k1000000"))?.length, 65_536);
     assert.equal(await client.raw.get("k1000001"), null);

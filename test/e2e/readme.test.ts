@@ -4,18 +4,18 @@
 // stands in for docker.io. A line that several pages have runs once.
 
 import { equal, fail, match, ok } from "node:assert/strict";
-import { execFile, spawnSync } from "node:child_process";
 import { mkdtemp, readFile, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { promisify } from "node:util";
 import { freeAddress } from "@sampan/env/testing/ports";
 import type { RepositoryName, Tag } from "@sampan/oci/model";
 import { bytesSource } from "@sampan/oci/remote";
 import { randomImage, seededRandom } from "@sampan/oci/testing";
 import { main, type Terminal } from "sampan";
+import { isInstalled, run as runProgram } from "../clients/command.ts";
 import { root } from "../clients/root.ts";
+import { waitFor } from "../clients/wait.ts";
 import { createRecordingTerminal } from "../compatibility/terminal.ts";
 import { type RegistryWorld, startRegistryWorld } from "./registry-world.ts";
 
@@ -144,13 +144,13 @@ test("the commands of the get-started pages and the README work as written", asy
     const [program = "", ...args] = local.split(/ +/);
     if (program === "sampan") {
       // An agent connects to its supernode just after it reports that it is running.
-      do outputs.set(line, await runSampan(line, args));
-      while (line === "sampan swarm nodes" && !outputOf(line).includes("127.0.0.1:"));
+      const until = () => line !== "sampan swarm nodes" || outputOf(line).includes("127.0.0.1:");
+      await waitFor(line, async () => outputs.set(line, await runSampan(line, args)), { until });
     } else if (program === "skopeo") {
-      const skip = spawnSync("skopeo", ["--version"]).status !== 0 && "skopeo is not installed";
+      const skip = !isInstalled("skopeo") && "skopeo is not installed";
       await context.test(line, { skip }, async () => {
-        const env = { ...user, PATH: process.env["PATH"] };
-        const { stdout } = await promisify(execFile)(program, args, { env });
+        const environment = { ...user, PATH: process.env["PATH"] ?? "" };
+        const stdout = await runProgram(program, args, { environment, inheritEnvironment: false });
         equal(JSON.parse(stdout).Digest, image.manifest.digest);
       });
     } else {

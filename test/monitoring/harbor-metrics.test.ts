@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { formatAddress } from "@sampan/server/config";
-import { eventually } from "../clients/trust/wait.ts";
+import { eventually } from "../clients/wait.ts";
 import { createQuietEnv, createSandbox, registryRole } from "../compatibility/sandbox.ts";
 
 test("requests are counted under Harbor's names for their operations", async (context) => {
@@ -15,7 +15,7 @@ test("requests are counted under Harbor's names for their operations", async (co
     ["/v2/library/blobs/manifests/v1", 404, "v2_manifest"],
   ]) {
     await (await fetch(`http://${formatAddress(listen)}${path}`)).text();
-    await eventually(async () => {
+    await eventually("the metrics", async () => {
       const page = await env.renderMetrics();
       const labels = `method="GET",operation="${operation}"`;
       assert.ok(page.includes(`harbor_core_http_request_total{${labels},code="${code}"} 1`), page);

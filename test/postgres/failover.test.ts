@@ -3,7 +3,8 @@
 import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { test } from "node:test";
 import { startPostgres, startRelay } from "@sampan/kv/postgres/testing";
-import { adminPassword, newFolder, sampan, spawnRegistry, until } from "./registry-process.ts";
+import { waitFor } from "../clients/wait.ts";
+import { adminPassword, newFolder, sampan, spawnRegistry } from "./registry-process.ts";
 
 const skip = process.env["SAMPAN_TEST_POSTGRES"] !== "1" && "npm run postgres runs this";
 
@@ -42,7 +43,7 @@ test("a registry restarts after a failover that lost its last start", { skip }, 
   await second.stop();
 
   const third = await start();
-  await until("the warning", () => third.log().includes("read-only standby"));
+  await waitFor("the warning", () => third.log().includes("read-only standby"));
   await standby.query("SELECT pg_promote()");
   await third.ready();
   await third.addProject("new");

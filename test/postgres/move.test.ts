@@ -9,12 +9,12 @@ import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
-import { setTimeout as sleep } from "node:timers/promises";
 import { freeAddress } from "@sampan/env/testing/ports";
 import { startPostgres } from "@sampan/kv/postgres/testing";
 import { contentsOf, randomImage, seededRandom, type TestImage } from "@sampan/oci/testing";
 import { expectRefusal, run } from "../clients/command.ts";
 import { root } from "../clients/root.ts";
+import { waitFor } from "../clients/wait.ts";
 import { type Server, startProgram } from "../crash/registry/server.ts";
 import { findWeed, startSeaweedFs } from "../s3/seaweedfs.ts";
 
@@ -201,11 +201,9 @@ async function findEverything(server: Server, holdings: Holdings): Promise<void>
 
 /** Waits until the log ends with the last change, which was to the configuration. */
 async function auditLog(server: Server): Promise<unknown[]> {
-  for (;;) {
-    const entries = await readAudit(server);
-    if (entries.at(-1)?.resource_type === "configuration") return entries;
-    await sleep(50);
-  }
+  return await waitFor("the audit log", () => readAudit(server), {
+    until: (entries) => entries.at(-1)?.resource_type === "configuration",
+  });
 }
 
 /** Oldest first. */

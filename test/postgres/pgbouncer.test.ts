@@ -1,7 +1,7 @@
 // The store and a registry behind a real PgBouncer in transaction mode.
 
 import { deepEqual, equal } from "node:assert/strict";
-import { readFileSync, writeFileSync } from "node:fs";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { createNodeEnv } from "@sampan/env/node";
@@ -9,7 +9,7 @@ import { freePort } from "@sampan/env/testing/ports";
 import { openPostgresStore } from "@sampan/kv/postgres";
 import { startPostgres } from "@sampan/kv/postgres/testing";
 import { isInstalled, startDaemon } from "../clients/command.ts";
-import { newFolder, spawnRegistry, until } from "./registry-process.ts";
+import { newFolder, spawnRegistry } from "./registry-process.ts";
 
 const skip =
   process.env["SAMPAN_TEST_POSTGRES"] === "1"
@@ -42,11 +42,7 @@ async function startPooledDatabase(t: TestContext): Promise<string> {
   const user = process.getuid?.() === 0 ? ["--user", "nobody"] : [];
   const pooler = startDaemon("pgbouncer", [...user, file], { logFile });
   t.after(() => pooler.stop());
-  await until("PgBouncer", () => {
-    const log = readFileSync(logFile, "utf8");
-    equal(pooler.process.exitCode, null, log);
-    return log.includes("process up");
-  });
+  await pooler.ready(() => pooler.output().includes("process up"));
   return `postgres://sampan@127.0.0.1:${port}/registry`;
 }
 

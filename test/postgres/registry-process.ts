@@ -1,19 +1,17 @@
 // Runs `sampan serve registry` for a test, on free loopback ports.
 
 import { equal } from "node:assert/strict";
-import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, type TestContext } from "node:test";
-import { setTimeout as sleep } from "node:timers/promises";
 import { freeAddress } from "@sampan/env/testing/ports";
 import { startDaemon, tryRun } from "../clients/command.ts";
 import { root } from "../clients/root.ts";
+import { waitFor } from "../clients/wait.ts";
 
 const program = join(root, "packages/cli/bin/sampan.cjs");
 export const adminPassword = "correct-horse";
-const waitMsMax = 120_000;
-const pollMs = 50;
 const temporary = mkdtempSync(join(tmpdir(), "sampan-on-postgres-"));
 after(() => rmSync(temporary, { recursive: true, force: true }));
 
@@ -21,14 +19,6 @@ export type Variables = Readonly<Record<string, string>>;
 
 export function newFolder(): string {
   return mkdtempSync(join(temporary, "folder-"));
-}
-
-export async function until(what: string, check: () => boolean | Promise<boolean>): Promise<void> {
-  const deadlineMs = Date.now() + waitMsMax;
-  while (!(await check())) {
-    if (Date.now() > deadlineMs) throw new Error(`timed out waiting for ${what}`);
-    await sleep(pollMs);
-  }
 }
 
 export function sampan(args: readonly string[], environment: Variables) {
@@ -48,13 +38,13 @@ export async function spawnRegistry(t: TestContext, data: string, variables: Var
   };
   const daemon = startDaemon(process.execPath, [program, ...args], { environment, logFile });
   t.after(() => daemon.stop());
-  const log = () => readFileSync(logFile, "utf8");
-  const hasExited = () => daemon.process.exitCode !== null;
+  const log = daemon.output;
   const probe = (path: string) =>
     fetch(`http://${admin}${path}`).then(
       async (response) => ({ status: response.status, text: await response.text() }),
       () => ({ status: 0, text: "" }),
     );
+  const isReady = async () => (await probe("/readyz")).status === 200;
   const api = (path: string, body?: object) =>
     fetch(`http://${listen}/api/v2.0${path}`, {
       headers: {
@@ -72,14 +62,10 @@ export async function spawnRegistry(t: TestContext, data: string, variables: Var
     probe,
     api,
     stop: () => daemon.stop(),
-    ready: () =>
-      until("the registry", async () => {
-        if (hasExited()) throw new Error(`the registry exited:\n${log()}`);
-        return (await probe("/readyz")).status === 200;
-      }),
+    ready: () => daemon.ready(isReady),
     /** Returns the output of a start that must fail. */
     async refusal(): Promise<string> {
-      await until("the exit", async () => hasExited() || (await probe("/readyz")).status === 200);
+      await waitFor("the exit", () => !daemon.isRunning() || isReady());
       equal(daemon.process.exitCode, 1, log());
       return log();
     },

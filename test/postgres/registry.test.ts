@@ -5,7 +5,8 @@ import { copyFileSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { startPostgres } from "@sampan/kv/postgres/testing";
-import { newFolder, sampan, spawnRegistry, until } from "./registry-process.ts";
+import { waitFor } from "../clients/wait.ts";
+import { newFolder, sampan, spawnRegistry } from "./registry-process.ts";
 
 const skip = process.env["SAMPAN_TEST_POSTGRES"] !== "1" && "npm run postgres runs this";
 const password = "hunter2/@:%#? é";
@@ -19,13 +20,13 @@ test("a registry waits for its database, outlasts a crash of it, and never shows
   await server.stop();
   const data = newFolder();
   const registry = await spawnRegistry(t, data, { SAMPAN_STORE: url, SAMPAN_STORE_WAIT: "5m" });
-  await until("the warning", () => registry.log().includes("waiting for the metadata database"));
+  await waitFor("the warning", () => registry.log().includes("waiting for the metadata database"));
   await server.restart();
   await registry.ready();
   await registry.addProject("before");
 
   await server.kill();
-  await until("not ready", async () => (await registry.probe("/readyz")).status === 503);
+  await waitFor("not ready", async () => (await registry.probe("/readyz")).status === 503);
   equal((await registry.probe("/healthz")).status, 200);
   const refused = await registry.api("/projects", { project_name: "during" });
   equal(refused.status, 503);

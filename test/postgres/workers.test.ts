@@ -11,7 +11,8 @@ import { text } from "node:stream/consumers";
 import { test } from "node:test";
 import { startPostgres } from "@sampan/kv/postgres/testing";
 import { makeKeyPair } from "@sampan/server/http/testing/certificate";
-import { newFolder, sampan, spawnRegistry, until } from "./registry-process.ts";
+import { waitFor } from "../clients/wait.ts";
+import { newFolder, sampan, spawnRegistry } from "./registry-process.ts";
 
 const skip = process.env["SAMPAN_TEST_POSTGRES"] !== "1" && "npm run postgres runs this";
 
@@ -68,7 +69,7 @@ test("two workers act as one registry, until a stop or a crash", { skip }, async
     t.after(() => agent.destroy());
     process.kill(pid, "SIGSTOP");
     try {
-      await until("the pause", () => stateOf(pid) === "T");
+      await waitFor("the pause", () => stateOf(pid) === "T");
       equal((await call(agent, "GET /v2/")).status, 401);
     } finally {
       process.kill(pid, "SIGCONT");
@@ -95,7 +96,7 @@ test("two workers act as one registry, until a stop or a crash", { skip }, async
   equal((await call(toWorker, `GET ${blob}`, token)).body, "abc");
   equal((await call(toWorker, "GET /v2/", `Basic ${btoa("admin:wrong")}`)).status, 401);
   let metrics = "";
-  await until("the metrics of both processes", async () => {
+  await waitFor("the metrics of both processes", async () => {
     metrics = (await registry.probe("/metrics")).text;
     return metrics.includes('process_start_time_seconds{worker="2"}');
   });
@@ -106,11 +107,11 @@ test("two workers act as one registry, until a stop or a crash", { skip }, async
 
   install(second);
   process.kill(registry.pid, "SIGHUP");
-  await until("the reload", () => /"worker":2.*reloaded the TLS/.test(registry.log()));
+  await waitFor("the reload", () => /"worker":2.*reloaded the TLS/.test(registry.log()));
   await connectWithout(registry.pid, second.certificate);
 
   process.kill(worker, "SIGKILL");
-  await until("a new worker", () => workerOf(registry.log()) !== worker);
+  await waitFor("a new worker", () => workerOf(registry.log()) !== worker);
   match(registry.log(), /"reason":"killed by SIGKILL".*a worker ended; replacing it/);
   const replacement = workerOf(registry.log());
   const toReplacement = await connectWithout(registry.pid, second.certificate);
@@ -121,10 +122,10 @@ test("two workers act as one registry, until a stop or a crash", { skip }, async
   push.sent.setHeader("expect", "100-continue").flushHeaders();
   await once(push.sent, "continue");
   process.kill(registry.pid, "SIGTERM");
-  await until("the stop", () => registry.log().includes('"msg":"stopping"'));
+  await waitFor("the stop", () => registry.log().includes('"msg":"stopping"'));
   push.sent.end("abc");
   equal((await push.answer).status, 201);
-  await until("the exit", () => registry.log().includes('"msg":"stopped"'));
+  await waitFor("the exit", () => registry.log().includes('"msg":"stopped"'));
   equal(stateOf(replacement), null);
 
   const restarted = await spawnRegistry(t, data, variables);
@@ -132,7 +133,7 @@ test("two workers act as one registry, until a stop or a crash", { skip }, async
   const orphan = workerOf(restarted.log());
   notEqual(stateOf(orphan), null);
   process.kill(restarted.pid, "SIGKILL");
-  await until("the worker's exit", () => [null, "Z"].includes(stateOf(orphan)));
+  await waitFor("the worker's exit", () => [null, "Z"].includes(stateOf(orphan)));
 });
 
 /** Returns the process ID of the worker that started last. */

@@ -1,17 +1,15 @@
 // Installs and starts SeaweedFS: a real S3 server with one empty bucket, on loopback only.
 
-import { existsSync, readFileSync } from "node:fs";
+import { existsSync } from "node:fs";
 import { mkdir, writeFile } from "node:fs/promises";
 import { homedir } from "node:os";
 import { join } from "node:path";
-import { setTimeout } from "node:timers/promises";
 import { freePort } from "@sampan/env/testing/ports";
 import type { OpenS3Options } from "@sampan/registry/blobs/s3";
 import { isInstalled, run, startDaemon } from "../clients/command.ts";
 
 const version = "4.18";
 const installTimeoutMs = 600_000;
-const startTimeoutMs = 120_000;
 const bucket = "blobs";
 const credentials = { accessKeyId: "sampan-test", secretAccessKey: "sampan-test-secret" };
 
@@ -80,21 +78,14 @@ export async function startSeaweedFs(weed: string, folder: string): Promise<Seaw
     logFile,
   });
   // The data is thrown away, and a graceful shutdown takes more than ten seconds.
-  const stop = async (): Promise<void> => {
-    daemon.process.kill("SIGKILL");
-    await daemon.stop();
-  };
+  const stop = () => daemon.kill();
   const endpoint = `http://127.0.0.1:${ports.get("s3.port")}`;
   const bucketUrl = `http://127.0.0.1:${ports.get("filer.port")}/buckets/${bucket}/`;
-  const deadlineMs = performance.now() + startTimeoutMs;
   // A bucket is a directory of the filer.
-  while (!(await succeeds("GET", `${endpoint}/status`)) || !(await succeeds("POST", bucketUrl))) {
-    if (daemon.process.exitCode !== null || performance.now() > deadlineMs) {
-      await stop();
-      throw new Error(`SeaweedFS did not start:\n${readFileSync(logFile, "utf8").slice(-2_000)}`);
-    }
-    await setTimeout(100);
-  }
+  await daemon.ready(
+    async () =>
+      (await succeeds("GET", `${endpoint}/status`)) && (await succeeds("POST", bucketUrl)),
+  );
   return { place: { bucket, region: "us-east-1", endpoint, pathStyle: true, credentials }, stop };
 }
 

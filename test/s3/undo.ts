@@ -5,17 +5,16 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { setTimeout } from "node:timers/promises";
 import { createNodeEnv } from "@sampan/env/node";
 import { S3Objects, type S3Target } from "@sampan/oci/s3";
 import { seededRandom } from "@sampan/oci/testing";
+import { waitFor } from "../clients/wait.ts";
 import { pullSigned, pushSigned, signedImage } from "../crash/registry/signed-images.ts";
 import { Registry } from "../crash/registry/single-registry.ts";
 
 const place: S3Target = JSON.parse(process.argv[2] ?? "");
 const env = createNodeEnv({ service: "test", log: { level: "error", format: "json" } });
 const prefix = "undo/";
-const pollsMax = 360;
 
 test("garbage collection deletes the objects of a purged image, and keeps those of the bin", async (t) => {
   const directory = await mkdtemp(join(tmpdir(), "sampan-s3-undo-"));
@@ -50,9 +49,10 @@ test("garbage collection deletes the objects of a purged image, and keeps those 
     await registry.send({ method: "DELETE", path: `/v2/${repository}/manifests/${digest}` });
   }
   await registry.api("DELETE", `projects/library/trash?digest=${purged.digest}`);
-  for (let polls = 0; polls < pollsMax && (await objects()).length > ofKept.length; polls += 1) {
-    await setTimeout(500);
-  }
+  await waitFor("garbage collection", objects, {
+    until: (left) => left.length <= ofKept.length,
+    pollMs: 200,
+  });
   deepEqual(await objects(), ofKept);
   await rejects(pullSigned(registry, kept), /: 404/);
 

@@ -2,13 +2,13 @@
 // with right or wrong passwords. The baseline is the same rate of anonymous requests; the loads
 // alternate to cancel out noise. Fails if wrong passwords slow the pulls down.
 
-import { type ChildProcess, fork } from "node:child_process";
+import { ok } from "node:assert/strict";
 import { createHash, randomBytes } from "node:crypto";
 import { mkdtemp, rm } from "node:fs/promises";
 import { Agent, get } from "node:http";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { fileURLToPath } from "node:url";
+import { type Child, launch } from "../clients/command.ts";
 import { type Server, startServer } from "../crash/registry/server.ts";
 import { basic, type Load, password } from "./login-storm.ts";
 
@@ -21,8 +21,7 @@ const loads = ["none", "no password", "right password", "wrong passwords"] as co
 const slowerMax = 5;
 const noiseMs = 250;
 
-/** Returns true if the pulls stayed fast enough. */
-export async function measureLogins(): Promise<boolean> {
+export async function measureLogins(): Promise<void> {
   const folder = await mkdtemp(join(tmpdir(), "sampan-logins-"));
   const server = await startServer({
     data: join(folder, "data"),
@@ -41,14 +40,14 @@ export async function measureLogins(): Promise<boolean> {
         process.stdout.write(`round ${round + 1}, ${load}: ${pulls.length} pulls; ${answers}\n`);
       }
     }
-    return report(times);
+    report(times);
   } finally {
     await server.stop();
     await rm(folder, { recursive: true });
   }
 }
 
-function report(times: ReadonlyMap<string, readonly number[]>): boolean {
+function report(times: ReadonlyMap<string, readonly number[]>): void {
   const at = (load: string, share: number) => {
     const sorted = (times.get(load) ?? []).toSorted((a, b) => a - b);
     return sorted[Math.floor(share * (sorted.length - 1))] ?? Number.POSITIVE_INFINITY;
@@ -59,10 +58,10 @@ function report(times: ReadonlyMap<string, readonly number[]>): boolean {
     process.stdout.write(`${load.padEnd(16)} a pull of 1 MiB: p50 ${median} ms, p95 ${slow} ms\n`);
   }
   const boundMs = Math.max(noiseMs, slowerMax * at("no password", 0.5));
-  const goesOn = at("wrong passwords", 0.5) <= boundMs;
-  if (!goesOn)
-    process.stdout.write(`wrong passwords slowed pulls to over ${boundMs.toFixed(0)} ms`);
-  return goesOn;
+  ok(
+    at("wrong passwords", 0.5) <= boundMs,
+    `wrong passwords slowed pulls to over ${boundMs.toFixed(0)} ms`,
+  );
 }
 
 async function pushBlob({ origin }: Server): Promise<string> {
@@ -105,16 +104,14 @@ function pull(url: string, agent: Agent): Promise<number> {
 }
 
 /** Uses a separate process, so that sending the logins does not delay the pulls. */
-async function startStorm(port: string, load: Load): Promise<ChildProcess> {
-  const extension = import.meta.url.endsWith(".ts") ? "ts" : "js";
-  const script = fileURLToPath(new URL(`./login-storm.${extension}`, import.meta.url));
-  const storm = fork(script, [port, load]);
-  await new Promise((resolve) => storm.once("message", resolve));
+async function startStorm(port: string, load: Load): Promise<Child> {
+  const script = join(import.meta.dirname, "login-storm.js");
+  const storm = launch(process.execPath, [script, port, load], { ipc: true });
+  await storm.nextMessage();
   return storm;
 }
 
-async function endStorm(storm: ChildProcess): Promise<string> {
-  const answers = new Promise<string>((resolve) => storm.once("message", resolve));
-  storm.send("end");
-  return await answers;
+async function endStorm(storm: Child): Promise<string> {
+  storm.process.send("end");
+  return await storm.nextMessage();
 }

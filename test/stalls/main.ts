@@ -1,19 +1,23 @@
 // Measures the built server with 1,000 stalled clients, half in an upload body and half not reading
 // their download: its memory use, and whether it still serves other clients.
 //
-//   node --conditions=source --import tsx test/stalls/main.ts [CLIENTS | logins]
+//   npm run stalls -- [CLIENTS | logins]
 //
 // `logins` measures pulls during a login storm instead (logins.ts).
 
-import { type ChildProcess, spawn } from "node:child_process";
+import { equal } from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { mkdtemp, rm } from "node:fs/promises";
 import { connect, type Socket } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import { freePort } from "@sampan/env/testing/ports";
+import { type Child, launch } from "../clients/command.ts";
+import { returns200 } from "../clients/probes.ts";
 import { root } from "../clients/root.ts";
+import { timed } from "../clients/suite.ts";
 import { measureLogins } from "./logins.ts";
 
 const MiB = 1024 * 1024;
@@ -26,11 +30,11 @@ const addressesCount = 8;
 const repository = "library/stalls";
 
 interface Server {
-  readonly child: ChildProcess;
+  readonly child: Child;
   readonly port: number;
 }
 
-async function main(clientsCount: number): Promise<void> {
+async function measureStalls(clientsCount: number): Promise<void> {
   const directory = await mkdtemp(join(tmpdir(), "sampan-stalls-"));
   const server = await startServer(directory);
   const sockets: Socket[] = [];
@@ -45,7 +49,7 @@ async function main(clientsCount: number): Promise<void> {
     sockets.push(...stalled.map(({ socket }) => socket));
     await sleep(3_000);
     const during = { rss: residentMiB(server), probe: await probe(server) };
-    const pushMs = await timed(() => pushBlob(server, MiB));
+    const pushMs = await durationMs(() => pushBlob(server, MiB));
     const refused = stalled.filter(({ refusedWith }) => refusedWith() === 429).length;
     process.stdout.write(
       [
@@ -62,8 +66,7 @@ async function main(clientsCount: number): Promise<void> {
     );
   } finally {
     for (const socket of sockets) socket.destroy();
-    server.child.kill("SIGTERM");
-    await new Promise((resolve) => server.child.once("exit", resolve));
+    await server.child.kill("SIGTERM");
     await rm(directory, { recursive: true });
   }
 }
@@ -76,14 +79,9 @@ async function startServer(directory: string): Promise<Server> {
   const flags = ["--data", join(directory, "data"), "--auth", "none", "--drain-timeout", "1s"];
   // No proxy is trusted, so each loopback address counts as a separate client.
   const args = [bin, "up", ...flags, ...listen, "--trusted-proxies", "none"];
-  const child = spawn(process.execPath, args, { stdio: ["ignore", "ignore", "inherit"] });
-  const url = `http://127.0.0.1:${port}/readyz`;
-  while (
-    !(await fetch(url)
-      .then(({ ok }) => ok)
-      .catch(() => false))
-  )
-    await sleep(100);
+  const environment = { SAMPAN_ADVISORY_FEED: "off", SAMPAN_SUPERNODE_LISTEN: "off" };
+  const child = launch(process.execPath, args, { environment, stderr: "inherit" });
+  await child.ready(() => returns200(`http://127.0.0.1:${port}/readyz`));
   return { child, port };
 }
 
@@ -141,28 +139,32 @@ async function probe({ port }: Server): Promise<string> {
   const times: number[] = [];
   for (let n = 0; n < probesCount; n += 1) {
     const url = `http://127.0.0.1:${port}/v2/${repository}/blobs/${digest}`;
-    times.push(await timed(() => fetch(url, { method: "HEAD" })));
+    times.push(
+      await durationMs(async () => equal((await fetch(url, { method: "HEAD" })).status, 404)),
+    );
   }
   times.sort((a, b) => a - b);
   const at = (share: number) => (times[Math.floor(share * (probesCount - 1))] ?? 0).toFixed(1);
   return `p50 ${at(0.5)} ms, p99 ${at(0.99)} ms`;
 }
 
-async function timed(work: () => Promise<unknown>): Promise<number> {
+async function durationMs(work: () => Promise<unknown>): Promise<number> {
   const start = performance.now();
   await work();
   return performance.now() - start;
 }
 
 function residentMiB({ child }: Server): number {
-  const status = readFileSync(`/proc/${child.pid}/status`, "utf8");
+  const status = readFileSync(`/proc/${child.process.pid}/status`, "utf8");
   return Number(/^VmRSS:\s+(\d+) kB/m.exec(status)?.[1] ?? 0) / 1024;
 }
 
-function sleep(ms: number): Promise<void> {
-  return new Promise((resolve) => setTimeout(resolve, ms));
-}
-
 const [, , what = "1000"] = process.argv;
-if (what === "logins") process.exitCode = (await measureLogins()) ? 0 : 1;
-else await main(Number(what));
+const passed =
+  what === "logins"
+    ? await timed("pulls stay fast during a login storm", measureLogins)
+    : await timed(`the server works with ${what} stalled clients`, () =>
+        measureStalls(Number(what)),
+      );
+console.log(`${Number(passed)} passed, ${Number(!passed)} failed, 0 skipped`);
+process.exitCode = passed ? 0 : 1;

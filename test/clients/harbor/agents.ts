@@ -8,7 +8,7 @@ import type { Check } from "../client.ts";
 import { run } from "../command.ts";
 import { createProject } from "../replication/fixture.ts";
 import { type AgentNode, end, startAgent, startSupernode } from "../swarm/cluster.ts";
-import { eventually } from "../trust/wait.ts";
+import { eventually } from "../wait.ts";
 import { type Site, uniqueName } from "./servers.ts";
 
 const layerBytes = 8_000_000;
@@ -85,7 +85,8 @@ export async function agentChecks({ harbor, folder, atEnd }: Site): Promise<Chec
       name: "serves the image to visitors once the project is public",
       async run() {
         await harbor.api.send("PUT", `/projects/${project}`, { metadata: { public: "true" } });
-        for (const agent of agents) await eventually(() => pull(agent, "--src-no-creds"));
+        for (const agent of agents)
+          await eventually("an anonymous pull", () => pull(agent, "--src-no-creds"));
       },
     },
   ];

@@ -2,11 +2,11 @@
 
 import { deepEqual, equal, match, ok, rejects } from "node:assert/strict";
 import { writeFile } from "node:fs/promises";
-import { setTimeout } from "node:timers/promises";
 import { buildArtifact, content, randomImage, seededRandom } from "@sampan/oci/testing";
 import { compareContent, copyContent, surveyContent } from "@sampan/state/harbor";
 import type { Check } from "../client.ts";
 import { expectOk } from "../replication/registry-client.ts";
+import { waitFor } from "../wait.ts";
 import {
   artifactDetails,
   connectSides,
@@ -231,13 +231,14 @@ export async function retentionVerdicts(
 ): Promise<string[]> {
   const executions = `/retentions/${id}/executions`;
   const execution = await api.create(executions, { dry_run: true });
-  for (let polls = 0; ; polls += 1) {
+  const readStatus = async () => {
     const listed = await api.read<{ id: number; status: string }[]>(executions);
-    const status = listed.find((each) => each.id === execution)?.status ?? "";
-    if (status.startsWith("Succe")) break;
-    ok(polls < 240, `the dry run is ${status}`);
-    await setTimeout(500);
-  }
+    return listed.find((each) => each.id === execution)?.status;
+  };
+  await waitFor("the dry run", readStatus, {
+    until: (status) => status.startsWith("Succe"),
+    pollMs: 500,
+  });
   const rows: string[] = [];
   for (const task of await api.read<{ id: number }[]>(
     `${executions}/${execution}/tasks?page_size=100`,

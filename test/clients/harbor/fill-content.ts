@@ -18,6 +18,7 @@ import {
 } from "@sampan/oci/testing";
 import { run } from "../command.ts";
 import { expectOk } from "../replication/registry-client.ts";
+import { waitFor } from "../wait.ts";
 import { contentLabel, importedFieldsOf, type ListedArtifact } from "./content-sides.ts";
 import type { Harbor } from "./servers.ts";
 
@@ -217,13 +218,12 @@ export async function untilPullsWritten(
     }
     return true;
   };
-  for (const endMs = Date.now() + pullsWrittenMsMax; Date.now() < endMs; ) {
-    const written = await isWritten();
-    // Harbor writes the time of an index just after that of its child.
-    await setTimeout(1_000);
-    if (written) return;
-  }
-  throw new Error(`Harbor did not write ${references.length} pulls of ${repository}`);
+  await waitFor(`Harbor to write the pulls of ${repository}`, isWritten, {
+    timeoutMs: pullsWrittenMsMax,
+    pollMs: 1_000,
+  });
+  // Harbor writes the time of an index just after that of its child.
+  await setTimeout(1_000);
 }
 
 /** An artifact's age falls with its id, and it was pulled at half that age. */

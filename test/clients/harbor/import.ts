@@ -1,7 +1,6 @@
 // Moves a running Harbor that has every kind of object into Sampan, with the command that users run.
 
 import { deepEqual, equal, match, ok } from "node:assert/strict";
-import { once } from "node:events";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { buildArtifact, buildImage, content, randomImage, seededRandom } from "@sampan/oci/testing";
@@ -10,7 +9,7 @@ import type { ImportReport } from "@sampan/state/harbor";
 import type { Check } from "../client.ts";
 import { expectRefusal, run, startDaemon } from "../command.ts";
 import type { Login } from "../replication/registry-client.ts";
-import { eventually } from "../trust/wait.ts";
+import { eventually } from "../wait.ts";
 import { expectPulls, retentionVerdicts } from "./content.ts";
 import { recordReplies } from "./content-sides.ts";
 import { fillConfiguration } from "./fill-configuration.ts";
@@ -53,7 +52,9 @@ export async function importChecks(site: Site): Promise<Check[]> {
     expectRefusal("skopeo", inspect(login), { says: /unauthorized|denied|invalid username/i });
   // Any project counts, because the turn of a given one can come minutes later.
   const untilCopying = ({ api }: Server) =>
-    eventually(async () => ok((await api.read<unknown[]>("/repositories")).length));
+    eventually("the first repository", async () =>
+      ok((await api.read<unknown[]>("/repositories")).length),
+    );
 
   const checks: Record<string, () => Promise<void>> = {
     async "refuses a login that is not an administrator's"() {
@@ -76,8 +77,8 @@ export async function importChecks(site: Site): Promise<Check[]> {
       const killed = startDaemon(process.execPath, command.args, { ...command, logFile });
       site.atEnd(killed.stop);
       await untilCopying(sampan);
-      ok(killed.process.kill("SIGKILL"));
-      await once(killed.process, "exit");
+      ok(killed.isRunning());
+      await killed.kill();
       const report = await command.report();
       expectComplete(report);
       const { copied, artifacts: total } = report.content;
@@ -129,12 +130,12 @@ export async function importChecks(site: Site): Promise<Check[]> {
     async "has webhooks that get new pushes, and none of the imported ones"() {
       const seen = stub.requests.length;
       await sampan.registry.push(repository, image(), "after");
-      await eventually(async () =>
+      await eventually("the webhook", async () =>
         ok(stub.requests.slice(seen).some((each) => each.authorization === secrets.webhook)),
       );
       const policies = `/projects/${team}/webhook/policies`;
       const [policy] = await sampan.api.read<{ id: number }[]>(`${policies}?q=name=deploy`);
-      await eventually(async () =>
+      await eventually("an execution", async () =>
         equal((await sampan.api.read<unknown[]>(`${policies}/${policy?.id}/executions`)).length, 1),
       );
     },

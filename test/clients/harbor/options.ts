@@ -4,7 +4,7 @@ import { deepEqual, rejects } from "node:assert/strict";
 import type { ApiArtifact, ApiEvent } from "@sampan/registry/schema";
 import type { Check } from "../client.ts";
 import { createProject, pushRelease } from "../replication/fixture.ts";
-import { eventually } from "../trust/wait.ts";
+import { eventually } from "../wait.ts";
 import { signedRelease } from "./replication.ts";
 import { type Server, type Site, startSampan, uniqueName } from "./servers.ts";
 
@@ -44,7 +44,7 @@ async function disable(server: Server): Promise<void> {
   const project = uniqueName("quiet");
   await createProject(project, server);
   await server.api.send("DELETE", `/projects/${project}`);
-  await eventually(async () => {
+  await eventually("the audit entries", async () => {
     const entries = await server.api.read<ApiEvent[]>(`/auditlog-exts?q=resource%3D${project}`);
     deepEqual(
       entries.map(({ operation }) => operation),

@@ -19,7 +19,7 @@ import {
   waitForImage,
 } from "../replication/fixture.ts";
 import type { PolicyOptions } from "../replication/management-client.ts";
-import { eventually } from "../trust/wait.ts";
+import { eventually } from "../wait.ts";
 import { type Server, type Site, startSampan, uniqueName } from "./servers.ts";
 
 interface Link {
@@ -119,7 +119,7 @@ async function followEvents(link: Link): Promise<void> {
   }
   const release = signedRelease();
   await pushRelease(local, repository, release);
-  await eventually(() => expectRelease(remote, repository, release));
+  await eventually("the copy", () => expectRelease(remote, repository, release));
 
   await local.api.send("DELETE", `${artifacts}/extra/tags/extra`);
   await waitForDigest(remote, `${repository}:extra`, null);
@@ -131,7 +131,7 @@ async function followEvents(link: Link): Promise<void> {
   await waitForDigest(remote, `${repository}:v1`, null);
   if (local.name === "Harbor") return;
   // Harbor refuses to delete a child before its index, which must not leave the policy failing.
-  await eventually(async () => {
+  await eventually("the deletion", async () => {
     equal(await remote.registry.resolve(repository, release.index.manifest.digest), null);
     const statuses =
       await local.api.read<{ name: string; pending: number }[]>("/replication/status");
@@ -148,7 +148,7 @@ async function cache({ local, remote, endpoint }: Link): Promise<void> {
     await waitForImage(local, `${project}/${upstream}/app:latest`, image);
   }
   equal(await local.registry.resolve(`${project}/${upstream}/app`, "absent"), null);
-  await eventually(async () => {
+  await eventually("the repository", async () => {
     equal((await local.api.read<unknown[]>(`/projects/${project}/repositories`)).length, 1);
   });
 }

@@ -2,15 +2,14 @@
 
 import { existsSync } from "node:fs";
 import { join } from "node:path";
-import { setTimeout } from "node:timers/promises";
 import { programFolder } from "../built-programs.ts";
 import type { Bench, Check, PreparedNeed } from "../client.ts";
 import { isInstalled, run, startDaemon } from "../command.ts";
-import { ready } from "../registry/registry-under-test.ts";
+import { returns200 } from "../probes.ts";
 import { root } from "../root.ts";
+import { waitFor } from "../wait.ts";
 
 const version = "5.5.1";
-const pollMs = 50;
 
 export const composeNeed: PreparedNeed = {
   command: "docker-compose",
@@ -38,7 +37,7 @@ export function composeChecks(bench: Bench, { environment, push, pull }: Compose
     });
   const up = async () => {
     await compose("up", "--detach", "--no-build");
-    await ready("http://127.0.0.1:8080/readyz", null, () => true);
+    await waitFor("the registry", () => returns200("http://127.0.0.1:8080/readyz"));
   };
   return [
     {
@@ -49,7 +48,7 @@ export function composeChecks(bench: Bench, { environment, push, pull }: Compose
           logFile: join(bench.folder, "podman.log"),
         });
         bench.atEnd(service.stop);
-        while (!existsSync(socket) && service.process.exitCode === null) await setTimeout(pollMs);
+        await service.ready(() => existsSync(socket));
         await up();
         // Without systemd, podman does not schedule health checks.
         await run("podman", ["healthcheck", "run", "sampan-registry-1"], { environment });

@@ -6,11 +6,12 @@ import { osvRecord, writeFeed } from "@sampan/scanner/testing";
 import type { Bench, Check, Client } from "../client.ts";
 import { expectRefusal, run } from "../command.ts";
 import { buildImage } from "../kubernetes/image.ts";
+import { returns200 } from "../probes.ts";
 import { expectSameBlobs } from "../registry/comparison.ts";
 import { containersEnvironment } from "../registry/containers-tools.ts";
 import { podman as podmanClient } from "../registry/podman.ts";
-import { ready } from "../registry/registry-under-test.ts";
 import { createApi } from "../scan/api.ts";
+import { waitFor } from "../wait.ts";
 import { composeChecks, composeNeed } from "./compose.ts";
 import { contentChecks } from "./contents.ts";
 
@@ -59,7 +60,8 @@ async function prepare(bench: Bench): Promise<readonly Check[]> {
   const start = async (name: string, adminPort: number, ...args: string[]) => {
     const options = [`--name=${name}`, `--volume=${name}:/var/lib/sampan`, "--network=host"];
     await podman("run", "--detach", ...restricted, ...options, ...args);
-    await ready(`http://127.0.0.1:${adminPort}/readyz`, null, () => true).catch(async (cause) => {
+    const url = `http://127.0.0.1:${adminPort}/readyz`;
+    await waitFor(url, () => returns200(url)).catch(async (cause) => {
       throw new Error(`${name} did not start: ${await logOf(name)}`, { cause });
     });
   };

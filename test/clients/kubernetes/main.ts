@@ -1,7 +1,6 @@
 // `npm run clients -- kubernetes`: starts a Kubernetes cluster with two nodes, and runs the scenarios
 // on it. Prints one line for each check, and the counts on the last line.
 
-import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { existsSync, readdirSync } from "node:fs";
 import { readFile } from "node:fs/promises";
@@ -10,7 +9,7 @@ import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 import { errorMessage } from "@sampan/env";
 import { findWeed } from "../../s3/seaweedfs.ts";
-import { interruptions } from "../command.ts";
+import { interruptions, launch } from "../command.ts";
 import { adviceFor, install, missingNeeds } from "../install.ts";
 import { root } from "../root.ts";
 import type { Score } from "../suite.ts";
@@ -105,11 +104,13 @@ async function runScenarios(files: ClusterFiles, release: BuiltImage): Promise<v
     scoreFile: join(files.folder, `score-${process.pid}.json`),
   };
   const program = fileURLToPath(new URL("run-scenarios.js", import.meta.url));
-  const child = spawn(files.enter, [process.execPath, program, JSON.stringify(job)], {
-    stdio: ["pipe", "inherit", "inherit"],
+  const child = launch(files.enter, [process.execPath, program, JSON.stringify(job)], {
+    stdin: "pipe",
+    stdout: "inherit",
+    stderr: "inherit",
   });
-  interrupted.signal.addEventListener("abort", () => child.stdin.destroy());
-  const [code] = await once(child, "exit");
+  interrupted.signal.addEventListener("abort", () => child.process.stdin?.destroy());
+  const { code } = await child.ended;
   if (interrupted.signal.aborted) throw new Error("interrupted: the rest was not tried");
   if (code !== 0) throw new Error("the process that runs the scenarios ended early");
   const inside: Score = JSON.parse(await readFile(job.scoreFile, "utf8"));

@@ -4,6 +4,7 @@
 import assert from "node:assert/strict";
 import { createHash, randomBytes, randomInt } from "node:crypto";
 import { setTimeout } from "node:timers/promises";
+import { waitFor } from "../wait.ts";
 import type { Login } from "./scenario.ts";
 
 const repository = "library/traffic";
@@ -129,9 +130,14 @@ export function startTraffic(login: Login): Traffic {
     stop,
     async progress() {
       const before = { ...counts };
-      while (counts.pushes < before.pushes + 3 || counts.pulls < before.pulls + 3) {
-        await Promise.race([running, setTimeout(pauseMs)]);
-      }
+      const hasAdvanced = () =>
+        counts.pushes >= before.pushes + 3 && counts.pulls >= before.pulls + 3;
+      // The race throws if the traffic has failed.
+      await waitFor(
+        "three more pushes and pulls",
+        () => Promise.race([running, null]).then(hasAdvanced),
+        { timeoutMs: 4 * operationMsMax },
+      );
       const { pulls, pushes, retries, slowestMs } = counts;
       counts = { pushes: 0, pulls: 0, retries: 0, slowestMs: 0 };
       const slowest = (slowestMs / 1000).toFixed(1);

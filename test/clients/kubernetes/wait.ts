@@ -1,29 +1,9 @@
-// Polls for a condition. The timeout only ends a run that hangs, so it allows for a loaded machine.
+// The polling options for a cluster, whose commands are slow and fail until a service is up.
 
-import { setTimeout } from "node:timers/promises";
-import { errorMessage } from "@sampan/env";
+import { type Probe, waitFor as poll } from "../wait.ts";
 
 export const waitTimeoutMs = 300_000;
-const pollMs = 500;
 
-/** Calls `probe` until it returns a value other than null, undefined or false, and does not throw. */
-export async function waitFor<T>(
-  what: string,
-  probe: () => Promise<T | null | undefined | false>,
-  timeoutMs = waitTimeoutMs,
-): Promise<T> {
-  const deadlineMs = performance.now() + timeoutMs;
-  for (;;) {
-    let cause = "";
-    try {
-      const value = await probe();
-      if (value !== null && value !== undefined && value !== false) return value;
-    } catch (error) {
-      cause = `: ${errorMessage(error)}`;
-    }
-    if (performance.now() > deadlineMs) {
-      throw new Error(`timed out after ${timeoutMs / 1000} s waiting for ${what}${cause}`);
-    }
-    await setTimeout(pollMs);
-  }
+export function waitFor<T>(what: string, probe: Probe<T>, timeoutMs = waitTimeoutMs): Promise<T> {
+  return poll(what, probe, { timeoutMs, pollMs: 500, retryErrors: true });
 }

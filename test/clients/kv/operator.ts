@@ -8,6 +8,7 @@ import { createGrpcTransport, openClient } from "@sampan/kv/client";
 import type { Bench, Check } from "../client.ts";
 import { expectRefusal, run } from "../command.ts";
 import { sampanProgram } from "../registry/registry-under-test.ts";
+import { waitFor } from "../wait.ts";
 import {
   clusterCommand,
   type StartedCluster,
@@ -17,7 +18,7 @@ import {
 } from "./store.ts";
 
 const pauseMs = 50;
-const waitMsMax = 60_000;
+const polling = { timeoutMs: 60_000, pollMs: 500 };
 
 export async function prepareOperator(bench: Bench): Promise<readonly Check[]> {
   const cluster = await startCluster(3, bench);
@@ -54,7 +55,7 @@ async function loseMajority(cluster: StartedCluster): Promise<void> {
   for (const pid of hanging) process.kill(pid, "SIGSTOP");
   try {
     await expectRefusal(process.execPath, put, { says: /sampan kv cluster status/ });
-    await until(isLost, "the status does not report the lost majority");
+    await waitFor("the status to report the lost majority", isLost, polling);
     const silent = (await storesOf(cluster)).find(({ state }) => state === "Disconnected");
     await clusterCommand(cluster, "remove", `${silent?.id}`);
     assert.ok(await isLost(), "a disconnected store that is being removed counts as reachable");
@@ -62,14 +63,8 @@ async function loseMajority(cluster: StartedCluster): Promise<void> {
   } finally {
     for (const pid of hanging) process.kill(pid, "SIGCONT");
   }
-  await until(async () => !(await isLost()), "the majority is not back");
+  await waitFor("a majority", async () => !(await isLost()), polling);
   await run(process.execPath, put);
-}
-
-async function until(holds: () => Promise<boolean>, complaint: string): Promise<void> {
-  for (const endMs = Date.now() + waitMsMax; !(await holds()); await sleep(10 * pauseMs)) {
-    assert.ok(Date.now() < endMs, complaint);
-  }
 }
 
 /** Stops the store, which `kv cluster up` then restarts. */
@@ -85,7 +80,7 @@ async function restart(
     if (storeProcesses(cluster, address).includes(before)) return false;
     return (await fetch(`http://${address}/readyz`).catch(() => null))?.ok === true;
   };
-  await until(isBack, `store ${id} is not back`);
+  await waitFor(`store ${id} to return`, isBack, polling);
   await clusterCommand(cluster, "unevict", `${id}`);
 }
 

@@ -1,24 +1,21 @@
 // Starts a store or a cluster for TiKV's clients. Regions are tiny, so that each program uses many
 // of them and sees them split.
 
-import { once } from "node:events";
 import { readdirSync, readFileSync } from "node:fs";
-import { connect } from "node:net";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { freeAddress, freePort } from "@sampan/env/testing/ports";
 import type { Bench } from "../client.ts";
 import { run, startDaemon } from "../command.ts";
+import { isListening } from "../probes.ts";
 import { sampanProgram } from "../registry/registry-under-test.ts";
+import { waitFor } from "../wait.ts";
 
 export interface StoreKind {
   readonly apiVersion: "v1" | "v2";
   /** With API V1, a store has only one key mode. */
   readonly keys: "raw" | "transactions" | "all";
 }
-
-const readyTimeoutMs = 60_000;
-const pollMs = 50;
 
 /** Returns the PD address. The store is stopped when the client is done. */
 export async function startStore({ apiVersion, keys }: StoreKind, bench: Bench): Promise<string> {
@@ -79,10 +76,11 @@ export async function killPeriodically(cluster: StartedCluster, bench: Bench): P
   const addresses = (await storesOf(cluster)).map(({ address }) => address);
   const stop = new AbortController();
   const pause = (ms: number) => sleep(ms, undefined, { signal: stop.signal });
+  const areUp = async () => (await Promise.all(addresses.map(isListening))).every(Boolean);
   const killInTurn = async (): Promise<never> => {
     for (;;) {
       await pause(restartMs);
-      while (!(await Promise.all(addresses.map(isListening))).every(Boolean)) await pause(250);
+      await waitFor("all stores to listen", areUp, { pollMs: 250, signal: stop.signal });
       await pause(catchUpMs);
       const stores = storeProcesses(cluster);
       const victim = stores[Math.floor(Math.random() * stores.length)];
@@ -96,19 +94,6 @@ export async function killPeriodically(cluster: StartedCluster, bench: Bench): P
     stop.abort();
     return killing;
   });
-}
-
-async function isListening(address: string): Promise<boolean> {
-  const { hostname, port } = new URL(`tcp://${address}`);
-  const socket = connect(Number(port), hostname);
-  try {
-    await once(socket, "connect");
-    return true;
-  } catch {
-    return false;
-  } finally {
-    socket.destroy();
-  }
 }
 
 /** Evicts the leaders of one store after another until `work` ends, at least once. */
@@ -177,13 +162,6 @@ export async function start(
 ): Promise<{ readonly pid: number }> {
   const daemon = startDaemon(process.execPath, [sampanProgram(), ...args], how);
   bench.atEnd(() => daemon.stop());
-  const end = Date.now() + readyTimeoutMs;
-  const log = () => readFileSync(how.logFile, "utf8");
-  while (!log().includes(how.sign)) {
-    if (daemon.process.exitCode !== null || Date.now() > end) {
-      throw new Error(`${args.join(" ")} did not start:\n${log().slice(-2_000)}`);
-    }
-    await new Promise((resolve) => setTimeout(resolve, pollMs));
-  }
+  await daemon.ready(() => daemon.output().includes(how.sign));
   return { pid: daemon.process.pid ?? 0 };
 }

@@ -1,9 +1,8 @@
 // An OpenLDAP server on free loopback ports, with its data in a temporary directory.
 
 import { existsSync } from "node:fs";
-import { mkdir, readdir, readFile, rm, writeFile } from "node:fs/promises";
+import { mkdir, readdir, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { setTimeout as sleep } from "node:timers/promises";
 import { freeAddress } from "@sampan/env/testing/ports";
 import { Client } from "ldapts";
 import { programFolder } from "../built-programs.ts";
@@ -55,8 +54,6 @@ export interface LdapServer {
   stop(): Promise<void>;
 }
 
-const startTimeoutMs = 90_000;
-
 export async function createLdapServer(folder: string): Promise<LdapServer> {
   const root = programFolder(slapd);
   const program = join(root, "usr/sbin/slapd");
@@ -102,13 +99,7 @@ export async function createLdapServer(folder: string): Promise<LdapServer> {
       // With -d, the server stays in the foreground.
       const args = ["-d", "none", ...file, "-h", `${url} ldaps://${tlsAddress}`];
       daemon = startDaemon(program, args, { environment, logFile: at("slapd.log") });
-      const end = Date.now() + startTimeoutMs;
-      while (!(await isUp())) {
-        if (daemon.process.exitCode !== null || Date.now() > end) {
-          throw new Error(`slapd did not start:\n${await readFile(daemon.logFile, "utf8")}`);
-        }
-        await sleep(50);
-      }
+      await daemon.ready(isUp);
     },
     stop: async () => daemon?.stop(),
   };

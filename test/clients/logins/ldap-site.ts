@@ -4,7 +4,6 @@ import { equal } from "node:assert/strict";
 import { once } from "node:events";
 import { type AddressInfo, createServer } from "node:net";
 import { join } from "node:path";
-import { setTimeout as sleep } from "node:timers/promises";
 import { Attribute, Change } from "ldapts";
 import type { Bench } from "../client.ts";
 import { run } from "../command.ts";
@@ -15,6 +14,7 @@ import {
   sampanProgram,
   startSampan,
 } from "../registry/registry-under-test.ts";
+import { waitFor } from "../wait.ts";
 import { domain, groupDn, password, searchAccount } from "./ldap-entries.ts";
 import { createLdapServer, type LdapServer } from "./ldap-server.ts";
 
@@ -128,13 +128,11 @@ const changeTimeoutMs = 60_000;
 
 /** Repeats the request until it has this status, which a change in the directory takes time to cause. */
 export async function awaitStatus(request: () => Promise<Answer>, status: number): Promise<void> {
-  const end = Date.now() + changeTimeoutMs;
-  let answer = await request();
-  while (answer.status !== status && Date.now() < end) {
-    await sleep(100);
-    answer = await request();
-  }
-  expectStatus(answer, status);
+  await waitFor(`status ${status}`, request, {
+    until: (answer) => answer.status === status,
+    timeoutMs: changeTimeoutMs,
+    pollMs: 100,
+  });
 }
 
 /** Runs `body` with the URL of another server, and fails if anything connects to it. */

@@ -1,7 +1,6 @@
 // A registry that uses the test provider, and a browser for both.
 
 import { equal, ok } from "node:assert/strict";
-import { setTimeout as sleep } from "node:timers/promises";
 import {
   clientId,
   clientSecret,
@@ -19,6 +18,7 @@ import {
   sampanProgram,
   startSampan,
 } from "../registry/registry-under-test.ts";
+import { waitFor } from "../wait.ts";
 
 type Credentials = readonly [name: string, secret: string];
 
@@ -70,13 +70,12 @@ export async function startOidcSite({ folder, atEnd }: Bench): Promise<OidcSite>
     path: string,
     isDone: (status: number) => boolean,
   ) {
-    const end = Date.now() + changeTimeoutMs;
-    for (;;) {
-      const { status, text } = await send(credentials, "GET", path);
-      if (isDone(status)) return status;
-      ok(Date.now() < end, `GET ${path} still returns ${status} ${text.slice(0, 200)}`);
-      await sleep(100);
-    }
+    const answer = await waitFor(`GET ${path} to change`, () => send(credentials, "GET", path), {
+      until: ({ status }) => isDone(status),
+      timeoutMs: changeTimeoutMs,
+      pollMs: 100,
+    });
+    return answer.status;
   }
 
   await change("PUT", "/configurations", {

@@ -6,10 +6,9 @@ import { freeAddress } from "@sampan/env/testing/ports";
 import { alertQueries, alertsFile, dashboardQueries } from "../../monitoring/queries.ts";
 import type { Bench, Check, Client } from "../client.ts";
 import { run, startDaemon } from "../command.ts";
-import { expectEqual } from "../registry/comparison.ts";
-import { ready } from "../registry/registry-under-test.ts";
+import { returns200 } from "../probes.ts";
 import { root } from "../root.ts";
-import { until } from "../swarm/cluster.ts";
+import { waitFor } from "../wait.ts";
 import { type AdminAddresses, startWorkload } from "./workload.ts";
 
 export const monitoring: Client = {
@@ -42,10 +41,10 @@ async function prepare(bench: Bench): Promise<readonly Check[]> {
       .sort()
       .join(", ");
   };
-  const expectAlerts = (expected: string) =>
-    until(async () => (await activeAlerts()) === expected).catch(async () =>
-      expectEqual(await activeAlerts(), expected, "the active alerts"),
-    );
+  const expectAlerts = async (expected: string) =>
+    void (await waitFor(`the alerts "${expected}"`, activeAlerts, {
+      until: (active) => active === expected,
+    }));
 
   return [
     {
@@ -63,9 +62,10 @@ async function prepare(bench: Bench): Promise<readonly Check[]> {
           const filled = expr
             .replace(/\$(job|instance)/g, ".*")
             .replaceAll("$__rate_interval", "1m");
-          await until(async () => (await query(filled)).length > 0).catch((cause: unknown) => {
-            throw new Error(`the panel "${name}" has no data: ${cause}`);
-          });
+          await waitFor(
+            `data in the panel "${name}"`,
+            async () => (await query(filled)).length > 0,
+          );
         }
       },
     },
@@ -114,7 +114,7 @@ async function startPrometheus(
   ];
   const daemon = startDaemon("prometheus", args, { logFile: join(bench.folder, "prometheus.log") });
   bench.atEnd(() => daemon.stop());
-  await ready(`http://${listen}/-/ready`, null, () => daemon.process.exitCode === null);
+  await daemon.ready(() => returns200(`http://${listen}/-/ready`));
   return async (expr) => {
     const response = await fetch(`http://${listen}/api/v1/query?query=${encodeURIComponent(expr)}`);
     if (!response.ok) throw new Error(`Prometheus rejected ${expr}: ${await response.text()}`);

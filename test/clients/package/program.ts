@@ -1,10 +1,9 @@
 // Runs an installed `sampan` with a home directory of its own, and none of this process's environment.
 
-import { spawn } from "node:child_process";
-import { once } from "node:events";
 import { mkdtemp } from "node:fs/promises";
 import { join } from "node:path";
-import { ready } from "../registry/registry-under-test.ts";
+import { launch } from "../command.ts";
+import { returns200 } from "../probes.ts";
 import type { Installation } from "./installing.ts";
 
 export interface Shell {
@@ -42,35 +41,18 @@ export async function createShell(
 }
 
 export function start(shell: Shell, args: readonly string[]): Running {
-  const child = spawn(shell.program, args, {
-    cwd: shell.home,
-    env: shell.environment,
-    stdio: ["ignore", "pipe", "pipe"],
-    timeout: timeoutMs,
-    killSignal: "SIGKILL",
-    ...shell.user,
-  });
-  let output = "";
-  for (const stream of [child.stdout, child.stderr]) {
-    stream.setEncoding("utf8").on("data", (text: string) => (output += text));
-  }
-  const ended = once(child, "close").then(
-    () => child.exitCode,
-    (error: unknown) => {
-      output += String(error);
-      return null;
-    },
-  );
-  const isAlive = () => child.exitCode === null && child.signalCode === null;
+  const { program, home: directory, environment, user } = shell;
+  const options = { directory, environment, user, timeoutMs, inheritEnvironment: false };
+  const child = launch(program, args, options);
+  const ended = child.ended.then(({ code }) => code);
+  // If the program cannot start, `ready` reports the cause.
+  ended.catch(() => {});
   return {
-    output: () => output,
+    output: child.output,
     ended,
-    ready: (url) =>
-      ready(url, null, isAlive).catch(() => {
-        throw new Error(`sampan ${args[0]} did not start:\n${output}`);
-      }),
+    ready: (url) => child.ready(() => returns200(url)),
     stop: async () => {
-      child.kill("SIGTERM");
+      await child.kill("SIGTERM");
       await ended;
     },
   };

@@ -1,8 +1,8 @@
 // Sets minimums and a webhook for the whole system, and checks what a project then shows and sends.
 
 import { ok } from "node:assert/strict";
+import { waitFor } from "../wait.ts";
 import { buildDemoImage } from "./demo/images.ts";
-import { waitUntil } from "./demo/site.ts";
 import { button, link, openDialog, submit, type TabCheck, textbox } from "./fixture.ts";
 
 export const policiesFlow: TabCheck = {
@@ -45,7 +45,7 @@ export const policiesFlow: TabCheck = {
     await site.registry.push("governed/app", image, "1.0");
     const message = () =>
       webhookTarget.received.find(({ body }) => body.includes("pushed governed/"));
-    await waitUntil("the message", async () => message() !== undefined);
+    await waitFor("the message", async () => message() !== undefined);
     await button(page, "Redeliver").first().waitFor();
     await page.goto(JSON.parse(message()?.body ?? "").attachments[0].content.actions[0].url);
     await page.getByRole("heading", { level: 1, name: "1.0" }).waitFor();

@@ -2,8 +2,9 @@
 
 import { deepEqual, equal, match } from "node:assert/strict";
 import { type ApiProject, type ApiReport, allowlistEntriesOf } from "@sampan/registry/schema";
+import { waitFor } from "../wait.ts";
 import { buildDemoImage } from "./demo/images.ts";
-import { artifactPath, waitUntil } from "./demo/site.ts";
+import { artifactPath } from "./demo/site.ts";
 import {
   button,
   downloaded,
@@ -56,7 +57,7 @@ export const reportFlow: TabCheck = {
     await dialog.getByRole("checkbox", { name: "Copy" }).check();
     await submit(dialog, "Add to allowlist");
     await tableRow(page, "SAMPLE-1001").getByText("Allowlisted").waitFor();
-    await waitUntil("the pull to be allowed", isServed);
+    await waitFor("the pull to be allowed", isServed);
 
     const exported = async (format: string) => {
       await button(page, "Export report").click();

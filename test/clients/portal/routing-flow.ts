@@ -1,7 +1,7 @@
 // Sets up a mirror and a virtual project in the portal.
 
 import { deepEqual } from "node:assert/strict";
-import { waitUntil } from "./demo/site.ts";
+import { waitFor } from "../wait.ts";
 import { button, heading, link, openDialog, submit, type TabCheck, textbox } from "./fixture.ts";
 
 export const routingFlow: TabCheck = {
@@ -39,7 +39,7 @@ export const routingFlow: TabCheck = {
     await button(page, "Move library up").click();
     await button(page, "Save").click();
     const saved = () => site.api.read<{ virtual_members: string[] }>("/projects/everything");
-    await waitUntil("the new order", async () => (await saved()).virtual_members[0] === "library");
+    await waitFor("the new order", async () => (await saved()).virtual_members[0] === "library");
     deepEqual((await saved()).virtual_members, ["library", "mirrored"]);
   },
 };

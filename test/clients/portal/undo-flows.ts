@@ -5,10 +5,11 @@ import { deepEqual, equal } from "node:assert/strict";
 import { emptyRetentionPolicy, encodeRetentionRule } from "@sampan/registry/schema";
 import { createTestKey } from "@sampan/trust/testing";
 import type { Locator, Page } from "playwright-core";
+import { waitFor } from "../wait.ts";
 import { members } from "./demo/demo.ts";
 import { buildDemoImage, buildMultiPlatformImage } from "./demo/images.ts";
 import { sign } from "./demo/repositories.ts";
-import { artifactPath, type DemoSite, waitUntil } from "./demo/site.ts";
+import { artifactPath, type DemoSite } from "./demo/site.ts";
 import { button, link, openDialog, submit, type TabCheck, tableRow, textbox } from "./fixture.ts";
 
 const app = "fleet/app";
@@ -114,7 +115,7 @@ export const undoFlows: readonly TabCheck[] = [
 
       // The input takes whole seconds, and omits them if they are zero.
       const at = new Date(Math.ceil(Date.now() / 1000) * 1000);
-      await waitUntil("the next second", async () => Date.now() > at.getTime());
+      await waitFor("the next second", async () => Date.now() > at.getTime());
       await site.registry.push(app, bad, "prod");
       await link(page, "app").click();
       await button(page, "Restore to a time").click();

@@ -1,8 +1,8 @@
 // Sets up a webhook in the portal, and confirms its deliveries at a real target.
 
 import { deepEqual, match } from "node:assert/strict";
+import { waitFor } from "../wait.ts";
 import { buildDemoImage } from "./demo/images.ts";
-import { waitUntil } from "./demo/site.ts";
 import { button, link, openDialog, submit, type TabCheck, tableRow, textbox } from "./fixture.ts";
 
 export const webhookFlow: TabCheck = {
@@ -39,7 +39,7 @@ export const webhookFlow: TabCheck = {
     await tableRow(page, "/up").getByText("Signed").waitFor();
     await button(tableRow(page, "Succeeded"), "Redeliver").click();
     const received = () => webhookTarget.received.filter(({ path }) => path === "/up");
-    await waitUntil("the redelivery", async () => received().length === 2);
+    await waitFor("the redelivery", async () => received().length === 2);
     const [original, repeated] = received();
     match(original?.body ?? "", /harbor\.artifact\.pushed/);
     match(repeated?.body ?? "", /hooks\/app:1\.0/);

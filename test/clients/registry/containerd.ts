@@ -1,10 +1,11 @@
 // Starts a private containerd for ctr and CRI, with its root, state and socket in the client's
 // directory.
 
+import { existsSync } from "node:fs";
 import { mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import type { Bench, Need } from "../client.ts";
-import { run, startDaemon, tryRun } from "../command.ts";
+import { run, startDaemon } from "../command.ts";
 
 export const containerdNeeds: readonly Need[] = [
   { command: "containerd", packages: ["containerd"] },
@@ -26,9 +27,6 @@ export interface Containerd {
 /** The name under which `hosts.toml` maps the registry, as a cluster would name it. */
 export const mappedHost = "images.example";
 
-const startTriesMax = 100;
-const startTryMs = 100;
-
 /**
  * If `maps` is false, no `hosts.toml` is written and containerd resolves registries by name only.
  */
@@ -42,17 +40,12 @@ export async function startContainerd(bench: Bench, maps = true): Promise<Contai
     logFile: at("containerd.log"),
   });
   bench.atEnd(() => daemon.stop());
-  for (let count = 0; count < startTriesMax; count++) {
-    const version = await tryRun("ctr", ["-a", socket, "version"]);
-    if (version.code === 0) {
-      const trust = (authority: string) => writeHosts(hostsFolder, bench, authority);
-      return { socket, configuration: at("containerd.toml"), hostsFolder, trust };
-    }
-    if (daemon.process.exitCode !== null) break;
-    await new Promise((resolve) => setTimeout(resolve, startTryMs));
-  }
-  const log = await run("tail", ["-n", "5", daemon.logFile]);
-  throw new Error(`containerd did not start: ${log}`);
+  // ctr pauses before it retries a socket that does not exist yet.
+  await daemon.ready(() => existsSync(socket) && run("ctr", ["-a", socket, "version"]), {
+    retryErrors: true,
+  });
+  const trust = (authority: string) => writeHosts(hostsFolder, bench, authority);
+  return { socket, configuration: at("containerd.toml"), hostsFolder, trust };
 }
 
 /** Writes one directory per host name: the registry's own address and the mapped name. */

@@ -3,9 +3,9 @@
 import { deepEqual, equal } from "node:assert/strict";
 import { mkdir, readFile, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { setTimeout } from "node:timers/promises";
 import type { Bench, Check, Client } from "../client.ts";
 import { expectRefusal, run } from "../command.ts";
+import { waitFor } from "../wait.ts";
 import { helm, helmEnvironment } from "./helm.ts";
 import { administrator, type RegistryUnderTest, startSampan } from "./registry-under-test.ts";
 
@@ -21,7 +21,6 @@ const { username, password } = administrator;
 const login = ["--username", username, "--password", password];
 const description = 'says "hi": [*a, &b] # {{ c }} \\ 😀';
 const plus = "1.1.0+build.5";
-const pollsMax = 600;
 
 async function api(
   { host }: RegistryUnderTest,
@@ -169,8 +168,7 @@ async function prepare({ folder, atEnd }: Bench): Promise<readonly Check[]> {
         await pull(`${urlOf("hub")}/charts/app-4.0.0.tgz`, "4.0.0");
         await tool("repo", "add", "hub", urlOf("hub"));
         // The cache stores the chart after it has answered.
-        for (let poll = 0; poll < pollsMax && (await search("hub")).length === 0; poll += 1)
-          await setTimeout(100);
+        await waitFor("the cached chart", async () => (await search("hub")).length > 0);
         await origin.stop();
         await tool("repo", "add", "all", urlOf("all"));
         for (const project of ["hub", "all"]) {

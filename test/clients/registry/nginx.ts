@@ -1,10 +1,10 @@
 // Runs nginx in front of the registry with the exact configuration from the TLS guide.
 
 import { copyFile, mkdir, readFile, writeFile } from "node:fs/promises";
-import { connect } from "node:net";
 import { join } from "node:path";
 import type { Need } from "../client.ts";
 import { startDaemon } from "../command.ts";
+import { isListening } from "../probes.ts";
 import type { Issued } from "./authority.ts";
 
 export const nginxNeeds: readonly Need[] = [
@@ -17,8 +17,6 @@ export interface Nginx {
   logTail(): Promise<string>;
 }
 
-const startTriesMax = 100;
-const startTryMs = 50;
 /** The port and the certificate paths of the guide's configuration. */
 const port = 443;
 const certificate = "/etc/ssl/registry.example.com.pem";
@@ -34,14 +32,8 @@ export async function startNginx(folder: string, guide: string, issued: Issued):
   await writeFile(configuration, around(folder));
   const logFile = join(folder, "nginx.log");
   const daemon = startDaemon("nginx", ["-c", configuration, "-p", folder], { logFile });
-  const logTail = async () => (await readFile(logFile, "utf8")).slice(-2000);
-  for (let count = 0; count < startTriesMax; count++) {
-    if (daemon.process.exitCode !== null) break;
-    if (await answers(port)) return { stop: () => daemon.stop(), logTail };
-    await new Promise((resolve) => setTimeout(resolve, startTryMs));
-  }
-  await daemon.stop();
-  throw new Error(`nginx did not start: ${await logTail()}`);
+  await daemon.ready(() => isListening(`127.0.0.1:${port}`));
+  return { stop: daemon.stop, logTail: async () => daemon.output().slice(-2000) };
 }
 
 /** Extracts the guide's only nginx code block. */
@@ -74,12 +66,4 @@ ${temporary.map((name) => `    ${name}_temp_path ${join(folder, `nginx-${name}`)
     include ${join(folder, "guide.conf")};
 }
 `;
-}
-
-function answers(at: number): Promise<boolean> {
-  return new Promise((resolve) => {
-    const socket = connect(at, "127.0.0.1");
-    socket.on("connect", () => resolve(true)).on("error", () => resolve(false));
-    socket.on("connect", () => socket.destroy());
-  });
 }

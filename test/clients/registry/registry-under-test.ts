@@ -1,14 +1,13 @@
 // The registry that the clients use: a new Sampan with a temporary data directory, by default on a
 // free port with plain HTTP, or an external registry that the command line names.
 
-import { once } from "node:events";
 import { readFileSync } from "node:fs";
-import { request as httpRequest } from "node:http";
-import { request as httpsRequest } from "node:https";
 import { join } from "node:path";
 import { freeAddress } from "@sampan/env/testing/ports";
 import { type Daemon, run, startDaemon } from "../command.ts";
+import { returns200 } from "../probes.ts";
 import { root } from "../root.ts";
+import { waitFor } from "../wait.ts";
 
 export interface RegistryUnderTest {
   /** The host as in image references, such as `127.0.0.1:PORT` or `registry.example.com`. */
@@ -31,8 +30,6 @@ export interface OwnRegistry extends RegistryUnderTest {
   logTail(): string;
 }
 
-const readyTimeoutMs = 90_000;
-const pollMs = 50;
 const password = "correct-horse-battery";
 const privateProject = "team-a";
 
@@ -86,18 +83,12 @@ export async function startSampanDaemon(folder: string, endpoint: Endpoint): Pro
     },
     logFile: join(folder, "sampan.log"),
   });
-  try {
-    const isAlive = () => daemon.process.exitCode === null;
-    await ready(`${urlOf(endpoint)}/readyz`, endpoint.authority, isAlive);
-  } catch (error) {
-    await daemon.stop();
-    throw new Error(`Sampan did not start:\n${logTailOf(daemon)}`, { cause: error });
-  }
+  await daemon.ready(() => returns200(`${urlOf(endpoint)}/readyz`, endpoint.authority));
   return daemon;
 }
 
 export function logTailOf(daemon: Daemon): string {
-  return readFileSync(daemon.logFile, "utf8").slice(-2000);
+  return daemon.output().slice(-2000);
 }
 
 function urlOf({ host, authority }: Endpoint): string {
@@ -137,21 +128,10 @@ export async function ready(
   authority: string | null,
   alive: () => boolean,
 ): Promise<void> {
-  const end = Date.now() + readyTimeoutMs;
-  while (Date.now() < end && alive()) {
-    if ((await statusOf(url, authority).catch(() => 0)) === 200) return;
-    await new Promise((resolve) => setTimeout(resolve, pollMs));
-  }
-  throw new Error(`${url} is not ready`);
-}
-
-async function statusOf(url: string, authority: string | null): Promise<number> {
-  const request =
-    authority === null ? httpRequest(url) : httpsRequest(url, { ca: readFileSync(authority) });
-  const answered = once(request.end(), "response");
-  const [response] = await answered;
-  response.resume();
-  return response.statusCode;
+  await waitFor(url, () => {
+    if (!alive()) throw new Error(`${url} is not ready`);
+    return returns200(url, authority);
+  });
 }
 
 export function sampanProgram(): string {

@@ -12,7 +12,7 @@ import {
 } from "@sampan/oci/testing";
 import type { Bench } from "../client.ts";
 import { administrator } from "../registry/registry-under-test.ts";
-import { eventually } from "../trust/wait.ts";
+import { eventually } from "../wait.ts";
 import type { Image } from "./registry-client.ts";
 import { type Server, type Site, startDistribution, startSite } from "./sites.ts";
 
@@ -127,7 +127,7 @@ export function waitForDigest(
   digest: string | null,
 ): Promise<void> {
   const [repository = "", tag = ""] = name.split(":");
-  return eventually(async () => {
+  return eventually(`${repository}:${tag}`, async () => {
     const found = await server.registry.resolve(repository, tag);
     if (found !== digest) throw new Error(`${name} at ${server.name} is ${found}, not ${digest}`);
   });

@@ -1,6 +1,6 @@
 // The operations of Harbor's management API that the replication checks and the benchmark use.
 
-import { setTimeout } from "node:timers/promises";
+import { waitFor } from "../wait.ts";
 import { expectOk, type Login, type RegistryClient } from "./registry-client.ts";
 
 export interface ManagementClient {
@@ -52,7 +52,6 @@ export interface Execution {
 
 /** Only ends a wait for an execution that hangs. */
 const executionTimeoutMs = 300_000;
-const pollMs = 50;
 
 export function createManagementClient(registry: RegistryClient): ManagementClient {
   const send: ManagementClient["send"] = (method, path, body) => {
@@ -67,15 +66,11 @@ export function createManagementClient(registry: RegistryClient): ManagementClie
   };
   const start = (policy: number) => create("/replication/executions", { policy_id: policy });
 
-  const waitForEnd = async (id: number) => {
-    for (const deadline = Date.now() + executionTimeoutMs; ; await setTimeout(pollMs)) {
-      const execution = await read<Execution>(`/replication/executions/${id}`);
-      if (execution.status !== "InProgress") return execution;
-      if (Date.now() > deadline) {
-        throw new Error(`the execution did not end: ${JSON.stringify(execution)}`);
-      }
-    }
-  };
+  const waitForEnd = (id: number) =>
+    waitFor("the execution to end", () => read<Execution>(`/replication/executions/${id}`), {
+      until: ({ status }) => status !== "InProgress",
+      timeoutMs: executionTimeoutMs,
+    });
 
   const failureLogs = async (id: number) => {
     const path = `/replication/executions/${id}`;

@@ -14,7 +14,7 @@ import { helm } from "../registry/helm.ts";
 import { podman } from "../registry/podman.ts";
 import { administrator } from "../registry/registry-under-test.ts";
 import { end, startAgent, startSupernode } from "../swarm/cluster.ts";
-import { eventually } from "../trust/wait.ts";
+import { eventually } from "../wait.ts";
 import { distributionNeeds, startDistribution, startSite } from "./sites.ts";
 
 export const mirror: Client = {
@@ -115,6 +115,7 @@ async function prepare(bench: Bench): Promise<readonly Check[]> {
       name: "serves them while the upstream is stopped",
       async run() {
         await eventually(
+          "the mirror",
           async () =>
             void (await site.api.read("/projects/hub/repositories/charts%252Fweb/artifacts/0.1.0")),
         );

@@ -2,7 +2,7 @@
 
 import { equal, ok } from "node:assert/strict";
 import type { Check } from "../client.ts";
-import { eventually } from "../trust/wait.ts";
+import { eventually } from "../wait.ts";
 import {
   createProject,
   expectRelease,
@@ -111,7 +111,8 @@ async function followEvents(fixture: Fixture): Promise<void> {
 
   const release = fixture.release();
   await pushRelease(east, "live/app", release);
-  for (const target of targets) await eventually(() => expectRelease(target, "live/app", release));
+  for (const target of targets)
+    await eventually("the copy", () => expectRelease(target, "live/app", release));
 
   const path = `/v2/live/app/manifests/${earlier.manifest.digest}`;
   await expectOk(east.registry.request("DELETE", path));
@@ -151,7 +152,7 @@ async function runBothWays(fixture: Fixture): Promise<void> {
   await expectOk(east.registry.request("DELETE", "/v2/shared/app/manifests/latest"));
   await waitForDigest(west, "shared/app:latest", null);
 
-  await eventually(async () => {
+  await eventually("the lag to end", async () => {
     for (const site of [east, west]) await expectNoLag(site, policy.name);
     const winner = await east.registry.resolve("shared/app", "contested");
     equal(typeof winner, "string", "the contested tag was lost");

@@ -7,7 +7,7 @@ import { run } from "../command.ts";
 import { startContainerd } from "../registry/containerd.ts";
 import { containersEnvironment, credentials } from "../registry/containers-tools.ts";
 import { administrator } from "../registry/registry-under-test.ts";
-import { eventually } from "../trust/wait.ts";
+import { eventually } from "../wait.ts";
 import type { Fixture } from "./fixture.ts";
 import type { Image } from "./registry-client.ts";
 
@@ -35,7 +35,7 @@ export async function proxyCacheChecks(fixture: Fixture): Promise<Check[]> {
     const moved = { reference: reference(runtime, "latest"), image: fixture.image(2_000_000) };
     await distribution.registry.push(repository, moved.image, "latest");
     // If the upstream takes seconds to answer, the cache serves the old image once more.
-    await eventually(() => runtime.pull(moved.reference, moved.image));
+    await eventually("the moved tag", () => runtime.pull(moved.reference, moved.image));
     cached.push(moved);
     // A runtime requests only its own platform, so the cache has only part of the index.
     cached.push(await pushAndPull("multi", fixture.release().index));

@@ -5,7 +5,7 @@ import { equal, ok } from "node:assert/strict";
 import type { Check } from "../client.ts";
 import { administrator } from "../registry/registry-under-test.ts";
 import { type Relay, startRelay } from "../relay.ts";
-import { eventually } from "../trust/wait.ts";
+import { eventually } from "../wait.ts";
 import { createProject, type Fixture, waitForImage } from "./fixture.ts";
 import type { Image } from "./registry-client.ts";
 import type { Site } from "./sites.ts";
@@ -40,7 +40,9 @@ export function resumeChecks(fixture: Fixture): { afterRestart: Check; afterTake
       transfers.push(await startHeldTransfer(fixture, direction, west, east));
     }
     for (const { relay, repository, target } of transfers) {
-      await eventually(async () => ok(relay.isHolding, `${repository} did not start its blob`));
+      await eventually("the transfer", async () =>
+        ok(relay.isHolding, `${repository} did not start its blob`),
+      );
       equal(await target.registry.resolve(repository, "v1"), null, "a partial image is visible");
     }
     await west.kill();

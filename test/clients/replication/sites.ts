@@ -1,17 +1,16 @@
 // Starts the registries of the replication checks: Sampans that can be stopped, killed and started
 // again on the same address and data, and the CNCF distribution registry.
 
-import { once } from "node:events";
 import { mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { freeAddress } from "@sampan/env/testing/ports";
 import type { Need, Workspace } from "../client.ts";
 import { run, startDaemon } from "../command.ts";
+import { returns200 } from "../probes.ts";
 import {
   administrator,
   freeEndpoint,
   logTailOf,
-  ready,
   sampanProgram,
   startSampanDaemon,
 } from "../registry/registry-under-test.ts";
@@ -64,8 +63,8 @@ export async function startSite(
     // The startup banner ends with this line.
     logTail: () => logTailOf(daemon).split('"msg":"ready"}\n').at(-1) ?? "",
     async kill() {
-      if (!daemon.process.kill("SIGKILL")) throw new Error(`${name} has already exited`);
-      await once(daemon.process, "exit");
+      if (!daemon.isRunning()) throw new Error(`${name} has already exited`);
+      await daemon.kill();
     },
     async start() {
       daemon = await startSampanDaemon(folder, endpoint);
@@ -86,7 +85,7 @@ export async function startDistribution(bench: Workspace): Promise<Server> {
     logFile: join(folder, "distribution.log"),
   });
   bench.atEnd(() => daemon.stop());
-  await ready(`http://${host}/v2/`, null, () => daemon.process.exitCode === null);
+  await daemon.ready(() => returns200(`http://${host}/v2/`));
   return {
     name: "distribution",
     host,

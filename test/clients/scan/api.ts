@@ -1,7 +1,7 @@
 // The calls to Harbor's API that the scan checks make, as the administrator.
 
 import { equal, ok } from "node:assert/strict";
-import { setTimeout } from "node:timers/promises";
+import { waitFor } from "../wait.ts";
 
 /** One entry of a vulnerability report. */
 export interface Vulnerability {
@@ -41,7 +41,6 @@ interface Artifact {
 
 /** Only ends a scan that hangs. */
 const scanTimeoutMs = 300_000;
-const pollMs = 100;
 
 export function createApi(host: string, password: string): Api {
   const send: Api["send"] = async (method, path, body) => {
@@ -59,13 +58,11 @@ export function createApi(host: string, password: string): Api {
   };
 
   const waitForSuccess = async (readOverview: () => Promise<Overview | undefined>) => {
-    for (const deadline = Date.now() + scanTimeoutMs; ; await setTimeout(pollMs)) {
-      const overview = await readOverview();
-      const status = overview?.scan_status ?? "Pending";
-      if (["Pending", "Running"].includes(status) && Date.now() < deadline) continue;
-      equal(status, "Success", `the scan's status is ${status}: ${overview?.error ?? "no error"}`);
-      return;
-    }
+    const { scan_status: status, error } = await waitFor("the scan", readOverview, {
+      until: (overview) => !["Pending", "Running"].includes(overview.scan_status ?? "Pending"),
+      timeoutMs: scanTimeoutMs,
+    });
+    equal(status, "Success", `the scan's status is ${status}: ${error ?? "no error"}`);
   };
 
   const waitForReport: Api["waitForReport"] = async (artifactPath) => {

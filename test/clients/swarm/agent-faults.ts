@@ -8,6 +8,7 @@ import type { Bench, Check } from "../client.ts";
 import { pushWithSkopeo } from "../registry/containers-tools.ts";
 import { createImageSet, type Layout } from "../registry/images.ts";
 import { type Relay, startRelay } from "../relay.ts";
+import { waitFor } from "../wait.ts";
 import {
   type AgentNode,
   end,
@@ -15,7 +16,6 @@ import {
   type Supernode,
   startAgent,
   startSupernode,
-  until,
 } from "./cluster.ts";
 import { type NodeRuntimes, startRuntimes } from "./node-runtimes.ts";
 
@@ -142,7 +142,10 @@ async function pullThrough(cluster: Cluster, fault: Fault, { image, layout }: Pu
   const ended = Promise.all(pulls);
   ended.catch(() => undefined);
   const middle = imageMB * 1_000_000 * middleShare;
-  await until(async () => receivedBytes(await two.agent.status()) - before > middle);
+  await waitFor(
+    "half of the pull",
+    async () => receivedBytes(await two.agent.status()) - before > middle,
+  );
   fault.inject(cluster);
   await ended;
 }

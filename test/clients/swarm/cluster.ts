@@ -1,10 +1,12 @@
 // Starts P2P nodes as separate processes: a supernode, and agents that join it with its token.
 
-import { mkdir, readFile } from "node:fs/promises";
+import { mkdir } from "node:fs/promises";
 import { join } from "node:path";
 import { freeAddress } from "@sampan/env/testing/ports";
 import { type Daemon, run, startDaemon } from "../command.ts";
-import { ready, sampanProgram } from "../registry/registry-under-test.ts";
+import { returns200 } from "../probes.ts";
+import { sampanProgram } from "../registry/registry-under-test.ts";
+import { waitFor } from "../wait.ts";
 
 /** What an agent needs to join a supernode. */
 export interface Invitation {
@@ -46,9 +48,6 @@ export interface AgentOptions extends Pick<NodeOptions, "program"> {
   readonly environment: Readonly<Record<string, string>>;
 }
 
-const reachTimeoutMs = 120_000;
-const pollMs = 50;
-
 /** Runs a `sampan` command and returns its output. */
 export function sampan(
   args: readonly string[],
@@ -68,15 +67,8 @@ export async function startNode(
     environment: { ...environment, SAMPAN_ADMIN_LISTEN: adminListen },
     logFile,
   });
-  try {
-    const isAlive = () => daemon.process.exitCode === null;
-    await ready(`http://${adminListen}/readyz`, null, isAlive);
-    return daemon;
-  } catch (error) {
-    await end(daemon);
-    const said = (await readFile(logFile, "utf8")).slice(-1000);
-    throw new Error(`sampan ${args[0]} ${args[1]} did not start:\n${said}`, { cause: error });
-  }
+  await daemon.ready(() => returns200(`http://${adminListen}/readyz`));
+  return daemon;
 }
 
 export interface NodeOptions {
@@ -104,7 +96,9 @@ export async function startAgent(options: AgentOptions): Promise<AgentNode> {
     ...nodeOptions,
     program: options.program,
   });
-  await until(async () => (await status()).supernodes.every(({ reachable }) => reachable));
+  await waitFor("the supernodes", async () =>
+    (await status()).supernodes.every(({ reachable }) => reachable),
+  );
   return {
     folder: options.folder,
     mirror,
@@ -116,7 +110,9 @@ export async function startAgent(options: AgentOptions): Promise<AgentNode> {
     restart: async (program = options.program) => {
       await end(daemon);
       daemon = await startNode(["serve", "agent"], { ...nodeOptions, program });
-      await until(async () => (await status()).supernodes.every(({ reachable }) => reachable));
+      await waitFor("the supernodes", async () =>
+        (await status()).supernodes.every(({ reachable }) => reachable),
+      );
     },
     stop: () => end(daemon),
   };
@@ -196,11 +192,7 @@ export async function askAdmin(adminListen: string, path: string): Promise<unkno
 
 /** Polls until the condition holds. Throws on a timeout. */
 export async function until(holds: () => Promise<boolean>): Promise<void> {
-  const over = Date.now() + reachTimeoutMs;
-  while (!(await holds())) {
-    if (Date.now() > over) throw new Error(`timed out waiting for ${holds}`);
-    await new Promise((resolve) => setTimeout(resolve, pollMs));
-  }
+  await waitFor(`${holds}`, holds);
 }
 
 export function receivedBytes({ receivedBytes: received }: AgentStatus): number {

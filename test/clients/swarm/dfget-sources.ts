@@ -2,16 +2,15 @@
 // SeaweedFS for S3. All of them serve the same files.
 
 import { mkdir, readFile, rename, rm, utimes, writeFile } from "node:fs/promises";
-import { connect } from "node:net";
 import { dirname, join } from "node:path";
 import { PutObjectCommand, S3Client } from "@aws-sdk/client-s3";
 import { freePort } from "@sampan/env/testing/ports";
 import { findWeed, startSeaweedFs } from "../../s3/seaweedfs.ts";
 import type { Bench, Need } from "../client.ts";
 import { startDaemon } from "../command.ts";
+import { isListening } from "../probes.ts";
 import { authorityNeeds, issueCertificate } from "../registry/authority.ts";
 import { nginxNeeds } from "../registry/nginx.ts";
-import { until } from "./cluster.ts";
 
 export const sourceNeeds: readonly Need[] = [
   ...nginxNeeds,
@@ -45,10 +44,7 @@ export async function startSources({ folder, atEnd }: Bench): Promise<Sources> {
     const logFile = join(folder, `${name}.log`);
     const daemon = startDaemon(command, args, { logFile });
     atEnd(daemon.stop);
-    await until(async () => {
-      if (daemon.process.exitCode === null) return await accepts(port);
-      throw new Error(`${name} did not start: ${await readFile(logFile, "utf8")}`);
-    });
+    await daemon.ready(() => isListening(`127.0.0.1:${port}`));
   };
 
   const ports = { http: await freePort(), https: await freePort(), ftp: await freePort() };
@@ -158,11 +154,4 @@ async function startS3({ folder, atEnd }: Pick<Bench, "folder" | "atEnd">) {
     put: (path: string, content: Uint8Array) =>
       client.send(new PutObjectCommand({ Bucket: bucket, Key: path, Body: content })),
   };
-}
-
-function accepts(port: number): Promise<boolean> {
-  return new Promise((resolve) => {
-    const socket = connect(port, "127.0.0.1", () => socket.destroy());
-    socket.on("connect", () => resolve(true)).on("error", () => resolve(false));
-  });
 }

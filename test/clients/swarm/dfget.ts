@@ -8,14 +8,7 @@ import { basename, dirname, join } from "node:path";
 import type { Bench, Check, Client } from "../client.ts";
 import { type Daemon, run, startDaemon, tryRun } from "../command.ts";
 import { sampanProgram } from "../registry/registry-under-test.ts";
-import {
-  type AgentNode,
-  end,
-  type Invitation,
-  startAgent,
-  startSupernode,
-  until,
-} from "./cluster.ts";
+import { type AgentNode, end, type Invitation, startAgent, startSupernode } from "./cluster.ts";
 import { authorization, type Sources, sourceNeeds, startSources } from "./dfget-sources.ts";
 import { proxyChecks, proxyNeeds } from "./http-proxy.ts";
 
@@ -90,8 +83,7 @@ async function prepare(bench: Bench): Promise<readonly Check[]> {
       const logFile = join(await mkdtemp(join(folder, "log-")), "dfget.log");
       const daemon = startDaemon(program, [url, "-O", output, ...args], { environment, logFile });
       atEnd(daemon.stop);
-      await until(async () => {
-        if (daemon.process.exitCode !== null) throw new Error(await readFile(logFile, "utf8"));
+      await daemon.waitFor("a finished part", async () => {
         const names = await readdir(join(dirname(output), ".out.dfget")).catch(() => []);
         return names.some((name) => name.endsWith(".done"));
       });

@@ -8,15 +8,7 @@ import { run, startDaemon, tryRun } from "../command.ts";
 import { expectEqual } from "../registry/comparison.ts";
 import { containerdNeeds, startContainerd } from "../registry/containerd.ts";
 import { pushWithSkopeo } from "../registry/containers-tools.ts";
-import {
-  type AgentNode,
-  answersOf,
-  end,
-  sampan,
-  startAgent,
-  startSupernode,
-  until,
-} from "./cluster.ts";
+import { type AgentNode, answersOf, end, sampan, startAgent, startSupernode } from "./cluster.ts";
 
 export const dockerEngine: Client = {
   name: "docker-engine",
@@ -119,6 +111,6 @@ async function startDocker(bench: Bench, onContainerd: boolean): Promise<Docker>
     { logFile: at("dockerd.log") },
   );
   const environment = { DOCKER_HOST: socket, DOCKER_CONFIG: folder };
-  await until(async () => (await tryRun("docker", ["version"], { environment })).code === 0);
+  await daemon.ready(async () => (await tryRun("docker", ["version"], { environment })).code === 0);
   return { environment, config: ["--config", at("daemon.json")], stop: () => daemon.stop() };
 }

@@ -12,7 +12,8 @@ import type { ApiP2pNode, ApiP2pStatus, ApiP2pTraffic } from "@sampan/registry/s
 import { filesLayer } from "@sampan/scanner/testing";
 import { createManagementClient } from "../replication/management-client.ts";
 import { createRegistryClient } from "../replication/registry-client.ts";
-import { sampan, startAgent, startNode, startSupernode, until } from "./cluster.ts";
+import { waitFor } from "../wait.ts";
+import { sampan, startAgent, startNode, startSupernode } from "./cluster.ts";
 
 const login = { username: "admin", password: "Overview-test-1" };
 
@@ -61,7 +62,10 @@ test("a registry merges its supernodes, and reports why it cannot read one", asy
   const api = createManagementClient(registry);
   const status = () => api.read<ApiP2pStatus>("/system/p2p");
   const untilStates = (states: string) =>
-    until(async () => (await status()).supernodes?.map(({ state }) => state).join(" ") === states);
+    waitFor(
+      `the states ${states}`,
+      async () => (await status()).supernodes?.map(({ state }) => state).join(" ") === states,
+    );
 
   equal((await fetch(`http://${a}/status`)).status, 401);
   await untilStates("up refused down");
@@ -74,7 +78,8 @@ test("a registry merges its supernodes, and reports why it cannot read one", asy
     environment: { SAMPAN_DEFAULT_REGISTRY: host },
   });
   running.push(agent);
-  await until(
+  await waitFor(
+    "both supernodes",
     async () => (await agent.status()).supernodes.filter((each) => each.reachable).length === 2,
   );
   const image = buildImage(
@@ -89,7 +94,7 @@ test("a registry merges its supernodes, and reports why it cannot read one", asy
   const total = (traffic?: ApiP2pTraffic) =>
     Object.values(traffic ?? {}).reduce((sum, part) => sum + part, 0);
   // An agent does not repeat a lost report, so the total can be lower than the image's size.
-  await until(async () => total((await status()).totals?.received_bytes) > 0);
+  await waitFor("received bytes", async () => total((await status()).totals?.received_bytes) > 0);
   const nodes = await api.read<ApiP2pNode[]>("/system/p2p/nodes");
   deepEqual(
     nodes.map((node) => total(node.received_bytes) > 0),

@@ -18,7 +18,8 @@ import {
 import type { Layout } from "../registry/images.ts";
 import { sampanProgram, startSampan } from "../registry/registry-under-test.ts";
 import { startRelay } from "../relay.ts";
-import { type AgentNode, invite, receivedBytes, startAgent, until } from "./cluster.ts";
+import { waitFor } from "../wait.ts";
+import { type AgentNode, invite, receivedBytes, startAgent } from "./cluster.ts";
 
 export const preheat: Client = {
   name: "preheat",
@@ -121,7 +122,7 @@ async function prepare(outer: Bench): Promise<readonly Check[]> {
         const jobs = `http://${preheatListen}/oapi/v1/jobs`;
         const body = JSON.stringify({ type: "preheat", args, scheduler_cluster_ids: null });
         let job = (await (await fetch(jobs, { method: "POST", headers, body })).json()) as Job;
-        await until(async () => {
+        await waitFor("the preheat job", async () => {
           job = (await (await fetch(`${jobs}/${job.id}`, { headers })).json()) as Job;
           return job.state !== "PENDING";
         });

@@ -6,8 +6,8 @@ import { join } from "node:path";
 import { freePort } from "@sampan/env/testing/ports";
 import type { Bench } from "../client.ts";
 import { run, startDaemon } from "../command.ts";
+import { eventually } from "../wait.ts";
 import { cosignProgram, sigstoreScript } from "./tools.ts";
-import { eventually } from "./wait.ts";
 
 export const cosignForms = ["bundle", "legacy tag", "legacy referrer"] as const;
 export type CosignForm = (typeof cosignForms)[number];
@@ -109,6 +109,6 @@ async function startSigstore(bench: Bench, folder: string): Promise<string> {
   });
   bench.atEnd(() => daemon.stop());
   const url = `http://127.0.0.1:${port}`;
-  await eventually(async () => void (await (await fetch(url)).text()));
+  await eventually("the Sigstore server", async () => void (await (await fetch(url)).text()));
   return url;
 }

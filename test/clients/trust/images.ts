@@ -12,7 +12,7 @@ import {
   credentials,
   pushWithSkopeo,
 } from "../registry/containers-tools.ts";
-import { eventually } from "./wait.ts";
+import { eventually } from "../wait.ts";
 
 export interface Image {
   /** `PROJECT/NAME`. */
@@ -68,7 +68,7 @@ export async function prepareImages(bench: Bench): Promise<Images> {
     },
     async expectPulled(image) {
       // A new signature or signer may take effect in the background.
-      await eventually(() => expectResponse(image, 200));
+      await eventually("the pull to be allowed", () => expectResponse(image, 200));
       await podman(...podmanPull, image.tagged);
       const digest = await podman("image", "inspect", "--format", "{{.Digest}}", image.tagged);
       equal(digest.trim(), image.digest);
@@ -76,11 +76,11 @@ export async function prepareImages(bench: Bench): Promise<Images> {
       const listed = await run("ctr", [...ctrImages, "list", `name==${image.tagged}`]);
       match(listed, new RegExp(image.digest));
     },
-    waitUntilRefused: (image) => eventually(() => expectResponse(image, 412)),
+    waitUntilRefused: (image) => eventually("the refusal", () => expectResponse(image, 412)),
     async expectRefused(image, reason) {
       // The reason may lag behind a new signature, but the refusal must not.
       await expectResponse(image, 412);
-      await eventually(() => expectResponse(image, 412, reason));
+      await eventually("the refusal", () => expectResponse(image, 412, reason));
       await expectRefusal("podman", [...podmanPull, image.tagged], { environment, says: reason });
       // containerd resolves a tag with HEAD, so it sees only the status.
       await expectRefusal("ctr", [...ctrPull, image.tagged], { says: /412 Precondition Failed/ });

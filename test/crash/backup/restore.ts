@@ -4,11 +4,12 @@ import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { errorMessage } from "@sampan/env";
 import { createSimulatedRandom } from "@sampan/env/simulated";
+import { type Child } from "../../clients/command.ts";
 import { type Client, createClient } from "../registry/client.ts";
 import type { Ledger } from "../registry/ledger.ts";
 import { startServer } from "../registry/server.ts";
 import { verify } from "../registry/verify.ts";
-import { type Command, filesIn, password, startCommand } from "./command.ts";
+import { filesIn, password, startCommand } from "./command.ts";
 
 export interface Backup {
   readonly destination: string;
@@ -21,7 +22,7 @@ export interface Backup {
 const killsMax = 10;
 const pageSize = 100;
 
-export function startRestore({ destination, id }: Backup, data: string): Command {
+export function startRestore({ destination, id }: Backup, data: string): Child {
   return startCommand("backup", "restore", destination, "--backup", id, "--data", data);
 }
 
@@ -37,7 +38,9 @@ export async function interruptRestore(backup: Backup, data: string): Promise<nu
   for (let kills = 0; kills < killsMax; kills += 1) {
     rmSync(data, { recursive: true, force: true });
     const restore = startRestore(backup, data);
-    await restore.until("it wrote a blob", () => written() > 0, 5).finally(restore.kill);
+    await restore
+      .waitFor("a restored blob", () => written() > 0, { pollMs: 5 })
+      .finally(restore.kill);
     if (written() >= requiredBlobs) continue;
     await expectRefusal(data);
     return written();

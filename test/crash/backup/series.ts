@@ -11,6 +11,7 @@ import { join } from "node:path";
 import { errorMessage } from "@sampan/env";
 import { createSimulatedRandom } from "@sampan/env/simulated";
 import { freePort } from "@sampan/env/testing/ports";
+import { type Child } from "../../clients/command.ts";
 import type { PlainOptions } from "../command-line.ts";
 import { createContentSource } from "../content.ts";
 import { inTime } from "../kv/series.ts";
@@ -20,7 +21,7 @@ import { deleteManifest, type PusherContext, pushImage } from "../registry/pushe
 import { startPushers } from "../registry/pushers.ts";
 import type { SeriesResult } from "../registry/series.ts";
 import { freedBytesIn, type Server, startServer } from "../registry/server.ts";
-import { type Command, filesIn, password, startCommand } from "./command.ts";
+import { filesIn, password, startCommand, timeoutMs } from "./command.ts";
 import { type Gate, startGate } from "./gate.ts";
 import { type Backup, checkRestored, interruptRestore, startRestore } from "./restore.ts";
 
@@ -67,7 +68,7 @@ export async function runBackupSeries(
 
 /** A backup command whose blob reads the gate is holding back. */
 interface HeldBackup {
-  readonly command: Command;
+  readonly command: Child;
   readonly gate: Gate;
   readonly expected: Ledger;
   /** The file names of the blobs that the destination had before. */
@@ -165,7 +166,10 @@ class BackupSeries {
         }
         return freedBytes() >= doomedBytes;
       };
-      await held.command.until("garbage collection had finished", isCollected, collectPollMs);
+      await held.command.waitFor("garbage collection", isCollected, {
+        timeoutMs,
+        pollMs: collectPollMs,
+      });
       const changes = own.counts.acknowledged - acknowledgedBefore;
       this.#notes.push(
         `registry killed during the next backup; then ${changes} changes, and garbage collection ` +
@@ -178,7 +182,7 @@ class BackupSeries {
   async #killBackup({ client, random }: PusherContext): Promise<void> {
     await this.#withHeldBackup(1 + random.int(passingMax), async ({ command, gate, stored }) => {
       const copied = () => this.#storedBlobs().size - stored.size;
-      await command.until("it had stored a blob", () => copied() > 0);
+      await command.waitFor("a stored blob", () => copied() > 0);
       await command.kill();
       this.#notes.push(`backup command killed after ${copied()} blobs`);
       // Until it expires, the abandoned hold could hide a failure of the next backup's hold.
@@ -197,7 +201,7 @@ class BackupSeries {
     const closeWindow = this.#ledger.openWindow();
     const command = startCommand("backup", "create", this.#destination, "--url", gate.origin);
     try {
-      await command.until(`it had requested ${passing + 1} blobs`, gate.isHolding);
+      await command.waitFor(`${passing + 1} blob requests`, gate.isHolding);
       return await during({ command, gate, stored, expected: closeWindow() });
     } finally {
       await command.kill();

@@ -2,8 +2,8 @@
 
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
-import { setTimeout as sleep } from "node:timers/promises";
 import { freePort } from "@sampan/env/testing/ports";
+import { eventually, waitFor } from "../../clients/wait.ts";
 import { type Server, startProgram, tailOf } from "../registry/server.ts";
 
 export interface Host {
@@ -81,6 +81,8 @@ const pageRetryMs = 30_000;
 const replicasDefault = 3;
 const pdMemberCount = 3;
 const pollMs = 100;
+/** The options of a wait for regions to move, which takes long under load. */
+export const regionMoves = { timeoutMs: 600_000, pollMs };
 const pdStartMsMax = 60_000;
 
 export class LocalCluster {
@@ -173,7 +175,10 @@ export class LocalCluster {
     const url = `http://${pd}/pd/api/v1/store/${store.id}`;
     const answer = await fetch(url, { method: "DELETE" });
     if (!answer.ok) throw new Error(`cannot remove store ${store.id}: ${await answer.text()}`);
-    while ((await this.regionsOfStores()).has(store.id)) await sleep(pollMs);
+    await waitFor(`store ${store.id} to be removed`, () => this.regionsOfStores(), {
+      ...regionMoves,
+      until: (stores) => !stores.has(store.id),
+    });
     await store.server?.stop();
     store.server = null;
   }
@@ -191,14 +196,11 @@ export class LocalCluster {
 
   /** Gets a path under `/pd/api/v1/`, as pd-ctl does. It outlasts an election in PD. */
   async page(path: string): Promise<unknown> {
-    for (const endMs = performance.now() + pageRetryMs; ; await sleep(pollMs)) {
+    const read = () => {
       const up = this.pdMembers.find(({ server }) => server !== null) ?? this.pdMembers[0];
-      try {
-        return await pageOf(up === undefined ? "" : addressOf(up), path);
-      } catch (error) {
-        if (performance.now() > endMs) throw error;
-      }
-    }
+      return pageOf(up === undefined ? "" : addressOf(up), path);
+    };
+    return await eventually(`PD's ${path}`, read, { timeoutMs: pageRetryMs, pollMs });
   }
 
   /** Posts JSON to a path under `/pd/api/v1/`. Returns false if PD is unavailable for now. */
@@ -220,14 +222,13 @@ export class LocalCluster {
 
   /** Waits until every region has all its voters. The first region starts on a single store. */
   async placed(): Promise<void> {
-    for (;;) {
+    const isPlaced = async () => {
       const { regions } = (await this.page("regions")) as RegionsPage;
-      const isPlaced = regions.every(({ peers }) => {
+      return regions.every(({ peers }) => {
         return peers.filter(({ role_name }) => role_name === "Voter").length >= this.#replicas;
       });
-      if (isPlaced) return;
-      await sleep(pollMs);
-    }
+    };
+    await waitFor("every region to have its voters", isPlaced, regionMoves);
   }
 
   /** Returns each region's leader store, or 0 if it is unknown. */
@@ -258,11 +259,11 @@ export class LocalCluster {
       logFile: `${data}.log`,
       origin: `http://${listen}`,
     });
-    for (let waitedMs = 0; waitedMs < pdStartMsMax; waitedMs += pollMs) {
-      if ((await pageOf(listen, "health").catch(() => null)) !== null) return;
-      await sleep(pollMs);
-    }
-    throw new Error(`PD does not respond:\n${tailOf(`${data}.log`)}`);
+    await eventually("PD", () => pageOf(listen, "health"), { timeoutMs: pdStartMsMax }).catch(
+      (cause) => {
+        throw new Error(`PD does not respond:\n${tailOf(`${data}.log`)}`, { cause });
+      },
+    );
   }
 
   async killPd(pd: ClusterPdMember): Promise<void> {

@@ -4,11 +4,11 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { setTimeout as sleep } from "node:timers/promises";
 import { errorMessage } from "@sampan/env";
 import { Count, startClients } from "@sampan/sim/kv-node";
+import { waitFor } from "../../clients/wait.ts";
 import type { PlainOptions } from "../command-line.ts";
-import { LocalCluster } from "./cluster.ts";
+import { LocalCluster, regionMoves } from "./cluster.ts";
 import { openRoundClients } from "./cluster-series.ts";
 import { RetryingWriters } from "./retrying-writers.ts";
 import { inTime, type KvSeriesResult, wrongIn } from "./series.ts";
@@ -28,7 +28,6 @@ const storesMax = 5;
 const clients = { clients: 4, pauseMsMax: 20, tideMs: 1_000, quietShare: 0 };
 /** Enough for several regions at LocalCluster's split limits. */
 const rowsAtFirst = 5_000;
-const pollMs = 200;
 
 /** Stops at the first round that fails. */
 export async function runGrowthSeries(
@@ -99,9 +98,8 @@ async function runRound(cluster: LocalCluster, round: number, seed: number): Pro
 /** Resolves when every region has three voters and each of `count` stores has a region. */
 async function spread(cluster: LocalCluster, count: number): Promise<void> {
   await cluster.placed();
-  for (;;) {
-    const regions = await cluster.regionsOfStores();
-    if (regions.size === count && [...regions.values()].every((each) => each > 0)) return;
-    await sleep(pollMs);
-  }
+  await waitFor(`regions on ${count} stores`, () => cluster.regionsOfStores(), {
+    ...regionMoves,
+    until: (regions) => regions.size === count && [...regions.values()].every((each) => each > 0),
+  });
 }

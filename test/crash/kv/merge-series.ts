@@ -6,6 +6,7 @@ import { createNodeEnv } from "@sampan/env/node";
 import { createSimulatedRandom } from "@sampan/env/simulated";
 import { createGrpcTransport, type KvClient, openClient } from "@sampan/kv/client";
 import { Count } from "@sampan/sim/kv-node";
+import { waitFor } from "../../clients/wait.ts";
 import type { PlainOptions } from "../command-line.ts";
 import { LocalCluster } from "./cluster.ts";
 import { runRounds, underLoad } from "./cluster-series.ts";
@@ -137,17 +138,15 @@ async function untilRegions(
   cluster: LocalCluster,
   isDone: (count: number) => boolean,
 ): Promise<void> {
-  let last = 0;
-  let changedMs = performance.now();
-  for (;;) {
-    // PD does not respond during an election.
-    const count = await countRegions(cluster).catch(() => null);
-    if (count !== null && isDone(count)) return;
-    if (count !== null && count !== last) changedMs = performance.now();
-    last = count ?? last;
-    if (performance.now() - changedMs > stallMsMax)
-      throw new Error(`${last} regions stay unchanged`);
-    await sleep(pollMs);
+  let last: number | null = null;
+  // The timeout starts again with each change. PD does not respond during an election.
+  while (last === null || !isDone(last)) {
+    last = await waitFor<number>("the number of regions to change", () => countRegions(cluster), {
+      until: (count) => count !== last || isDone(count),
+      timeoutMs: stallMsMax,
+      pollMs,
+      retryErrors: true,
+    });
   }
 }
 

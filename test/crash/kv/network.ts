@@ -2,8 +2,8 @@
 // a routing rule that drops its packets, so neither side gets an error. The process must run in its
 // own namespaces (clients/own-machine.ts), so that nothing outlives it.
 
-import { execFileSync, spawnSync } from "node:child_process";
 import { mkdirSync, writeFileSync } from "node:fs";
+import { runSync, tryRunSync } from "../../clients/command.ts";
 import { canHaveOwnMachine } from "../../clients/own-machine.ts";
 import type { Host } from "./cluster.ts";
 
@@ -14,13 +14,13 @@ export type Link = readonly [from: Host, to: Host];
 export function whyNoNamespaces(): string | null {
   if (!canHaveOwnMachine()) return "network namespaces need Linux, root, unshare and ip";
   const args = "--mount --net ip link add name near type veth peer name far".split(" ");
-  const { status, stderr } = spawnSync("unshare", args, { encoding: "utf8" });
-  return status === 0 ? null : `network namespaces are not allowed here (${stderr.trim()})`;
+  const { code, stderr } = tryRunSync("unshare", args);
+  return code === 0 ? null : `network namespaces are not allowed here (${stderr.trim()})`;
 }
 
 export function createHosts(count: number): readonly Host[] {
   mkdirSync("/run/netns", { recursive: true });
-  execFileSync("mount", ["-t", "tmpfs", "tmpfs", "/run/netns"]);
+  runSync("mount", ["-t", "tmpfs", "tmpfs", "/run/netns"]);
   writeFileSync("/proc/sys/net/ipv4/ip_forward", "1");
   // Reverse path filtering would turn every one-way cut into a two-way cut.
   for (const devices of ["all", "default"]) {
@@ -57,5 +57,5 @@ function addHost(number: number): Host {
 
 /** Runs commands of ip(8). */
 export function ip(commands: readonly string[], options: readonly string[] = []): void {
-  execFileSync("ip", [...options, "-batch", "-"], { input: `${commands.join("\n")}\n` });
+  runSync("ip", [...options, "-batch", "-"], { input: `${commands.join("\n")}\n` });
 }

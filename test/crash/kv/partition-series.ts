@@ -7,6 +7,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { errorMessage } from "@sampan/env";
 import { createSimulatedRandom } from "@sampan/env/simulated";
 import { Count } from "@sampan/sim/kv-node";
+import { waitFor } from "../../clients/wait.ts";
 import type { PlainOptions } from "../command-line.ts";
 import { type Host, LocalCluster } from "./cluster.ts";
 import { type Probe, runRounds, underLoad } from "./cluster-series.ts";
@@ -103,7 +104,8 @@ async function runRound(
 
 async function moreOperations(operations: Count): Promise<void> {
   const count = () => [...operations.tally.values()].reduce((sum, each) => sum + each, 0);
-  for (const goal = count() + operationsMin; count() < goal; ) await sleep(50);
+  const goal = count() + operationsMin;
+  await waitFor(`${operationsMin} more operations`, () => count() >= goal);
 }
 
 /** Writes until one write has started after `forMs`. Returns the longest wait. */

@@ -1,10 +1,10 @@
 // Compiles the power-loss preload library on first use and caches it by the hash of its sources.
 
-import { spawnSync } from "node:child_process";
 import { createHash } from "node:crypto";
 import { existsSync, mkdirSync, readFileSync, renameSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { runSync, tryRunSync } from "../../clients/command.ts";
 import { root } from "../../clients/root.ts";
 
 const sources = ["model.c", "hooks.c"];
@@ -12,7 +12,7 @@ const inputs = [...sources, "model.h"];
 
 /** The library needs Linux's `LD_PRELOAD` and a C compiler. */
 export function isPowerLossSupported(): boolean {
-  return process.platform === "linux" && spawnSync(compiler(), ["--version"]).status === 0;
+  return process.platform === "linux" && tryRunSync(compiler(), ["--version"]).code === 0;
 }
 
 /** Returns the path of the shared object. Throws with the compiler's output if the build fails. */
@@ -27,8 +27,7 @@ export function powerLossLibrary(): string {
   const unfinished = `${library}.${process.pid}`;
   const flags = ["-shared", "-fPIC", "-O2", "-std=gnu11", "-Wall", "-Wextra", "-Werror"];
   const args = [...flags, "-o", unfinished, ...sources, "-ldl"];
-  const done = spawnSync(compiler(), args, { cwd: directory, encoding: "utf8" });
-  if (done.status !== 0) throw new Error(`cannot compile the power-loss library:\n${done.stderr}`);
+  runSync(compiler(), args, { directory });
   renameSync(unfinished, library);
   return library;
 }

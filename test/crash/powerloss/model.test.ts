@@ -2,13 +2,13 @@
 // directory reverts to its state at its last sync.
 
 import assert from "node:assert/strict";
-import { spawnSync } from "node:child_process";
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import type { Random } from "@sampan/env";
 import { createSimulatedRandom } from "@sampan/env/simulated";
+import { tryRunSync } from "../../clients/command.ts";
 import { isPowerLossSupported, powerLossEnvironment } from "./library.ts";
 import { preparePowerLoss, restorePowerLoss } from "./restore.ts";
 
@@ -135,11 +135,10 @@ function leftBy(steps: readonly Step[]): [string, string][] {
   for (const name of directories) mkdirSync(join(paths.root, name), { recursive: true });
   try {
     preparePowerLoss(paths);
-    const done = spawnSync(process.execPath, ["-e", interpreter], {
-      cwd: paths.root,
-      env: { ...process.env, ...powerLossEnvironment(paths) },
+    const done = tryRunSync(process.execPath, ["-e", interpreter], {
+      directory: paths.root,
+      environment: powerLossEnvironment(paths),
       input: JSON.stringify(steps),
-      encoding: "utf8",
     });
     assert.equal(done.signal, "SIGKILL", done.stderr);
     const random = createSimulatedRandom(1, "unused");

@@ -1,7 +1,6 @@
 // Tests the power-loss library on short scripts that are killed at their end.
 
 import assert from "node:assert/strict";
-import { spawnSync } from "node:child_process";
 import {
   existsSync,
   mkdirSync,
@@ -15,6 +14,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { createSimulatedWorld } from "@sampan/env/simulated";
+import { tryRunSync } from "../../clients/command.ts";
 import { isPowerLossSupported, type PowerLossPaths, powerLossEnvironment } from "./library.ts";
 import { type Choice, type Fate, preparePowerLoss, restorePowerLoss } from "./restore.ts";
 
@@ -76,10 +76,9 @@ function withPaths<T>(work: (paths: PowerLossPaths) => T): T {
 
 function runScript(paths: PowerLossPaths, run: Run) {
   const program = `${prelude}\n${run.script}\nkill();`;
-  return spawnSync(process.execPath, ["-e", program], {
-    cwd: paths.root,
-    env: { ...process.env, ...powerLossEnvironment(paths, run.ignored) },
-    encoding: "utf8",
+  return tryRunSync(process.execPath, ["-e", program], {
+    directory: paths.root,
+    environment: powerLossEnvironment(paths, run.ignored),
   });
 }
 
@@ -328,10 +327,9 @@ test("concurrent writes and syncs lose nothing that was acknowledged", { skip },
   `;
   withPaths((paths) => {
     preparePowerLoss(paths);
-    const done = spawnSync(process.execPath, ["-e", `const fs = require("node:fs");${script}`], {
-      cwd: paths.root,
-      env: { ...process.env, ...powerLossEnvironment(paths), UV_THREADPOOL_SIZE: "8" },
-      encoding: "utf8",
+    const done = tryRunSync(process.execPath, ["-e", `const fs = require("node:fs");${script}`], {
+      directory: paths.root,
+      environment: { ...powerLossEnvironment(paths), UV_THREADPOOL_SIZE: "8" },
     });
     assert.equal(done.signal, "SIGKILL", done.stderr);
     restorePowerLoss(paths, nothing);

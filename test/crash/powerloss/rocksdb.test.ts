@@ -3,21 +3,20 @@
 // that the library intercepts every call of RocksDB and libuv that changes files.
 
 import assert from "node:assert/strict";
-import { spawn, spawnSync } from "node:child_process";
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, normalize } from "node:path";
-import { createInterface } from "node:readline";
 import { test } from "node:test";
 import { createSimulatedRandom } from "@sampan/env/simulated";
 import { open } from "@sampan/rocksdb";
+import { launch, tryRunSync } from "../../clients/command.ts";
 import { root } from "../../clients/root.ts";
 import { parseJournal } from "./journal.ts";
 import { isPowerLossSupported, type PowerLossPaths, powerLossEnvironment } from "./library.ts";
 import { preparePowerLoss, restorePowerLoss, seededChoice } from "./restore.ts";
 
 const skip = isPowerLossSupported() ? false : "needs Linux and a C compiler";
-const hasStrace = spawnSync("strace", ["-qq", "true"]).status === 0;
+const hasStrace = tryRunSync("strace", ["-qq", "true"]).code === 0;
 const families = ["default", "write"];
 
 const tracedCalls = [
@@ -102,19 +101,17 @@ async function writeUntilKilled(
   paths: PowerLossPaths,
   how: { readonly from: number; readonly answers: number; readonly ignored: readonly string[] },
 ): Promise<number> {
-  const child = spawn(process.execPath, writerArgs(paths, how.from, 1e9), {
-    cwd: root,
-    env: { ...process.env, ...powerLossEnvironment(paths, how.ignored) },
-    stdio: ["ignore", "pipe", "inherit"],
+  const child = launch(process.execPath, writerArgs(paths, how.from, 1e9), {
+    directory: root,
+    environment: powerLossEnvironment(paths, how.ignored),
+    stderr: "inherit",
   });
-  const exited = new Promise((resolve) => child.on("exit", (_code, signal) => resolve(signal)));
-  let newest = how.from - 1;
-  for await (const line of createInterface({ input: child.stdout })) {
-    newest = Number(line);
-    if (newest - how.from >= how.answers) child.kill("SIGKILL");
-  }
-  assert.equal(await exited, "SIGKILL");
-  return newest;
+  const newest = () => Number(child.output().split("\n").at(-2));
+  await child
+    .waitFor("the writes", () => newest() - how.from >= how.answers, { pollMs: 1 })
+    .finally(child.kill);
+  assert.equal((await child.ended).signal, "SIGKILL");
+  return newest();
 }
 
 /** Counts the rows, and asserts that they have no gap and agree in both column families. */
@@ -176,7 +173,7 @@ test("the library sees the calls that strace sees", {
     const trace = join(paths.shadow, "..", "trace");
     const calls = [...tracedCalls, ...callsNotModelled].join();
     const environment = Object.entries(powerLossEnvironment(paths));
-    const done = spawnSync(
+    const done = tryRunSync(
       "strace",
       [
         ...["-f", "-qq", "-y", "-s", "0", "-o", trace, "-e", `trace=${calls}`],
@@ -184,9 +181,9 @@ test("the library sees the calls that strace sees", {
         process.execPath,
         ...writerArgs(paths, 0, 400, blobWriter),
       ],
-      { cwd: root, encoding: "utf8" },
+      { directory: root },
     );
-    assert.equal(done.status, 0, done.stderr);
+    assert.equal(done.code, 0, done.stderr);
     assert.ok(existsSync(join(paths.root, "kv", "CURRENT")));
     assert.deepEqual(seenByLibrary(paths), seenByStrace(trace, paths));
   });

@@ -6,6 +6,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { errorMessage, type Random } from "@sampan/env";
 import { createSimulatedRandom } from "@sampan/env/simulated";
 import type { Snapshot } from "@sampan/kv/txn";
+import { waitFor } from "../../clients/wait.ts";
 import type { PlainOptions } from "../command-line.ts";
 import { inTime } from "../kv/series.ts";
 import type { Client } from "./client.ts";
@@ -141,13 +142,8 @@ async function runRound(
  * cause.
  */
 async function firstAcknowledgement(pushed: PusherCounts): Promise<void> {
-  for (
-    let waitedMs = 0;
-    waitedMs < retryTimeoutMs && pushed.acknowledged === 0;
-    waitedMs += pollMs
-  ) {
-    await sleep(pollMs);
-  }
+  const options = { timeoutMs: retryTimeoutMs, pollMs };
+  await waitFor("a push", () => pushed.acknowledged > 0, options).catch(() => {});
 }
 
 async function stopAndCheckEvents(deployment: Deployment, ledger: Ledger): Promise<string[]> {

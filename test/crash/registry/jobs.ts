@@ -7,6 +7,7 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { errorMessage, type Random } from "@sampan/env";
 import { createSimulatedRandom } from "@sampan/env/simulated";
+import { waitFor } from "../../clients/wait.ts";
 import { createContentSource, digestOf, type ImageContent, imageOf } from "../content.ts";
 import { type Answer, type Call, type Client, createClient } from "./client.ts";
 import { type Server, startServer } from "./server.ts";
@@ -45,7 +46,6 @@ const pushersCount = 8;
 const jobsInRound = 4;
 const killMsMax = 1_500;
 const endMsMax = 60_000;
-const pollMs = 50;
 
 /** Stops at the first round that fails. */
 export async function runJobSeries(
@@ -155,7 +155,10 @@ class JobSeries {
       const path = "/api/v2.0/projects/library/repositories/jobs/artifacts?page_size=1";
       return Number((await must(of, { method: "GET", path })).headers["x-total-count"]);
     };
-    while ((await left(client)) > imagesCount / 2) await sleep(pollMs / 10);
+    await waitFor("half of the images to be deleted", () => left(client), {
+      until: (count) => count <= imagesCount / 2,
+      pollMs: 5,
+    });
     await this.#server?.kill();
     const next = await this.#start();
     try {
@@ -223,18 +226,18 @@ async function must(client: Client, call: Call): Promise<Answer> {
 
 /** Waits for the job to finish. */
 async function endOf(client: Client, path: string): Promise<{ runs: number; findings: string[] }> {
-  const untilMs = performance.now() + endMsMax;
-  for (;;) {
+  const readStatus = async (): Promise<string> => {
     const answer = await client.send({ method: "GET", path });
-    if (answer?.status !== 200) return { runs: 0, findings: [`${path} is lost`] };
-    const { job_status: status } = JSON.parse(answer.body.toString());
-    if (status === "Running" && performance.now() < untilMs) {
-      await sleep(pollMs);
-      continue;
-    }
-    const log = (await must(client, { method: "GET", path: `${path}/log` })).body.toString();
-    const runs = Number(/.*attempt (\d+) started/s.exec(log)?.[1] ?? 1);
-    const findings = status === "Success" ? [] : [`${path} is ${status}:\n${log}`];
-    return { runs, findings };
-  }
+    return answer?.status === 200 ? JSON.parse(answer.body.toString()).job_status : "lost";
+  };
+  // A job that still runs at the timeout is reported below, with its log.
+  const status = await waitFor(path, readStatus, {
+    until: (each) => each !== "Running",
+    timeoutMs: endMsMax,
+  }).catch(errorMessage);
+  if (status === "lost") return { runs: 0, findings: [`${path} is lost`] };
+  const log = (await must(client, { method: "GET", path: `${path}/log` })).body.toString();
+  const runs = Number(/.*attempt (\d+) started/s.exec(log)?.[1] ?? 1);
+  const findings = status === "Success" ? [] : [`${path}: ${status}\n${log}`];
+  return { runs, findings };
 }

@@ -8,6 +8,7 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { errorMessage, type Random } from "@sampan/env";
 import { createSimulatedRandom } from "@sampan/env/simulated";
+import { waitFor } from "../../clients/wait.ts";
 import { createContentSource } from "../content.ts";
 import { type PowerLossPaths, powerLossEnvironment } from "../powerloss/library.ts";
 import { preparePowerLoss, restorePowerLoss, seededChoice } from "../powerloss/restore.ts";
@@ -260,9 +261,11 @@ class Series {
     // A pusher ends before the kill only after an unexpected response.
     await Promise.race([sleep(how.killMs), pushing]);
     // On a busy machine the collector may need longer than the round to free its first bytes.
-    const deadlineMs = performance.now() + collectWaitMsMax;
-    while (how.mustFree && this.#freedBytes() === 0 && performance.now() < deadlineMs) {
-      await Promise.race([sleep(collectPollMs), pushing]);
+    if (how.mustFree) {
+      const hasFreed = () => Promise.race([pushing, this.#freedBytes() > 0]);
+      const options = { timeoutMs: collectWaitMsMax, pollMs: collectPollMs };
+      // A pusher's error is thrown below, and the series reports it if nothing was freed.
+      await waitFor<unknown>("freed bytes", hasFreed, options).catch(() => {});
     }
     isKilled = true;
     await server.kill();

@@ -1,11 +1,11 @@
 // Starts, pauses, kills and stops a real server process.
 
-import { type ChildProcess, spawn } from "node:child_process";
-import { createWriteStream, existsSync, readFileSync } from "node:fs";
-import { get } from "node:http";
+import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { freePort } from "@sampan/env/testing/ports";
+import { launch } from "../../clients/command.ts";
+import { returns200 } from "../../clients/probes.ts";
 import { root } from "../../clients/root.ts";
 
 export interface ServerOptions {
@@ -30,8 +30,7 @@ export interface Server {
   stop(): Promise<number | null>;
 }
 
-const readyMsMax = 60_000;
-const readyPollMs = 20;
+const readiness = { timeoutMs: 60_000, pollMs: 20 };
 
 export async function startServer(options: ServerOptions): Promise<Server> {
   const port = options.port ?? (await freePort());
@@ -66,57 +65,22 @@ export interface ProgramOptions {
 
 export function startProgram(options: ProgramOptions): Server {
   const { args, environment, logFile, origin, program = launcher() } = options;
-  const log = createWriteStream(logFile, { flags: "a" });
   const [file = "", ...rest] = [...(options.through ?? []), process.execPath, program, ...args];
-  const child = spawn(file, rest, {
-    stdio: ["ignore", "pipe", "pipe"],
-    env: { ...process.env, ...environment },
-  });
-  child.stdout.pipe(log, { end: false });
-  child.stderr.pipe(log, { end: false });
-  const exited = new Promise<number | null>((resolve) => {
-    child.on("exit", (code) => {
-      log.end();
-      resolve(code);
-    });
-  });
+  const child = launch(file, rest, { environment, logFile });
   return {
     origin,
-    ready: () => untilReady(child, origin, logFile),
+    ready: () => child.ready(() => returns200(`${origin}/readyz`), readiness),
     hang: async (ms) => {
-      child.kill("SIGSTOP");
+      child.process.kill("SIGSTOP");
       await sleep(ms);
-      child.kill("SIGCONT");
+      child.process.kill("SIGCONT");
     },
-    kill: async () => {
-      child.kill("SIGKILL");
-      await exited;
-    },
+    kill: () => child.kill(),
     stop: async () => {
-      child.kill("SIGTERM");
-      return await exited;
+      await child.kill("SIGTERM");
+      return child.process.exitCode;
     },
   };
-}
-
-async function untilReady(child: ChildProcess, origin: string, logFile: string): Promise<void> {
-  for (let waited = 0; waited < readyMsMax; waited += readyPollMs) {
-    if (child.exitCode !== null) {
-      throw new Error(`the server failed to start (exit ${child.exitCode}):\n${tailOf(logFile)}`);
-    }
-    if ((await statusOf(`${origin}/readyz`)) === 200) return;
-    await sleep(readyPollMs);
-  }
-  throw new Error(`the server is not ready after ${readyMsMax} ms:\n${tailOf(logFile)}`);
-}
-
-function statusOf(url: string): Promise<number> {
-  return new Promise((resolve) => {
-    get(url, { agent: false }, (response) => {
-      response.resume();
-      resolve(response.statusCode ?? 0);
-    }).on("error", () => resolve(0));
-  });
 }
 
 /** Sums the bytes that garbage collection has freed, according to a server's log. */

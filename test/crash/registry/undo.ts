@@ -7,7 +7,7 @@ import type { Random } from "@sampan/env";
 import { createSimulatedRandom } from "@sampan/env/simulated";
 import { mediaTypes } from "@sampan/oci/model";
 import type { ApiRestoreJob, ApiTrashEntry } from "@sampan/registry/schema";
-import { eventually } from "../../clients/trust/wait.ts";
+import { eventually, waitFor } from "../../clients/wait.ts";
 import { Disconnected } from "./requests.ts";
 import { pull, pullSigned, pushSigned, type SignedImage, signedImage } from "./signed-images.ts";
 import { Registry, seriesOf } from "./single-registry.ts";
@@ -125,10 +125,11 @@ class Round {
     const { id } = await registry.api<ApiRestoreJob>("POST", "restores", { project: "library" });
     const job = () => registry.api<ApiRestoreJob>("GET", `restores/${id}`);
     const hasEnded = async () => !["Pending", "Running"].includes((await job()).status);
-    while ((await job()).counts.artifacts === 0 && !(await hasEnded())) await sleep(1);
+    const hasBegun = async () => (await job()).counts.artifacts > 0 || (await hasEnded());
+    await waitFor("the restore job to begin", hasBegun, { pollMs: 1 });
     await sleep(this.#random.int(20));
     await registry.restart();
-    await eventually(async () => ok(await hasEnded(), "the restore job did not resume"));
+    await waitFor("the restore job to resume", hasEnded);
     const { body: log } = await registry.send({
       method: "GET",
       path: `/api/v2.0/restores/${id}/log`,
@@ -158,7 +159,7 @@ class Round {
 
   async #deleteRepository(): Promise<void> {
     await this.#registry.api("DELETE", repositoryPath);
-    await eventually(async () => equal((await this.#bin()).length, imagesCount));
+    await eventually("the recycle bin", async () => equal((await this.#bin()).length, imagesCount));
   }
 
   async #verify(): Promise<void> {

@@ -5,9 +5,9 @@
 import { once } from "node:events";
 import { createServer } from "node:http";
 import { text } from "node:stream/consumers";
-import { setTimeout as sleep } from "node:timers/promises";
 import { createSimulatedRandom } from "@sampan/env/simulated";
 import { freePort } from "@sampan/env/testing/ports";
+import { waitFor } from "../../clients/wait.ts";
 import { digestOf, imageOf, manifestMediaType } from "../content.ts";
 import { Registry, seriesOf } from "./single-registry.ts";
 
@@ -95,12 +95,11 @@ async function createTarget() {
     /** Waits for this many pushes, and returns how long that took. */
     async until(count: number, limitMs = waitMsMax): Promise<number> {
       const startMs = performance.now();
-      while (tags.length < count) {
-        if (performance.now() - startMs > limitMs) {
-          throw new Error(`a target received only ${tags.length} of ${count} pushes`);
-        }
-        await sleep(10);
-      }
+      await waitFor(`a target to receive ${count} pushes`, () => tags.length, {
+        until: (received) => received >= count,
+        timeoutMs: limitMs,
+        pollMs: 10,
+      });
       return Math.round(performance.now() - startMs);
     },
     findings(name: string): string[] {

@@ -1,6 +1,5 @@
 // Starts the processes of a round: a supernode, and agents that join it with its token.
 
-import { once } from "node:events";
 import { mkdir } from "node:fs/promises";
 import { join } from "node:path";
 import { freeAddress } from "@sampan/env/testing/ports";
@@ -107,24 +106,13 @@ function createProcess(spawn: (isFirst: boolean) => Promise<Daemon>): RestartedP
 }
 
 function controlsOf(name: string, folder: string, started: RestartedProcess) {
-  const isAlive = (): boolean => {
-    const child = started.daemon?.process;
-    return child !== undefined && child.exitCode === null && child.signalCode === null;
-  };
-  const ended = async (): Promise<void> => {
-    if (started.daemon !== null && isAlive()) await once(started.daemon.process, "exit");
-  };
   return {
     name,
     folder,
-    ended,
-    isAlive,
+    ended: async () => void (await started.daemon?.ended),
+    isAlive: () => started.daemon?.isRunning() ?? false,
     signal: (signal: NodeJS.Signals) => void started.daemon?.process.kill(signal),
-    kill: async () => {
-      const gone = ended();
-      started.daemon?.process.kill("SIGKILL");
-      await gone;
-    },
+    kill: async () => await started.daemon?.kill(),
     start: () => started.start(),
   };
 }

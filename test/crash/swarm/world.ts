@@ -3,6 +3,7 @@
 
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Random } from "@sampan/env";
+import { waitFor } from "../../clients/wait.ts";
 import { type Blob, bytesOf, createBlobs } from "./blobs.ts";
 import { type Agent, type Supernode, startAgent, startSupernode } from "./nodes.ts";
 import { createPull, isWhole, type Pull } from "./pull.ts";
@@ -103,7 +104,8 @@ function createPullers(world: Pulled): Pick<World, "pull" | "reached"> {
     reached: async (share) => {
       const received = () => pulls.reduce((sum, pull) => sum + pull.received, 0);
       const wanted = () => (pulls.length / world.blobs.length) * bytesOf(world.blobs);
-      while (running > 0 && received() < share * wanted()) await sleep(20);
+      const isReached = () => running === 0 || received() >= share * wanted();
+      await waitFor("the pulls to advance", isReached, { pollMs: 20 });
     },
   };
 }

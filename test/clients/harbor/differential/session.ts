@@ -1,7 +1,7 @@
 // Sends requests to one server, and notes each response without what varies between runs.
 
-import { setTimeout as sleep } from "node:timers/promises";
 import { createRegistryClient, type Login } from "../../replication/registry-client.ts";
+import { waitFor } from "../../wait.ts";
 import { apiOf, type Server, uniqueName } from "../servers.ts";
 
 /** The responses by request. A repeated request has `#2`, `#3` and so on appended. */
@@ -21,8 +21,6 @@ interface Options {
   readonly login?: Login | null;
 }
 
-/** Harbor may take half a minute to update the status of an execution. */
-const pollsMax = 400;
 const pollMs = 300;
 
 export type Session = ReturnType<typeof createSession>;
@@ -45,13 +43,10 @@ export function createSession(server: Server, stub: string) {
     const [method = "", path = ""] = expand(request).split(/ (.*)/);
     const sent: unknown = body && JSON.parse(expand(JSON.stringify(body)));
     const ask = () => apiOf({ ...server, registry }).send(method as "GET", path, sent as object);
-    let response = await ask();
-    for (let polls = 0; until?.test(response.text) === false && response.status === 200; polls++) {
-      if (polls === pollsMax)
-        throw new Error(`${request} never matched ${until}: ${response.text}`);
-      await sleep(pollMs);
-      response = await ask();
-    }
+    const response = await waitFor(`${request} to match ${until}`, ask, {
+      until: ({ status, text }) => status !== 200 || (until?.test(text) ?? true),
+      pollMs,
+    });
 
     const { status, headers } = response;
     const location = headers.get("location");

@@ -2,12 +2,12 @@
 // machine's network. All its processes, mounts, interfaces and firewall rules end with its first
 // process, so only its directory and its cgroups have to be removed.
 
-import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdir, mkdtemp, realpath, rm, writeFile } from "node:fs/promises";
 import { homedir, tmpdir } from "node:os";
 import { basename, dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { launch } from "../../command.ts";
 import { issueCertificate } from "../../registry/authority.ts";
 import { kubernetesPrograms } from "../tools.ts";
 import { hierarchies, removeCgroup } from "./cgroups.ts";
@@ -57,27 +57,28 @@ export async function startCluster(signal: AbortSignal): Promise<RunningCluster>
     const clean = cleanEnvironment(files);
     const command = ["sh", "-c", setUp, "sh", ...clean, process.execPath, program, folder];
     // The cluster ends when its standard input closes, and so also if this process is killed.
-    const child = spawn("unshare", ["--net", ...ownProcesses, ...command], {
-      cwd: folder,
-      stdio: ["pipe", "pipe", "inherit"],
+    const cluster = launch("unshare", ["--net", ...ownProcesses, ...command], {
+      directory: folder,
+      stdin: "pipe",
+      stderr: "inherit",
       detached: true,
     });
-    await once(child, "spawn");
-    const exited = once(child, "exit");
+    await once(cluster.process, "spawn");
     stopProcesses = async () => {
-      child.stdin.destroy();
-      await exited;
+      cluster.process.stdin?.destroy();
+      await cluster.ended;
     };
-    const enter = shellWords(["nsenter", ...namespacesOf(child.pid as number)]);
+    const enter = shellWords(["nsenter", ...namespacesOf(cluster.process.pid as number)]);
     // nsenter's --wd opens the directory outside the mount namespace, where getcwd cannot name it.
     const script = `#!/bin/sh\nexec ${enter} env --chdir="$PWD" ${shellWords(clean)} "$@"\n`;
     await writeFile(files.enter, script, { mode: 0o700 });
 
-    const isReady = await Promise.race([
-      once(child.stdout, "data", { signal }).then(() => true),
-      exited.then(() => false),
-    ]);
-    if (!isReady) throw new Error("the cluster did not start");
+    const isReady = () => {
+      signal.throwIfAborted();
+      return cluster.output() !== "";
+    };
+    // The cluster limits the time of each of its steps, and exits if one fails.
+    await cluster.waitFor("the cluster", isReady, { timeoutMs: Number.POSITIVE_INFINITY });
     return { files, stop };
   } catch (error) {
     await stop();

@@ -1,11 +1,11 @@
 // Sends the same random requests to etcd and to PD, and compares the responses, errors and events.
 
 import assert from "node:assert/strict";
-import { setTimeout as sleep } from "node:timers/promises";
 import { Channel } from "@sampan/env/async";
 import { createSimulatedRandom } from "@sampan/env/simulated";
 import { type Draft, etcdserverpb as pb } from "@sampan/kv/proto";
 import { connectRpc, type RpcConnection } from "@sampan/kv/rpc/client";
+import { eventually } from "../../wait.ts";
 import { Requests } from "./requests.ts";
 
 export interface Comparison {
@@ -47,10 +47,9 @@ export async function compareWithEtcd({ endpoints, etcd, seed, steps }: Comparis
 
   /** Waits until both streams have delivered the same. */
   async function sameEvents(): Promise<void> {
-    const end = Date.now() + eventsTimeoutMs;
     await streams[1].send({ type: "progress", value: {} });
-    while (streams[0].seen.join() !== streams[1].seen.join() && Date.now() < end) await sleep(10);
-    assert.deepEqual(streams[1].seen, streams[0].seen);
+    const compare = () => assert.deepEqual(streams[1].seen, streams[0].seen);
+    await eventually("the same events", compare, { timeoutMs: eventsTimeoutMs, pollMs: 10 });
   }
 
   async function watch(request: Draft<pb.WatchRequest>): Promise<void> {

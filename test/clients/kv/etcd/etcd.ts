@@ -2,11 +2,10 @@
 
 import { mkdir } from "node:fs/promises";
 import { join } from "node:path";
-import { setTimeout as sleep } from "node:timers/promises";
 import { freeAddress } from "@sampan/env/testing/ports";
 import { programFolder } from "../../built-programs.ts";
 import type { Bench, Check, Client, PreparedNeed } from "../../client.ts";
-import { isInstalled, run, startDaemon, tryRun } from "../../command.ts";
+import { isInstalled, run, startDaemon } from "../../command.ts";
 import { startCluster, startStore } from "../store.ts";
 import { compareWithEtcd } from "./comparison.ts";
 import { etcdctlChecks, memberAddresses } from "./etcdctl.ts";
@@ -67,8 +66,6 @@ async function checksOf(
   ];
 }
 
-const readyTimeoutMs = 60_000;
-
 /** Returns the address for clients. */
 async function startEtcd(bench: Bench): Promise<string> {
   const [address, peers] = [await freeAddress(), `http://${await freeAddress()}`];
@@ -85,10 +82,8 @@ async function startEtcd(bench: Bench): Promise<string> {
   const logFile = join(bench.folder, "etcd.log");
   const daemon = startDaemon(join(programFolder(etcdServer), "usr/bin/etcd"), args, { logFile });
   bench.atEnd(() => daemon.stop());
-  const end = Date.now() + readyTimeoutMs;
-  while ((await tryRun("etcdctl", ["--endpoints", address, "get", "ready"])).code !== 0) {
-    if (Date.now() > end) throw new Error(`etcd did not start; see ${logFile}`);
-    await sleep(100);
-  }
+  await daemon.ready(() => run("etcdctl", ["--endpoints", address, "get", "ready"]), {
+    retryErrors: true,
+  });
   return address;
 }

@@ -10,11 +10,12 @@ import {
 } from "@sampan/registry/schema";
 import type { TestRecord } from "@sampan/scanner/testing";
 import { freeEndpoint, loopbackWebhooks } from "../../registry/registry-under-test.ts";
+import { waitFor } from "../../wait.ts";
 import { writeDemoFeed } from "./advisories.ts";
 import { addDeletions } from "./deletions.ts";
 import { buildDemoImage } from "./images.ts";
 import { addRepositories } from "./repositories.ts";
-import { administrator, type DemoSite, password, startDemoSite, waitUntil } from "./site.ts";
+import { administrator, type DemoSite, password, startDemoSite } from "./site.ts";
 import { type DemoSwarm, startDemoSwarm } from "./swarm.ts";
 import { startWebhookTarget, type WebhookTarget } from "./webhook-target.ts";
 
@@ -160,7 +161,7 @@ async function addRetentionPolicy({ api, create }: DemoSite, projectId: number):
   ];
   const id = await create("/retentions", { ...emptyRetentionPolicy(projectId), rules });
   await create(`/retentions/${id}/executions`, { dry_run: true });
-  await waitUntil("the retention dry run", async () => {
+  await waitFor("the retention dry run", async () => {
     const [execution] = await api.read<ApiRetentionExecution[]>(`/retentions/${id}/executions`);
     if (execution?.status === "Error") throw new Error("the retention dry run failed");
     return execution?.status === "Success";
@@ -196,7 +197,7 @@ async function addReplication(site: DemoSite, secondSite: DemoSite): Promise<voi
 
 async function collectGarbage({ api, create }: DemoSite): Promise<void> {
   const id = await create("/system/gc/schedule", { schedule: { type: "Manual" } });
-  await waitUntil("garbage collection", async () => {
+  await waitFor("garbage collection", async () => {
     const { job_status: status } = await api.read<{ job_status: string }>(`/system/gc/${id}`);
     if (status === "Error") throw new Error("garbage collection failed");
     return status === "Success";

@@ -1,7 +1,6 @@
 // One throwaway Sampan of the demo, and the API calls that fill it.
 
 import { mkdir } from "node:fs/promises";
-import { setTimeout } from "node:timers/promises";
 import type { ApiArtifact } from "@sampan/registry/schema";
 import { type Endpoint, logTailOf, startSampanDaemon } from "../../registry/registry-under-test.ts";
 import {
@@ -9,6 +8,7 @@ import {
   type ManagementClient,
 } from "../../replication/management-client.ts";
 import { createRegistryClient, type RegistryClient } from "../../replication/registry-client.ts";
+import { waitFor } from "../../wait.ts";
 
 export interface DemoSite {
   readonly host: string;
@@ -28,10 +28,6 @@ export interface DemoSite {
 export const password = "Sample-password-1";
 export const administrator = { username: "admin", password } as const;
 
-/** Only ends a wait for work that hangs. */
-const timeoutMs = 180_000;
-const pollMs = 100;
-
 export async function startDemoSite(folder: string, endpoint: Endpoint): Promise<DemoSite> {
   await mkdir(folder);
   const environment = { ...endpoint.environment, SAMPAN_ADMIN_PASSWORD: password };
@@ -48,13 +44,14 @@ export async function startDemoSite(folder: string, endpoint: Endpoint): Promise
       const response = await api.send("POST", path, body);
       return Number(response.headers.get("location")?.split("/").at(-1));
     },
-    waitForScan: (repository, reference) =>
-      waitUntil(`the scan of ${repository}:${reference}`, async () => {
+    waitForScan: async (repository, reference) => {
+      await waitFor(`the scan of ${repository}:${reference}`, async () => {
         const path = `${artifactPath(repository, reference)}?with_scan_overview=true`;
         const [overview] = Object.values((await api.read<ApiArtifact>(path)).scan_overview ?? {});
         if (overview?.scan_status === "Error") throw new Error(JSON.stringify(overview));
         return overview?.scan_status === "Success";
-      }),
+      });
+    },
     logTail: () => logTailOf(daemon),
     stop: () => daemon.stop(),
   };
@@ -68,12 +65,4 @@ export function repositoryPath(repository: string): string {
 
 export function artifactPath(repository: string, reference: string): string {
   return `${repositoryPath(repository)}/artifacts/${reference}`;
-}
-
-export async function waitUntil(what: string, isDone: () => Promise<boolean>): Promise<void> {
-  const deadline = Date.now() + timeoutMs;
-  while (!(await isDone())) {
-    if (Date.now() > deadline) throw new Error(`timed out waiting for ${what}`);
-    await setTimeout(pollMs);
-  }
 }

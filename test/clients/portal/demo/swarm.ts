@@ -6,13 +6,8 @@ import { freeAddress } from "@sampan/env/testing/ports";
 import { buildImage } from "@sampan/oci/testing";
 import { filesLayer } from "@sampan/scanner/testing";
 import { createRegistryClient, type RegistryClient } from "../../replication/registry-client.ts";
-import {
-  type AgentNode,
-  type Supernode,
-  startAgent,
-  startSupernode,
-  until,
-} from "../../swarm/cluster.ts";
+import { type AgentNode, type Supernode, startAgent, startSupernode } from "../../swarm/cluster.ts";
+import { waitFor } from "../../wait.ts";
 import { administrator } from "./site.ts";
 
 export interface DemoSwarm {
@@ -83,7 +78,8 @@ export async function startDemoSwarm(
         });
         atEnd(agent.stop);
         agents.push(agent);
-        await until(
+        await waitFor(
+          "the swarm",
           async () =>
             (await agent.status()).supernodes.filter((each) => each.reachable).length === 2,
         );

@@ -1,11 +1,10 @@
 // Adds a delay to the links between hosts (../network.ts). The router sends their packets through
 // a TUN device, behind which delay.c holds them. This process's own packets are not delayed.
 
-import { execFileSync, spawn, spawnSync } from "node:child_process";
-import { once } from "node:events";
 import { existsSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { launch, runSync, tryRunSync } from "../../../clients/command.ts";
 import { root } from "../../../clients/root.ts";
 import type { Host } from "../cluster.ts";
 import { ip } from "../network.ts";
@@ -17,7 +16,7 @@ const table = 100;
 /** Returns why links cannot be delayed here, or null if they can. */
 export function whyNoDelay(): string | null {
   if (!existsSync("/dev/net/tun")) return "delaying packets needs /dev/net/tun";
-  const hasCompiler = spawnSync(compiler, ["--version"]).status === 0;
+  const hasCompiler = tryRunSync(compiler, ["--version"]).code === 0;
   return hasCompiler ? null : "delaying packets needs a C compiler (CC, or cc)";
 }
 
@@ -27,13 +26,9 @@ export async function delayLinks(hosts: readonly Host[], oneWayMs: number): Prom
   try {
     const program = join(directory, "delay");
     const source = join(root, "test", "crash", "kv", "geo", "delay.c");
-    execFileSync(compiler, ["-O2", "-Wall", "-Wextra", "-o", program, source]);
-    const child = spawn(program, [device, `${oneWayMs}`], { stdio: ["pipe", "pipe", "inherit"] });
-    const isReady = await Promise.race([
-      once(child.stdout, "data").then(() => true),
-      once(child, "exit").then(() => false),
-    ]);
-    if (!isReady) throw new Error("cannot start the program that delays packets");
+    runSync(compiler, ["-O2", "-Wall", "-Wextra", "-o", program, source]);
+    const child = launch(program, [device, `${oneWayMs}`], { stdin: "pipe", stderr: "inherit" });
+    await child.ready(() => child.output() !== "");
   } finally {
     rmSync(directory, { recursive: true });
   }

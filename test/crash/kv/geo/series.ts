@@ -8,8 +8,9 @@
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { Count } from "@sampan/sim/kv-node";
+import { eventually, waitFor } from "../../../clients/wait.ts";
 import type { PlainOptions } from "../../command-line.ts";
-import { LocalCluster } from "../cluster.ts";
+import { LocalCluster, regionMoves } from "../cluster.ts";
 import { runRounds, underLoad } from "../cluster-series.ts";
 import { createHosts, type Link, whileCut } from "../network.ts";
 import { inTime, type KvSeriesResult } from "../series.ts";
@@ -142,30 +143,32 @@ class Round {
       { ...rule, id: "leader", role: "leader", count: 1, label_constraints },
       { ...rule, id: "default", role: "voter", count: voters - 1 },
     ];
-    for (let hasRules = false; ; await sleep(pollMs)) {
+    let hasRules = false;
+    const move = async () => {
       hasRules ||= await cluster.post("config/rules", rules);
       const leaders = await this.#leadersAt(site);
       if (!leaders.hasPd) await cluster.post(`leader/transfer/${member?.name}`);
-      else if (hasRules && leaders.regions === leaders.regionsInAll) return;
-    }
+      return leaders.hasPd && hasRules && leaders.regions === leaders.regionsInAll;
+    };
+    await waitFor(`the leaders to move to ${site.name}`, move, { ...regionMoves, pollMs });
   }
 
   /** Retries while PD has no leader. */
   async #leadersAt({ host }: Site) {
     const cluster = this.#cluster;
-    for (; ; await sleep(pollMs)) {
-      const known = await Promise.all([cluster.pdLeader(), cluster.leaders()]).catch(() => null);
-      if (known === null) continue;
-      const [pd, stores] = known;
-      const regions = stores.filter((id) => cluster.byId(id)?.host === host).length;
-      return { hasPd: pd.host === host, regions, regionsInAll: stores.length };
-    }
+    const read = () => Promise.all([cluster.pdLeader(), cluster.leaders()]);
+    const [pd, stores] = await eventually("a PD leader", read, { pollMs });
+    const regions = stores.filter((id) => cluster.byId(id)?.host === host).length;
+    return { hasPd: pd.host === host, regions, regionsInAll: stores.length };
   }
 
   /** Waits until the site's stale reads see everything that was committed before this call. */
   async #catchUp(site: Site): Promise<void> {
     const now = await site.call("timestamp");
-    while ((await site.call("audit")).readTs < now) await sleep(pollMs);
+    await waitFor(`${site.name} to catch up`, () => site.call("audit"), {
+      until: ({ readTs }) => readTs >= now,
+      pollMs,
+    });
   }
 
   /** A timestamp takes one round trip to PD's leader, which shows that the links are delayed. */

@@ -1,7 +1,7 @@
 // Starts the application of a site (site-client.ts) in its namespace, and calls its methods.
 
-import { type ChildProcess, spawn } from "node:child_process";
 import { fileURLToPath } from "node:url";
+import { type Child, launch } from "../../../clients/command.ts";
 import type { Host } from "../cluster.ts";
 import type { SiteClient } from "./site-client.ts";
 
@@ -26,7 +26,7 @@ export interface Reply {
 export class Site {
   readonly name: string;
   readonly host: Host;
-  readonly #child: ChildProcess;
+  readonly #child: Child["process"];
   readonly #open = new Map<number, (reply: Reply) => void>();
   #calls = 0;
 
@@ -37,10 +37,11 @@ export class Site {
     const options: SiteOptions = { site: this.name, address: host.address, endpoints };
     const program = fileURLToPath(new URL("site-client.js", import.meta.url));
     const [file = "", ...args] = [...host.through, process.execPath, program];
-    this.#child = spawn(file, [...args, JSON.stringify(options)], {
-      stdio: ["ignore", "inherit", "inherit", "ipc"],
-      serialization: "advanced",
-    });
+    this.#child = launch(file, [...args, JSON.stringify(options)], {
+      ipc: true,
+      stdout: "inherit",
+      stderr: "inherit",
+    }).process;
     this.#child.on("message", (reply: Reply) => this.#open.get(reply.id)?.(reply));
     this.#child.on("exit", (code) => {
       for (const [id, end] of this.#open) end({ id, value: null, error: `exit code ${code}` });
