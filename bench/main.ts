@@ -1,6 +1,9 @@
 // `npm run bench`: measures Sampan and its peers in one run, in alternating rounds, and reports
 // medians. On a shared machine the ratios are meaningful, but the absolute numbers are not.
 
+import { rocksdbVersion } from "./harness/rocksdb-version.ts";
+import { createWarmUp, warmUpSecondsDefault } from "./harness/warm-up.ts";
+import { renderSetup } from "./harness/result.ts";
 import { writeFileSync } from "node:fs";
 import { parseArgs } from "node:util";
 import { renderPlot } from "./harness/plot.ts";
@@ -119,6 +122,9 @@ const usage = `usage: npm run bench -- NAME [--peers a,b] [--rounds N] [--json F
 
   --peers a,b  also measure these programs, in the same rounds
   --rounds N   number of rounds; the results are medians (3)
+  --warm-up SECONDS  unmeasured load on each server and peer before its first workload (${warmUpSecondsDefault});
+               later workloads get a sixth of it; for kv, kv-cluster, kv-profile, kv-wire, kv-ycsb,
+               management, p2p-small, profile, registry, registry-size, rocksdb, tidb, trust and undo
   --only TEXT  run only workloads whose names contain TEXT; for registry, deletion, kv, kv-cluster,
                kv-ycsb, management, p2p, p2p-files, p2p-large, p2p-simulated, p2p-small, portal,
                replication, scan, tidb and undo
@@ -130,7 +136,10 @@ const usage = `usage: npm run bench -- NAME [--peers a,b] [--rounds N] [--json F
                (100000; deletion: 5000; harbor-import: 2000; undo: 10000)
   --rows N     for tidb: rows of the large table (1000000); the other table has a tenth
   --json FILE  write the results as JSON
-  --plot FILE  plot the ratios as SVG`;
+  --plot FILE  plot the ratios as SVG
+
+Benchmarks run on the release's Node and RocksDB, which micromamba installs on first use. Without
+micromamba, or with SAMPAN_RUNTIME=local, they use this machine's. The results name both versions.`;
 
 function readArguments() {
   try {
@@ -139,6 +148,7 @@ function readArguments() {
       options: {
         peers: { type: "string", default: "" },
         rounds: { type: "string", default: "3" },
+        "warm-up": { type: "string", default: `${warmUpSecondsDefault}` },
         only: { type: "string", default: "" },
         nodes: { type: "string" },
         size: { type: "string" },
@@ -176,7 +186,9 @@ const artifacts = Number(
   values.artifacts ?? { deletion: 5_000, "harbor-import": 2_000, undo: 10_000 }[name] ?? 100_000,
 );
 const tableRows = Number(values.rows);
+const warmUpSeconds = Number(values["warm-up"]);
 const counts = [
+  warmUpSeconds,
   rounds,
   artifacts,
   tableRows,
@@ -190,9 +202,12 @@ if (values.help || bench === undefined || !isSound) {
 }
 const peers = values.peers.split(",").filter((peer) => peer !== "");
 try {
+  const rocksdb = await rocksdbVersion();
+  const warmUp = createWarmUp(warmUpSeconds);
   const rows = await bench({
     peers,
     rounds,
+    warmUp,
     only: values.only,
     artifacts,
     tableRows,
@@ -200,7 +215,8 @@ try {
     replication,
   });
   console.log(renderTable(rows));
-  const run = runOf(name, rows);
+  const run = runOf(name, rows, { rocksdb, warmUpSeconds: warmUp.seconds });
+  console.log(`\n${renderSetup(run)}`);
   if (values.json !== undefined) writeJson(values.json, run);
   if (values.plot !== undefined) writeFileSync(values.plot, renderPlot(run));
 } catch (error) {

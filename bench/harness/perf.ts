@@ -1,5 +1,6 @@
 // Samples Sampan's processes with `perf` and attributes each sample to a category.
 
+import { type BenchOptions } from "./result.ts";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -31,9 +32,9 @@ interface ProfiledWork {
 export async function profile(
   pids: readonly number[],
   work: ProfiledWork,
-  roundCount: number,
+  { rounds: roundCount, warmUp }: BenchOptions,
 ): Promise<Row[]> {
-  await work.round(0);
+  await warmUp.run(work.name, [pids.join()], () => work.round(0));
   const rounds: Map<string, number>[] = [];
   for (let round = 1; round <= roundCount; round += 1) {
     rounds.push(await sampled(pids, () => work.round(round)));

@@ -2,6 +2,7 @@
 
 import { writeFileSync } from "node:fs";
 import { runSync } from "#clients/command";
+import type { WarmUp } from "./warm-up.ts";
 
 export interface Row {
   readonly work: string;
@@ -24,6 +25,7 @@ export class BenchRefusal extends Error {
 export interface BenchOptions {
   readonly peers: readonly string[];
   readonly rounds: number;
+  readonly warmUp: WarmUp;
   /** Runs only the workloads whose names contain this text. */
   readonly only: string;
   /** The size of the registry in the backup benchmark. */
@@ -116,14 +118,35 @@ export interface Run {
   readonly bench: string;
   readonly commit: string;
   readonly node: string;
+  /** Early results lack this field and the next. */
+  readonly rocksdb?: string;
+  /** By workload. A workload that is not listed had no timed warm-up. */
+  readonly warmUpSeconds?: WarmUp["seconds"];
   /** ISO 8601. */
   readonly taken: string;
   readonly rows: readonly Row[];
 }
 
-export function runOf(bench: string, rows: readonly Row[]): Run {
+export function runOf(
+  bench: string,
+  rows: readonly Row[],
+  setup: Pick<Run, "rocksdb" | "warmUpSeconds">,
+): Run {
   const commit = runSync("git", ["rev-parse", "--short", "HEAD"]).trim();
-  return { bench, commit, node: process.versions.node, taken: new Date().toISOString(), rows };
+  return {
+    bench,
+    commit,
+    node: process.versions.node,
+    ...setup,
+    taken: new Date().toISOString(),
+    rows,
+  };
+}
+
+export function renderSetup({ node, rocksdb, warmUpSeconds = {} }: Run): string {
+  const durations = [...new Set(Object.values(warmUpSeconds))].join(" s and ");
+  const warmUp = durations === "" ? "no timed warm-up" : `warm-up of ${durations} s`;
+  return `Node ${node}, RocksDB ${rocksdb}, ${warmUp}`;
 }
 
 export function writeJson(file: string, run: Run): void {

@@ -15,8 +15,6 @@ import { type KvLoad, type KvLoadProgram, kvLoadProgram } from "./load.ts";
 /** The concurrency at which the targets apply. */
 const targetInFlight = 128;
 const secondsPerRound = 2;
-/** A newly started process is slower, so it is warmed up first. */
-const secondsOfWarmUp = 1;
 
 export interface KvContender extends Pick<Contender, "name" | "missing"> {
   /** Starts on the data that an earlier start left in `directory`. */
@@ -69,7 +67,6 @@ export async function compareKv(comparison: KvComparison, options: BenchOptions)
   };
   try {
     await start();
-    // This also warms up puts: V8 keeps compiling for about 50,000 of them.
     for (const server of running) await program.fill(server);
     const puts = await measure(["put"], "");
     const readsAfter = await measure(comparison.reads, " after the puts");
@@ -107,7 +104,7 @@ interface Measurement extends BenchOptions {
 async function measureAll(
   program: KvLoadProgram,
   servers: readonly Served[],
-  { comparison, cells, only, rounds }: Measurement,
+  { comparison, cells, only, rounds, warmUp }: Measurement,
 ): Promise<Row[]> {
   const peer = servers.find(({ name }) => name === comparison.peer.name);
   const rows: Row[] = [];
@@ -118,7 +115,9 @@ async function measureAll(
     const ours = servers.filter((each) => each !== peer && canRun(each) && isAsked(each));
     if (ours.length === 0) continue;
     const asked = peer === undefined ? ours : [...ours, peer];
-    const seen = await alternate(program, asked, cell, rounds);
+    const load = { ...cell, seconds: secondsPerRound };
+    await warmUp.run(describe(cell), asked, (server) => program.load(server, load));
+    const seen = await alternate(program, asked, load, rounds);
     for (const each of ours) {
       const targets =
         cell.inFlight === targetInFlight ? comparison.targets[`${each.name} ${cell.work}`] : {};
@@ -128,8 +127,12 @@ async function measureAll(
   return rows;
 }
 
-function nameOf(server: Served, { work, inFlight, when }: Cell): string {
-  return `${server.name} ${work}${when}, ${inFlight} in flight`;
+function nameOf(server: Served, cell: Cell): string {
+  return `${server.name} ${describe(cell)}`;
+}
+
+function describe({ work, inFlight, when }: Cell): string {
+  return `${work}${when}, ${inFlight} in flight`;
 }
 
 type Seen = ReadonlyMap<Served, readonly Figures[]>;
@@ -138,14 +141,10 @@ type Seen = ReadonlyMap<Served, readonly Figures[]>;
 async function alternate(
   program: KvLoadProgram,
   servers: readonly Served[],
-  { work, inFlight }: Cell,
+  load: KvLoad,
   rounds: number,
 ): Promise<Seen> {
   const seen = new Map<Served, Figures[]>(servers.map((server) => [server, []]));
-  const load = { work, inFlight, seconds: secondsPerRound };
-  for (const server of servers) {
-    await program.load(server, { ...load, seconds: secondsOfWarmUp });
-  }
   for (let round = 0; round < rounds; round += 1) {
     for (const [server, figures] of seen) {
       const before = server.cpuSeconds();
@@ -159,7 +158,7 @@ async function alternate(
       });
     }
   }
-  console.error(`${work}, ${inFlight} in flight: ${rounds} rounds`);
+  console.error(`${load.work}, ${load.inFlight} in flight: ${rounds} rounds`);
   return seen;
 }
 

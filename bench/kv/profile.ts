@@ -16,7 +16,7 @@ const loads: readonly KvLoad[] = [
   { work: "get", inFlight: 128, seconds: 4 },
 ];
 
-export async function benchKvProfile({ rounds }: BenchOptions): Promise<Row[]> {
+export async function benchKvProfile(options: BenchOptions): Promise<Row[]> {
   const complaint = perfMissing();
   if (complaint !== null) throw new BenchRefusal(complaint);
   const program = await kvLoadProgram();
@@ -26,7 +26,7 @@ export async function benchKvProfile({ rounds }: BenchOptions): Promise<Row[]> {
     for (const load of loads) {
       const name = `${load.work}, ${load.inFlight} in flight`;
       const work = { name, round: () => program.load(cluster, load) };
-      const categories = await profile(pidsOf(cluster), work, rounds);
+      const categories = await profile(pidsOf(cluster), work, options);
       rows.push(...(await byProcess(cluster, work)), ...categories);
     }
     return rows;

@@ -106,19 +106,24 @@ const works: readonly Work[] = [
 
 export async function benchRocksdb(options: BenchOptions): Promise<Row[]> {
   const figures = new Map<string, number[]>(works.map(({ name }) => [name, []]));
-  for (let round = 0; round < options.rounds; round++) {
+  const round = async (into: Map<string, number[]> | null) => {
     const directory = mkdtempSync(join(tmpdir(), "rocksdb-bench-"));
     const path = join(directory, "db");
     const cache = { blockCacheBytes: 256 * 1024 * 1024 };
     const database = await open({ path, families: ["default"], createIfMissing: true, ...cache });
     try {
       await fill(database);
-      for (const work of works) figures.get(work.name)?.push(await work.measure(database));
+      for (const work of works) {
+        const figure = await work.measure(database);
+        into?.get(work.name)?.push(figure);
+      }
     } finally {
       await database.close();
       rmSync(directory, { recursive: true });
     }
-  }
+  };
+  await options.warmUp.run("all workloads", [process], () => round(null));
+  for (let count = 0; count < options.rounds; count++) await round(figures);
   return works.map(({ name, unit, better, against }) => {
     const { figure } = against;
     const held = typeof figure === "number" ? [figure] : (figures.get(figure) ?? []);

@@ -13,6 +13,7 @@ const value = Buffer.alloc(100, 7);
 
 export async function benchKvWire(options: BenchOptions): Promise<Row[]> {
   const frame = requestFrame();
+  await options.warmUp.run("the codec", [process], () => fastestUs(() => answer(frame)));
   const figures = Array.from({ length: options.rounds }, () => fastestUs(() => answer(frame)));
   const what = {
     work: "decode a RawGet, encode its response",

@@ -10,7 +10,7 @@ import { type BenchOptions, BenchRefusal, type Row, row } from "../harness/resul
 
 const size = { rows: 10_000, operations: 20_000, threads: 32 };
 
-export async function benchKvYcsb({ peers, rounds, only }: BenchOptions): Promise<Row[]> {
+export async function benchKvYcsb({ peers, rounds, only, warmUp }: BenchOptions): Promise<Row[]> {
   if (peers.length > 0) throw new BenchRefusal("kv-ycsb has no peers");
   if (!isBuilt(ycsbNeed)) await build(ycsbNeed);
   const program = join(programFolder(ycsbNeed), ycsbNeed.command);
@@ -27,6 +27,7 @@ export async function benchKvYcsb({ peers, rounds, only }: BenchOptions): Promis
         for (const workload of ycsbWorkloads) {
           const name = `${server.name}, workload ${workload.toUpperCase()}`;
           if (!name.includes(only)) continue;
+          await warmUp.run(name, [server], () => runYcsb({ ...what, workload }));
           const seen: YcsbFigures[] = [];
           while (seen.length < rounds) seen.push(await runYcsb({ ...what, workload }));
           console.error(`${name}: ${rounds} rounds`);

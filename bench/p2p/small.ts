@@ -10,21 +10,22 @@ import type { Running } from "../harness/process.ts";
 import { type BenchOptions, BenchRefusal, median, type Row, row } from "../harness/result.ts";
 import { benchCrowd } from "./crowd.ts";
 import { direct } from "./direct.ts";
-import { pullBlob, pushBlob, startAgent, startRegistry } from "./local-nodes.ts";
+import { pushBlob, startAgent, startRegistry } from "./local-nodes.ts";
 
 const blobBytes = 1_000;
 const pullsPerRound = 30;
 /** The most latency that an agent may add. */
 const extraMsMax = 15;
 
-export async function benchSmall({ only, rounds }: BenchOptions): Promise<Row[]> {
+export async function benchSmall(options: BenchOptions): Promise<Row[]> {
+  const { only, rounds } = options;
   const missing = direct.missing();
   if (missing !== null) throw new BenchRefusal(missing);
-  const rows = "1 KB".includes(only) ? await benchPulls(rounds) : [];
+  const rows = "1 KB".includes(only) ? await benchPulls(options) : [];
   return "crowd".includes(only) ? [...rows, ...(await benchCrowd(rounds))] : rows;
 }
 
-async function benchPulls(rounds: number): Promise<Row[]> {
+async function benchPulls({ rounds, warmUp }: BenchOptions): Promise<Row[]> {
   const directory = mkdtempSync(join(tmpdir(), "sampan-small-"));
   const running: Running[] = [];
   try {
@@ -32,16 +33,17 @@ async function benchPulls(rounds: number): Promise<Row[]> {
     running.push(registry.server);
     const agent = await startAgent(join(directory, "agent"), registry);
     running.push(agent);
-    await pullBlob(agent, await pushBlob(registry, blobBytes));
+    const pull = async (): Promise<Pulls> => {
+      const path = await pushBlob(registry, blobBytes);
+      const first = await curlMs(agent.url + path);
+      const again = await curlMs(agent.url + path);
+      return { registry: await curlMs(registry.server.url + path), first, again };
+    };
+    await warmUp.run("1 KB", [agent], pull);
     const taken: Pulls[] = [];
     for (let round = 1; round <= rounds; round += 1) {
       const pulls: Pulls[] = [];
-      for (let count = 0; count < pullsPerRound; count += 1) {
-        const path = await pushBlob(registry, blobBytes);
-        const first = await curlMs(agent.url + path);
-        const again = await curlMs(agent.url + path);
-        pulls.push({ registry: await curlMs(registry.server.url + path), first, again });
-      }
+      while (pulls.length < pullsPerRound) pulls.push(await pull());
       taken.push(medians(pulls));
       console.error(`round ${round} of ${rounds}: ${JSON.stringify(taken.at(-1))}`);
     }

@@ -27,7 +27,6 @@ const shape: Shape = {
 const clients = 16;
 const targetMs = 50;
 const secondsPerRound = 4;
-const secondsOfWarmUp = 2;
 /** The number of paths that a workload cycles through. */
 const pathsCount = 500;
 const api = "/api/v2.0";
@@ -177,8 +176,7 @@ async function measure(
     connections: clients,
     headers: isAnonymous === true ? {} : { Authorization: `Basic ${credentials}` },
   };
-  // A new process is slower, so warm it up first.
-  await wrkPaths(server.url, paths, { ...load, seconds: secondsOfWarmUp });
+  await options.warmUp.run(name, [server], () => wrkPaths(server.url, paths, load));
   const seen: TimedRequests[] = [];
   const cpuMs: number[] = [];
   for (let round = 0; round < options.rounds; round += 1) {

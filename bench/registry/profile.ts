@@ -42,6 +42,6 @@ export async function benchProfile(options: BenchOptions): Promise<Row[]> {
   }
 }
 
-function profileWork(server: Running, work: Work, { rounds }: BenchOptions): Promise<Row[]> {
-  return profile([server.pid], { name: work.name, round: (at) => work.round(server, at) }, rounds);
+function profileWork(server: Running, work: Work, options: BenchOptions): Promise<Row[]> {
+  return profile([server.pid], { name: work.name, round: (at) => work.round(server, at) }, options);
 }

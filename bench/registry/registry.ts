@@ -139,12 +139,16 @@ export async function compare(
 ): Promise<Row[]> {
   const [ours, ...peers] = servers as [Running, ...Running[]];
   const seen = new Map<string, Record<string, number>[]>(servers.map((each) => [each.name, []]));
+  const runRound = async (server: Running, round: number) => {
+    const figures = await work.round(server, round);
+    // Harbor goes on logging pulls, which would slow the next measurement.
+    if (server.name === harbor.name) await untilQuiet(server);
+    return figures;
+  };
+  // Rounds with the same number write the same large blobs and list entries, which limits the growth.
+  await options.warmUp.run(work.name, servers, (server) => runRound(server, options.rounds));
   for (let round = 0; round < options.rounds; round += 1) {
-    for (const server of servers) {
-      seen.get(server.name)?.push(await work.round(server, round));
-      // Harbor goes on logging pulls, which would slow the next measurement.
-      if (server.name === harbor.name) await untilQuiet(server);
-    }
+    for (const server of servers) seen.get(server.name)?.push(await runRound(server, round));
     console.error(`${work.name}: round ${round + 1} of ${options.rounds}`);
   }
   const figuresOf = (server: Running, name: string) =>

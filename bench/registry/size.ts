@@ -44,7 +44,10 @@ export async function benchRegistrySize(options: BenchOptions): Promise<Row[]> {
     await fillHalf(among, "library/web");
     for (const server of running) await untilQuiet(server);
     const rows: Row[] = [];
-    for (const work of works(directory)) rows.push(...(await compare(work, running, options)));
+    for (const work of works(directory)) {
+      await options.warmUp.run(work.name, running, work.round);
+      rows.push(...(await compare(work, running, options)));
+    }
     rows.push(memoryRow(alone, among));
     return rows;
   } finally {

@@ -25,15 +25,14 @@ interface Sample {
   readonly cpuMs: number;
 }
 
-export async function benchTrust({ rounds }: BenchOptions): Promise<Row[]> {
+export async function benchTrust({ rounds, warmUp }: BenchOptions): Promise<Row[]> {
   const missing = loadProgramsMissing();
   if (missing !== null) throw new BenchRefusal(missing);
   const directory = mkdtempSync(join(tmpdir(), "sampan-bench-"));
   const server = await createSampan("none", { SAMPAN_ADVISORY_FEED: "off" }).start(directory);
   try {
     await prepare(server, directory);
-    // Warm up both paths.
-    for (const project of projects) await measure(server, project, directory);
+    await warmUp.run("manifest GET", projects, (project) => measure(server, project, directory));
     const samples: Record<Project, Sample[]> = { gated: [], open: [] };
     for (let turn = 0; turn < rounds * turnsPerRound; turn++) {
       for (const project of turn % 2 === 0 ? projects : [...projects].reverse()) {

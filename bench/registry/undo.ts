@@ -1,13 +1,13 @@
 // Measures what tag history and the recycle bin cost pulls and pushes, beside the last release without
 // them, and the undo of a retention run that deleted a whole repository.
 
+import { prepareReleasedSampan } from "../contenders/sampan-released.ts";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { ApiRestoreJob, ApiRetentionExecution } from "@sampan/registry/schema";
-import { prepareReleasedNodes, releasedProgram } from "#clients/swarm/released";
 import { waitFor } from "#clients/wait";
-import { createSampan, sampanProgram } from "../contenders/sampan.ts";
+import { createSampan } from "../contenders/sampan.ts";
 import { type Running, untilQuiet } from "../harness/process.ts";
 import { type BenchOptions, BenchRefusal, type Row, row } from "../harness/result.ts";
 import { loadProgramsMissing } from "./load.ts";
@@ -43,14 +43,17 @@ export async function benchUndo(options: BenchOptions): Promise<Row[]> {
 async function compareWithRelease(directory: string, options: BenchOptions): Promise<Row[]> {
   const works = storeWorks(directory, "undo").filter(({ name }) => name.includes(options.only));
   if (works.length === 0) return [];
-  const missing = loadProgramsMissing() ?? (await prepareReleasedNodes(release));
+  const missing = loadProgramsMissing();
   if (missing !== null) throw new BenchRefusal(missing);
-  const programs = { sampan: sampanProgram, [release]: releasedProgram(release) };
   const settings = { SAMPAN_SUPERNODE_LISTEN: "off", SAMPAN_ADVISORY_FEED: "off" };
+  const contenders = {
+    sampan: createSampan("none", settings),
+    [release]: await prepareReleasedSampan(release, settings),
+  };
   const servers: Running[] = [];
   try {
-    for (const [name, program] of Object.entries(programs)) {
-      const server = await createSampan("none", settings, program).start(join(directory, name));
+    for (const [name, contender] of Object.entries(contenders)) {
+      const server = await contender.start(join(directory, name));
       servers.push({ ...server, name });
       await pushImage(server, repository, "v1");
     }

@@ -4,12 +4,12 @@
 // The figures leave out what is due only later: the delete phase of garbage collection, and the expiry of
 // the bin's entries. They include a registry's idle CPU time during the other's turns.
 
+import { prepareReleasedSampan } from "../contenders/sampan-released.ts";
 import { join } from "node:path";
 import { setTimeout } from "node:timers/promises";
-import { prepareReleasedNodes, releasedProgram } from "#clients/swarm/released";
-import { createSampan, sampanProgram } from "../contenders/sampan.ts";
+import { createSampan } from "../contenders/sampan.ts";
 import { type Running, untilQuiet } from "../harness/process.ts";
-import { type BenchOptions, BenchRefusal, type Row, row } from "../harness/result.ts";
+import { type BenchOptions, type Row, row } from "../harness/result.ts";
 import { digestOf } from "./push.ts";
 import { type Client, callApi, eachAtOnce } from "./requests.ts";
 import { withClient } from "./seeded-registry.ts";
@@ -26,10 +26,8 @@ const idleSeconds = 60;
 
 export async function compareWriteCost(
   directory: string,
-  { rounds }: BenchOptions,
+  { rounds, warmUp }: BenchOptions,
 ): Promise<Row[]> {
-  const missing = await prepareReleasedNodes(release);
-  if (missing !== null) throw new BenchRefusal(missing);
   const servers: Running[] = [];
   const measured = new Map<string, number[][]>();
 
@@ -56,13 +54,13 @@ export async function compareWriteCost(
 
   try {
     const settings = { SAMPAN_SUPERNODE_LISTEN: "off", SAMPAN_ADVISORY_FEED: "off" };
-    for (const [at, program] of [sampanProgram, releasedProgram(release)].entries()) {
-      servers.push(
-        await createSampan("none", settings, program).start(join(directory, `cost-${at}`)),
-      );
+    const released = await prepareReleasedSampan(release, settings);
+    for (const [at, contender] of [createSampan("none", settings), released].entries()) {
+      servers.push(await contender.start(join(directory, `cost-${at}`)));
     }
-    for (let round = 0; round < rounds; round += 1) {
-      console.error(`cost: round ${round + 1} of ${rounds}`);
+    let round = 0;
+    const runRound = async () => {
+      round += 1;
       const imageOf = (index: number) => smallImage(`${round} ${index}`);
       const pathOf = (index: number) => `${index < images ? "single" : "whole"}-${round}`;
       await measure("push of two small blobs and a manifest", 2 * images, () =>
@@ -89,6 +87,13 @@ export async function compareWriteCost(
       );
       if (left.total_artifact > 0)
         throw new Error("the repository's deletion outlasted its measurement");
+    };
+    // The servers warm up together, so that they have the same data afterwards.
+    await warmUp.run("cost", [servers], runRound);
+    measured.clear();
+    for (let count = 1; count <= rounds; count += 1) {
+      console.error(`cost: round ${count} of ${rounds}`);
+      await runRound();
     }
     for (const minute of ["first", "second", "third"]) {
       await measure(`${minute} idle minute afterwards, per second`, idleSeconds, () =>

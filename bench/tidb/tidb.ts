@@ -47,7 +47,8 @@ interface Workload {
   readonly limits?: Figures;
 }
 
-export async function benchTidb({ peers, rounds, only, tableRows }: BenchOptions): Promise<Row[]> {
+export async function benchTidb(options: BenchOptions): Promise<Row[]> {
+  const { peers, only, tableRows } = options;
   if (peers.some((peer) => peer !== "unistore"))
     throw new BenchRefusal("tidb's only peer is unistore");
   if (!isInstalled("sysbench"))
@@ -91,7 +92,7 @@ export async function benchTidb({ peers, rounds, only, tableRows }: BenchOptions
     const rows: Row[] = [];
     for (const workload of workloadsOf(tableRows)) {
       if (workload.name.includes(only))
-        rows.push(...(await compare(workload, [ours, theirs], rounds)));
+        rows.push(...(await compare(workload, [ours, theirs], options)));
     }
     return rows;
   } finally {
@@ -163,15 +164,15 @@ function startCpuTimes({ tidb, store }: Side): (operations: number) => Figures {
   };
 }
 
-/** The sides alternate. A first round warms them up, and does not count. */
+/** The sides alternate. */
 async function compare(
   workload: Workload,
   sides: readonly [Side, Side],
-  rounds: number,
+  { rounds, warmUp }: BenchOptions,
 ): Promise<Row[]> {
   const ours: Figures[] = [];
   const theirs: Figures[] = [];
-  for (const side of sides) await workload.round(side);
+  await warmUp.run(workload.name, sides, workload.round);
   while (ours.length < rounds) {
     ours.push(await workload.round(sides[0]));
     theirs.push(await workload.round(sides[1]));

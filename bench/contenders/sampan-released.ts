@@ -1,0 +1,51 @@
+// The registry of an earlier release, on the same Node and RocksDB as this tree's.
+
+import { cp } from "node:fs/promises";
+import { basename, delimiter, dirname, join } from "node:path";
+import { programFolder } from "#clients/built-programs";
+import { run } from "#clients/command";
+import {
+  prepareReleasedNodes,
+  type ReleasedVersion,
+  releasedNeed,
+  releasedProgram,
+} from "#clients/swarm/released";
+import type { Contender } from "../harness/process.ts";
+import { BenchRefusal } from "../harness/result.ts";
+import { createSampan } from "./sampan.ts";
+
+/** Builds the release on first use. */
+export async function prepareReleasedSampan(
+  version: ReleasedVersion,
+  settings: Readonly<Record<string, string>>,
+): Promise<Contender> {
+  const missing = await prepareReleasedNodes(version);
+  if (missing !== null) throw new BenchRefusal(missing);
+  // The inherited variable names this tree's addon, which does not fit another release.
+  const addon = "SAMPAN_ROCKSDB_ADDON" in process.env && {
+    SAMPAN_ROCKSDB_ADDON: await compileAddon(version),
+  };
+  return createSampan("none", { ...settings, ...addon }, releasedProgram(version));
+}
+
+/**
+ * Compiles the release's addon with the toolchain that this Node belongs to. It builds a copy of the
+ * package, because the scripts of early releases always overwrite the default addon.
+ */
+async function compileAddon(version: ReleasedVersion): Promise<string> {
+  const toolchain = dirname(dirname(process.execPath));
+  const release = programFolder(releasedNeed(version));
+  const source = join(release, "packages", "rocksdb");
+  const copy = join(release, `rocksdb-${basename(toolchain)}`);
+  await cp(source, copy, { recursive: true, filter: (path) => path !== join(source, "build") });
+  const libraries = join(toolchain, "lib");
+  await run(process.execPath, [join(copy, "build.mjs")], {
+    environment: {
+      PATH: `${join(toolchain, "bin")}${delimiter}${process.env["PATH"]}`,
+      CPATH: join(toolchain, "include"),
+      LIBRARY_PATH: libraries,
+      LD_RUN_PATH: libraries,
+    },
+  });
+  return join(copy, "build", "sampan_rocksdb.node");
+}
