@@ -9,8 +9,8 @@ import { StringDecoder } from "node:string_decoder";
 import { type Probe, type WaitOptions, waitFor } from "./wait.ts";
 
 export interface CommandOptions {
-  /** Added to this process's environment. */
-  readonly environment?: Readonly<Record<string, string>>;
+  /** Added to this process's environment. An undefined value removes the variable. */
+  readonly environment?: Readonly<Record<string, string | undefined>>;
   /** If false, the program gets only `environment`. */
   readonly inheritEnvironment?: boolean;
   readonly directory?: string | undefined;

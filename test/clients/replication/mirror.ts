@@ -115,7 +115,7 @@ async function prepare(bench: Bench): Promise<readonly Check[]> {
       name: "serves them while the upstream is stopped",
       async run() {
         await eventually(
-          "the mirror",
+          "the cached chart",
           async () =>
             void (await site.api.read("/projects/hub/repositories/charts%252Fweb/artifacts/0.1.0")),
         );

@@ -66,7 +66,9 @@ export interface ProgramOptions {
 export function startProgram(options: ProgramOptions): Server {
   const { args, environment, logFile, origin, program = launcher() } = options;
   const [file = "", ...rest] = [...(options.through ?? []), process.execPath, program, ...args];
-  const child = launch(file, rest, { environment, logFile });
+  // Another release must load its own addon.
+  const addon = program !== launcher() && { SAMPAN_ROCKSDB_ADDON: undefined };
+  const child = launch(file, rest, { environment: { ...addon, ...environment }, logFile });
   return {
     origin,
     ready: () => child.ready(() => returns200(`${origin}/readyz`), readiness),

@@ -79,7 +79,7 @@ export async function startDemoSwarm(
         atEnd(agent.stop);
         agents.push(agent);
         await waitFor(
-          "the swarm",
+          "both supernodes",
           async () =>
             (await agent.status()).supernodes.filter((each) => each.reachable).length === 2,
         );
