@@ -1,9 +1,6 @@
 // `npm run bench`: measures Sampan and its peers in one run, in alternating rounds, and reports
 // medians. On a shared machine the ratios are meaningful, but the absolute numbers are not.
 
-import { rocksdbVersion } from "./harness/rocksdb-version.ts";
-import { createWarmUp, warmUpSecondsDefault } from "./harness/warm-up.ts";
-import { renderSetup } from "./harness/result.ts";
 import { writeFileSync } from "node:fs";
 import { parseArgs } from "node:util";
 import { renderPlot } from "./harness/plot.ts";
@@ -11,10 +8,13 @@ import {
   type BenchOptions,
   BenchRefusal,
   type Row,
+  renderSetup,
   renderTable,
   runOf,
   writeJson,
 } from "./harness/result.ts";
+import { rocksdbVersion } from "./harness/rocksdb-version.ts";
+import { createWarmUp, warmUpSecondsDefault } from "./harness/warm-up.ts";
 import { benchKvCluster } from "./kv/cluster.ts";
 import { benchKv } from "./kv/kv.ts";
 import { benchKvProfile } from "./kv/profile.ts";

@@ -1,12 +1,11 @@
 // Samples Sampan's processes with `perf` and attributes each sample to a category.
 
-import { type BenchOptions } from "./result.ts";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { isInstalled, launch, tryRunSync } from "#clients/command";
 import { categoryOf } from "./profile-categories.ts";
-import { BenchRefusal, median, type Row, row } from "./result.ts";
+import { type BenchOptions, BenchRefusal, median, type Row, row } from "./result.ts";
 
 const samplesPerSecond = "999";
 

@@ -7,7 +7,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { waitFor } from "#clients/wait";
 import { type FileSharing, outputOf, urlOf } from "./file-ways.ts";
 import type { Host } from "./star.ts";
-import { type Scene } from "./way.ts";
+import type { Scene } from "./way.ts";
 
 export const dragonflyFolder = process.env["BENCH_DRAGONFLY"] ?? "";
 

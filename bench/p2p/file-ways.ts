@@ -8,7 +8,7 @@ import { direct } from "./direct.ts";
 import { joinToken } from "./local-nodes.ts";
 import { untilAnswers } from "./origin.ts";
 import type { Host } from "./star.ts";
-import { type Blob, type Scene, type Way } from "./way.ts";
+import type { Blob, Scene, Way } from "./way.ts";
 
 const serverPort = 8080;
 const supernodePort = 8002;

@@ -13,7 +13,7 @@ import { type Daemons, type FileSharing, mirror, outputOf, startSharing } from "
 import { pull } from "./origin.ts";
 import { verifyCopy } from "./random-blob.ts";
 import { sum } from "./star.ts";
-import { type Scene } from "./way.ts";
+import type { Scene } from "./way.ts";
 
 export type Workload = "first dfget" | "cached dfget" | "hard link" | "runtime pull";
 

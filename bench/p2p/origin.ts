@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { eventually } from "#clients/wait";
 import { adminPassword, sampanProgram } from "../contenders/sampan.ts";
 import type { Host } from "./star.ts";
-import { type Ready, type Scene } from "./way.ts";
+import type { Ready, Scene } from "./way.ts";
 
 const repository = "library/bench";
 const registryPort = 8080;

@@ -4,7 +4,7 @@
 import { join } from "node:path";
 import { sampanProgram } from "../contenders/sampan.ts";
 import { pull, readyToPull, startOrigin, untilAnswers } from "./origin.ts";
-import { type Ready, type Scene, type Way } from "./way.ts";
+import type { Ready, Scene, Way } from "./way.ts";
 
 const mirror = "127.0.0.1:4001";
 const supernodePort = 8002;

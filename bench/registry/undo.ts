@@ -1,13 +1,13 @@
 // Measures what tag history and the recycle bin cost pulls and pushes, beside the last release without
 // them, and the undo of a retention run that deleted a whole repository.
 
-import { prepareReleasedSampan } from "../contenders/sampan-released.ts";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { ApiRestoreJob, ApiRetentionExecution } from "@sampan/registry/schema";
 import { waitFor } from "#clients/wait";
 import { createSampan } from "../contenders/sampan.ts";
+import { prepareReleasedSampan } from "../contenders/sampan-released.ts";
 import { type Running, untilQuiet } from "../harness/process.ts";
 import { type BenchOptions, BenchRefusal, type Row, row } from "../harness/result.ts";
 import { loadProgramsMissing } from "./load.ts";

@@ -4,10 +4,10 @@
 // The figures leave out what is due only later: the delete phase of garbage collection, and the expiry of
 // the bin's entries. They include a registry's idle CPU time during the other's turns.
 
-import { prepareReleasedSampan } from "../contenders/sampan-released.ts";
 import { join } from "node:path";
 import { setTimeout } from "node:timers/promises";
 import { createSampan } from "../contenders/sampan.ts";
+import { prepareReleasedSampan } from "../contenders/sampan-released.ts";
 import { type Running, untilQuiet } from "../harness/process.ts";
 import { type BenchOptions, type Row, row } from "../harness/result.ts";
 import { digestOf } from "./push.ts";
