@@ -45,7 +45,8 @@ async function readCommands(): Promise<Set<string>> {
   return new Set(
     [...pages.join("\n").matchAll(/^ *```sh\n(.*?)^ *```/gms)]
       .flatMap(([, block = ""]) => block.trim().split("\n"))
-      .map((line) => line.replace(/\s+#.*/, "").trim()),
+      .map((line) => line.replace(/\s+#.*/, "").trim())
+      .map((line) => line.replace(/^npx sampan /, "sampan ")),
   );
 }
 
