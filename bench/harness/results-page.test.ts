@@ -81,6 +81,14 @@ test("only the text between a run's marks is replaced", () => {
   assert.throws(() => withRun(page, "b", run), /no place for b/);
 });
 
+test("a table names the RocksDB and the warm-up if its run recorded them", () => {
+  const run: Run = { bench: "a", commit: "abc", node: "24", taken: "2026-01-01T00:00Z", rows: [] };
+  const recorded: Run = { ...run, rocksdb: "9.11", warmUpSeconds: { put: 60 } };
+  const page = "<!-- a --><!-- /a -->";
+  assert.match(withRun(page, "a", run), /Node 24 \(/);
+  assert.match(withRun(page, "a", recorded), /Node 24, RocksDB 9\.11, warm-up of 60 s \(/);
+});
+
 test("a figure appears once, beside each peer and without targets or earlier releases", () => {
   const rows = [
     measured("pull", "MB/s", "zot", [300, 200]),

@@ -3,7 +3,7 @@
 // The page of a part has a pair of marks for each of its files, `<!-- bench-NAME -->` and
 // `<!-- /bench-NAME -->`. Only the text between them is generated.
 
-import { figure, type Row, type Run } from "./result.ts";
+import { figure, type Row, type Run, renderSetup } from "./result.ts";
 
 /**
  * What a benchmark compares itself with that is not a measurement of something else: its own
@@ -30,7 +30,8 @@ export function withText(page: string, name: string, text: string): string {
 /** Returns the page with the text between the marks of `name` replaced by the run's table. */
 export function withRun(page: string, name: string, run: Run): string {
   const date = run.taken.slice(0, 10);
-  const source = `Commit \`${run.commit}\`, ${date}, Node ${run.node} ([data](${name}.json)).`;
+  const setup = run.rocksdb === undefined ? `Node ${run.node}` : renderSetup(run);
+  const source = `Commit \`${run.commit}\`, ${date}, ${setup} ([data](${name}.json)).`;
   return withText(page, name, `\n${source}\n\n${renderRows(run.rows)}\n`);
 }
 
