@@ -6,7 +6,7 @@ import { readdir, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { test } from "node:test";
 import { API, SymbolFlags } from "typescript/unstable/sync";
-import { workspaceRoot } from "../crash/workspace.ts";
+import { root } from "../clients/root.ts";
 import { assertNoneDisappeared, releasedList } from "./released-names.ts";
 import { createSandbox } from "./sandbox.ts";
 
@@ -18,7 +18,7 @@ interface PackageFile {
 /** Returns the source file of each import specifier, such as `@sampan/kv/txn`. */
 async function entryPoints(): Promise<Map<string, string>> {
   const entries = new Map<string, string>();
-  const packages = join(workspaceRoot(), "packages");
+  const packages = join(root, "packages");
   for (const folder of await readdir(packages)) {
     const text = await readFile(join(packages, folder, "package.json"), "utf8");
     const { name, exports }: PackageFile = JSON.parse(text);
@@ -34,13 +34,18 @@ test("no released subpath, value or type disappears from a package", async (cont
   const configFile = join((await createSandbox(context)).directory, "tsconfig.json");
   const compilerOptions = { module: "nodenext", customConditions: ["source"], types: [] };
   await writeFile(configFile, JSON.stringify({ compilerOptions, files: [...entries.values()] }));
-  const api = new API({ cwd: workspaceRoot() });
+  const api = new API({ cwd: root });
   context.after(() => api.close());
   const project = api.updateSnapshot({ openProjects: [configFile] }).getProject(configFile);
   assert.ok(project !== undefined);
   const { checker, program } = project;
 
-  const names = [...entries.keys()];
+  const { bin, exports } = JSON.parse(await readFile(join(root, "package.json"), "utf8"));
+  const names = [
+    ...entries.keys(),
+    ...Object.keys(exports).map((subpath) => `installed sampan${subpath.slice(1)}`),
+    ...Object.keys(bin).map((program) => `installed program ${program}`),
+  ];
   for (const [specifier, path] of entries) {
     const source = program.getSourceFile(path);
     assert.ok(source !== undefined, `${specifier} points to a missing file: ${path}`);

@@ -6,6 +6,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { formatAddress } from "@sampan/server/config";
 import { stringify } from "yaml";
+import { root } from "../clients/root.ts";
 import { type OpenApiDocument, openApiNames } from "./openapi-names.ts";
 import {
   assertNoneDisappeared,
@@ -48,27 +49,65 @@ const pdPaths = [
   "cluster",
   "cluster/status",
   "config",
+  "config/placement-rule",
+  "config/placement-rule/pd",
+  "config/region-label/rules",
   "config/replicate",
+  "config/rule/pd/default",
+  "config/rule_groups",
+  "config/rules",
+  "config/rules/group/pd",
+  "config/rules/key/00",
+  "config/rules/region/2",
+  "config/rules/status",
+  "features",
   "health",
   "leader",
   "members",
   "min-resolved-ts",
+  "min-resolved-ts/1",
   "operators",
   "ping",
   "region/id/2",
+  "region/key/a",
   "regions",
+  "regions/key",
+  "regions/store/1",
   "schedulers",
+  "sites",
+  "stats/region",
   "status",
   "store/1",
   "stores",
   "version",
 ].map((page) => `/pd/api/v1/${page}`);
-/** They name a store that does not exist, so they change nothing. */
-const pdWrites = [
-  { method: "DELETE", path: "/pd/api/v1/store/99" },
-  { method: "POST", path: "/pd/api/v1/store/99/state?state=Up" },
-  { method: "POST", path: "/pd/api/v1/schedulers" },
-  { method: "DELETE", path: "/pd/api/v1/schedulers/evict-leader-scheduler-99" },
+/** They name nothing that exists, or lack their input, so they change nothing. */
+const pdRequests = [
+  "DELETE /pd/api/v1/config/placement-rule/GROUP",
+  "DELETE /pd/api/v1/config/region-label/rule/ID",
+  "DELETE /pd/api/v1/config/rule/GROUP/ID",
+  "DELETE /pd/api/v1/config/rule_group/ID",
+  "DELETE /pd/api/v1/schedulers/evict-leader-scheduler-99",
+  "DELETE /pd/api/v1/store/99",
+  "GET /pd/api/v1/config/region-label/rule/ID",
+  "GET /pd/api/v1/config/region-label/rules/ids",
+  "GET /pd/api/v1/config/rule_group/ID",
+  "GET /pd/api/v1/regions/replicated",
+  "GET /pd/api/v2/keyspaces",
+  "GET /pd/api/v2/keyspaces/NAME",
+  "GET /pd/api/v2/keyspaces/id/99",
+  "PATCH /pd/api/v1/config/region-label/rules",
+  "POST /pd/api/v1/admin/reset-ts",
+  "POST /pd/api/v1/config/placement-rule",
+  "POST /pd/api/v1/config/placement-rule/GROUP",
+  "POST /pd/api/v1/config/region-label/rule",
+  "POST /pd/api/v1/config/rule",
+  "POST /pd/api/v1/config/rule_group",
+  "POST /pd/api/v1/config/rules",
+  "POST /pd/api/v1/config/rules/batch",
+  "POST /pd/api/v1/schedulers",
+  "POST /pd/api/v1/store/99/state?state=Up",
+  "POST /pd/api/v2/keyspaces",
 ];
 
 async function send(url: string, init: RequestInit = {}) {
@@ -95,14 +134,29 @@ async function pageRoutes(port: string, origin: string, paths: string[]): Promis
   return routes;
 }
 
-async function pdWriteRoutes(origin: string): Promise<string[]> {
-  const body = JSON.stringify({ name: "evict-leader-scheduler", store_id: 99 });
+/** A route exists if its response differs from that to an unknown path. */
+async function pdRoutes(origin: string): Promise<string[]> {
   const routes: string[] = [];
-  for (const { method, path } of pdWrites) {
-    const { status } = await send(origin + path, { method, body });
-    if (status !== 405) routes.push(`pd ${method} ${path}`);
+  for (const request of pdRequests) {
+    const [method = "", path] = request.split(" ");
+    const unknown = await send(`${origin}/pd/api/v1/unknown`, { method });
+    const { status, text } = await send(origin + path, { method });
+    if (status !== 405 && text !== unknown.text) routes.push(`pd ${request}`);
   }
   return routes;
+}
+
+/**
+ * The reference page also has the labels, and the metrics that need a setting or a first use.
+ * test/monitoring checks that it equals what the code declares.
+ */
+async function declaredMetrics(): Promise<string[]> {
+  const page = await readFile(join(root, "docs", "reference", "metrics.md"), "utf8");
+  const rows = [...page.matchAll(/^\| `(\w+)` \| (\w+) \|([^|]*)\|/gm)];
+  return rows.flatMap(([, name, type, labels]) => [
+    `declared ${name} ${type}`,
+    ...(labels?.match(/\w+/g) ?? []).map((label) => `declared ${name} label ${label}`),
+  ]);
 }
 
 test("the HTTP interfaces of the release still exist", async (context) => {
@@ -126,7 +180,7 @@ test("the HTTP interfaces of the release still exist", async (context) => {
       ...(await pageRoutes("registry", origin, pagePaths)),
       ...(await pageRoutes("kv-store", `http://${kv.store}`, pagePaths)),
       ...(await pageRoutes("pd", `http://${kv.pd}`, pdPaths)),
-      ...(await pdWriteRoutes(`http://${kv.pd}`)),
+      ...(await pdRoutes(`http://${kv.pd}`)),
     ];
     for (const [port, url] of adminPorts) routes.push(...(await pageRoutes(port, url, pagePaths)));
     await assertNoneDisappeared(releasedList("routes"), routes);
@@ -137,7 +191,7 @@ test("the HTTP interfaces of the release still exist", async (context) => {
   );
 
   await context.test("no released metric disappears", async () => {
-    const metrics: string[] = [];
+    const metrics = await declaredMetrics();
     for (const [port, url] of adminPorts) {
       const { text } = await send(`${url}/metrics`);
       const declarations = text.matchAll(/^# TYPE (sampan_\w+ \w+)$/gm);
