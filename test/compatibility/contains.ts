@@ -24,3 +24,11 @@ export function assertContains(actual: unknown, expected: unknown, path: string)
     assertContains(Reflect.get(actual, key), value, `${path}.${key}`);
   }
 }
+
+export type Reviver = (key: string, value: unknown) => unknown;
+
+/** Leaves out the recorded fields that have these values. */
+export function withoutTransient(transient: Readonly<Record<string, unknown>>): Reviver {
+  // A scan result gets a new time whenever its recomputation after the upgrade has run.
+  return (key, value) => (key === "generated_at" || transient[key] === value ? undefined : value);
+}

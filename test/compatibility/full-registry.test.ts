@@ -1,23 +1,22 @@
-// Opens the data directory and the backup of an installation of release 0.2.0.
+// Opens the data directory and the backup of an installation of each release since 0.2.0.
 
 import { join } from "node:path";
 import { test } from "node:test";
-import { checkFullRegistry } from "./full-registry.ts";
-import { createSandbox } from "./sandbox.ts";
+import { openFixture } from "./fixture.ts";
+import { registryReleases } from "./registry-releases.ts";
 import { sampan } from "./terminal.ts";
 
-test("a registry of release 0.2.0 opens with all its data", async (context) => {
-  const sandbox = await createSandbox(context);
-  const fixture = await sandbox.unpack("registry-0.2.0");
-  await checkFullRegistry(context, sandbox, { fixture, data: join(fixture, "data") });
-});
+for (const { version, check, downtimeMs } of registryReleases) {
+  test(`a registry of release ${version} opens with all its data`, async (context) => {
+    await check(context, await openFixture(context, `registry-${version}`, downtimeMs), "data");
+  });
 
-test("a backup of release 0.2.0 is restored with all its data", async (context) => {
-  const sandbox = await createSandbox(context);
-  const fixture = await sandbox.unpack("registry-0.2.0");
-  const [backup, data] = [join(fixture, "backup"), join(fixture, "restored")];
-  const environment = { SAMPAN_BACKUP_PASSPHRASE: "backup-passphrase" };
-  await sampan(["backup", "verify", backup], environment);
-  await sampan(["backup", "restore", backup, "--data", data], environment);
-  await checkFullRegistry(context, sandbox, { fixture, data });
-});
+  test(`a backup of release ${version} is restored with all its data`, async (context) => {
+    const fixture = await openFixture(context, `registry-${version}`, downtimeMs);
+    const [backup, data] = [join(fixture.path, "backup"), join(fixture.path, "restored")];
+    const environment = { SAMPAN_BACKUP_PASSPHRASE: "backup-passphrase" };
+    await sampan(["backup", "verify", backup], environment);
+    await sampan(["backup", "restore", backup, "--data", data], environment);
+    await check(context, fixture, "restored");
+  });
+}

@@ -2,12 +2,12 @@
 // what that release returned (expected.json in the archive).
 
 import assert from "node:assert/strict";
-import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { test } from "node:test";
 import { assertContains } from "./contains.ts";
-import { createSandbox, kvRole } from "./sandbox.ts";
-import { sampan } from "./terminal.ts";
+import { openFixture } from "./fixture.ts";
+import { kvRole } from "./sandbox.ts";
+import { sampanKv } from "./terminal.ts";
 
 interface Version {
   readonly commitTs: string;
@@ -24,12 +24,11 @@ interface Expected {
 }
 
 test("a KV node of release 0.1.0 opens with all its data", async (context) => {
-  const sandbox = await createSandbox(context);
-  const fixture = await sandbox.unpack("kv-fixture");
-  const expected: Expected = JSON.parse(await readFile(join(fixture, "expected.json"), "utf8"));
-  const { pd } = await sandbox.start(kvRole(join(fixture, "data"), { apiVersion: "v2" }));
+  const { sandbox, path, createEnv, read } = await openFixture(context, "kv-fixture");
+  const expected = await read<Expected>("expected.json");
+  const { pd } = await sandbox.start(kvRole(join(path, "data"), { apiVersion: "v2" }, createEnv()));
 
-  const kv = (...args: string[]) => sampan(["kv", ...args, "--pd", pd, "--keyspace", "DEFAULT"]);
+  const kv = (...args: string[]) => sampanKv(pd, [...args, "--keyspace", "DEFAULT"]);
 
   await context.test("raw and transactional keys have their values", async () => {
     assert.equal(expected.views.length, 2);

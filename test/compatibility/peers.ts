@@ -1,12 +1,11 @@
-// Stands in for every server that the registry data of release 0.2.0 names: an OIDC provider,
+// Stands in for every server that released registry data names: an OIDC provider,
 // webhook targets, a scanner, a preheat instance and a remote registry. They share one loopback
 // address, to which their stored credentials are sealed.
 
 import { createServer, request as forward, type IncomingHttpHeaders } from "node:http";
 import { text } from "node:stream/consumers";
-import type { TestContext } from "node:test";
 import { mediaTypes } from "@sampan/oci/model";
-import { listenWhenFree } from "./sandbox.ts";
+import type { Sandbox } from "./sandbox.ts";
 
 export interface PeerRequest {
   readonly path: string;
@@ -14,8 +13,8 @@ export interface PeerRequest {
   readonly body: string;
 }
 
-const address = "127.0.0.1:27706";
-const issuer = `http://${address}/oidc`;
+/** Only the data of release 0.2.0 has an OIDC provider. */
+const issuer = "http://127.0.0.1:27706/oidc";
 
 /** Responses by the start of the path. */
 const responses: Readonly<Record<string, object>> = {
@@ -48,7 +47,8 @@ const responses: Readonly<Record<string, object>> = {
 
 /** Relays all other paths to the registry at `remote`. Returns the requests that it answers itself. */
 export async function startPeers(
-  context: TestContext,
+  sandbox: Sandbox,
+  address: string,
   remote: string,
 ): Promise<readonly PeerRequest[]> {
   const requests: PeerRequest[] = [];
@@ -66,6 +66,6 @@ export async function startPeers(
     requests.push({ path, headers, body: await text(request).catch(() => "") });
     response.writeHead(200, { "content-type": "application/json" }).end(JSON.stringify(known[1]));
   });
-  await listenWhenFree(context, server, address);
+  await sandbox.listen(server, address);
   return requests;
 }

@@ -1,16 +1,25 @@
 // Requests and checks that the tests of released registry data share.
 
 import assert from "node:assert/strict";
+import { errorMessage } from "@sampan/env";
 import { computeDigest, mediaTypes } from "@sampan/oci/model";
+import { waitFor } from "../clients/wait.ts";
 import { assertContains } from "./contains.ts";
 
 export type Send = ReturnType<typeof createClient>;
+
+export const adminPassword = "Admin-pass-12345";
+
+type Download = readonly [path: string, digest: string];
+export type RecordedContent = readonly [Download, ...Download[]];
 
 export interface RecordedLogin {
   readonly name: string;
   /** `user:password`, or null for no login. */
   readonly who: string | null;
-  /** The actions that were granted on team/app, or null if the login failed. */
+  /** The default is team/app. */
+  readonly repository?: string;
+  /** The actions that were granted on the repository, or null if the login failed. */
   readonly actions: string | null;
 }
 
@@ -21,7 +30,10 @@ interface RequestOptions {
   readonly type?: string;
 }
 
-export function createClient(origin: string, administrator = "admin:Admin-pass-12345") {
+export function createClient(
+  origin: string,
+  administrator: string | null = `admin:${adminPassword}`,
+) {
   return async (method: string, path: string, options: RequestOptions = {}) => {
     const { login = administrator, body, type = "application/json" } = options;
     const headers = new Headers(body === undefined ? {} : { "content-type": type });
@@ -57,8 +69,8 @@ export async function pushImage(send: Send, repository: string, tag: string): Pr
 }
 
 export async function assertLogins(send: Send, logins: readonly RecordedLogin[]): Promise<void> {
-  const path = "/service/token?scope=repository:team/app:pull,push,delete";
-  for (const { name, who, actions } of logins) {
+  for (const { name, who, actions, repository = "team/app" } of logins) {
+    const path = `/service/token?scope=repository:${repository}:pull,push,delete`;
     const response = await send("GET", path, { login: who });
     assert.equal(response.status, actions === null ? 401 : 200, name);
     if (actions === null) continue;
@@ -66,6 +78,51 @@ export async function assertLogins(send: Send, logins: readonly RecordedLogin[])
     const { access } = JSON.parse(Buffer.from(claims, "base64url").toString());
     assert.equal(access[0].actions.join(), actions, name);
   }
+}
+
+/** `views` has the recorded responses by path. */
+export async function assertViews(
+  send: Send,
+  views: Readonly<Record<string, unknown>>,
+): Promise<void> {
+  const differences: string[] = [];
+  for (const [path, view] of Object.entries(views)) {
+    try {
+      // A list verifies signatures only until a deadline, and the next request continues.
+      const warmUps = path.includes("with_signature=true") ? 3 : 0;
+      for (let count = 0; count < warmUps; count += 1) await send("GET", path);
+      assertContains((await send("GET", path)).json(), view, path);
+    } catch (error) {
+      differences.push(errorMessage(error).split("\n")[0] ?? path);
+    }
+  }
+  assert.deepEqual(differences, []);
+}
+
+/** `audit` has the oldest entries, in order. */
+export async function assertAudit(send: Send, audit: readonly unknown[]): Promise<void> {
+  const entries: unknown[] = [];
+  for (const page of [1, 2]) {
+    entries.push(...(await send("GET", `auditlog-exts?page_size=100&page=${page}`)).json());
+  }
+  assertContains(entries.reverse().slice(0, audit.length), audit, "audit");
+}
+
+export async function assertContent(send: Send, content: RecordedContent): Promise<void> {
+  for (const [path, digest] of content) {
+    assert.equal(computeDigest((await send("GET", path)).bytes), digest, path);
+  }
+}
+
+export async function collectGarbage(send: Send): Promise<void> {
+  const started = await send("POST", "system/gc/schedule", {
+    body: { schedule: { type: "Manual" } },
+  });
+  const job = `system/gc/${started.headers.get("location")?.split("/").at(-1)}`;
+  await waitFor(
+    "garbage collection to succeed",
+    async () => (await send("GET", job)).json().job_status === "Success",
+  );
 }
 
 /** Runs the store check and verifies the audit log's hash chain. */

@@ -2,30 +2,32 @@
 // and checks its content against what that release returned (expected.json in the archive).
 
 import assert from "node:assert/strict";
-import { readdir, readFile } from "node:fs/promises";
+import { readdir } from "node:fs/promises";
 import { createServer } from "node:http";
 import { join } from "node:path";
-import { type TestContext, test } from "node:test";
-import { computeDigest } from "@sampan/oci/model";
+import { test } from "node:test";
 import { formatAddress } from "@sampan/server/config";
-import { assertContains } from "./contains.ts";
+import { openFixture } from "./fixture.ts";
 import {
+  assertAudit,
+  assertContent,
   assertLogins,
   assertUndamaged,
+  assertViews,
   createClient,
   pushImage,
+  type RecordedContent,
   type RecordedLogin,
   uploadBlob,
 } from "./registry-client.ts";
-import { createEnvAt, createSandbox, listenWhenFree, registryRole } from "./sandbox.ts";
+import { registryRole, type Sandbox } from "./sandbox.ts";
 
 interface Expected {
-  readonly madeAt: string;
   /** Responses by path. */
   readonly views: Readonly<Record<string, unknown>>;
   readonly audit: readonly unknown[];
   readonly logins: readonly RecordedLogin[];
-  readonly content: readonly (readonly [path: string, digest: string])[];
+  readonly content: RecordedContent;
   readonly remote: { readonly id: number; readonly at: string; readonly login: string };
   /** The digest of an image in team/app that has an immutable tag. */
   readonly immutable: string;
@@ -40,7 +42,7 @@ interface Expected {
  * Stands in for the remote registry that the data names. Its password is sealed to its address, so
  * this needs that very port. Returns the credentials it receives.
  */
-async function startRemote(context: TestContext, address: string): Promise<string[]> {
+async function startRemote(sandbox: Sandbox, address: string): Promise<string[]> {
   const logins: string[] = [];
   const server = createServer((request, response) => {
     const basic = request.headers.authorization?.replace("Basic ", "");
@@ -48,44 +50,37 @@ async function startRemote(context: TestContext, address: string): Promise<strin
     const headers = { "www-authenticate": 'Basic realm="remote"', connection: "close" };
     response.writeHead(basic === undefined ? 401 : 200, headers).end("{}");
   });
-  await listenWhenFree(context, server, address);
+  await sandbox.listen(server, address);
   return logins;
 }
 
 test("a registry of release 0.1.0 opens with all its data", async (context) => {
-  const sandbox = await createSandbox(context);
-  const fixture = await sandbox.unpack("registry-fixture");
-  const expected: Expected = JSON.parse(
-    await readFile(join(fixture, "expected.json"), "utf8"),
+  const { sandbox, path, createEnv, read } = await openFixture(context, "registry-fixture");
+  const expected = await read<Expected>(
+    "expected.json",
     // Release 0.1.0 had no icons. They are not stored, but derived from an artifact's type.
     (key, value) => (key === "icon" && value === "" ? undefined : value),
   );
-  const remoteLogins = await startRemote(context, expected.remote.at);
-  const env = createEnvAt(Date.parse(expected.madeAt) + 60_000);
+  const remoteLogins = await startRemote(sandbox, expected.remote.at);
   const flags = { supernodeListen: "off", adminPassword: "not the stored one" };
-  const { listen } = await sandbox.start(registryRole(env, join(fixture, "data"), flags));
+  const { listen } = await sandbox.start(registryRole(createEnv(), join(path, "data"), flags));
   const send = createClient(`http://${formatAddress(listen)}`);
 
   await context.test("the migration has left a checkpoint of the released format", async () => {
-    assert.deepEqual(await readdir(join(fixture, "data", "checkpoints")), ["format-2"]);
+    assert.deepEqual(await readdir(join(path, "data", "checkpoints")), ["format-2"]);
   });
 
   await context.test("projects, users, robots, artifacts and settings are as before", async () => {
-    for (const [path, view] of Object.entries(expected.views)) {
-      assertContains((await send("GET", path)).json(), view, path);
-    }
+    await assertViews(send, expected.views);
     assert.equal((await send("GET", `system/gc/${expected.job}/log`)).status, 200);
   });
 
   await context.test("the audit log has its entries", async () => {
-    const entries: unknown[] = (await send("GET", "auditlog-exts?page_size=100")).json();
-    assertContains(entries.reverse().slice(0, expected.audit.length), expected.audit, "audit");
+    await assertAudit(send, expected.audit);
   });
 
   await context.test("manifests and blobs have their bytes", async () => {
-    for (const [path, digest] of expected.content) {
-      assert.equal(computeDigest((await send("GET", path)).bytes), digest, path);
-    }
+    await assertContent(send, expected.content);
     assert.equal((await send("GET", expected.deleted)).status, 404);
   });
 

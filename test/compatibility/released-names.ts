@@ -3,9 +3,9 @@
 import assert from "node:assert/strict";
 import { readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { workspaceRoot } from "../crash/workspace.ts";
+import { root } from "../clients/root.ts";
 
-export const compatibilityDirectory = join(workspaceRoot(), "test", "compatibility");
+export const compatibilityDirectory = join(root, "test", "compatibility");
 export const isRewriting = process.env["SAMPAN_REWRITE"] === "1";
 
 /**

@@ -1,32 +1,28 @@
 // A temporary directory and the server roles that a test runs in it, in this process and on loopback.
 
 import assert from "node:assert/strict";
-import { execFile } from "node:child_process";
 import { once, setMaxListeners } from "node:events";
 import { mkdtemp, rm } from "node:fs/promises";
 import type { Server } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
-import { setTimeout as sleep } from "node:timers/promises";
-import { promisify } from "node:util";
 import { errorCode, type Result } from "@sampan/env";
 import { createNodeEnv, type NodeEnv } from "@sampan/env/node";
 import { freeAddress } from "@sampan/env/testing/ports";
 import { readFlags, resolveConfig } from "@sampan/server/config";
 import { agentSettings, resolveAgentConfig } from "@sampan/server/config/agent";
 import { kvSettings, resolveKvConfig } from "@sampan/server/config/kv";
-import { type AgentReady, runAgent } from "@sampan/server/roles/agent";
+import { type AgentReady, type AgentRole, runAgent } from "@sampan/server/roles/agent";
 import { type KvReady, runKv } from "@sampan/server/roles/kv";
 import { type RegistryReady, runRegistry } from "@sampan/server/roles/registry";
 import { runSupernode } from "@sampan/server/roles/supernode";
-import { compatibilityDirectory } from "./released-names.ts";
+import { waitFor } from "../clients/wait.ts";
 
 export const anyPort = "127.0.0.1:0";
 export const version = "0.0.0";
-/** Only ends a wait for work that hangs. */
-const waitMsMax = 120_000;
-const pollMs = 50;
+/** Another run of the same test may hold an address for this long on a busy machine. */
+const addressWaitMsMax = 600_000;
 /** All roles of a test listen to one signal. */
 const listenersMax = 100;
 
@@ -39,8 +35,11 @@ export interface Sandbox {
   readonly directory: string;
   /** Resolves when the role is ready. It runs until the test ends. */
   start<Ready>(role: Role<Ready>): Promise<Ready>;
-  /** Unpacks `data/NAME.tar.gz` and returns the path of its top directory. */
-  unpack(name: string): Promise<string>;
+  /**
+   * Listens until the test ends on an address that released data names. Waits if another test run
+   * has it.
+   */
+  listen(server: Server, address: string): Promise<void>;
 }
 
 export async function createSandbox(context: TestContext): Promise<Sandbox> {
@@ -60,10 +59,18 @@ export async function createSandbox(context: TestContext): Promise<Sandbox> {
         const ended = role(resolve, stopping.signal);
         running.push(ended.then((result) => result.ok || reject(new Error(result.error)), reject));
       }),
-    async unpack(name) {
-      const archive = join(compatibilityDirectory, "data", `${name}.tar.gz`);
-      await promisify(execFile)("tar", ["-xzf", archive, "--no-same-owner", "-C", directory]);
-      return join(directory, name);
+    async listen(server, address) {
+      const { hostname, port } = new URL(`http://${address}`);
+      const tryListening = async (): Promise<boolean> => {
+        try {
+          await once(server.listen(Number(port), hostname), "listening");
+        } catch (error) {
+          if (errorCode(error) !== "EADDRINUSE") throw error;
+        }
+        return server.listening;
+      };
+      await waitFor(`${address} to be free`, tryListening, { timeoutMs: addressWaitMsMax });
+      context.after(() => server.close());
     },
   };
 }
@@ -71,45 +78,6 @@ export async function createSandbox(context: TestContext): Promise<Sandbox> {
 export function createQuietEnv(): NodeEnv {
   const stream = { write: () => undefined };
   return createNodeEnv({ service: "test", log: { level: "error", format: "json", stream } });
-}
-
-/** The data has schedules and grace periods, so a server always runs just after it was written. */
-export function createEnvAt(startMs: number): NodeEnv {
-  const env = createQuietEnv();
-  const offsetMs = startMs - env.clock.now();
-  return { ...env, clock: { ...env.clock, now: () => env.clock.now() + offsetMs } };
-}
-
-/**
- * Listens until the test ends on an address that released data names. Waits if another test run
- * has it.
- */
-export async function listenWhenFree(
-  context: TestContext,
-  server: Server,
-  address: string,
-): Promise<void> {
-  const { hostname, port } = new URL(`http://${address}`);
-  await waitUntil(`${address} is free`, async () => {
-    try {
-      await once(server.listen(Number(port), hostname), "listening");
-    } catch (error) {
-      if (errorCode(error) !== "EADDRINUSE") throw error;
-    }
-    return server.listening;
-  });
-  context.after(() => server.close());
-}
-
-export async function waitUntil(
-  what: string,
-  isDone: () => Promise<boolean> | boolean,
-): Promise<void> {
-  const deadlineMs = performance.now() + waitMsMax;
-  while (!(await isDone())) {
-    assert.ok(performance.now() < deadlineMs, `timed out waiting until ${what}`);
-    await sleep(pollMs);
-  }
 }
 
 export function configOf<Config>(
@@ -152,6 +120,19 @@ export function kvRole(
   return (showReady, signal) => runKv(env, { config, data, version, showReady }, signal);
 }
 
+/** The role of `sampan agent join`, or without an invitation that of `sampan serve agent`. */
+export function agentRole(
+  env: NodeEnv,
+  path: string,
+  flags: Readonly<Record<string, string>>,
+  invitation: AgentRole["join"],
+): Role<AgentReady> {
+  const ports = { listen: anyPort, piecesListen: anyPort, adminListen: anyPort };
+  const config = configOf(resolveAgentConfig([readFlags({ ...ports, ...flags }, agentSettings)]));
+  const role = { config, data: { path, create: "directory" }, version, join: invitation } as const;
+  return (showReady, signal) => runAgent(env, { ...role, showReady }, signal);
+}
+
 /** Returns the origin of the agent's admin port. */
 export async function startAgent(
   sandbox: Sandbox,
@@ -161,16 +142,9 @@ export async function startAgent(
 ): Promise<string> {
   assert.ok(supernode !== null);
   const adminListen = await freeAddress();
-  const flags = { listen: anyPort, piecesListen: anyPort, adminListen, ...extraFlags };
-  const role = {
-    config: configOf(resolveAgentConfig([readFlags(flags, agentSettings)])),
-    data: { path: join(sandbox.directory, "agent"), create: "directory" },
-    version,
-    join: { addresses: [supernode.address], token: supernode.createToken(600_000) },
-  } as const;
-  await sandbox.start<AgentReady>((showReady, signal) =>
-    runAgent(env, { ...role, showReady }, signal),
-  );
+  const invitation = { addresses: [supernode.address], token: supernode.createToken(600_000) };
+  const path = join(sandbox.directory, "agent");
+  await sandbox.start(agentRole(env, path, { adminListen, ...extraFlags }, invitation));
   return `http://${adminListen}`;
 }
 

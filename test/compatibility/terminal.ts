@@ -2,6 +2,9 @@
 
 import assert from "node:assert/strict";
 import { main, type Terminal } from "sampan";
+import { waitFor } from "../clients/wait.ts";
+
+const unreachableCode = 3;
 
 export interface RecordingTerminal extends Terminal {
   readonly stdout: string[];
@@ -37,6 +40,21 @@ export async function sampan(
   environment: Terminal["environment"] = {},
 ): Promise<string> {
   const terminal = createRecordingTerminal(environment);
-  assert.equal(await main(args, terminal), 0, terminal.stderr.join(""));
+  assert.equal(await main(args, terminal), 0, [...terminal.stderr, ...terminal.stdout].join(""));
   return terminal.stdout.join("");
+}
+
+/** Runs `sampan kv`. A command waits only seconds for PD, so it is repeated until it gets through. */
+export function sampanKv(
+  pd: string,
+  args: readonly string[],
+  environment: Terminal["environment"] = {},
+): Promise<string> {
+  return waitFor(`PD to respond to sampan kv ${args.join(" ")}`, async () => {
+    const terminal = createRecordingTerminal(environment);
+    const code = await main(["kv", ...args, "--pd", pd], terminal);
+    if (code === unreachableCode) return null;
+    assert.equal(code, 0, terminal.stderr.join(""));
+    return terminal.stdout.join("");
+  });
 }

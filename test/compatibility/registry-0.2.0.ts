@@ -4,33 +4,37 @@
 
 import assert from "node:assert/strict";
 import { createHmac } from "node:crypto";
-import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
-import { errorMessage } from "@sampan/env";
 import { computeDigest } from "@sampan/oci/model";
 import { formatAddress } from "@sampan/server/config";
-import { assertContains } from "./contains.ts";
+import { waitFor } from "../clients/wait.ts";
+import { assertContains, withoutTransient } from "./contains.ts";
+import type { Fixture } from "./fixture.ts";
 import { type PeerRequest, startPeers } from "./peers.ts";
 import {
+  assertAudit,
+  assertContent,
   assertLogins,
   assertUndamaged,
+  assertViews,
+  collectGarbage,
   createClient,
   pushImage,
+  type RecordedContent,
   type RecordedLogin,
   type Send,
   uploadBlob,
 } from "./registry-client.ts";
-import { createEnvAt, registryRole, type Sandbox, waitUntil } from "./sandbox.ts";
+import { registryRole } from "./sandbox.ts";
 
 interface Expected {
-  readonly madeAt: string;
   /** Responses by path. */
   readonly views: Readonly<Record<string, unknown>>;
   /** Oldest first. */
   readonly audit: readonly unknown[];
   readonly logins: readonly RecordedLogin[];
-  readonly content: readonly (readonly [path: string, digest: string])[];
+  readonly content: RecordedContent;
   /** The statuses of pulls from a project with a vulnerability policy and a signature policy. */
   readonly pulls: Readonly<Record<string, number>>;
   /** The digest of an image in team/app that has an immutable tag. */
@@ -48,13 +52,6 @@ interface Installation {
   readonly requests: readonly PeerRequest[];
 }
 
-export interface FullRegistry {
-  /** The unpacked archive. */
-  readonly fixture: string;
-  readonly data: string;
-  readonly flags?: Readonly<Record<string, string>>;
-}
-
 /** Recorded fields that change without a request, with their values. They are not compared. */
 const transient: Readonly<Record<string, unknown>> = {
   // The server's own address and version. Release 0.2.0 called itself 0.1.0.
@@ -68,27 +65,21 @@ const transient: Readonly<Record<string, unknown>> = {
   status: "healthy",
 };
 
-/** Long enough for the retries and rechecks to be due, and too short for any schedule. */
-const downtimeMs = 20 * 60_000;
-
-export async function checkFullRegistry(
+export async function checkRegistry(
   context: TestContext,
-  sandbox: Sandbox,
-  { fixture, data, flags }: FullRegistry,
+  fixture: Fixture,
+  data: string,
+  flags: Readonly<Record<string, string>> = {},
 ): Promise<void> {
-  const expected: Expected = JSON.parse(
-    await readFile(join(fixture, "expected.json"), "utf8"),
-    // A scan result gets a new time whenever its recomputation after the upgrade has run.
-    (key, value) => (key === "generated_at" || transient[key] === value ? undefined : value),
-  );
-  const start = async (path: string, settings: Readonly<Record<string, string>>) => {
-    const env = createEnvAt(Date.parse(expected.madeAt) + downtimeMs);
-    const { listen } = await sandbox.start(registryRole(env, path, settings));
+  const { sandbox, path, createEnv } = fixture;
+  const expected = await fixture.read<Expected>("expected.json", withoutTransient(transient));
+  const start = async (folder: string, settings: Readonly<Record<string, string>>) => {
+    const { listen } = await sandbox.start(registryRole(createEnv(), join(path, folder), settings));
     return `http://${formatAddress(listen)}`;
   };
-  const remote = await start(join(fixture, "remote"), { supernodeListen: "off" });
-  const requests = await startPeers(context, remote);
-  const settings = { advisoryFeed: join(fixture, "feed"), webhookAllow: "127.0.0.1/32", ...flags };
+  const remote = await start("remote", { supernodeListen: "off" });
+  const requests = await startPeers(sandbox, "127.0.0.1:27706", remote);
+  const settings = { advisoryFeed: join(path, "feed"), webhookAllow: "127.0.0.1/32", ...flags };
   const send = createClient(await start(data, settings));
   const sendToRemote = createClient(remote, "admin:Remote-pass-12345");
   const installation = { expected, send, sendToRemote, requests };
@@ -99,26 +90,11 @@ export async function checkFullRegistry(
 /** They run in this order, because the later ones change the data. */
 const checks: Readonly<Record<string, (installation: Installation) => Promise<void>>> = {
   async "the records of every feature are as before"({ expected, send }) {
-    const differences: string[] = [];
-    for (const [path, view] of Object.entries(expected.views)) {
-      try {
-        // A list verifies signatures only until a deadline, and the next request continues.
-        const warmUps = path.includes("with_signature=true") ? 3 : 0;
-        for (let count = 0; count < warmUps; count += 1) await send("GET", path);
-        assertContains((await send("GET", path)).json(), view, path);
-      } catch (error) {
-        differences.push(errorMessage(error).split("\n")[0] ?? path);
-      }
-    }
-    assert.deepEqual(differences, []);
+    await assertViews(send, expected.views);
   },
 
   async "the audit log has its entries"({ expected, send }) {
-    const entries: unknown[] = [];
-    for (const page of [1, 2]) {
-      entries.push(...(await send("GET", `auditlog-exts?page_size=100&page=${page}`)).json());
-    }
-    assertContains(entries.reverse().slice(0, expected.audit.length), expected.audit, "audit");
+    await assertAudit(send, expected.audit);
   },
 
   async "passwords, secrets, tokens and workload identities grant what they did"({
@@ -128,14 +104,14 @@ const checks: Readonly<Record<string, (installation: Installation) => Promise<vo
   }) {
     await assertLogins(send, expected.logins);
     const refresh = () => requests.find(({ path }) => path === "/oidc/token");
-    await waitUntil("the OIDC user is rechecked", () => refresh() !== undefined);
+    await waitFor("the OIDC user to be rechecked", () => refresh() !== undefined);
     assert.equal(new URLSearchParams(refresh()?.body).get("refresh_token"), "refresh-olga");
   },
 
   async "scan results are recomputed by this release"({ send }) {
     const path =
       "projects/guarded/repositories/app/artifacts?page_size=100&with_scan_overview=true";
-    await waitUntil("no result is from the old scanner", async () => {
+    await waitFor("every result to come from the new scanner", async () => {
       const artifacts: { scan_overview?: object }[] = (await send("GET", path)).json();
       const scans = artifacts.flatMap(({ scan_overview = {} }) => Object.values(scan_overview));
       return (
@@ -165,13 +141,13 @@ const checks: Readonly<Record<string, (installation: Installation) => Promise<vo
   },
 
   async "webhooks deliver what was queued, and sign new events"({ send, requests }) {
-    await waitUntil("the queued event is delivered", () =>
+    await waitFor("the queued event to be delivered", () =>
       requests.some(({ path }) => path === "/hooks/down"),
     );
     await pushImage(send, "team/app", "next");
     const delivery = () =>
       requests.find(({ path, body }) => path === "/hooks/up" && body.includes('"next"'));
-    await waitUntil("the new event is delivered", () => delivery() !== undefined);
+    await waitFor("the new event to be delivered", () => delivery() !== undefined);
     const signature = createHmac("sha256", "hook-secret")
       .update(delivery()?.body ?? "")
       .digest("hex");
@@ -188,15 +164,15 @@ const checks: Readonly<Record<string, (installation: Installation) => Promise<vo
     sendToRemote,
   }) {
     const replicaOf = (tag: string) => sendToRemote("GET", `/v2/team/app/manifests/${tag}`);
-    await waitUntil(
-      "the queued tag is copied",
+    await waitFor(
+      "the queued tag to be copied",
       async () => (await replicaOf("queued")).status === 200,
     );
     assert.equal(computeDigest((await replicaOf("queued")).bytes), expected.queued);
 
     assert.equal((await replicaOf("v2")).status, 200);
     assert.equal((await send("DELETE", "/v2/team/app/manifests/v2")).status, 202);
-    await waitUntil("the tag is deleted", async () => (await replicaOf("v2")).status === 404);
+    await waitFor("the tag to be deleted", async () => (await replicaOf("v2")).status === 404);
     assert.equal((await replicaOf("latest")).status, 200);
   },
 
@@ -205,24 +181,15 @@ const checks: Readonly<Record<string, (installation: Installation) => Promise<vo
     const executions = `retentions/${policy}/executions`;
     assert.equal((await send("POST", executions, { body: { dry_run: false } })).status, 201);
     const status = async () => (await send("GET", executions)).json()[0].status;
-    await waitUntil("retention ends", async () => !["Pending", "Running"].includes(await status()));
+    await waitFor("retention to end", async () => !["Pending", "Running"].includes(await status()));
     assert.equal(await status(), "Success");
     const { tags } = (await send("GET", "/v2/builds/app/tags/list")).json();
     assert.deepEqual(tags, ["b2", "b3", "b4", "b5"]);
   },
 
   async "manifests and blobs have their bytes after a garbage collection"({ expected, send }) {
-    const started = await send("POST", "system/gc/schedule", {
-      body: { schedule: { type: "Manual" } },
-    });
-    const job = `system/gc/${started.headers.get("location")?.split("/").at(-1)}`;
-    await waitUntil(
-      "garbage collection succeeds",
-      async () => (await send("GET", job)).json().job_status === "Success",
-    );
-    for (const [path, digest] of expected.content) {
-      assert.equal(computeDigest((await send("GET", path)).bytes), digest, path);
-    }
+    await collectGarbage(send);
+    await assertContent(send, expected.content);
     assert.equal((await send("GET", expected.deleted)).status, 404);
   },
 

@@ -1,0 +1,49 @@
+// Starts an agent on a data directory of release 0.3.0. Its registry and its supernode are down, so
+// every byte comes from the cache, and no TLS handshake compares its certificate with today's date.
+
+import assert from "node:assert/strict";
+import { createServer } from "node:http";
+import { join } from "node:path";
+import { test } from "node:test";
+import { readInventory } from "@sampan/p2p/pieces";
+import { formatAddress } from "@sampan/server/config";
+import { assertContains } from "./contains.ts";
+import { openFixture } from "./fixture.ts";
+import { assertContent, createClient, type RecordedContent } from "./registry-client.ts";
+import { agentRole } from "./sandbox.ts";
+
+interface Expected {
+  readonly registry: string;
+  readonly supernode: string;
+  readonly status: { readonly node: string };
+  /** A public image. */
+  readonly content: RecordedContent;
+  readonly privateLayer: { readonly path: string; readonly digest: string };
+}
+
+test("an agent of release 0.3.0 keeps its identity and serves from its cache", async (context) => {
+  const { sandbox, path, createEnv, read } = await openFixture(context, "agent-0.3.0");
+  const { registry, supernode, status, content, privateLayer } =
+    await read<Expected>("expected.json");
+  for (const address of [registry, supernode]) {
+    await sandbox.listen(
+      createServer((_, response) => response.writeHead(503).end()),
+      address,
+    );
+  }
+  const flags = { defaultRegistry: registry, offlineTagMaxAge: "1d" };
+  const { listen, adminListen } = await sandbox.start(
+    agentRole(createEnv(), join(path, "data"), flags, null),
+  );
+  assert.ok(adminListen !== null);
+  const found = await (await fetch(`http://${formatAddress(adminListen)}/status`)).json();
+  assertContains(found, { node: status.node, supernodes: [{ address: supernode }] }, "status");
+
+  const send = createClient(`http://${formatAddress(listen)}`, null);
+  await assertContent(send, content);
+
+  // A private layer stays cached, but only the registry can authorize a pull of it.
+  const cached = await readInventory(join(path, "data", "pieces"));
+  assert.ok(cached.some(({ digest, isComplete }) => digest === privateLayer.digest && isComplete));
+  assert.ok((await send("GET", privateLayer.path)).status >= 500);
+});
