@@ -81,7 +81,7 @@ const benches: Record<string, (options: BenchOptions) => Promise<Row[]>> = {
 
 const usage = `usage: npm run bench -- NAME [--peers a,b] [--rounds N] [--json FILE] [--plot FILE]
 
-  registry       manifests, blobs, lists and memory; peers: distribution, zot, harbor
+  registry       manifests, blobs, lists and memory; peers: a release such as 0.3.0, distribution, zot, harbor
                  (an empty Harbor at HARBOR_URL with HARBOR_PASSWORD, which is written to; its CPU
                  and memory are those of the processes in HARBOR_PIDS and their descendants)
                  (--only store: GET and push on the embedded store, PostgreSQL and a KV cluster)
@@ -100,12 +100,13 @@ const usage = `usage: npm run bench -- NAME [--peers a,b] [--rounds N] [--json F
   kv-ycsb        YCSB workloads A to F on a standalone node, with go-ycsb
   links          P2P connections: throughput, CPU time, and memory of 5,000 idle ones
   p2p            one blob to N nodes at once over shaped links (needs root); peers: aria2, curl,
-                 dragonfly, 0.2.0 (--only pull, started or dfget; SAMPAN_BENCH_LOGS=DIR keeps the logs)
+                 dragonfly, 0.2.0, 0.3.0 (--only pull, started or dfget;
+                 SAMPAN_BENCH_LOGS=DIR keeps the logs)
   p2p-files      one file to 8 nodes, with and without compression (needs root); peers: curl
   p2p-idle       memory and CPU time of an idle agent
   p2p-large      one large file to one node over an unlimited link (needs root), compared with 0.2.0,
                  and with Dragonfly if BENCH_DRAGONFLY is a folder with dfdaemon, dfget and scheduler;
-                 peers: 0.2.0, dragonfly, none (--only first, cached, link or pull)
+                 peers: 0.2.0, 0.3.0, dragonfly, none (--only first, cached, link or pull)
   p2p-one        one blob of 1 GB to one node over 1 Gbit/s, compared with curl (needs root)
   p2p-simulated  swarms of 1,000 to 10,000 nodes with faults, compared with the lower bound
   p2p-small      1 KB through an agent; a supernode with 5,000 nodes, and 1,000 concurrent requests

@@ -28,6 +28,18 @@ export async function prepareReleasedSampan(
   return createSampan("none", { ...settings, ...addon }, releasedProgram(version));
 }
 
+/** A peer that has the release's version as its name, and is built when it starts. */
+export function releasedPeer(version: ReleasedVersion): Contender {
+  return {
+    name: version,
+    missing: () => releasedNeed(version).whyUnavailable(),
+    async start(directory) {
+      const released = await prepareReleasedSampan(version, {});
+      return { ...(await released.start(join(directory, version))), name: version };
+    },
+  };
+}
+
 /**
  * Compiles the release's addon with the toolchain that this Node belongs to. It builds a copy of the
  * package, because the scripts of early releases always overwrite the default addon.

@@ -6,7 +6,12 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { isPrepared, prepare } from "#clients/built-programs";
-import { releasedNeed, releasedProgram } from "#clients/swarm/released";
+import {
+  type ReleasedVersion,
+  releasedNeed,
+  releasedProgram,
+  releasedVersions,
+} from "#clients/swarm/released";
 import { type BenchOptions, BenchRefusal, type Row, row } from "../harness/result.ts";
 import { dragonfly, dragonflyFolder } from "./dragonfly.ts";
 import { type FileSharing, sampanFiles, swarmOnly } from "./file-ways.ts";
@@ -107,9 +112,11 @@ async function prepareContenders({ peers, swarm }: BenchOptions): Promise<Conten
   const cache = `${Math.ceil((4 * swarm.bytes) / 2 ** 30)}GiB`;
   const settings = { SAMPAN_CACHE: cache, SAMPAN_SUPERNODE_CACHE: cache };
   const shared = { settings, dfgetFlags: swarmOnly };
-  const released = sampanFiles(release, { ...shared, program: releasedProgram(release) });
+  const released = (version: ReleasedVersion): Contender =>
+    sampanFiles(version, { ...shared, program: releasedProgram(version) });
   const known = new Map<string, readonly Contender[]>([
-    [release, [{ ...released, skips: "hard link" }]],
+    [release, [{ ...released(release), skips: "hard link" }]],
+    ["0.3.0", [released("0.3.0")]],
     ["dragonfly", [{ ...dragonfly, skips: "runtime pull" }]],
     ["none", []],
   ]);
@@ -123,15 +130,17 @@ async function prepareContenders({ peers, swarm }: BenchOptions): Promise<Conten
     }
     contenders.push(...peer);
   }
-  const need = releasedNeed(release);
-  const mustBuild = names.includes(release) && !isPrepared(need);
+  const unbuilt = releasedVersions
+    .filter((version) => names.includes(version))
+    .map(releasedNeed)
+    .filter((need) => !isPrepared(need));
   const missing = [
     starMissing(),
-    mustBuild ? need.whyUnavailable() : null,
+    ...unbuilt.map((need) => need.whyUnavailable()),
     ...contenders.map((contender) => contender.missing()),
   ].filter((text) => text !== null);
   if (missing.length > 0) throw new BenchRefusal(missing.join("\n"));
-  if (mustBuild) await prepare(need);
+  for (const need of unbuilt) await prepare(need);
   return contenders;
 }
 

@@ -6,7 +6,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { isPrepared, prepare } from "#clients/built-programs";
-import { releasedNeed, releasedProgram } from "#clients/swarm/released";
+import { releasedNeed, releasedProgram, releasedVersions } from "#clients/swarm/released";
 import { type BenchOptions, BenchRefusal, type Better, type Row, row } from "../harness/result.ts";
 import { aria2 } from "./aria2.ts";
 import { goodput, swarmBound } from "./bound.ts";
@@ -19,7 +19,8 @@ import { sampan } from "./sampan.ts";
 import { starMissing } from "./star.ts";
 import type { Way } from "./way.ts";
 
-const release = "0.2.0";
+/** The releases that have dfget. */
+const releases = releasedVersions.filter((version) => version !== "0.1.0");
 
 interface Workload {
   readonly name: string;
@@ -39,7 +40,12 @@ const workloads: readonly Workload[] = [
     way: withDfget(sampanFiles("sampan")),
     peers: {
       dragonfly: withDfget(dragonfly),
-      [release]: withDfget(sampanFiles(release, { program: releasedProgram(release) })),
+      ...Object.fromEntries(
+        releases.map((release) => [
+          release,
+          withDfget(sampanFiles(release, { program: releasedProgram(release) })),
+        ]),
+      ),
     },
     warmUps: 0,
     overBoundMax: 1.4,
@@ -96,8 +102,8 @@ export async function benchSwarm(options: BenchOptions): Promise<Row[]> {
   const missing = [starMissing(), ...ways.map((way) => way.missing())];
   const complaints = missing.filter((text) => text !== null);
   if (complaints.length > 0) throw new BenchRefusal(complaints.join("\n"));
-  const need = releasedNeed(release);
-  if (options.peers.includes(release) && !isPrepared(need)) await prepare(need);
+  const needs = releases.filter((release) => options.peers.includes(release)).map(releasedNeed);
+  for (const need of needs) if (!isPrepared(need)) await prepare(need);
   const rows: Row[] = [];
   for (const workload of wanted) {
     rows.push(...rowsOf(workload, await runRounds(workload, options), options));

@@ -3,9 +3,11 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { releasedVersions } from "#clients/swarm/released";
 import { distribution } from "../contenders/distribution.ts";
 import { harbor } from "../contenders/harbor.ts";
 import { adminPassword, createSampan } from "../contenders/sampan.ts";
+import { releasedPeer } from "../contenders/sampan-released.ts";
 import { zot } from "../contenders/zot.ts";
 import { type Contender, type Running, untilQuiet } from "../harness/process.ts";
 import { type BenchOptions, BenchRefusal, type Row, row } from "../harness/result.ts";
@@ -17,7 +19,12 @@ import { storeWorks, withRegistryOnEachStore } from "./stores.ts";
 import { withEachWorkerCount } from "./workers.ts";
 import { firstGetWork, getWork, manifestWork, prepare, putWork, type Work } from "./works.ts";
 
-const peersKnown: Record<string, Contender> = { distribution, zot, harbor };
+const peersKnown: Record<string, Contender> = {
+  distribution,
+  zot,
+  harbor,
+  ...Object.fromEntries(releasedVersions.map((version) => [version, releasedPeer(version)])),
+};
 /** The targets are relative to this peer. */
 const targetPeer = "distribution";
 /** Long enough that the requests still open at the end hardly lower Harbor's figures. */

@@ -190,11 +190,6 @@ export async function askAdmin(adminListen: string, path: string): Promise<unkno
   return await response.json();
 }
 
-/** Polls until the condition holds. Throws on a timeout. */
-export async function until(holds: () => Promise<boolean>): Promise<void> {
-  await waitFor(`${holds}`, holds);
-}
-
 export function receivedBytes({ receivedBytes: received }: AgentStatus): number {
   return received.fromPeers + received.fromSource + received.fromSupernode;
 }

@@ -1,16 +1,17 @@
 // Builds an earlier release from this repository's history, into the cache.
 
-import { spawnSync } from "node:child_process";
 import { mkdir, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { isPrepared, prepare, programFolder } from "../built-programs.ts";
 import type { PreparedNeed } from "../client.ts";
-import { run } from "../command.ts";
-import { rootFolder } from "../registry/registry-under-test.ts";
+import { isInstalled, run, tryRunSync } from "../command.ts";
+import { root } from "../root.ts";
 
-const commits = { "0.1.0": "c7aecaa", "0.2.0": "ca45aa1e" } as const;
+const commits = { "0.1.0": "c7aecaa", "0.2.0": "ca45aa1e", "0.3.0": "0a9d0057" } as const;
 
 export type ReleasedVersion = keyof typeof commits;
+
+export const releasedVersions = Object.keys(commits) as readonly ReleasedVersion[];
 
 export function releasedNeed(version: ReleasedVersion): PreparedNeed {
   const commit = commits[version];
@@ -18,19 +19,14 @@ export function releasedNeed(version: ReleasedVersion): PreparedNeed {
     command: "sampan-released",
     version: commit,
     whyUnavailable() {
-      const { status } = spawnSync("git", [
-        "-C",
-        rootFolder(),
-        "cat-file",
-        "-e",
-        `${commit}^{commit}`,
-      ]);
-      return status === 0 ? null : `this clone lacks commit ${commit}: git fetch --unshallow`;
+      if (!isInstalled("git")) return "git is not installed";
+      const { code } = tryRunSync("git", ["-C", root, "cat-file", "-e", `${commit}^{commit}`]);
+      return code === 0 ? null : `this clone lacks commit ${commit}: git fetch --unshallow`;
     },
     async prepare(directory) {
       await mkdir(directory, { recursive: true });
       const archive = join(directory, "source.tar");
-      await run("git", ["-C", rootFolder(), "archive", "--output", archive, commit]);
+      await run("git", ["-C", root, "archive", "--output", archive, commit]);
       await run("tar", ["-xf", archive], { directory });
       await rm(archive);
       // Agents and standalone supernodes do not load the RocksDB addon, so it is compiled on demand.

@@ -15,6 +15,7 @@ import { readInventory } from "@sampan/p2p/pieces";
 import type { Bench, Check, Client } from "../client.ts";
 import { run } from "../command.ts";
 import { sampanProgram } from "../registry/registry-under-test.ts";
+import { waitFor } from "../wait.ts";
 import {
   type AgentNode,
   end,
@@ -22,11 +23,15 @@ import {
   receivedBytes,
   startAgent,
   startNode,
-  until,
 } from "./cluster.ts";
-import { type ReleasedVersion, releasedNeed, releasedProgram } from "./released.ts";
+import {
+  type ReleasedVersion,
+  releasedNeed,
+  releasedProgram,
+  releasedVersions,
+} from "./released.ts";
 
-export const upgrades = (["0.1.0", "0.2.0"] as const).map(
+export const upgrades = releasedVersions.map(
   (version): Client => ({
     name: `upgrade-${version}`,
     group: "upgrade",
@@ -95,7 +100,9 @@ async function prepare(bench: Bench, version: ReleasedVersion): Promise<readonly
       name: "mixes an old and a new agent under an old supernode",
       async run() {
         await exchangeBothWays();
-        assert.equal(await savedBytes(second.adminListen), 0);
+        // Pieces are compressed only between nodes of 0.3.0 or later.
+        const compresses = version !== "0.1.0" && version !== "0.2.0";
+        assert.equal((await savedBytes(second.adminListen)) > 0, compresses);
       },
     },
     {
@@ -106,7 +113,7 @@ async function prepare(bench: Bench, version: ReleasedVersion): Promise<readonly
         await departed.stop();
         await supernode.upgrade();
         for (const agent of [first, second]) {
-          await until(async () =>
+          await waitFor("the agent to reach the supernode", async () =>
             (await agent.status()).supernodes.every((each) => each.reachable),
           );
         }
@@ -164,7 +171,9 @@ async function startReleasedSupernode(bench: Bench, released: string) {
     async upgrade(): Promise<void> {
       // A download can end before the supernode has checked the digest, and a restart drops such a blob.
       const cached = () => readInventory(join(environment.SAMPAN_DATA, "pieces"));
-      await until(async () => (await cached()).every(({ isComplete }) => isComplete));
+      await waitFor("the cached blobs to be complete", async () =>
+        (await cached()).every(({ isComplete }) => isComplete),
+      );
       await end(daemon);
       daemon = await start(sampanProgram());
     },
@@ -178,7 +187,7 @@ async function startReleasedSupernode(bench: Bench, released: string) {
 async function exchange(publish: Publish, from: AgentNode, to: AgentNode): Promise<void> {
   const received = async (agent: AgentNode) => (await agent.status()).receivedBytes;
   const before = { from: await received(from), to: await received(to) };
-  await until(async () => {
+  await waitFor("a piece from a peer", async () => {
     const download = await publish();
     await download(from);
     await download(to);

@@ -5,11 +5,13 @@ import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
 import { createGrpcTransport, type KvClient } from "@sampan/kv/client";
 import { etcdserverpb, tikvpb } from "@sampan/kv/proto";
+import { supportedFeatures } from "@sampan/kv/store";
 import { run } from "../../../clients/command.ts";
 import type { ReleasedVersion } from "../../../clients/swarm/released.ts";
+import { waitFor } from "../../../clients/wait.ts";
 import { launcher } from "../../registry/server.ts";
 import type { LocalCluster } from "../cluster.ts";
-import { callPd, until } from "./nodes.ts";
+import { callPd, polling } from "./nodes.ts";
 
 type Features = readonly {
   readonly name: string;
@@ -20,6 +22,7 @@ type Features = readonly {
 const featuresOf: Readonly<Record<ReleasedVersion, readonly string[]>> = {
   "0.1.0": [],
   "0.2.0": ["merge", "placement-rules", "stale-read"],
+  "0.3.0": ["merge", "placement-rules", "stale-read", "rule-groups", "etcd"],
 };
 const group = { id: "upgrade", index: 1 };
 const etcdKey = Buffer.from("/upgrade");
@@ -28,11 +31,17 @@ const rule = { group_id: "pd", id: "default", start_key: "", end_key: "", role: 
 /** How long the mixed cluster is given to misbehave: enough to measure and merge a region. */
 const mixedMs = 4_000;
 
+/** Returns true if an upgraded cluster enables a feature that the release lacks. */
+export function lacksFeatures(version: ReleasedVersion): boolean {
+  return supportedFeatures.some((name) => !featuresOf[version].includes(name));
+}
+
 export async function makeEmptyRegions(cluster: LocalCluster, client: KvClient): Promise<void> {
   await client.regions("raw").split(splitKeys);
-  await until(
-    "PD knows the empty regions",
+  await waitFor(
+    "PD to list the empty regions",
     async () => (await regionCount(cluster)) > splitKeys.length,
+    polling,
   );
   await cluster.placed();
 }
@@ -45,14 +54,19 @@ export async function checkFeaturesOff(
 ): Promise<void> {
   // An old leader would have nothing to refuse. The middle member is upgraded in every order.
   const heir = cluster.pdMembers[1];
-  await until("an upgraded PD leader waits for the old node", async () => {
-    if ((await cluster.pdLeader()) !== heir)
-      await callPd(cluster, "POST", `leader/transfer/${heir?.name}`);
-    const features = (await cluster.page("features")) as Features;
-    return features.every(({ enabled, name, waitingFor }) =>
-      featuresOf[version].includes(name) ? enabled : !enabled && waitingFor.includes(old),
-    );
-  });
+  await waitFor(
+    "an upgraded PD leader to wait for the old node",
+    async () => {
+      if ((await cluster.pdLeader()) !== heir)
+        await callPd(cluster, "POST", `leader/transfer/${heir?.name}`);
+      const features = (await cluster.page("features")) as Features;
+      return features.every(({ enabled, name, waitingFor }) =>
+        featuresOf[version].includes(name) ? enabled : !enabled && waitingFor.includes(old),
+      );
+    },
+    polling,
+  );
+  if (featuresOf[version].includes("etcd")) return await checkTidbFeatures(cluster);
   const pd = cluster.endpoints.join(",");
   const [status] = await Promise.all([
     run(process.execPath, [launcher(), "kv", "cluster", "status", "--pd", pd]),
@@ -78,31 +92,46 @@ export async function checkFeaturesOff(
 }
 
 export async function checkFeaturesOn(cluster: LocalCluster, client: KvClient): Promise<void> {
-  await until("all features are enabled", async () => {
-    return ((await cluster.page("features")) as Features).every(({ enabled }) => enabled);
-  });
-  await until(
-    "a rule is accepted",
+  await waitFor(
+    "all features to be enabled",
+    async () => ((await cluster.page("features")) as Features).every(({ enabled }) => enabled),
+    polling,
+  );
+  await waitFor(
+    "a rule to be accepted",
     async () => (await callPd(cluster, "POST", "config/rule", rule)).ok,
+    polling,
   );
-  await until(
-    "a rule group is accepted",
-    async () => (await callPd(cluster, "POST", "config/rule_group", group)).ok,
-  );
-  await until("an etcd key is stored", async () => `${await putEtcdKey(cluster)}` === "yes");
-  await until(
-    "the empty regions merge",
+  await checkTidbFeatures(cluster);
+  await waitFor(
+    "the empty regions to merge",
     async () => (await regionCount(cluster)) < splitKeys.length,
+    polling,
   );
   const transaction = await client.begin();
   transaction.put("upgraded", "yes");
   await transaction.commit();
   const timestamp = await client.timestamp();
-  await until("every store serves stale reads", async () => {
-    return (await safeTimestamps(cluster)).every((safeTs) => safeTs >= timestamp);
-  });
+  await waitFor(
+    "every store to serve stale reads",
+    async () => (await safeTimestamps(cluster)).every((safeTs) => safeTs >= timestamp),
+    polling,
+  );
   const snapshot = await client.staleSnapshot({ timestamp });
   assert.equal(`${await snapshot.get("upgraded")}`, "yes");
+}
+
+async function checkTidbFeatures(cluster: LocalCluster): Promise<void> {
+  await waitFor(
+    "a rule group to be accepted",
+    async () => (await callPd(cluster, "POST", "config/rule_group", group)).ok,
+    polling,
+  );
+  await waitFor(
+    "an etcd key to be stored",
+    async () => `${await putEtcdKey(cluster)}` === "yes",
+    polling,
+  );
 }
 
 /** Writes and reads a key through the middle member, and returns its value. */

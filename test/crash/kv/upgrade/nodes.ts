@@ -1,7 +1,7 @@
 // Restarts a cluster's nodes as another release, in the way that the upgrade guide describes.
 
 import assert from "node:assert/strict";
-import { setTimeout as sleep } from "node:timers/promises";
+import { waitFor } from "../../../clients/wait.ts";
 import type { ClusterPdMember, ClusterStore, LocalCluster, Release } from "../cluster.ts";
 
 export interface ClusterNode {
@@ -14,8 +14,8 @@ export interface ClusterNode {
 type Health = readonly { readonly health: boolean }[];
 
 const evictLeader = "evict-leader-scheduler";
-const pollMs = 200;
-const waitMsMax = 60_000;
+/** A request to PD may fail meanwhile, such as during an election. */
+export const polling = { pollMs: 200, timeoutMs: 60_000, retryErrors: true } as const;
 
 export function clusterNodes(cluster: LocalCluster): {
   readonly members: readonly ClusterNode[];
@@ -31,9 +31,11 @@ export function clusterNodes(cluster: LocalCluster): {
       assert.equal(await node.server?.stop(), 0, `${name} did not stop cleanly`);
       cluster.release = release;
       await start();
-      await until("all PD members are healthy", async () => {
-        return ((await cluster.page("health")) as Health).every(({ health }) => health);
-      });
+      await waitFor(
+        "all PD members to be healthy",
+        async () => ((await cluster.page("health")) as Health).every(({ health }) => health),
+        polling,
+      );
     },
   });
   return {
@@ -57,18 +59,25 @@ async function whileEvicted(
   restart: () => Promise<void>,
 ): Promise<void> {
   const eviction = { name: evictLeader, store_id: id };
-  await until(
-    `store ${id} is evicted`,
+  await waitFor(
+    `store ${id} to be evicted`,
     async () => (await callPd(cluster, "POST", "schedulers", eviction)).ok,
+    polling,
   );
-  await until(`store ${id} has no leaders`, async () => {
-    return (await cluster.leaders()).every((leader) => leader !== id && leader !== 0);
-  });
+  await waitFor(
+    `store ${id} to have no leaders`,
+    async () => (await cluster.leaders()).every((leader) => leader !== id && leader !== 0),
+    polling,
+  );
   await restart();
-  await until(`store ${id} may lead again`, async () => {
-    const { ok, status } = await callPd(cluster, "DELETE", `schedulers/${evictLeader}-${id}`);
-    return ok || status === 404;
-  });
+  await waitFor(
+    `store ${id} to be allowed to lead again`,
+    async () => {
+      const { ok, status } = await callPd(cluster, "DELETE", `schedulers/${evictLeader}-${id}`);
+      return ok || status === 404;
+    },
+    polling,
+  );
 }
 
 export function callPd(
@@ -79,21 +88,4 @@ export function callPd(
 ): Promise<Response> {
   const request = method === "POST" ? { method, body: JSON.stringify(value) } : { method };
   return fetch(`http://${endpoints[0]}/pd/api/v1/${path}`, request);
-}
-
-/** Polls until the condition holds. It may throw meanwhile, such as during a PD election. */
-export async function until(what: string, holds: () => Promise<boolean>): Promise<void> {
-  let cause: unknown = "it never held";
-  for (
-    const endMs = performance.now() + waitMsMax;
-    performance.now() < endMs;
-    await sleep(pollMs)
-  ) {
-    try {
-      if (await holds()) return;
-    } catch (error) {
-      cause = error;
-    }
-  }
-  throw new Error(`timed out waiting until ${what}: ${cause}`);
 }

@@ -16,7 +16,7 @@ import { LocalCluster, type Release } from "../cluster.ts";
 import { openRoundClients } from "../cluster-series.ts";
 import { RetryingWriters } from "../retrying-writers.ts";
 import { inTime, type KvSeriesResult, wrongIn } from "../series.ts";
-import { checkFeaturesOff, checkFeaturesOn, makeEmptyRegions } from "./features.ts";
+import { checkFeaturesOff, checkFeaturesOn, lacksFeatures, makeEmptyRegions } from "./features.ts";
 import { clusterNodes } from "./nodes.ts";
 import { checkReleasedIsRefused } from "./refusals.ts";
 
@@ -103,7 +103,7 @@ async function runRound(
     failures.push(...(await inTime(wrongIn(roundClients))));
     const count = [...operations.tally.values()].reduce((sum, each) => sum + each, 0);
     notes.push(`${count} operations; a client waited ${retrying.longestMs.toFixed(0)} ms at most`);
-    await inTime(checkReleasedIsRefused(cluster, directory, from));
+    if (lacksFeatures(from)) await inTime(checkReleasedIsRefused(cluster, directory, from));
   } catch (error) {
     failures.push(errorMessage(error));
   } finally {
