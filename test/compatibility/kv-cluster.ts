@@ -1,6 +1,7 @@
-// Starts the three PD members and three stores of an archive, or a node with its backup.
+// Starts the PD members and the three stores of an archive, or a node with its backup.
 
 import assert from "node:assert/strict";
+import { existsSync } from "node:fs";
 import { createServer } from "node:net";
 import { join } from "node:path";
 import { createGrpcTransport, type KvClient, openClient } from "@sampan/kv/client";
@@ -15,7 +16,7 @@ import { sampanKv } from "./terminal.ts";
 type Flags = Readonly<Record<string, string>>;
 
 export interface Cluster {
-  readonly endpoints: readonly [string, ...string[]];
+  readonly endpoints: readonly string[];
   withClient<T>(keyspace: string | null, use: (client: KvClient) => Promise<T>): Promise<T>;
   /** Returns the JSON at a path under `/pd/api/v1/`. */
   page(path: string): Promise<unknown>;
@@ -35,9 +36,10 @@ export async function startCluster(
   const { sandbox, path, createEnv } = fixture;
   const addressAt = (offset: number): string => `127.0.0.1:${firstPort + offset}`;
   await sandbox.listen(createServer(), addressAt(0));
-  const endpoints = [addressAt(1), addressAt(2), addressAt(3)] as const;
-  const initialCluster = nodes.map((node) => `pd-${node}=${addressAt(node)}`).join();
-  const members = nodes.map((node) => {
+  const pdNodes = nodes.filter((node) => existsSync(join(path, `pd-${node}`)));
+  const endpoints = pdNodes.map(addressAt);
+  const initialCluster = pdNodes.map((node) => `pd-${node}=${addressAt(node)}`).join();
+  const members = pdNodes.map((node) => {
     const name = `pd-${node}`;
     const ports = { pdListen: addressAt(node), pdStatusListen: "off" };
     const flags = { ...shared, ...ports, name, initialCluster, drainTimeout: "0s" };

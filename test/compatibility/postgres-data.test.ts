@@ -17,6 +17,11 @@ for (const { version, check, downtimeMs } of registryReleases) {
     context.after(() => postgres.close());
     const store = await postgres.createDatabase();
     await postgres.query(await readFile(join(fixture.path, "dump.sql"), "utf8"), store);
+    // The store takes its timestamps from the database's clock.
+    const offsetMs = fixture.createEnv().clock.now() - Date.now();
+    const shiftClock = `CREATE OR REPLACE FUNCTION sampan.wall_ms() RETURNS bigint LANGUAGE sql
+      AS $$ SELECT (date_part('epoch', clock_timestamp()) * 1000)::bigint + ${offsetMs} $$`;
+    await postgres.query(shiftClock, store);
     await check(context, fixture, "data", { store });
   });
 }
