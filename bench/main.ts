@@ -123,7 +123,7 @@ const usage = `usage: npm run bench -- NAME [--peers a,b] [--rounds N] [--json F
 
   --peers a,b  also measure these programs, in the same rounds
   --rounds N   number of rounds; the results are medians (3)
-  --warm-up SECONDS  unmeasured load on each server and peer before its first workload (${warmUpSecondsDefault});
+  --warm-up SECONDS  unmeasured load on every server before its first workload (${warmUpSecondsDefault});
                later workloads get a sixth of it; for kv, kv-cluster, kv-profile, kv-wire, kv-ycsb,
                management, p2p-small, profile, registry, registry-size, rocksdb, tidb, trust and undo
   --only TEXT  run only workloads whose names contain TEXT; for registry, deletion, kv, kv-cluster,

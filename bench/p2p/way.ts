@@ -1,3 +1,6 @@
+// The interface of a method that distributes one blob from its origin to every node. Each round
+// prepares it in a new network, whose removal ends its processes.
+
 import type { Host, Star } from "./star.ts";
 
 export interface Way {
