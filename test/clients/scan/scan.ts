@@ -20,6 +20,7 @@ import {
   trivyProgram,
   writeTrivyDatabase,
 } from "./trivy.ts";
+import { type TrivyFinding, unpairedFindings } from "./trivy-findings.ts";
 
 export const scan: Client = {
   name: "scan",
@@ -39,14 +40,6 @@ export const scan: Client = {
 interface TrivyResult {
   readonly Type: string;
   readonly Vulnerabilities?: readonly TrivyFinding[];
-}
-
-interface TrivyFinding {
-  /** The id of the OSV record. */
-  readonly VulnerabilityID: string;
-  readonly PkgName: string;
-  readonly InstalledVersion: string;
-  readonly Layer: { readonly Digest: string };
 }
 
 /** Sampan's package types, with Trivy's name for each. */
@@ -106,10 +99,11 @@ async function prepare(given: Bench): Promise<readonly Check[]> {
         ok(results.length > 0, `Trivy found no ${type} packages`);
         const findings = results.flatMap((result) => result.Vulnerabilities ?? []);
         ok(type === "deb" || findings.length > 0, "Trivy found no vulnerabilities");
-        compare(
-          ours.filter((each) => each.package_type === type),
-          findings,
+        const own = ours.filter((each) => each.package_type === type);
+        console.log(
+          `     Sampan has ${own.length} findings, and Trivy matches ${findings.length} records`,
         );
+        deepEqual(unpairedFindings(own, findings), { onlySampan: [], onlyTrivy: [] });
       },
     })),
     {
@@ -161,23 +155,4 @@ async function prepare(given: Bench): Promise<readonly Check[]> {
       },
     },
   ];
-}
-
-/** Trivy reports each OSV record and Sampan each CVE, so the findings are paired by their aliases. */
-function compare(ours: readonly Vulnerability[], theirs: readonly TrivyFinding[]): void {
-  const isSame = (our: Vulnerability, their: TrivyFinding) =>
-    our.package.toLowerCase() === their.PkgName.toLowerCase() &&
-    our.version === their.InstalledVersion &&
-    our.layer === their.Layer.Digest &&
-    [our.id, ...our.aliases].includes(their.VulnerabilityID);
-  const onlySampan = ours
-    .filter((our) => !theirs.some((their) => isSame(our, their)))
-    .map((our) => `${our.package} ${our.version} ${our.id}`);
-  const onlyTrivy = theirs
-    .filter((their) => !ours.some((our) => isSame(our, their)))
-    .map((their) => `${their.PkgName} ${their.InstalledVersion} ${their.VulnerabilityID}`);
-  console.log(
-    `     Sampan has ${ours.length} findings, and Trivy matches ${theirs.length} records`,
-  );
-  deepEqual({ onlySampan, onlyTrivy }, { onlySampan: [], onlyTrivy: [] });
 }

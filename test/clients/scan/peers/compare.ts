@@ -2,20 +2,28 @@
 
 import { type Found, keyOf, type Listed } from "./listing.ts";
 
-/** Explains a kind of entry that a peer has and Sampan has not. */
+/** Explains a kind of entry that only one side has, and that is no fault of Sampan's. */
 export interface Rule<Entry, Context> {
   readonly reason: string;
-  /** False if the entry is wrong or is no installed package. It then does not count at all. */
-  readonly isMiss: boolean;
   applies(entry: Entry, context: Context): boolean;
+}
+
+export interface Rules<Entry, Context> {
+  readonly onlyPeers: readonly Rule<Entry, Context>[];
+  readonly onlySampan: readonly Rule<Entry, Context>[];
+}
+
+/** The entries that only one side has. */
+interface Unmatched {
+  /** The keys are the reasons. */
+  readonly explained: ReadonlyMap<string, readonly string[]>;
+  readonly unexplained: readonly string[];
 }
 
 export interface Comparison {
   readonly shared: number;
-  /** The entries that only a peer has, by the rule that explains them. */
-  readonly explained: ReadonlyMap<Pick<Rule<never, never>, "reason" | "isMiss">, readonly string[]>;
-  readonly unexplained: readonly string[];
-  readonly onlySampan: readonly string[];
+  readonly onlyPeers: Unmatched;
+  readonly onlySampan: Unmatched;
 }
 
 export function comparePackages<Context>(
@@ -39,7 +47,7 @@ export function compareFindings<Context>(
 }
 
 interface Explanation<Entry, Context> {
-  readonly rules: readonly Rule<Entry, Context>[];
+  readonly rules: Rules<Entry, Context>;
   readonly context: Context;
 }
 
@@ -56,42 +64,44 @@ function compare<Entry extends Listed, Context>(
     return (entry: Entry) => !keysOf(entry).some((key) => keys.has(key));
   };
   const describe = (entry: Entry) => `${keysOf(entry)[0]}${entry.path && ` in /${entry.path}`}`;
+  const explain = (entries: readonly Entry[], side: keyof typeof rules): Unmatched => {
+    const explained = new Map<string, string[]>();
+    const unexplained: string[] = [];
+    for (const entry of distinct(entries)) {
+      const reason = rules[side].find((each) => each.applies(entry, context))?.reason;
+      if (reason === undefined) unexplained.push(describe(entry));
+      else explained.set(reason, [...(explained.get(reason) ?? []), describe(entry)]);
+    }
+    return { explained, unexplained };
+  };
   const onlyPeers = theirs.filter(missingFrom(ours));
-  const explained = new Map<Rule<Entry, Context>, string[]>();
-  const unexplained: string[] = [];
-  for (const entry of distinct(onlyPeers)) {
-    const rule = rules.find((each) => each.applies(entry, context));
-    if (rule === undefined) unexplained.push(describe(entry));
-    else explained.set(rule, [...(explained.get(rule) ?? []), describe(entry)]);
-  }
   return {
     shared: distinct(theirs).length - distinct(onlyPeers).length,
-    explained,
-    unexplained,
-    onlySampan: distinct(ours.filter(missingFrom(theirs))).map(describe),
+    onlyPeers: explain(onlyPeers, "onlyPeers"),
+    onlySampan: explain(ours.filter(missingFrom(theirs)), "onlySampan"),
   };
 }
 
-/** The number of the peers' entries that Sampan should have. */
-export function countExpected({ shared, explained, unexplained }: Comparison): number {
-  const misses = [...explained].flatMap(([rule, entries]) => (rule.isMiss ? entries : []));
-  return shared + misses.length + unexplained.length;
+/** Returns a line for each miss and each false positive that no rule explains. */
+export function failuresOf({ onlyPeers, onlySampan }: Comparison): string[] {
+  return [
+    ...onlyPeers.unexplained.map((entry) => `Sampan lacks ${entry}`),
+    ...onlySampan.unexplained.map((entry) => `only Sampan has ${entry}`),
+  ];
 }
 
 const examplesMax = 5;
 
-export function describeComparison(comparison: Comparison): string[] {
-  const { shared, explained, onlySampan } = comparison;
-  const examples = (entries: readonly string[]) => [
-    ...entries.slice(0, examplesMax).map((entry) => `  ${entry}`),
-    ...(entries.length > examplesMax ? ["  …"] : []),
-  ];
+export function describeComparison({ shared, onlyPeers, onlySampan }: Comparison): string[] {
+  const describe = (side: string, { explained }: Unmatched): string[] =>
+    [...explained].flatMap(([reason, entries]) => [
+      `only ${side} has ${entries.length}: ${reason}`,
+      ...entries.slice(0, examplesMax).map((entry) => `  ${entry}`),
+      ...(entries.length > examplesMax ? ["  …"] : []),
+    ]);
   return [
-    `Sampan has ${shared} of ${countExpected(comparison)}, and ${onlySampan.length} more`,
-    ...examples(onlySampan),
-    ...[...explained].flatMap(([{ reason, isMiss }, entries]) => [
-      `${entries.length} ${isMiss ? "missed" : "not counted"}: ${reason}`,
-      ...examples(entries),
-    ]),
+    `Sampan has ${shared} of ${shared + onlyPeers.unexplained.length}`,
+    ...describe("a peer", onlyPeers),
+    ...describe("Sampan", onlySampan),
   ];
 }

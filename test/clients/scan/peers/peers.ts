@@ -15,8 +15,8 @@ import {
   type Comparison,
   compareFindings,
   comparePackages,
-  countExpected,
   describeComparison,
+  failuresOf,
 } from "./compare.ts";
 import { findingRules, packageRules } from "./differences.ts";
 import { recipes } from "./images/index.ts";
@@ -44,7 +44,6 @@ export const scanPeers: Client = {
   prepare,
 };
 
-const shareMin = 0.98;
 const project = "projects/library";
 
 async function prepare(given: Bench): Promise<readonly Check[]> {
@@ -70,7 +69,7 @@ function checksOf(recipe: Recipe, bench: Bench, api: Api): Check[] {
         ok(theirs.length > 0, "the peers list nothing");
         judge(comparePackages(sampan.packages, theirs, { rules: packageRules, context }));
         const keys = new Set(sampan.packages.map(keyOf));
-        const missing = (recipe.contains ?? []).filter((key) => !keys.has(key));
+        const missing = context.contains.filter((key) => !keys.has(key));
         deepEqual({ missing, warnings: sampan.warnings }, { missing: [], warnings: [] });
       },
     },
@@ -102,8 +101,10 @@ async function scanWithAll(recipe: Recipe, bench: Bench, api: Api) {
       peers,
       context: {
         sampan: sampan.packages,
+        syft: peers.syft,
         trivy: peers.trivy,
         jars: await readPublishedJars(recipe),
+        contains: recipe.contains ?? [],
       },
     };
   } finally {
@@ -113,12 +114,8 @@ async function scanWithAll(recipe: Recipe, bench: Bench, api: Api) {
 
 function judge(comparison: Comparison): void {
   for (const line of describeComparison(comparison)) console.log(`     ${line}`);
-  const { shared, unexplained } = comparison;
-  ok(
-    unexplained.length === 0,
-    `no rule explains why Sampan lacks these:\n${unexplained.join("\n")}`,
-  );
-  ok(shared >= shareMin * countExpected(comparison), `Sampan has less than ${shareMin * 100}%`);
+  const failures = failuresOf(comparison);
+  ok(failures.length === 0, `no rule explains these differences:\n${failures.join("\n")}`);
 }
 
 function peersFolder(bench: Bench): string {

@@ -63,7 +63,7 @@ async function runSyft(folder: string, archive: string): Promise<Listed[]> {
   const args = [
     "scan",
     `docker-archive:${archive}`,
-    "--select-catalogers=-file",
+    "--select-catalogers=-file,+conda-meta-cataloger",
     `--output=syft-json=${output}`,
   ];
   await runOffline(programOf(syftNeed), args, { folder });
