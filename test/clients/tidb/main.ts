@@ -33,7 +33,7 @@ Parts (default: sql gc):
   upgrade  TiDB on a cluster of release 0.2.0, during and after its upgrade
   backup   an index build that GC overtakes; a backup, and TiDB with TLS on the restored store
   queries  random queries, with and without pushdown
-  files    TiDB's own SQL test files, on unistore and on Sampan
+  files    TiDB's own SQL test files, which must have exactly the known failures
   locks    TiDB's own Go tests of pessimistic transactions, which it compiles first
   java     TiSpark's data path: table reads with TiKV's Java client, which it builds first
   record   rewrite the recorded requests that the unit tests replay

@@ -1,9 +1,11 @@
-// Runs TiDB's own SQL test files on unistore and on Sampan.
+// Runs TiDB's own SQL test files on Sampan. A file that fails also runs on unistore, to show whether
+// the store is the cause.
 
 import assert from "node:assert/strict";
 import type { Check } from "../../client.ts";
 import type { TidbOptions } from "../servers.ts";
 import { describe } from "./compare.ts";
+import { knownFailures, unexpectedResults } from "./known-failures.ts";
 import { namesIn, runFile, testFolder } from "./run-file.ts";
 
 /** The server settings under which TiDB's results were recorded. */
@@ -18,7 +20,6 @@ export const recordedServer: Omit<TidbOptions, "pd"> = {
   environment: { TZ: "Asia/Shanghai" },
 };
 
-const passingShareMin = 0.95;
 const printedDifferencesMax = 5;
 
 /** Runs the named files, such as `executor/insert`, or all of them. */
@@ -29,28 +30,31 @@ export function filesCheck(
   const check = async () => {
     const folder = await testFolder();
     const names = await namesIn(folder);
-    for (const name of chosen) assert.ok(names.includes(name), `TiDB has no test file ${name}`);
-    const count = { unistore: 0, both: 0 };
+    for (const name of [...chosen, ...knownFailures.map(({ file }) => file)]) {
+      assert.ok(names.includes(name), `TiDB has no test file ${name}`);
+    }
+    const failed: string[] = [];
     for (const name of chosen.length > 0 ? chosen : names) {
-      const onUnistore = await runFile(folder, name, ports.unistore);
-      if (onUnistore.length > 0) {
-        print(`${name} fails on unistore`, onUnistore.map(describe));
+      const listed = knownFailures.filter(({ file }) => file === name);
+      const unexpected = unexpectedResults(await runFile(folder, name, ports.tested), listed);
+      if (unexpected.length === 0) {
+        print(
+          `${name} passes`,
+          listed.map(({ line, reason }) => `except line ${line}: ${reason}`),
+        );
         continue;
       }
-      const differences = await runFile(folder, name, ports.tested);
-      count.unistore += 1;
-      if (differences.length === 0) count.both += 1;
-      print(`${name} ${differences.length === 0 ? "passes" : "FAILS"}`, differences.map(describe));
+      failed.push(name);
+      print(`${name} FAILS`, unexpected);
+      const onUnistore = await runFile(folder, name, ports.unistore);
+      print(
+        `on unistore, it ${onUnistore.length === 0 ? "passes" : "fails"}`,
+        onUnistore.map(describe),
+      );
     }
-    console.log(
-      `     ${count.both} of the ${count.unistore} files that pass on unistore pass on Sampan`,
-    );
-    assert.ok(count.both / count.unistore >= passingShareMin, "too few files pass");
+    assert.ok(failed.length === 0, `these do not match known-failures.ts: ${failed.join(", ")}`);
   };
-  return {
-    name: `passes ${passingShareMin * 100}% of the SQL files that pass on unistore`,
-    run: check,
-  };
+  return { name: "passes the SQL files, with exactly the known failures", run: check };
 }
 
 function print(verdict: string, details: readonly string[]): void {

@@ -1,12 +1,18 @@
 // Runs one query with and without pushdown, and reduces a difference to its smallest expression.
 
-import { errorText, isError, type Session } from "../sql.ts";
+import { errorText, isError, type Session, type SqlError } from "../sql.ts";
+import { type Answer, agree } from "./answer.ts";
+import type { Excuse } from "./ceilings.ts";
 import type { Expression } from "./expressions.ts";
-import { pushedSql, type Query, ungroupedSql, unpushedSql, valuesOf } from "./query.ts";
+import {
+  pushedSql,
+  type Query,
+  streamedSql,
+  ungroupedSql,
+  unpushedSql,
+  valuesOf,
+} from "./query.ts";
 import { columnsIn, rowCount } from "./tables.ts";
-
-/** The rows as lines of text, or the error. */
-type Answer = { readonly lines: readonly string[] } | { readonly error: string };
 
 export interface Mismatch {
   readonly query: Query;
@@ -14,23 +20,8 @@ export interface Mismatch {
   readonly unpushed: Answer;
 }
 
-/** The answers differ, but so do those of TiDB's own evaluators. These are counted, and are no failure. */
-type Disagreement =
-  | "as TiDB row by row"
-  | "as TiDB on unistore"
-  | "as TiDB in the default sql_mode"
-  | "TiDB's evaluators differ on an operand"
-  | "TiDB varies from run to run";
-
-/** The answers differ for a reason that no store can remove. These are listed, and are no failure. */
-type Limitation =
-  | "TiDB fails by its own fault"
-  | "a DATE has a clock without chunks"
-  | "a request has no constant -0"
-  | "top N sorted in two sql_modes";
-
 /** `not pushed` means that TiDB rejects the query, or keeps the work that it is meant to test. */
-export type Verdict = "same" | "both fail" | "not pushed" | Disagreement | Limitation;
+export type Verdict = "same" | "not pushed" | Excuse;
 
 export interface Sessions {
   readonly tested: Session;
@@ -38,7 +29,7 @@ export interface Sessions {
   readonly unistore: Session;
 }
 
-const repeatedRuns = 2;
+const truncatedCode = 1265;
 /** An exception or a missing function in the store is a fault even if TiDB fails the query too. */
 const storeFault = /other error|malformed|does not implement/;
 
@@ -70,8 +61,8 @@ export async function compare(
     observer.onSetAside?.(mismatch, verdict);
     return verdict;
   };
-  if ("error" in pushed && storeFault.test(pushed.error)) return mismatch;
-  if (agree(pushed, unpushed)) return "error" in pushed ? "both fail" : "same";
+  if (isError(pushed) && storeFault.test(errorText(pushed))) return mismatch;
+  if (agree(pushed, unpushed)) return isError(pushed) ? "both fail" : "same";
 
   const rowByRow = await ask(
     tested,
@@ -80,18 +71,11 @@ export async function compare(
   await tested.rows("set tidb_enable_vectorized_expression = on");
   if (agree(pushed, rowByRow)) return "as TiDB row by row";
   const onUnistore = await ask(unistore, pushedSql(query));
-  // A function that both stores lack is still a fault of ours.
-  if ("error" in pushed ? sameError(pushed, onUnistore) : agree(pushed, onUnistore))
-    return setAside("as TiDB on unistore");
+  if (agree(pushed, onUnistore)) return setAside("as TiDB on unistore");
   // A request does not carry the mode. That is no excuse where unistore gets by without it.
   if (!agree(unpushed, onUnistore)) {
     const inDefaultMode = await ask(tested, `set sql_mode = default; ${unpushedSql(query)}`);
     if (agree(pushed, inDefaultMode)) return "as TiDB in the default sql_mode";
-  }
-  // For example, TiDB's MAX puts values in the wrong groups after a decimal that it cannot round.
-  for (let run = 0; run < repeatedRuns; run += 1) {
-    if (!agree(independent, await ask(unistore, unpushedSql(query))))
-      return setAside("TiDB varies from run to run");
   }
   if (await hasDisputedOperand(query, independent, unistore))
     return setAside("TiDB's evaluators differ on an operand");
@@ -104,7 +88,7 @@ async function limitationOf(
   { query, pushed, unpushed }: Mismatch,
   independent: Answer,
   { tested, unistore }: Sessions,
-): Promise<Limitation | null> {
+): Promise<Excuse | null> {
   const positive = await withoutNegativeZeros(query, unistore);
   if (positive !== null) {
     const expected = await answer(unistore, `${query.settings}; ${unpushedSql(positive)}`, query);
@@ -112,28 +96,24 @@ async function limitationOf(
   }
   const ask = (setting: string, sql: string) =>
     answer(tested, `${query.settings}, ${setting}; ${sql}`, query);
-  if ("error" in pushed) {
+  if (isError(pushed)) {
+    if (isError(unpushed) && (await failsOnSomeRow(query, pushed, unistore)))
+      return "TiDB meets another error first";
     if (query.operator !== "TopN" || !isInternalFault(pushed, query)) return null;
     // Invalid UTF-8 is NULL to the store. Outside strict mode, TiDB keeps it and panics if it compares
     // two such keys. With a limit, that depends on the order of the rows, so this sorts them all.
     const unlimited = unpushedSql(query).replace(/ limit \d+$/, "");
     const sorted = await answer(unistore, `${query.settings}; ${unlimited}`, query);
-    if (!("error" in sorted) || sorted.error !== pushed.error) return null;
+    if (!isError(sorted) || errorText(sorted) !== errorText(pushed)) return null;
     const strict = await ask("sql_mode = default", pushedSql(query));
     const expected = await ask("sql_mode = default", unpushedSql(query));
     return "lines" in strict && agree(strict, expected) ? "top N sorted in two sql_modes" : null;
   }
-  if ("error" in unpushed) {
+  if (isError(unpushed)) {
     const isOwn = isInternalFault(unpushed, query) && isInternalFault(independent, query);
     return isOwn ? "TiDB fails by its own fault" : null;
   }
-  // TiDB's MAX drops a decimal that it cannot round, such as a 0 that has 81 digits. A group is then
-  // missing, or some groups have the values of others.
-  const trimmed = (result: Answer) => without(/\.0+$/, result);
-  if (query.shape === "values" && !agree(trimmed(pushed), trimmed(unpushed))) {
-    const plain = await answer(unistore, `${query.settings}; ${ungroupedSql(query)}`, query);
-    if (agree(trimmed(pushed), trimmed(plain))) return "TiDB fails by its own fault";
-  }
+  if (await isLostByMax(query, pushed, unistore)) return "TiDB's MAX cannot round a decimal";
   // Only a chunk says of each value whether it is a DATE. Otherwise TiDB goes by the expression's type.
   const midnight = /"(\d{4}-\d\d-\d\d) 00:00:00(?:\.0+)?"/g;
   if (agree(without(midnight, pushed, "$1"), without(midnight, unpushed, "$1"))) {
@@ -152,6 +132,36 @@ async function limitationOf(
       return "top N sorted in two sql_modes";
   }
   return null;
+}
+
+/**
+ * A query can have several errors, and the order of rows and operands decides which one it reports.
+ * Returns true if TiDB has this kind of error for some operand in some row that the query reads.
+ */
+async function failsOnSomeRow(query: Query, error: SqlError, session: Session): Promise<boolean> {
+  const [first, last] = query.range ?? [0, rowCount];
+  for (const part of query.expressions.flatMap((each) => [each, ...operandsOf(each)])) {
+    if (part.template === "") continue;
+    for (let n = first; n <= last; n += 1) {
+      const sql = ungroupedSql({ ...query, ...valuesOf(part, n, n) });
+      if (agree(error, await answer(session, `${query.settings}; ${sql}`, query))) return true;
+    }
+  }
+  return false;
+}
+
+/**
+ * If MAX cannot round a decimal, TiDB's hash aggregation only logs the error and appends no value
+ * (`HashAggFinalWorker.generateResultAndSend`), so groups go missing or get the values of others.
+ * Returns true if its stream aggregation reports that error, and the store's values are those that
+ * TiDB computes without MAX.
+ */
+async function isLostByMax(query: Query, pushed: Answer, session: Session): Promise<boolean> {
+  if (query.shape !== "values") return false;
+  const streamed = await answer(session, `${query.settings}; ${streamedSql(query)}`, query);
+  if (!isError(streamed) || streamed.code !== truncatedCode) return false;
+  const plain = await answer(session, `${query.settings}; ${ungroupedSql(query)}`, query);
+  return agree(without(/\.0+$/, pushed), without(/\.0+$/, plain));
 }
 
 /** TiDB encodes a constant -0 as 0. Returns the query that a store sees, or null if that is the same. */
@@ -180,13 +190,15 @@ function operandsOf({ operands }: Expression): Expression[] {
 
 /** A panic, or IN failing to make a hash key of a result with more than 30 digits after the point. */
 function isInternalFault(result: Answer, query: Query): boolean {
-  if (!("error" in result)) return false;
-  if (/Bad Number/.test(result.error)) return / [*/] .* in \(/s.test(pushedSql(query));
-  return /^Error 2013 |runtime error: |Invalid byteSize|should never be called/.test(result.error);
+  if (!isError(result)) return false;
+  if (/Bad Number/.test(errorText(result))) return / [*/] .* in \(/s.test(pushedSql(query));
+  return /^Error 2013 |runtime error: |Invalid byteSize|should never be called/.test(
+    errorText(result),
+  );
 }
 
 function without(pattern: RegExp, result: Answer, rest = ""): Answer {
-  if ("error" in result) return result;
+  if (isError(result)) return result;
   return { lines: result.lines.map((line) => line.replace(pattern, rest)) };
 }
 
@@ -215,8 +227,8 @@ async function hasDisputedOperand(
       );
     const rowByRow = await ask("off");
     const inChunks = await ask("on");
-    if ("error" in inChunks || agree(rowByRow, inChunks)) continue;
-    if ("lines" in rowByRow || ("error" in unpushed && unpushed.error === rowByRow.error))
+    if (isError(inChunks) || agree(rowByRow, inChunks)) continue;
+    if ("lines" in rowByRow || (isError(unpushed) && errorText(unpushed) === errorText(rowByRow)))
       return true;
   }
   return false;
@@ -264,7 +276,9 @@ export function culprit({ query }: Mismatch): string {
 
 export function summarize({ query, pushed, unpushed }: Mismatch): string[] {
   const only = (one: Answer, other: Answer) =>
-    "error" in one ? one.error : difference(one, other).slice(0, 4).join("; ") || "no other rows";
+    isError(one)
+      ? errorText(one)
+      : difference(one, other).slice(0, 4).join("; ") || "no other rows";
   return [
     `${pushedSql(query)};`,
     `store: ${only(pushed, unpushed).slice(0, 400)}`,
@@ -275,9 +289,9 @@ export function summarize({ query, pushed, unpushed }: Mismatch): string[] {
 export async function describe(mismatch: Mismatch, session: Session): Promise<string> {
   const { query } = mismatch;
   const lines = [`${query.settings};`, ...summarize(mismatch)];
-  const n = /between (\d+) and \1 /.exec(query.clauses)?.[1];
+  const [n, last] = query.range ?? [];
   const used = columnsIn(query.select);
-  if (n !== undefined && used.length > 0) {
+  if (n !== undefined && n === last && used.length > 0) {
     await session.rows(query.settings);
     const names = used.map(({ name }) => name).join(", ");
     const [row = []] = await session.rows(
@@ -301,7 +315,7 @@ async function storeOperators(session: Session, { settings }: Query, sql: string
 
 async function answer(session: Session, sql: string, { isOrdered }: Query): Promise<Answer> {
   const replies = await session.attempt(sql);
-  if (isError(replies)) return { error: errorText(replies) };
+  if (isError(replies)) return replies;
   const lines = (replies.at(-1)?.rows ?? []).map((row) => row.map(show).join(", "));
   return { lines: isOrdered ? lines : lines.sort() };
 }
@@ -314,25 +328,10 @@ function show(value: string | null): string {
   return text.includes("\ufffd") ? `x'${bytes.toString("hex")}'` : JSON.stringify(text);
 }
 
-/** Two errors agree whatever they say, because the two sides may meet different rows first. */
-function agree(one: Answer, other: Answer): boolean {
-  if ("error" in one || "error" in other) return "error" in one && "error" in other;
-  return one.lines.join("\n") === other.lines.join("\n");
-}
-
-/** unistore reports most errors under the general code, so this compares the kind of fault. */
-function sameError(one: { readonly error: string }, other: Answer): boolean {
-  const kind = (error: string) =>
-    /out of range|overflow|incorrect|invalid|truncated|cannot convert/.exec(
-      error.toLowerCase(),
-    )?.[0];
-  return "error" in other && (kind(one.error) ?? one.error) === (kind(other.error) ?? other.error);
-}
-
 /** The lines of `one` that `other` does not have in the same place. */
 function difference(one: Answer, other: Answer): readonly string[] {
-  if ("error" in one) return [];
-  if ("error" in other) return one.lines;
+  if (isError(one)) return [];
+  if (isError(other)) return one.lines;
   const missing = one.lines.filter((line) => !other.lines.includes(line));
   return missing.length > 0
     ? missing

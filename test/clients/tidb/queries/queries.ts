@@ -6,6 +6,7 @@ import { createSimulatedRandom } from "@sampan/env/simulated";
 import type { Check } from "../../client.ts";
 import { openSession, type Site } from "../servers.ts";
 import type { Login, Session } from "../sql.ts";
+import { exceededCeilings } from "./ceilings.ts";
 import {
   assertUnpushed,
   compare,
@@ -167,5 +168,6 @@ async function checkQueries(
   console.log(`     by pushed-down operator: ${list(operators).join(", ")}`);
   const missing = Object.keys(pushedDownFunctions).filter((name) => !functions.has(name));
   console.log(`     functions that no query pushed down: ${missing.join(", ") || "none"}`);
-  if (culprits.size > 0) throw new Error(list(culprits).join("\n"));
+  const failures = [...list(culprits), ...exceededCeilings(verdicts, count)];
+  if (failures.length > 0) throw new Error(failures.join("\n"));
 }

@@ -27,6 +27,8 @@ export interface Query {
   readonly operator: "Selection" | "Agg" | "TopN" | "Limit" | "Index";
   /** What follows the table. */
   readonly clauses: string;
+  /** The first and the last row, in a query that `valuesOf` made. */
+  readonly range?: readonly [first: number, last: number];
   readonly isOrdered?: boolean;
   readonly expressions: readonly Expression[];
 }
@@ -78,6 +80,11 @@ export function unpushedSql(query: Query): string {
   return `select /*+ set_var(tidb_enable_paging = off) */ ${select} from ${scanOf(query)} ${clauses}`;
 }
 
+/** Has TiDB evaluate the query itself, with a stream aggregation. */
+export function streamedSql(query: Query): string {
+  return `select /*+ stream_agg() */ ${query.select} from ${scanOf(query)} ${query.clauses}`;
+}
+
 /** TiDB pushes few projections down, so an aggregate over groups of one row carries the value. */
 export function valuesOf(expression: Expression, first: number, last: number): Body {
   return {
@@ -86,6 +93,7 @@ export function valuesOf(expression: Expression, first: number, last: number): B
     select: `n, max(${expression.sql}) x`,
     hint: "agg_to_cop() hash_agg()",
     clauses: `where n between ${first} and ${last} group by n`,
+    range: [first, last],
     expressions: [expression],
   };
 }

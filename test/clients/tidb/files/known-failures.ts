@@ -1,0 +1,42 @@
+// The statements of TiDB's SQL test files that are known to differ from their recorded results.
+
+import { type Difference, describe } from "./compare.ts";
+
+export interface KnownFailure {
+  readonly file: string;
+  /** The statement's line in the result file. */
+  readonly line: number;
+  /** What the statement gives instead. Any other output is a new failure. */
+  readonly got: RegExp;
+  readonly reason: string;
+}
+
+export const knownFailures: readonly KnownFailure[] = [
+  {
+    file: "executor/issues",
+    line: 432,
+    got: /^b\tcount\(\*\)\na\t[4-8]\nc\t[4-8]\ns\t[4-8]\n$/,
+    reason: "its LIMIT cuts through equal values of the sort key, so SQL allows other rows",
+  },
+  {
+    file: "executor/simple",
+    line: 157,
+    got: /^authentication_string\n\n$/,
+    reason: "TiDB applies a privilege before FLUSH PRIVILEGES, as it does on unistore",
+  },
+];
+
+/** Returns a line for each difference that is not listed, and for each listed one that is gone. */
+export function unexpectedResults(
+  differences: readonly Difference[],
+  listed: readonly KnownFailure[],
+): string[] {
+  const unlisted = differences.filter(
+    ({ line, got }) => !listed.some((known) => known.line === line && known.got.test(got)),
+  );
+  const gone = listed.filter((known) => !differences.some(({ line }) => line === known.line));
+  return [
+    ...unlisted.map(describe),
+    ...gone.map(({ line }) => `line ${line} of the result is a known failure, but did not differ`),
+  ];
+}
