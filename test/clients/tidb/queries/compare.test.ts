@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { isError, type Row, type Session, type SqlError } from "../sql.ts";
 import { agree } from "./answer.ts";
 import { compare, type Verdict } from "./compare.ts";
-import { pushedSql, type Query, streamedSql, ungroupedSql, valuesOf } from "./query.ts";
+import { type Query, streamedSql, ungroupedSql, valuesOf } from "./query.ts";
 import { tables } from "./tables.ts";
 
 type Outcome = readonly Row[] | SqlError;
@@ -37,7 +37,7 @@ async function judge(
   store: Outcome,
   tidb: (sql: string) => Outcome,
 ): Promise<Verdict | "mismatch"> {
-  const tested = sessionOf((sql) => (sql.endsWith(pushedSql(query)) ? store : tidb(sql)));
+  const tested = sessionOf((sql) => (sql.includes("agg_to_cop") ? store : tidb(sql)));
   const verdict = await compare(query, { tested, unistore: sessionOf(tidb) });
   return typeof verdict === "string" ? verdict : "mismatch";
 }

@@ -113,7 +113,8 @@ async function limitationOf(
     const isOwn = isInternalFault(unpushed, query) && isInternalFault(independent, query);
     return isOwn ? "TiDB fails by its own fault" : null;
   }
-  if (await isLostByMax(query, pushed, unistore)) return "TiDB's MAX cannot round a decimal";
+  if (await isLostByMax(query, pushed, { tested, unistore }))
+    return "TiDB's MAX cannot round a decimal";
   // Only a chunk says of each value whether it is a DATE. Otherwise TiDB goes by the expression's type.
   const midnight = /"(\d{4}-\d\d-\d\d) 00:00:00(?:\.0+)?"/g;
   if (agree(without(midnight, pushed, "$1"), without(midnight, unpushed, "$1"))) {
@@ -156,12 +157,23 @@ async function failsOnSomeRow(query: Query, error: SqlError, session: Session): 
  * Returns true if its stream aggregation reports that error, and the store's values are those that
  * TiDB computes without MAX.
  */
-async function isLostByMax(query: Query, pushed: Answer, session: Session): Promise<boolean> {
-  if (query.shape !== "values") return false;
-  const streamed = await answer(session, `${query.settings}; ${streamedSql(query)}`, query);
-  if (!isError(streamed) || streamed.code !== truncatedCode) return false;
-  const plain = await answer(session, `${query.settings}; ${ungroupedSql(query)}`, query);
-  return agree(without(/\.0+$/, pushed), without(/\.0+$/, plain));
+async function isLostByMax(query: Query, pushed: Answer, sessions: Sessions): Promise<boolean> {
+  const [expression] = query.expressions;
+  if (query.range === undefined || expression === undefined) return false;
+  const ask = (side: keyof Sessions, sql: string) =>
+    answer(sessions[side], `${query.settings}; ${sql}`, query);
+  const cannotRound = (result: Answer) => isError(result) && result.code === truncatedCode;
+  if (!cannotRound(await ask("unistore", streamedSql(query)))) return false;
+  const plain = await ask("unistore", ungroupedSql(query));
+  if (agree(without(/\.0+$/, pushed), without(/\.0+$/, plain))) return true;
+  // TiDB's final MAX can shift the store's values too, so each row that it can round is read alone.
+  for (let n = query.range[0]; n <= query.range[1]; n += 1) {
+    const row = { ...query, ...valuesOf(expression, n, n) };
+    const expected = await ask("unistore", streamedSql(row));
+    if (cannotRound(expected)) continue;
+    if (!agree(await ask("tested", pushedSql(row)), expected)) return false;
+  }
+  return true;
 }
 
 /** TiDB encodes a constant -0 as 0. Returns the query that a store sees, or null if that is the same. */
