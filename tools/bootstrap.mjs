@@ -5,7 +5,7 @@
 import { spawn } from "node:child_process";
 import { createHash } from "node:crypto";
 import { existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
-import { dirname, join } from "node:path";
+import { delimiter, dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import {
   findPackageManager,
@@ -16,7 +16,6 @@ import { stagePackage } from "./package/stage.mjs";
 
 const root = dirname(dirname(fileURLToPath(import.meta.url)));
 const bin = (name) => join(root, "node_modules", ".bin", name);
-const source = ["--conditions=source", "--import", "tsx"];
 
 const commands = {
   start: (args) => node(["packages/cli/bin/sampan.cjs", "up", ...args]),
@@ -35,7 +34,7 @@ const commands = {
   soak: (args) => node(["tools/suites/main.mjs", "soak", ...args]),
   s3: (args) => node(["test/dist/s3/main.js", ...args]),
   postgres: (args) => node(["test/dist/postgres/main.js", ...args]),
-  stalls: (args) => node([...source, "test/stalls/main.ts", ...args]),
+  stalls: (args) => node(["test/dist/stalls/main.js", ...args]),
   bench: (args) => node(["bench/dist/main.js", ...args]),
   release: (args) => node(["tools/dist/release/main.js", ...args]),
 };
@@ -45,6 +44,8 @@ if (name !== "prepare" && !Object.hasOwn(commands, name)) {
   fail(`unknown command '${name}'; one of: ${Object.keys(commands).join(", ")}`);
 }
 requireNode();
+const runtime = readRuntime();
+let nodePath = process.execPath;
 // A server that a test or a benchmark starts must not download the public advisory feed.
 if (name !== "start") process.env["SAMPAN_ADVISORY_FEED"] = "off";
 process.chdir(root);
@@ -56,10 +57,40 @@ if (name === "prepare") {
   await Promise.all([quiet(process.execPath, [bin("tsc"), "-b", "tools"]), buildPortal()]);
   process.exitCode = await commands.release(args);
 } else {
-  await requireSystem();
-  await install();
-  await build();
+  // tools/suites builds once for all of its suites.
+  if (process.env.SAMPAN_BUILT_CLONE !== root) {
+    await requireSystem();
+    await install();
+    await build();
+  }
+  if (runtime === "release") await useReleaseRuntime();
   process.exitCode = await commands[name](args);
+}
+
+/** @returns {"local" | "release"} whose Node and RocksDB run the command. */
+function readRuntime() {
+  if (name === "test" && args.includes("--release")) return "release";
+  const named = process.env.SAMPAN_RUNTIME || (name === "bench" ? "release" : "local");
+  if (named === "local" || named === "release") return args.includes("--help") ? "local" : named;
+  return fail(`SAMPAN_RUNTIME must be local or release, not '${named}'`);
+}
+
+/** Applies to the command and to the programs that it starts. */
+async function useReleaseRuntime() {
+  const { compileAddon, installToolchain, whyNoToolchain } = await import(
+    "./dist/release/toolchain.js"
+  );
+  const why = whyNoToolchain();
+  if (why !== null) return say(`using this machine's Node and RocksDB: ${why}`);
+  try {
+    const toolchain = installToolchain();
+    process.env.SAMPAN_ROCKSDB_ADDON = compileAddon(root, toolchain);
+    process.env.PATH = [dirname(toolchain.node), process.env.PATH].join(delimiter);
+    nodePath = toolchain.node;
+  } catch (error) {
+    const remedy = "SAMPAN_RUNTIME=local uses those of this machine";
+    fail(`cannot install the release's Node and RocksDB; ${remedy}\n${error.message}`);
+  }
 }
 
 /**
@@ -127,7 +158,8 @@ async function install() {
 }
 
 function lockStamp() {
-  const hash = createHash("sha256").update(process.versions.modules);
+  // The native packages use Node-API, so one install serves every version of Node.
+  const hash = createHash("sha256").update(`${process.platform} ${process.arch}`);
   hash.update(readFileSync(join(root, "package-lock.json")));
   for (const name of readdirSync(join(root, "packages")).sort()) {
     const manifest = join(root, "packages", name, "package.json");
@@ -167,7 +199,7 @@ async function quiet(command, args, { env = process.env, allowFailure = false, h
 
 /** Runs Node in the foreground, forwards signals to it and returns its exit code. */
 function node(args) {
-  const child = spawn(process.execPath, args, { cwd: root, stdio: "inherit" });
+  const child = spawn(nodePath, args, { cwd: root, stdio: "inherit" });
   for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"]) {
     process.on(signal, () => child.kill(signal));
   }

@@ -3,31 +3,31 @@
 
 import { setMaxListeners } from "node:events";
 import { availableParallelism } from "node:os";
-import { delimiter, dirname } from "node:path";
-import { compileAddon, installToolchain, whyNoToolchain } from "./release/toolchain.ts";
+import { whyNoToolchain } from "./release/toolchain.ts";
 import { releasedClusterTest, slowTests, soakTests } from "./suites/slow-tests.mjs";
-import { runTestFiles } from "./test-files.ts";
-import { root, treeFiles } from "./tree.ts";
+import { ownProcessComment, planBatches } from "./test-runner/batches.ts";
+import { runTestFiles } from "./test-runner/run-files.ts";
+import { renderSummary } from "./test-runner/summary.ts";
+import { readTree, treeFiles } from "./tree.ts";
 
 /** Only there to end a file that hangs, so it is generous enough for a busy machine. */
 const fileTimeoutMs = 600_000;
 /** Many files spend much of their time waiting, so there are more of them than cores. */
 const concurrentFiles = availableParallelism() + 2;
-/** The slowest files start first, so that none of them is left running alone at the end. */
-const startsFirst = (path: string): boolean => /^(packages\/sim|test)\//.test(path);
 
-const flags = ["--release", "--rewrite", "--slow", "--verbose"];
+const flags = ["--isolate", "--release", "--rewrite", "--slow", "--verbose"];
 const args = process.argv.slice(2);
 const rewrite = args.includes("--rewrite");
 const slow = args.includes("--slow");
 const parts = args.filter((arg) => !arg.startsWith("--"));
-const usage = `usage: npm test [-- [PART…] [--slow] [--release] [--verbose] [--rewrite]]
+const usage = `usage: npm test [-- [PART…] [--slow] [--release] [--isolate] [--verbose] [--rewrite]]
 
   PART       run only the test files whose path contains this; without it all run, except for
              the slow ones
   --slow     run the slow test files
   --release  use the Node and RocksDB of the release archive; needs micromamba
-  --verbose  also show what the files that pass write, such as the logs of their servers
+  --isolate  run each file in a process of its own
+  --verbose  also show the skipped tests, and the output of the files that pass
   --rewrite  update the expected output of scenario scripts and the generated pages
   --help     show this help`;
 if (args.includes("--help")) {
@@ -46,7 +46,6 @@ const isSelected = (path: string): boolean =>
     ? ![...slowTests, ...soakTests, releasedClusterTest].includes(path)
     : (slow && slowTests.includes(path)) || parts.some((part) => path.includes(part));
 const files = treeFiles().filter((path) => path.endsWith(".test.ts") && isSelected(path));
-files.sort((a, b) => Number(startsFirst(b)) - Number(startsFirst(a)));
 if (files.length === 0) {
   console.error(`no test file matches ${parts.join(" or ")}`);
   process.exit(2);
@@ -57,24 +56,21 @@ const inherited = Object.fromEntries(
   Object.entries(process.env).filter(([name]) => !/^(?:https?|all|no)_proxy$/i.test(name)),
 );
 
-let node = process.execPath;
-if (args.includes("--release")) {
-  const why = whyNoToolchain();
-  if (why !== null) {
-    console.log(`skip ${why}\n0 passed, 0 failed, ${files.length} skipped`);
-    process.exit(0);
-  }
-  const toolchain = installToolchain();
-  node = toolchain.node;
-  inherited["PATH"] = [dirname(node), inherited["PATH"]].join(delimiter);
-  inherited["SAMPAN_ROCKSDB_ADDON"] = compileAddon(root, toolchain);
+// bootstrap.mjs has started this program on the release's Node, if that can be installed.
+const whyNoRelease = args.includes("--release") ? whyNoToolchain() : null;
+if (whyNoRelease !== null) {
+  console.log(`skip ${whyNoRelease}\n0 passed, 0 failed, ${files.length} skipped`);
+  process.exit(0);
 }
 
 const interrupted = new AbortController();
 setMaxListeners(concurrentFiles, interrupted.signal);
 for (const name of ["SIGINT", "SIGTERM", "SIGHUP"]) process.on(name, () => interrupted.abort());
-const { passed, failed, skipped } = await runTestFiles(files, {
-  node,
+const batches = planBatches(
+  files,
+  (file) => args.includes("--isolate") || ownProcessComment.test(readTree(file)),
+);
+const results = await runTestFiles(batches, {
   concurrency: concurrentFiles,
   timeoutMs: fileTimeoutMs,
   environment: { ...inherited, ...(rewrite ? { SAMPAN_REWRITE: "1" } : {}) },
@@ -83,5 +79,5 @@ const { passed, failed, skipped } = await runTestFiles(files, {
   write: (text) => process.stdout.write(text),
 });
 if (isDefaultRun) console.log(`${slowTests.length} slow files were left out: npm test -- --slow`);
-console.log(`${passed} passed, ${failed} failed, ${skipped} skipped`);
-process.exitCode = failed > 0 || interrupted.signal.aborted ? 1 : 0;
+process.stdout.write(renderSummary(results));
+process.exitCode = results.some(({ failed }) => failed > 0) || interrupted.signal.aborted ? 1 : 0;

@@ -72,7 +72,7 @@ export const rules: readonly Rule[] = [
     where: everywhere,
   },
   {
-    // Under test-setup.mjs, the tests of a second suite in a file do not run.
+    // Under test-runner/test-process.ts, a suite does not contain its tests.
     pattern: /\b(describe|suite)\b.* from "node:test"/,
     instead: "top-level tests, or context.test",
     where: everywhere,

@@ -2,16 +2,16 @@
 // undefined-behaviour sanitizers. Node and librocksdb are not: what they do with memory is seen
 // only where it is malloc's or ours.
 //
-//   node packages/rocksdb/asan.mjs [test file]...
+//   npm run soak -- asan, or in a built clone: node packages/rocksdb/asan.mjs [PART…]
 
 import { spawnSync } from "node:child_process";
-import { mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { dirname, join } from "node:path";
+import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { buildAddon } from "./build.mjs";
 
-const sourceDirectory = join(dirname(fileURLToPath(import.meta.url)), "src");
+const runner = fileURLToPath(new URL("../../tools/dist/test.js", import.meta.url));
 // Node leaves at its end what it needs no more, and V8 keeps tagged pointers that no leak checker
 // follows. A leak of ours has a frame of ours.
 const leaksOfOthers = ["leak:node::", "leak:v8::", "leak:uv_", "leak:napi_", "leak:libc.so"];
@@ -21,13 +21,9 @@ const work = mkdtempSync(join(tmpdir(), "rocksdb-asan-"));
 const suppressions = join(work, "leaks");
 writeFileSync(suppressions, `${leaksOfOthers.join("\n")}\n`);
 const named = process.argv.slice(2);
-const tests = readdirSync(sourceDirectory)
-  .filter((name) => name.endsWith(".test.ts"))
-  .map((name) => join(sourceDirectory, name));
-const loader = ["--conditions=source", "--import", import.meta.resolve("tsx")];
 const result = spawnSync(
   process.execPath,
-  [...loader, "--test", "--test-reporter=spec", ...(named.length > 0 ? named : tests)],
+  [runner, "--isolate", ...(named.length > 0 ? named : ["packages/rocksdb/"])],
   {
     stdio: "inherit",
     env: {

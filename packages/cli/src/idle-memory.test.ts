@@ -11,12 +11,12 @@ import type { MemoryReport } from "./testing/memory-probe.ts";
 
 /** Parts of the paths of modules that only other commands or optional features need. */
 const loadedOnFirstUse = [
-  "/cli/src/main.",
-  "/cli/src/admin/",
-  "/cli/src/node/",
-  "/cli/src/kv/",
-  "/scanner/src/detectors/",
-  "/trust/src/notation/",
+  "/cli/dist/main.",
+  "/cli/dist/admin/",
+  "/cli/dist/node/",
+  "/cli/dist/kv/",
+  "/scanner/dist/detectors/",
+  "/trust/dist/notation/",
   "/node_modules/@aws-sdk/",
   "/node_modules/@fastify/fast-json-stringify-compiler/",
   "/node_modules/@grpc/",
@@ -36,11 +36,9 @@ const timeout = 180_000;
 test("an idle registry has a small heap and no optional modules", { timeout }, async (context) => {
   const directory = await mkdtemp(join(tmpdir(), "sampan-idle-"));
   const { PATH = "", HOME = "" } = process.env;
-  // Keep the loader of TypeScript, but not the test runner's reporter and heap size.
-  const loader = process.execArgv.filter((flag) => !/^--(test|min-semi-space)/.test(flag));
-  const probe = new URL("./testing/memory-probe.ts", import.meta.url);
-  const child = fork(new URL("./process.ts", import.meta.url), ["up"], {
-    execArgv: [...loader, `--import=${probe}`],
+  const probe = new URL("./testing/memory-probe.js", import.meta.url);
+  const child = fork(new URL("./process.js", import.meta.url), ["up"], {
+    execArgv: [`--import=${probe}`],
     stdio: ["ignore", "ignore", "inherit", "ipc"],
     env: {
       PATH,
@@ -62,7 +60,7 @@ test("an idle registry has a small heap and no optional modules", { timeout }, a
   const [report] = (await Promise.race([once(child, "message"), exited])) as [MemoryReport];
 
   ok(report.youngBytes <= 8 * 2 ** 20, `the young generation has ${report.youngBytes} bytes`);
-  ok(report.modules.some((url) => url.includes("/server/src/supernode/colocated.")));
+  ok(report.modules.some((url) => url.includes("/server/dist/supernode/colocated.")));
   const unwanted = loadedOnFirstUse.filter((part) =>
     report.modules.some((url) => url.includes(part)),
   );

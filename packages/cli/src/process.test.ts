@@ -13,13 +13,11 @@ import { type TestContext, test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { startScriptedServer } from "./testing/scripted-server.ts";
 
-const program = fileURLToPath(new URL("./process.ts", import.meta.url));
+const program = fileURLToPath(new URL("./process.js", import.meta.url));
 
 function start(argv: readonly string[], environment: Readonly<Record<string, string>> = {}) {
-  // The loader of TypeScript, without what belongs to the test runner.
-  const loader = process.execArgv.filter((argument) => !argument.startsWith("--test"));
   const { PATH = "", HOME = "" } = process.env;
-  return spawn(process.execPath, [...loader, program, ...argv], {
+  return spawn(process.execPath, [program, ...argv], {
     env: { PATH, HOME, ...environment },
   });
 }
@@ -87,7 +85,7 @@ test("a failure goes to standard error and into the exit code", async () => {
 });
 
 test("a join token is in no list of processes", async (context) => {
-  if (process.platform !== "linux") return context.skip("there is no /proc");
+  if (process.platform !== "linux") return context.skip("needs Linux");
   const signed = Buffer.alloc(46, 1);
   const checksum = createHash("sha256").update(signed).digest().subarray(0, 4);
   const token = `join_${Buffer.concat([signed, checksum]).toString("base64url")}`;
@@ -142,8 +140,7 @@ test("a slow reader of a pipe gets all output", async (context) => {
 
 test("a password that is typed at a terminal does not appear on it", async (context) => {
   const server = await startScriptedServer(context, () => ({ status: 401, body: "" }));
-  const loader = process.execArgv.filter((argument) => !argument.startsWith("--test"));
-  const words = [process.execPath, ...loader, program, "login", server.url];
+  const words = [process.execPath, program, "login", server.url];
   const line = words.map((word) => `'${word}'`).join(" ");
   // util-linux's script gives a command a terminal of its own.
   const child = spawn("script", ["-qec", line, "/dev/null"]);

@@ -36,7 +36,7 @@ test("the supervisor exits with 137 if the child is killed", async () => {
   deepEqual(await once(supervised('process.kill(process.pid, "SIGKILL")'), "exit"), [137, null]);
 });
 
-const needsProc = { skip: process.platform !== "linux" };
+const needsProc = { skip: process.platform !== "linux" && "needs Linux" };
 
 test("the supervisor hides a join token in its arguments", needsProc, async (context) => {
   const supervisor = supervised('process.stdin.resume(); console.log("ready") // join_secret');

@@ -53,12 +53,9 @@ export class SeedWorker {
   readonly #process: ChildProcess;
 
   constructor({ name, without }: WorkerOptions) {
-    const script = fileURLToPath(new URL("../dist/seed-process.js", import.meta.url));
+    const script = fileURLToPath(new URL("./seed-process.js", import.meta.url));
     const args = without === null ? [name] : [name, without];
-    // A process that runs from source has module hooks. With them, every `import()` waits for another
-    // thread in real time, and a seed would not replay.
-    const inherited = import.meta.url.endsWith(".ts") ? [] : process.execArgv;
-    const execArgv = [...v8Flags, ...inherited];
+    const execArgv = [...v8Flags, ...process.execArgv];
     this.#process = fork(script, args, { execArgv, serialization: "advanced" });
   }
 

@@ -13,14 +13,12 @@ import { connect } from "node:tls";
 import { fileURLToPath } from "node:url";
 import { makeKeyPair } from "@sampan/server/http/testing/certificate";
 
-const program = fileURLToPath(new URL("../process.ts", import.meta.url));
+const program = fileURLToPath(new URL("../process.js", import.meta.url));
 const first = makeKeyPair({ name: "first.test" });
 
 function start(argv: readonly string[], environment: Readonly<Record<string, string>>) {
-  // The loader of TypeScript, without what belongs to the test runner.
-  const loader = process.execArgv.filter((argument) => !argument.startsWith("--test"));
   const { PATH = "" } = process.env;
-  return spawn(process.execPath, [...loader, program, ...argv], {
+  return spawn(process.execPath, [program, ...argv], {
     env: { PATH, HOME: "/nonexistent", ...environment },
   });
 }

@@ -25,10 +25,10 @@ test("a port on which a stranger listens is passed over", async (context) => {
 
 function portsOfAnotherUpTo(last: number): readonly number[] {
   const program = `
-    import { freePort } from ${JSON.stringify(new URL("./ports.ts", import.meta.url))};
+    import { freePort } from ${JSON.stringify(new URL("./ports.js", import.meta.url))};
     const ports = [];
     do ports.push(await freePort()); while (ports.at(-1) < ${last});
     console.log(JSON.stringify(ports));`;
-  const words = ["--import", "tsx", "--input-type=module", "--eval", program];
+  const words = ["--input-type=module", "--eval", program];
   return JSON.parse(execFileSync(process.execPath, words, { encoding: "utf8" }));
 }

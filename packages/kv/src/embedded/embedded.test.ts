@@ -24,7 +24,7 @@ import { openEmbeddedStore, transactionsOpenMax } from "./embedded.ts";
 import { formatKey } from "./local-records.ts";
 import { withSimulatedStore } from "./testing/simulated-store.ts";
 
-const goldenFile = new URL("testdata/records.txt", import.meta.url);
+const goldenFile = new URL("../../src/embedded/testdata/records.txt", import.meta.url);
 
 test("commits leave the records of a cluster node, byte for byte, but none of locks", async () => {
   const parts: string[] = [];

@@ -21,7 +21,7 @@ interface Recording {
   }[];
 }
 
-const file = new URL("testdata/tidb-requests.json.gz", import.meta.url);
+const file = new URL("../../src/store/testdata/tidb-requests.json.gz", import.meta.url);
 const bytesOf = (text: string): Buffer => Buffer.from(text, "base64");
 
 /** Leaves out the execution summaries, which hold times. */

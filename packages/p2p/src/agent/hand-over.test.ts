@@ -177,7 +177,7 @@ test("dfget makes no link that its user could not delete from a sticky directory
   deepEqual((await fs.readdir(folder)).sort(), ["cache", "own", "plain"]);
 });
 
-const skip = process.geteuid?.() !== 0 && "it needs root";
+const skip = process.geteuid?.() !== 0 && "needs root";
 test("root links only into a directory that the caller has created", { skip }, async (t) => {
   const { folder } = await setUp(t);
   const handle = await fs.open(join(folder, "data"), "w", 0o600);

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { replay } from "./testing/mesh-script.ts";
 
-const folder = join(import.meta.dirname, "testdata");
+const folder = join(import.meta.dirname, "../../src/core/testdata");
 
 for (const file of readdirSync(folder).filter((name) => name.endsWith(".txt"))) {
   test(`the mesh answers as in ${file}`, () => {

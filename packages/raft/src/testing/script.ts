@@ -35,7 +35,7 @@ export type Run = (command: Command) => string;
  */
 export function playScripts(folder: string, createWorld: () => Run): void {
   if (!existsSync(folder)) {
-    test(`scripts of ${folder}`, { skip: "they are not part of the repository" }, () => undefined);
+    test(`scripts of ${folder}`, { skip: "needs ../shared/data/etcd-raft/" }, () => undefined);
     return;
   }
   const files = readdirSync(folder).filter((file) => file.endsWith(".txt"));

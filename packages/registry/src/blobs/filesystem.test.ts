@@ -144,7 +144,7 @@ test("bytes past the page cache and through it make one blob", async () => {
   });
 });
 
-const isProcMissing = existsSync("/proc/self/fd") ? false : "open files are seen in /proc alone";
+const isProcMissing = existsSync("/proc/self/fd") ? false : "needs Linux";
 
 test("an upload that is closed while it appends keeps no file open", {
   skip: isProcMissing,

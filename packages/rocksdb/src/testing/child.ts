@@ -137,12 +137,7 @@ const scenarios: Record<string, () => Promise<void>> = {
   "end a worker with work in flight": async () => {
     const outcomes = [];
     for (let round = 0; round < 3; round++) {
-      // A worker does not inherit the TypeScript loader.
-      const script = `import("tsx/esm/api").then((loader) => {
-        loader.register();
-        return import(${JSON.stringify(import.meta.url)});
-      })`;
-      const worker = new Worker(script, { eval: true, argv: ["in a worker", directory] });
+      const worker = new Worker(new URL(import.meta.url), { argv: ["in a worker", directory] });
       await new Promise((resolve) => worker.once("message", resolve));
       outcomes.push(await openIn(directory).catch((error) => error.code));
       await worker.terminate();

@@ -24,9 +24,8 @@ export function runScenario(
   options: ScenarioOptions = {},
 ): Promise<Ended> {
   const { environment = {}, execArgv = [], killAfterLines = Number.POSITIVE_INFINITY } = options;
-  const script = fileURLToPath(new URL("./child.ts", import.meta.url));
-  const loader = ["--conditions=source", "--import", import.meta.resolve("tsx")];
-  const child = spawn(process.execPath, [...loader, ...execArgv, script, name, directory], {
+  const script = fileURLToPath(new URL("./child.js", import.meta.url));
+  const child = spawn(process.execPath, [...execArgv, script, name, directory], {
     stdio: ["ignore", "pipe", "pipe"],
     env: { ...process.env, ...environment },
   });

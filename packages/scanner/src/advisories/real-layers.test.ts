@@ -18,7 +18,9 @@ import type { Finding, Inventory } from "../model.ts";
 import { needsSharedData, sharedPath } from "../testing/shared-data.ts";
 import { type Advisory, ecosystemsOf, lookupKeysOf, matchPackage, parseOsv } from "./index.ts";
 
-test("each real layer has the findings of Trivy and osv-scanner", needsSharedData, async (t) => {
+const needsData = needsSharedData("package-dbs", "osv");
+
+test("each real layer has the findings of Trivy and osv-scanner", needsData, async (t) => {
   const env = createNodeEnv({ service: "test", log: { level: "error", format: "json" } });
   const indexer = createLayerIndexer(env);
   t.after(() => indexer.close());

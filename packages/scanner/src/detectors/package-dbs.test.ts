@@ -1,19 +1,17 @@
 // Compares the packages of real package databases with the lists that syft made of them.
 
 import { deepEqual, ok } from "node:assert/strict";
-import { createReadStream, existsSync, readdirSync, readFileSync } from "node:fs";
+import { createReadStream, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import test from "node:test";
-import { fileURLToPath } from "node:url";
+import { needsSharedData, sharedPath } from "../testing/shared-data.ts";
 import { createNodeEnv } from "@sampan/env/node";
 import { PackageURL } from "packageurl-js";
 import { createLayerIndexer, mergeLayers } from "../layers/index.ts";
 import type { Package } from "../model.ts";
 
-const directory = fileURLToPath(
-  new URL("../../../../../shared/data/scanning-and-signing/package-dbs", import.meta.url),
-);
-const skip = !existsSync(directory) && "../shared is missing";
+const directory = sharedPath("package-dbs");
+const { skip } = needsSharedData("package-dbs");
 
 test("every layer in package-dbs gives the packages that syft lists", { skip }, async (t) => {
   const env = createNodeEnv({ service: "test", log: { level: "error", format: "json" } });

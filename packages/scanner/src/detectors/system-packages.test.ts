@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
-import { existsSync, readFileSync } from "node:fs";
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
+import { needsSharedData, sharedPath } from "../testing/shared-data.ts";
 import { inventoryOf } from "../testing/tar-layer.ts";
 import { parseOsRelease } from "./os-release.ts";
 
@@ -109,9 +110,8 @@ test("os-release values are cut to 256 characters", () => {
   });
 });
 
-const shared = "shared/data/scanning-and-signing/package-dbs";
-const corpus = join(import.meta.dirname, "../../../../..", shared);
-const skip = !existsSync(corpus) && `needs ../${shared}`;
+const corpus = sharedPath("package-dbs");
+const { skip } = needsSharedData("package-dbs");
 
 test("real Debian and Alpine databases give the packages that syft lists", { skip }, async () => {
   for (const name of ["debian-12-old", "debian-12-patched", "alpine-3.4", "alpine-3.11"]) {

@@ -149,7 +149,7 @@ test("an SPDX document describes the image and lists its packages", () => {
   assert.match(document.comment, /skipped app.jar/);
 });
 
-test("an SPDX document matches the SPDX 2.3 schema", needsSharedData, () => {
+test("an SPDX document matches the SPDX 2.3 schema", needsSharedData("schemas"), () => {
   const schema = JSON.parse(readFileSync(sharedPath("schemas/spdx-2.3.schema.json"), "utf8"));
   const validate = new Ajv({ strict: false, validateSchema: false }).compile(schema);
   for (const each of [inventory, detailed, { distribution: null, packages: [], warnings: [] }]) {

@@ -11,4 +11,7 @@ export function sharedPath(path: string): string {
 }
 
 /** Test options that report a skip if the data is missing. */
-export const needsSharedData = { skip: existsSync(sharedPath("")) ? false : `needs ${directory}` };
+export function needsSharedData(...folders: string[]): { skip: string | false } {
+  const missing = folders.find((folder) => !existsSync(sharedPath(folder)));
+  return { skip: missing !== undefined && `needs ${directory}${missing}/` };
+}

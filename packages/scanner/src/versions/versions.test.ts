@@ -52,7 +52,7 @@ const vectorTypes: Record<string, PackageType> = {
 };
 
 for (const [name, type] of Object.entries(vectorTypes)) {
-  test(`osv-scalibr's ${name} version vectors pass`, needsSharedData, () => {
+  test(`osv-scalibr's ${name} version vectors pass`, needsSharedData("versions"), () => {
     const lines = readdirSync(sharedPath("versions"))
       .filter((file) => file.startsWith(`${name}-`))
       .flatMap((file) => readFileSync(sharedPath(`versions/${file}`), "utf8").split("\n"))

@@ -223,7 +223,7 @@ test("a directory that everybody can enter is warned of", async (context) => {
 
 test("a directory that this user may not write is told", async (context) => {
   if (process.getuid?.() === 0) {
-    context.skip("root may write everywhere");
+    context.skip("needs a user other than root");
     return;
   }
   const world = await createWorld(context);

@@ -11,15 +11,14 @@ const namespaces = "--map-root-user --pid --net --mount-proc --fork".split(" ");
 
 /** Opens the data directory, prints the result and stays until standard input closes. */
 const holder = `
-  const { openDataDirectory } = await import("${new URL("./data-directory.ts", import.meta.url)}");
+  const { openDataDirectory } = await import("${new URL("./data-directory.js", import.meta.url)}");
   const options = { path: process.argv[1], create: "directory", version: "1", store: "elsewhere" };
   const opened = await openDataDirectory({ info() {}, warn() {} }, options);
   console.log(opened.ok ? "opened" : opened.error);
   process.stdin.resume();`;
 
 async function openInContainer(context: TestContext, path: string) {
-  const loader = process.execArgv.filter((argument) => !argument.startsWith("--test"));
-  const node = [process.execPath, ...loader, "--input-type=module", "--eval", holder, path];
+  const node = [process.execPath, "--input-type=module", "--eval", holder, path];
   const child = spawn("unshare", [...namespaces, ...node], { stdio: ["pipe", "pipe", "inherit"] });
   context.after(() => void child.stdin.destroy());
   const [line] = await once(child.stdout, "data");

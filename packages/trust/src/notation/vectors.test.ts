@@ -14,7 +14,7 @@ const directory = new URL(
   "../../../../../shared/data/scanning-and-signing/notation/",
   import.meta.url,
 );
-const skip = !existsSync(directory) && "../shared is missing";
+const skip = !existsSync(directory) && "needs ../shared/data/scanning-and-signing/notation/";
 const read = (path: string): Buffer => readFileSync(new URL(path, directory));
 const pem = (path: string): string => parseCertificates(new X509Certificate(read(path)).toString());
 const certificate = (name: string): string => pem(`upstream/certs/${name}`);

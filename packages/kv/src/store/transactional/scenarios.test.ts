@@ -6,7 +6,7 @@ import { playScripts } from "../../core/testing/play-scripts.ts";
 import { parseScript } from "../../core/testing/scenario.ts";
 import { createCommandWorld } from "./testing/command-world.ts";
 
-const folder = join(import.meta.dirname, "testdata");
+const folder = join(import.meta.dirname, "../../../src/store/transactional/testdata");
 
 /** Core's script runner is synchronous, so all commands run first and it replays their output. */
 const worlds: string[][][] = [];

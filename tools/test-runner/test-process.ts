@@ -1,0 +1,105 @@
+// Runs the test files in its arguments one after another, so that they share loaded and optimized code.
+//
+// A file ends when the event loop is empty, as it would in a process of its own, so a server or timer
+// that it leaves running is still its own failure. The process exits early after a file that could
+// affect the next one, and run-files.ts starts a new process for the rest.
+
+import asyncHooks from "node:async_hooks";
+import { once } from "node:events";
+import { createRequire } from "node:module";
+import { pathToFileURL } from "node:url";
+import { childCpuSeconds } from "../suites/cpu-time.mjs";
+import { encodeMessage, firstTest, lastTest } from "./reporter.ts";
+
+const residentBytesMax = 1024 * 1024 * 1024;
+
+const test = requireTestWithoutAsyncHook();
+// The first `import` of node:test copies these properties, so test files get the wrappers.
+let hasTopLevelHooks = false;
+for (const name of ["before", "after", "beforeEach", "afterEach"] as const) {
+  const register = test[name];
+  const wrapper: typeof register = (...args) => {
+    hasTopLevelHooks = true;
+    register(...args);
+  };
+  Object.assign(test, { [name]: wrapper });
+}
+
+// node:test reports these only when the process ends, and one that hangs never does.
+for (const event of ["uncaughtExceptionMonitor", "unhandledRejection"]) {
+  process.on(event, (error) => {
+    console.error(error);
+    process.exitCode = 1;
+  });
+}
+
+// node:test ends its run when the event loop is first empty. That must wait for the last file.
+await test(firstTest);
+const endOfRun = process.listeners("beforeExit");
+process.removeAllListeners("beforeExit");
+
+const files = process.argv.splice(2);
+const initialState = globalState();
+let reportedSeconds = 0;
+for (const file of files) {
+  const isComplete = await runFile(file);
+  const isLast = file === files.at(-1) || !isComplete || !canRunAnotherFile();
+  const cpuSeconds = totalCpuSeconds() - reportedSeconds;
+  reportedSeconds += cpuSeconds;
+  process.stdout.write(encodeMessage({ type: "end", cpuSeconds, isLast }));
+  if (isLast) break;
+}
+for (const listener of endOfRun) process.on("beforeExit", listener);
+reviveEventLoop();
+
+/** Returns false if the file did not load, or a test waits for something that cannot happen any more. */
+async function runFile(file: string): Promise<boolean> {
+  let isComplete = false;
+  // The file's tests queue up after this one, so none starts before the whole file is evaluated.
+  void test(firstTest, async () => {
+    await import(pathToFileURL(file).href);
+    void test(lastTest, () => {
+      isComplete = true;
+    });
+  });
+  reviveEventLoop();
+  await once(process, "beforeExit");
+  test.mock.reset();
+  return isComplete;
+}
+
+/** Node emits "beforeExit" again only if the event loop had more work. */
+function reviveEventLoop(): void {
+  setImmediate(() => {});
+}
+
+function canRunAnotherFile(): boolean {
+  const isUnchanged = !hasTopLevelHooks && globalState() === initialState;
+  return !process.exitCode && isUnchanged && process.memoryUsage.rss() < residentBytesMax;
+}
+
+function globalState(): string {
+  return JSON.stringify([process.cwd(), Object.entries(process.env).sort()]);
+}
+
+function totalCpuSeconds(): number {
+  const { user, system } = process.cpuUsage();
+  return (user + system) / 1e6 + childCpuSeconds();
+}
+
+/**
+ * node:test installs an async hook that records which test created each promise. Simulated time and
+ * the in-memory store create millions of promises, and the hook takes a third or more of the CPU time
+ * of such tests. Without it:
+ *
+ * - An uncaught error fails its file instead of the test that caused it.
+ * - Every call of `test` declares a top-level test, even in `describe`. Use `context.test` for subtests.
+ */
+function requireTestWithoutAsyncHook(): typeof import("node:test").test {
+  const { createHook } = asyncHooks;
+  const inert: asyncHooks.AsyncHook = { enable: () => inert, disable: () => inert };
+  asyncHooks.createHook = () => inert;
+  const test = createRequire(import.meta.url)("node:test");
+  asyncHooks.createHook = createHook;
+  return test;
+}
