@@ -3,7 +3,7 @@
 
 import { build, isBuilt, isPrepared, prepare, programFolder } from "./built-programs.ts";
 import type { BuiltNeed, DebianNeed, Need, PreparedNeed } from "./client.ts";
-import { isInstalled, run, tryRun } from "./command.ts";
+import { isInstalled, run } from "./command.ts";
 
 // The packages that the clients also need: policy files, networking and storage drivers.
 const companions = [
@@ -34,7 +34,8 @@ export function searchPath(needs: readonly Need[], path: string): string {
 
 /** Throws with the output of apt or the compiler on failure. */
 export async function install(needs: readonly Need[]): Promise<void> {
-  const missing = new Map(missingNeeds(needs).map((need) => [need.command, need]));
+  const nameOf = (need: Need): string => ("version" in need ? programFolder(need) : need.command);
+  const missing = new Map(missingNeeds(needs).map((need) => [nameOf(need), need]));
   const debian = [...missing.values()].filter((need): need is DebianNeed => "packages" in need);
   if (debian.length > 0) await installPackages(debian);
   const buildAll = async () => {
@@ -76,18 +77,14 @@ async function installPackages(needs: readonly DebianNeed[]): Promise<void> {
       timeoutMs: installTimeoutMs,
     });
   await apt("update");
-  const packages = new Set<string>();
-  for (const need of needs) packages.add(await choose(need.packages));
-  for (const name of companions) if (await isKnown(name)) packages.add(name);
-  await apt("install", "-y", "--no-install-recommends", ...packages);
+  const known = await knownPackages([...needs.flatMap((need) => need.packages), ...companions]);
+  const isKnown = (name: string): boolean => known.has(name);
+  const chosen = needs.map(({ packages }) => packages.find(isKnown) ?? packages[0] ?? "");
+  await apt("install", "-y", "--no-install-recommends", ...chosen, ...companions.filter(isKnown));
 }
 
-async function choose(packages: readonly string[]): Promise<string> {
-  for (const name of packages) if (await isKnown(name)) return name;
-  return packages[0] ?? "";
-}
-
-async function isKnown(name: string): Promise<boolean> {
-  const policy = await tryRun("apt-cache", ["policy", name]);
-  return /Candidate: (?!\(none\))/.test(policy.stdout);
+/** Returns the names that apt can install. */
+async function knownPackages(names: readonly string[]): Promise<Set<string>> {
+  const policies = await run("apt-cache", ["policy", ...names], { environment: { LC_ALL: "C" } });
+  return new Set(policies.match(/^\S+(?=:\n.*\n +Candidate: (?!\(none\)))/gm));
 }

@@ -14,10 +14,11 @@ import { noteUserOf } from "./http/access-log.ts";
 import { isCrossSite } from "./http/cross-site.ts";
 import { clientAddressOf } from "./http/forwarding.ts";
 import { createOriginOf } from "./http/origin.ts";
+import { createAllowedMethods } from "./management/allowed-methods.ts";
 import { authorize } from "./management/authorization.ts";
 import { headersFor, identifyCaller } from "./management/caller.ts";
 import { failed } from "./management/failure.ts";
-import { createLazyValidatorCompiler } from "./management/lazy-validators.ts";
+import { compileLazily } from "./management/lazy-validators.ts";
 import { openApiRoute } from "./management/openapi.ts";
 import { normalizePaging } from "./management/paging.ts";
 import { normalizeQuery, parseBoolean } from "./management/query.ts";
@@ -47,6 +48,8 @@ export interface ManagementOptions {
 const bodyBytesMax = 1024 * 1024;
 /** The maximum length of a path parameter. */
 const paramCharsMax = 1024;
+/** Terraform's provider ends some paths with a slash. */
+const routerOptions = { maxParamLength: paramCharsMax, ignoreTrailingSlash: true };
 
 export function createManagement(
   env: Env,
@@ -61,8 +64,7 @@ export function createManagement(
   const app = fastify({
     logger: false,
     bodyLimit: bodyBytesMax,
-    // Terraform's provider ends some paths with a slash.
-    routerOptions: { maxParamLength: paramCharsMax, ignoreTrailingSlash: true },
+    routerOptions,
     requestIdHeader: "x-request-id",
     genReqId: () => env.random.uuid(),
     exposeHeadRoutes: false,
@@ -74,7 +76,7 @@ export function createManagement(
       send(reply, failed("bad-request", "the request path has invalid percent-encoding"));
     },
   });
-  app.setValidatorCompiler(createLazyValidatorCompiler());
+  app.setValidatorCompiler(compileLazily);
   // A cross-site page can send forms and text/plain without a CORS preflight.
   app.removeContentTypeParser("text/plain");
   allowEmptyJson(app);
@@ -89,6 +91,7 @@ export function createManagement(
       ? send(reply, failed("forbidden", "cross-site requests cannot modify the registry"))
       : undefined,
   );
+  refuseOtherMethods(app, routes);
   app.setNotFoundHandler((_request, reply) => send(reply, failed("not-found", "no such endpoint")));
   app.setErrorHandler((error, request, reply) => send(reply, failureOf(env, error, request)));
   for (const route of routes.filter(({ takesForm }) => takesForm !== true)) {
@@ -100,8 +103,6 @@ export function createManagement(
       addRoute(forms, context, route, limits);
     }
   });
-  for (const path of new Set(routes.map((route) => route.path)))
-    refuseOtherMethods(app, routes, path);
   return {
     ready: async () => {
       await app.ready();
@@ -171,19 +172,13 @@ function addRoute(app: FastifyInstance, context: Context, route: Route, limits: 
 /**
  * Responds 405 with `Allow` (RFC 9110, section 15.5.6), before reading the body or the credentials.
  */
-function refuseOtherMethods(app: FastifyInstance, routes: readonly Route[], path: string): void {
-  const allowed: string[] = routes
-    .filter((route) => route.path === path)
-    .map((route) => route.method);
-  const refused = (request: FastifyRequest): ApiReply =>
-    failed("method-not-allowed", `method ${request.method} is not allowed on this endpoint`, {
-      Allow: allowed.join(", "),
-    });
-  app.route({
-    method: app.supportedMethods.filter((method) => !allowed.includes(method)),
-    url: path,
-    onRequest: async (request, reply) => send(reply, refused(request)),
-    handler: async (request, reply) => send(reply, refused(request)),
+function refuseOtherMethods(app: FastifyInstance, routes: readonly Route[]): void {
+  const allowedFor = createAllowedMethods(routes, routerOptions);
+  app.addHook("onRequest", ({ method, url }, reply, done) => {
+    const allowed = allowedFor(url);
+    if (allowed === null || allowed.includes(method)) return done();
+    const message = `method ${method} is not allowed on this endpoint`;
+    send(reply, failed("method-not-allowed", message, { Allow: allowed.join(", ") }));
   });
 }
 

@@ -18,7 +18,7 @@ import { createPasswordLogin } from "./password-login.ts";
 import { createPasswords } from "./passwords.ts";
 import { revalidateMs } from "./revalidation.ts";
 import type { AuthWorld } from "./testing/auth-world.ts";
-import { adminPassword, basic, scrypt, withAuth } from "./testing/auth-world.ts";
+import { adminPassword, basic, withAuth } from "./testing/auth-world.ts";
 import { createVerification } from "./verification.ts";
 
 const origin = "https://registry.test";
@@ -218,7 +218,7 @@ test("a forged, altered or expired token is refused", () =>
 
 /** Another process on the same store. */
 const otherProcess = ({ env, store }: AuthWorld) =>
-  createAuth(env, { store }, { mode: "token", scrypt });
+  createAuth(env, { store }, { mode: "token" });
 
 test("what another process changes counts here after moments, for tokens too", () =>
   withAuth(async (world) => {
@@ -343,7 +343,7 @@ function undelayed({ env, store }: AuthWorld): { auth: Auth; delays: number[] } 
   const delays: number[] = [];
   const sleep = async (ms: number) => void delays.push(ms);
   const hurried = { ...env, clock: { ...env.clock, sleep } };
-  return { auth: createAuth(hurried, { store }, { mode: "token", scrypt }), delays };
+  return { auth: createAuth(hurried, { store }, { mode: "token" }), delays };
 }
 
 test("wrong passwords use up the client's own budget and do not lock out other clients", () =>
@@ -418,7 +418,7 @@ test("many anonymous tokens do not evict cached passwords", () =>
     let nowMs = 0;
     // Freezes the clock, because these signatures take longer than the revalidation interval.
     const env = { ...world.env, clock: { ...world.env.clock, monotonic: () => nowMs } };
-    const deps = { store, passwords: createPasswords(env, scrypt), external: world.auth.external };
+    const deps = { store, passwords: createPasswords(env), external: world.auth.external };
     const passwords = createPasswordLogin(env, deps);
     const anonymous = {
       user: null,

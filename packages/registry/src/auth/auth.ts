@@ -39,8 +39,7 @@ import type { Need } from "./need.ts";
 import type { PasswordChange, PasswordChangeFailure } from "./password-change.ts";
 import { changePassword } from "./password-change.ts";
 import { busyRetryAfterS, createPasswordLogin } from "./password-login.ts";
-import type { ScryptCosts } from "./passwords.ts";
-import { createPasswords, scryptCosts } from "./passwords.ts";
+import { createPasswords } from "./passwords.ts";
 import { grantedOf, mayList, mayUse } from "./permissions.ts";
 import { personOf } from "./revalidation.ts";
 import { createRobotLogin } from "./robot-login.ts";
@@ -169,8 +168,6 @@ type UnauthenticatedClient = Pick<Presented, "clientAddress">;
 export interface AuthOptions {
   /** `none` treats every client as the administrator; for benchmarks and closed networks. */
   readonly mode: "token" | "none";
-  /** The cost of a password hash, for tests. The default is `scryptCosts`. */
-  readonly scrypt?: ScryptCosts;
   /** How long a confirmation by the login provider lasts. The default is `recheckMsDefault`. */
   readonly recheckMs?: number | undefined;
 }
@@ -182,7 +179,7 @@ export function createAuth(
 ): Auth {
   const { store } = deps;
   const tokens = createTokens(env, deps);
-  const passwords = createPasswords(env, options.scrypt ?? scryptCosts);
+  const passwords = createPasswords(env);
   const configuration = createCurrentConfiguration(env, deps);
   const external = createExternalLogins(env, { store, configuration, passwords });
   const rechecks = createRechecks(

@@ -11,7 +11,8 @@ import { saveExternalUser } from "../features/users/external-users.store.ts";
 import { changeUser, createUser } from "../features/users/users.store.ts";
 import { createAuth } from "./auth.ts";
 import { initialise, resetPassword } from "./first-start.ts";
-import { createPasswords, generatePassword, scryptCosts } from "./passwords.ts";
+import { createPasswords, generatePassword } from "./passwords.ts";
+import { productionCosts } from "./scrypt-costs.ts";
 import { basic } from "./testing/auth-world.ts";
 
 async function withStore(body: (env: Env, store: Store) => Promise<void>): Promise<void> {
@@ -90,7 +91,7 @@ test("a reset says that an external user has no password here", () =>
 
 test("a password has many hashes and each knows it alone", () =>
   withStore(async (env) => {
-    const passwords = createPasswords(env, scryptCosts);
+    const passwords = createPasswords(env, productionCosts);
     const lane = { type: "guess", client: "" } as const;
     const one = await passwords.hash("pässword");
     const two = await passwords.hash("pässword");

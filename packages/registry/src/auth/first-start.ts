@@ -12,7 +12,7 @@ import { saveTrashSettings, type TrashSettings } from "../features/trash/period/
 import { findUser, setPasswordHash } from "../features/users/users.store.ts";
 import type { CommitFailure } from "../meta/outcome.ts";
 import { withSnapshot } from "../meta/snapshot.ts";
-import { createPasswords, generatePassword, passwordWeakness, scryptCosts } from "./passwords.ts";
+import { createPasswords, generatePassword, passwordWeakness } from "./passwords.ts";
 
 export interface Initialised {
   /** True if this start created the registry, false if it already existed. */
@@ -125,7 +125,7 @@ export async function resetPassword(
 async function hashOf(env: Env, password: string): Promise<Result<string, PasswordFailure>> {
   const message = passwordWeakness(password);
   if (message !== null) return err({ code: "password-weak", message });
-  const hash = await createPasswords(env, scryptCosts).hash(password);
+  const hash = await createPasswords(env).hash(password);
   assert(hash.ok, "no other password check is queued at the first start");
   return ok(hash.value);
 }

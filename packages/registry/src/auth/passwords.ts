@@ -11,16 +11,8 @@ import { IoError, ok } from "@sampan/env";
 import type { Lane } from "./check-queue.ts";
 import { createCheckQueue } from "./check-queue.ts";
 import { type ImportedHash, matchesImportedHash, parseImportedHash } from "./imported-hashes.ts";
+import { type ScryptCosts, scryptCosts } from "./scrypt-costs.ts";
 
-export interface ScryptCosts {
-  /** Base-2 logarithm of N. */
-  readonly logN: number;
-  readonly r: number;
-  readonly p: number;
-}
-
-/** One of the equally strong settings in OWASP's password storage cheat sheet: 32 MiB, p = 3. */
-export const scryptCosts: ScryptCosts = { logN: 15, r: 8, p: 3 };
 const saltBytes = 16;
 const hashBytes = 32;
 /** With fewer iterations, PBKDF2 is much faster than the decoy. */
@@ -50,8 +42,8 @@ export interface Passwords {
   unusable(): string;
 }
 
-/** `costs` apply to new hashes. Only tests pass anything other than `scryptCosts`. */
-export function createPasswords(env: Env, costs: ScryptCosts): Passwords {
+/** `costs` apply to new hashes. */
+export function createPasswords(env: Env, costs: ScryptCosts = scryptCosts()): Passwords {
   const enter = createCheckQueue();
   const unusable = () =>
     formatHash({ ...costs, salt: env.random.bytes(saltBytes) }, env.random.bytes(hashBytes));

@@ -5,13 +5,23 @@ import AjvCompiler from "@fastify/ajv-compiler";
 import { separatorProblem } from "@sampan/env/parse";
 import type { FastifySchemaCompiler } from "fastify";
 
-/** Uses Fastify's own compiler, so types are coerced and defaults are applied as usual. */
-export function createLazyValidatorCompiler(): FastifySchemaCompiler<object> {
-  const compile = AjvCompiler()({}, { customOptions: {} });
-  return ({ schema }) => {
-    let validate: ReturnType<typeof compile> | undefined;
+/** Fastify's own compiler, so types are coerced and defaults are applied as usual. */
+const compile = AjvCompiler()({}, { customOptions: {} });
+type Validator = ReturnType<typeof compile>;
+/** By the text of the schema, which many routes have in common. The route table bounds its size. */
+const validators = new Map<string, Validator>();
+
+function validatorFor(schema: object): Validator {
+  const text = JSON.stringify(schema);
+  const validator = validators.get(text) ?? compile({ schema });
+  validators.set(text, validator);
+  return validator;
+}
+
+export const compileLazily: FastifySchemaCompiler<object> = ({ schema }) => {
+    let validate: Validator | undefined;
     return (data) => {
-      validate ??= compile({ schema });
+      validate ??= validatorFor(schema);
       const suspects = findGroupedNumbers(data);
       if (validate(data) !== true) return { error: validate.errors ?? [] };
       const coerced = suspects.find(
@@ -25,7 +35,6 @@ export function createLazyValidatorCompiler(): FastifySchemaCompiler<object> {
       };
     };
   };
-}
 
 interface Field {
   readonly holder: Readonly<Record<string, unknown>>;

@@ -14,10 +14,7 @@ import { install } from "../../features/system/installation.store.ts";
 import { createUser } from "../../features/users/users.store.ts";
 import { createLazyRuleMatcher } from "../../features/workload-identity/index.ts";
 import { type Auth, createAuth } from "../auth.ts";
-import { createPasswords, type ScryptCosts } from "../passwords.ts";
-
-/** About a thousandth of the production cost. */
-export const scrypt: ScryptCosts = { logN: 6, r: 8, p: 1 };
+import { createPasswords } from "../passwords.ts";
 
 export const adminPassword = "correct horse";
 
@@ -57,12 +54,12 @@ export async function withAuth(
   const engine = createMemoryEngine(node, {});
   const store = await openTestStore(node, { engine });
   const hashOf = async (password: string) => {
-    const hash = await createPasswords(env, scrypt).hash(password);
+    const hash = await createPasswords(env).hash(password);
     return hash.ok ? hash.value : "";
   };
   await install(store, { adminPasswordHash: await hashOf(adminPassword), nowMs: 0 });
   await createProject(store, { name: team, public: false, ...byAdmin });
-  const auth = createAuth(env, { store, matchRule: createLazyRuleMatcher(env) }, { mode, scrypt });
+  const auth = createAuth(env, { store, matchRule: createLazyRuleMatcher(env) }, { mode });
   const addUser: AuthWorld["addUser"] = async (name, role) => {
     const password = `password of ${name}`;
     const profile = { name, email: `${name}@example.com`, realName: name, comment: "" };

@@ -4,7 +4,7 @@ import type { AddressInfo } from "node:net";
 import { createPasswords } from "../../auth/passwords.ts";
 import { rehashIfImported } from "../../auth/rehash.ts";
 import { userIdentity } from "../../auth/revalidation.ts";
-import { basic, scrypt } from "../../auth/testing/auth-world.ts";
+import { basic } from "../../auth/testing/auth-world.ts";
 import { type Api, admin, check } from "../../management/testing/api-world.ts";
 import { auditEntries } from "../../management/testing/audit-entries.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
@@ -78,7 +78,7 @@ check("a login replaces an imported hash, and its session and token stay valid",
   deepEqual(await access(), [401, false]);
 
   // A login that began before the change does not bring the old password back.
-  const deps = { store: api.store, passwords: createPasswords(api.env, scrypt) };
+  const deps = { store: api.store, passwords: createPasswords(api.env) };
   await rehashIfImported(api.env, deps, { identity, secret: password, hash: hashOf(password) });
   deepEqual(
     [await logsIn(api, "ann", password), await logsIn(api, "ann", "Second-2")],

@@ -5,7 +5,7 @@ import { deepEqual, doesNotMatch, equal, match } from "node:assert/strict";
 import { IoError } from "@sampan/env";
 import { type Auth, createAuth } from "../../auth/auth.ts";
 import { revalidateMs } from "../../auth/revalidation.ts";
-import { basic, scrypt } from "../../auth/testing/auth-world.ts";
+import { basic } from "../../auth/testing/auth-world.ts";
 import type { RepositoryAction } from "../../core/rbac.ts";
 import { type Api, check, codeOf, type Given } from "../../management/testing/api-world.ts";
 import { repository } from "../../meta/testing/meta-world.ts";
@@ -56,7 +56,7 @@ check(
   "a revoked token ends within moments in other processes, and what it got too",
   async (api) => {
     const { call, env, store, pass } = api;
-    const other = createAuth(env, { store }, { mode: "token", scrypt });
+    const other = createAuth(env, { store }, { mode: "token" });
     const { id, secret } = await create(api, {});
     const authorization = basic("admin", secret);
     const scope = "scope=repository:team/app:pull,push";
@@ -164,7 +164,7 @@ check("a store that takes no writes lets tokens in all the same", async (api) =>
     snapshot: store.snapshot.bind(store),
     transact: () => Promise.reject(new IoError("disk-full", "no space is left")),
   };
-  const auth = createAuth(env, { store: full }, { mode: "token", scrypt });
+  const auth = createAuth(env, { store: full }, { mode: "token" });
   equal(await verdict(auth, basic("admin", secret), "team/app", "pull"), "ok");
   match(api.lines.join(""), /cannot record the last use/);
 });

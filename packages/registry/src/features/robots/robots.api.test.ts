@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { decodeJwt } from "jose";
 import { createAuth } from "../../auth/auth.ts";
-import { basic, scrypt } from "../../auth/testing/auth-world.ts";
+import { basic } from "../../auth/testing/auth-world.ts";
 import { type Api, check, codeOf } from "../../management/testing/api-world.ts";
 
 const robots = "/api/v2.0/robots";
@@ -164,7 +164,7 @@ const twoSecondsMs = 2_000;
 
 check("a robot that is stopped, has ended or has a new secret is out everywhere", async (api) => {
   const { call, env, store, pass } = api;
-  const other = createAuth(env, { store }, { mode: "token", scrypt });
+  const other = createAuth(env, { store }, { mode: "token" });
   const isIn = async (robot: { name: string; secret: string }) => {
     pass(twoSecondsMs);
     const identified = await other.identify({ ...login(robot), clientAddress: null });

@@ -3,7 +3,7 @@
 import { deepEqual, equal, match } from "node:assert/strict";
 import { createAuth } from "../../auth/auth.ts";
 import { revalidateMs } from "../../auth/revalidation.ts";
-import { basic, scrypt } from "../../auth/testing/auth-world.ts";
+import { basic } from "../../auth/testing/auth-world.ts";
 import { type Api, check, type Given } from "../../management/testing/api-world.ts";
 import { auditEntries } from "../../management/testing/audit-entries.ts";
 import { deleteUser } from "./user-removal.store.ts";
@@ -37,7 +37,7 @@ check("every credential of a disabled user stops working in every process", asyn
   const form = { principal: "ann", password: "password of ann" };
   const login = await call("POST /c/login", { authorization: null, body: form });
   const headers = { Cookie: login.headers.get("set-cookie")?.split(";")[0] ?? "" };
-  const other = createAuth(env, { store }, { mode: "token", scrypt });
+  const other = createAuth(env, { store }, { mode: "token" });
   const working = async () => {
     const session = await call(`GET ${users}/current`, { authorization: null, headers });
     const results = [session.status === 200];
