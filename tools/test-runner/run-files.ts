@@ -41,6 +41,10 @@ interface RunningFile extends FileResult {
 const nodeArguments = [
   // Most objects in a test die young, and a larger young generation is collected less often.
   "--min-semi-space-size=16",
+  // Every core is busy, so GC threads only add overhead, and the next file needs the same code.
+  "--single-threaded-gc",
+  "--initial-old-space-size=256",
+  "--no-flush-bytecode",
   `--test-reporter=${join(import.meta.dirname, "reporter.js")}`,
   join(import.meta.dirname, "test-process.js"),
 ];
