@@ -58,12 +58,16 @@ if (name === "prepare") {
   process.exitCode = await commands.release(args);
 } else {
   // tools/suites builds once for all of its suites.
-  if (process.env.SAMPAN_BUILT_CLONE !== root) {
+  if (name === "build" || process.env.SAMPAN_BUILT_CLONE !== root) {
     await requireSystem();
     await install();
     await build();
   }
-  if (runtime === "release") await useReleaseRuntime();
+  // Each suite of a soak run selects its runtime itself.
+  if (runtime === "release" && name !== "soak") await useReleaseRuntime();
+  // Servers warn of SAMPAN_ variables that are not settings.
+  delete process.env.SAMPAN_BUILT_CLONE;
+  if (name !== "soak") delete process.env.SAMPAN_RUNTIME;
   process.exitCode = await commands[name](args);
 }
 

@@ -4,7 +4,7 @@
 import { setMaxListeners } from "node:events";
 import { availableParallelism } from "node:os";
 import { whyNoToolchain } from "./release/toolchain.ts";
-import { releasedClusterTest, slowTests, soakTests } from "./suites/slow-tests.mjs";
+import { slowTests, soakTests } from "./suites/slow-tests.mjs";
 import { ownProcessComment, planBatches } from "./test-runner/batches.ts";
 import { runTestFiles } from "./test-runner/run-files.ts";
 import { renderSummary } from "./test-runner/summary.ts";
@@ -43,7 +43,7 @@ if (unknown !== undefined) {
 const isDefaultRun = parts.length === 0 && !slow;
 const isSelected = (path: string): boolean =>
   isDefaultRun
-    ? ![...slowTests, ...soakTests, releasedClusterTest].includes(path)
+    ? ![...slowTests, ...soakTests].includes(path)
     : (slow && slowTests.includes(path)) || parts.some((part) => path.includes(part));
 const files = treeFiles().filter((path) => path.endsWith(".test.ts") && isSelected(path));
 if (files.length === 0) {

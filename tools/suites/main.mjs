@@ -1,9 +1,10 @@
 // The command line of `.ci/run` (`main.mjs ci`) and `npm run soak` (`main.mjs soak`).
 
 import { availableParallelism } from "node:os";
+import { resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
-import { runJobs } from "./runner.mjs";
+import { commandLine, runJobs } from "./runner.mjs";
 import { jobsFor } from "./table.mjs";
 
 const length = process.argv[2] === "soak" ? "soak" : "ci";
@@ -26,11 +27,15 @@ const usage = `${introductions[length]}
   --help           show this help
 
 Suites:
-${jobs.map(({ name, command }) => `  ${name.padEnd(28)} ${command.join(" ")}`).join("\n")}
+${jobs.map((job) => `  ${job.name.padEnd(28)} ${commandLine(job)}`).join("\n")}
 `;
 
 const { selected, concurrency } = readCommandLine(process.argv.slice(3));
 process.chdir(fileURLToPath(new URL("../..", import.meta.url)));
+// The first job builds, and bootstrap.mjs leaves that out for the others.
+process.env["SAMPAN_BUILT_CLONE"] = process.cwd();
+// Node 20 has no compile cache, and ignores this.
+process.env["NODE_COMPILE_CACHE"] ??= resolve("node_modules", ".cache", "compiled");
 const interrupted = new AbortController();
 for (const name of ["SIGINT", "SIGTERM", "SIGHUP"]) process.on(name, () => interrupted.abort());
 process.exitCode = await runJobs(selected, {
@@ -70,5 +75,9 @@ function select(names) {
   const matches = (job, name) => job.name === name || job.name.startsWith(`${name}-`);
   const unknown = names.find((name) => !jobs.some((job) => matches(job, name)));
   if (unknown !== undefined) throw new Error(`unknown suite ${unknown}`);
-  return jobs.filter((job) => names.length === 0 || names.some((name) => matches(job, name)));
+  const named = jobs.filter(
+    (job) => names.length === 0 || names.some((name) => matches(job, name)),
+  );
+  const awaited = new Set(named.flatMap((job) => job.after ?? []));
+  return jobs.filter((job) => named.includes(job) || (job.isSetup && awaited.has(job.name)));
 }

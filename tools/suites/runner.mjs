@@ -3,16 +3,21 @@
 
 import { spawn } from "node:child_process";
 import { once } from "node:events";
+import { childCpuSeconds } from "./cpu-time.mjs";
 
 /**
  * @typedef {object} Job
  * @property {string} name
  * @property {readonly string[]} command Its output must end with "N passed, N failed, N skipped".
+ * @property {Readonly<Record<string, string>>} [environment] Added to this process's environment.
+ * @property {readonly string[]} [after] Earlier jobs that must end first, if they are part of the run.
+ * @property {boolean} [isSetup] Prints no counts. If it fails, the jobs that wait for it are skipped.
+ * @property {number} [slots] Counts as this many jobs, because it runs several processes at once.
  * @property {boolean} [alone] No other job runs at the same time.
  * @property {boolean} [mustFail] The command runs with a safeguard removed and must detect that.
  *
  * @typedef {{ passed: number, failed: number, skipped: number }} Counts
- * @typedef {Counts & { name: string, seconds: number }} Result
+ * @typedef {Counts & { name: string, seconds: number, cpuSeconds: number }} Result
  *
  * @typedef {object} Options
  * @property {number} concurrency How many jobs run at the same time.
@@ -24,6 +29,8 @@ import { once } from "node:events";
 const stopGraceSeconds = 15;
 /** Of the output of a job, only this many characters at the end are stored. */
 const outputCharactersMax = 4_000_000;
+/** The kernel adds the CPU time of a job to one total when the job exits. */
+let countedCpuSeconds = childCpuSeconds();
 
 /**
  * Runs a command next to a watchdog, which stops their process group once file descriptor 3 is closed.
@@ -35,7 +42,8 @@ const withWatchdog = `
 exec "$@" 2>&1 3<&-`;
 
 /**
- * Starts the jobs in order, then prints their durations and the total. Returns the exit code.
+ * Starts the jobs in order, except that a job that waits for another lets later ones pass. Then prints
+ * their durations and the total. Returns the exit code.
  *
  * @param {readonly Job[]} jobs
  * @param {Options} options
@@ -46,23 +54,34 @@ export async function runJobs(jobs, options) {
   const startMs = performance.now();
   /** @type {Result[]} */
   const results = [];
-  /** @type {Set<Promise<void>>} */
-  const running = new Set();
-  for (const job of jobs) {
-    const slots = job.alone ? 1 : concurrency;
-    while (running.size >= slots) await Promise.race(running);
-    if (signal.aborted) break;
-    const done = runJob(job, slots === 1, options).then((result) => {
+  const pending = new Set(jobs);
+  /** @type {Map<Job, Promise<void>>} */
+  const running = new Map();
+  /** The jobs that have not ended, and the set-up jobs that have failed. */
+  const blockers = new Set(jobs.map((job) => job.name));
+  /** @type {(job: Job) => number} */
+  const slotsOf = (job) => (job.alone ? concurrency : Math.min(job.slots ?? 1, concurrency));
+  while (!signal.aborted) {
+    const job = [...pending].find(({ after = [] }) => !after.some((name) => blockers.has(name)));
+    const used = [...running.keys()].reduce((sum, each) => sum + slotsOf(each), 0);
+    if (job === undefined || used + slotsOf(job) > concurrency) {
+      if (running.size === 0) break;
+      await Promise.race(running.values());
+      continue;
+    }
+    pending.delete(job);
+    const isLive = slotsOf(job) === concurrency || running.size + pending.size === 0;
+    const done = runJob(job, isLive, options).then((result) => {
       results.push(result);
-      running.delete(done);
+      running.delete(job);
+      if (!job.isSetup || result.failed === 0) blockers.delete(job.name);
     });
-    running.add(done);
-    if (job.alone) await done;
+    running.set(job, done);
   }
-  await Promise.all(running);
-  if (signal.aborted) {
-    const skipped = jobs.length - results.length;
-    results.push({ name: "(interrupted)", seconds: 0, passed: 0, failed: 1, skipped });
+  await Promise.all(running.values());
+  if (signal.aborted || pending.size > 0) {
+    const name = signal.aborted ? "(interrupted)" : "(not started)";
+    results.push({ name, seconds: 0, cpuSeconds: 0, passed: 0, failed: 1, skipped: pending.size });
   }
   write(renderSummary(results, secondsSince(startMs)));
   return results.some((result) => result.failed > 0) ? 1 : 0;
@@ -78,10 +97,10 @@ export async function runJobs(jobs, options) {
  */
 async function runJob(job, isLive, { signal, write }) {
   const title = `${job.name}${job.mustFail ? " (must fail)" : ""}`;
-  write(`=== ${title}: started: ${job.command.join(" ")}\n`);
+  write(`=== ${title}: started: ${commandLine(job)}\n`);
   const startMs = performance.now();
   let output = "";
-  const exitCode = await execute(job.command, signal, (text) => {
+  const { exitCode, cpuSeconds } = await execute(job, signal, (text) => {
     output = (output + text).slice(-outputCharactersMax);
     if (isLive && !job.mustFail) write(text);
   });
@@ -92,25 +111,31 @@ async function runJob(job, isLive, { signal, write }) {
   if (isShownNow) write(`\n=== ${title}: output\n${output}`);
   const verdict = counts.failed > 0 ? "FAILED" : "ok";
   write(`=== ${title}: ${verdict} after ${seconds} s (exit code ${exitCode ?? "none"})\n\n`);
-  return { name: job.name, seconds, ...counts };
+  return { name: job.name, seconds, cpuSeconds, ...counts };
 }
 
 /**
- * Returns the exit code, or null if a signal ended the command. Stops the processes it left running.
+ * The exit code is null if a signal ended the command. Stops the processes it left running.
  *
- * @param {readonly string[]} command
+ * @param {Job} job
  * @param {AbortSignal} signal
  * @param {(text: string) => void} onOutput
- * @returns {Promise<number | null>}
+ * @returns {Promise<{ exitCode: number | null, cpuSeconds: number }>}
  */
-async function execute(command, signal, onOutput) {
+async function execute({ command, environment }, signal, onOutput) {
   const child = spawn("sh", ["-c", withWatchdog, "sh", ...command], {
     detached: true,
+    env: { ...process.env, ...environment },
     stdio: ["ignore", "pipe", "ignore", "pipe"],
   });
   const stop = () => child.stdio[3]?.destroy();
   child.stdout?.setEncoding("utf8").on("data", onOutput);
-  child.on("exit", stop);
+  let cpuSeconds = 0;
+  child.on("exit", () => {
+    cpuSeconds = childCpuSeconds() - countedCpuSeconds;
+    countedCpuSeconds += cpuSeconds;
+    stop();
+  });
   signal.addEventListener("abort", stop);
   const [exitCode] = await once(child, "close");
   signal.removeEventListener("abort", stop);
@@ -120,7 +145,7 @@ async function execute(command, signal, onOutput) {
     // The watchdog has already killed the group.
     if (/** @type {NodeJS.ErrnoException} */ (error).code !== "ESRCH") throw error;
   }
-  return exitCode;
+  return { exitCode, cpuSeconds: Math.round(cpuSeconds) };
 }
 
 /**
@@ -137,7 +162,7 @@ function judge(job, exitCode, output) {
     return { passed: isDetected ? 1 : 0, failed: isDetected ? 0 : 1, skipped: 0 };
   }
   // A suite that crashes, or that reports nothing, must not pass.
-  const isBroken = exitCode !== 0 || line === undefined;
+  const isBroken = exitCode !== 0 || (line === undefined && !job.isSetup);
   return { passed, failed: isBroken ? Math.max(failed, 1) : failed, skipped };
 }
 
@@ -154,14 +179,26 @@ function renderSummary(results, seconds) {
   /** @type {(kind: keyof Counts) => number} */
   const total = (kind) => results.reduce((sum, result) => sum + result[kind], 0);
   return [
-    row("suite", ["seconds", "passed", "failed", "skipped"]),
+    row("suite", ["seconds", "CPU s", "passed", "failed", "skipped"]),
     ...results
       .toSorted((a, b) => b.seconds - a.seconds)
-      .map((each) => row(each.name, [each.seconds, each.passed, each.failed, each.skipped])),
+      .map((each) =>
+        row(each.name, [each.seconds, each.cpuSeconds, each.passed, each.failed, each.skipped]),
+      ),
     "",
     `finished in ${Math.floor(seconds / 60)} min ${seconds % 60} s`,
     `${total("passed")} passed, ${total("failed")} failed, ${total("skipped")} skipped\n`,
   ].join("\n");
+}
+
+/**
+ * Returns what to type to run the job by itself.
+ *
+ * @param {Job} job
+ * @returns {string}
+ */
+export function commandLine({ command, environment = {} }) {
+  return [...Object.entries(environment).map((entry) => entry.join("=")), ...command].join(" ");
 }
 
 /** @type {(startMs: number) => number} */

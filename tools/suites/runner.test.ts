@@ -34,7 +34,7 @@ test("the last line adds up the last count of each suite, after a table of durat
   ]);
   deepEqual([exitCode, total], [0, "3 passed, 0 failed, 1 skipped"]);
   match(output, /^a warning$/m);
-  match(output, /^first +\d+ +2 +0 +1$/m);
+  match(output, /^first +\d+ +\d+ +2 +0 +1$/m);
 });
 
 const outcomes: readonly (readonly [string, Job, string])[] = [
@@ -74,6 +74,30 @@ test("suites run concurrently, except for one that must run alone", async (conte
   match(output, /=== alone: ok .*=== reader: started/s);
 });
 
+test("a suite that waits for another lets later ones pass, and one with two slots does not", async () => {
+  const { output, total } = await run([
+    shellJob("setup", 'test "$NAME" = given', { isSetup: true, environment: { NAME: "given" } }),
+    shellJob("waits", passing, { after: ["setup", "not in this run"] }),
+    shellJob("passes", passing),
+    shellJob("wide", passing, { slots: 2 }),
+    shellJob("last", passing),
+  ]);
+  equal(total, "4 passed, 0 failed, 0 skipped");
+  match(output, /passes: started.*setup: ok.*waits: started.*waits: ok.*wide: started/s);
+  match(output, /wide: ok.*last: started/s);
+});
+
+test("a failed set-up skips the suites that wait for it, and a failed suite does not", async () => {
+  const { exitCode, output, total } = await run([
+    shellJob("setup", "exit 1", { isSetup: true }),
+    shellJob("suite", "exit 1"),
+    shellJob("skipped", passing, { after: ["setup"] }),
+    shellJob("runs", passing, { after: ["suite"] }),
+  ]);
+  deepEqual([exitCode, total], [1, "1 passed, 3 failed, 1 skipped"]);
+  doesNotMatch(output, /skipped: started/);
+});
+
 /** Returns a suite whose grandchild process holds a connection to this test for as long as it lives. */
 async function endlessSuite(context: TestContext) {
   const server = createServer().listen(0, "127.0.0.1");
@@ -110,7 +134,7 @@ test("a runner that is killed with SIGKILL leaves no suite running", async (cont
 
 test("CI starts with npm test and leaves only the listed suites to soak", () => {
   const ci = jobsFor("ci");
-  deepEqual(ci[0]?.command, ["npm", "test"]);
+  deepEqual(ci.find((job) => !job.isSetup)?.command, ["npm", "test"]);
   const missing = jobsFor("soak").filter((job) => !ci.some(({ name }) => name === job.name));
   deepEqual(
     missing.map(({ name }) => name),
@@ -118,6 +142,9 @@ test("CI starts with npm test and leaves only the listed suites to soak", () => 
       "slow-tests-on-release",
       "image",
       "kubernetes",
+      "asan",
+      "stalls",
+      "stalls-logins",
       "tidb-sql",
       "tidb-faults",
       "tidb-queries",
@@ -129,6 +156,7 @@ test("CI starts with npm test and leaves only the listed suites to soak", () => 
       "crash-kv-geo",
       "crash-kv-merge",
       "crash-kv-upgrade",
+      "crash-kv-upgrade-0.2",
       "crash-kv-upgrade-0.1",
       "crash-kv-cluster-moves",
       "crash-swarm-crowd",

@@ -1,7 +1,7 @@
 // The test files that `npm test` runs only when they are named, so that it ends within ten minutes
 // on two cores.
 
-/** `npm test -- --slow` and CI run these. A file belongs here if it takes over about 5 s of CPU time. */
+/** `npm test -- --slow` and CI run these. The API tests do not belong here, whatever they cost. */
 export const slowTests = [
   "packages/backup/src/passphrase-change.test.ts",
   "packages/cli/src/admin/advisories.test.ts",
@@ -122,6 +122,7 @@ export const slowTests = [
   "test/clients/harbor/import-faults.test.ts",
   "test/clients/harbor/import.test.ts",
   "test/compatibility/full-registry.test.ts",
+  "test/compatibility/kv-cluster-data.test.ts",
   "test/compatibility/registry-data.test.ts",
   "test/compatibility/released-lines.test.ts",
   "test/crash/powerloss/model.test.ts",
@@ -146,6 +147,3 @@ export const soakTests = [
   "packages/sim/src/simulations.test.ts",
   "packages/sim/src/simulations/features.test.ts",
 ];
-
-/** Runs six KV nodes in one process, whose elections time out if other files share the CPU. */
-export const releasedClusterTest = "test/compatibility/kv-cluster-data.test.ts";

@@ -1,7 +1,7 @@
 // Every test suite, with the short run that CI makes and the long run that `npm run soak` makes.
 
 import { spawnSync } from "node:child_process";
-import { releasedClusterTest, soakTests } from "./slow-tests.mjs";
+import { soakTests } from "./slow-tests.mjs";
 
 /**
  * @typedef {object} Suite
@@ -9,13 +9,20 @@ import { releasedClusterTest, soakTests } from "./slow-tests.mjs";
  * @property {string} command Words separated by spaces; no shell reads them.
  * @property {string} [ci] Arguments that CI adds.
  * @property {string} [soak] Arguments that a soak run adds. Without them, only CI runs the suite.
- * @property {string} [soakEnvironment] NAME=VALUE for a soak run only.
+ * @property {Record<string, string>} [environment]
+ * @property {Record<string, string>} [soakEnvironment] Variables that a soak run adds.
  * @property {boolean} [soakOnly] CI leaves the suite out.
+ * @property {"local" | "release"} [runtime] Whose Node and RocksDB it needs. Otherwise CI uses the
+ *   release's, and a soak run those that SAMPAN_RUNTIME names.
+ * @property {string[]} [after] What it waits for besides the build. The default is "clients-install".
+ * @property {boolean} [isSetup] It checks nothing, and runs whenever a suite that waits for it does.
+ * @property {number} [slots] It counts as this many suites.
  * @property {boolean} [alone] No other suite runs at the same time.
  * @property {boolean} [mustFail] Runs with a safeguard removed, to prove that the suite notices.
  */
 
 const clients = "npm run --silent clients -- --require --install";
+const build = "npm run --silent build";
 const crash = "npm run --silent crash --";
 /** Simulations use virtual time, so they can yield the CPU to suites that run real servers. */
 const sim = "nice -n 19 npm run --silent sim --";
@@ -40,8 +47,39 @@ const rounds = (ci, soak) => ({ ci: `--rounds ${ci}`, soak: `--rounds ${soak}` }
  * @type {(soak: number) => Pick<Suite, "soak" | "soakOnly">}
  */
 const soakRounds = (soak) => ({ soak: `--rounds ${soak}`, soakOnly: true });
-/** @type {(ci: number, soak: number) => Pick<Suite, "ci" | "soak">} */
-const seeds = (ci, soak) => ({ ci: `--count ${ci}`, soak: `--count ${soak}` });
+/** @type {(ci: number, soak: number) => Pick<Suite, "ci" | "soak" | "after">} */
+const seeds = (ci, soak) => ({ ci: `--count ${ci}`, soak: `--count ${soak}`, after: [] });
+
+const shortClients = `--short ${except("dfget", "monitoring", "upgrade")}`;
+const shortKvClients = except(
+  "kv-cluster-rust",
+  "kv-etcd-cluster",
+  "kv-java",
+  "kv-operator",
+  "kv-ycsb",
+);
+const soakAlone = { soak: "", soakOnly: true, alone: true };
+const testFiles = { soakEnvironment: { SAMPAN_SOAK: "1" }, slots: 2 };
+
+/** One build of the release serves all suites, unless CLIENTS_RELEASE names another. */
+const buildsRelease = !process.env["CLIENTS_RELEASE"] && succeeds("micromamba", "--version");
+const releaseFolder = "build/release";
+/** @type {Suite} */
+const releaseFiles = {
+  name: "packaging",
+  command: `node tools/dist/release/main.js --output ${releaseFolder}`,
+  ci: "archive",
+  soak: "",
+  runtime: "local",
+  isSetup: true,
+  after: ["toolchain", "clients-install"],
+};
+/** @type {Partial<Suite>} */
+const usesRelease = {
+  runtime: "local",
+  after: ["clients-install", releaseFiles.name],
+  environment: buildsRelease ? { CLIENTS_RELEASE: releaseFolder } : {},
+};
 
 /**
  * Suites start in this order. The longest come first, so that the last ones end at about the same time.
@@ -49,63 +87,25 @@ const seeds = (ci, soak) => ({ ci: `--count ${ci}`, soak: `--count ${soak}` });
  * @type {readonly Suite[]}
  */
 const suites = [
-  // This also installs the packages and builds, which the other suites rely on.
-  { name: "test", command: "npm test", soak: "", soakEnvironment: "SAMPAN_SOAK=1", alone: true },
+  { name: "build", command: build, soak: "", runtime: "local", isSetup: true, after: [] },
+  { name: "test", command: "npm test", soak: "", ...testFiles, runtime: "local", after: [] },
+  // Without micromamba, this installs nothing, and the suites use the local Node and RocksDB.
+  { name: "toolchain", command: build, soak: "", runtime: "release", isSetup: true, after: [] },
   // Takes minutes on a new machine and no time afterwards, as clients are cached outside the clone.
   {
     name: "clients-install",
     command: `${clients} --install-only`,
-    ci: except("kv-java", "scan-peers"),
+    ci: `${shortClients} ${shortKvClients}`,
     soak: "",
-    alone: true,
+    runtime: "local",
+    slots: 2,
+    after: [],
   },
-  // These use every core. Beside other suites, a file could exceed its timeout.
-  {
-    name: "slow-tests",
-    command: "npm test -- --slow",
-    soak: soakTests.join(" "),
-    soakEnvironment: "SAMPAN_SOAK=1",
-    alone: true,
-  },
-  { name: "released-cluster", command: `npm test -- ${releasedClusterTest}`, alone: true },
-  // On the release's Node and RocksDB. It installs the toolchain, and is skipped without micromamba.
-  {
-    name: "test-on-release",
-    command: "npm test -- --release",
-    ci: "packages/rocksdb/ packages/kv/ roles/kv.test e2e/readme",
-    soak: "",
-    alone: true,
-  },
-  {
-    name: "slow-tests-on-release",
-    command: "npm test -- --release --slow",
-    soak: "",
-    soakOnly: true,
-    alone: true,
-  },
-  // Builds the release, and pushes and pulls with it in a root that has no Node, also through an agent.
-  { name: "release", command: "npm run --silent clients -- release", ci: "--short", soak: "" },
-  // Builds the container image, and runs it with podman and Docker Compose. It runs alone, because
-  // two release builds in one clone would both write dist/.
-  {
-    name: "image",
-    command: "npm run --silent clients -- image",
-    soak: "",
-    soakOnly: true,
-    alone: true,
-  },
-  // Installs the Helm chart on a cluster with two nodes. Skipped without root, cgroup v1 or micromamba.
-  {
-    name: "kubernetes",
-    command: "npm run --silent clients -- kubernetes --install",
-    soak: "",
-    soakOnly: true,
-    alone: true,
-  },
+  { name: "slow-tests", command: "npm test -- --slow", soak: soakTests.join(" "), ...testFiles },
   ...["features", "registry", "swarm"].map((part) => ({
     name: `clients-${part}`,
     command: `${clients} --part ${part}`,
-    ci: `--short ${except("dfget", "monitoring", "upgrade")}`,
+    ci: shortClients,
     soak: "",
   })),
   // Installs from a tarball and from git, outside the clone.
@@ -114,30 +114,65 @@ const suites = [
     command: "npm run --silent clients -- package",
     ci: "--short",
     soak: "--global-git",
+    runtime: "local",
   },
   {
     name: "clients-kv",
     command: `${clients} kv`,
-    ci: except("kv-cluster-rust", "kv-etcd-cluster", "kv-java", "kv-operator", "kv-ycsb"),
+    ci: shortKvClients,
     soak: "",
   },
+  // On the release's Node and RocksDB. Skipped without micromamba.
+  {
+    name: "test-on-release",
+    command: "npm test -- --release",
+    ci: "packages/rocksdb/ packages/kv/ roles/kv.test e2e/readme",
+    soak: "",
+    runtime: "release",
+    slots: 2,
+  },
+  {
+    name: "slow-tests-on-release",
+    command: "npm test -- --release --slow",
+    ...soakAlone,
+    runtime: "release",
+  },
+  ...(buildsRelease ? [releaseFiles] : []),
+  // Pushes and pulls with the release in a root that has no Node, also through an agent.
+  {
+    name: "release",
+    command: "npm run --silent clients -- release",
+    ci: "--short",
+    soak: "",
+    ...usesRelease,
+  },
+  // Runs the container image with podman and Docker Compose.
+  { name: "image", command: "npm run --silent clients -- image", ...soakAlone, ...usesRelease },
+  // Installs the Helm chart on a cluster with two nodes. Skipped without root, cgroup v1 or micromamba.
+  {
+    name: "kubernetes",
+    command: "npm run --silent clients -- kubernetes --install",
+    ...soakAlone,
+    ...usesRelease,
+  },
+  // The addon's tests under the address, leak and undefined-behaviour sanitizers.
+  { name: "asan", command: "node packages/rocksdb/asan.mjs", ...soakAlone },
+  // Slow clients and login storms must not delay other requests.
+  { name: "stalls", command: "npm run --silent stalls", ...soakAlone },
+  { name: "stalls-logins", command: "npm run --silent stalls -- logins", ...soakAlone },
   // Building TiDB takes too long for CI, which replays recorded requests instead.
   ...["sql gc bank", "faults upgrade backup", "queries --count 100000", "files", "locks java"].map(
     (parts) => ({
       name: `tidb-${parts.split(" ")[0]}`,
       command: `npm run --silent clients -- tidb --install ${parts}`,
-      soak: "",
-      soakOnly: true,
-      alone: true,
+      ...soakAlone,
     }),
   ),
   // Writes to the Harbor at HARBOR_URL. Skipped without that variable.
   {
     name: "harbor",
     command: "npm run --silent clients -- harbor",
-    soak: "",
-    soakOnly: true,
-    alone: true,
+    ...soakAlone,
   },
 
   // The cluster grows from one store to five and shrinks to three under load.
@@ -158,7 +193,8 @@ const suites = [
   // Emptied regions merge while stores are killed.
   { name: "crash-kv-merge", command: `${crash} kv-merge`, ...soakRounds(1), alone: true },
   // A cluster of each earlier release is upgraded node by node under load.
-  { name: "crash-kv-upgrade", command: `${crash} kv-upgrade --from 0.2.0`, ...soakRounds(4) },
+  { name: "crash-kv-upgrade", command: `${crash} kv-upgrade --from 0.3.0`, ...soakRounds(4) },
+  { name: "crash-kv-upgrade-0.2", command: `${crash} kv-upgrade --from 0.2.0`, ...soakRounds(4) },
   { name: "crash-kv-upgrade-0.1", command: `${crash} kv-upgrade --from 0.1.0`, ...soakRounds(4) },
   { name: "crash-kv-cluster", command: `${crash} kv-cluster`, ...rounds(1, 7) },
   // With a fourth store, regions also move.
@@ -185,11 +221,16 @@ const suites = [
 
   {
     name: "test-on-cluster",
-    command: `env SAMPAN_TEST_STORE=cluster npm test -- ${storeDependentTests}`,
+    command: `npm test -- ${storeDependentTests}`,
+    environment: { SAMPAN_TEST_STORE: "cluster" },
+    after: [],
     soak: "registry/src/features/trash",
   },
   // The OCI conformance suite is built from its Go module, and skipped if Go is not installed.
-  { name: "conformance", command: `npm run --silent conformance${hasGo() ? " -- --require" : ""}` },
+  {
+    name: "conformance",
+    command: `npm run --silent conformance${succeeds("go", "version") ? " -- --require" : ""}`,
+  },
   // The blob store and the recycle bin on SeaweedFS. Skipped if neither `weed` nor micromamba is installed.
   { name: "s3", command: "npm run --silent s3" },
   // The PostgreSQL store's tests, and registry tests on that store. Skipped without apt-get.
@@ -229,7 +270,7 @@ const suites = [
   { name: "sim-kv", command: `${sim} kv`, ...seeds(4, 40) },
   { name: "sim-jobs", command: `${sim} jobs`, ...seeds(2, 40) },
   { name: "sim-quota", command: `${sim} quota`, ...seeds(1, 10) },
-  { name: "check", command: "npm run --silent check" },
+  { name: "check", command: "npm run --silent check", runtime: "local", after: [] },
 ];
 
 /**
@@ -239,17 +280,23 @@ const suites = [
 export function jobsFor(length) {
   return suites
     .filter((suite) => (length === "ci" ? !suite.soakOnly : suite.soak !== undefined))
-    .map((suite) => ({
-      name: suite.name,
-      command: [
-        ...(length === "soak" && suite.soakEnvironment ? ["env", suite.soakEnvironment] : []),
-        ...`${suite.command} ${suite[length] ?? ""}`.trim().split(" "),
-      ],
-      alone: suite.alone ?? false,
-      mustFail: suite.mustFail ?? false,
-    }));
+    .map(({ command, after = ["clients-install"], ...suite }) => {
+      const runtime = suite.runtime ?? (length === "ci" ? "release" : undefined);
+      const builds = runtime === "release" ? ["build", "toolchain"] : ["build"];
+      return {
+        ...suite,
+        command: `${command} ${suite[length] ?? ""}`.trim().split(" "),
+        after: [...builds, ...after].filter((name) => name !== suite.name),
+        environment: {
+          ...(runtime && { SAMPAN_RUNTIME: runtime }),
+          ...suite.environment,
+          ...(length === "soak" && suite.soakEnvironment),
+        },
+      };
+    });
 }
 
-function hasGo() {
-  return spawnSync("go", ["version"], { stdio: "ignore" }).status === 0;
+/** @type {(command: string, ...args: string[]) => boolean} */
+function succeeds(command, ...args) {
+  return spawnSync(command, args, { stdio: "ignore" }).status === 0;
 }

@@ -17,7 +17,8 @@ export function renderSummary(results: readonly FileResult[]): string {
     );
   }
   const failures = results.filter((result) => result.failed > 0);
-  if (failures.length > 0) lines.push("", "Failed files:", ...failures.map(({ file }) => `  ${file}`));
+  if (failures.length > 0)
+    lines.push("", "Failed files:", ...failures.map(({ file }) => `  ${file}`));
   const total = (kind: "passed" | "failed"): number =>
     results.reduce((sum, result) => sum + result[kind], 0);
   lines.push("", `${total("passed")} passed, ${total("failed")} failed, ${skips.length} skipped`);

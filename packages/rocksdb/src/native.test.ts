@@ -1,3 +1,5 @@
+// Runs in its own process, because the addon must not be loaded yet.
+
 import { equal } from "node:assert/strict";
 import { test } from "node:test";
 import { loadNative, trimAllocator } from "./native.ts";

@@ -1,3 +1,5 @@
+// Runs in its own process, because it measures memory.
+
 import assert from "node:assert/strict";
 import test from "node:test";
 import { getHeapStatistics, setFlagsFromString } from "node:v8";

@@ -56,7 +56,10 @@ function comparable(value: Value): unknown {
 }
 
 test("numbers: results, warnings and errors are those recorded from TiDB", () => {
-  const text = readFileSync(join(import.meta.dirname, "../../src/expressions/testdata", "numbers.txt"), "utf8");
+  const text = readFileSync(
+    join(import.meta.dirname, "../../src/expressions/testdata", "numbers.txt"),
+    "utf8",
+  );
   const lines = text.split("\n").filter((line) => /^\w/.test(line));
   assert.ok(lines.length > 300);
   for (const line of lines) {

@@ -70,7 +70,7 @@ test("a JSON line keeps an error's stack", () => {
   env.log.error("failed", { error: new Error("boom") });
   const { error } = JSON.parse(lines[0] ?? "");
   assert.equal(error.message, "boom");
-  assert.match(error.stack, /index\.test\.ts/);
+  assert.match(error.stack, /index\.test\.js/);
 });
 
 test("fields that are named like secrets are not written", () => {

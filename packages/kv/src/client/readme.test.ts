@@ -72,7 +72,9 @@ async function secures() {
 
 test("every example of the README is one of these", () => {
   const lines = (text: string) => text.split("\n").map((line) => line.trim());
-  const here = lines(readFileSync(new URL("../../src/client/readme.test.ts", import.meta.url), "utf8")).join("\n");
+  const here = lines(
+    readFileSync(new URL("../../src/client/readme.test.ts", import.meta.url), "utf8"),
+  ).join("\n");
   const readme = readFileSync(new URL("../../src/client/README.md", import.meta.url), "utf8");
   const examples = [...readme.matchAll(/```ts\n(.*?)```/gs)].map(([, code = ""]) => code);
   const functions = [connects, usesRawKeys, transacts, movesMoney, readsStale, secures];

@@ -17,7 +17,9 @@ const recording: {
   readonly pairs: readonly (readonly [key: string, value: string])[];
   readonly calls: readonly { readonly request: string }[];
 } = JSON.parse(
-  gunzipSync(readFileSync(new URL("../../src/store/testdata/tidb-requests.json.gz", import.meta.url))).toString(),
+  gunzipSync(
+    readFileSync(new URL("../../src/store/testdata/tidb-requests.json.gz", import.meta.url)),
+  ).toString(),
 );
 const bytesOf = (text: string): Buffer => Buffer.from(text, "base64");
 const pairs = recording.pairs.map(([key, value]) => ({ key: bytesOf(key), value: bytesOf(value) }));

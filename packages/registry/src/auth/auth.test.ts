@@ -217,8 +217,7 @@ test("a forged, altered or expired token is refused", () =>
   }));
 
 /** Another process on the same store. */
-const otherProcess = ({ env, store }: AuthWorld) =>
-  createAuth(env, { store }, { mode: "token" });
+const otherProcess = ({ env, store }: AuthWorld) => createAuth(env, { store }, { mode: "token" });
 
 test("what another process changes counts here after moments, for tokens too", () =>
   withAuth(async (world) => {

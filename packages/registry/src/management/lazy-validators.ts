@@ -19,22 +19,20 @@ function validatorFor(schema: object): Validator {
 }
 
 export const compileLazily: FastifySchemaCompiler<object> = ({ schema }) => {
-    let validate: Validator | undefined;
-    return (data) => {
-      validate ??= validatorFor(schema);
-      const suspects = findGroupedNumbers(data);
-      if (validate(data) !== true) return { error: validate.errors ?? [] };
-      const coerced = suspects.find(
-        ({ holder, key }) => typeof [holder[key]].flat()[0] === "number",
-      );
-      if (coerced === undefined) return true;
-      const { path: instancePath, text } = coerced;
-      const message = `${separatorProblem(text)}`;
-      return {
-        error: [{ keyword: "separator", instancePath, schemaPath: "", params: {}, message }],
-      };
+  let validate: Validator | undefined;
+  return (data) => {
+    validate ??= validatorFor(schema);
+    const suspects = findGroupedNumbers(data);
+    if (validate(data) !== true) return { error: validate.errors ?? [] };
+    const coerced = suspects.find(({ holder, key }) => typeof [holder[key]].flat()[0] === "number");
+    if (coerced === undefined) return true;
+    const { path: instancePath, text } = coerced;
+    const message = `${separatorProblem(text)}`;
+    return {
+      error: [{ keyword: "separator", instancePath, schemaPath: "", params: {}, message }],
     };
   };
+};
 
 interface Field {
   readonly holder: Readonly<Record<string, unknown>>;

@@ -4,11 +4,11 @@ import { deepEqual, ok } from "node:assert/strict";
 import { createReadStream, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import test from "node:test";
-import { needsSharedData, sharedPath } from "../testing/shared-data.ts";
 import { createNodeEnv } from "@sampan/env/node";
 import { PackageURL } from "packageurl-js";
 import { createLayerIndexer, mergeLayers } from "../layers/index.ts";
 import type { Package } from "../model.ts";
+import { needsSharedData, sharedPath } from "../testing/shared-data.ts";
 
 const directory = sharedPath("package-dbs");
 const { skip } = needsSharedData("package-dbs");

@@ -1,4 +1,5 @@
 // The outbound HTTP client's CAs and client certificates, against TLS servers on loopback.
+// Runs in its own process, because a process reads the system's CAs only once.
 
 import assert from "node:assert/strict";
 import { once } from "node:events";

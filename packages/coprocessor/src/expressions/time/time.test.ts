@@ -101,7 +101,10 @@ function check(line: string, statement: Partial<Statement> = {}): void {
 }
 
 test("casts and date functions give the results that were recorded from TiDB", () => {
-  const text = readFileSync(join(import.meta.dirname, "../../../src/expressions/time/testdata", "recorded.txt"), "utf8");
+  const text = readFileSync(
+    join(import.meta.dirname, "../../../src/expressions/time/testdata", "recorded.txt"),
+    "utf8",
+  );
   const lines = text.split("\n").filter((line) => /^\w/.test(line));
   assert.ok(lines.length > 300);
   for (const line of lines) check(line, { timeZoneName: "America/New_York" });

@@ -30,7 +30,10 @@ export interface MatrixRow {
 }
 
 export function readMatrix(): MatrixRow[] {
-  const text = readFileSync(new URL("../../../src/management/testing/permission-matrix.txt", import.meta.url), "utf8");
+  const text = readFileSync(
+    new URL("../../../src/management/testing/permission-matrix.txt", import.meta.url),
+    "utf8",
+  );
   return text
     .split("\n")
     .filter((line) => line !== "" && !line.startsWith("#"))

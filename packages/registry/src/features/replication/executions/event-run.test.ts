@@ -47,7 +47,7 @@ async function linkAfterEvents(
   return await a.link(b, given);
 }
 
-test("an event-based policy copies existing images, later signatures and deletions under a tag filter", async (t) => {
+test("a policy copies existing images, later signatures and deletions under a tag filter", async (t) => {
   const [a, b] = await Promise.all([openSite(t), openPeer(t)]);
   const image = await a.push(`${app}:v1`, "one");
   const other = await a.push(`${app}:dev`, "two");
@@ -71,7 +71,7 @@ test("an event-based policy copies existing images, later signatures and deletio
   assert.equal(await b.digestOf(app, "dev"), null);
 });
 
-test("an event-based policy copies an image once it gets the label", async (t) => {
+test("a policy copies an image once it gets the label", async (t) => {
   const [a, b] = await Promise.all([openSite(t), openPeer(t)]);
   const image = await a.push(`${app}:v1`, "one");
   await a.push(`${app}:v2`, "two");
@@ -85,7 +85,7 @@ test("an event-based policy copies an image once it gets the label", async (t) =
   assert.equal(await b.digestOf(app, "v2"), null);
 });
 
-test("an event-based policy shows its lag in an outage, and catches up without failed executions", async (t) => {
+test("a policy shows its lag in an outage, and catches up without failed executions", async (t) => {
   const [a, b] = await Promise.all([openSite(t), openPeer(t)]);
   const { id } = await a.link(b);
   a.startProcess("second");
@@ -109,7 +109,7 @@ test("an event-based policy shows its lag in an outage, and catches up without f
   }
 });
 
-test("an event-based policy reports a full target, and retries without holding up other images", async (t) => {
+test("a policy reports a full target, and retries without holding up other images", async (t) => {
   const [a, b] = await Promise.all([openSite(t), openPeer(t)]);
   const { id } = await a.link(b);
   await statusWhen(a, id, isIdle);
@@ -125,7 +125,7 @@ test("an event-based policy reports a full target, and retries without holding u
   await statusWhen(a, id, isIdle);
 });
 
-test("an event-based policy leaves a stopped change until a manual execution", async (t) => {
+test("a policy leaves a stopped change until a manual execution", async (t) => {
   const [a, b] = await Promise.all([openSite(t), openPeer(t)]);
   const { id } = await a.link(b);
   await statusWhen(a, id, isIdle);
@@ -141,7 +141,7 @@ test("an event-based policy leaves a stopped change until a manual execution", a
   await statusWhen(a, id, isIdle);
 });
 
-test("an event-based policy resumes a stopped deletion when the policy changes", async (t) => {
+test("a policy resumes a stopped deletion when the policy changes", async (t) => {
   const [a, b] = await Promise.all([openSite(t), openPeer(t)]);
   const image = await a.push(`${app}:v1`, "one");
   const policy = await linkAfterEvents(a, b);
@@ -182,7 +182,7 @@ test("a policy does not delete what another repository with the same flattened n
   await arrives(b, "v1", null);
 });
 
-test("an event-based policy catches up with pushes and deletions whose events were purged", async (t) => {
+test("a policy catches up with pushes and deletions whose events were purged", async (t) => {
   const [a, b] = await Promise.all([openSite(t), openPeer(t)]);
   const { id } = await a.link(b);
   await arrives(b, "old", (await a.push(`${app}:old`, "one")).digest);
@@ -191,9 +191,7 @@ test("an event-based policy catches up with pushes and deletions whose events we
   await a.remove(app, "old");
   const image = await a.push(`${app}:new`, "two");
   const end = new AbortController();
-  const sequencing = createSequencer(a.env, { store: a.store }, { owner: "first" }).run(
-    end.signal,
-  );
+  const sequencing = createSequencer(a.env, { store: a.store }, { owner: "first" }).run(end.signal);
   const events = await until(async () => {
     const page = await withSnapshot(a.store, (at) => readEvents(at, { after: 0, limit: 100 }));
     return page.events.some((event) => "tags" in event && event.tags[0] === "new")
@@ -209,7 +207,7 @@ test("an event-based policy catches up with pushes and deletions whose events we
   await arrives(b, "old", null);
 });
 
-test("an event-based policy converges in both directions", async (t) => {
+test("a policy converges in both directions", async (t) => {
   const [a, b] = await Promise.all([openSite(t), openSite(t)]);
   await Promise.all([a.push(`${app}:v1`, "at a"), b.push(`${app}:v1`, "at b")]);
   const [there, back] = await Promise.all([a.link(b), b.link(a)]);

@@ -15,7 +15,7 @@ import { executionsRetained } from "./history.ts";
 
 const trigger = { type: "manual" } as const;
 
-test("a full execution copies what the filters select, as its dry run predicts", async (t) => {
+test("a run copies what the filters select, as its dry run predicts", async (t) => {
   const [a, b] = await Promise.all([openSite(t), openPeer(t)]);
   const image = await a.push("library/team/app:v1", "one");
   const signature = await a.push("library/team/app", "signature", { subject: image });
@@ -54,7 +54,7 @@ test("a full execution copies what the filters select, as its dry run predicts",
   assert.deepEqual(again, { ok: true, value: { items: [], upToDate: 1, isTruncated: false } });
 });
 
-test("a full execution pulls into a new project, and replaces a newer tag only with override", async (t) => {
+test("a run pulls into a new project, and replaces a newer tag only with override", async (t) => {
   const [a, b] = await Promise.all([openSite(t), openPeer(t)]);
   const theirs = await b.push("library/app:v1", "theirs");
   const policy = await a.link(b, {
@@ -71,14 +71,12 @@ test("a full execution pulls into a new project, and replaces a newer tag only w
   const ours = await a.push("new/app:v1", "ours");
   await runPolicy(a, policy.id);
   assert.equal(await a.digestOf("new/app", "v1"), ours.digest);
-  assert.ok(
-    (await a.replication.updatePolicy(policy.id, { ...policy, override: true }, by())).ok,
-  );
+  assert.ok((await a.replication.updatePolicy(policy.id, { ...policy, override: true }, by())).ok);
   await runPolicy(a, policy.id);
   assert.equal(await a.digestOf("new/app", "v1"), theirs.digest);
 });
 
-test("a full execution creates no project in read-only mode", async (t) => {
+test("a run creates no project in read-only mode", async (t) => {
   const [a, b] = await Promise.all([openSite(t), openPeer(t)]);
   await b.push("library/app:v1", "one");
   const { id } = await a.link(b, { trigger, direction: "pull", destNamespace: "new" });
@@ -88,7 +86,7 @@ test("a full execution creates no project in read-only mode", async (t) => {
   assert.match(execution.statusText, /read-only mode/);
 });
 
-test("a full execution fails the task whose source sends wrong bytes, and goes on with the others", async (t) => {
+test("a run fails the task whose source sends wrong bytes, and goes on with the others", async (t) => {
   const [a, b] = await Promise.all([openSite(t), openPeer(t)]);
   await b.push("library/bad:v1", "right");
   const good = await b.push("library/good:v1", "other");
@@ -105,7 +103,7 @@ test("a full execution fails the task whose source sends wrong bytes, and goes o
   assert.equal(await a.digestOf("library/good", "v1"), good.digest);
 });
 
-test("a full execution fails the task whose source lacks a blob", async (t) => {
+test("a run fails the task whose source lacks a blob", async (t) => {
   const [a, b] = await Promise.all([openSite(t), openPeer(t)]);
   await b.push("library/app:v1", "one");
   const { id } = await a.link(b, { trigger, direction: "pull" });
@@ -115,7 +113,7 @@ test("a full execution fails the task whose source lacks a blob", async (t) => {
   assert.equal(await a.digestOf("library/app", "v1"), null);
 });
 
-test("a full execution is stopped in mid transfer, and excludes a second one if it is single", async (t) => {
+test("a run is stopped in mid transfer, and excludes a second one if it is single", async (t) => {
   const [a, b] = await Promise.all([openSite(t), openPeer(t)]);
   await a.push("library/app:v1", randomBytes(1024 * 1024));
   const { id } = await a.link(b, { trigger, speed: 1, singleActiveReplication: true });
@@ -126,14 +124,11 @@ test("a full execution is stopped in mid transfer, and excludes a second one if 
   assert.equal(deleted.ok || deleted.error.code, "policy-busy");
   assert.ok((await a.replication.stop(executionId, by())).ok);
   const execution = await ended(a, executionId);
-  assert.deepEqual(
-    [execution.status, execution.stopped, execution.inProgress],
-    ["Stopped", 1, 0],
-  );
+  assert.deepEqual([execution.status, execution.stopped, execution.inProgress], ["Stopped", 1, 0]);
   assert.equal(await b.digestOf("library/app", "v1"), null);
 });
 
-test("a full execution continues in another process", async (t) => {
+test("a run continues in another process", async (t) => {
   const [a, b] = await Promise.all([openSite(t), openPeer(t)]);
   const image = await a.push("library/app:v1", "one");
   const { id } = await a.link(b, { trigger });
@@ -153,7 +148,7 @@ test("a full execution continues in another process", async (t) => {
   assert.equal(await b.digestOf("library/app", "v1"), image.digest);
 });
 
-test("a full execution is started by a schedule; history is bounded and goes with the policy", async (t) => {
+test("a run is started by a schedule; history is bounded and goes with the policy", async (t) => {
   const [a, b] = await Promise.all([openSite(t), openPeer(t)]);
   const { id } = await a.link(b, { trigger: { type: "scheduled", cron: "0 0 0 1 1 *" } });
   const vendor = { type: "REPLICATION", id };
