@@ -122,7 +122,8 @@ async function main(options: Options): Promise<number> {
     if (options.install) await installAll(needs);
     const wanted =
       options.ways.some((way) => way.onOwnMachine) ||
-      options.clients.some((client) => client.changesEtc);
+      // Chromium must not see the interfaces that other suites create.
+      options.clients.some((client) => client.changesEtc || client.name === portal.name);
     if (wanted && canHaveOwnMachine()) return await runOnOwnMachine();
   }
   process.env["PATH"] = searchPath(needs, process.env["PATH"] ?? "");

@@ -101,10 +101,11 @@ const suites = [
     slots: 2,
     after: [],
   },
+  { name: "clients-portal", command: `${clients} portal`, ci: "--short", soak: "" },
   { name: "slow-tests", command: "npm test -- --slow", soak: soakTests.join(" "), ...testFiles },
   ...["features", "registry", "swarm"].map((part) => ({
     name: `clients-${part}`,
-    command: `${clients} --part ${part}`,
+    command: `${clients} --part ${part} --except portal`,
     ci: shortClients,
     soak: "",
   })),

@@ -31,6 +31,7 @@ import { commonHeading, groupSettings } from "./settings-groups.ts";
 const commandVariables = [
   "SAMPAN_CONFIG",
   "SAMPAN_URL",
+  "SAMPAN_ROCKSDB_ADDON",
   "SAMPAN_USER",
   "SAMPAN_PASSWORD",
   "SAMPAN_PASSWORD_FILE",
