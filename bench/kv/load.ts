@@ -2,6 +2,7 @@
 
 import { join } from "node:path";
 import { build, isBuilt, ownProgram, programFolder } from "#clients/built-programs";
+import { optimizedGoFlags } from "#clients/compilers";
 import { run } from "#clients/command";
 import { root } from "#clients/root";
 import type { Served } from "../harness/process-group.ts";
@@ -38,7 +39,10 @@ export interface KvLoadProgram {
 const fillersInFlight = 512;
 
 export async function kvLoadProgram(): Promise<KvLoadProgram> {
-  const need = ownProgram("kv-load", join(root, "bench", "kv", "load"));
+  const need = {
+    ...ownProgram("kv-load", join(root, "bench", "kv", "load")),
+    goFlags: optimizedGoFlags,
+  };
   if (!isBuilt(need)) await build(need);
   const program = join(programFolder(need), need.command);
   /** The server's name selects the load generator's client. */

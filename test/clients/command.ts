@@ -71,7 +71,7 @@ export interface Daemon extends Child {
 export const interruptions = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
 
 /** Only there to end a command that hangs, so it is generous enough for a busy machine. */
-const timeoutMsDefault = 600_000;
+const timeoutMsDefault = 1_200_000;
 /** Earlier output is dropped. */
 const outputCharsMax = 4 * 1024 * 1024;
 /** A synchronous command that prints more is killed. */

@@ -28,10 +28,20 @@ const buildTimeoutMs = 3_600_000;
 const progressMs = 20_000;
 
 /**
- * All programs use the same flags, so that they share compiled packages. Parallelism is limited to
- * two, because helm's larger packages need half a gigabyte each. Debug information is omitted.
+ * For programs whose speed a benchmark depends on. Parallelism is limited to two, because the larger
+ * packages need half a gigabyte each. Debug information is omitted.
  */
-export const goFlags = "-p=2 -trimpath -buildvcs=false -gcflags=all=-dwarf=false";
+export const optimizedGoFlags = "-p=2 -trimpath -buildvcs=false -gcflags=all=-dwarf=false";
+
+/**
+ * All other programs use the same flags, so that they share compiled packages. They take longer to
+ * compile than to run, so only the standard library is optimized. The compiler collects less garbage.
+ */
+export const goEnvironment = {
+  GOFLAGS: `${optimizedGoFlags} '-gcflags=all=-N -l -dwarf=false' -gcflags=std=-dwarf=false`,
+  GOGC: "400",
+  GOMEMLIMIT: "2GiB",
+};
 
 export const compilers: Readonly<Record<BuiltNeed["language"], Compiler>> = {
   // The second path is Go's default install location.
@@ -45,7 +55,7 @@ async function buildGo(go: string, { need, building, progress }: Work): Promise<
   const target = need.source === undefined ? `${need.module}@${need.version}` : need.module;
   await compile(go, ["install", "-v", "-ldflags=-s -w", target], {
     directory: need.source,
-    environment: { GOBIN: building, GOFLAGS: need.goFlags ?? goFlags },
+    environment: { GOBIN: building, ...(need.goFlags ? { GOFLAGS: need.goFlags } : goEnvironment) },
     packageLine: /^[\w./-]+$/,
     progress,
   });

@@ -5,7 +5,7 @@ import { existsSync } from "node:fs";
 import { mkdir, readFile, rename, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { run, tryRun } from "../clients/command.ts";
-import { goFlags } from "../clients/compilers.ts";
+import { goEnvironment } from "../clients/compilers.ts";
 import type { RegistryUnderTest } from "../clients/registry/registry-under-test.ts";
 
 /** A commit of distribution-spec's main branch, with the cases of 1.1 and the additions of 1.2. */
@@ -36,7 +36,7 @@ export async function buildSuite(go: string, cache: string): Promise<string> {
   await mkdir(building, { recursive: true });
   try {
     await run(go, ["install", `${suiteModule}@${suiteVersion}`], {
-      environment: { GOBIN: building, GOFLAGS: goFlags },
+      environment: { GOBIN: building, ...goEnvironment },
       timeoutMs: buildTimeoutMs,
     });
     await rename(building, folder);

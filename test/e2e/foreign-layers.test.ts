@@ -41,7 +41,7 @@ const graceMs = 60_000;
 const collectionsMax = 10;
 
 const isMissing = missingNeeds([{ command: "skopeo", packages: ["skopeo"] }]).length > 0;
-const skip = isMissing && "skopeo is not installed";
+const skip = isMissing && "needs skopeo";
 
 test("uploaded foreign layers can be pulled after a garbage collection", { skip }, async (t) => {
   const registry = await startRegistry(t);

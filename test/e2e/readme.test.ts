@@ -148,7 +148,7 @@ test("the commands of the get-started pages and the README work as written", asy
       const until = () => line !== "sampan swarm nodes" || outputOf(line).includes("127.0.0.1:");
       await waitFor(line, async () => outputs.set(line, await runSampan(line, args)), { until });
     } else if (program === "skopeo") {
-      const skip = !isInstalled("skopeo") && "skopeo is not installed";
+      const skip = !isInstalled("skopeo") && "needs skopeo";
       await context.test(line, { skip }, async () => {
         const environment = { ...user, PATH: process.env["PATH"] ?? "" };
         const stdout = await runProgram(program, args, { environment, inheritEnvironment: false });

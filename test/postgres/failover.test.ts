@@ -6,7 +6,7 @@ import { startPostgres, startRelay } from "@sampan/kv/postgres/testing";
 import { waitFor } from "../clients/wait.ts";
 import { adminPassword, newFolder, sampan, spawnRegistry } from "./registry-process.ts";
 
-const skip = process.env["SAMPAN_TEST_POSTGRES"] !== "1" && "npm run postgres runs this";
+const skip = process.env["SAMPAN_TEST_POSTGRES"] !== "1" && "needs npm run postgres";
 
 test("a registry restarts after a failover that lost its last start", { skip }, async (t) => {
   const primary = await startPostgres();

@@ -26,7 +26,7 @@ const alicePassword = "Alice-password-1";
 const basic = (login: string): string => `Basic ${Buffer.from(login).toString("base64")}`;
 const admin = basic(`admin:${adminPassword}`);
 const remoteLogin = "mirror:Remote-secret-1";
-const skip = process.env["SAMPAN_TEST_POSTGRES"] !== "1" && "run it with npm run postgres";
+const skip = process.env["SAMPAN_TEST_POSTGRES"] !== "1" && "needs npm run postgres";
 
 /** What the installation must still have after each move. */
 interface Holdings {

@@ -14,7 +14,7 @@ import { newFolder, spawnRegistry } from "./registry-process.ts";
 const skip =
   process.env["SAMPAN_TEST_POSTGRES"] === "1"
     ? !isInstalled("pgbouncer") && "PgBouncer is not installed"
-    : "npm run postgres runs this";
+    : "needs npm run postgres";
 
 /** Returns the URL of a database whose sessions are reset after every transaction. */
 async function startPooledDatabase(t: TestContext): Promise<string> {

@@ -8,7 +8,7 @@ import { startPostgres } from "@sampan/kv/postgres/testing";
 import { waitFor } from "../clients/wait.ts";
 import { newFolder, sampan, spawnRegistry } from "./registry-process.ts";
 
-const skip = process.env["SAMPAN_TEST_POSTGRES"] !== "1" && "npm run postgres runs this";
+const skip = process.env["SAMPAN_TEST_POSTGRES"] !== "1" && "needs npm run postgres";
 const password = "hunter2/@:%#? é";
 
 test("a registry waits for its database, outlasts a crash of it, and never shows the password", {

@@ -14,7 +14,7 @@ import { makeKeyPair } from "@sampan/server/http/testing/certificate";
 import { waitFor } from "../clients/wait.ts";
 import { newFolder, sampan, spawnRegistry } from "./registry-process.ts";
 
-const skip = process.env["SAMPAN_TEST_POSTGRES"] !== "1" && "npm run postgres runs this";
+const skip = process.env["SAMPAN_TEST_POSTGRES"] !== "1" && "needs npm run postgres";
 
 test("more than one worker is refused on the embedded store", { skip }, async () => {
   const args = ["up", "--data", newFolder(), "--workers", "2", "--listen", "127.0.0.1:0"];

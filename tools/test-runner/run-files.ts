@@ -45,6 +45,7 @@ const nodeArguments = [
   "--single-threaded-gc",
   "--initial-old-space-size=256",
   "--no-flush-bytecode",
+  `--require=${join(root, "tools", "test-runner", "cheap-hashes.cjs")}`,
   `--test-reporter=${join(import.meta.dirname, "reporter.js")}`,
   join(import.meta.dirname, "test-process.js"),
 ];

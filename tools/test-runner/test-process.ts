@@ -13,10 +13,6 @@ import { encodeMessage, firstTest, lastTest } from "./reporter.ts";
 
 const residentBytesMax = 1024 * 1024 * 1024;
 
-// The registry does not export this module.
-const costs = new URL("../../../packages/registry/dist/auth/scrypt-costs.js", import.meta.url);
-(await import(costs.href)).useCheapHashesForTests();
-
 const test = requireTestWithoutAsyncHook();
 // The first `import` of node:test copies these properties, so test files get the wrappers.
 let hasTopLevelHooks = false;

@@ -2,10 +2,14 @@
 
 import { join } from "node:path";
 import { ownProgram } from "../built-programs.ts";
+import { optimizedGoFlags } from "../compilers.ts";
 import { run } from "../command.ts";
 import { root } from "../root.ts";
 
-export const ycsbNeed = ownProgram("kv-ycsb", join(root, "test", "clients", "kv", "ycsb"));
+export const ycsbNeed = {
+  ...ownProgram("kv-ycsb", join(root, "test", "clients", "kv", "ycsb")),
+  goFlags: optimizedGoFlags,
+};
 
 export const ycsbKinds = ["raw", "txn"] as const;
 

@@ -71,7 +71,8 @@ export async function startSampan(folder: string, given?: Endpoint): Promise<Own
 
 /** Runs `sampan up` on the data in `folder`, which may exist already, and waits until it is ready. */
 export async function startSampanDaemon(folder: string, endpoint: Endpoint): Promise<Daemon> {
-  const daemon = startDaemon(process.execPath, [sampanProgram(), "up"], {
+  const cheapHashes = `--require=${join(root, "tools", "test-runner", "cheap-hashes.cjs")}`;
+  const daemon = startDaemon(process.execPath, [cheapHashes, sampanProgram(), "up"], {
     environment: {
       SAMPAN_DATA: join(folder, "data"),
       SAMPAN_LISTEN: endpoint.listen,

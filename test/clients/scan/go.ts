@@ -1,12 +1,12 @@
 // Runs the Go compiler with the flags of the other clients, so that they share compiled packages.
 
 import { isInstalled, run } from "../command.ts";
-import { compilers, goFlags } from "../compilers.ts";
+import { compilers, goEnvironment } from "../compilers.ts";
 
 export function findGo(): string | null {
   return compilers.Go.programs.find(isInstalled) ?? null;
 }
 
 export async function runGo(args: readonly string[], directory: string): Promise<void> {
-  await run(findGo() ?? "go", args, { directory, environment: { GOFLAGS: goFlags } });
+  await run(findGo() ?? "go", args, { directory, environment: goEnvironment });
 }

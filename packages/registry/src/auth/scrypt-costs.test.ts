@@ -3,7 +3,7 @@ import { execFileSync } from "node:child_process";
 import { test } from "node:test";
 import { scryptCosts } from "./scrypt-costs.ts";
 
-test("hashes are cheap in a test process, and in no process that it starts", () => {
+test("hashes are cheap in a test process, but not in a process that only loads the registry", () => {
   equal(scryptCosts().logN, 6);
   const program = `
     await import("${new URL("../registry.js", import.meta.url)}");

@@ -17,7 +17,7 @@ export function scryptCosts(): ScryptCosts {
 }
 
 /**
- * Lowers the cost to about a thousandth. Only the test runner calls this. It is not a setting and the
+ * Lowers the cost to about a thousandth. Only tests call this. It is not a setting and the
  * package does not export it, so a server cannot be configured to store weak hashes.
  */
 export function useCheapHashesForTests(): void {

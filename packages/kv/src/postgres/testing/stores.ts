@@ -9,7 +9,7 @@ import { postgresMissing } from "./programs.ts";
 import { startPostgres, type TestPostgres } from "./server.ts";
 
 export const skip =
-  process.env["SAMPAN_TEST_POSTGRES"] === "1" ? postgresMissing() : "npm run postgres runs this";
+  process.env["SAMPAN_TEST_POSTGRES"] === "1" ? postgresMissing() : "needs npm run postgres";
 
 /** A real clock that can also skip ahead. Skipping fires no timers. */
 export function createTestEnv(): Env & { skipMs(ms: number): void } {
