@@ -167,6 +167,12 @@ int fclose(FILE *stream) {
   return real()->fclose(stream);
 }
 
+/** A stream from fdopendir closes its descriptor inside libc. */
+int closedir(DIR *stream) {
+  descriptor_set(dirfd(stream), NULL, 0);
+  return real()->closedir(stream);
+}
+
 int dup(int fd) { return descriptor_copy(fd, real()->dup(fd)); }
 int dup2(int from, int to) { return descriptor_copy(from, real()->dup2(from, to)); }
 int dup3(int from, int to, int flags) {

@@ -69,6 +69,7 @@ static void resolve_calls(void) {
   RESOLVE(fopen);
   RESOLVE(fclose);
   RESOLVE(close);
+  RESOLVE(closedir);
   RESOLVE(dup);
   RESOLVE(dup2);
   RESOLVE(dup3);

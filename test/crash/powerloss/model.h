@@ -28,6 +28,7 @@
 #ifndef POWERLOSS_MODEL_H
 #define POWERLOSS_MODEL_H
 
+#include <dirent.h>
 #include <limits.h>
 #include <stdbool.h>
 #include <stdint.h>
@@ -40,6 +41,7 @@ struct real_calls {
   int (*openat)(int, const char *, int, ...);
   FILE *(*fopen)(const char *, const char *);
   int (*fclose)(FILE *);
+  int (*closedir)(DIR *);
   int (*close)(int);
   int (*dup)(int);
   int (*dup2)(int, int);
