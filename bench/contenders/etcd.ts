@@ -29,7 +29,19 @@ export function createEtcd(memberCount: number): KvContender {
       const commands = members.map((member) => commandOf(member, members, directory));
       return startGroup("etcd", commands);
     },
+    compact: async ({ url }) => {
+      const { revision } = await callGateway(`${url}/v3/maintenance/status`, {});
+      await callGateway(`${url}/v3/kv/compaction`, { revision, physical: true });
+    },
   };
+}
+
+/** Returns the header of the response. */
+async function callGateway(url: string, request: object): Promise<{ revision: string }> {
+  const response = await fetch(url, { method: "POST", body: JSON.stringify(request) });
+  const text = await response.text();
+  if (!response.ok) throw new Error(`POST ${url} returned ${response.status}: ${text}`);
+  return JSON.parse(text).header;
 }
 
 async function chooseMembers(count: number): Promise<Member[]> {
@@ -53,6 +65,8 @@ function commandOf(member: Member, members: readonly Member[], directory: string
     "listen-peer-urls": member.peers,
     "initial-advertise-peer-urls": member.peers,
     "initial-cluster": members.map(({ name, peers }) => `${name}=${peers}`).join(","),
+    // A fast machine fills the default of 2 GiB during the warm-up.
+    "quota-backend-bytes": 8 * 2 ** 30,
     logger: "zap",
     "log-level": "error",
   };

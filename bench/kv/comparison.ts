@@ -19,6 +19,8 @@ const secondsPerRound = 2;
 export interface KvContender extends Pick<Contender, "name" | "missing"> {
   /** Starts on the data that an earlier start left in `directory`. */
   start(directory: string): Promise<Served>;
+  /** Discards the earlier versions of all keys. */
+  compact?(server: Served): Promise<void>;
 }
 
 export interface KvComparison {
@@ -107,16 +109,23 @@ async function measureAll(
   { comparison, cells, only, rounds, warmUp }: Measurement,
 ): Promise<Row[]> {
   const peer = servers.find(({ name }) => name === comparison.peer.name);
-  const rows: Row[] = [];
-  for (const cell of cells) {
+  const runs = cells.flatMap((cell) => {
     const isAsked = (each: Served) => nameOf(each, cell).includes(only);
     // The raw API has no transactions.
     const canRun = (each: Served) => each.name !== "raw" || cell.work !== "read-modify-write";
     const ours = servers.filter((each) => each !== peer && canRun(each) && isAsked(each));
-    if (ours.length === 0) continue;
+    if (ours.length === 0) return [];
     const asked = peer === undefined ? ours : [...ours, peer];
-    const load = { ...cell, seconds: secondsPerRound };
+    return { cell, ours, asked, load: { ...cell, seconds: secondsPerRound } };
+  });
+  for (const { cell, asked, load } of runs) {
     await warmUp.run(describe(cell), asked, (server) => program.load(server, load));
+  }
+  // The versions that the warm-up wrote must not slow the peer.
+  const hasWritten = runs.some(({ cell }) => !comparison.reads.includes(cell.work));
+  if (hasWritten && peer !== undefined) await comparison.peer.compact?.(peer);
+  const rows: Row[] = [];
+  for (const { cell, ours, asked, load } of runs) {
     const seen = await alternate(program, asked, load, rounds);
     for (const each of ours) {
       const targets =

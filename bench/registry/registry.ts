@@ -3,6 +3,7 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { run } from "#clients/command";
 import { releasedVersions } from "#clients/swarm/released";
 import { distribution } from "../contenders/distribution.ts";
 import { harbor } from "../contenders/harbor.ts";
@@ -153,7 +154,8 @@ export async function compare(
     return figures;
   };
   // Rounds with the same number write the same large blobs and list entries, which limits the growth.
-  await options.warmUp.run(work.name, servers, (server) => runRound(server, options.rounds));
+  await options.warmUp.run(work.name, servers, (server) => runRound(server, options.rounds), work.warmUpRoundsMax);
+  await run("sync", []);
   for (let round = 0; round < options.rounds; round += 1) {
     for (const server of servers) seen.get(server.name)?.push(await runRound(server, round));
     console.error(`${work.name}: round ${round + 1} of ${options.rounds}`);

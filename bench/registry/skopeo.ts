@@ -33,6 +33,7 @@ export function skopeoPushWork(directory: string): Work {
     name: "push of 286 MB in three layers, by skopeo",
     figures: { "CPU s of the server": "less", "MB/s": "more" },
     targets: { "CPU s of the server": 2 },
+    warmUpRoundsMax: 3,
     round: async (server) => {
       image ??= randomImage(seededRandom(1), { layers: layersCount, layerBytes });
       pushes += 1;
