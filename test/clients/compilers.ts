@@ -40,7 +40,7 @@ export const optimizedGoFlags = "-p=2 -trimpath -buildvcs=false -gcflags=all=-dw
 export const goEnvironment = {
   GOFLAGS: `${optimizedGoFlags} '-gcflags=all=-N -l -dwarf=false' -gcflags=std=-dwarf=false`,
   GOGC: "400",
-  GOMEMLIMIT: "2GiB",
+  GOMEMLIMIT: "1GiB",
 };
 
 export const compilers: Readonly<Record<BuiltNeed["language"], Compiler>> = {

@@ -1,6 +1,7 @@
 // Fuzzes a registry's port with raw bytes: malformed HTTP, wrong chunk lengths and truncated
 // connections. Every connection must end, no response may be a 5xx, and the registry must still
 // serve afterwards.
+// Runs in its own process, because it measures memory.
 
 import assert from "node:assert/strict";
 import { once } from "node:events";

@@ -129,6 +129,7 @@ export const slowTests = [
   "test/crash/powerloss/powerloss.test.ts",
   "test/crash/powerloss/rocksdb.test.ts",
   "test/e2e/copy.test.ts",
+  "test/e2e/foreign-layers.test.ts",
   "test/e2e/harbor-accounts.test.ts",
   "test/e2e/hugging-face.test.ts",
   "test/e2e/kv-full-disk.test.ts",

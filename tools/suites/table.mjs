@@ -127,7 +127,7 @@ const suites = [
   {
     name: "test-on-release",
     command: "npm test -- --release",
-    ci: "packages/rocksdb/ packages/kv/ roles/kv.test e2e/readme",
+    ci: "packages/rocksdb/ packages/kv/ roles/kv.test e2e/readme tools/test-runner/",
     soak: "",
     runtime: "release",
     slots: 2,

@@ -1,5 +1,5 @@
-// Decides which test files share a process. The result depends only on the files, not on the machine or
-// on timing, so the same command repeats a failure that one file causes in another.
+// Decides which test files share a process. The plan depends only on the files, so that the same command
+// can repeat a failure that one file causes in another.
 
 /** A test file that needs fresh modules, or measures its process, has a comment that starts like this. */
 export const ownProcessComment = /^\/\/ Runs in its own process, because /m;

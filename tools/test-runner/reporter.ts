@@ -10,13 +10,22 @@ export type Message =
   /** All tests of the file have ended. After its last file, the process exits. */
   | { readonly type: "end"; readonly cpuSeconds: number; readonly isLast: boolean };
 
-export const messagePrefix = "\u001etest-process ";
 /** The tests that test-process.ts adds around those of each file. Only a failure of the first counts. */
 export const firstTest = "the file loads";
 export const lastTest = "all tests of the file end";
 
 export function encodeMessage(message: Message): string {
-  return `${messagePrefix}${JSON.stringify(message)}\n`;
+  // Base64 has none of the characters at which readline splits, such as U+2028.
+  return `\u001e${Buffer.from(JSON.stringify(message)).toString("base64")} test-process\n`;
+}
+
+/** Splits a line of output. A message that a kill has cut short stays text. */
+export function decodeLine(line: string): { text: string; message: Message | null } {
+  const start = line.lastIndexOf("\u001e");
+  const encoded = /^(\S+) test-process$/.exec(line.slice(start + 1))?.[1];
+  if (start === -1 || encoded === undefined) return { text: `${line}\n`, message: null };
+  const text = start === 0 ? "" : `${line.slice(0, start)}\n`;
+  return { text, message: JSON.parse(Buffer.from(encoded, "base64").toString()) };
 }
 
 export default async function* report(events: AsyncIterable<TestEvent>): AsyncGenerator<string> {

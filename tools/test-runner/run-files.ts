@@ -8,7 +8,7 @@ import { once } from "node:events";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { root } from "../tree.ts";
-import { type Message, messagePrefix } from "./reporter.ts";
+import { decodeLine, type Message } from "./reporter.ts";
 import { compiledPath, withSourcePositions } from "./source-positions.ts";
 
 export interface FileResult {
@@ -94,10 +94,9 @@ async function runProcess(
   }, timeoutMs);
 
   createInterface({ input: child.stdout }).on("line", (line) => {
-    const [text, encoded] = line.split(messagePrefix);
-    if (text !== "" || encoded === undefined) current.output += `${text}\n`;
-    if (encoded === undefined) return;
-    const message: Message = JSON.parse(encoded);
+    const { text, message } = decodeLine(line);
+    current.output += text;
+    if (message === null) return;
     record(current, message);
     if (message.type !== "end" || message.isLast) return;
     results.push(endFile(current, null, options));

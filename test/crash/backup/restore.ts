@@ -9,7 +9,7 @@ import { type Client, createClient } from "../registry/client.ts";
 import type { Ledger } from "../registry/ledger.ts";
 import { startServer } from "../registry/server.ts";
 import { verify } from "../registry/verify.ts";
-import { filesIn, password, startCommand } from "./command.ts";
+import { filesIn, password, startCommand, timeoutMs } from "./command.ts";
 
 export interface Backup {
   readonly destination: string;
@@ -39,7 +39,7 @@ export async function interruptRestore(backup: Backup, data: string): Promise<nu
     rmSync(data, { recursive: true, force: true });
     const restore = startRestore(backup, data);
     await restore
-      .waitFor("a restored blob", () => written() > 0, { pollMs: 5 })
+      .waitFor("a restored blob", () => written() > 0, { timeoutMs, pollMs: 5 })
       .finally(restore.kill);
     if (written() >= requiredBlobs) continue;
     await expectRefusal(data);

@@ -182,7 +182,7 @@ class BackupSeries {
   async #killBackup({ client, random }: PusherContext): Promise<void> {
     await this.#withHeldBackup(1 + random.int(passingMax), async ({ command, gate, stored }) => {
       const copied = () => this.#storedBlobs().size - stored.size;
-      await command.waitFor("a stored blob", () => copied() > 0);
+      await command.waitFor("a stored blob", () => copied() > 0, { timeoutMs });
       await command.kill();
       this.#notes.push(`backup command killed after ${copied()} blobs`);
       // Until it expires, the abandoned hold could hide a failure of the next backup's hold.
@@ -201,7 +201,7 @@ class BackupSeries {
     const closeWindow = this.#ledger.openWindow();
     const command = startCommand("backup", "create", this.#destination, "--url", gate.origin);
     try {
-      await command.waitFor(`${passing + 1} blob requests`, gate.isHolding);
+      await command.waitFor(`${passing + 1} blob requests`, gate.isHolding, { timeoutMs });
       return await during({ command, gate, stored, expected: closeWindow() });
     } finally {
       await command.kill();

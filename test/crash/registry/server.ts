@@ -30,7 +30,7 @@ export interface Server {
   stop(): Promise<number | null>;
 }
 
-const readiness = { timeoutMs: 60_000, pollMs: 20 };
+const readiness = { pollMs: 20 };
 
 export async function startServer(options: ServerOptions): Promise<Server> {
   const port = options.port ?? (await freePort());
