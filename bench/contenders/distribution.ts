@@ -3,8 +3,8 @@
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { freeAddress } from "@sampan/env/testing/ports";
-import { isInstalled } from "#clients/command";
 import { distributionConfiguration } from "#clients/replication/sites";
+import { isInstalled } from "#harness/command";
 import { type Contender, startServer } from "../harness/process.ts";
 
 export const distribution: Contender = {

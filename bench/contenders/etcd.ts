@@ -3,7 +3,7 @@
 
 import { join } from "node:path";
 import { freeAddress } from "@sampan/env/testing/ports";
-import { isInstalled } from "#clients/command";
+import { isInstalled } from "#harness/command";
 import type { Command } from "../harness/process.ts";
 import { startGroup } from "../harness/process-group.ts";
 import type { KvContender } from "../kv/comparison.ts";

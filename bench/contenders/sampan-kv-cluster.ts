@@ -5,7 +5,7 @@ import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { freeAddress } from "@sampan/env/testing/ports";
-import { waitFor } from "#clients/wait";
+import { waitFor } from "#harness/wait";
 import type { Command } from "../harness/process.ts";
 import { type Group, startGroup } from "../harness/process-group.ts";
 import type { KvContender } from "../kv/comparison.ts";

@@ -3,13 +3,13 @@
 import { cp } from "node:fs/promises";
 import { basename, delimiter, dirname, join } from "node:path";
 import { programFolder } from "#clients/built-programs";
-import { run } from "#clients/command";
 import {
   prepareReleasedNodes,
   type ReleasedVersion,
   releasedNeed,
   releasedProgram,
 } from "#clients/swarm/released";
+import { run } from "#harness/command";
 import type { Contender } from "../harness/process.ts";
 import { BenchRefusal } from "../harness/result.ts";
 import { createSampan } from "./sampan.ts";

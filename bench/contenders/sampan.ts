@@ -3,7 +3,7 @@
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { freeAddress } from "@sampan/env/testing/ports";
-import { root } from "#clients/root";
+import { root } from "#harness/root";
 import { type Contender, startServer } from "../harness/process.ts";
 
 export const adminPassword = "bench-password-1";

@@ -4,7 +4,7 @@
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { freePort } from "@sampan/env/testing/ports";
-import { isInstalled } from "#clients/command";
+import { isInstalled } from "#harness/command";
 import { type Contender, startServer } from "../harness/process.ts";
 
 const program = process.env["BENCH_ZOT"] || "zot";

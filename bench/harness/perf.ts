@@ -3,7 +3,7 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { isInstalled, launch, tryRunSync } from "#clients/command";
+import { isInstalled, launch, tryRunSync } from "#harness/command";
 import { categoryOf } from "./profile-categories.ts";
 import { type BenchOptions, BenchRefusal, median, type Row, row } from "./result.ts";
 

@@ -1,7 +1,7 @@
 // Runs servers and commands for a benchmark, and reads their CPU time and memory.
 
 import { readFileSync, writeFileSync } from "node:fs";
-import { launch } from "#clients/command";
+import { launch } from "#harness/command";
 
 export interface Running {
   readonly name: string;

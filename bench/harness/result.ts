@@ -1,7 +1,7 @@
 // The result of a benchmark: rows of Sampan's and a peer's medians, as a table and as JSON.
 
 import { writeFileSync } from "node:fs";
-import { runSync } from "#clients/command";
+import { runSync } from "#harness/command";
 import type { WarmUp } from "./warm-up.ts";
 
 export interface Row {

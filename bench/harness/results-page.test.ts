@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { root } from "#clients/root";
+import { root } from "#harness/root";
 import { isCompared, renderPlot } from "./plot.ts";
 import { type Row, type Run, readRun, row } from "./result.ts";
 import { renderRows, runNames, withRun, withText } from "./results-page.ts";

@@ -3,8 +3,8 @@
 import { join } from "node:path";
 import { build, isBuilt, ownProgram, programFolder } from "#clients/built-programs";
 import { optimizedGoFlags } from "#clients/compilers";
-import { run } from "#clients/command";
-import { root } from "#clients/root";
+import { run } from "#harness/command";
+import { root } from "#harness/root";
 import type { Served } from "../harness/process-group.ts";
 
 export interface KvLoad {

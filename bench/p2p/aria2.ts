@@ -4,7 +4,7 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { isInstalled } from "#clients/command";
+import { isInstalled } from "#harness/command";
 import { untilAnswers } from "./origin.ts";
 import type { Host } from "./star.ts";
 import { torrentOf } from "./torrent.ts";

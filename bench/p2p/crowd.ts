@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { freeAddress } from "@sampan/env/testing/ports";
 import { parseDigest } from "@sampan/oci/model";
-import { type Child, launch } from "#clients/command";
+import { type Child, launch } from "#harness/command";
 import { sampanProgram } from "../contenders/sampan.ts";
 import { type Running, startServer } from "../harness/process.ts";
 import { type Row, row } from "../harness/result.ts";

@@ -1,6 +1,6 @@
 // The baseline without P2P: every node pulls the blob directly from the registry.
 
-import { isInstalled } from "#clients/command";
+import { isInstalled } from "#harness/command";
 import { readyToPull, startOrigin } from "./origin.ts";
 import type { Ready, Scene, Way } from "./way.ts";
 

@@ -4,7 +4,7 @@
 import { existsSync, mkdirSync, readdirSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { waitFor } from "#clients/wait";
+import { waitFor } from "#harness/wait";
 import { type FileSharing, outputOf, urlOf } from "./file-ways.ts";
 import type { Host } from "./star.ts";
 import type { Scene } from "./way.ts";

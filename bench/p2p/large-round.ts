@@ -2,7 +2,7 @@
 
 import { rmSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
-import { waitFor } from "#clients/wait";
+import { waitFor } from "#harness/wait";
 import {
   childrenCpuSeconds,
   cpuSeconds,

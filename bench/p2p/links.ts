@@ -8,7 +8,7 @@ import { performance } from "node:perf_hooks";
 import { createNodeEnv } from "@sampan/env/node";
 import { type Cluster, openCluster } from "@sampan/p2p/identity";
 import { createLinkServer, dataBytesMax, type Link } from "@sampan/p2p/wire";
-import { type Child, launch } from "#clients/command";
+import { type Child, launch } from "#harness/command";
 import { type BenchOptions, type Row, row } from "../harness/result.ts";
 
 const bytes = 2 * 1024 ** 3;

@@ -2,7 +2,7 @@
 // curl.
 
 import { join } from "node:path";
-import { eventually } from "#clients/wait";
+import { eventually } from "#harness/wait";
 import { adminPassword, sampanProgram } from "../contenders/sampan.ts";
 import type { Host } from "./star.ts";
 import type { Ready, Scene } from "./way.ts";

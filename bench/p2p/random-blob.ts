@@ -2,7 +2,7 @@
 
 import { createHash, randomFillSync } from "node:crypto";
 import { closeSync, fsyncSync, openSync, writeFileSync } from "node:fs";
-import { launch } from "#clients/command";
+import { launch } from "#harness/command";
 import type { Blob } from "./way.ts";
 
 const chunkBytes = 1024 * 1024;

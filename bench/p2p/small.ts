@@ -4,7 +4,7 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { run } from "#clients/command";
+import { run } from "#harness/command";
 import { adminPassword } from "../contenders/sampan.ts";
 import type { Running } from "../harness/process.ts";
 import { type BenchOptions, BenchRefusal, median, type Row, row } from "../harness/result.ts";

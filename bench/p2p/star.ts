@@ -3,7 +3,7 @@
 // killed one.
 
 import { existsSync } from "node:fs";
-import { type Child, isInstalled, type LaunchOptions, launch, tryRunSync } from "#clients/command";
+import { type Child, isInstalled, type LaunchOptions, launch, tryRunSync } from "#harness/command";
 import { cpuSeconds, readMemory } from "../harness/process.ts";
 import { BenchRefusal } from "../harness/result.ts";
 import type { Links } from "./bound.ts";

@@ -10,7 +10,7 @@ import { join } from "node:path";
 import { performance } from "node:perf_hooks";
 import { setTimeout as sleep } from "node:timers/promises";
 import { freeAddress } from "@sampan/env/testing/ports";
-import { waitFor } from "#clients/wait";
+import { waitFor } from "#harness/wait";
 import { createSampan } from "../contenders/sampan.ts";
 import type { Running } from "../harness/process.ts";
 import { type BenchOptions, type Row, row } from "../harness/result.ts";

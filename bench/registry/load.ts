@@ -3,7 +3,7 @@
 
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { isInstalled, run } from "#clients/command";
+import { isInstalled, run } from "#harness/command";
 
 const abSecondsMax = 15;
 

@@ -3,8 +3,8 @@
 // JavaScript of the first page.
 
 import type { Browser, Page } from "playwright-core";
-import { isInstalled } from "#clients/command";
 import { launchBrowser, loadedScriptBytes, openTab } from "#clients/portal/browser";
+import { isInstalled } from "#harness/command";
 import { adminPassword } from "../contenders/sampan.ts";
 import { type BenchOptions, BenchRefusal, type Row, row } from "../harness/result.ts";
 import { withLargeRegistry } from "./management.ts";

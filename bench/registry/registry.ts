@@ -3,8 +3,8 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { run } from "#clients/command";
 import { releasedVersions } from "#clients/swarm/released";
+import { run } from "#harness/command";
 import { distribution } from "../contenders/distribution.ts";
 import { harbor } from "../contenders/harbor.ts";
 import { adminPassword, createSampan } from "../contenders/sampan.ts";
@@ -154,7 +154,12 @@ export async function compare(
     return figures;
   };
   // Rounds with the same number write the same large blobs and list entries, which limits the growth.
-  await options.warmUp.run(work.name, servers, (server) => runRound(server, options.rounds), work.warmUpRoundsMax);
+  await options.warmUp.run(
+    work.name,
+    servers,
+    (server) => runRound(server, options.rounds),
+    work.warmUpRoundsMax,
+  );
   await run("sync", []);
   for (let round = 0; round < options.rounds; round += 1) {
     for (const server of servers) seen.get(server.name)?.push(await runRound(server, round));

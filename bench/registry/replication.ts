@@ -6,7 +6,6 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout } from "node:timers/promises";
 import { buildImage, randomImage, randomLayer, seededRandom } from "@sampan/oci/testing";
-import { run } from "#clients/command";
 import { startRelay } from "#clients/relay";
 import {
   createManagementClient,
@@ -18,7 +17,8 @@ import {
   type Image,
   type RegistryClient,
 } from "#clients/replication/registry-client";
-import { waitFor } from "#clients/wait";
+import { run } from "#harness/command";
+import { waitFor } from "#harness/wait";
 import { createSampan } from "../contenders/sampan.ts";
 import { childrenCpuSeconds, type Running } from "../harness/process.ts";
 import { type BenchOptions, BenchRefusal, median, type Row, row } from "../harness/result.ts";

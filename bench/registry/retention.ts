@@ -6,7 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout } from "node:timers/promises";
 import type { ApiRetentionExecution } from "@sampan/registry/schema";
-import { waitFor } from "#clients/wait";
+import { waitFor } from "#harness/wait";
 import { type Running, untilQuiet } from "../harness/process.ts";
 import { type BenchOptions, BenchRefusal, type Row, row } from "../harness/result.ts";
 import { percentileOf, startSteadyLoad } from "../harness/steady-load.ts";

@@ -11,7 +11,7 @@ import {
   type TestImage,
   writeLayout,
 } from "@sampan/oci/testing";
-import { isInstalled, run } from "#clients/command";
+import { isInstalled, run } from "#harness/command";
 import { accessTo } from "./tokens.ts";
 import type { Work } from "./works.ts";
 

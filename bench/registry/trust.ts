@@ -4,8 +4,8 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { run } from "#clients/command";
-import { eventually } from "#clients/wait";
+import { run } from "#harness/command";
+import { eventually } from "#harness/wait";
 import { createSampan, sampanProgram } from "../contenders/sampan.ts";
 import type { Running } from "../harness/process.ts";
 import { type BenchOptions, BenchRefusal, type Row, row } from "../harness/result.ts";

@@ -5,7 +5,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { ApiRestoreJob, ApiRetentionExecution } from "@sampan/registry/schema";
-import { waitFor } from "#clients/wait";
+import { waitFor } from "#harness/wait";
 import { createSampan } from "../contenders/sampan.ts";
 import { prepareReleasedSampan } from "../contenders/sampan-released.ts";
 import { type Running, untilQuiet } from "../harness/process.ts";

@@ -2,7 +2,7 @@
 
 import type { Content, TestImage } from "@sampan/oci/testing";
 import type { ApiScanSummary } from "@sampan/registry/schema";
-import { waitFor } from "#clients/wait";
+import { waitFor } from "#harness/wait";
 import { createSampan } from "../contenders/sampan.ts";
 import type { Running } from "../harness/process.ts";
 import { type Client, createClient } from "../registry/requests.ts";

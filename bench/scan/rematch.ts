@@ -10,7 +10,7 @@ import { buildImage, type TestLayer } from "@sampan/oci/testing";
 import type { ApiScanAllStats, ApiSecuritySummary } from "@sampan/registry/schema";
 import { npmLayer } from "@sampan/scanner/testing";
 import { advisoryFolder } from "#clients/scan/trivy";
-import { waitFor } from "#clients/wait";
+import { waitFor } from "#harness/wait";
 import { untilQuiet } from "../harness/process.ts";
 import type { Row } from "../harness/result.ts";
 import { type Client, eachAtOnce } from "../registry/requests.ts";

@@ -10,7 +10,7 @@ import { pipeline } from "node:stream";
 import { buildImage } from "@sampan/oci/testing";
 import type { ApiAdvisoryStatus } from "@sampan/registry/schema";
 import { dpkgStatus, filesLayer, osRelease } from "@sampan/scanner/testing";
-import { waitFor } from "#clients/wait";
+import { waitFor } from "#harness/wait";
 import { BenchRefusal, type Row } from "../harness/result.ts";
 import type { Client } from "../registry/requests.ts";
 import {

@@ -1,6 +1,6 @@
 // Runs sysbench's OLTP scripts against a TiDB on this machine, and reads their reports.
 
-import { launch } from "#clients/command";
+import { launch } from "#harness/command";
 
 export interface Table {
   readonly sqlPort: number;

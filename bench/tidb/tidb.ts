@@ -4,9 +4,9 @@
 import { existsSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { isInstalled } from "#clients/command";
 import { tidbProgram } from "#clients/tidb/servers";
 import { connect, type Session } from "#clients/tidb/sql";
+import { isInstalled } from "#harness/command";
 import { createSampanKv } from "../contenders/sampan-kv.ts";
 import { startTidb, type Tidb } from "../contenders/tidb.ts";
 import { childrenCpuSeconds, type Running } from "../harness/process.ts";

@@ -6,8 +6,8 @@ import { existsSync, readdirSync, readFileSync, statSync } from "node:fs";
 import { mkdir, rename, rm, writeFile } from "node:fs/promises";
 import { homedir } from "node:os";
 import { join } from "node:path";
+import { isInstalled } from "../harness/command.ts";
 import type { BuiltNeed, PreparedNeed } from "./client.ts";
-import { isInstalled } from "./command.ts";
 import { compilers } from "./compilers.ts";
 
 /** Describes one of our programs. Its version is the hash of its source files. */

@@ -3,8 +3,8 @@
 
 import { copyFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
+import { launch } from "../harness/command.ts";
 import type { BuiltNeed } from "./client.ts";
-import { launch } from "./command.ts";
 
 export interface Compiler {
   /** Names or paths of the compiler. The first that is installed is used. */

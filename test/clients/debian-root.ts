@@ -2,9 +2,9 @@
 
 import { mkdir, rm } from "node:fs/promises";
 import { join } from "node:path";
+import { run } from "../harness/command.ts";
 import { programFolder } from "./built-programs.ts";
 import type { Need, PreparedNeed } from "./client.ts";
-import { run } from "./command.ts";
 
 const release = "bookworm";
 

@@ -1,9 +1,9 @@
 // Finds missing clients and installs them, from Debian or Ubuntu packages (as root) or by building
 // them.
 
+import { isInstalled, run } from "../harness/command.ts";
 import { build, isBuilt, isPrepared, prepare, programFolder } from "./built-programs.ts";
 import type { BuiltNeed, DebianNeed, Need, PreparedNeed } from "./client.ts";
-import { isInstalled, run } from "./command.ts";
 
 // The packages that the clients also need: policy files, networking and storage drivers.
 const companions = [

@@ -6,8 +6,8 @@
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { isInstalled, launch } from "../harness/command.ts";
 import type { Need } from "./client.ts";
-import { isInstalled, launch } from "./command.ts";
 
 export const machineNeeds: readonly Need[] = [
   { command: "unshare", packages: ["util-linux"] },

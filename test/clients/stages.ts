@@ -3,8 +3,8 @@
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { interruptions } from "../harness/command.ts";
 import type { Check, Workspace } from "./client.ts";
-import { interruptions } from "./command.ts";
 import { createEnds, timed } from "./suite.ts";
 
 /** Checks that share their servers. */

@@ -6,7 +6,7 @@ import { readdir, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { test } from "node:test";
 import { API, SymbolFlags } from "typescript/unstable/sync";
-import { root } from "../clients/root.ts";
+import { root } from "../harness/root.ts";
 import { assertNoneDisappeared, releasedList } from "./released-names.ts";
 import { createSandbox } from "./sandbox.ts";
 

@@ -4,7 +4,7 @@ import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
 import type { NodeEnv } from "@sampan/env/node";
-import { run } from "../clients/command.ts";
+import { run } from "../harness/command.ts";
 import type { Reviver } from "./contains.ts";
 import { createPatientClock } from "./patient-clock.ts";
 import { compatibilityDirectory } from "./released-names.ts";

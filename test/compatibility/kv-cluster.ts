@@ -8,7 +8,7 @@ import { createGrpcTransport, type KvClient, openClient } from "@sampan/kv/clien
 import { readFlags } from "@sampan/server/config";
 import { kvSettings, resolveKvConfig } from "@sampan/server/config/kv";
 import { runPd } from "@sampan/server/roles/kv";
-import { eventually, waitFor } from "../clients/wait.ts";
+import { eventually, waitFor } from "../harness/wait.ts";
 import type { Fixture } from "./fixture.ts";
 import { configOf, kvRole, version } from "./sandbox.ts";
 import { sampanKv } from "./terminal.ts";

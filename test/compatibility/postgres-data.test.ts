@@ -7,7 +7,7 @@ import { startPostgres } from "@sampan/kv/postgres/testing";
 import { openFixture } from "./fixture.ts";
 import { registryReleases } from "./registry-releases.ts";
 
-const skip = process.env["SAMPAN_TEST_POSTGRES"] !== "1" && "run it with npm run postgres";
+const skip = process.env["SAMPAN_TEST_POSTGRES"] !== "1" && "needs npm run postgres";
 
 for (const { version, check, downtimeMs } of registryReleases) {
   const name = `a PostgreSQL schema of release ${version} opens with all its data`;

@@ -8,7 +8,7 @@ import { join } from "node:path";
 import type { TestContext } from "node:test";
 import { computeDigest } from "@sampan/oci/model";
 import { formatAddress } from "@sampan/server/config";
-import { waitFor } from "../clients/wait.ts";
+import { waitFor } from "../harness/wait.ts";
 import { assertContains, withoutTransient } from "./contains.ts";
 import type { Fixture } from "./fixture.ts";
 import { type PeerRequest, startPeers } from "./peers.ts";

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { errorMessage } from "@sampan/env";
 import { computeDigest, mediaTypes } from "@sampan/oci/model";
-import { waitFor } from "../clients/wait.ts";
+import { waitFor } from "../harness/wait.ts";
 import { assertContains } from "./contains.ts";
 
 export type Send = ReturnType<typeof createClient>;

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { root } from "../clients/root.ts";
+import { root } from "../harness/root.ts";
 
 export const compatibilityDirectory = join(root, "test", "compatibility");
 export const isRewriting = process.env["SAMPAN_REWRITE"] === "1";

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { formatAddress } from "@sampan/server/config";
 import { stringify } from "yaml";
-import { root } from "../clients/root.ts";
+import { root } from "../harness/root.ts";
 import { type OpenApiDocument, openApiNames } from "./openapi-names.ts";
 import {
   assertNoneDisappeared,

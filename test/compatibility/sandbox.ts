@@ -17,7 +17,7 @@ import { type AgentReady, type AgentRole, runAgent } from "@sampan/server/roles/
 import { type KvReady, runKv } from "@sampan/server/roles/kv";
 import { type RegistryReady, runRegistry } from "@sampan/server/roles/registry";
 import { runSupernode } from "@sampan/server/roles/supernode";
-import { waitFor } from "../clients/wait.ts";
+import { waitFor } from "../harness/wait.ts";
 
 export const anyPort = "127.0.0.1:0";
 export const version = "0.0.0";

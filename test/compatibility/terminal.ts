@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { main, type Terminal } from "sampan";
-import { waitFor } from "../clients/wait.ts";
+import { waitFor } from "../harness/wait.ts";
 
 const unreachableCode = 3;
 

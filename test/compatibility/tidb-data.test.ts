@@ -7,7 +7,7 @@ import { type TestContext, test } from "node:test";
 import { createGrpcTransport } from "@sampan/kv/client";
 import { etcdserverpb, resourceManager } from "@sampan/kv/proto";
 import { computeDigest } from "@sampan/oci/model";
-import { eventually } from "../clients/wait.ts";
+import { eventually } from "../harness/wait.ts";
 import { assertContains } from "./contains.ts";
 import { openFixture } from "./fixture.ts";
 import {

@@ -5,8 +5,8 @@ import { mkdir, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { parseArgs } from "node:util";
-import { interruptions, isInstalled } from "../clients/command.ts";
 import { startSampan } from "../clients/registry/registry-under-test.ts";
+import { interruptions, isInstalled } from "../harness/command.ts";
 import { buildSuite, runSuite, type SuiteReport } from "./suite.ts";
 
 const usage = `usage: npm run conformance -- [--require] [--report DIR]

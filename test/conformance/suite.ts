@@ -4,9 +4,9 @@
 import { existsSync } from "node:fs";
 import { mkdir, readFile, rename, rm } from "node:fs/promises";
 import { join } from "node:path";
-import { run, tryRun } from "../clients/command.ts";
 import { goEnvironment } from "../clients/compilers.ts";
 import type { RegistryUnderTest } from "../clients/registry/registry-under-test.ts";
+import { run, tryRun } from "../harness/command.ts";
 
 /** A commit of distribution-spec's main branch, with the cases of 1.1 and the additions of 1.2. */
 const suiteVersion = "v0.0.0-20260831232431-97274622c111";

@@ -4,8 +4,8 @@
 import { existsSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
 import { unreachable } from "@sampan/env";
-import { tryRunSync } from "../clients/command.ts";
 import { isOwnMachine, runOnOwnMachine } from "../clients/own-machine.ts";
+import { tryRunSync } from "../harness/command.ts";
 import { runBackupSeries } from "./backup/series.ts";
 import { type PlainCommand, type PlainOptions, parseCommandLine, usage } from "./command-line.ts";
 import { type ClusterRoundReport, runClusterSeries } from "./kv/cluster-series.ts";

@@ -30,9 +30,9 @@ import {
 } from "@sampan/oci/testing";
 import { createHttpServer, createRegistry, initialise } from "@sampan/registry";
 import { createMemoryBlobs } from "@sampan/registry/blobs/memory";
-import { run } from "../clients/command.ts";
 import { missingNeeds } from "../clients/install.ts";
-import { waitFor } from "../clients/wait.ts";
+import { run } from "../harness/command.ts";
+import { waitFor } from "../harness/wait.ts";
 
 const repository = "library/app";
 const foreignType = "application/vnd.oci.image.layer.nondistributable.v1.tar+gzip";

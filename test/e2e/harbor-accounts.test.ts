@@ -18,7 +18,7 @@ import {
   readAccounts,
   withSecrets,
 } from "@sampan/state/harbor";
-import { root } from "../clients/root.ts";
+import { root } from "../harness/root.ts";
 import { startRegistryWorld } from "./registry-world.ts";
 
 interface Recording {

@@ -5,9 +5,9 @@ import { mkdtemp, readdir, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
-import { tryRun } from "../clients/command.ts";
 import { sampanProgram } from "../clients/registry/registry-under-test.ts";
 import { Hub } from "../clients/swarm/hub-server.ts";
+import { tryRun } from "../harness/command.ts";
 
 const files = {
   "config.json": Buffer.from("{}"),

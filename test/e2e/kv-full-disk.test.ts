@@ -10,9 +10,9 @@ import { errorCode } from "@sampan/env";
 import { createNodeEnv } from "@sampan/env/node";
 import { freePort } from "@sampan/env/testing/ports";
 import { createGrpcTransport, openClient } from "@sampan/kv/client";
-import { launch, tryRunSync } from "../clients/command.ts";
-import { root } from "../clients/root.ts";
-import { waitFor } from "../clients/wait.ts";
+import { launch, tryRunSync } from "../harness/command.ts";
+import { root } from "../harness/root.ts";
+import { waitFor } from "../harness/wait.ts";
 
 const env = createNodeEnv({ service: "test", log: { level: "error", format: "json" } });
 const program = join(root, "packages/cli/bin/sampan.cjs");

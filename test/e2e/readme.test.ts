@@ -13,10 +13,10 @@ import type { RepositoryName, Tag } from "@sampan/oci/model";
 import { bytesSource } from "@sampan/oci/remote";
 import { randomImage, seededRandom } from "@sampan/oci/testing";
 import { main, type Terminal } from "sampan";
-import { isInstalled, run as runProgram } from "../clients/command.ts";
-import { root } from "../clients/root.ts";
-import { waitFor } from "../clients/wait.ts";
 import { createRecordingTerminal } from "../compatibility/terminal.ts";
+import { isInstalled, run as runProgram } from "../harness/command.ts";
+import { root } from "../harness/root.ts";
+import { waitFor } from "../harness/wait.ts";
 import { type RegistryWorld, startRegistryWorld } from "./registry-world.ts";
 
 const password = "Readme-password-1";

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { formatAddress } from "@sampan/server/config";
-import { eventually } from "../clients/wait.ts";
 import { createQuietEnv, createSandbox, registryRole } from "../compatibility/sandbox.ts";
+import { eventually } from "../harness/wait.ts";
 
 test("requests are counted under Harbor's names for their operations", async (context) => {
   const sandbox = await createSandbox(context);

@@ -5,9 +5,9 @@ import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { createNodeEnv } from "@sampan/env/node";
-import { root } from "../clients/root.ts";
 import { isRewriting } from "../compatibility/released-names.ts";
 import { createSandbox } from "../compatibility/sandbox.ts";
+import { root } from "../harness/root.ts";
 import { type Catalog, collectCatalog } from "./catalog.ts";
 import { alertQueries, dashboardQueries, type Query } from "./queries.ts";
 

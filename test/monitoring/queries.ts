@@ -3,7 +3,7 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { parse } from "yaml";
-import { root } from "../clients/root.ts";
+import { root } from "../harness/root.ts";
 
 export interface Query {
   /** The title of the panel, or the name of the alert. */

@@ -3,7 +3,7 @@
 import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { test } from "node:test";
 import { startPostgres, startRelay } from "@sampan/kv/postgres/testing";
-import { waitFor } from "../clients/wait.ts";
+import { waitFor } from "../harness/wait.ts";
 import { adminPassword, newFolder, sampan, spawnRegistry } from "./registry-process.ts";
 
 const skip = process.env["SAMPAN_TEST_POSTGRES"] !== "1" && "needs npm run postgres";

@@ -6,7 +6,7 @@ import { chmod, mkdir, mkdtemp, readdir, rename, rm } from "node:fs/promises";
 import { homedir } from "node:os";
 import { dirname, join } from "node:path";
 import { findPostgres } from "@sampan/kv/postgres/testing";
-import { isInstalled, run } from "../clients/command.ts";
+import { isInstalled, run } from "../harness/command.ts";
 
 const installTimeoutMs = 600_000;
 

@@ -3,7 +3,7 @@
 
 import { fileURLToPath } from "node:url";
 import { startPostgres } from "@sampan/kv/postgres/testing";
-import { tryRun } from "../clients/command.ts";
+import { tryRun } from "../harness/command.ts";
 import { ensurePgBouncer, ensurePostgres } from "./install.ts";
 
 const runner = fileURLToPath(new URL("../../../tools/dist/test.js", import.meta.url));

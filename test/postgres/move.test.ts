@@ -12,10 +12,10 @@ import { type TestContext, test } from "node:test";
 import { freeAddress } from "@sampan/env/testing/ports";
 import { startPostgres } from "@sampan/kv/postgres/testing";
 import { contentsOf, randomImage, seededRandom, type TestImage } from "@sampan/oci/testing";
-import { expectRefusal, run } from "../clients/command.ts";
-import { root } from "../clients/root.ts";
-import { waitFor } from "../clients/wait.ts";
 import { type Server, startProgram } from "../crash/registry/server.ts";
+import { expectRefusal, run } from "../harness/command.ts";
+import { root } from "../harness/root.ts";
+import { waitFor } from "../harness/wait.ts";
 import { findWeed, startSeaweedFs } from "../s3/seaweedfs.ts";
 
 type Settings = Readonly<Record<string, string>>;

@@ -8,7 +8,7 @@ import { createNodeEnv } from "@sampan/env/node";
 import { freePort } from "@sampan/env/testing/ports";
 import { openPostgresStore } from "@sampan/kv/postgres";
 import { startPostgres } from "@sampan/kv/postgres/testing";
-import { isInstalled, startDaemon } from "../clients/command.ts";
+import { isInstalled, startDaemon } from "../harness/command.ts";
 import { newFolder, spawnRegistry } from "./registry-process.ts";
 
 const skip =

@@ -6,9 +6,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, type TestContext } from "node:test";
 import { freeAddress } from "@sampan/env/testing/ports";
-import { startDaemon, tryRun } from "../clients/command.ts";
-import { root } from "../clients/root.ts";
-import { waitFor } from "../clients/wait.ts";
+import { startDaemon, tryRun } from "../harness/command.ts";
+import { root } from "../harness/root.ts";
+import { waitFor } from "../harness/wait.ts";
 
 const program = join(root, "packages/cli/bin/sampan.cjs");
 export const adminPassword = "correct-horse";

@@ -5,7 +5,7 @@ import { copyFileSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { startPostgres } from "@sampan/kv/postgres/testing";
-import { waitFor } from "../clients/wait.ts";
+import { waitFor } from "../harness/wait.ts";
 import { newFolder, sampan, spawnRegistry } from "./registry-process.ts";
 
 const skip = process.env["SAMPAN_TEST_POSTGRES"] !== "1" && "needs npm run postgres";

@@ -11,7 +11,7 @@ import { text } from "node:stream/consumers";
 import { test } from "node:test";
 import { startPostgres } from "@sampan/kv/postgres/testing";
 import { makeKeyPair } from "@sampan/server/http/testing/certificate";
-import { waitFor } from "../clients/wait.ts";
+import { waitFor } from "../harness/wait.ts";
 import { newFolder, sampan, spawnRegistry } from "./registry-process.ts";
 
 const skip = process.env["SAMPAN_TEST_POSTGRES"] !== "1" && "needs npm run postgres";

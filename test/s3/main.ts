@@ -5,8 +5,8 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { interruptions, tryRun } from "../clients/command.ts";
 import type { Score } from "../clients/suite.ts";
+import { interruptions, tryRun } from "../harness/command.ts";
 import { findWeed, startSeaweedFs } from "./seaweedfs.ts";
 
 const suiteTimeoutMs = 600_000;

@@ -6,7 +6,7 @@ import { homedir } from "node:os";
 import { join } from "node:path";
 import { freePort } from "@sampan/env/testing/ports";
 import type { OpenS3Options } from "@sampan/registry/blobs/s3";
-import { isInstalled, run, startDaemon } from "../clients/command.ts";
+import { isInstalled, run, startDaemon } from "../harness/command.ts";
 
 const version = "4.18";
 const installTimeoutMs = 600_000;

@@ -8,9 +8,9 @@ import { test } from "node:test";
 import { createNodeEnv } from "@sampan/env/node";
 import { S3Objects, type S3Target } from "@sampan/oci/s3";
 import { seededRandom } from "@sampan/oci/testing";
-import { waitFor } from "../clients/wait.ts";
 import { pullSigned, pushSigned, signedImage } from "../crash/registry/signed-images.ts";
 import { Registry } from "../crash/registry/single-registry.ts";
+import { waitFor } from "../harness/wait.ts";
 
 const place: S3Target = JSON.parse(process.argv[2] ?? "");
 const env = createNodeEnv({ service: "test", log: { level: "error", format: "json" } });

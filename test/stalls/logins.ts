@@ -8,8 +8,8 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { Agent, get } from "node:http";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { type Child, launch } from "../clients/command.ts";
 import { type Server, startServer } from "../crash/registry/server.ts";
+import { type Child, launch } from "../harness/command.ts";
 import { basic, type Load, password } from "./login-storm.ts";
 
 const blobBytes = 1024 * 1024;

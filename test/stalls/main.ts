@@ -14,10 +14,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { freePort } from "@sampan/env/testing/ports";
-import { type Child, launch } from "../clients/command.ts";
-import { returns200 } from "../clients/probes.ts";
-import { root } from "../clients/root.ts";
 import { timed } from "../clients/suite.ts";
+import { type Child, launch } from "../harness/command.ts";
+import { returns200 } from "../harness/probes.ts";
+import { root } from "../harness/root.ts";
 import { measureLogins } from "./logins.ts";
 
 const MiB = 1024 * 1024;

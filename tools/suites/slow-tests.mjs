@@ -125,6 +125,7 @@ export const slowTests = [
   "test/compatibility/kv-cluster-data.test.ts",
   "test/compatibility/registry-data.test.ts",
   "test/compatibility/released-lines.test.ts",
+  "test/compatibility/tidb-data.test.ts",
   "test/crash/powerloss/model.test.ts",
   "test/crash/powerloss/powerloss.test.ts",
   "test/crash/powerloss/rocksdb.test.ts",

@@ -4,10 +4,10 @@
 import assert from "node:assert/strict";
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
+import { expectRefusal, run } from "../../harness/command.ts";
+import { root } from "../../harness/root.ts";
 import type { Bench, Check, Client } from "../client.ts";
-import { expectRefusal, run } from "../command.ts";
 import { helm } from "../registry/helm.ts";
-import { root } from "../root.ts";
 import { type ClusterObjects, withApiServer } from "./api-server.ts";
 import { createCommandCheck, variablesOf } from "./commands.ts";
 import { runConfigurationJob } from "./configuration-job.ts";

@@ -13,8 +13,8 @@ import {
 } from "@sampan/server/config";
 import { agentSettings, resolveAgentConfig } from "@sampan/server/config/agent";
 import { kvSettings, resolveKvConfig } from "@sampan/server/config/kv";
-import { run } from "../command.ts";
-import { root } from "../root.ts";
+import { run } from "../../harness/command.ts";
+import { root } from "../../harness/root.ts";
 import { type Container, type Manifest, titleOf, workloadsOf } from "./manifests.ts";
 
 interface Role {

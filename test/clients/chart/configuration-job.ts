@@ -3,8 +3,8 @@
 import assert from "node:assert/strict";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
+import { run } from "../../harness/command.ts";
 import type { Workspace } from "../client.ts";
-import { run } from "../command.ts";
 import { createRegistryClient } from "../replication/registry-client.ts";
 import { startSite } from "../replication/sites.ts";
 import { type Manifest, workloadsOf } from "./manifests.ts";

@@ -3,7 +3,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { parse } from "yaml";
-import { root } from "../root.ts";
+import { root } from "../../harness/root.ts";
 import { readValues, renderSchema, renderTable } from "./values-reference.ts";
 
 const inChart = (name: string): string => join(root, "charts/sampan", name);

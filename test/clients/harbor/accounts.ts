@@ -9,8 +9,8 @@ import {
   startProvider,
 } from "@sampan/registry/oidc/testing";
 import type { ApiRobot, ApiRobotCreated, ApiUser } from "@sampan/registry/schema";
+import { tryRun } from "../../harness/command.ts";
 import type { Check } from "../client.ts";
-import { tryRun } from "../command.ts";
 import { missingNeeds } from "../install.ts";
 import * as ldap from "../logins/ldap-entries.ts";
 import { createLdapServer, ldapServerNeeds } from "../logins/ldap-server.ts";

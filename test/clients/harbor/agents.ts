@@ -4,11 +4,11 @@ import { equal, ok, rejects } from "node:assert/strict";
 import { mkdtemp } from "node:fs/promises";
 import { join } from "node:path";
 import { randomImage, seededRandom } from "@sampan/oci/testing";
+import { run } from "../../harness/command.ts";
+import { eventually } from "../../harness/wait.ts";
 import type { Check } from "../client.ts";
-import { run } from "../command.ts";
 import { createProject } from "../replication/fixture.ts";
 import { type AgentNode, end, startAgent, startSupernode } from "../swarm/cluster.ts";
-import { eventually } from "../wait.ts";
 import { type Site, uniqueName } from "./servers.ts";
 
 const layerBytes = 8_000_000;

@@ -6,7 +6,7 @@ import type { AddressInfo } from "node:net";
 import { pathToFileURL } from "node:url";
 import { createNodeEnv } from "@sampan/env/node";
 import { connectHarbor, connectSampan, type Finding } from "@sampan/state/harbor";
-import { root } from "../root.ts";
+import { root } from "../../harness/root.ts";
 import type { Server } from "./servers.ts";
 
 type Address = Pick<Server, "url" | "login">;

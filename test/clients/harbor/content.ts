@@ -4,9 +4,9 @@ import { deepEqual, equal, match, ok, rejects } from "node:assert/strict";
 import { writeFile } from "node:fs/promises";
 import { buildArtifact, content, randomImage, seededRandom } from "@sampan/oci/testing";
 import { compareContent, copyContent, surveyContent } from "@sampan/state/harbor";
+import { waitFor } from "../../harness/wait.ts";
 import type { Check } from "../client.ts";
 import { expectOk } from "../replication/registry-client.ts";
-import { waitFor } from "../wait.ts";
 import {
   artifactDetails,
   connectSides,

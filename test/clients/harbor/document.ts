@@ -12,8 +12,8 @@ import {
   readDocument,
   secretsIn,
 } from "@sampan/state";
+import { root } from "../../harness/root.ts";
 import type { Check } from "../client.ts";
-import { root } from "../root.ts";
 import { fillConfiguration } from "./fill-configuration.ts";
 import { apiOf, type Site, startSampan } from "./servers.ts";
 

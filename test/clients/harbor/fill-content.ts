@@ -16,9 +16,9 @@ import {
   type TestImage,
   tarArchive,
 } from "@sampan/oci/testing";
-import { run } from "../command.ts";
+import { run } from "../../harness/command.ts";
+import { waitFor } from "../../harness/wait.ts";
 import { expectOk } from "../replication/registry-client.ts";
-import { waitFor } from "../wait.ts";
 import { contentLabel, importedFieldsOf, type ListedArtifact } from "./content-sides.ts";
 import type { Harbor } from "./servers.ts";
 

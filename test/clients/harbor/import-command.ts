@@ -3,9 +3,9 @@
 import { equal } from "node:assert/strict";
 import { join } from "node:path";
 import type { ImportReport } from "@sampan/state/harbor";
-import { tryRun } from "../command.ts";
+import { tryRun } from "../../harness/command.ts";
+import { root } from "../../harness/root.ts";
 import { sampanProgram } from "../registry/registry-under-test.ts";
-import { root } from "../root.ts";
 import type { Server } from "./servers.ts";
 
 type Address = Pick<Server, "url" | "login">;

@@ -2,9 +2,9 @@
 
 import { deepEqual, rejects } from "node:assert/strict";
 import type { ApiArtifact, ApiEvent } from "@sampan/registry/schema";
+import { eventually } from "../../harness/wait.ts";
 import type { Check } from "../client.ts";
 import { createProject, pushRelease } from "../replication/fixture.ts";
-import { eventually } from "../wait.ts";
 import { signedRelease } from "./replication.ts";
 import { type Server, type Site, startSampan, uniqueName } from "./servers.ts";
 

@@ -9,6 +9,7 @@ import {
   randomIndex,
   seededRandom,
 } from "@sampan/oci/testing";
+import { eventually } from "../../harness/wait.ts";
 import type { Check } from "../client.ts";
 import {
   createProject,
@@ -19,7 +20,6 @@ import {
   waitForImage,
 } from "../replication/fixture.ts";
 import type { PolicyOptions } from "../replication/management-client.ts";
-import { eventually } from "../wait.ts";
 import { type Server, type Site, startSampan, uniqueName } from "./servers.ts";
 
 interface Link {

@@ -2,12 +2,12 @@
 
 import { existsSync } from "node:fs";
 import { join } from "node:path";
+import { isInstalled, run, startDaemon } from "../../harness/command.ts";
+import { returns200 } from "../../harness/probes.ts";
+import { root } from "../../harness/root.ts";
+import { waitFor } from "../../harness/wait.ts";
 import { programFolder } from "../built-programs.ts";
 import type { Bench, Check, PreparedNeed } from "../client.ts";
-import { isInstalled, run, startDaemon } from "../command.ts";
-import { returns200 } from "../probes.ts";
-import { root } from "../root.ts";
-import { waitFor } from "../wait.ts";
 
 const version = "5.5.1";
 

@@ -3,8 +3,8 @@
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
+import { run, tryRun } from "../../harness/command.ts";
 import type { Check } from "../client.ts";
-import { run, tryRun } from "../command.ts";
 
 const compressedBytesMax = 100e6;
 const unwantedPaths = [

@@ -3,15 +3,15 @@
 import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { join } from "node:path";
 import { osvRecord, writeFeed } from "@sampan/scanner/testing";
+import { expectRefusal, run } from "../../harness/command.ts";
+import { returns200 } from "../../harness/probes.ts";
+import { waitFor } from "../../harness/wait.ts";
 import type { Bench, Check, Client } from "../client.ts";
-import { expectRefusal, run } from "../command.ts";
 import { buildImage } from "../kubernetes/image.ts";
-import { returns200 } from "../probes.ts";
 import { expectSameBlobs } from "../registry/comparison.ts";
 import { containersEnvironment } from "../registry/containers-tools.ts";
 import { podman as podmanClient } from "../registry/podman.ts";
 import { createApi } from "../scan/api.ts";
-import { waitFor } from "../wait.ts";
 import { composeChecks, composeNeed } from "./compose.ts";
 import { contentChecks } from "./contents.ts";
 

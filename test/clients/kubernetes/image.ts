@@ -4,8 +4,8 @@ import { rmSync } from "node:fs";
 import { mkdir, mkdtemp, readFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
-import { run } from "../command.ts";
-import { root } from "../root.ts";
+import { run } from "../../harness/command.ts";
+import { root } from "../../harness/root.ts";
 
 export interface BuiltImage {
   readonly version: string;

@@ -5,7 +5,7 @@ import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import type { TestLayer } from "@sampan/oci/testing";
 import { buildImage, buildLayer, writeLayout } from "@sampan/oci/testing";
-import { run } from "../command.ts";
+import { run } from "../../harness/command.ts";
 import type { Login, TestLayout } from "./scenario.ts";
 import { busyboxProgram } from "./tools.ts";
 

@@ -1,7 +1,7 @@
 // kubectl for one namespace.
 
 import { randomBytes } from "node:crypto";
-import { run, tryRun } from "../command.ts";
+import { run, tryRun } from "../../harness/command.ts";
 import type { Kubectl, Pod, PodOptions, PodOutcome } from "./scenario.ts";
 import { waitFor } from "./wait.ts";
 

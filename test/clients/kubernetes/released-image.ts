@@ -4,9 +4,9 @@
 import { existsSync, realpathSync } from "node:fs";
 import { copyFile, mkdir, rm, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
+import { findCommand, run } from "../../harness/command.ts";
 import { isPrepared, prepare, programFolder } from "../built-programs.ts";
 import type { Need, PreparedNeed } from "../client.ts";
-import { findCommand, run } from "../command.ts";
 import { debianRootNeeds, debianRootTar } from "../debian-root.ts";
 import { releasedNeed } from "../swarm/released.ts";
 

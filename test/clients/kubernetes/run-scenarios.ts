@@ -4,7 +4,7 @@
 import { randomBytes } from "node:crypto";
 import { mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { run } from "../command.ts";
+import { run } from "../../harness/command.ts";
 import { sampanProgram } from "../registry/registry-under-test.ts";
 import type { Score } from "../suite.ts";
 import { issueServerCertificate } from "./cluster/certificates.ts";

@@ -1,7 +1,7 @@
 // What a scenario gets from the suite. A scenario runs inside the cluster's network, so `fetch` and
 // every program that it starts reach nodes, pods, Services and their DNS names, and nothing else.
 
-import type { CommandOptions, CommandResult } from "../command.ts";
+import type { CommandOptions, CommandResult } from "../../harness/command.ts";
 
 /** Runs its checks in order with `cluster.check`. */
 export type Scenario = (cluster: Cluster) => Promise<void>;

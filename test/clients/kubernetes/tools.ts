@@ -1,9 +1,9 @@
 // The programs that a test cluster needs. Kubernetes, helm, etcd and CoreDNS come from conda-forge.
 
 import { join } from "node:path";
+import { isInstalled, run } from "../../harness/command.ts";
 import { programFolder } from "../built-programs.ts";
 import type { Need, PreparedNeed } from "../client.ts";
-import { isInstalled, run } from "../command.ts";
 import { machineNeeds } from "../own-machine.ts";
 import { authorityNeeds } from "../registry/authority.ts";
 

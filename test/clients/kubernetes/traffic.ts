@@ -4,7 +4,7 @@
 import assert from "node:assert/strict";
 import { createHash, randomBytes, randomInt } from "node:crypto";
 import { setTimeout } from "node:timers/promises";
-import { waitFor } from "../wait.ts";
+import { waitFor } from "../../harness/wait.ts";
 import type { Login } from "./scenario.ts";
 
 const repository = "library/traffic";

@@ -1,6 +1,6 @@
 // The polling options for a cluster, whose commands are slow and fail until a service is up.
 
-import { type Probe, waitFor as poll } from "../wait.ts";
+import { type Probe, waitFor as poll } from "../../harness/wait.ts";
 
 export const waitTimeoutMs = 300_000;
 

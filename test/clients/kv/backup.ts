@@ -5,8 +5,8 @@ import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { createNodeEnv } from "@sampan/env/node";
 import { createGrpcTransport, type KvClient, openClient } from "@sampan/kv/client";
+import { expectRefusal, run } from "../../harness/command.ts";
 import type { Bench, Check } from "../client.ts";
-import { expectRefusal, run } from "../command.ts";
 import { sampanProgram } from "../registry/registry-under-test.ts";
 import { startCluster, startStore } from "./store.ts";
 

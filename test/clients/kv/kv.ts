@@ -2,10 +2,10 @@
 // program lists its own checks.
 
 import { join } from "node:path";
+import { run } from "../../harness/command.ts";
+import { root } from "../../harness/root.ts";
 import { ownProgram } from "../built-programs.ts";
 import type { Bench, BuiltNeed, Check, Client, Need } from "../client.ts";
-import { run } from "../command.ts";
-import { root } from "../root.ts";
 import { prepareBackup } from "./backup.ts";
 import { etcdClients } from "./etcd/etcd.ts";
 import { prepareOperator } from "./operator.ts";

@@ -5,10 +5,10 @@ import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
 import { createNodeEnv } from "@sampan/env/node";
 import { createGrpcTransport, openClient } from "@sampan/kv/client";
+import { expectRefusal, run } from "../../harness/command.ts";
+import { waitFor } from "../../harness/wait.ts";
 import type { Bench, Check } from "../client.ts";
-import { expectRefusal, run } from "../command.ts";
 import { sampanProgram } from "../registry/registry-under-test.ts";
-import { waitFor } from "../wait.ts";
 import {
   clusterCommand,
   type StartedCluster,

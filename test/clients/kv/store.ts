@@ -5,11 +5,11 @@ import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { freeAddress, freePort } from "@sampan/env/testing/ports";
+import { run, startDaemon } from "../../harness/command.ts";
+import { isListening } from "../../harness/probes.ts";
+import { waitFor } from "../../harness/wait.ts";
 import type { Bench } from "../client.ts";
-import { run, startDaemon } from "../command.ts";
-import { isListening } from "../probes.ts";
 import { sampanProgram } from "../registry/registry-under-test.ts";
-import { waitFor } from "../wait.ts";
 
 export interface StoreKind {
   readonly apiVersion: "v1" | "v2";

@@ -1,10 +1,10 @@
 // Runs the YCSB workloads against a store, using the program in kv/ycsb.
 
 import { join } from "node:path";
+import { run } from "../../harness/command.ts";
+import { root } from "../../harness/root.ts";
 import { ownProgram } from "../built-programs.ts";
 import { optimizedGoFlags } from "../compilers.ts";
-import { run } from "../command.ts";
-import { root } from "../root.ts";
 
 export const ycsbNeed = {
   ...ownProgram("kv-ycsb", join(root, "test", "clients", "kv", "ycsb")),

@@ -5,9 +5,9 @@ import { mkdir, readdir, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { freeAddress } from "@sampan/env/testing/ports";
 import { Client } from "ldapts";
+import { type Daemon, isInstalled, run, startDaemon } from "../../harness/command.ts";
 import { programFolder } from "../built-programs.ts";
 import type { Need, PreparedNeed } from "../client.ts";
-import { type Daemon, isInstalled, run, startDaemon } from "../command.ts";
 import { authorityNeeds, issueCertificate } from "../registry/authority.ts";
 import { domain, ldif, manager, searchAccount, windowsDomain } from "./ldap-entries.ts";
 

@@ -5,8 +5,9 @@ import { once } from "node:events";
 import { type AddressInfo, createServer } from "node:net";
 import { join } from "node:path";
 import { Attribute, Change } from "ldapts";
+import { run } from "../../harness/command.ts";
+import { waitFor } from "../../harness/wait.ts";
 import type { Bench } from "../client.ts";
-import { run } from "../command.ts";
 import {
   administrator,
   freeEndpoint,
@@ -14,7 +15,6 @@ import {
   sampanProgram,
   startSampan,
 } from "../registry/registry-under-test.ts";
-import { waitFor } from "../wait.ts";
 import { domain, groupDn, password, searchAccount } from "./ldap-entries.ts";
 import { createLdapServer, type LdapServer } from "./ldap-server.ts";
 

@@ -2,8 +2,8 @@
 // build on one another.
 
 import { deepEqual, equal, match, rejects } from "node:assert/strict";
+import { expectRefusal, run } from "../../harness/command.ts";
 import type { Bench, Check, Client } from "../client.ts";
-import { expectRefusal, run } from "../command.ts";
 import { browserNeeds, launchBrowser, openTab } from "../portal/browser.ts";
 import { button, link, textbox } from "../portal/fixture.ts";
 import { containersEnvironment } from "../registry/containers-tools.ts";

@@ -8,8 +8,9 @@ import {
   type TestProvider,
 } from "@sampan/registry/oidc/testing";
 import type { Page } from "playwright-core";
+import { run } from "../../harness/command.ts";
+import { waitFor } from "../../harness/wait.ts";
 import type { Bench } from "../client.ts";
-import { run } from "../command.ts";
 import { launchBrowser, openTab, type Tab } from "../portal/browser.ts";
 import {
   administrator,
@@ -18,7 +19,6 @@ import {
   sampanProgram,
   startSampan,
 } from "../registry/registry-under-test.ts";
-import { waitFor } from "../wait.ts";
 
 type Credentials = readonly [name: string, secret: string];
 

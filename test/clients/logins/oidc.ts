@@ -3,8 +3,8 @@
 
 import { deepEqual, equal, match, notEqual } from "node:assert/strict";
 import type { Page } from "playwright-core";
+import { expectRefusal, run } from "../../harness/command.ts";
 import type { Bench, Check, Client } from "../client.ts";
-import { expectRefusal, run } from "../command.ts";
 import { browserNeeds } from "../portal/browser.ts";
 import { button, heading, link, openDialog, submit, textbox } from "../portal/fixture.ts";
 import { containersEnvironment } from "../registry/containers-tools.ts";

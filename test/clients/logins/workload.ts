@@ -5,8 +5,8 @@ import { generateKeyPairSync } from "node:crypto";
 import { once } from "node:events";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
+import { expectRefusal, run } from "../../harness/command.ts";
 import type { Bench, Check, Client } from "../client.ts";
-import { expectRefusal, run } from "../command.ts";
 import { containersEnvironment } from "../registry/containers-tools.ts";
 import { podman } from "../registry/podman.ts";
 

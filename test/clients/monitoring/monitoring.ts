@@ -3,12 +3,12 @@
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { freeAddress } from "@sampan/env/testing/ports";
+import { run, startDaemon } from "../../harness/command.ts";
+import { returns200 } from "../../harness/probes.ts";
+import { root } from "../../harness/root.ts";
+import { waitFor } from "../../harness/wait.ts";
 import { alertQueries, alertsFile, dashboardQueries } from "../../monitoring/queries.ts";
 import type { Bench, Check, Client } from "../client.ts";
-import { run, startDaemon } from "../command.ts";
-import { returns200 } from "../probes.ts";
-import { root } from "../root.ts";
-import { waitFor } from "../wait.ts";
 import { type AdminAddresses, startWorkload } from "./workload.ts";
 
 export const monitoring: Client = {

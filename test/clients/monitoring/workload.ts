@@ -3,8 +3,8 @@
 import { join } from "node:path";
 import { freeAddress } from "@sampan/env/testing/ports";
 import { osvRecord, writeFeed } from "@sampan/scanner/testing";
+import { run } from "../../harness/command.ts";
 import type { Bench } from "../client.ts";
-import { run } from "../command.ts";
 import { containersEnvironment, pushWithSkopeo } from "../registry/containers-tools.ts";
 import { startSampan } from "../registry/registry-under-test.ts";
 import { invite, sampan, startNode } from "../swarm/cluster.ts";

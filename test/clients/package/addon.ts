@@ -4,7 +4,7 @@ import { doesNotMatch, equal, match, ok } from "node:assert/strict";
 import { chown, copyFile, mkdir, utimes, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { freeAddress, freePort } from "@sampan/env/testing/ports";
-import { run } from "../command.ts";
+import { run } from "../../harness/command.ts";
 import type { Installation } from "./installing.ts";
 import { createShell, finish, type Shell, start } from "./program.ts";
 import { checkPushAndPull } from "./servers.ts";

@@ -4,8 +4,8 @@ import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { mkdir, readFile } from "node:fs/promises";
 import { createRequire } from "node:module";
 import { dirname, join } from "node:path";
-import { run } from "../command.ts";
-import { rootFolder } from "../registry/registry-under-test.ts";
+import { run } from "../../harness/command.ts";
+import { root } from "../../harness/root.ts";
 import type { Installation } from "./installing.ts";
 import { createShell, finish } from "./program.ts";
 
@@ -24,7 +24,7 @@ export async function checkTarball(folder: string, tarball: string): Promise<voi
   );
 
   const registry = new URL(await run("npm", ["config", "get", "registry"])).host;
-  const forbidden = [folder, `${rootFolder()}/packages`, registry, '"resolved":'];
+  const forbidden = [folder, `${root}/packages`, registry, '"resolved":'];
   const shipped = new Set(files);
   const problems: string[] = [];
   for (const file of files) {

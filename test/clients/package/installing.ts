@@ -4,8 +4,8 @@ import { deepEqual, equal, rejects } from "node:assert/strict";
 import { existsSync } from "node:fs";
 import { cp, lstat, mkdir, readdir, symlink, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { run, tryRun } from "../command.ts";
-import { rootFolder } from "../registry/registry-under-test.ts";
+import { run, tryRun } from "../../harness/command.ts";
+import { root } from "../../harness/root.ts";
 
 export interface Installation {
   /** The npm prefix, or the project that depends on the package. */
@@ -28,9 +28,9 @@ const newerNodeAllowed = ["@sigstore/bundle", "@sigstore/core", "@sigstore/verif
 export async function snapshotRepository(folder: string): Promise<string> {
   const repository = join(folder, "repository");
   const list = ["ls-files", "-z", "--cached", "--others", "--exclude-standard"];
-  const files = (await run("git", list, { directory: rootFolder() })).split("\0");
-  for (const file of files.filter((each) => each !== "" && existsSync(join(rootFolder(), each)))) {
-    await cp(join(rootFolder(), file), join(repository, file));
+  const files = (await run("git", list, { directory: root })).split("\0");
+  for (const file of files.filter((each) => each !== "" && existsSync(join(root, each)))) {
+    await cp(join(root, file), join(repository, file));
   }
   const environment = { GIT_CONFIG_GLOBAL: "/dev/null" };
   const git = (...args: string[]) => run("git", args, { directory: repository, environment });

@@ -4,8 +4,8 @@ import { equal, match } from "node:assert/strict";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { freeAddress } from "@sampan/env/testing/ports";
-import { run, tryRun } from "../command.ts";
-import { rootFolder } from "../registry/registry-under-test.ts";
+import { run, tryRun } from "../../harness/command.ts";
+import { root } from "../../harness/root.ts";
 import type { Installation } from "./installing.ts";
 import { createShell, finish, start } from "./program.ts";
 
@@ -27,7 +27,7 @@ await client.close();
 
 export async function checkLibrary(installed: Installation): Promise<void> {
   const directory = installed.prefix;
-  const modules = join(rootFolder(), "node_modules");
+  const modules = join(root, "node_modules");
   const compilerOptions = {
     module: "nodenext",
     target: "es2023",

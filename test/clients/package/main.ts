@@ -6,7 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { errorMessage } from "@sampan/env";
-import { interruptions, run } from "../command.ts";
+import { interruptions, run } from "../../harness/command.ts";
 import * as addon from "./addon.ts";
 import * as contents from "./contents.ts";
 import * as installing from "./installing.ts";

@@ -2,8 +2,8 @@
 
 import { mkdtemp } from "node:fs/promises";
 import { join } from "node:path";
-import { launch } from "../command.ts";
-import { returns200 } from "../probes.ts";
+import { launch } from "../../harness/command.ts";
+import { returns200 } from "../../harness/probes.ts";
 import type { Installation } from "./installing.ts";
 
 export interface Shell {

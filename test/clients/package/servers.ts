@@ -6,7 +6,7 @@ import { dirname, join } from "node:path";
 import { inspect } from "node:util";
 import { freeAddress } from "@sampan/env/testing/ports";
 import { randomImage, seededRandom } from "@sampan/oci/testing";
-import { run } from "../command.ts";
+import { run } from "../../harness/command.ts";
 import { startSampan } from "../registry/registry-under-test.ts";
 import type { Installation } from "./installing.ts";
 import { createShell, finish, type Running, type Shell, start } from "./program.ts";

@@ -1,8 +1,8 @@
 // Starts the Chromium on PATH, and opens pages that record everything that goes wrong in them.
 
 import { type Browser, type BrowserContextOptions, chromium, type Page } from "playwright-core";
+import { findCommand } from "../../harness/command.ts";
 import type { Need } from "../client.ts";
-import { findCommand } from "../command.ts";
 
 export const browserNeeds: readonly Need[] = [{ command: "chromium", packages: ["chromium"] }];
 

@@ -1,7 +1,7 @@
 // Sets minimums and a webhook for the whole system, and checks what a project then shows and sends.
 
 import { ok } from "node:assert/strict";
-import { waitFor } from "../wait.ts";
+import { waitFor } from "../../harness/wait.ts";
 import { buildDemoImage } from "./demo/images.ts";
 import { button, link, openDialog, submit, type TabCheck, textbox } from "./fixture.ts";
 

@@ -2,7 +2,7 @@
 
 import { deepEqual, equal, match } from "node:assert/strict";
 import { type ApiProject, type ApiReport, allowlistEntriesOf } from "@sampan/registry/schema";
-import { waitFor } from "../wait.ts";
+import { waitFor } from "../../harness/wait.ts";
 import { buildDemoImage } from "./demo/images.ts";
 import { artifactPath } from "./demo/site.ts";
 import {

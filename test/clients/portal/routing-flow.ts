@@ -1,7 +1,7 @@
 // Sets up a mirror and a virtual project in the portal.
 
 import { deepEqual } from "node:assert/strict";
-import { waitFor } from "../wait.ts";
+import { waitFor } from "../../harness/wait.ts";
 import { button, heading, link, openDialog, submit, type TabCheck, textbox } from "./fixture.ts";
 
 export const routingFlow: TabCheck = {

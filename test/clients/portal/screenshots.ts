@@ -1,7 +1,7 @@
 // `npm run screenshots`: makes the README's screenshots in docs/images/ from the demo's data.
 
 import { join } from "node:path";
-import { root } from "../root.ts";
+import { root } from "../../harness/root.ts";
 import { launchBrowser, openTab } from "./browser.ts";
 import { password } from "./demo/site.ts";
 import { withDemo } from "./demo/with-demo.ts";

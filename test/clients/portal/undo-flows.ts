@@ -5,7 +5,7 @@ import { deepEqual, equal } from "node:assert/strict";
 import { emptyRetentionPolicy, encodeRetentionRule } from "@sampan/registry/schema";
 import { createTestKey } from "@sampan/trust/testing";
 import type { Locator, Page } from "playwright-core";
-import { waitFor } from "../wait.ts";
+import { waitFor } from "../../harness/wait.ts";
 import { members } from "./demo/demo.ts";
 import { buildDemoImage, buildMultiPlatformImage } from "./demo/images.ts";
 import { sign } from "./demo/repositories.ts";

@@ -1,7 +1,7 @@
 // Sets up a webhook in the portal, and confirms its deliveries at a real target.
 
 import { deepEqual, match } from "node:assert/strict";
-import { waitFor } from "../wait.ts";
+import { waitFor } from "../../harness/wait.ts";
 import { buildDemoImage } from "./demo/images.ts";
 import { button, link, openDialog, submit, type TabCheck, tableRow, textbox } from "./fixture.ts";
 

@@ -3,8 +3,8 @@
 
 import { readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
+import { run } from "../../harness/command.ts";
 import type { Need } from "../client.ts";
-import { run } from "../command.ts";
 
 export const authorityNeeds: readonly Need[] = [{ command: "openssl", packages: ["openssl"] }];
 

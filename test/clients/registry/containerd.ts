@@ -4,8 +4,8 @@
 import { existsSync } from "node:fs";
 import { mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
+import { run, startDaemon } from "../../harness/command.ts";
 import type { Bench, Need } from "../client.ts";
-import { run, startDaemon } from "../command.ts";
 
 export const containerdNeeds: readonly Need[] = [
   { command: "containerd", packages: ["containerd"] },

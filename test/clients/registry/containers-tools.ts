@@ -3,8 +3,8 @@
 
 import { mkdir, writeFile } from "node:fs/promises";
 import { basename, join } from "node:path";
+import { expectRefusal, run } from "../../harness/command.ts";
 import type { Bench, Check, DebianNeed } from "../client.ts";
-import { expectRefusal, run } from "../command.ts";
 import { trustChecks, trustInFolder, untrusted } from "./trust.ts";
 
 /** The test images contain a static busybox. */

@@ -4,8 +4,8 @@
 import { mkdir, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { tarArchive } from "@sampan/oci/testing";
+import { expectRefusal, run, tryRun } from "../../harness/command.ts";
 import type { Bench, Check, Client } from "../client.ts";
-import { expectRefusal, run, tryRun } from "../command.ts";
 import { expectEqual, expectIncludes, expectSameBlobs, sha256 } from "./comparison.ts";
 import { refusal, unknownUser } from "./containers-tools.ts";
 import type { Layout } from "./images.ts";

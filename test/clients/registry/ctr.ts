@@ -1,8 +1,8 @@
 // ctr: containerd's own client, which resolves registries through hosts.toml as every node does.
 
 import { join } from "node:path";
+import { expectRefusal, run } from "../../harness/command.ts";
 import type { Bench, Check, Client } from "../client.ts";
-import { expectRefusal, run } from "../command.ts";
 import { expectEqual } from "./comparison.ts";
 import { containerdNeeds, mappedHost, startContainerd } from "./containerd.ts";
 import { wrongCredentials } from "./containers-tools.ts";

@@ -3,8 +3,8 @@
 
 import { mkdir, readFile } from "node:fs/promises";
 import { join } from "node:path";
+import { expectRefusal, run } from "../../harness/command.ts";
 import type { Bench, Check, Client } from "../client.ts";
-import { expectRefusal, run } from "../command.ts";
 import { expectEqual } from "./comparison.ts";
 import { plainHttp, pushWithSkopeo, refusal } from "./containers-tools.ts";
 import { trustChecks, trustInFolder, untrusted } from "./trust.ts";

@@ -2,10 +2,10 @@
 // program lists its own checks, and crane pushes its images.
 
 import { join } from "node:path";
+import { run } from "../../harness/command.ts";
+import { root } from "../../harness/root.ts";
 import { ownProgram } from "../built-programs.ts";
 import type { Bench, Check, Client } from "../client.ts";
-import { run } from "../command.ts";
-import { root } from "../root.ts";
 import { crane } from "./crane.ts";
 
 const program = "harbor-go-client";

@@ -2,8 +2,8 @@
 
 import { mkdtemp, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
+import { expectRefusal, run } from "../../harness/command.ts";
 import type { Bench, Check } from "../client.ts";
-import { expectRefusal, run } from "../command.ts";
 import { expectEqual } from "./comparison.ts";
 import type { Harbor } from "./harbor-cli.ts";
 

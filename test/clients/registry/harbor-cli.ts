@@ -2,8 +2,8 @@
 
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
+import { expectRefusal, run } from "../../harness/command.ts";
 import type { Bench, Check, Client } from "../client.ts";
-import { expectRefusal, run } from "../command.ts";
 import { expectEqual } from "./comparison.ts";
 import { crane } from "./crane.ts";
 import { contentChecks } from "./harbor-cli-content.ts";

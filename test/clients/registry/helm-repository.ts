@@ -3,9 +3,9 @@
 import { deepEqual, equal } from "node:assert/strict";
 import { mkdir, readFile, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
+import { expectRefusal, run } from "../../harness/command.ts";
+import { waitFor } from "../../harness/wait.ts";
 import type { Bench, Check, Client } from "../client.ts";
-import { expectRefusal, run } from "../command.ts";
-import { waitFor } from "../wait.ts";
 import { helm, helmEnvironment } from "./helm.ts";
 import { administrator, type RegistryUnderTest, startSampan } from "./registry-under-test.ts";
 

@@ -2,8 +2,8 @@
 
 import { mkdir, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
+import { expectRefusal, run } from "../../harness/command.ts";
 import type { Bench, Check, Client } from "../client.ts";
-import { expectRefusal, run } from "../command.ts";
 import { expectEqual, sha256 } from "./comparison.ts";
 import { refusal } from "./containers-tools.ts";
 import { trustChecks, untrusted } from "./trust.ts";

@@ -2,9 +2,9 @@
 
 import { copyFile, mkdir, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
+import { startDaemon } from "../../harness/command.ts";
+import { isListening } from "../../harness/probes.ts";
 import type { Need } from "../client.ts";
-import { startDaemon } from "../command.ts";
-import { isListening } from "../probes.ts";
 import type { Issued } from "./authority.ts";
 
 export const nginxNeeds: readonly Need[] = [

@@ -4,10 +4,10 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { freeAddress } from "@sampan/env/testing/ports";
-import { type Daemon, run, startDaemon } from "../command.ts";
-import { returns200 } from "../probes.ts";
-import { root } from "../root.ts";
-import { waitFor } from "../wait.ts";
+import { type Daemon, run, startDaemon } from "../../harness/command.ts";
+import { returns200 } from "../../harness/probes.ts";
+import { root } from "../../harness/root.ts";
+import { waitFor } from "../../harness/wait.ts";
 
 export interface RegistryUnderTest {
   /** The host as in image references, such as `127.0.0.1:PORT` or `registry.example.com`. */
@@ -139,9 +139,4 @@ export function sampanProgram(): string {
   const folder = join(root, "packages", "cli");
   const { bin } = JSON.parse(readFileSync(join(folder, "package.json"), "utf8"));
   return join(folder, bin.sampan);
-}
-
-/** Returns the repository root, from the sources or from `test/dist`. */
-export function rootFolder(): string {
-  return root;
 }

@@ -3,9 +3,9 @@
 
 import { mkdir } from "node:fs/promises";
 import { join } from "node:path";
+import { root } from "../../harness/root.ts";
 import type { Need } from "../client.ts";
 import { machineNeeds, registryAddress, registryName } from "../own-machine.ts";
-import { root } from "../root.ts";
 import { authorityNeeds, issueCertificate } from "./authority.ts";
 import { nginxNeeds, startNginx } from "./nginx.ts";
 import {

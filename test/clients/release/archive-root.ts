@@ -5,7 +5,7 @@ import { cp, mkdir, readFile, symlink } from "node:fs/promises";
 import { basename, join } from "node:path";
 import { freeAddress } from "@sampan/env/testing/ports";
 import { randomImage, seededRandom, writeLayout } from "@sampan/oci/testing";
-import { run } from "../command.ts";
+import { run } from "../../harness/command.ts";
 import { install } from "../install.ts";
 import { finish, type Running, start } from "../package/program.ts";
 import { openPortal, password } from "../package/servers.ts";

@@ -4,12 +4,13 @@ import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { mkdtemp, readFile, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { freeAddress } from "@sampan/env/testing/ports";
-import { run, tryRun } from "../command.ts";
+import { run, tryRun } from "../../harness/command.ts";
+import { root } from "../../harness/root.ts";
 import type { Installation } from "../package/installing.ts";
 import { createShell, finish, start } from "../package/program.ts";
 import { checkPushAndPull, password } from "../package/servers.ts";
 import { issueCertificate } from "../registry/authority.ts";
-import { ready, rootFolder } from "../registry/registry-under-test.ts";
+import { ready } from "../registry/registry-under-test.ts";
 import type { ReleaseUnderTest } from "./release.ts";
 
 const archiveBytesMax = 80e6;
@@ -30,7 +31,7 @@ export function asInstallation({ unpacked }: ReleaseUnderTest): Installation {
 export async function checkContents({ archive, unpacked }: ReleaseUnderTest): Promise<void> {
   const { size } = await stat(archive);
   ok(size < archiveBytesMax, `the archive has ${size} bytes`);
-  const buildPaths = ["-e", join(rootFolder(), "packages"), "-e", "/sampan/toolchain-"];
+  const buildPaths = ["-e", join(root, "packages"), "-e", "/sampan/toolchain-"];
   deepEqual(await tryRun("grep", ["-rlF", ...buildPaths, unpacked]), {
     code: 1,
     stdout: "",
@@ -38,7 +39,7 @@ export async function checkContents({ archive, unpacked }: ReleaseUnderTest): Pr
   });
 
   const readJson = async (...path: string[]) => JSON.parse(await readFile(join(...path), "utf8"));
-  const { packages } = await readJson(rootFolder(), "package-lock.json");
+  const { packages } = await readJson(root, "package-lock.json");
   const directory = join(unpacked, "lib", "sampan");
   const manifests = await run("find", ["node_modules", "-name", "package.json"], { directory });
   const libraries = manifests.match(/^(\/?node_modules\/(@[^/]+\/)?[^/]+)+(?=\/package\.json$)/gm);
@@ -51,7 +52,7 @@ export async function checkContents({ archive, unpacked }: ReleaseUnderTest): Pr
 
 /** The clone's addon uses the system's RocksDB. Each of the two creates a set of databases. */
 export async function checkDataExchange({ unpacked, folder }: ReleaseUnderTest): Promise<void> {
-  const script = join(rootFolder(), "packages", "rocksdb", "dist", "testing", "exchange-round.js");
+  const script = join(root, "packages", "rocksdb", "dist", "testing", "exchange-round.js");
   const system = { node: process.execPath, environment: {} };
   const bundled = {
     node: join(unpacked, "libexec", "node"),

@@ -2,7 +2,7 @@
 
 import { mkdtemp } from "node:fs/promises";
 import { join } from "node:path";
-import { run } from "../command.ts";
+import { run } from "../../harness/command.ts";
 import { install } from "../install.ts";
 import { waitFor } from "../kubernetes/wait.ts";
 import { containersEnvironment } from "../registry/containers-tools.ts";

@@ -3,7 +3,7 @@
 import { equal, match, notEqual } from "node:assert/strict";
 import { copyFile } from "node:fs/promises";
 import { basename, join } from "node:path";
-import { run } from "../command.ts";
+import { run } from "../../harness/command.ts";
 import { waitFor } from "../kubernetes/wait.ts";
 import { type Shell, shellIn, withSystemd } from "./deb-machine.ts";
 import type { ReleaseUnderTest } from "./release.ts";

@@ -6,9 +6,9 @@ import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { errorMessage } from "@sampan/env";
-import { interruptions, isInstalled, run, tryRun } from "../command.ts";
+import { interruptions, isInstalled, run, tryRun } from "../../harness/command.ts";
+import { root } from "../../harness/root.ts";
 import { checkScan } from "../package/scan.ts";
-import { rootFolder } from "../registry/registry-under-test.ts";
 import { timed } from "../suite.ts";
 import {
   asInstallation,
@@ -107,12 +107,12 @@ async function runChecks(): Promise<void> {
     return;
   }
   const files = resolve(given || join(folder, "files"));
-  const { version } = JSON.parse(await readFile(join(rootFolder(), "package.json"), "utf8"));
+  const { version } = JSON.parse(await readFile(join(root, "package.json"), "utf8"));
   const archive = join(files, `sampan-${version}-linux-${process.arch}.tar.gz`);
   const unpacked = join(folder, "unpacked");
   await attempt("the release is built, and its archive unpacks", async () => {
     const build = [
-      join(rootFolder(), "tools/dist/release/main.js"),
+      join(root, "tools/dist/release/main.js"),
       "--output",
       files,
       ...(short ? ["archive"] : []),

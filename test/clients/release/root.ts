@@ -3,9 +3,9 @@
 import { cp, mkdir, mkdtemp, symlink } from "node:fs/promises";
 import { machine } from "node:os";
 import { join } from "node:path";
+import { isInstalled, run } from "../../harness/command.ts";
 import { programFolder } from "../built-programs.ts";
 import type { PreparedNeed } from "../client.ts";
-import { isInstalled, run } from "../command.ts";
 import { debianRootNeeds, debianRootTar } from "../debian-root.ts";
 import { install } from "../install.ts";
 

@@ -3,8 +3,8 @@
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
+import { run } from "../../harness/command.ts";
 import { isPrepared, prepare, programFolder } from "../built-programs.ts";
-import { run } from "../command.ts";
 import { syftNeed } from "../scan/peers/scanners.ts";
 import type { ReleaseUnderTest } from "./release.ts";
 

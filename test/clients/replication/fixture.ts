@@ -10,9 +10,9 @@ import {
   type TestImage,
   type TestIndex,
 } from "@sampan/oci/testing";
+import { eventually } from "../../harness/wait.ts";
 import type { Bench } from "../client.ts";
 import { administrator } from "../registry/registry-under-test.ts";
-import { eventually } from "../wait.ts";
 import type { Image } from "./registry-client.ts";
 import { type Server, type Site, startDistribution, startSite } from "./sites.ts";
 

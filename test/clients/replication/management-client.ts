@@ -1,6 +1,6 @@
 // The operations of Harbor's management API that the replication checks and the benchmark use.
 
-import { waitFor } from "../wait.ts";
+import { waitFor } from "../../harness/wait.ts";
 import { expectOk, type Login, type RegistryClient } from "./registry-client.ts";
 
 export interface ManagementClient {

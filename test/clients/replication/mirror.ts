@@ -6,15 +6,15 @@ import { equal, match, notEqual, rejects } from "node:assert/strict";
 import { appendFile, mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { randomImage, seededRandom, type TestImage } from "@sampan/oci/testing";
+import { run } from "../../harness/command.ts";
+import { eventually } from "../../harness/wait.ts";
 import type { Bench, Check, Client } from "../client.ts";
-import { run } from "../command.ts";
 import { containerdNeeds, startContainerd } from "../registry/containerd.ts";
 import { containersEnvironment } from "../registry/containers-tools.ts";
 import { helm } from "../registry/helm.ts";
 import { podman } from "../registry/podman.ts";
 import { administrator } from "../registry/registry-under-test.ts";
 import { end, startAgent, startSupernode } from "../swarm/cluster.ts";
-import { eventually } from "../wait.ts";
 import { distributionNeeds, startDistribution, startSite } from "./sites.ts";
 
 export const mirror: Client = {

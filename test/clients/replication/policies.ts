@@ -1,8 +1,8 @@
 // Push and pull policies between two Sampans and with the CNCF distribution registry, without faults.
 
 import { equal, ok } from "node:assert/strict";
+import { eventually } from "../../harness/wait.ts";
 import type { Check } from "../client.ts";
-import { eventually } from "../wait.ts";
 import {
   createProject,
   expectRelease,

@@ -2,12 +2,12 @@
 // registry. The last check stops the upstream.
 
 import { equal, match, rejects } from "node:assert/strict";
+import { run } from "../../harness/command.ts";
+import { eventually } from "../../harness/wait.ts";
 import type { Check } from "../client.ts";
-import { run } from "../command.ts";
 import { startContainerd } from "../registry/containerd.ts";
 import { containersEnvironment, credentials } from "../registry/containers-tools.ts";
 import { administrator } from "../registry/registry-under-test.ts";
-import { eventually } from "../wait.ts";
 import type { Fixture } from "./fixture.ts";
 import type { Image } from "./registry-client.ts";
 

@@ -2,10 +2,10 @@
 // hits the source and the target of both kinds. Relays hold all four transfers until after the kill.
 
 import { equal, ok } from "node:assert/strict";
+import { eventually } from "../../harness/wait.ts";
 import type { Check } from "../client.ts";
 import { administrator } from "../registry/registry-under-test.ts";
 import { type Relay, startRelay } from "../relay.ts";
-import { eventually } from "../wait.ts";
 import { createProject, type Fixture, waitForImage } from "./fixture.ts";
 import type { Image } from "./registry-client.ts";
 import type { Site } from "./sites.ts";

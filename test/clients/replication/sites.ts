@@ -4,9 +4,9 @@
 import { mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { freeAddress } from "@sampan/env/testing/ports";
+import { run, startDaemon } from "../../harness/command.ts";
+import { returns200 } from "../../harness/probes.ts";
 import type { Need, Workspace } from "../client.ts";
-import { run, startDaemon } from "../command.ts";
-import { returns200 } from "../probes.ts";
 import {
   administrator,
   freeEndpoint,

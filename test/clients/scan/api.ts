@@ -1,7 +1,7 @@
 // The calls to Harbor's API that the scan checks make, as the administrator.
 
 import { equal, ok } from "node:assert/strict";
-import { waitFor } from "../wait.ts";
+import { waitFor } from "../../harness/wait.ts";
 
 /** One entry of a vulnerability report. */
 export interface Vulnerability {

@@ -1,6 +1,6 @@
 // Runs the Go compiler with the flags of the other clients, so that they share compiled packages.
 
-import { isInstalled, run } from "../command.ts";
+import { isInstalled, run } from "../../harness/command.ts";
 import { compilers, goEnvironment } from "../compilers.ts";
 
 export function findGo(): string | null {

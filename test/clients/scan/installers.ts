@@ -2,8 +2,8 @@
 
 import { mkdir, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
+import { run } from "../../harness/command.ts";
 import type { Need } from "../client.ts";
-import { run } from "../command.ts";
 
 export const installerNeeds: readonly Need[] = [
   { command: "debootstrap", packages: ["debootstrap"] },

@@ -5,7 +5,7 @@ import { promisify } from "node:util";
 import { gzip } from "node:zlib";
 import { computeDigest, mediaTypes } from "@sampan/oci/model";
 import { content, type TestLayer } from "@sampan/oci/testing";
-import { run } from "../command.ts";
+import { run } from "../../harness/command.ts";
 
 /** Replaces the directory with two files beside it. */
 export async function packLayer(root: string): Promise<void> {

@@ -4,11 +4,11 @@
 
 import { mkdir, readdir, stat } from "node:fs/promises";
 import { join } from "node:path";
+import { waitFor } from "../../harness/wait.ts";
 import type { Bench, Check } from "../client.ts";
 import { pushWithSkopeo } from "../registry/containers-tools.ts";
 import { createImageSet, type Layout } from "../registry/images.ts";
 import { type Relay, startRelay } from "../relay.ts";
-import { waitFor } from "../wait.ts";
 import {
   type AgentNode,
   end,

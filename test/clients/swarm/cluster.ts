@@ -3,10 +3,10 @@
 import { mkdir } from "node:fs/promises";
 import { join } from "node:path";
 import { freeAddress } from "@sampan/env/testing/ports";
-import { type Daemon, run, startDaemon } from "../command.ts";
-import { returns200 } from "../probes.ts";
+import { type Daemon, run, startDaemon } from "../../harness/command.ts";
+import { returns200 } from "../../harness/probes.ts";
+import { waitFor } from "../../harness/wait.ts";
 import { sampanProgram } from "../registry/registry-under-test.ts";
-import { waitFor } from "../wait.ts";
 
 /** What an agent needs to join a supernode. */
 export interface Invitation {

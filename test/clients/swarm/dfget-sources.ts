@@ -5,10 +5,10 @@ import { mkdir, readFile, rename, rm, utimes, writeFile } from "node:fs/promises
 import { dirname, join } from "node:path";
 import { PutObjectCommand, S3Client } from "@aws-sdk/client-s3";
 import { freePort } from "@sampan/env/testing/ports";
+import { startDaemon } from "../../harness/command.ts";
+import { isListening } from "../../harness/probes.ts";
 import { findWeed, startSeaweedFs } from "../../s3/seaweedfs.ts";
 import type { Bench, Need } from "../client.ts";
-import { startDaemon } from "../command.ts";
-import { isListening } from "../probes.ts";
 import { authorityNeeds, issueCertificate } from "../registry/authority.ts";
 import { nginxNeeds } from "../registry/nginx.ts";
 

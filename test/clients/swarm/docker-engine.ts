@@ -3,8 +3,8 @@
 
 import { mkdir } from "node:fs/promises";
 import { join } from "node:path";
+import { run, startDaemon, tryRun } from "../../harness/command.ts";
 import type { Bench, Check, Client } from "../client.ts";
-import { run, startDaemon, tryRun } from "../command.ts";
 import { expectEqual } from "../registry/comparison.ts";
 import { containerdNeeds, startContainerd } from "../registry/containerd.ts";
 import { pushWithSkopeo } from "../registry/containers-tools.ts";

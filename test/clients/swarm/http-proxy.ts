@@ -5,8 +5,8 @@ import { randomBytes } from "node:crypto";
 import { readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { freeAddress } from "@sampan/env/testing/ports";
+import { expectRefusal, run } from "../../harness/command.ts";
 import type { Bench, Check, Need } from "../client.ts";
-import { expectRefusal, run } from "../command.ts";
 import { type Invitation, receivedBytes, startAgent } from "./cluster.ts";
 import { authorization, type Sources } from "./dfget-sources.ts";
 

@@ -5,9 +5,9 @@ import { randomBytes } from "node:crypto";
 import { mkdtemp, readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { freeAddress } from "@sampan/env/testing/ports";
+import { isInstalled, run } from "../../harness/command.ts";
 import { programFolder } from "../built-programs.ts";
 import type { Bench, Check, Client, PreparedNeed } from "../client.ts";
-import { isInstalled, run } from "../command.ts";
 import { end, sampan, startAgent, startSupernode } from "./cluster.ts";
 import { Hub } from "./hub-server.ts";
 

@@ -2,8 +2,8 @@
 
 import { mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
+import { run } from "../../harness/command.ts";
 import type { Bench } from "../client.ts";
-import { run } from "../command.ts";
 import { expectEqual, expectSameBlobs } from "../registry/comparison.ts";
 import { type Containerd, startContainerd } from "../registry/containerd.ts";
 import { containersEnvironment } from "../registry/containers-tools.ts";

@@ -10,9 +10,9 @@ import { freeAddress } from "@sampan/env/testing/ports";
 import { buildImage } from "@sampan/oci/testing";
 import type { ApiP2pNode, ApiP2pStatus, ApiP2pTraffic } from "@sampan/registry/schema";
 import { filesLayer } from "@sampan/scanner/testing";
+import { waitFor } from "../../harness/wait.ts";
 import { createManagementClient } from "../replication/management-client.ts";
 import { createRegistryClient } from "../replication/registry-client.ts";
-import { waitFor } from "../wait.ts";
 import { sampan, startAgent, startNode, startSupernode } from "./cluster.ts";
 
 const login = { username: "admin", password: "Overview-test-1" };

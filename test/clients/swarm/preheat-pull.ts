@@ -2,8 +2,8 @@
 
 import assert from "node:assert/strict";
 import { join } from "node:path";
+import { run, tryRun } from "../../harness/command.ts";
 import type { Bench, Check, Client } from "../client.ts";
-import { run, tryRun } from "../command.ts";
 import { containerdNeeds, startContainerd } from "../registry/containerd.ts";
 import {
   containersEnvironment,

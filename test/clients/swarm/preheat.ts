@@ -7,8 +7,9 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { freeAddress } from "@sampan/env/testing/ports";
+import { run, tryRun } from "../../harness/command.ts";
+import { waitFor } from "../../harness/wait.ts";
 import type { Bench, Check, Client } from "../client.ts";
-import { run, tryRun } from "../command.ts";
 import { expectEqual, expectSameBlobs } from "../registry/comparison.ts";
 import {
   containersEnvironment,
@@ -18,7 +19,6 @@ import {
 import type { Layout } from "../registry/images.ts";
 import { sampanProgram, startSampan } from "../registry/registry-under-test.ts";
 import { startRelay } from "../relay.ts";
-import { waitFor } from "../wait.ts";
 import { type AgentNode, invite, receivedBytes, startAgent } from "./cluster.ts";
 
 export const preheat: Client = {

@@ -2,10 +2,10 @@
 
 import { mkdir, rm } from "node:fs/promises";
 import { join } from "node:path";
+import { isInstalled, run, tryRunSync } from "../../harness/command.ts";
+import { root } from "../../harness/root.ts";
 import { isPrepared, prepare, programFolder } from "../built-programs.ts";
 import type { PreparedNeed } from "../client.ts";
-import { isInstalled, run, tryRunSync } from "../command.ts";
-import { root } from "../root.ts";
 
 const commits = { "0.1.0": "c7aecaa", "0.2.0": "ca45aa1e", "0.3.0": "0a9d0057" } as const;
 

@@ -12,10 +12,10 @@ import { join } from "node:path";
 import { freeAddress } from "@sampan/env/testing/ports";
 import { computeDigest, formatContentRange, parseRange } from "@sampan/oci/model";
 import { readInventory } from "@sampan/p2p/pieces";
+import { run } from "../../harness/command.ts";
+import { waitFor } from "../../harness/wait.ts";
 import type { Bench, Check, Client } from "../client.ts";
-import { run } from "../command.ts";
 import { sampanProgram } from "../registry/registry-under-test.ts";
-import { waitFor } from "../wait.ts";
 import {
   type AgentNode,
   end,

@@ -7,10 +7,10 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { createGrpcTransport } from "@sampan/kv/client";
 import { pdpb } from "@sampan/kv/proto";
+import { run, tryRun } from "../../harness/command.ts";
+import { waitFor } from "../../harness/wait.ts";
 import type { Check } from "../client.ts";
-import { run, tryRun } from "../command.ts";
 import { sampanProgram } from "../registry/registry-under-test.ts";
-import { waitFor } from "../wait.ts";
 import { openSession, type Site, startNode, startTidb } from "./servers.ts";
 import type { Session } from "./sql.ts";
 

@@ -4,9 +4,9 @@ import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Random } from "@sampan/env";
 import { createSimulatedRandom } from "@sampan/env/simulated";
+import { waitFor } from "../../harness/wait.ts";
 import type { Check } from "../client.ts";
 import { type StartedCluster, storeProcesses } from "../kv/store.ts";
-import { waitFor } from "../wait.ts";
 import { openSession, openWriter, type Site } from "./servers.ts";
 import { isError, type Session } from "./sql.ts";
 
@@ -56,6 +56,7 @@ export function bankCheck(
         await waitFor(
           `a transfer to commit after kill ${kill + 1}`,
           () => committed.length > before,
+          { timeoutMs: 120_000 },
         );
       }
     };

@@ -6,8 +6,8 @@ import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { LocalCluster } from "../../crash/kv/cluster.ts";
+import { waitFor } from "../../harness/wait.ts";
 import type { Check } from "../client.ts";
-import { waitFor } from "../wait.ts";
 import { openSession, openWriter, type Site, startTidb, tidbLog } from "./servers.ts";
 import { isError, type Session } from "./sql.ts";
 
@@ -210,7 +210,7 @@ async function duringDdl(
       return false;
     };
     await waitFor("the DDL to reach the point of the fault", probe, {
-      timeoutMs: waitMsMax,
+      timeoutMs: 600_000,
       pollMs: 20,
     });
     await fault();

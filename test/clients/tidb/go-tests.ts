@@ -3,9 +3,9 @@
 import assert from "node:assert/strict";
 import { mkdir, readFile } from "node:fs/promises";
 import { join } from "node:path";
+import { isInstalled, run, tryRun } from "../../harness/command.ts";
 import { programFolder } from "../built-programs.ts";
 import type { Check, PreparedNeed } from "../client.ts";
-import { isInstalled, run, tryRun } from "../command.ts";
 import { compilers } from "../compilers.ts";
 import { install } from "../install.ts";
 import { type Site, serverModule, startNodes, tidbNeed } from "./servers.ts";

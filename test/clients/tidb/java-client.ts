@@ -2,9 +2,9 @@
 
 import assert from "node:assert/strict";
 import { join } from "node:path";
+import { run } from "../../harness/command.ts";
 import { programFolder } from "../built-programs.ts";
 import type { Check } from "../client.ts";
-import { run } from "../command.ts";
 import { install } from "../install.ts";
 import { javaTools, kvClientProgram } from "../kv/kv.ts";
 import { openSession, type Site, startNodes, startTidb } from "./servers.ts";

@@ -2,8 +2,8 @@
 
 import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
+import { waitFor } from "../../harness/wait.ts";
 import type { Check } from "../client.ts";
-import { waitFor } from "../wait.ts";
 import { openSession, type Site } from "./servers.ts";
 import { isError, type Session } from "./sql.ts";
 

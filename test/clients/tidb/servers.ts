@@ -4,17 +4,17 @@
 import { mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { freeAddress, freePort } from "@sampan/env/testing/ports";
+import { startDaemon } from "../../harness/command.ts";
+import { root } from "../../harness/root.ts";
 import { ownProgram, programFolder } from "../built-programs.ts";
 import type { BuiltNeed, Workspace } from "../client.ts";
-import { startDaemon } from "../command.ts";
 import { type StartedCluster, start } from "../kv/store.ts";
-import { rootFolder } from "../registry/registry-under-test.ts";
 import { connect, isError, type Login, type Session } from "./sql.ts";
 
 export type Site = Workspace;
 
 /** The Go module that pins TiDB's version. */
-export const serverModule = join(rootFolder(), "test", "clients", "tidb", "server");
+export const serverModule = join(root, "test", "clients", "tidb", "server");
 
 export const tidbNeed: BuiltNeed = {
   ...ownProgram("tidb-server", serverModule),

@@ -4,9 +4,9 @@
 import { mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { freePort } from "@sampan/env/testing/ports";
+import { run, startDaemon } from "../../harness/command.ts";
+import { eventually } from "../../harness/wait.ts";
 import type { Bench } from "../client.ts";
-import { run, startDaemon } from "../command.ts";
-import { eventually } from "../wait.ts";
 import { cosignProgram, sigstoreScript } from "./tools.ts";
 
 export const cosignForms = ["bundle", "legacy tag", "legacy referrer"] as const;

@@ -4,15 +4,15 @@
 import { equal, match } from "node:assert/strict";
 import { join } from "node:path";
 import { randomImage, seededRandom, writeLayout } from "@sampan/oci/testing";
+import { expectRefusal, run } from "../../harness/command.ts";
+import { eventually } from "../../harness/wait.ts";
 import type { Bench } from "../client.ts";
-import { expectRefusal, run } from "../command.ts";
 import { startContainerd } from "../registry/containerd.ts";
 import {
   containersEnvironment,
   credentials,
   pushWithSkopeo,
 } from "../registry/containers-tools.ts";
-import { eventually } from "../wait.ts";
 
 export interface Image {
   /** `PROJECT/NAME`. */

@@ -2,8 +2,8 @@
 
 import { mkdir, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
+import { run } from "../../harness/command.ts";
 import type { Bench } from "../client.ts";
-import { run } from "../command.ts";
 import { notationProgram } from "./tools.ts";
 
 export const envelopeTypes = ["jws", "cose"] as const;

@@ -3,10 +3,10 @@
 import { existsSync } from "node:fs";
 import { mkdir, readdir, readFile, writeFile } from "node:fs/promises";
 import { basename, join } from "node:path";
+import { isInstalled, run } from "../../harness/command.ts";
+import { root } from "../../harness/root.ts";
 import { programFolder } from "../built-programs.ts";
 import type { PreparedNeed } from "../client.ts";
-import { isInstalled, run } from "../command.ts";
-import { root } from "../root.ts";
 import { findGo, runGo } from "../scan/go.ts";
 
 const sharedData = join(root, "..", "shared", "data", "scanning-and-signing");

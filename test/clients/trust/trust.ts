@@ -4,8 +4,8 @@
 import { rejects } from "node:assert/strict";
 import { mkdir } from "node:fs/promises";
 import { join } from "node:path";
+import { run } from "../../harness/command.ts";
 import type { Bench, Check, Client } from "../client.ts";
-import { run } from "../command.ts";
 import { authorityNeeds } from "../registry/authority.ts";
 import { containerdNeeds } from "../registry/containerd.ts";
 import { podman } from "../registry/podman.ts";

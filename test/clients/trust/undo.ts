@@ -4,8 +4,8 @@
 import { equal, match } from "node:assert/strict";
 import { join } from "node:path";
 import { randomIndex, seededRandom, type TestIndex, writeLayout } from "@sampan/oci/testing";
+import { expectRefusal, run } from "../../harness/command.ts";
 import type { Bench, Check, Client } from "../client.ts";
-import { expectRefusal, run } from "../command.ts";
 import {
   containersEnvironment,
   credentials,

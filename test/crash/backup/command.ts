@@ -1,7 +1,7 @@
 // Runs `sampan` commands as the administrator, and lists the files that they write.
 
 import { existsSync, readdirSync } from "node:fs";
-import { type Child, launch } from "../../clients/command.ts";
+import { type Child, launch } from "../../harness/command.ts";
 import { launcher } from "../registry/server.ts";
 
 export const password = "crash-test-password";

@@ -4,7 +4,7 @@ import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { errorMessage } from "@sampan/env";
 import { createSimulatedRandom } from "@sampan/env/simulated";
-import type { Child } from "../../clients/command.ts";
+import type { Child } from "../../harness/command.ts";
 import { type Client, createClient } from "../registry/client.ts";
 import type { Ledger } from "../registry/ledger.ts";
 import { startServer } from "../registry/server.ts";

@@ -11,7 +11,7 @@ import { join } from "node:path";
 import { errorMessage } from "@sampan/env";
 import { createSimulatedRandom } from "@sampan/env/simulated";
 import { freePort } from "@sampan/env/testing/ports";
-import type { Child } from "../../clients/command.ts";
+import type { Child } from "../../harness/command.ts";
 import type { PlainOptions } from "../command-line.ts";
 import { createContentSource } from "../content.ts";
 import { inTime } from "../kv/series.ts";

@@ -3,7 +3,7 @@
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { freePort } from "@sampan/env/testing/ports";
-import { eventually, waitFor } from "../../clients/wait.ts";
+import { eventually, waitFor } from "../../harness/wait.ts";
 import { type Server, startProgram, tailOf } from "../registry/server.ts";
 
 export interface Host {

@@ -6,7 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { errorMessage } from "@sampan/env";
 import { Count, startClients } from "@sampan/sim/kv-node";
-import { waitFor } from "../../clients/wait.ts";
+import { waitFor } from "../../harness/wait.ts";
 import type { PlainOptions } from "../command-line.ts";
 import { LocalCluster, regionMoves } from "./cluster.ts";
 import { openRoundClients } from "./cluster-series.ts";

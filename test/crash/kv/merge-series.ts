@@ -6,7 +6,7 @@ import { createNodeEnv } from "@sampan/env/node";
 import { createSimulatedRandom } from "@sampan/env/simulated";
 import { createGrpcTransport, type KvClient, openClient } from "@sampan/kv/client";
 import { Count } from "@sampan/sim/kv-node";
-import { waitFor } from "../../clients/wait.ts";
+import { waitFor } from "../../harness/wait.ts";
 import type { PlainOptions } from "../command-line.ts";
 import { LocalCluster } from "./cluster.ts";
 import { runRounds, underLoad } from "./cluster-series.ts";

@@ -3,8 +3,8 @@
 // own namespaces (clients/own-machine.ts), so that nothing outlives it.
 
 import { mkdirSync, writeFileSync } from "node:fs";
-import { runSync, tryRunSync } from "../../clients/command.ts";
 import { canHaveOwnMachine } from "../../clients/own-machine.ts";
+import { runSync, tryRunSync } from "../../harness/command.ts";
 import type { Host } from "./cluster.ts";
 
 /** One direction. */

@@ -7,7 +7,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { errorMessage } from "@sampan/env";
 import { createSimulatedRandom } from "@sampan/env/simulated";
 import { Count } from "@sampan/sim/kv-node";
-import { waitFor } from "../../clients/wait.ts";
+import { waitFor } from "../../harness/wait.ts";
 import type { PlainOptions } from "../command-line.ts";
 import { type Host, LocalCluster } from "./cluster.ts";
 import { type Probe, runRounds, underLoad } from "./cluster-series.ts";

@@ -4,8 +4,8 @@ import { createHash } from "node:crypto";
 import { existsSync, mkdirSync, readFileSync, renameSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { runSync, tryRunSync } from "../../clients/command.ts";
-import { root } from "../../clients/root.ts";
+import { runSync, tryRunSync } from "../../harness/command.ts";
+import { root } from "../../harness/root.ts";
 
 const sources = ["model.c", "hooks.c"];
 const inputs = [...sources, "model.h"];

@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import type { Random } from "@sampan/env";
 import { createSimulatedRandom } from "@sampan/env/simulated";
-import { tryRunSync } from "../../clients/command.ts";
+import { tryRunSync } from "../../harness/command.ts";
 import { isPowerLossSupported, powerLossEnvironment } from "./library.ts";
 import { preparePowerLoss, restorePowerLoss } from "./restore.ts";
 

@@ -14,7 +14,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { createSimulatedWorld } from "@sampan/env/simulated";
-import { tryRunSync } from "../../clients/command.ts";
+import { tryRunSync } from "../../harness/command.ts";
 import { isPowerLossSupported, type PowerLossPaths, powerLossEnvironment } from "./library.ts";
 import { type Choice, type Fate, preparePowerLoss, restorePowerLoss } from "./restore.ts";
 

@@ -6,7 +6,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { errorMessage, type Random } from "@sampan/env";
 import { createSimulatedRandom } from "@sampan/env/simulated";
 import type { Snapshot } from "@sampan/kv/txn";
-import { waitFor } from "../../clients/wait.ts";
+import { waitFor } from "../../harness/wait.ts";
 import type { PlainOptions } from "../command-line.ts";
 import { inTime } from "../kv/series.ts";
 import type { Client } from "./client.ts";

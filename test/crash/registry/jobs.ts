@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { errorMessage, type Random } from "@sampan/env";
 import { createSimulatedRandom } from "@sampan/env/simulated";
-import { waitFor } from "../../clients/wait.ts";
+import { waitFor } from "../../harness/wait.ts";
 import { createContentSource, digestOf, type ImageContent, imageOf } from "../content.ts";
 import { type Answer, type Call, type Client, createClient } from "./client.ts";
 import { type Server, startServer } from "./server.ts";

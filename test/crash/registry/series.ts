@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { errorMessage, type Random } from "@sampan/env";
 import { createSimulatedRandom } from "@sampan/env/simulated";
-import { waitFor } from "../../clients/wait.ts";
+import { waitFor } from "../../harness/wait.ts";
 import { createContentSource } from "../content.ts";
 import { type PowerLossPaths, powerLossEnvironment } from "../powerloss/library.ts";
 import { preparePowerLoss, restorePowerLoss, seededChoice } from "../powerloss/restore.ts";

@@ -4,9 +4,9 @@ import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { freePort } from "@sampan/env/testing/ports";
-import { launch } from "../../clients/command.ts";
-import { returns200 } from "../../clients/probes.ts";
-import { root } from "../../clients/root.ts";
+import { launch } from "../../harness/command.ts";
+import { returns200 } from "../../harness/probes.ts";
+import { root } from "../../harness/root.ts";
 
 export interface ServerOptions {
   readonly data: string;

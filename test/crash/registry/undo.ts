@@ -7,7 +7,7 @@ import type { Random } from "@sampan/env";
 import { createSimulatedRandom } from "@sampan/env/simulated";
 import { mediaTypes } from "@sampan/oci/model";
 import type { ApiRestoreJob, ApiTrashEntry } from "@sampan/registry/schema";
-import { eventually, waitFor } from "../../clients/wait.ts";
+import { eventually, waitFor } from "../../harness/wait.ts";
 import { Disconnected } from "./requests.ts";
 import { pull, pullSigned, pushSigned, type SignedImage, signedImage } from "./signed-images.ts";
 import { Registry, seriesOf } from "./single-registry.ts";

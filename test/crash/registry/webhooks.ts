@@ -7,7 +7,7 @@ import { createServer } from "node:http";
 import { text } from "node:stream/consumers";
 import { createSimulatedRandom } from "@sampan/env/simulated";
 import { freePort } from "@sampan/env/testing/ports";
-import { waitFor } from "../../clients/wait.ts";
+import { waitFor } from "../../harness/wait.ts";
 import { digestOf, imageOf, manifestMediaType } from "../content.ts";
 import { Registry, seriesOf } from "./single-registry.ts";
 

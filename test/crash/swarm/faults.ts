@@ -2,9 +2,9 @@
 
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { run, tryRun } from "../../clients/command.ts";
 import { sampanProgram } from "../../clients/registry/registry-under-test.ts";
 import { receivedBytes } from "../../clients/swarm/cluster.ts";
+import { run, tryRun } from "../../harness/command.ts";
 import { pick } from "../registry/ledger.ts";
 import { bytesOf } from "./blobs.ts";
 import { type Misbehaviour, startHostile } from "./hostile.ts";

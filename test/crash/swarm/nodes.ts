@@ -3,7 +3,6 @@
 import { mkdir } from "node:fs/promises";
 import { join } from "node:path";
 import { freeAddress } from "@sampan/env/testing/ports";
-import type { Daemon } from "../../clients/command.ts";
 import {
   type AgentStatus,
   askAdmin,
@@ -11,6 +10,7 @@ import {
   invite,
   startNode,
 } from "../../clients/swarm/cluster.ts";
+import type { Daemon } from "../../harness/command.ts";
 
 export interface Node {
   readonly name: string;

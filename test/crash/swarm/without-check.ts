@@ -3,7 +3,7 @@
 
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
-import { root } from "../../clients/root.ts";
+import { root } from "../../harness/root.ts";
 
 interface SignedHashesModule {
   readonly SignedHashes: { readonly prototype: { matches: () => boolean } };

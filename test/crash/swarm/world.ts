@@ -3,7 +3,7 @@
 
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Random } from "@sampan/env";
-import { waitFor } from "../../clients/wait.ts";
+import { waitFor } from "../../harness/wait.ts";
 import { type Blob, bytesOf, createBlobs } from "./blobs.ts";
 import { type Agent, type Supernode, startAgent, startSupernode } from "./nodes.ts";
 import { createPull, isWhole, type Pull } from "./pull.ts";

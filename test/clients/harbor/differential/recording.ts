@@ -2,7 +2,7 @@
 
 import { readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { root } from "../../root.ts";
+import { root } from "../../../harness/root.ts";
 import type { Transcript } from "./session.ts";
 
 const file = join(root, "test/clients/harbor/differential/recording.jsonl");

@@ -1,7 +1,7 @@
 // Sends requests to one server, and notes each response without what varies between runs.
 
+import { waitFor } from "../../../harness/wait.ts";
 import { createRegistryClient, type Login } from "../../replication/registry-client.ts";
-import { waitFor } from "../../wait.ts";
 import { apiOf, type Server, uniqueName } from "../servers.ts";
 
 /** The responses by request. A repeated request has `#2`, `#3` and so on appended. */

@@ -3,7 +3,7 @@
 import { mkdtemp } from "node:fs/promises";
 import { isIP } from "node:net";
 import { join } from "node:path";
-import { run } from "../../command.ts";
+import { run } from "../../../harness/command.ts";
 import type { ClusterFiles } from "./layout.ts";
 
 /** Returns the paths of the PEM files. `hosts` are DNS names and IP addresses. */

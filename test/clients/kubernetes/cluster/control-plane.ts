@@ -3,7 +3,7 @@
 
 import { generateKeyPairSync, randomUUID } from "node:crypto";
 import { writeFile } from "node:fs/promises";
-import type { Daemon } from "../../command.ts";
+import type { Daemon } from "../../../harness/command.ts";
 import { waitFor } from "../wait.ts";
 import { issueServerCertificate } from "./certificates.ts";
 import type { ClusterFiles } from "./layout.ts";

@@ -5,7 +5,7 @@ import { randomBytes } from "node:crypto";
 import { existsSync } from "node:fs";
 import { mkdir, readFile, writeFile } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
-import { run } from "../../command.ts";
+import { run } from "../../../harness/command.ts";
 import { cniPlugins } from "../tools.ts";
 import { createCgroup, hierarchies } from "./cgroups.ts";
 import type { StartPart } from "./control-plane.ts";

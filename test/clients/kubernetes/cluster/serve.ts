@@ -4,7 +4,7 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { errorMessage } from "@sampan/env";
-import { run, startDaemon } from "../../command.ts";
+import { run, startDaemon } from "../../../harness/command.ts";
 import { startSampanDaemon } from "../../registry/registry-under-test.ts";
 import { createImage, pushImage } from "../images.ts";
 import { waitFor } from "../wait.ts";

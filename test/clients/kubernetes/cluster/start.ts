@@ -7,7 +7,7 @@ import { mkdir, mkdtemp, realpath, rm, writeFile } from "node:fs/promises";
 import { homedir, tmpdir } from "node:os";
 import { basename, dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { launch } from "../../command.ts";
+import { launch } from "../../../harness/command.ts";
 import { issueCertificate } from "../../registry/authority.ts";
 import { kubernetesPrograms } from "../tools.ts";
 import { hierarchies, removeCgroup } from "./cgroups.ts";

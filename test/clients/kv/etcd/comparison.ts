@@ -5,7 +5,7 @@ import { Channel } from "@sampan/env/async";
 import { createSimulatedRandom } from "@sampan/env/simulated";
 import { type Draft, etcdserverpb as pb } from "@sampan/kv/proto";
 import { connectRpc, type RpcConnection } from "@sampan/kv/rpc/client";
-import { eventually } from "../../wait.ts";
+import { eventually } from "../../../harness/wait.ts";
 import { Requests } from "./requests.ts";
 
 export interface Comparison {

@@ -3,9 +3,9 @@
 import { mkdir } from "node:fs/promises";
 import { join } from "node:path";
 import { freeAddress } from "@sampan/env/testing/ports";
+import { isInstalled, run, startDaemon } from "../../../harness/command.ts";
 import { programFolder } from "../../built-programs.ts";
 import type { Bench, Check, Client, PreparedNeed } from "../../client.ts";
-import { isInstalled, run, startDaemon } from "../../command.ts";
 import { startCluster, startStore } from "../store.ts";
 import { compareWithEtcd } from "./comparison.ts";
 import { etcdctlChecks, memberAddresses } from "./etcdctl.ts";

@@ -1,8 +1,8 @@
 // Runs etcdctl against PD. It spreads its calls over all the endpoints.
 
 import assert from "node:assert/strict";
+import { expectRefusal, run } from "../../../harness/command.ts";
 import type { Check } from "../../client.ts";
-import { expectRefusal, run } from "../../command.ts";
 
 /** Returns the `host:port` of each member. */
 export async function memberAddresses(pd: string): Promise<readonly string[]> {

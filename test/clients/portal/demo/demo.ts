@@ -9,8 +9,8 @@ import {
   encodeRetentionRule,
 } from "@sampan/registry/schema";
 import type { TestRecord } from "@sampan/scanner/testing";
+import { waitFor } from "../../../harness/wait.ts";
 import { freeEndpoint, loopbackWebhooks } from "../../registry/registry-under-test.ts";
-import { waitFor } from "../../wait.ts";
 import { writeDemoFeed } from "./advisories.ts";
 import { addDeletions } from "./deletions.ts";
 import { buildDemoImage } from "./images.ts";

@@ -1,7 +1,7 @@
 // `npm run demo`: runs a throwaway registry with sample data until it is interrupted.
 
 import { parseArgs } from "node:util";
-import { interruptions } from "../../command.ts";
+import { interruptions } from "../../../harness/command.ts";
 import { members } from "./demo.ts";
 import { password } from "./site.ts";
 import { withDemo } from "./with-demo.ts";

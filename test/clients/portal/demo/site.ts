@@ -2,13 +2,13 @@
 
 import { mkdir } from "node:fs/promises";
 import type { ApiArtifact } from "@sampan/registry/schema";
+import { waitFor } from "../../../harness/wait.ts";
 import { type Endpoint, logTailOf, startSampanDaemon } from "../../registry/registry-under-test.ts";
 import {
   createManagementClient,
   type ManagementClient,
 } from "../../replication/management-client.ts";
 import { createRegistryClient, type RegistryClient } from "../../replication/registry-client.ts";
-import { waitFor } from "../../wait.ts";
 
 export interface DemoSite {
   readonly host: string;

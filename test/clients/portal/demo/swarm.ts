@@ -5,9 +5,9 @@ import { join } from "node:path";
 import { freeAddress } from "@sampan/env/testing/ports";
 import { buildImage } from "@sampan/oci/testing";
 import { filesLayer } from "@sampan/scanner/testing";
+import { waitFor } from "../../../harness/wait.ts";
 import { createRegistryClient, type RegistryClient } from "../../replication/registry-client.ts";
 import { type AgentNode, type Supernode, startAgent, startSupernode } from "../../swarm/cluster.ts";
-import { waitFor } from "../../wait.ts";
 import { administrator } from "./site.ts";
 
 export interface DemoSwarm {

@@ -3,9 +3,9 @@
 import { cp, mkdir, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import sqlite from "node-sqlite3-wasm";
+import { tryRun } from "../../../harness/command.ts";
 import { programFolder } from "../../built-programs.ts";
 import type { PreparedNeed } from "../../client.ts";
-import { tryRun } from "../../command.ts";
 import { installConda } from "../installers.ts";
 import {
   advisoryFolder,

@@ -2,7 +2,7 @@
 
 import { readdir, readFile } from "node:fs/promises";
 import { join } from "node:path";
-import { isInstalled, launch, run } from "../../command.ts";
+import { isInstalled, launch, run } from "../../../harness/command.ts";
 import { compilers } from "../../compilers.ts";
 import { serverModule } from "../servers.ts";
 import { connect, type Row } from "../sql.ts";

@@ -10,8 +10,8 @@ import { createSimulatedRandom } from "@sampan/env/simulated";
 import { freePort } from "@sampan/env/testing/ports";
 import { coprocessor, type Message, tikvpb } from "@sampan/kv/proto";
 import { connectRpc } from "@sampan/kv/rpc/client";
+import { root } from "../../../harness/root.ts";
 import type { Check } from "../../client.ts";
-import { rootFolder } from "../../registry/registry-under-test.ts";
 import { type Site, startNode, startTidb } from "../servers.ts";
 import { compare } from "./compare.ts";
 import { openTables } from "./queries.ts";
@@ -79,7 +79,7 @@ export async function recordCheck(seed: number, site: Site): Promise<Check> {
       recorded += 1;
     }
     assert.ok(calls.length >= queryCount, `only ${calls.length} requests passed the relay`);
-    const path = join(rootFolder(), file);
+    const path = join(root, file);
     await mkdir(dirname(path), { recursive: true });
     await writeFile(path, gzipSync(JSON.stringify({ pairs: [...pairs], calls }), { level: 9 }));
   };

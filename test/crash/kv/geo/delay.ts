@@ -4,8 +4,8 @@
 import { existsSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { launch, runSync, tryRunSync } from "../../../clients/command.ts";
-import { root } from "../../../clients/root.ts";
+import { launch, runSync, tryRunSync } from "../../../harness/command.ts";
+import { root } from "../../../harness/root.ts";
 import type { Host } from "../cluster.ts";
 import { ip } from "../network.ts";
 

@@ -8,7 +8,7 @@
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { Count } from "@sampan/sim/kv-node";
-import { eventually, waitFor } from "../../../clients/wait.ts";
+import { eventually, waitFor } from "../../../harness/wait.ts";
 import type { PlainOptions } from "../../command-line.ts";
 import { LocalCluster, regionMoves } from "../cluster.ts";
 import { runRounds, underLoad } from "../cluster-series.ts";

@@ -1,7 +1,7 @@
 // Starts the application of a site (site-client.ts) in its namespace, and calls its methods.
 
 import { fileURLToPath } from "node:url";
-import { type Child, launch } from "../../../clients/command.ts";
+import { type Child, launch } from "../../../harness/command.ts";
 import type { Host } from "../cluster.ts";
 import type { SiteClient } from "./site-client.ts";
 

@@ -1,7 +1,7 @@
 // Restarts a cluster's nodes as another release, in the way that the upgrade guide describes.
 
 import assert from "node:assert/strict";
-import { waitFor } from "../../../clients/wait.ts";
+import { waitFor } from "../../../harness/wait.ts";
 import type { ClusterPdMember, ClusterStore, LocalCluster, Release } from "../cluster.ts";
 
 export interface ClusterNode {

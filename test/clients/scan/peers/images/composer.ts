@@ -3,7 +3,7 @@
 
 import { mkdir, readdir, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { run } from "../../../command.ts";
+import { run } from "../../../../harness/command.ts";
 import type { Recipe } from "./recipe.ts";
 
 /** Composer's name for each Debian package. */

@@ -5,7 +5,7 @@ import { createHash } from "node:crypto";
 import { existsSync } from "node:fs";
 import { copyFile, mkdir, readdir, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { run } from "../../../command.ts";
+import { run } from "../../../../harness/command.ts";
 import { cacheOf, type Folders, type Recipe } from "./recipe.ts";
 
 /** A jar as Maven's repository has it. */

@@ -2,7 +2,7 @@
 
 import { copyFile, mkdir, writeFile } from "node:fs/promises";
 import { delimiter, join } from "node:path";
-import { run } from "../../../command.ts";
+import { run } from "../../../../harness/command.ts";
 import { findGo } from "../../go.ts";
 import type { Recipe } from "./recipe.ts";
 

@@ -4,9 +4,9 @@ import { createHash } from "node:crypto";
 import { mkdir, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { buildImage, type TestImage } from "@sampan/oci/testing";
+import { isInstalled } from "../../../../harness/command.ts";
 import { programFolder } from "../../../built-programs.ts";
 import type { PreparedNeed } from "../../../client.ts";
-import { isInstalled } from "../../../command.ts";
 import { packLayer, readLayer } from "../../layer.ts";
 import { whyNoTrivy } from "../../trivy.ts";
 
