@@ -1,7 +1,9 @@
 // The access log of a running registry.
 
 import assert from "node:assert/strict";
+import crypto from "node:crypto";
 import { EventEmitter, once } from "node:events";
+import { syncBuiltinESMExports } from "node:module";
 import { connect } from "node:net";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
@@ -118,11 +120,18 @@ test("the access log", async (context) => {
 
   await context.test(
     "has the requests of a client that disconnects, also queued ones",
-    async () => {
+    async (t) => {
+      // Password checks wait until this test ends, so the socket closes first.
+      const { mock } = t.mock.method(crypto, "scrypt", () => {});
+      syncBuiltinESMExports();
+      t.after(() => {
+        mock.restore();
+        syncBuiltinESMExports();
+        for (const call of mock.calls) Reflect.apply(crypto.scrypt, crypto, call.arguments);
+      });
       const socket = open().resume();
       const request = (path: string, login: string) =>
         `GET ${path} HTTP/1.1\r\nHost: a\r\nAuthorization: ${basic(login).authorization}\r\n\r\n`;
-      // Checking a password takes several turns of the event loop, so the socket closes first.
       socket.end(request("/v2/", "admin:first") + request("/v2/_catalog", "admin:second"));
       const both = [await next(), await next()].map((line) => `${line["path"]} ${line["status"]}`);
       assert.deepEqual(both.sort(), ["/v2/ 499", "/v2/_catalog 499"]);

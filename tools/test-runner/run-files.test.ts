@@ -92,9 +92,10 @@ test("the summary groups the skipped tests by cause, and names the failed files"
 
 test("what a file writes is shown only if it fails", async (context) => {
   const { output } = await run(context, {
-    good: 'test("a", () => console.error(new Error("provoked")));',
     bad: 'test("a", () => { process.stdout.write("a clue"); throw new Error("wrong\\u2028sum"); });',
+    good: 'test("a", () => console.error(new Error("provoked")));',
   });
+  match(output, /^ok .*good.test.mjs/m);
   doesNotMatch(output, /provoked/);
   match(output, /a clue\n.*wrong\u2028 *sum/s);
 });
