@@ -3,8 +3,7 @@
 // JavaScript of the first page.
 
 import type { Browser, Page } from "playwright-core";
-import { launchBrowser, loadedScriptBytes, openTab } from "#clients/portal/browser";
-import { isInstalled } from "#harness/command";
+import { findBrowser, launchBrowser, loadedScriptBytes, openTab } from "#clients/portal/browser";
 import { adminPassword } from "../contenders/sampan.ts";
 import { type BenchOptions, BenchRefusal, type Row, row } from "../harness/result.ts";
 import { withLargeRegistry } from "./management.ts";
@@ -37,7 +36,7 @@ const watchForRows = `globalThis.rowsShownMs = new Promise((resolve) => {
 })`;
 
 export async function benchPortal({ only, rounds }: BenchOptions): Promise<Row[]> {
-  if (!isInstalled("chromium")) throw new BenchRefusal("chromium is not on PATH; install it first");
+  if (findBrowser() === null) throw new BenchRefusal("chromium is not on PATH; install it first");
   return withLargeRegistry(async ({ url }) => {
     const browser = await launchBrowser();
     try {

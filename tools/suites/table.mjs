@@ -123,6 +123,13 @@ const suites = [
     ci: shortKvClients,
     soak: "",
   },
+  // The PostgreSQL store's tests, and registry tests on that store. Skipped without apt-get.
+  {
+    name: "postgres",
+    command: "npm run --silent postgres --",
+    ci: "registry/src/distribution/races registry/src/features/tag-history",
+    soak: "packages/registry",
+  },
   // On the release's Node and RocksDB. Skipped without micromamba.
   {
     name: "test-on-release",
@@ -234,13 +241,6 @@ const suites = [
   },
   // The blob store and the recycle bin on SeaweedFS. Skipped if neither `weed` nor micromamba is installed.
   { name: "s3", command: "npm run --silent s3" },
-  // The PostgreSQL store's tests, and registry tests on that store. Skipped without apt-get.
-  {
-    name: "postgres",
-    command: "npm run --silent postgres --",
-    ci: "registry/src/distribution/races registry/src/features/tag-history",
-    soak: "packages/registry",
-  },
 
   // These stop at the first round that detects the loss, so the number of rounds is only a limit.
   ...["blob", "directory", "log"].map((fsync) => ({

@@ -20,10 +20,12 @@ function allCommands(command: Command, words: readonly string[] = []): [string[]
 }
 
 const commands = allCommands(createProgram(createTestTerminal()));
+const helps: { words: string[]; command: Command; code: number; out: string }[] = [];
+for (const [words, command] of commands)
+  helps.push({ words, command, ...(await run(...words, "--help")) });
 
-test("every command has help with a sentence, and an example where it does something", async () => {
-  for (const [words, command] of commands) {
-    const { code, out } = await run(...words, "--help");
+test("every command has help with a sentence, and an example where it does something", () => {
+  for (const { words, command, code, out } of helps) {
     equal(code, 0, words.join(" "));
     match(out, /^Usage: sampan/);
     match(command.description(), /^[A-Z].*\.$/, words.join(" "));
@@ -39,13 +41,9 @@ test("help also comes first, for a noun and for its verbs", async () => {
   }
 });
 
-test("help fits a terminal", async () => {
-  const tooLong = [];
-  for (const [words] of commands) {
-    const { out } = await run(...words, "--help");
-    tooLong.push(...out.split("\n").filter((line) => line.length > 80));
-  }
-  equal(tooLong.join("\n"), "");
+test("help fits a terminal", () => {
+  const lines = helps.flatMap(({ out }) => out.split("\n"));
+  equal(lines.filter((line) => line.length > 80).join("\n"), "");
 });
 
 test("the settings of the server are flags of up, but for the password", async () => {

@@ -4,7 +4,22 @@ import { type Browser, type BrowserContextOptions, chromium, type Page } from "p
 import { findCommand } from "../../harness/command.ts";
 import type { Need } from "../client.ts";
 
-export const browserNeeds: readonly Need[] = [{ command: "chromium", packages: ["chromium"] }];
+/** The headless shell is the same engine without the browser's own interface, and needs less CPU time. */
+const programs = ["chromium-headless-shell", "chromium"];
+
+export function findBrowser(): string | null {
+  return programs.map(findCommand).find((path) => path !== null) ?? null;
+}
+
+export const browserNeeds: readonly Need[] = [
+  {
+    // A getter, because the answer changes with the install.
+    get command() {
+      return findBrowser() ?? "chromium";
+    },
+    packages: programs,
+  },
+];
 
 export interface Tab {
   readonly page: Page;
@@ -37,7 +52,7 @@ const isSettled = `requestsInFlight === 0
   && document.getAnimations().every((animation) => !(animation instanceof CSSTransition))`;
 
 export function launchBrowser(): Promise<Browser> {
-  const executablePath = findCommand("chromium");
+  const executablePath = findBrowser();
   if (executablePath === null) throw new Error("chromium is not on PATH; install it first");
   return chromium.launch({
     executablePath,
