@@ -14,6 +14,7 @@ import { forgetServer, lastServer, rememberServer } from "./client/known-server.
 import { api } from "./client/paths.ts";
 import { printObject } from "./client/results.ts";
 import { createServerClient, serverUrl } from "./client/server-client.ts";
+import { createWarningPrinter } from "./client/server-warnings.ts";
 import { addVerb, verb } from "./client/verb.ts";
 
 export function addSession(program: Command, terminal: Terminal): void {
@@ -73,7 +74,7 @@ async function logIn(
   const url = serverUrl(terminal, given);
   const credentials = await askCredentials(terminal, url, options);
   const { user } = credentials;
-  const server = createServerClient(url, credentials);
+  const server = createServerClient(url, credentials, createWarningPrinter(terminal));
   // Every registry serves this path, and it accepts robot accounts and tokens too.
   await server.demand("GET", "/v2/");
   const login = { username: user, password: server.password() };

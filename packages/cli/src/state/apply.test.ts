@@ -11,7 +11,7 @@ import { type TestContext, test } from "node:test";
 import { rootCertificates } from "node:tls";
 import { reportMediaTypes } from "@sampan/registry/schema";
 import { pushImage, startAdminSession } from "../testing/admin-session.ts";
-import { createDirectory, password } from "../testing/running-server.ts";
+import { createDirectory, password, run } from "../testing/running-server.ts";
 
 const secret = "First-secret-1";
 const unchanged = /^no changes\n$/;
@@ -227,4 +227,16 @@ test("a robot with two limits in a project is neither widened nor silently kept"
   await sampan("robot update ci --allow repository:push", /several repository limits/, { code: 2 });
   const input = "version: 1\nrobots: []\n";
   await sampan("apply -f - --prune --json", /left out: it has several/, { input });
+});
+
+test("the server's warnings name their object, and leave the JSON valid", async (context) => {
+  const { url } = await start(context);
+  const { out, err } = await run(["apply", "-f", "-", "--json"], {
+    environment: { SAMPAN_URL: url, SAMPAN_PASSWORD: password },
+    input: `projects:
+  - name: shop
+    robots: [{name: ci, permissions: [repository:pull, label:create], repositories: web/**}]`,
+  });
+  equal(JSON.parse(out).applied, 2);
+  match(err, /^warning: project robot shop\/ci: not applied: label:create: it concerns the whole/);
 });

@@ -84,8 +84,9 @@ export async function runApply(call: Call<ApplyOptions>): Promise<void> {
 /** Stops at the first change that is refused or gets no response. */
 async function carryOut({ server }: Call, changes: readonly Change[]) {
   const result = { applied: 0, error: null as string | null };
+  const api = apiOf(server, () => objectOf(changes[result.applied] as Change));
   try {
-    await applyChanges(apiOf(server), changes, {
+    await applyChanges(api, changes, {
       onOutcome({ error }) {
         if (error === null) result.applied += 1;
         result.error = error;
@@ -98,7 +99,8 @@ async function carryOut({ server }: Call, changes: readonly Change[]) {
   return result;
 }
 
-const titleOf = ({ action, kind, name }: Change) => `${action} ${kind} ${name}`.trimEnd();
+const objectOf = ({ kind, name }: Change) => `${kind} ${name}`.trimEnd();
+const titleOf = (change: Change) => `${change.action} ${objectOf(change)}`;
 
 function printPlan({ terminal }: Call, { changes, notes, unlisted }: Plan): void {
   for (const change of changes) {

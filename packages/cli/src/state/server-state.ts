@@ -8,8 +8,12 @@ import type { Terminal } from "../terminal.ts";
 
 const base = "/api/v2.0";
 
-export function apiOf(server: ServerClient): Api {
-  return { url: server.url, send: (method, path, body) => server.ask(method, base + path, body) };
+/** `subject` returns the object that is being changed, which the server's warnings then name. */
+export function apiOf(server: ServerClient, subject?: () => string): Api {
+  return {
+    url: server.url,
+    send: (method, path, body) => server.ask(method, base + path, body, { subject: subject?.() }),
+  };
 }
 
 export async function readServer(server: ServerClient): ReturnType<typeof readDocument> {

@@ -5,7 +5,7 @@ import { createServer } from "node:net";
 import { type TestContext, test } from "node:test";
 import { type Scripted, startScriptedServer } from "../../testing/scripted-server.ts";
 import { createTestTerminal } from "../../testing/terminal.ts";
-import { createServerClient, serverUrl } from "./server-client.ts";
+import { connect, createServerClient, serverUrl } from "./server-client.ts";
 
 const ann = { user: "ann", password: "s:ecret" };
 
@@ -34,6 +34,17 @@ test("a request carries the credentials and its body as JSON", async (context) =
   equal(asked?.body, '{"b":2}');
   equal(asked?.headers.authorization, `Basic ${Buffer.from("ann:s:ecret").toString("base64")}`);
   equal(asked?.headers["content-type"], "application/json");
+});
+
+test("the server's warnings are printed once, on standard error", async (context) => {
+  const headers = { warning: '299 - "one, with a \\"quote\\"", 110 proxy "stale", 299 - "two"' };
+  const { url } = await startScriptedServer(context, () => ({ status: 200, body: "", headers }));
+  const terminal = createTestTerminal({ environment: { SAMPAN_PASSWORD: "secret" } });
+  const client = await connect(terminal, { url });
+  await client.demand("PUT", "/");
+  await client.ask("GET", "/");
+  equal(terminal.errors(), 'warning: one, with a "quote"\nwarning: two\n');
+  equal(terminal.output(), "");
 });
 
 test("without credentials there is no header for them", async (context) => {

@@ -6,6 +6,7 @@ import type { Terminal } from "../../terminal.ts";
 import { type CredentialOptions, type Credentials, findCredentials } from "./credentials.ts";
 import { lastServer } from "./known-server.ts";
 import { describeErrorResponse, unreachable } from "./server-errors.ts";
+import { createWarningPrinter, type WarningPrinter } from "./server-warnings.ts";
 import { type ApiRequest, createTransport, type Method, type Transport } from "./transport.ts";
 
 export const defaultUrl = "http://127.0.0.1:8080";
@@ -35,6 +36,8 @@ export interface RequestOptions {
   readonly headers?: Readonly<Record<string, string>>;
   /** Replaces the default of 30 s, for an operation that is known to be slow. */
   readonly timeoutMs?: number;
+  /** Precedes the response's warnings, in a command that changes several things. */
+  readonly subject?: string | undefined;
 }
 
 export interface ServerClient {
@@ -64,10 +67,14 @@ export interface ServerClient {
 export async function connect(terminal: Terminal, options: ServerOptions): Promise<ServerClient> {
   const url = serverUrl(terminal, options.url);
   const credentials = await findCredentials(terminal, new URL(url).host, options);
-  return createServerClient(url, credentials);
+  return createServerClient(url, credentials, createWarningPrinter(terminal));
 }
 
-export function createServerClient(url: string, credentials: Credentials | null): ServerClient {
+export function createServerClient(
+  url: string,
+  credentials: Credentials | null,
+  warn?: WarningPrinter,
+): ServerClient {
   const user = credentials?.user ?? null;
   let current = credentials;
   const transport = createTransport(requestStallMs);
@@ -75,23 +82,27 @@ export function createServerClient(url: string, credentials: Credentials | null)
     send: Transport,
     path: string,
     parts: ApiRequest,
+    subject?: string,
   ): Promise<HttpResponse> => {
     const used = current;
     const headers = { ...parts.headers, ...headersFor(used) };
     const response = await send(`${url}${path}`, { ...parts, headers });
+    warn?.(response.header("warning") ?? "", subject);
     // The server answers 429 after many wrong passwords, but still accepts a known right one.
     const isRejected = response.status === 401 || response.status === 429;
     if (!isRejected || used?.verbatim === undefined) return response;
     response.discard();
     current = { user: used.user, password: used.verbatim };
-    return request(send, path, parts);
+    return request(send, path, parts, subject);
   };
   const refused = (answer: ApiResponse): CommandFailure =>
     new CommandFailure(describeErrorResponse(answer, { url, user }));
   const ask: ServerClient["ask"] = async (method, path, body, options = {}) => {
     const signal = AbortSignal.timeout(options.timeoutMs ?? requestTimeoutMs);
     const parts = { method, body, signal, headers: options.headers ?? {} };
-    return reached(url, async () => readResponse(await request(transport, path, parts)));
+    return reached(url, async () =>
+      readResponse(await request(transport, path, parts, options.subject)),
+    );
   };
   const streaming = createTransport(streamStallMs);
   const download: ServerClient["download"] = (path, signal) =>

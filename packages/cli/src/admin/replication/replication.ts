@@ -47,7 +47,6 @@ ${patternNotes}`,
     }
     const body = { ...fields, ...registries };
     const { headers } = await call.server.demand("POST", api`/replication/policies`, body);
-    printWarnings(call, headers);
     const id = Number(headers.get("location")?.split("/").at(-1));
     const { line, json } = await matchesOf(call, body);
     const text = `created replication policy ${name}; ${nextStep(id, body)}${line}`;
@@ -62,13 +61,6 @@ function deletes({
   dest_registry: target,
 }: ApiReplicationPolicyRequest): boolean {
   return Boolean(deletion && trigger?.type === "event_based" && target?.id);
-}
-
-/** The server stores a setting that has no effect, and names it in a header. */
-function printWarnings({ terminal }: Call, headers: Pick<Headers, "get">): void {
-  for (const [, text] of (headers.get("warning") ?? "").matchAll(/299 - "([ !#-~]*)"/g)) {
-    terminal.err(`warning: ${text}\n`);
-  }
 }
 
 /** The tags of a remote source are not counted, because listing them may take minutes. */
@@ -204,12 +196,7 @@ ${patternNotes}`,
         2,
       );
     }
-    const { headers } = await call.server.demand(
-      "PUT",
-      api`/replication/policies/${before.id}`,
-      body,
-    );
-    printWarnings(call, headers);
+    await call.server.demand("PUT", api`/replication/policies/${before.id}`, body);
     const { line, json } = await matchesOf(call, body);
     const text = `updated replication policy ${name}${line}`;
     printDone(call, { text, json: { id: before.id, name, ...json } });
