@@ -1,10 +1,10 @@
-// Structured logging with pino, as JSON or as one readable line per event. Writes are synchronous,
-// so the last lines before an exit or a crash are not lost.
+// Structured logging with pino, as JSON or as one readable line per event.
 
 import { createRequire } from "node:module";
 import type Pino from "pino";
 import type * as pinoPretty from "pino-pretty";
 import type { Log, LogFields } from "../env.ts";
+import { createStandardError } from "./standard-error.ts";
 
 export type LogLevel = "debug" | "info" | "warn" | "error";
 export type LogFormat = "pretty" | "json";
@@ -27,7 +27,6 @@ export interface NodeLogOptions {
 /** Secrets must not be logged at all. These fields are redacted as a second line of defence. */
 const redactedFields = ["authorization", "password", "secret", "token"];
 
-const standardErrorFd = 2;
 const require = createRequire(import.meta.url);
 
 export function createNodeLog(
@@ -35,10 +34,14 @@ export function createNodeLog(
   options: NodeLogOptions,
 ): { readonly log: Log; flush(): void } {
   const pino = require("pino") as typeof Pino;
-  const standardError =
-    options.stream === undefined ? pino.destination({ fd: standardErrorFd, sync: true }) : null;
-  const lines = options.stream ?? standardError ?? { write: () => undefined };
-  const logger = pino(
+  const standardError = createStandardError((dropped) =>
+    logger.error(
+      { lines: dropped },
+      "dropped log lines, because standard error did not accept them",
+    ),
+  );
+  const lines = options.stream ?? standardError;
+  const logger: Pino.Logger = pino(
     {
       level: options.level,
       base: { service },
@@ -49,7 +52,7 @@ export function createNodeLog(
     },
     options.format === "json" ? lines : prettyLines(lines, options.color ?? false),
   );
-  return { log: wrap(logger), flush: () => standardError?.flushSync() };
+  return { log: wrap(logger), flush: standardError.flush };
 }
 
 /** The pretty format is always one line per event: `12:03:04.123 INFO: message key="two words"`. */
