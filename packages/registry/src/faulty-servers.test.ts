@@ -16,7 +16,14 @@ const env = hurried(createNodeEnv({ service: "test", log: { level: "error", form
 test("a webhook attempt reports every fault of its target", () =>
   checkFaults({ needs: "headers" }, async (address) => {
     const message = { uuid: "1", contentType: "application/json", body: "{}" };
-    const request = { ...message, address, skipCertVerify: false, authHeader: "", secret: "" };
+    const request = {
+      ...message,
+      address,
+      format: "Default" as const,
+      skipCertVerify: false,
+      authHeader: "",
+      secret: "",
+    };
     const { signal } = new AbortController();
     const attempt = await post(env, request, { mayReach: (ip) => ip === "127.0.0.1", signal });
     return attempt.outcome === "success";

@@ -12,8 +12,12 @@ export const waitMsMax = 7 * 24 * 3_600_000;
 /** A delivery fails when the target has rejected it this many times. */
 export const rejectionsMax = 5;
 
+/** For a whole attempt. It is well below the time after which another process takes over. */
+export const attemptMsMax = 10_000;
+
 const retryMsMin = 1_000;
 const retryMsMax = 300_000;
+const retryAfterMsMax = 3_600_000;
 const logLinesMax = 10;
 
 /** One event for one target. */
@@ -68,6 +72,8 @@ export interface Attempt {
   /** It never contains the response's body. */
   readonly message: string;
   readonly retryAfterMs?: number;
+  /** The target asked for fewer requests. */
+  readonly isThrottled?: boolean;
 }
 
 export function outcomeOf(status: number): Attempt["outcome"] {
@@ -99,15 +105,19 @@ export function afterAttempt(
     return { delivery: after, progress: { ...noProgress, done, error, isRejecting: isGivenUp } };
   }
   const backoffMs = Math.min(retryMsMax, retryMsMin * 2 ** Math.min(progress.failures, 30));
-  const waitMs = Math.max(backoffMs * (0.5 + jitter / 2), Math.min(retryAfterMs, retryMsMax));
+  const waitMs = Math.max(backoffMs * (0.5 + jitter / 2), Math.min(retryAfterMs, retryAfterMsMax));
   const dueMs = nowMs + Math.round(waitMs);
   const failures = progress.failures + 1;
   return { delivery: after, progress: { ...progress, dueMs, failures, error, claim: null } };
 }
 
-/** Returns the delivery as failed if it has waited too long, and otherwise unchanged. */
-export function unlessExpired(delivery: Delivery, nowMs: number): Delivery {
-  if (delivery.status !== "Pending" || nowMs - delivery.createdMs < waitMsMax) return delivery;
+/**
+ * Returns the delivery as failed if it has waited too long, and otherwise unchanged. `acceptedMs` is when a
+ * rate-limited target last accepted a message: waiting for its limit does not count.
+ */
+export function unlessExpired(delivery: Delivery, nowMs: number, acceptedMs: number): Delivery {
+  const waitedMs = nowMs - Math.max(delivery.createdMs, acceptedMs);
+  if (delivery.status !== "Pending" || waitedMs < waitMsMax) return delivery;
   const message = ["not delivered within 7 days", delivery.message].filter(Boolean).join(": ");
   return { ...delivery, status: "Error", message, updatedMs: nowMs };
 }

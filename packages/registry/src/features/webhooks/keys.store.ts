@@ -7,7 +7,9 @@
 //   5  target:u32 position:u64   the id of a waiting or finished delivery
 //   6  policy:u32 delivery:u64   a delivery
 //   7  policy:u32 delivery:u64   its message
+//   8  sha256(url)               the state of a chat URL's rate limit
 
+import { createHash } from "node:crypto";
 import type { Key, Range } from "@sampan/kv/txn";
 import { u32Segment, u64Segment } from "../../meta/key-segments.ts";
 import { bytes, featurePrefix, under } from "../../meta/keys.ts";
@@ -31,3 +33,11 @@ export const positionsRange = (targetId: number): Range => under(prefix(5, targe
 export const deliveryKey = (policyId: number, id: number): Key => numbered(6, policyId, id);
 export const deliveriesRange = (policyId: number): Range => under(prefix(6, policyId));
 export const messageKey = (policyId: number, id: number): Key => numbered(7, policyId, id);
+export const pacesRange = (): Range => under(prefix(8, null));
+
+/** The URL is a secret, so the key has only its hash. */
+export function paceKey(address: string): Key {
+  const { origin, pathname, search } = new URL(address);
+  const hash = createHash("sha256").update(origin + pathname + search);
+  return bytes(prefix(8, null) + hash.digest("hex"));
+}

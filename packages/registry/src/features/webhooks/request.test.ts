@@ -6,14 +6,28 @@ import test from "node:test";
 import type { Env } from "@sampan/env";
 import { createNodeEnv } from "@sampan/env/node";
 import { createAddressGuard } from "./address-guard.ts";
-import { attemptMsMax, post } from "./request.ts";
+import { attemptMsMax } from "./delivery.core.ts";
+import type { Format } from "./policy.core.ts";
+import { post } from "./request.ts";
 import { startReceiver } from "./testing/receiver.ts";
 
 const realEnv = createNodeEnv({ service: "test", log: { level: "error", format: "json" } });
 
-function attempt(address: string, mayReach = (_: string) => true, env: Env = realEnv) {
+function attempt(
+  address: string,
+  mayReach = (_: string) => true,
+  env: Env = realEnv,
+  format: Format = "Default",
+) {
   const message = { uuid: "id", contentType: "application/json", body: "{}" };
-  const request = { ...message, address, skipCertVerify: false, authHeader: "t", secret: "s" };
+  const request = {
+    ...message,
+    address,
+    format,
+    skipCertVerify: false,
+    authHeader: "t",
+    secret: "s",
+  };
   return post(env, request, { mayReach, signal: new AbortController().signal });
 }
 
@@ -66,7 +80,12 @@ test("an endless response is cut off after its status, and nothing of it is repo
     response.writeHead(503, "internal detail", { "retry-after": "7" }).write("internal detail");
   });
   const message = "the target answered with status 503";
-  deepEqual(await attempt(url), { outcome: "unavailable", message, retryAfterMs: 7_000 });
+  deepEqual(await attempt(url), {
+    outcome: "unavailable",
+    message,
+    retryAfterMs: 7_000,
+    isThrottled: true,
+  });
   await closed;
 });
 
@@ -87,4 +106,38 @@ test("an error names neither the path of the address nor what the server sent", 
   const { outcome, message } = await attempt(`${url}/hidden?hidden`);
   equal(outcome, "unavailable");
   doesNotMatch(message, /hidden/);
+});
+
+test("an error inside a chat's 200 is a failure, and its text is not stored", async (t) => {
+  const teams = "Webhook message delivery failed with error: Microsoft Teams endpoint returned";
+  const outcomes = {
+    "": "success",
+    "1": "success",
+    ok: "success",
+    '{"ok":true,"error":null,"text":"the backup failed"}': "success",
+    [`{"text":"the backup failed${" ".repeat(100_000)}"}`]: "success",
+    [`${teams} HTTP error 429 with ContextId secret`]: "unavailable",
+    [`${teams} HTTP error 503 with ContextId secret`]: "unavailable",
+    [`${teams} HTTP error 413 with ContextId secret`]: "rejected",
+    "Summary or Text is required.": "rejected",
+    channel_is_archived: "rejected",
+    '{"ok":false,"error":"ratelimited"}': "unavailable",
+    '{"ok":false,"error":"secret"}': "rejected",
+  };
+  const bodies = Object.keys(outcomes);
+  const { url } = await startReceiver(t, (response, { path }) => {
+    response.end(bodies[Number(path.slice(1))]);
+  });
+  for (const [index, expected] of Object.values(outcomes).entries()) {
+    const { outcome, message } = await attempt(`${url}/${index}`, undefined, realEnv, "Teams");
+    equal(outcome, expected, bodies[index]);
+    doesNotMatch(message, /secret/);
+    equal((await attempt(`${url}/${index}`)).outcome, "success");
+  }
+});
+
+test("Retry-After may be a date", async (t) => {
+  const headers = { date: new Date(0).toUTCString(), "retry-after": new Date(9_000).toUTCString() };
+  const { url } = await startReceiver(t, (response) => response.writeHead(429, headers).end());
+  equal((await attempt(url)).retryAfterMs, 9_000);
 });

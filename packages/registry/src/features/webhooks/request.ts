@@ -1,20 +1,22 @@
-// One attempt to deliver a message. Only the response's status and headers are read, and then the
-// connection is closed, so a target can neither hold a sender nor put its body into the history.
+// One attempt to deliver a message. Only a chat's response body is read, and only its start. It is never
+// stored, so a target can neither hold a sender nor put its body into the history.
 
 import { createHmac } from "node:crypto";
 import { type Env, errorCode, errorMessage, withAnySignal } from "@sampan/env";
-import { createHttpClient } from "@sampan/oci/remote";
+import { createHttpClient, type HttpResponse, readRetryAfter } from "@sampan/oci/remote";
 import type { IsWithin } from "../../http/networks.ts";
 import { allowHint } from "./address-guard.ts";
-import { type Attempt, outcomeOf } from "./delivery.core.ts";
+import { failureIn, rateLimitOf } from "./chat.core.ts";
+import { type Attempt, attemptMsMax, outcomeOf } from "./delivery.core.ts";
+import type { Format } from "./policy.core.ts";
 
-/** For a whole attempt. It is well below the time after which another process takes over. */
-export const attemptMsMax = 10_000;
+const bodyBytesMax = 4_096;
 const redirectsMax = 5;
 const messageCharsMax = 300;
 
 export interface WebhookRequest {
   readonly address: string;
+  readonly format: Format;
   readonly skipCertVerify: boolean;
   readonly uuid: string;
   readonly contentType: string;
@@ -60,8 +62,18 @@ export async function post(
       const { status } = response;
       const message = `the target answered with status ${status}`;
       if (status < 300 || status >= 400) {
-        const retryAfterMs = Number(response.header("retry-after")) * 1_000 || 0;
-        return { outcome: outcomeOf(status), message, retryAfterMs };
+        const outcome = outcomeOf(status);
+        const retryAfterMs = readRetryAfter(env.clock, response) ?? 0;
+        const mayHideError = outcome === "success" && rateLimitOf(request) !== null;
+        const failure = mayHideError ? failureIn(await readStart(response)) : null;
+        if (failure !== null) {
+          return {
+            ...failure,
+            message: `${message}, but reported ${failure.message}`,
+            retryAfterMs,
+          };
+        }
+        return { outcome, message, retryAfterMs, isThrottled: status === 429 || retryAfterMs > 0 };
       }
       const next = redirectOf(url, status, response.header("location"));
       if (next instanceof URL && redirects < redirectsMax) url = next;
@@ -84,6 +96,15 @@ export async function post(
     timer.cancel();
     client.close();
   }
+}
+
+async function readStart(response: HttpResponse): Promise<string> {
+  let start = Buffer.alloc(0);
+  for await (const chunk of response.stream()) {
+    start = Buffer.concat([start, chunk]);
+    if (start.length >= bodyBytesMax) break;
+  }
+  return start.toString("utf8", 0, bodyBytesMax);
 }
 
 function credentialsOf({ authHeader, secret, body }: WebhookRequest): Record<string, string> {

@@ -1,5 +1,5 @@
-// Sends the deliveries of each target, one at a time and independently of all other targets. Every
-// process runs this loop. While no queue is active, it reads one empty range per poll.
+// Sends the deliveries of each target, one at a time and independently of targets with other URLs.
+// Every process runs this loop. While no queue is active, it reads one empty range per poll.
 //
 // A process claims a queue for one attempt. An attempt ends long before the takeover time of a
 // lease (jobs/jobs.core.ts), so a claim is never renewed.
@@ -123,7 +123,7 @@ export class Sender {
     }
   }
 
-  /** Sends until the queue is empty, has to back off or belongs to another process. */
+  /** Sends until the queue is empty, has to wait or belongs to another process. */
   async #drain(queue: QueueRef, deadRun: number | null, signal: AbortSignal): Promise<void> {
     const { clock, random } = this.#env;
     const { takeTurn } = await import("./turns.store.ts");

@@ -24,6 +24,7 @@ import {
   progressKey,
   tailKey,
 } from "./keys.store.ts";
+import { askForTurn, readPace, recordResponse } from "./pace.store.ts";
 import { findPolicy } from "./policies.store.ts";
 import type { Target } from "./policy.core.ts";
 import {
@@ -75,6 +76,7 @@ export async function takeTurn(transaction: Transaction, request: TurnRequest): 
     const after = afterAttempt(before, made.attempt, request);
     await save(transaction, request, after.delivery);
     progress = after.progress;
+    await recordResponse(transaction, made, { nowMs, retryMs: progress.dueMs });
     first = await findAt(transaction, request, progress.done + 1);
   }
   // An update of the policy activates the queue again.
@@ -82,7 +84,8 @@ export async function takeTurn(transaction: Transaction, request: TurnRequest): 
     transaction.delete(activeKey(targetId));
     return end({ type: "done" });
   }
-  const delivery = unlessExpired(first, nowMs);
+  const { acceptedMs } = await readPace(transaction, target);
+  const delivery = unlessExpired(first, nowMs, acceptedMs);
   if (delivery.status !== "Pending") {
     await save(transaction, request, delivery);
     progress = { ...progress, done: delivery.position };
@@ -90,6 +93,11 @@ export async function takeTurn(transaction: Transaction, request: TurnRequest): 
   }
   const isOn = (await readConfiguration(transaction)).notification_enable;
   if (claim === null || !isOn || progress.dueMs > nowMs) return end({ type: "done" });
+  const dueMs = await askForTurn(transaction, target, nowMs);
+  if (dueMs !== null) {
+    progress = { ...progress, dueMs };
+    return end({ type: "done" });
+  }
   const message = await findMessage(transaction, ref, delivery.id);
   assert(message !== null, "a webhook delivery has no message");
   return end({ type: "send", target, message });
