@@ -206,7 +206,7 @@ export function createApiFeatures(env: Env, deps: FeatureDeps, options: FeatureO
     createInfrastructureFeature(env, deps.infrastructure),
     createLoginsFeature(),
     createOidcFeature(env, deps),
-    createProjectsFeature(),
+    createProjectsFeature(env, deps),
     createRoutingFeature(),
     createSystemPolicyFeature(),
     createMembersFeature(),

@@ -4,3 +4,4 @@ export { Channel } from "./channel.ts";
 export { Mutex } from "./mutex.ts";
 export { type PeriodicTask, runPeriodically, sleepUnlessAborted } from "./periodic.ts";
 export { Semaphore } from "./semaphore.ts";
+export { unlessAborted } from "./unless-aborted.ts";

@@ -8,8 +8,9 @@ import type { Random, Result } from "@sampan/env";
 import { strictStorm } from "@sampan/kv/txn/strict";
 import type { Digest } from "@sampan/oci/model";
 import type { ProjectName } from "../core/project-name.ts";
-import { deleteProject, deleteRepository } from "../features/projects/project-removal.store.ts";
+import { deleteProject } from "../features/projects/project-removal.store.ts";
 import { createProject, findProject } from "../features/projects/projects.store.ts";
+import { deleteRepository } from "../features/projects/repository-deletion.store.ts";
 import { brokenInvariants, entriesOf } from "../meta/testing/invariants.ts";
 import type { MetaWorld, TestManifest } from "../meta/testing/meta-world.ts";
 import {

@@ -9,6 +9,7 @@ import {
   type Tag,
 } from "@sampan/oci/model";
 import type { BlobBody } from "../blobs/blobs.ts";
+import type { ProjectUnknown } from "../content/project-admission.ts";
 import { projectOf } from "../core/project-name.ts";
 import { describeExcess, type QuotaExcess } from "../features/quotas/quota.core.ts";
 
@@ -105,8 +106,12 @@ export function failureReply(error: DistributionError, options: FailureOptions =
  * The error for a push to an unknown project, for a caller who is allowed to learn that. The hint
  * is in the message, because podman, skopeo and docker do not show the detail.
  */
-export function projectUnknownReply(repository: RepositoryName): Reply {
+export function projectUnknownReply(repository: RepositoryName, why?: ProjectUnknown): Reply {
   const project = projectOf(repository);
+  if (why?.isBeingDeleted) {
+    const message = `cannot push to ${repository}: project ${project} is being deleted`;
+    return failureReply("name-unknown", { message, detail: { name: repository } });
+  }
   const message =
     project === null
       ? `${repository} has no project: images are named PROJECT/NAME, such as ` +

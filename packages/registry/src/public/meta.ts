@@ -102,7 +102,7 @@ export type {
   ProjectDeletion,
   ProjectDeletionFailure,
 } from "../features/projects/project-removal.store.ts";
-export { deleteProject, deleteRepository } from "../features/projects/project-removal.store.ts";
+export { deleteProject } from "../features/projects/project-removal.store.ts";
 export type {
   CveAllowlist,
   Project,
@@ -118,6 +118,7 @@ export {
   findProjectById,
   listProjects,
 } from "../features/projects/projects.store.ts";
+export { deleteRepository } from "../features/projects/repository-deletion.store.ts";
 export type { QuotaSetting, ShownQuota } from "../features/quotas/quotas.store.ts";
 export { noteRefusal, readQuota, readQuotas, setQuota } from "../features/quotas/quotas.store.ts";
 export { noteChangedUsages } from "../features/quotas/usage-changes.store.ts";

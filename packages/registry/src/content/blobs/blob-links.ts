@@ -11,7 +11,6 @@ import type { Key, Range, Reader, Store, Transaction } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
 import type { BlobLocation } from "../../blobs/blobs.ts";
 import { projectOf } from "../../core/project-name.ts";
-import { projectKey } from "../../features/projects/project-keys.store.ts";
 import type { QuotaExcess } from "../../features/quotas/quota.core.ts";
 import { quotaKey } from "../../features/quotas/quota-keys.store.ts";
 import { decodeQuota } from "../../features/quotas/quota-records.store.ts";
@@ -37,6 +36,7 @@ import { runTransaction } from "../../meta/outcome.ts";
 import type { RecordState } from "../../meta/record-state.ts";
 import { live } from "../../meta/record-state.ts";
 import { addWork, type WorkItem } from "../gc/work-queue.ts";
+import { admissionKeys, type ProjectUnknown, refusalIn } from "../project-admission.ts";
 import { decodeUpload } from "../uploads/uploads.ts";
 import type { BlobLinkRecord, BlobRecord } from "./blob-records.ts";
 import { decodeBlob, decodeBlobLink, encodeBlob, encodeBlobLink } from "./blob-records.ts";
@@ -125,7 +125,7 @@ export interface CommittedBlob {
 
 export type BlobCommitFailure =
   | { readonly code: "upload-unknown" }
-  | { readonly code: "project-unknown" }
+  | ProjectUnknown
   | ({ readonly code: "quota-exceeded" } & QuotaExcess);
 
 /**
@@ -156,9 +156,11 @@ async function runCommit(
   const { repository, digest, location } = commit;
   if (attempt.isRetry) await transaction.lock([...contested.quota, blobKey(digest)], { hot: true });
   const seen = await readCommit(transaction, commit);
-  if (!seen.project) return err({ code: "project-unknown" });
   const blob = seen.blob === null ? null : decodeBlob(seen.blob);
   const isOurs = blob?.location === location;
+  // The caller deletes the bytes after a refusal, so an earlier attempt that committed must not get one.
+  if (seen.refusal !== null && isOurs) return ok({ location, surplus: null });
+  if (seen.refusal !== null) return err(seen.refusal);
   const isReused = blob !== null && (isOurs || (await commit.isStored(blob)));
   if (!ownsUpload(commit, seen.upload)) {
     const done = isOurs || (isReused && attempt.mayBeDone && seen.link);
@@ -191,14 +193,15 @@ async function readCommit(transaction: Transaction, commit: BlobCommit) {
   const { repository, digest, uploadId } = commit;
   const project = projectOf(repository);
   const values = await getGroups(transaction, {
-    project: project === null ? [] : [projectKey(project), quotaKey(project)],
+    project: project === null ? [] : admissionKeys(project),
+    quota: project === null ? [] : [quotaKey(project)],
     upload: uploadId === null ? [] : [uploadKey(uploadId)],
     blob: [blobKey(digest), blobLinkKey(repository, digest)],
   });
   const [blob = null, link = null] = values.blob;
   const [upload = null] = values.upload;
-  const [owner = null, quota = null] = values.project;
-  return { project: owner !== null, quota, upload, blob, link: link !== null };
+  const [quota = null] = values.quota;
+  return { refusal: refusalIn(values.project), quota, upload, blob, link: link !== null };
 }
 
 /** Counts a new link against the project's limit, if it has one. Returns null if the blob fits. */
@@ -258,7 +261,7 @@ export interface BlobMount extends BlobOf {
 
 export type BlobMountFailure =
   | { readonly code: "blob-unknown" }
-  | { readonly code: "project-unknown" }
+  | ProjectUnknown
   | ({ readonly code: "quota-exceeded" } & QuotaExcess);
 
 /**
@@ -275,15 +278,13 @@ export function mountBlob(
     if (attempt.isRetry) await transaction.lock(contested.quota, { hot: true });
     const project = projectOf(repository);
     if (project === null) return err({ code: "project-unknown" });
-    const keys = [
-      projectKey(project),
-      quotaKey(project),
-      blobLinkKey(from, digest),
-      blobKey(digest),
-    ];
-    const [projectValue = null, quota = null, link = null, value = null] =
-      await transaction.getMany(keys);
-    if (projectValue === null) return err({ code: "project-unknown" });
+    const keys = [quotaKey(project), blobLinkKey(from, digest), blobKey(digest)];
+    const [quota = null, link = null, value = null, ...admission] = await transaction.getMany([
+      ...keys,
+      ...admissionKeys(project),
+    ]);
+    const refusal = refusalIn(admission);
+    if (refusal !== null) return err(refusal);
     if (link === null || value === null) return err({ code: "blob-unknown" });
     const counts = await linkCounts(transaction, link, { repository: from, digest });
     if (!counts) return err({ code: "blob-unknown" });
@@ -363,25 +364,6 @@ function condemnLink(transaction: Transaction, of: BlobOf, link: BlobLinkRecord)
 
 /** Each link takes two keys, which keeps a page well below the transaction size limit. */
 const linksPage = 1_000;
-
-/** Condemns all links in the range, one page per transaction. `nowMs` is wall-clock time. */
-export async function condemnBlobLinks(
-  store: Store,
-  range: Range,
-  nowMs: number,
-  isUrgent = false,
-): Promise<Result<null, CommitFailure>> {
-  let start = range.start;
-  for (;;) {
-    const from = { ...range, start };
-    const page = await runTransaction<Key | null, never>(store, async (transaction) =>
-      ok(await condemnLinksPage(transaction, from, nowMs, isUrgent)),
-    );
-    if (!page.ok) return page;
-    if (page.value === null) return ok(null);
-    start = page.value;
-  }
-}
 
 /** Condemns the first links of the range. Returns where the next page starts, or null at the end. */
 export async function condemnLinksPage(

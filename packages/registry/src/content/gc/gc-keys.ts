@@ -13,6 +13,8 @@
 //   7     repository digest                          (empty) queued for upgrade-optional-blobs.ts
 //   8     repository                                 the repository is deleted, but not yet empty
 //                                                    (repository-removal.ts)
+//   9     project                                    the project is being deleted, and refuses pushes
+//                                                    (project-deletions.store.ts)
 
 import type { Key, Range } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
@@ -28,6 +30,7 @@ const formerSubject = featurePrefix("gc", 5);
 const childBucket = featurePrefix("gc", 6);
 const migrationQueue = featurePrefix("gc", 7);
 const repositoryDeletion = featurePrefix("gc", 8);
+const projectDeletion = featurePrefix("gc", 9);
 
 export function awaitedBlobKey(blob: Digest, repository: RepositoryName, manifest: Digest): Key {
   return bytes(
@@ -94,6 +97,14 @@ export function repositoryDeletionKey(repository: RepositoryName): Key {
 /** The deletions of one project, or of all projects if `project` is null. */
 export function repositoryDeletionsRange(project: ProjectName | null): Range {
   return under(project === null ? repositoryDeletion : `${repositoryDeletion}${project}/`);
+}
+
+export function projectDeletionKey(project: ProjectName): Key {
+  return bytes(projectDeletion + textSegment(project));
+}
+
+export function projectDeletionsRange(): Range {
+  return under(projectDeletion);
 }
 
 /** The bucket is the last byte of the digest. */

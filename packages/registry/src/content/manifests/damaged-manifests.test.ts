@@ -3,7 +3,8 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 import type { Key } from "@sampan/kv/txn";
-import { condemnRepository, deleteProject } from "../../features/projects/project-removal.store.ts";
+import { deleteProject } from "../../features/projects/project-removal.store.ts";
+import { condemnRepository } from "../../features/projects/repository-deletion.store.ts";
 import { listDueCounts, storeCount } from "../../features/quotas/usage-count.store.ts";
 import {
   blobKey,

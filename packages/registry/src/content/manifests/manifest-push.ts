@@ -51,6 +51,7 @@ import { decodeBlob } from "../blobs/blob-records.ts";
 import { encodeLocation } from "../blobs/locations.ts";
 import { availableBlobs, awaitBlob, trackOptionalBlobs } from "../blobs/optional-blobs.ts";
 import { childBucketKey } from "../gc/gc-keys.ts";
+import { admissionKeys, type ProjectUnknown, refusalIn } from "../project-admission.ts";
 import { decodeRepository, encodeRepository } from "../repositories/repositories.ts";
 import {
   finishDeletion,
@@ -125,8 +126,8 @@ export type ManifestPushFailure =
   | { readonly code: "manifest-blob-unknown"; readonly digests: readonly Digest[] }
   /** The size in a descriptor differs from the size of the stored content. */
   | ({ readonly code: "size-mismatch" } & SizeMismatch)
-  /** The first component of the name is missing or is not an existing project. */
-  | { readonly code: "project-unknown" }
+  /** The first component of the name is missing or is not a project that takes content. */
+  | ProjectUnknown
   /** The push would exceed the project's quota. */
   | ({ readonly code: "quota-exceeded" } & QuotaExcess)
   /** The tag may not be moved to another manifest. */
@@ -238,8 +239,9 @@ async function runPush(
   const plan = await withOptionalBlobs(transaction, planned);
   const { push, outline } = plan;
   const seen = await readPush(transaction, plan);
-  const [project = null] = seen.project;
-  if (project === null) return err({ code: "project-unknown" });
+  const refusal = refusalIn(seen.project);
+  if (refusal !== null) return err(refusal);
+  const project = seen.project[0] as Uint8Array;
   const [repository = null] = seen.repository;
   const isCondemned = repository !== null && decodeRepository(repository).state.type !== "live";
   if (isCondemned && (await isBeingDeleted(transaction, push.repository))) {
@@ -312,7 +314,7 @@ type Seen = Awaited<ReturnType<typeof readPush>>;
 function readPush(transaction: Transaction, { push, project, outline }: Plan) {
   const { repository, digest } = push;
   return getGroups(transaction, {
-    project: [projectKey(project)],
+    project: admissionKeys(project),
     quota: [quotaKey(project)],
     rules: [immutableTagsKey(project), minimumsKey],
     repository: [repositoryKey(repository)],

@@ -7,7 +7,6 @@ import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
 import { byUser } from "../../core/cause.ts";
 import { projectOf } from "../../core/project-name.ts";
 import { createOutbox } from "../../events/outbox.ts";
-import { projectKey } from "../../features/projects/project-keys.store.ts";
 import { decodeProject } from "../../features/projects/projects.store.ts";
 import { recordTagChange } from "../../features/tag-history/changes.store.ts";
 import { manifestKey, outlineKey, tagKey } from "../../meta/keys.ts";
@@ -16,6 +15,7 @@ import { runTransaction } from "../../meta/outcome.ts";
 import { decodeOutline } from "../manifests/content-records.ts";
 import { decodeManifest, decodeTag } from "../manifests/manifest-records.ts";
 import { putPushTime } from "../manifests/push-times.ts";
+import { admissionKeys, refusalIn } from "../project-admission.ts";
 import { nextTagVersion, tagStateOf, tombstoneKey } from "./tag-versions.ts";
 import { putTag } from "./tags.ts";
 
@@ -45,22 +45,22 @@ export async function createTag(
     tagKey(repository, tag),
     outlineKey(digest),
     tombstoneKey(what),
-    projectKey(projectName),
+    ...admissionKeys(projectName),
   ];
   return runTransaction<null, TagCreationFailure>(store, async (transaction, attempt) => {
     if (attempt.isRetry) await transaction.lock([manifestKey(repository, digest)], { hot: true });
-    const [link = null, value = null, outline = null, tombstone = null, project = null] =
+    const [link = null, value = null, outline = null, tombstone = null, ...admission] =
       await transaction.getMany(keys);
     const isOurs = value !== null && attempt.mayBeDone && decodeTag(value).digest === digest;
     if (isOurs) return ok(null);
     if (value !== null) return err({ code: "tag-exists" });
-    if (link === null || project === null) return err({ code: "manifest-unknown" });
+    if (link === null || refusalIn(admission) !== null) return err({ code: "manifest-unknown" });
     // Conflicts with a concurrent deletion of the manifest.
     await transaction.lock([manifestKey(repository, digest)]);
     const { mediaType, bytes, pushedMs } = decodeManifest(link);
     const tagVersion = nextTagVersion(tagStateOf(null, tombstone), nowMs);
     putTag(transaction, what, { digest, mediaType, bytes, pushedMs: nowMs, tagVersion });
-    const projectId = decodeProject(project).id;
+    const projectId = decodeProject(admission[0] as Uint8Array).id;
     recordTagChange(transaction, {
       ...what,
       projectId,

@@ -7,13 +7,13 @@ import type { Reader, Store } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
 import type { BlobLocation } from "../../blobs/blobs.ts";
 import { projectOf } from "../../core/project-name.ts";
-import { projectKey } from "../../features/projects/project-keys.store.ts";
 import { quotaKey } from "../../features/quotas/quota-keys.store.ts";
 import { locationKey, readKey, uploadKey, uploadsRange } from "../../meta/keys.ts";
 import type { CommitFailure } from "../../meta/outcome.ts";
 import { runTransaction, unlessDone } from "../../meta/outcome.ts";
 import { decodeJson, encodeJson } from "../../meta/record-bytes.ts";
 import { encodeLocation } from "../blobs/locations.ts";
+import { admissionKeys, type ProjectUnknown, refusalIn } from "../project-admission.ts";
 
 const uploadVersion = 1;
 
@@ -47,12 +47,13 @@ export function decodeUpload(id: string, bytes: Uint8Array): Upload {
 export function createUpload(
   store: Store,
   upload: Upload,
-): Promise<Result<Upload, { readonly code: "project-unknown" } | CommitFailure>> {
+): Promise<Result<Upload, ProjectUnknown | CommitFailure>> {
   return runTransaction(store, async (transaction, attempt) => {
     const project = projectOf(upload.repository);
-    const keys = project === null ? [] : [projectKey(project), quotaKey(project)];
-    const [owner = null, quota = null] = await transaction.getMany(keys);
-    if (owner === null) return unlessDone(err({ code: "project-unknown" as const }), attempt);
+    const keys = project === null ? [] : [quotaKey(project), ...admissionKeys(project)];
+    const [quota = null, ...admission] = await transaction.getMany(keys);
+    const refusal = refusalIn(admission);
+    if (refusal !== null) return unlessDone(err(refusal), attempt);
     transaction.put(uploadKey(upload.id), encodeUpload(upload));
     transaction.put(
       locationKey(upload.location),

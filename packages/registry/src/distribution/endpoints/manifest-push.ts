@@ -189,7 +189,7 @@ async function push(
       });
     }
     case "project-unknown":
-      return projectUnknownReply(call.repository);
+      return projectUnknownReply(call.repository, error);
     case "quota-exceeded":
       return quotaExceededReply(error);
     case "tag-immutable":

@@ -105,7 +105,7 @@ async function begin(context: DistributionContext, call: Call): Promise<Upload |
   if (code !== "undetermined") await context.blobs.delete(file.location);
   switch (code) {
     case "project-unknown":
-      return projectUnknownReply(call.repository);
+      return projectUnknownReply(call.repository, created.error);
     case "contended":
     case "undetermined":
       return tryAgainReply("the project is being modified concurrently; try again");
@@ -464,7 +464,7 @@ async function commit(
       return unknownUpload(uploadId);
     case "project-unknown":
       await discard(context, target);
-      return projectUnknownReply(repository);
+      return projectUnknownReply(repository, committed.error);
     case "quota-exceeded":
       await discard(context, target);
       return await denyForQuota(context, call, committed.error);

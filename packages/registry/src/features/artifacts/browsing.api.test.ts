@@ -16,7 +16,7 @@ import {
   value,
 } from "../../meta/testing/meta-world.ts";
 import { type ApiArtifactSearch, type ApiPurged, sumRepositorySize } from "../../schema/index.ts";
-import { condemnRepository } from "../projects/project-removal.store.ts";
+import { condemnRepository } from "../projects/repository-deletion.store.ts";
 import { library } from "../retention/testing/retention-world.ts";
 import { checkApi, digestAt, presence, pushSigned } from "../trash/testing/restore-world.ts";
 import { findArtifacts } from "./search/search.store.ts";
@@ -200,17 +200,5 @@ checkApi(
     const { held }: ApiPurged = await must(`${deletion}&permanent=true`);
     equal(held.filter(({ holder }) => holder === "artifact").length, 2);
     deepEqual(await must("GET /trash/projects"), []);
-  },
-);
-
-checkApi(
-  "a push during the deletion of a project is kept, and the error states what is gone",
-  async ({ store, ask }) => {
-    await pushImage(store, app, testImage("early"));
-    // The deletion calls this after it has emptied the repositories.
-    store.outlive = () => pushImage(store, web, testImage("late"), ["late"]);
-    const { text } = await ask("DELETE /projects/team?recursive=true");
-    match(text, /received new content meanwhile; repositories already deleted: 1\..*recycle bin/);
-    ok(await digestAt(store, "late", web));
   },
 );

@@ -29,7 +29,7 @@ import {
   value,
   withMeta,
 } from "../../meta/testing/meta-world.ts";
-import { deleteRepository } from "../projects/project-removal.store.ts";
+import { deleteRepository } from "../projects/repository-deletion.store.ts";
 import { type Collector, createCollector } from "./collect.job.ts";
 import { itemsTogetherMax } from "./collection-items.store.ts";
 import { condemnUnneeded } from "./mark-phase.store.ts";

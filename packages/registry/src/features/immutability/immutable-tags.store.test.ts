@@ -22,8 +22,9 @@ import {
   value,
   withMeta,
 } from "../../meta/testing/meta-world.ts";
-import { deleteProject, deleteRepository } from "../projects/project-removal.store.ts";
+import { deleteProject } from "../projects/project-removal.store.ts";
 import { createProject } from "../projects/projects.store.ts";
+import { deleteRepository } from "../projects/repository-deletion.store.ts";
 import {
   createImmutableRule,
   deleteImmutableRule,

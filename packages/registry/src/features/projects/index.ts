@@ -1,10 +1,16 @@
 // Projects, their metadata and their summaries.
 
+import type { Env } from "@sampan/env";
+import type { Store } from "@sampan/kv/txn";
 import type { Feature } from "../../management/feature.ts";
 import { metadataRoutes } from "./metadatas.api.ts";
+import { createProjectDeletionLoop } from "./project-deletions.job.ts";
 import { projectSummaryRoutes } from "./project-summary.api.ts";
 import { projectRoutes } from "./projects.api.ts";
 
-export function createProjectsFeature(): Feature {
-  return { routes: [...projectRoutes, ...projectSummaryRoutes, ...metadataRoutes] };
+export function createProjectsFeature(env: Env, { store }: { readonly store: Store }): Feature {
+  return {
+    routes: [...projectRoutes, ...projectSummaryRoutes, ...metadataRoutes],
+    loops: [createProjectDeletionLoop(env, store)],
+  };
 }

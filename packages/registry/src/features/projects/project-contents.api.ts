@@ -1,4 +1,4 @@
-// What `recursive=true` adds to the deletion of a project: its repositories are deleted first.
+// The request that deletes a project and, with `recursive=true`, its repositories.
 
 import type { Snapshot } from "@sampan/kv/txn";
 import type { Digest } from "@sampan/oci/model";
@@ -14,15 +14,15 @@ import {
   projectIn,
   reachedIn,
   read,
+  reply,
 } from "../../management/route.ts";
-import type { ApiErrors } from "../../schema/index.ts";
-import { isReadOnly } from "../configuration/configuration.store.ts";
+import type { ApiPurged } from "../../schema/trash.ts";
 import { findImmutable, readImmutableTags } from "../immutability/immutable-tags.store.ts";
 import { blobsIn, permanentQuery } from "../trash/entries/permanent.api.ts";
-import { checkedBlobsMax } from "../trash/entries/purge.store.ts";
-import { readTrashPeriod } from "../trash/period/period.store.ts";
-import { condemnRepository } from "./project-removal.store.ts";
-import { findProject } from "./projects.store.ts";
+import { checkedBlobsMax, purgeEntries } from "../trash/entries/purge.store.ts";
+import { hasRepositories } from "./project.api.ts";
+import { findProjectDeletion } from "./project-deletions.store.ts";
+import { deleteProject } from "./project-removal.store.ts";
 
 export const recursiveQuery = {
   type: "object",
@@ -37,6 +37,7 @@ export type DeletionRequest = ApiRequest<unknown, XStatic<typeof deletionQuery>>
 /** Returns why the caller cannot delete all repositories of the project, or null. */
 export async function findObstacle(reader: Snapshot, request: ApiRequest) {
   const project = reachedIn(request);
+  if ((await findProjectDeletion(reader, project.name))?.isChecked) return null;
   const { all } = await allowedRepositories(reader, request.identity, project, "repository:delete");
   for await (const repository of filteredNames(reader, project)) {
     if (!all)
@@ -58,77 +59,65 @@ export async function findObstacle(reader: Snapshot, request: ApiRequest) {
   return null;
 }
 
-/** Every pull may add a repository to a proxy cache. In another project, a new push is kept. */
-const cachePassesMax = 5;
-
-interface Progress {
-  repositories: number;
-  /** What the report of a permanent deletion checks. */
-  readonly blobs: Set<Digest>;
-}
-
-/** Deletes the repositories, then calls `deleteEmpty`. A failure states what is already gone. */
-export async function deleteWithContents(
-  context: Context,
-  request: DeletionRequest,
-  deleteEmpty: (blobs: Iterable<Digest>) => Promise<ApiReply>,
-): Promise<ApiReply> {
-  const project = projectIn(request);
-  const done: Progress = { repositories: 0, blobs: new Set() };
-  for (let pass = 1; ; pass += 1) {
-    const failure = await read(context, (reader) =>
-      deleteRepositories(context, reader, request, done),
-    );
-    const answer = failure ?? (await deleteEmpty(done.blobs));
-    if (answer.status === 200) return answer;
-    const isRefilled = failure === null && answer.status === 412;
-    if (isRefilled && project.registryId !== undefined && pass < cachePassesMax) continue;
-    const { periodMs } = await read(context, (reader) => readTrashPeriod(reader, project));
-    const undo =
-      periodMs > 0 && !request.query.permanent
-        ? ", or restore them from the project's recycle bin"
-        : "";
-    const gone = `; repositories already deleted: ${done.repositories}. Repeat the deletion${undo}`;
-    const outcome =
-      done.repositories > 0 ? gone : answer.status < 500 ? ", so nothing was deleted" : "";
-    const errors = (answer.body as ApiErrors).errors.map(({ code, message }) => ({
-      code,
-      message:
-        (isRefilled ? `project ${project.name} received new content meanwhile` : message) + outcome,
-    }));
-    return { ...answer, body: { errors } };
-  }
-}
-
-/** Deletes the repositories in the snapshot, after checking all of them. Returns the failure, or null. */
-async function deleteRepositories(
-  context: Context,
-  reader: Snapshot,
-  request: DeletionRequest,
-  done: Progress,
-): Promise<ApiReply | null> {
+export async function removeProject(context: Context, request: DeletionRequest): Promise<ApiReply> {
   const { env, store } = context;
-  const { id, name } = projectIn(request);
-  const isPermanent = request.query.permanent === true;
-  const obstacle = await findObstacle(reader, request);
-  if (obstacle !== null) return failed(obstacle.code, obstacle.message);
-  for await (const repository of filteredNames(reader, reachedIn(request))) {
-    if (await isReadOnly(store)) return failed("denied", "the registry is in read-only mode");
-    // Another request may have deleted the project, and a new one may have its name.
-    if ((await read(context, (now) => findProject(now, name)))?.id !== id)
-      return failed("not-found", `project ${name} not found`);
-    if (isPermanent && done.blobs.size <= checkedBlobsMax) {
-      for (const blob of await blobsIn(reader, repository)) done.blobs.add(blob);
-    }
-    const by = { actor: actorOf(request.identity), nowMs: env.clock.now() };
-    const deleted = await condemnRepository(store, { repository, isPermanent, ...by });
-    if (deleted.ok) done.repositories += 1;
-    else if (deleted.error.code === "tag-immutable")
-      return failed(
-        "precondition",
-        `the tag ${repository}:${deleted.error.tag} has become immutable`,
-      );
-    else if (deleted.error.code !== "repository-unknown") return commitFailed(deleted.error);
+  const project = projectIn(request);
+  const { id, name } = project;
+  const { recursive = false, permanent: isPermanent = false } = request.query;
+  const refused = recursive ? await refusal(context, request) : null;
+  if (refused !== null) return refused;
+  const { all } = await read(context, (reader) =>
+    allowedRepositories(reader, request.identity, project, "repository:delete"),
+  );
+  const isRecursive = recursive && all;
+  const actor = actorOf(request.identity);
+  const blobs =
+    isPermanent && isRecursive ? await read(context, (reader) => blobsOf(reader, request)) : [];
+  let report: ApiPurged | null = null;
+  const purge = async () => {
+    const by = { project: name, actor, nowMs: env.clock.now(), blobs };
+    const purged = await purgeEntries(store, { projectId: id }, by);
+    if (purged.ok) report ??= purged.value;
+    return purged;
+  };
+  const deletion = { name, id, actor, isRecursive, isPermanent };
+  const removed = await deleteProject(env, store, {
+    ...deletion,
+    ...(isPermanent && { onEmptied: purge }),
+  });
+  // Another registry has finished the deletion, and the report is still due.
+  if (removed.ok && isPermanent && report === null) await purge();
+  if (removed.ok) return reply(200, report);
+  const { error } = removed;
+  if (error.code === "project-unknown") return failed("not-found", `project ${name} not found`);
+  if (error.code === "project-not-empty") {
+    const late = recursive ? await refusal(context, request) : null;
+    return late ?? failed("precondition", hasRepositories(project));
   }
-  return null;
+  const isPending = (await read(context, (reader) => findProjectDeletion(reader, name))) !== null;
+  if (error.code === "read-only") {
+    const rest = isPending ? "; the deletion continues when that ends" : "";
+    return failed(
+      "denied",
+      `cannot delete project ${name}: the registry is in read-only mode${rest}`,
+    );
+  }
+  if (!isPending) return commitFailed(error);
+  const message = `project ${name} is not deleted yet; it refuses pushes, and the registry finishes the deletion`;
+  return failed("unavailable", message, { "Retry-After": "1" });
+}
+
+async function refusal(context: Context, request: ApiRequest): Promise<ApiReply | null> {
+  const obstacle = await read(context, (reader) => findObstacle(reader, request));
+  return obstacle && failed(obstacle.code, `${obstacle.message}, so nothing was deleted`);
+}
+
+/** Returns what the report of a permanent deletion checks. */
+async function blobsOf(reader: Snapshot, request: ApiRequest): Promise<Set<Digest>> {
+  const blobs = new Set<Digest>();
+  for await (const repository of filteredNames(reader, reachedIn(request))) {
+    if (blobs.size > checkedBlobsMax) break;
+    for (const blob of await blobsIn(reader, repository)) blobs.add(blob);
+  }
+  return blobs;
 }

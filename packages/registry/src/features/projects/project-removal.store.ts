@@ -1,32 +1,30 @@
-// Deletes repositories and projects.
+// Deletes a project, in this order:
 //
-// A push that saw a repository live may commit up to `transactionGoneMs` later, and none of its
-// writes conflicts with the deletion (so that pushes into one repository do not conflict with each
-// other). A repository is therefore condemned, then emptied, and its record is removed only when no
-// such push can be running. A later push revives the repository. If a push that was in progress
-// committed a manifest, the final check finds it and revives the repository too. Blob links are
-// condemned for the same reason (content/blobs/blob-links.ts); garbage collection removes them.
+//   1. It stores a record that makes the project refuse pushes (project-deletions.store.ts).
+//   2. It checks what can refuse the deletion. A refusal removes the record, and nothing was deleted.
+//   3. It condemns and empties the repositories, and waits for the pushes that were in flight.
+//   4. It removes the settings and the project. The last transaction also removes the record.
+//
+// Each step can be repeated, so any number of processes may work on one deletion, and resume it.
 
+import { isDeepStrictEqual } from "node:util";
 import type { Env, Result } from "@sampan/env";
 import { err, ok } from "@sampan/env";
-import type { Store, Timestamp, Transaction } from "@sampan/kv/txn";
+import { unlessAborted } from "@sampan/env/async";
+import type { Key, Range, Store, Timestamp, Transaction } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
-import { condemnBlobLinks } from "../../content/blobs/blob-links.ts";
+import { condemnLinksPage } from "../../content/blobs/blob-links.ts";
 import { deferredProjectCleanups, projectCleanups } from "../../content/cleanup.ts";
+import { projectDeletionKey } from "../../content/gc/gc-keys.ts";
 import {
   decodeRepository,
   encodeRepository,
-  findRepository,
+  listRepositoryNames,
+  type RepositoryCursor,
 } from "../../content/repositories/repositories.ts";
-import {
-  advanceDeletion,
-  finishDeletion,
-  listDeletions,
-  queueDeletion,
-  type RepositoryDeletion,
-} from "../../content/repositories/repository-removal.ts";
+import { advanceDeletion, listDeletions } from "../../content/repositories/repository-removal.ts";
 import { removeProjectTombstones } from "../../content/tags/tag-versions.ts";
-import { type ProjectName, projectOf } from "../../core/project-name.ts";
+import type { ProjectName } from "../../core/project-name.ts";
 import { endProjectLog } from "../../events/event-index.ts";
 import { readHead } from "../../events/log.ts";
 import { createOutbox } from "../../events/outbox.ts";
@@ -35,176 +33,234 @@ import {
   manifestsRange,
   readKey,
   repositoriesRange,
-  repositoryDescriptionKey,
   repositoryKey,
 } from "../../meta/keys.ts";
-import type { Attempt, CommitFailure } from "../../meta/outcome.ts";
+import type { CommitFailure } from "../../meta/outcome.ts";
 import { runTransaction } from "../../meta/outcome.ts";
 import { live } from "../../meta/record-state.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
-import { isReadOnly } from "../configuration/configuration.store.ts";
-import {
-  findImmutable,
-  readImmutableTags,
-  type TagImmutable,
-} from "../immutability/immutable-tags.store.ts";
-import { importedRepositoryKey } from "../imported-content/import-keys.store.ts";
+import { isReadOnly, readConfiguration } from "../configuration/configuration.store.ts";
+import { findImmutable, readImmutableTags } from "../immutability/immutable-tags.store.ts";
 import { type Label, removeProjectLabels } from "../labels/labels.store.ts";
 import { removeProjectMembers } from "../members/members.store.ts";
 import { unlinkUpstream } from "../proxy-cache/upstream-links.store.ts";
-import { repositoryPullsKey } from "../pulls/pull-keys.store.ts";
 import { deletePage } from "../replication/records.store.ts";
 import { removeProjectRobots } from "../robots/robots.store.ts";
 import { mirrorKey, reserveName } from "../routing/names.store.ts";
-import { keepDescription } from "../trash/entries/capture.store.ts";
-import { auditPurge } from "../trash/entries/purge.store.ts";
+import { auditPurge, purgeEntries } from "../trash/entries/purge.store.ts";
 import { readTrashPeriod } from "../trash/period/period.store.ts";
 import { keepProject, keepSetting } from "../trash/projects/deleted.store.ts";
-import { settingsRange, undoneDeletionsRange } from "../trash/restore/keys.store.ts";
+import { keepRobot } from "../trash/projects/robots.store.ts";
+import {
+  keptRobotsRange,
+  settingsRange,
+  undoneDeletionsRange,
+} from "../trash/restore/keys.store.ts";
+import {
+  findProjectDeletion,
+  type PendingProjectDeletion,
+  putProjectDeletion,
+  runDeletionStep,
+  type StepBody,
+  type StepFailure,
+} from "./project-deletions.store.ts";
 import { projectIdKey, projectKey, publicProjectKey } from "./project-keys.store.ts";
-import { findProject } from "./projects.store.ts";
-
-export type RepositoryDeletionFailure = { readonly code: "repository-unknown" } | TagImmutable;
-
-/** Like `condemnRepository`, but also removes the manifests, tags and blob links before it resolves. */
-export async function deleteRepository(
-  store: Store,
-  what: RepositoryDeletion,
-): Promise<Result<null, RepositoryDeletionFailure | CommitFailure>> {
-  const condemned = await condemnRepository(store, what);
-  return condemned.ok ? finishDeletion(store, what.repository) : condemned;
-}
-
-/**
- * Removes the repository from the lists and queues the deletion of its content
- * (repository-removal.ts). Fails if it has an immutable tag at the start; an immutable tag
- * that is pushed concurrently is deleted with the rest.
- */
-export async function condemnRepository(
-  store: Store,
-  what: RepositoryDeletion,
-): Promise<Result<null, RepositoryDeletionFailure | CommitFailure>> {
-  const immutableTag = await findImmutableTag(store, what.repository);
-  return immutableTag === null ? condemn(store, what) : err(immutableTag);
-}
-
-/** Skips a condemned repository, which an earlier call has already checked. */
-async function findImmutableTag(
-  store: Store,
-  repository: RepositoryName,
-): Promise<TagImmutable | null> {
-  return withSnapshot(store, async (snapshot) => {
-    if ((await findRepository(snapshot, repository)) === null) return null;
-    const immutable = await readImmutableTags(snapshot, repository);
-    return await findImmutable(snapshot, { repository, digest: null }, immutable);
-  });
-}
-
-function condemn(
-  store: Store,
-  what: RepositoryDeletion,
-): Promise<Result<null, { readonly code: "repository-unknown" } | CommitFailure>> {
-  const { repository, actor, nowMs } = what;
-  return runTransaction(store, async (transaction) => {
-    const value = await transaction.get(repositoryKey(repository));
-    if (value === null) return err({ code: "repository-unknown" as const });
-    const record = decodeRepository(value);
-    queueDeletion(transaction, what);
-    if (record.state.type === "condemned") {
-      // The deletion starts over. The lock conflicts with a push that revives the repository.
-      await transaction.lock([repositoryKey(repository)]);
-      return ok(null);
-    }
-    const state = { type: "condemned", atTs: transaction.startTs } as const;
-    transaction.put(repositoryKey(repository), encodeRepository({ ...record, state }));
-    if (what.isPermanent)
-      auditPurge(transaction, what, { resource: "repository", name: repository });
-    else await keepDescription(transaction, repository);
-    const owner = await findProject(transaction, projectOf(repository) as ProjectName);
-    if (owner?.registryId === undefined) reserveName(transaction, repository);
-    transaction.delete(repositoryDescriptionKey(repository));
-    transaction.delete(repositoryPullsKey(repository));
-    transaction.delete(importedRepositoryKey(repository));
-    const outbox = createOutbox(transaction, { actor, occurredMs: nowMs });
-    outbox.add({ type: "repository.deleted", repository });
-    return ok(null);
-  });
-}
+import { findProject, type Project } from "./projects.store.ts";
+import { condemnLive } from "./repository-deletion.store.ts";
 
 export interface ProjectDeletion {
   readonly name: ProjectName;
-  /**
-   * The expected project ID. The deletion may wait, and a new project may take the name meanwhile.
-   */
+  /** The expected project ID, because a new project may have taken the name. */
   readonly id?: number;
-  /** Runs when the project has no content left, before its record is removed. */
+  /** Runs when the project has no content left, unless another process has finished the deletion. */
   readonly onEmptied?: () => Promise<Result<unknown, CommitFailure>>;
   /** The project cannot be restored. */
   readonly isPermanent?: boolean;
+  /** Also deletes the repositories, unless one has an immutable tag. */
+  readonly isRecursive?: boolean;
   readonly actor: string;
 }
 
 export type ProjectDeletionFailure =
   | { readonly code: "project-unknown" }
-  /** Read-only mode was turned on while its deleted repositories were being emptied. */
+  /** A deletion that has begun continues when read-only mode ends. */
   | { readonly code: "read-only" }
-  /** It has repositories. */
+  /** It has repositories or, for a recursive deletion, an immutable tag. Nothing was deleted. */
   | { readonly code: "project-not-empty" };
 
-/**
- * Fails if the project has repositories. If it has condemned ones, empties them and waits for the
- * transactions in flight to end, so that no push into them can still commit. A retry after a failure
- * starts over.
- */
+/** Once the deletion has begun, the registries finish it even if this call fails. */
 export async function deleteProject(
   env: Env,
   store: Store,
   what: ProjectDeletion,
 ): Promise<Result<null, ProjectDeletionFailure | CommitFailure>> {
-  const condemned = await runTransaction(store, (transaction) =>
-    readCondemned(transaction, what.name),
-  );
-  if (!condemned.ok) return condemned;
-  const emptied = await emptyRepositories(store, what.name);
-  if (!emptied.ok) return emptied;
-  if (condemned.value.size > 0) await store.outlive();
-  for (;;) {
-    const swept = await runTransaction(store, (transaction) =>
-      sweepCondemned(transaction, what.name, condemned.value),
-    );
-    if (!swept.ok) return swept;
-    if (!swept.value.more) break;
+  const begun = await beginProjectDeletion(store, what, env.clock.now());
+  if (!begun.ok) return begun;
+  const finished = await finishProjectDeletion({ env, store, ...what });
+  if (finished.ok) return finished;
+  if (finished.error.code !== "ended") return err(finished.error);
+  const project = await withSnapshot(store, (reader) => findProject(reader, what.name));
+  return project?.id === begun.value ? err({ code: "project-not-empty" }) : ok(null);
+}
+
+/** Closes the project to pushes, or joins a deletion that has. Returns the project's ID. */
+export function beginProjectDeletion(
+  store: Store,
+  { name, id, actor, isPermanent = false, isRecursive = false }: ProjectDeletion,
+  nowMs: number,
+): Promise<Result<number, ProjectDeletionFailure | CommitFailure>> {
+  return runTransaction<number, ProjectDeletionFailure>(store, async (transaction) => {
+    const project = await findProject(transaction, name);
+    if (project === null || (id ?? project.id) !== project.id)
+      return err({ code: "project-unknown" });
+    if ((await readConfiguration(transaction)).read_only) return err({ code: "read-only" });
+    const stored = await findProjectDeletion(transaction, name);
+    const earlier = stored?.id === project.id ? stored : null;
+    const pending = {
+      ...(earlier ?? { id: project.id, actor, nowMs }),
+      isPermanent: isPermanent || earlier?.isPermanent === true,
+      isRecursive: isRecursive || earlier?.isRecursive === true,
+    };
+    if (!pending.isRecursive && (await readCondemned(transaction, name)) === null)
+      return err({ code: "project-not-empty" });
+    // Conflicts with a push that creates a repository.
+    await transaction.lock([projectKey(name)]);
+    putProjectDeletion(transaction, name, pending);
+    return ok(project.id);
+  });
+}
+
+interface Run extends Pick<ProjectDeletion, "name" | "onEmptied"> {
+  readonly env: Env;
+  readonly store: Store;
+  readonly signal?: AbortSignal;
+}
+
+/** `refilled` means that a push has reached the project: one that was in flight, or through an older release. */
+type Stage = Result<"done" | "refilled", StepFailure>;
+
+/** A further pass is left to the next call. */
+const passesMax = 5;
+
+/** Does what is left of the project's pending deletion. */
+export async function finishProjectDeletion(run: Run): Promise<Result<null, StepFailure>> {
+  for (let passes = 0; passes < passesMax; passes += 1) {
+    let stage: Stage = ok("done");
+    for (const next of [condemnRepositories, removeRepositories, removeLeftovers, removeRecords]) {
+      if (stage.ok && stage.value === "done") stage = await next(run);
+    }
+    if (!stage.ok) return stage;
+    if (stage.value === "done") return ok(null);
   }
-  // A later project of this name must not inherit blobs that were uploaded but never referenced.
-  const unlinked = await condemnBlobLinks(
-    store,
-    blobLinksRange({ project: what.name }),
-    env.clock.now(),
-    what.isPermanent,
-  );
-  if (!unlinked.ok) return unlinked;
-  const prepared = await what.onEmptied?.();
-  if (prepared?.ok === false) return prepared;
-  const deletion = { ...what, nowMs: env.clock.now() };
-  for (;;) {
-    const removed = await runTransaction(store, (transaction, attempt) =>
-      removeProject(transaction, deletion, attempt),
-    );
-    if (!removed.ok) return removed;
-    if (removed.value === "done") return ok(null);
+  return err({ code: "contended" });
+}
+
+function step<Value>(run: Run, body: StepBody<Value>): Promise<Result<Value, StepFailure>> {
+  run.signal?.throwIfAborted();
+  return runDeletionStep(run.store, run.name, body);
+}
+
+function outlive({ store, signal }: Run): Promise<void> {
+  return signal === undefined ? store.outlive() : unlessAborted(store.outlive(), signal);
+}
+
+/** Repositories per transaction. Each may have a description to copy. */
+const condemnedPage = 16;
+
+async function* liveRepositories({ store, name }: Run): AsyncGenerator<readonly RepositoryName[]> {
+  for (let after: string | null = null; ; ) {
+    const cursor: RepositoryCursor = { project: name, after, limit: condemnedPage };
+    const { names, more } = await withSnapshot(store, (at) => listRepositoryNames(at, cursor));
+    if (names.length > 0) yield names;
+    if (!more) return;
+    after = names.at(-1) ?? null;
   }
 }
 
-async function emptyRepositories(
-  store: Store,
-  project: ProjectName,
-): Promise<Result<null, ProjectDeletionFailure | CommitFailure>> {
+async function condemnRepositories(run: Run): Promise<Stage> {
+  let isChecked = false;
+  for await (const names of liveRepositories(run)) {
+    if (!isChecked) {
+      const checked = await checkRepositories(run);
+      if (!checked.ok) return checked;
+      isChecked = true;
+    }
+    const condemned = await step(run, async (transaction, pending) => {
+      // This is a later deletion than the one that was checked.
+      if (pending.isChecked !== true) return false;
+      const { actor, nowMs, isPermanent } = pending;
+      const values = await transaction.getMany(names.map(repositoryKey));
+      for (const [index, repository] of names.entries()) {
+        const record = values[index] && decodeRepository(values[index]);
+        if (record?.state.type !== "live") continue;
+        await condemnLive(transaction, { repository, actor, nowMs, isPermanent }, record);
+      }
+      return true;
+    });
+    if (!condemned.ok) return condemned;
+    if (!condemned.value) return ok("refilled");
+  }
+  return ok("done");
+}
+
+/** Decides whether the repositories may be deleted, and cancels the deletion if not. */
+async function checkRepositories(run: Run): Promise<Result<null, StepFailure>> {
+  const seen = await step(run, async (_, pending) => pending);
+  if (!seen.ok) return seen;
+  if (seen.value.isChecked) return ok(null);
+  const isAllowed = seen.value.isRecursive && !(await hasImmutableTag(run));
+  const decided = await step(run, async (transaction, pending) => {
+    if (!isDeepStrictEqual(pending, seen.value)) return true;
+    if (isAllowed) putProjectDeletion(transaction, run.name, { ...pending, isChecked: true });
+    else transaction.delete(projectDeletionKey(run.name));
+    return isAllowed;
+  });
+  if (!decided.ok) return decided;
+  return decided.value ? ok(null) : err({ code: "ended" });
+}
+
+async function hasImmutableTag(run: Run): Promise<boolean> {
+  let hasWaited = false;
+  for await (const names of liveRepositories(run)) {
+    for (const repository of names) {
+      const immutable = await withSnapshot(run.store, (at) => readImmutableTags(at, repository));
+      if (immutable.isEmpty) continue;
+      // A push that began before the project was closed may still add an immutable tag.
+      if (!hasWaited) await outlive(run);
+      hasWaited = true;
+      const of = { repository, digest: null };
+      if (await withSnapshot(run.store, (at) => findImmutable(at, of, immutable))) return true;
+    }
+  }
+  return false;
+}
+
+/** Empties the condemned repositories, and removes them once no push into them can still commit. */
+async function removeRepositories(run: Run): Promise<Stage> {
+  const { store, name } = run;
+  const read = await step(run, (transaction) => readCondemned(transaction, name));
+  if (!read.ok) return read;
+  const condemned = read.value;
+  if (condemned === null) return ok("refilled");
   for (;;) {
-    const [repository] = await listDeletions(store, project, 1);
-    if (repository === undefined) return ok(null);
+    const [repository] = await listDeletions(store, name, 1);
+    if (repository === undefined) break;
+    run.signal?.throwIfAborted();
     if (await isReadOnly(store)) return err({ code: "read-only" });
-    const step = await advanceDeletion(store, repository);
-    if (!step.ok) return step;
+    const advanced = await advanceDeletion(store, repository);
+    if (!advanced.ok) return advanced;
+  }
+  if (condemned.size > 0) await outlive(run);
+  return repeat(run, (transaction) => sweepCondemned(transaction, name, condemned));
+}
+
+type Progress = "more" | "done" | "refilled";
+
+async function repeat(run: Run, body: StepBody<Progress>): Promise<Stage> {
+  for (;;) {
+    const progress = await step(run, body);
+    if (!progress.ok) return progress;
+    if (progress.value !== "more") return ok(progress.value);
   }
 }
 
@@ -213,21 +269,22 @@ type Condemned = ReadonlyMap<string, Timestamp>;
 
 const repositoriesPage = 1_000;
 
+/** Returns null if the project has a live repository. */
 async function readCondemned(
   transaction: Transaction,
   project: ProjectName,
-): Promise<Result<Condemned, ProjectDeletionFailure>> {
+): Promise<Condemned | null> {
   const condemned = new Map<string, Timestamp>();
   for (let after: string | null = null; ; ) {
     const range = repositoriesRange(project, after);
     const entries = await transaction.scan(range, { limit: repositoriesPage });
     for (const { key, value } of entries) {
       const { state } = decodeRepository(value);
-      if (state.type === "live") return err({ code: "project-not-empty" });
+      if (state.type === "live") return null;
       after = readKey(key).text();
       condemned.set(after, state.atTs);
     }
-    if (entries.length < repositoriesPage) return ok(condemned);
+    if (entries.length < repositoriesPage) return condemned;
   }
 }
 
@@ -242,7 +299,7 @@ async function sweepCondemned(
   transaction: Transaction,
   project: ProjectName,
   condemned: Condemned,
-): Promise<Result<{ readonly more: boolean }, ProjectDeletionFailure>> {
+): Promise<Progress> {
   const range = repositoriesRange(project, null);
   const entries = await transaction.scan(range, { limit: sweptPage });
   for (const { key, value } of entries) {
@@ -251,7 +308,7 @@ async function sweepCondemned(
     const waited =
       record.state.type === "condemned" && condemned.get(repository) === record.state.atTs;
     // The repository was revived, created or condemned again during the wait.
-    if (!waited) return err({ code: "project-not-empty" });
+    if (!waited) return "refilled";
     const manifests = manifestsRange(repository, null);
     const reached = (await transaction.scan(manifests, { limit: 1, keysOnly: true })).length > 0;
     if (reached) {
@@ -260,34 +317,63 @@ async function sweepCondemned(
       transaction.delete(repositoryKey(repository));
     }
   }
-  return ok({ more: entries.length > 0 });
+  return entries.length > 0 ? "more" : "done";
+}
+
+/** Removes the blobs that no manifest references and, for a permanent deletion, the recycle bin. */
+async function removeLeftovers(run: Run): Promise<Stage> {
+  const { env, store, name } = run;
+  // A later project of this name must not inherit blobs that were uploaded but never referenced.
+  const links = blobLinksRange({ project: name });
+  for (let start: Key | null = links.start; start !== null; ) {
+    const range: Range = { ...links, start };
+    const page = await step(run, (transaction, { isPermanent }) =>
+      condemnLinksPage(transaction, range, env.clock.now(), isPermanent),
+    );
+    if (!page.ok) return page;
+    start = page.value;
+  }
+  const prepared = await run.onEmptied?.();
+  if (prepared?.ok === false) return prepared;
+  const pending = await step(run, async (_, pending) => pending);
+  if (!pending.ok) return pending;
+  const { id: projectId, actor, isPermanent } = pending.value;
+  if (!isPermanent) return ok("done");
+  const purge = { project: name, actor, nowMs: env.clock.now() };
+  const purged = await purgeEntries(store, { projectId }, purge);
+  return purged.ok ? ok("done") : purged;
+}
+
+function removeRecords(run: Run): Promise<Stage> {
+  return repeat(run, (transaction, pending, project) =>
+    removeProject(transaction, { ...pending, nowMs: run.env.clock.now() }, project),
+  );
 }
 
 async function removeProject(
   transaction: Transaction,
-  what: ProjectDeletion & { readonly nowMs: number },
-  attempt: Attempt,
-): Promise<Result<"done" | "more", ProjectDeletionFailure>> {
-  const { name, actor, nowMs } = what;
-  const project = await findProject(transaction, name);
-  if (project === null || (what.id ?? project.id) !== project.id) {
-    return attempt.mayBeDone ? ok("done") : err({ code: "project-unknown" });
-  }
+  what: PendingProjectDeletion,
+  project: Project,
+): Promise<Progress> {
+  const { actor, nowMs } = what;
+  const { name } = project;
   const range = repositoriesRange(name, null);
   const repositories = await transaction.scan(range, { limit: 1, keysOnly: true });
-  if (repositories.length > 0) return err({ code: "project-not-empty" });
+  if (repositories.length > 0) return "refilled";
   const isKept = !what.isPermanent && (await readTrashPeriod(transaction, project)).periodMs > 0;
   const keepLabel = (value: Label) => {
     if (isKept) keepSetting(transaction, project.id, { part: "label", value });
   };
-  if (!isKept && (await deletePage(transaction, settingsRange(project.id)))) return ok("more");
-  if (await deletePage(transaction, undoneDeletionsRange(project.id))) return ok("more");
-  if (await removeProjectLabels(transaction, project.id, keepLabel)) return ok("more");
-  if (await removeProjectRobots(transaction, project.id)) return ok("more");
-  if (await removeProjectTombstones(transaction, name)) return ok("more");
+  if (!isKept && (await deletePage(transaction, settingsRange(project.id)))) return "more";
+  if (!isKept && (await deletePage(transaction, keptRobotsRange(project.id)))) return "more";
+  if (await deletePage(transaction, undoneDeletionsRange(project.id))) return "more";
+  if (await removeProjectLabels(transaction, project.id, keepLabel)) return "more";
+  if (await removeProjectRobots(transaction, project.id, isKept ? keepRobot : null)) return "more";
+  if (await removeProjectTombstones(transaction, name)) return "more";
   if (isKept) await keepProject(transaction, project, what);
   else for (const cleanup of deferredProjectCleanups) await cleanup(transaction, project);
   transaction.delete(projectKey(name));
+  transaction.delete(projectDeletionKey(name));
   transaction.delete(projectIdKey(project.id));
   if (project.public) transaction.delete(publicProjectKey(name));
   if (project.registryId !== undefined) unlinkUpstream(transaction, project.registryId, name);
@@ -299,5 +385,5 @@ async function removeProject(
   endProjectLog(transaction, name, (await readHead(transaction)).seq);
   const outbox = createOutbox(transaction, { actor, occurredMs: nowMs });
   outbox.add({ type: "project.deleted", project: name });
-  return ok("done");
+  return "done";
 }

@@ -1,7 +1,6 @@
 // Projects: /api/v2.0/projects.
 
 import type { Reader, Snapshot } from "@sampan/kv/txn";
-import type { Digest } from "@sampan/oci/model";
 import type { XStatic } from "typebox/schema";
 import { actorOf, type Identity } from "../../auth/auth.ts";
 import { administersProjects, isAdmin, subjectsIn } from "../../auth/permissions.ts";
@@ -39,12 +38,10 @@ import { findShadowedHost } from "../routing/sources.store.ts";
 import { createProjectWithDefaults } from "../system-policy/defaults.ts";
 import { apiMinimums } from "../system-policy/policies.api.ts";
 import { denyWeakening } from "../system-policy/weakening.api.ts";
-import { purgeEntries } from "../trash/entries/purge.store.ts";
 import { denyShorterPeriod } from "../trash/period/period.api.ts";
 import { readTrashPeriod } from "../trash/period/period.store.ts";
-import { apiProjects, hasRepositories } from "./project.api.ts";
-import { type DeletionRequest, deleteWithContents, deletionQuery } from "./project-contents.api.ts";
-import { deleteProject } from "./project-removal.store.ts";
+import { apiProjects } from "./project.api.ts";
+import { deletionQuery, removeProject } from "./project-contents.api.ts";
 import { readSettings } from "./project-settings.api.ts";
 import type { Project } from "./projects.store.ts";
 import { changeProject, findProject, pageProjects } from "./projects.store.ts";
@@ -119,7 +116,7 @@ export const projectRoutes: readonly Route[] = [
     path: one,
     access: { project: "project:delete" },
     schema: { params: projectParams, query: deletionQuery, reply: purgedSchema },
-    handle: remove,
+    handle: removeProject,
   },
 ];
 
@@ -349,43 +346,4 @@ async function update(
 /** The project was deleted after the request was authorized. */
 function projectGone(name: string): ApiReply {
   return failed("not-found", `project ${name} not found`);
-}
-
-function remove(context: Context, request: DeletionRequest): Promise<ApiReply> {
-  const finish = (blobs: Iterable<Digest>) => removeEmpty(context, request, blobs);
-  return request.query.recursive ? deleteWithContents(context, request, finish) : finish([]);
-}
-
-async function removeEmpty(
-  context: Context,
-  request: DeletionRequest,
-  blobs: Iterable<Digest>,
-): Promise<ApiReply> {
-  const { id, name } = projectIn(request);
-  const actor = actorOf(request.identity);
-  let report: object | null = null;
-  const onEmptied = async () => {
-    const purge = { project: name, actor, nowMs: context.env.clock.now(), blobs };
-    const purged = await purgeEntries(context.store, { projectId: id }, purge);
-    if (purged.ok) report = purged.value;
-    return purged;
-  };
-  const deletion = {
-    name,
-    id,
-    actor,
-    ...(request.query.permanent && { isPermanent: true, onEmptied }),
-  };
-  const removed = await deleteProject(context.env, context.store, deletion);
-  if (removed.ok) return reply(200, report);
-  switch (removed.error.code) {
-    case "project-unknown":
-      return projectGone(name);
-    case "project-not-empty":
-      return failed("precondition", hasRepositories({ name }));
-    case "read-only":
-      return failed("denied", `cannot delete project ${name}: the registry is in read-only mode`);
-    default:
-      return commitFailed(removed.error);
-  }
 }

@@ -25,7 +25,7 @@ import {
 } from "../../meta/testing/meta-world.ts";
 import { formatVersion, install, isInstalled } from "../system/installation.store.ts";
 import { findUser, setPasswordHash } from "../users/users.store.ts";
-import { deleteProject, deleteRepository } from "./project-removal.store.ts";
+import { deleteProject } from "./project-removal.store.ts";
 import {
   changeProject,
   createProject,
@@ -33,6 +33,7 @@ import {
   findProjectById,
   listProjects,
 } from "./projects.store.ts";
+import { deleteRepository } from "./repository-deletion.store.ts";
 
 function check(sentence: string, body: (meta: MetaWorld) => Promise<void>): void {
   test(sentence, () =>

@@ -45,7 +45,8 @@ import { changeConfiguration } from "../configuration/configuration.store.ts";
 import { createCollector } from "../gc/collect.job.ts";
 import { setQuota } from "../quotas/quotas.store.ts";
 import { createVerdicts } from "../signing/index.ts";
-import { condemnRepository, deleteProject } from "./project-removal.store.ts";
+import { deleteProject } from "./project-removal.store.ts";
+import { condemnRepository } from "./repository-deletion.store.ts";
 import { createDeletionLoop, startRepositoryDeletion } from "./repository-deletions.job.ts";
 
 const deletion = { repository: app, ...by };

@@ -13,7 +13,7 @@ import {
 } from "../../content/repositories/repository-removal.ts";
 import { type CommitFailure, isStoreFailure } from "../../meta/outcome.ts";
 import { isReadOnly } from "../configuration/configuration.store.ts";
-import { condemnRepository, type RepositoryDeletionFailure } from "./project-removal.store.ts";
+import { condemnRepository, type RepositoryDeletionFailure } from "./repository-deletion.store.ts";
 
 /** A request always does this many steps, so a small repository is emptied even under load. */
 const requestStepsMin = 4;

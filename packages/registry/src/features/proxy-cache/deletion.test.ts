@@ -13,8 +13,8 @@ import { createHttpServer } from "../../http/server.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { by } from "../../meta/testing/deletion-world.ts";
 import { repository, value } from "../../meta/testing/meta-world.ts";
-import { condemnRepository } from "../projects/project-removal.store.ts";
 import { createProject } from "../projects/projects.store.ts";
+import { condemnRepository } from "../projects/repository-deletion.store.ts";
 import { createRemoteRegistry } from "../registries/remote-registries.store.ts";
 import { createProxyCache } from "./proxy-cache.api.ts";
 

@@ -22,8 +22,8 @@ import {
   value,
   withMeta,
 } from "../../meta/testing/meta-world.ts";
-import { deleteRepository } from "../projects/project-removal.store.ts";
 import { createProject } from "../projects/projects.store.ts";
+import { deleteRepository } from "../projects/repository-deletion.store.ts";
 import { unlimitedBytes } from "./quota.core.ts";
 import { setQuota } from "./quotas.store.ts";
 

@@ -13,7 +13,7 @@ import { createOutbox } from "../../events/outbox.ts";
 import { keyPrefixes, under } from "../../meta/keys.ts";
 import type { CommitFailure } from "../../meta/outcome.ts";
 import { runTransaction } from "../../meta/outcome.ts";
-import { decodeJson, encodeJson } from "../../meta/record-bytes.ts";
+import { decodeJson, encodeJson, unlessUnreadable } from "../../meta/record-bytes.ts";
 import { isSequenceNumber, lineUpForNumber, nextNumber } from "../../meta/settings.ts";
 import { projectKey } from "../projects/project-keys.store.ts";
 import { findProject } from "../projects/projects.store.ts";
@@ -261,8 +261,15 @@ export function deleteRobot(
   });
 }
 
-/** Robots removed per transaction when a project is deleted. Each costs three keys. */
-const removedTogetherMax = 200;
+/** A robot's record and its workload identity rules, as they were stored. */
+export interface RemovedRobot {
+  readonly id: number;
+  readonly record: Uint8Array;
+  readonly rules: Uint8Array | null;
+}
+
+/** Robots removed per transaction when a project is deleted. Their copies must fit into it. */
+const removedTogetherMax = 16;
 
 /**
  * Removes a page of the project's robots, in a transaction that has found the project empty.
@@ -271,15 +278,42 @@ const removedTogetherMax = 200;
 export async function removeProjectRobots(
   transaction: Transaction,
   projectId: number,
+  keep: ((transaction: Transaction, projectId: number, robot: RemovedRobot) => void) | null,
 ): Promise<boolean> {
   const range = robotNamesRange(projectId);
   const entries = await transaction.scan(range, { limit: removedTogetherMax });
   for (const { key, value } of entries) {
     transaction.delete(key);
-    transaction.delete(robotKey(decodeNumber(value)));
-    transaction.delete(workloadRulesKey(decodeNumber(value)));
+    const id = unlessUnreadable(() => decodeNumber(value));
+    if (id === null) continue;
+    const keys = [robotKey(id), workloadRulesKey(id)];
+    const [record = null, rules = null] = await transaction.getMany(keys);
+    if (record !== null) keep?.(transaction, projectId, { id, record, rules });
+    for (const each of keys) transaction.delete(each);
   }
   return entries.length === removedTogetherMax;
+}
+
+/**
+ * Puts a removed robot back into its project, whose name may have changed. Its secret, state and expiry
+ * stay as they were. Returns its name if another robot has taken that, and otherwise null.
+ */
+export async function restoreRobot(
+  transaction: Transaction,
+  removed: Omit<RemovedRobot, "id">,
+  { project, ...by }: By & { readonly project: RobotProject },
+): Promise<string | null> {
+  const record = { ...decodeJson<RobotRecord>(removed.record, limitedVersion), project };
+  const nameKey = robotNameKey(project.id, record.name);
+  const [named, numbered] = await transaction.getMany([nameKey, robotKey(record.id)]);
+  if (named !== null) return nameInSystem(record);
+  // An import may have given the ID to another robot.
+  const id = numbered === null ? record.id : await nextNumber(transaction, robotSequence);
+  transaction.put(robotKey(id), encodeRobot({ ...record, id }));
+  transaction.put(nameKey, encodeJson(robotVersion, { id }));
+  if (removed.rules !== null) transaction.put(workloadRulesKey(id), removed.rules);
+  addEvent(transaction, record, { operation: "create", ...by });
+  return null;
 }
 
 function addEvent(

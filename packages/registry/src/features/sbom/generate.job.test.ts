@@ -7,7 +7,7 @@ import { JobLog } from "../../jobs/job-log.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { by } from "../../meta/testing/deletion-world.ts";
 import { repository, value } from "../../meta/testing/meta-world.ts";
-import { condemnRepository } from "../projects/project-removal.store.ts";
+import { condemnRepository } from "../projects/repository-deletion.store.ts";
 import { createSbomJob } from "./generate.job.ts";
 import { putSbomRecord } from "./sbom-records.store.ts";
 

@@ -30,7 +30,7 @@ import {
   value,
   withMeta,
 } from "../../../meta/testing/meta-world.ts";
-import { deleteRepository } from "../../projects/project-removal.store.ts";
+import { deleteRepository } from "../../projects/repository-deletion.store.ts";
 import { createArtifactContent } from "../artifact-content.store.ts";
 import { copyArtifact } from "./artifact-copy.api.ts";
 

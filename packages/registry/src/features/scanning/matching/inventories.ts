@@ -3,6 +3,7 @@
 
 import { createReadStream } from "node:fs";
 import { type Env, errorCode, IoError, ok } from "@sampan/env";
+import { unlessAborted } from "@sampan/env/async";
 import type { Reader, Store } from "@sampan/kv/txn";
 import type { Digest } from "@sampan/oci/model";
 import type { LayerIndex, LayerIndexer } from "@sampan/scanner/layers";
@@ -190,16 +191,4 @@ async function* openBody(body: BlobBody): AsyncGenerator<Uint8Array> {
     const range = { start: body.start, end: body.end - 1 };
     yield* createReadStream(body.path, { ...range, highWaterMark: readChunkBytes });
   }
-}
-
-function unlessAborted(promise: Promise<unknown>, signal: AbortSignal): Promise<void> {
-  signal.throwIfAborted();
-  return new Promise((resolve, reject) => {
-    const abort = () => reject(signal.reason);
-    signal.addEventListener("abort", abort, { once: true });
-    void promise.then(() => {
-      signal.removeEventListener("abort", abort);
-      resolve();
-    });
-  });
 }

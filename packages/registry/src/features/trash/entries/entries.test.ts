@@ -47,7 +47,7 @@ import { listPendingDeletions } from "../../artifacts/deletion/pending-deletions
 import { setDescription } from "../../artifacts/repositories/repository-descriptions.store.ts";
 import { createCollector } from "../../gc/collect.job.ts";
 import { deleteUntagged, estimateUntagged } from "../../gc/untagged.ts";
-import { deleteRepository } from "../../projects/project-removal.store.ts";
+import { deleteRepository } from "../../projects/repository-deletion.store.ts";
 import { saveTrashSettings } from "../period/period.store.ts";
 import { memberKey, unlistedKey } from "./keys.store.ts";
 import { purgeEntries } from "./purge.store.ts";

@@ -34,6 +34,7 @@ import { keptMsOf, readTrashPeriod } from "../period/period.store.ts";
 import {
   deletedProjectKey,
   deletedProjectsRange,
+  keptRobotsRange,
   settingKey,
   settingsRange,
 } from "../restore/keys.store.ts";
@@ -122,7 +123,10 @@ export async function forgetProject(
     const step = await runTransaction<"more" | "done", never>(store, async (transaction) => {
       const deleted = await findRecord<DeletedProject>(transaction, key);
       if (deleted === null) return ok("done");
-      if (await deletePage(transaction, settingsRange(id))) {
+      if (
+        (await deletePage(transaction, settingsRange(id))) ||
+        (await deletePage(transaction, keptRobotsRange(id)))
+      ) {
         putRecord(transaction, key, { ...deleted, isForgotten: true });
         return ok("more");
       }

@@ -118,11 +118,11 @@ async function restore(
   context.jobs.wake();
   const warnings = [
     "Artifacts that were not deleted with their repository stay in the project's recycle bin.",
-    "A project's robot accounts are not restored; create them again.",
   ];
   if (name !== deleted.project.name) {
     warnings.push(
       `A client that checks the image name in a signature will find ${deleted.project.name} there.`,
+      `The names of the project's robots now contain ${name}+ instead of ${deleted.project.name}+.`,
     );
   }
   return reply(200, {

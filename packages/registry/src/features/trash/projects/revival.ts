@@ -33,6 +33,7 @@ import { decodeRecord, rowsIn } from "../entries/records.store.ts";
 import { executionFor } from "../plans/queue.ts";
 import { deletedProjectKey, settingsRange } from "../restore/keys.store.ts";
 import { findDeletedProject, keysByName, type Setting } from "./deleted.store.ts";
+import { restoreRobots } from "./robots.store.ts";
 
 type RevivalFailure = { readonly code: "project-unknown" } | { readonly code: "project-exists" };
 
@@ -76,7 +77,12 @@ export function restoreSettings(store: Store, id: number, by: Actor): Promise<Se
   return withSnapshot(store, async (reader) => {
     const project = await findProjectById(reader, id);
     if (project === null) throw new FinalJobError("cannot restore: the project was deleted");
-    const refused = new Set<string>();
+    const robots = await restoreRobots(store, id, by);
+    if (!robots.ok && robots.error.code === "project-unknown")
+      throw new FinalJobError("cannot restore: the project was deleted");
+    if (!robots.ok)
+      throw new Error(`cannot restore the robots of ${project.name}: ${robots.error.code}`);
+    const refused = robots.value;
     for await (const { key, value } of rowsIn(reader, settingsRange(id))) {
       if (await isReadOnly(store))
         throw new FinalJobError("cannot restore: the registry is in read-only mode");

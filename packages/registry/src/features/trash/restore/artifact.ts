@@ -13,6 +13,7 @@ import { repositoryKey } from "../../../meta/keys.ts";
 import { runTransaction } from "../../../meta/outcome.ts";
 import { withSnapshot } from "../../../meta/snapshot.ts";
 import { readConfiguration } from "../../configuration/configuration.store.ts";
+import { findProjectDeletion } from "../../projects/project-deletions.store.ts";
 import { findProject } from "../../projects/projects.store.ts";
 import { quotaKey } from "../../quotas/quota-keys.store.ts";
 import { noteRefusal } from "../../quotas/quotas.store.ts";
@@ -149,7 +150,10 @@ async function checkParts(
   if ((await readConfiguration(transaction)).read_only)
     throw new RestoreError({ code: "read-only" });
   // A new project may have taken the name.
-  if ((await findProject(transaction, name))?.id !== id)
+  if (
+    (await findProject(transaction, name))?.id !== id ||
+    (await findProjectDeletion(transaction, name))
+  )
     throw new RestoreError({ code: "project-unknown" });
   const entries = parts
     .flatMap(({ source }) => [source.entry ?? [], source.from ?? []].flat())

@@ -5,6 +5,7 @@
 //   31    project:u32 path:text            the time of the repository's last deletion that was undone
 //   32    project:u32                      a deleted project
 //   33    project:u32 part:text id:u32     a part of its settings
+//   39    project:u32 robot:u32            one of its robots
 
 import type { Key, Range } from "@sampan/kv/txn";
 import type { ManifestOf } from "../../../content/manifests/manifest-records.ts";
@@ -27,3 +28,7 @@ export const deletedProjectsRange = (): Range => under(featurePrefix("trash", 32
 export const settingKey = (projectId: number, part: string, id: number): Key =>
   bytes(inProject(33, projectId) + textSegment(part) + u32Segment(id));
 export const settingsRange = (projectId: number): Range => under(inProject(33, projectId));
+
+export const keptRobotKey = (projectId: number, id: number): Key =>
+  bytes(inProject(39, projectId) + u32Segment(id));
+export const keptRobotsRange = (projectId: number): Range => under(inProject(39, projectId));

@@ -26,7 +26,7 @@ import {
 } from "../../../meta/testing/meta-world.ts";
 import { changeConfiguration } from "../../configuration/configuration.store.ts";
 import { deleteUntagged } from "../../gc/untagged.ts";
-import { deleteRepository } from "../../projects/project-removal.store.ts";
+import { deleteRepository } from "../../projects/repository-deletion.store.ts";
 import { setQuota } from "../../quotas/quotas.store.ts";
 import { caughtUp, openSite, until } from "../../replication/testing/sites.ts";
 import {

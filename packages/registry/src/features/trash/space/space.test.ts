@@ -24,8 +24,8 @@ import { deleteArtifact } from "../../artifacts/deletion/artifact-removal.store.
 import { createHold, deleteHold } from "../../backup/holds.store.ts";
 import { changeConfiguration } from "../../configuration/configuration.store.ts";
 import { createCollector } from "../../gc/collect.job.ts";
-import { condemnRepository } from "../../projects/project-removal.store.ts";
 import { createProject } from "../../projects/projects.store.ts";
+import { condemnRepository } from "../../projects/repository-deletion.store.ts";
 import { entryKey } from "../entries/keys.store.ts";
 import { putRecord } from "../entries/records.store.ts";
 import { listOldestEntries } from "../entries/search.store.ts";

@@ -1,0 +1,23 @@
+// Whether a project takes new content. Every transaction that adds some reads these keys with its others.
+
+import type { Key } from "@sampan/kv/txn";
+import type { ProjectName } from "../core/project-name.ts";
+import { projectKey } from "../features/projects/project-keys.store.ts";
+import type { Values } from "../meta/groups.ts";
+import { projectDeletionKey } from "./gc/gc-keys.ts";
+
+/** The project does not exist, or soon will not. */
+export interface ProjectUnknown {
+  readonly code: "project-unknown";
+  readonly isBeingDeleted?: boolean;
+}
+
+export function admissionKeys(project: ProjectName): Key[] {
+  return [projectKey(project), projectDeletionKey(project)];
+}
+
+/** Takes the values of `admissionKeys`. Returns null if the project takes content. */
+export function refusalIn([project = null, deletion = null]: Values): ProjectUnknown | null {
+  if (project === null) return { code: "project-unknown" };
+  return deletion === null ? null : { code: "project-unknown", isBeingDeleted: true };
+}

@@ -1,0 +1,70 @@
+// Keeps the robots of a deleted project out of reach of logins, and brings them back with the project.
+
+import { err, ok, type Result } from "@sampan/env";
+import type { Store, Transaction } from "@sampan/kv/txn";
+import {
+  admissionKeys,
+  type ProjectUnknown,
+  refusalIn,
+} from "../../../content/project-admission.ts";
+import type { Actor } from "../../../jobs/actor.ts";
+import { type CommitFailure, runTransaction } from "../../../meta/outcome.ts";
+import { isUnreadable } from "../../../meta/record-bytes.ts";
+import { findProjectById } from "../../projects/projects.store.ts";
+import { type RemovedRobot, restoreRobot } from "../../robots/robots.store.ts";
+import { decodeRecord, putRecord } from "../entries/records.store.ts";
+import { keptRobotKey, keptRobotsRange } from "../restore/keys.store.ts";
+
+/** The stored values in base64, so that a damaged one does not stop the deletion. */
+interface KeptRobot {
+  readonly record: string;
+  readonly rules: string | null;
+}
+
+export function keepRobot(transaction: Transaction, projectId: number, robot: RemovedRobot): void {
+  const text = (value: Uint8Array) => Buffer.from(value).toString("base64");
+  const kept: KeptRobot = { record: text(robot.record), rules: robot.rules && text(robot.rules) };
+  putRecord(transaction, keptRobotKey(projectId, robot.id), kept);
+}
+
+/**
+ * Restores the robots that the project still lacks. Drops those that cannot come back, and returns why.
+ * Each copy is deleted in the transaction that restores it, so a robot that is deleted later stays deleted.
+ */
+export async function restoreRobots(
+  store: Store,
+  projectId: number,
+  by: Actor,
+): Promise<Result<Set<string>, ProjectUnknown | CommitFailure>> {
+  const refused = new Set<string>();
+  for (;;) {
+    const step = await runTransaction<boolean, ProjectUnknown>(store, async (transaction) => {
+      const [row] = await transaction.scan(keptRobotsRange(projectId), { limit: 1 });
+      if (row === undefined) return ok(false);
+      const name = (await findProjectById(transaction, projectId))?.name;
+      if (name === undefined) return err({ code: "project-unknown" });
+      const refusal = refusalIn(await transaction.getMany(admissionKeys(name)));
+      if (refusal !== null) return err(refusal);
+      // Conflicts with a new deletion of the project.
+      await transaction.lock(admissionKeys(name));
+      transaction.delete(row.key);
+      try {
+        const { record, rules } = decodeRecord<KeptRobot>(row.value);
+        const removed = {
+          record: Buffer.from(record, "base64"),
+          rules: rules === null ? null : Buffer.from(rules, "base64"),
+        };
+        const project = { id: projectId, name };
+        const taken = await restoreRobot(transaction, removed, { ...by, project });
+        if (taken !== null)
+          refused.add(`cannot restore the robot ${taken}: a new robot has its name`);
+      } catch (error) {
+        if (!isUnreadable(error)) throw error;
+        refused.add(`cannot restore a robot of ${name}: its record is unreadable`);
+      }
+      return ok(true);
+    });
+    if (!step.ok) return step;
+    if (!step.value) return ok(refused);
+  }
+}
