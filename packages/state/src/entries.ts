@@ -24,8 +24,11 @@ export interface Note {
 }
 
 export const nameOf = (keys: readonly string[]) => keys.filter((key) => key !== "").join("/");
-export const subjectOf = (kind: Kind, keys: readonly string[]) =>
-  [kind.name, nameOf(keys)].filter(Boolean).join(" ");
+
+export function subjectOf(kind: Kind, keys: readonly string[]): string {
+  const name = nameOf(keys);
+  return name === "" ? kind.name : `${kind.name} ${name}`;
+}
 
 export function valueAt(root: unknown, path: Path): unknown {
   return path.reduce((value, step) => (value as Record<string, unknown> | undefined)?.[step], root);
@@ -36,35 +39,41 @@ export function omit(value: unknown, names: readonly unknown[]): unknown {
   return Object.fromEntries(Object.entries(value).filter(([name]) => !names.includes(name)));
 }
 
-export const ownValue = (kind: Kind, value: unknown) =>
-  omit(
-    value,
-    childKinds(kind).map(({ at }) => at[0]),
-  );
+export function ownValue(kind: Kind, value: unknown): unknown {
+  const names = childKinds(kind).map(({ at }) => at[0]);
+  return names.length === 0 ? value : omit(value, names);
+}
 
 /** Also has an entry without a value for each omitted object that is not an item of a list. */
-export function slotsOf(document: Document, parent?: Entry): Entry[] {
-  return childKinds(parent?.kind).flatMap((kind) => {
-    const base = [...(parent?.path ?? []), ...kind.at];
-    const found = valueAt(document, base);
-    const paths = kind.key
-      ? ((found ?? []) as unknown[]).map((_, index) => [...base, index])
-      : [base];
-    return paths.flatMap((path) => {
-      const value = ownValue(kind, valueAt(document, path));
-      const keys = [...(parent?.keys ?? []), kind.key?.(value, document) ?? ""];
-      const entry = {
-        kind,
-        keys,
-        name: nameOf(keys),
-        subject: subjectOf(kind, keys),
-        parent,
-        path,
-        value,
-      };
-      return [entry, ...slotsOf(document, entry)];
-    });
-  });
+export function slotsOf(document: Document): Entry[] {
+  const slots: Entry[] = [];
+  function add(kind: Kind, parent: Entry | undefined, path: Path, whole: unknown): void {
+    const value = ownValue(kind, whole);
+    const keys = (parent?.keys ?? []).concat(kind.key?.(value, document) ?? "");
+    const entry = {
+      kind,
+      keys,
+      name: nameOf(keys),
+      subject: subjectOf(kind, keys),
+      parent,
+      path,
+      value,
+    };
+    slots.push(entry);
+    addChildren(entry, whole);
+  }
+  function addChildren(parent: Entry | undefined, whole: unknown): void {
+    for (const kind of childKinds(parent?.kind)) {
+      const found = valueAt(whole, kind.at);
+      const base = parent?.path ?? [];
+      if (!kind.key) add(kind, parent, base.concat(kind.at), found);
+      else if (Array.isArray(found))
+        for (const [index, each] of found.entries())
+          add(kind, parent, base.concat(kind.at, index), each);
+    }
+  }
+  addChildren(undefined, document);
+  return slots;
 }
 
 export function entriesOf(document: Document): Entry[] {

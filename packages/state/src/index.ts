@@ -14,4 +14,5 @@ export {
   type LineProblem,
   type ParsedDocument,
   parseDocument,
+  problemsMax,
 } from "./yaml.ts";

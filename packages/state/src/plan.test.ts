@@ -41,10 +41,10 @@ test("an error names its line and its cause", async () => {
     ["```yaml\nversion: 1\n```", /^1: remove the Markdown fence/],
     ["settings:\n  read_only:\u00a0true", /^2: replace the no-break space/],
     ["- a", /^1: the document: must be a mapping/],
-    ["version: 1\n---\nversion: 1", /^2: .*only one YAML document/],
+    ["version: 1\n---\nversion: 1", /^3: .*only one YAML document/],
     ["version: 1\nusers:", /^2: users: has no value/],
     ["users: []\nusers: []", /^2: .*unique/],
-    ["projects: &a [*a]", /^1: projects: must be a mapping/],
+    ["projects: &a [*a]", /^1: put quotes/],
     ["__proto__: {version: 1}", /^1: __proto__: is not a known field/],
     ["settings:\n  token_expiration: 0", /^2: .*must be between 1/],
     ["users:\n- name: a\n  password: Hunter22", /^3: users.password: must be \{file(?!.*Hunter)/],
@@ -254,4 +254,20 @@ test("a document that omits a robot's limit does not widen it", async () => {
     deepEqual((await plan(limited, cleared)).titles, ["update robot a"]);
     deepEqual((await plan(robot(name), cleared)).titles, []);
   }
+});
+
+test("aliases and merges are expanded, up to a limit", async () => {
+  const { projects } = await documentOf(
+    "projects:\n- &a {name: a, public: true, quota: 1GB}\n- {<<: *a, name: b, quota: 2GB}",
+  );
+  deepEqual(projects?.[1], { name: "b", public: true, quota: "2GB" });
+  const levels = Array.from({ length: 30 }, (_, at) => `- &a${at + 1} [*a${at}, *a${at}]`);
+  match(await errorsOf(["labels:", "- &a0 x", ...levels].join("\n")), /more than 16 MiB$/);
+});
+
+test("the check of a document ends after a thousand errors", async () => {
+  const keys = Array.from({ length: 5000 }, (_, at) => `key${at}: 1`);
+  const errors = (await errorsOf(keys.join("\n"))).split("\n");
+  equal(errors.length, 1000);
+  match(errors.at(-1) ?? "", /^1000: key999: is not a known field/);
 });

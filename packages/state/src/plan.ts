@@ -7,7 +7,7 @@ import { maskedText } from "./document/secret.ts";
 import { type Entry, type Note, omit, ownValue, slotsOf, subjectOf, valueAt } from "./entries.ts";
 import { isInProject } from "./inventory.ts";
 import { kinds } from "./kinds/index.ts";
-import type { Facts, Planning } from "./kinds/kind.ts";
+import type { Facts, Kind, Planning } from "./kinds/kind.ts";
 import { project } from "./kinds/projects.ts";
 import { defaultScanner } from "./kinds/scanners.ts";
 import { readOnlyMode, settings } from "./kinds/settings.ts";
@@ -54,6 +54,8 @@ interface Draft extends Plan {
   /** The document without its defaults. */
   readonly compact: Document;
   readonly stored: ReadonlyMap<string, Entry>;
+  /** The names of the projects that have images. */
+  readonly withImages: ReadonlySet<string>;
   readonly listed: Set<string>;
   /** The objects that exist after the changes so far. */
   readonly values: Map<string, unknown>;
@@ -75,6 +77,7 @@ export function planChanges(current: Document, desired: Document, options: PlanO
     options,
     compact: compacted(desired),
     stored: new Map(stored.map((entry) => [entry.subject, entry])),
+    withImages: new Set(options.facts?.projectsWithImages),
     listed: new Set(),
     values: new Map(stored.map(({ subject, value }) => [subject, value])),
     usedBy: new Map(),
@@ -97,23 +100,33 @@ const compacted = (document: Document) =>
 
 const rankOf = ({ kind, value }: Entry) => (isMapping(value) && kind.rank?.(value)) || 0;
 
-const inOrder = (entries: readonly Entry[]) =>
-  entries.toSorted(
-    (a, b) => kinds.indexOf(a.kind) - kinds.indexOf(b.kind) || rankOf(a) - rankOf(b),
-  );
+function append<Key, Item>(lists: Map<Key, Item[]>, key: Key, item: Item): void {
+  if (!lists.get(key)?.push(item)) lists.set(key, [item]);
+}
+
+function inOrder(entries: readonly Entry[]): Entry[] {
+  const byKind = new Map<Kind, Entry[]>();
+  for (const entry of entries) append(byKind, entry.kind, entry);
+  return kinds.flatMap((kind) => byKind.get(kind)?.sort((a, b) => rankOf(a) - rankOf(b)) ?? []);
+}
 
 /** Gives each problem to the innermost object that contains it, with a path from that object. */
 function groupByEntry(draft: Draft, entries: readonly Entry[], problems: readonly Problem[]) {
   const groups = new Map<Entry, Problem[]>();
+  const byPath = new Map(
+    problems.length === 0 ? [] : entries.map((each) => [each.path.join("\n"), each]),
+  );
   for (const { path, message } of problems) {
-    const entry = entries.findLast((each) => each.path.every((step, at) => step === path[at]));
+    const entry = path
+      .map((_, at) => byPath.get(path.slice(0, at + 1).join("\n")))
+      .findLast(Boolean);
     const rest = path.slice(entry?.path.length);
     const problem = {
       path: rest,
       message: rest.length === 0 ? message : `${rest.join(".")}: ${message}`,
     };
     if (entry === undefined) draft.problems.push({ subject: "document", ...problem });
-    else groups.set(entry, [...(groups.get(entry) ?? []), problem]);
+    else append(groups, entry, problem);
   }
   return groups;
 }
@@ -129,7 +142,7 @@ function report(
 }
 
 function planningOf(
-  { options, values, stored }: Draft,
+  { options, values, stored, withImages }: Draft,
   { kind, keys, subject }: Entry,
 ): Planning<unknown> {
   const hasMinimums =
@@ -144,6 +157,7 @@ function planningOf(
     defaultScanner: values.get(defaultScanner.name) as string | undefined,
     minimums: hasMinimums ? (values.get(minimums.metadata.name) as Project["metadata"]) : undefined,
     facts: options.facts ?? { caller: null, projectsWithImages: [] },
+    hasImages: (name?: string) => (name === undefined ? withImages.size > 0 : withImages.has(name)),
     prune: options.prune === true,
   };
   return stored.has(subject)
@@ -195,6 +209,7 @@ function wantedOf(
 
 function planEntry(draft: Draft, entry: Entry, faults: readonly Problem[]): void {
   const { kind, subject } = entry;
+  if (entry.value === undefined && !draft.stored.has(subject)) return;
   const planning = planningOf(draft, entry);
   const { before } = planning;
   if (entry.value === undefined && (before === undefined || kind.implied === undefined)) return;
@@ -217,8 +232,10 @@ function planEntry(draft: Draft, entry: Entry, faults: readonly Problem[]): void
 
   const invalid = faults.map(({ path }) => path[0]);
   const wanted = wantedOf(draft, entry, planning, invalid);
-  const pruned = wantedOf(draft, entry, { ...planning, prune: true }, invalid);
-  if (maskedText(wanted) !== maskedText(pruned)) draft.unlisted.push(subject);
+  if (before !== undefined && !planning.prune) {
+    const pruned = wantedOf(draft, entry, { ...planning, prune: true }, invalid);
+    if (maskedText(wanted) !== maskedText(pruned)) draft.unlisted.push(subject);
+  }
   const problemsBefore = draft.problems.length;
   const obstacle = resolveDependencies(draft, entry, wanted, planning);
   const { after, isChanged, fields, missing, unrotated } = differenceOf(
@@ -286,7 +303,7 @@ function planRemovals(
     if (entry.value === undefined || draft.listed.has(entry.subject)) continue;
     let root = entry;
     while (root.parent !== undefined && !draft.listed.has(root.parent.subject)) root = root.parent;
-    families.set(root, [...(families.get(root) ?? []), entry]);
+    append(families, root, entry);
   }
   for (const entry of inOrder([...families.keys()]).reverse()) {
     const { kind, subject, value } = entry;

@@ -1,14 +1,15 @@
 // The document as YAML text. JSON is accepted too.
 
-import { err, errorMessage, ok, type Result } from "@sampan/env";
+import { err, ok, type Result } from "@sampan/env";
 import * as yaml from "yaml";
 import { type Document, documentField } from "./document/document.ts";
 import type { Path, Problem } from "./document/field.ts";
 import { canonicalSigner } from "./kinds/signers.ts";
+import { parseYaml } from "./yaml-values.ts";
 
 export const documentBytesMax = 16 * 1024 * 1024;
-const aliasesMax = 10_000;
-const needsQuotes = "put quotes around a value that starts with * ! & @ or %";
+/** The check of a document's fields ends after this many problems. */
+export const problemsMax = 1000;
 
 export interface LineProblem {
   readonly line: number;
@@ -24,91 +25,60 @@ export interface ParsedDocument {
 
 /** YAML's own errors do not name these faults of text that was copied from a web page. */
 const pasteFaults = [
-  [/^```/, "remove the Markdown fence"],
-  [/^[ -]*(?:\w+:)?\u00a0/, "replace the no-break space (U+00A0) with a space"],
+  [/^```/gm, "remove the Markdown fence"],
+  [/^[ -]*(?:\w+:)?\u00a0/gm, "replace the no-break space (U+00A0) with a space"],
 ] as const;
 
-export async function parseDocument(text: string): ReturnType<typeof parseYaml> {
-  const parsed = await parseYaml(text);
-  if (parsed.ok) return parsed;
-  const faults = text
-    .split("\n")
-    .flatMap((each, index) =>
-      pasteFaults.flatMap(([form, message]) =>
-        form.test(each) ? { line: index + 1, message } : [],
-      ),
-    );
-  return err([...faults, ...parsed.error]);
-}
-
-async function parseYaml(text: string): Promise<Result<ParsedDocument, LineProblem[]>> {
-  const lineCounter = new yaml.LineCounter();
-  const lineAt = (offset = 0) => Math.max(1, lineCounter.linePos(offset).line);
-  const fail = (offset: number | undefined, message: string) =>
-    err([{ line: lineAt(offset), message }]);
-  // A pretty error would quote the line, which may hold a misplaced secret.
-  const options = { lineCounter, prettyErrors: false, merge: true, logLevel: "error" } as const;
-  const [tree, second] = yaml
-    .parseAllDocuments(text, options)
-    .filter(
-      ({ contents, errors }) =>
-        errors.length > 0 || !yaml.isScalar(contents) || contents.value !== null,
-    );
-  if (tree === undefined) return fail(0, "the document is empty");
-  if (second !== undefined) return fail(second.range[0], "a file can have only one YAML document");
-  const [error] = [...tree.errors, ...tree.warnings];
-  if (error !== undefined)
-    return fail(
-      error.pos[0],
-      /ALIAS|TAG|SCALAR_START/.test(error.code) ? needsQuotes : error.message,
-    );
-  const dangling = keepScalarsAsText(tree);
-  if (dangling !== undefined) return fail(dangling.range?.[0], needsQuotes);
-  let value: unknown;
-  try {
-    value = tree.toJS({ maxAliasCount: aliasesMax });
-  } catch (thrown) {
-    return fail(0, errorMessage(thrown));
+export async function parseDocument(text: string): Promise<Result<ParsedDocument, LineProblem[]>> {
+  const lineAt = lineFinder(text);
+  const parsed = parseYaml(text);
+  if (!parsed.ok) {
+    const { offset, message } = parsed.error;
+    return err([...findPasteFaults(text, lineAt), { line: lineAt(offset), message }]);
   }
-
-  const problems: Problem[] = [];
-  const document = documentField.parse(value, [], { problems, omitsDefaults: false });
-  if (problems.length === 0) problems.push(...(await canonicalizeSigners(document)));
-  const lineOf = (path: Path) => lineAt(offsetOf(tree.contents, path));
+  const { value, offsetOf } = parsed.value;
+  const invalid: Problem[] = [];
+  const document = documentField.parse(value, [], {
+    problems: invalid,
+    omitsDefaults: false,
+    problemsMax,
+  });
+  const problems = invalid.length > 0 ? invalid : await canonicalizeSigners(document);
+  const lineOf = (path: Path) => lineAt(offsetOf(path));
   if (problems.length === 0) return ok({ document, lineOf });
   const named = (path: Path) =>
     path.filter((step) => typeof step === "string").join(".") || "the document";
-  return err(
-    problems.map(({ path, message }) => ({
+  return err([
+    ...findPasteFaults(text, lineAt),
+    ...problems.map(({ path, message }) => ({
       line: lineOf(path),
       message: `${named(path)}: ${message}`,
     })),
-  );
+  ]);
 }
 
-/** Returns the first alias that has no anchor. */
-function keepScalarsAsText(tree: yaml.Document): yaml.Alias | undefined {
-  const anchors = new Set<string | undefined>();
-  let dangling: yaml.Alias | undefined;
-  yaml.visit(tree, {
-    Alias(_, node) {
-      if (!anchors.has(node.source)) dangling ??= node;
-    },
-    Value(_, node) {
-      anchors.add(node.anchor);
-      if (yaml.isScalar(node) && node.value !== null && typeof node.value !== "symbol")
-        node.value = node.source;
-    },
-  });
-  return dangling;
+function findPasteFaults(text: string, lineAt: (offset: number) => number): LineProblem[] {
+  const faults: LineProblem[] = [];
+  for (const [form, message] of pasteFaults) {
+    for (const { index } of text.matchAll(form)) {
+      if (faults.push({ line: lineAt(index), message }) >= problemsMax) break;
+    }
+  }
+  return faults;
 }
 
-function offsetOf(node: unknown, [step, ...rest]: Path): number | undefined {
-  if (step === undefined) return undefined;
-  const pair = yaml.isMap(node) ? node.items.find(({ key }) => String(key) === step) : undefined;
-  const item = yaml.isSeq(node) ? node.items[Number(step)] : undefined;
-  const start = pair?.key ?? item;
-  return offsetOf(pair?.value ?? item, rest) ?? (yaml.isNode(start) ? start.range?.[0] : undefined);
+function lineFinder(text: string): (offset: number) => number {
+  let ends: number[] | undefined;
+  return (offset) => {
+    ends ??= Array.from(text.matchAll(/\r\n?|\n/g), ({ index }) => index);
+    let [low, high] = [0, ends.length];
+    while (low < high) {
+      const middle = (low + high) >>> 1;
+      if ((ends[middle] as number) < offset) low = middle + 1;
+      else high = middle;
+    }
+    return low + 1;
+  };
 }
 
 /** This is not part of a signer's field, because the parsers of keys load asynchronously. */
@@ -134,7 +104,10 @@ const flowItemsMax = 4;
 
 export function formatDocument(document: Document): string {
   // Helm reads YAML 1.1, in which more words need quotes.
-  const tree = new yaml.Document(JSON.parse(JSON.stringify(document)), { compat: "yaml-1.1" });
+  const tree = new yaml.Document(JSON.parse(JSON.stringify(document)), {
+    compat: "yaml-1.1",
+    aliasDuplicateObjects: false,
+  });
   yaml.visit(tree, {
     Scalar(_, node) {
       if (String(node.value).match(unsafe)) node.type = "QUOTE_DOUBLE";

@@ -9,6 +9,7 @@ import {
   type LineProblem,
   type ParsedDocument,
   parseDocument,
+  problemsMax,
   secretsIn,
 } from "@sampan/state";
 import { CommandFailure } from "../failure.ts";
@@ -64,6 +65,7 @@ export function invalidDocument(file: string, problems: readonly LineProblem[]):
     .map(({ line, message }) =>
       printable(`${file === "-" ? "standard input" : file}, line ${line}: ${message}`),
     );
-  if (problems.length > lines.length) lines.push(`and ${problems.length - lines.length} more`);
+  const more = problems.length - lines.length;
+  if (more > 0) lines.push(`and ${problems.length >= problemsMax ? "at least " : ""}${more} more`);
   return new CommandFailure([...lines, "nothing was changed"].join("\n"), 2);
 }

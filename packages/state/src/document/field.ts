@@ -13,6 +13,8 @@ export interface Problem {
 export interface Parsing {
   readonly problems: Problem[];
   readonly omitsDefaults: boolean;
+  /** With this many problems, the remaining values are returned unchecked. */
+  readonly problemsMax?: number;
 }
 
 export interface Field<T> {
@@ -31,11 +33,21 @@ type ObjectOf<F extends Fields, Required extends keyof F> = {
 
 const noValue = "has no value; write [] for an empty list, and put quotes around text with #";
 const choicesShownMax = 20;
+const suggestionCharsMax = 100;
 const itemsMax = 100_000;
 
 export function isMapping(value: unknown): value is Record<string, unknown> {
   return typeof value === "object" && value !== null && !Array.isArray(value);
 }
+
+export function setField(fields: Record<string, unknown>, key: string, value: unknown): void {
+  // An assignment to this key would replace the prototype.
+  if (key === "__proto__") Object.defineProperty(fields, key, { value, enumerable: true });
+  else fields[key] = value;
+}
+
+const isFull = ({ problems, problemsMax = Number.POSITIVE_INFINITY }: Parsing) =>
+  problems.length >= problemsMax;
 
 export function field<T>(
   schema: Field<T>["schema"],
@@ -44,6 +56,7 @@ export function field<T>(
   return {
     schema,
     parse(value, path, parsing) {
+      if (isFull(parsing)) return value as T;
       const parsed = value === null ? err(noValue) : parse(value, path, parsing);
       if (parsed.ok) return parsed.value;
       parsing.problems.push({ path, message: parsed.error });
@@ -82,7 +95,7 @@ export function object<F extends Fields, Required extends keyof F & string = nev
   const schema = { type: "object", additionalProperties: false, properties };
   return field(required.length > 0 ? { ...schema, required } : schema, (value, path, parsing) => {
     if (!isMapping(value)) return err(`must be a mapping, with fields such as ${entries[0]?.[0]}`);
-    const parsed: [string, unknown][] = [];
+    const parsed: Record<string, unknown> = {};
     for (const [name, inner] of entries) {
       const isRequired = required.includes(name as Required);
       if (value[name] === undefined) {
@@ -90,16 +103,17 @@ export function object<F extends Fields, Required extends keyof F & string = nev
         continue;
       }
       const each = inner.parse(value[name], [...path, name], parsing);
-      const isDefault = !isRequired && isDeepStrictEqual(each, inner.schema.default);
-      if (!(parsing.omitsDefaults && isDefault)) parsed.push([name, each]);
+      const mayOmit = parsing.omitsDefaults && !isRequired;
+      if (!(mayOmit && isDeepStrictEqual(each, inner.schema.default))) parsed[name] = each;
     }
-    for (const [name, each] of Object.entries(value)) {
-      if (Object.hasOwn(fields, name) || each === undefined) continue;
+    for (const name of Object.keys(value)) {
+      if (Object.hasOwn(fields, name) || value[name] === undefined) continue;
+      if (isFull(parsing)) break;
       const message = `is not a known field; ${suggest(name, Object.keys(fields))}`;
       parsing.problems.push({ path: [...path, name], message });
-      parsed.push([name, each]);
+      setField(parsed, name, value[name]);
     }
-    return ok(Object.fromEntries(parsed) as ObjectOf<F, Required>);
+    return ok(parsed as ObjectOf<F, Required>);
   });
 }
 
@@ -116,32 +130,39 @@ export function listOf<T>(item: Field<T>, maxItems = itemsMax): Field<T[]> {
 /** A list whose order means nothing. A single item needs no brackets. */
 export function setOf<T extends string | number>(item: Field<T>, maxItems: number): Field<T[]> {
   const list = listOf(item, maxItems);
-  return field({ default: [], anyOf: [item.schema, list.schema] }, (value, path, parsing) =>
-    ok([...new Set(list.parse([value].flat(), path, parsing))].sort()),
-  );
+  return field({ default: [], anyOf: [item.schema, list.schema] }, (value, path, parsing) => {
+    const items = list.parse(Array.isArray(value) ? value : [value], path, parsing);
+    return ok(items.length > maxItems ? items : [...new Set(items)].sort());
+  });
 }
 
 export function mapOf<T>(item: Field<T>, maxProperties: number): Field<Record<string, T>> {
   const schema = { type: "object", maxProperties, default: {}, additionalProperties: item.schema };
   return field(schema, (value, path, parsing) => {
     if (!isMapping(value)) return err("must be a mapping");
-    const keys = Object.keys(value).sort();
+    const keys = Object.keys(value);
     if (keys.length > maxProperties) return err(`must have at most ${maxProperties} entries`);
-    const entries = keys.map((key) => [key, item.parse(value[key], [...path, key], parsing)]);
+    const entries = keys
+      .sort()
+      .map((key) => [key, item.parse(value[key], [...path, key], parsing)]);
     return ok(Object.fromEntries(entries));
   });
 }
 
 /** Names the choice that shares the most letter pairs with `given`, or else all choices. */
 export function suggest(given: string, choices: readonly string[]): string {
-  const pairsOf = (text: string) =>
-    [...` ${text}`].map((_, at) => ` ${text} `.toLowerCase().slice(at, at + 2));
+  const pairsOf = (text: string) => {
+    const padded = ` ${text.slice(0, suggestionCharsMax)} `.toLowerCase();
+    return Array.from({ length: padded.length - 1 }, (_, at) => padded.slice(at, at + 2));
+  };
   const pairs = new Set(pairsOf(given));
-  const score = (choice: string) =>
-    pairsOf(choice).filter((pair) => pairs.has(pair)).length /
-    (Math.max(choice.length, given.length) + 1);
-  const [best = ""] = choices.toSorted((a, b) => score(b) - score(a));
-  if (score(best) >= 0.5) return `did you mean ${best}?`;
+  const scores = choices.map(
+    (choice) =>
+      pairsOf(choice).filter((pair) => pairs.has(pair)).length /
+      (Math.max(choice.length, given.length) + 1),
+  );
+  const best = Math.max(...scores);
+  if (best >= 0.5) return `did you mean ${choices[scores.indexOf(best)]}?`;
   if (choices.length > choicesShownMax) return "see sampan export --schema";
   return `expected one of ${choices.join(", ")}`;
 }

@@ -60,22 +60,27 @@ export const secret = field<Secret>(schema, (value) => {
 });
 
 export function secretsIn(value: unknown, path: Path = []): { path: Path; secret: Secret }[] {
-  if (value instanceof Secret) return [{ path, secret: value }];
-  if (Array.isArray(value)) return value.flatMap((each, at) => secretsIn(each, [...path, at]));
-  if (!isMapping(value)) return [];
-  return Object.entries(value).flatMap(([name, each]) => secretsIn(each, [...path, name]));
+  const found: { path: Path; secret: Secret }[] = [];
+  const steps = [...path];
+  function visit(each: unknown): void {
+    if (each instanceof Secret) found.push({ path: [...steps], secret: each });
+    else if (typeof each === "object" && each !== null) {
+      for (const [step, inner] of Array.isArray(each) ? each.entries() : Object.entries(each)) {
+        steps.push(step);
+        visit(inner);
+        steps.pop();
+      }
+    }
+  }
+  visit(value);
+  return found;
 }
 
 /** Returns JSON with sorted keys, in which all secrets are alike. */
 export function maskedText(value: unknown): string | undefined {
-  return JSON.stringify(value, function (this: Record<string, unknown>, key, each: unknown) {
-    if (this[key] instanceof Secret) return "(secret)";
-    return isMapping(each)
-      ? Object.fromEntries(
-          Object.keys(each)
-            .sort()
-            .map((name) => [name, each[name]]),
-        )
-      : each;
-  });
+  if (value instanceof Secret) return '"(secret)"';
+  if (Array.isArray(value)) return `[${value.map((each) => maskedText(each) ?? "null")}]`;
+  if (!isMapping(value)) return JSON.stringify(value);
+  const names = Object.keys(value).filter((name) => value[name] !== undefined);
+  return `{${names.sort().map((name) => `${JSON.stringify(name)}:${maskedText(value[name])}`)}}`;
 }

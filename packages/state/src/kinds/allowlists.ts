@@ -37,7 +37,8 @@ export const systemAllowlist: Kind<Allowlist> = {
   at: ["cve_allowlist"],
   implied: () => ({}),
   merge({ reasons: given, ...wanted }, { before, prune }) {
-    const isListed = (id: string) => wanted.cves?.includes(id) || wanted.until?.[id] !== undefined;
+    const cves = new Set(wanted.cves);
+    const isListed = (id: string) => cves.has(id) || wanted.until?.[id] !== undefined;
     const kept = prune ? [] : Object.entries(before?.reasons ?? {}).filter(([id]) => isListed(id));
     const reasons = Object.entries({ ...Object.fromEntries(kept), ...given }).filter(
       ([, text]) => text,
@@ -46,14 +47,15 @@ export const systemAllowlist: Kind<Allowlist> = {
   },
   check({ cves = [], until = {}, reasons = {} }) {
     const ids = [...cves, ...Object.keys(until)];
-    const unlisted = Object.keys(reasons).find((id) => !ids.includes(id));
+    const listed = new Set(ids);
+    const unlisted = Object.keys(reasons).find((id) => !listed.has(id));
     if (unlisted !== undefined)
       return `${unlisted} has a reason, but is not written so in cves or until`;
     const keys = ids.map(vulnerabilityKey);
     const invalid = keys.find((key) => !/^[^,;]{1,64}$/.test(key));
     if (invalid !== undefined)
       return `"${invalid}" is not one ID; write a list as [CVE-2024-3094, CVE-2023-45853]`;
-    const repeated = keys.find((key, index) => keys.indexOf(key) < index);
+    const repeated = keys.sort().find((key, index) => key === keys[index + 1]);
     return repeated === undefined ? null : `${repeated} is listed twice`;
   },
   read: async ({ api }) => [{ id: 0, value: decode(await get(api, "/system/CVEAllowlist")) }],

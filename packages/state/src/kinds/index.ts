@@ -57,5 +57,8 @@ export const kinds: readonly Kind[] = [
   ...schedules,
 ];
 
-export const childKinds = (parent: Kind | undefined) =>
-  kinds.filter((kind) => kind.parent === parent);
+const children = new Map(
+  [undefined, ...kinds].map((parent) => [parent, kinds.filter((kind) => kind.parent === parent)]),
+);
+
+export const childKinds = (parent: Kind | undefined): readonly Kind[] => children.get(parent) ?? [];

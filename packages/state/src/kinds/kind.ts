@@ -48,6 +48,8 @@ export interface Planning<T> {
   readonly minimums?: Project["metadata"];
   readonly facts: Facts;
   readonly prune: boolean;
+  /** Without a name, returns true if any project has images. */
+  hasImages(project?: string): boolean;
 }
 
 export interface Update<T> {

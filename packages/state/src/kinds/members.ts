@@ -9,7 +9,7 @@ import {
   builtInRoles,
 } from "@sampan/registry/schema";
 import { call, list } from "../api.ts";
-import type { Member } from "../document/document.ts";
+import type { Group, Member } from "../document/document.ts";
 import { suggest } from "../document/field.ts";
 import { collection, errorOf, type Kind, limitsIgnored, projectPath, type Scope } from "./kind.ts";
 import { project } from "./projects.ts";
@@ -18,6 +18,18 @@ import { group, groupKey, user } from "./users.ts";
 
 /** A user's name has no colon. */
 const groupPrefix = "group:";
+
+const dnIndexes = new WeakMap<readonly Group[], Map<string, string | undefined>>();
+
+/** Returns the DNs of a document's groups by name. A name that two groups share has none. */
+function dnsOf(groups: readonly Group[]): Map<string, string | undefined> {
+  const known = dnIndexes.get(groups);
+  if (known !== undefined) return known;
+  const dns = new Map<string, string | undefined>();
+  for (const { name, dn } of groups) dns.set(name, dns.has(name) ? undefined : dn);
+  dnIndexes.set(groups, dns);
+  return dns;
+}
 
 const pathOf = (scope: Scope) => projectPath(scope, "/members");
 
@@ -33,10 +45,9 @@ export const member: Kind<Member> = {
   name: "member",
   parent: project,
   at: ["members"],
-  key(value, { groups = [] }) {
+  key(value, { groups }) {
     if (value.group === undefined) return value.user ?? "";
-    const [named, other] = groups.filter(({ name }) => name === value.group);
-    return groupPrefix + groupKey((other === undefined && named?.dn) || value.group);
+    return groupPrefix + groupKey((groups && dnsOf(groups).get(value.group)) || value.group);
   },
   // A limit that the document omits stays as it is, so that an older document widens nothing.
   merge(wanted, { before }) {

@@ -58,7 +58,7 @@ export const project: Kind<Project> = {
       ? "any user can replace a mirrored image by creating a project; " +
         "set project_creation_restriction to adminonly"
       : undefined,
-  keep: ({ name }, { facts }) => (facts.projectsWithImages.includes(name) ? "it has images" : null),
+  keep: ({ name }, { hasImages }) => (hasImages(name) ? "it has images" : null),
   async read(scope) {
     const registries = new Map(
       (await scope.all(registry)).map(({ id, value }) => [id, value.name]),

@@ -18,11 +18,12 @@ const limitsOf = (value?: Partial<Robot>) =>
 
 function bodyOf({ name, description, duration, enabled, ...value }: Robot, scope: Scope) {
   const level = scope.project === null ? "system" : "project";
+  const limits = limitsOf(value);
   const grant = (kind: string, namespace: string, permissions: readonly string[] = []) => {
     const access = permissions
       .map((each) => each.split(":"))
       .map(([resource, action]) => ({ resource, action }));
-    const repositories = value.repositories ?? limitsOf(value).get(namespace) ?? [];
+    const repositories = value.repositories ?? limits.get(namespace) ?? [];
     return access.length === 0 ? [] : [{ kind, namespace, access, repositories }];
   };
   const permissions = [
@@ -109,12 +110,13 @@ export const robot: Kind<Robot> = {
     const lists = [...(permissions ? [permissions] : []), ...Object.values(projects)];
     if (lists.length === 0 || lists.some((each) => each.length === 0))
       return "needs permissions, such as repository:pull";
+    const limits = limitsOf(value);
     const added = Object.keys(projects).find(
-      (name) => !hasProject(before, name) && !limitsOf(value).has(name),
+      (name) => !hasProject(before, name) && !limits.has(name),
     );
     if (added !== undefined && limitsOf(before).size > 0)
       return `it has a repository limit, so project_repositories must list ${added}; [] means all`;
-    for (const [name, patterns] of [[undefined, repositories] as const, ...limitsOf(value)]) {
+    for (const [name, patterns] of [[undefined, repositories] as const, ...limits]) {
       if (name !== undefined && !Object.hasOwn(projects, name))
         return `project_repositories has ${name}, which is not in projects`;
       if (patterns.length > 0 && facts.ignoresLimits) return limitsIgnored;

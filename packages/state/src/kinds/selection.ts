@@ -75,9 +75,9 @@ export function hasOnlyPatterns(
 /** Existing names can justify a doubtful pattern, so the server judges those if it has images. */
 export function selectionProblem(
   selection: Selection,
-  { project, facts }: Planning<unknown>,
+  { project, hasImages }: Planning<unknown>,
 ): string | null {
-  const hasNames = facts.projectsWithImages.some((name) => name === (project?.name ?? name));
+  const hasNames = hasImages(project?.name);
   const problemsOf = (selectors: readonly RetentionSelection[], scope: PatternScope) =>
     selectors.map(({ pattern }) =>
       hasNames && isInDoubt(pattern, scope) ? null : patternProblem(pattern, scope),

@@ -102,14 +102,21 @@ export const user: Kind<User> = {
   async create(scope, after) {
     const { name, source } = after;
     const password = after.password?.value ?? `Aa1-${randomUUID()}`;
-    if (source === "ldap")
-      await call(scope.api, "POST", "/ldap/users/import", { ldap_uid_list: [name] });
-    else await call(scope.api, "POST", "/users", { username: name, password, ...profileOf(after) });
+    const { headers } =
+      source === "ldap"
+        ? await call(scope.api, "POST", "/ldap/users/import", { ldap_uid_list: [name] })
+        : await call(scope.api, "POST", "/users", {
+            username: name,
+            password,
+            ...profileOf(after),
+          });
     const fields = ["enabled", "admin", ...(source === "ldap" ? ["comment"] : [])].filter(
       (each) => each in after,
     );
-    if (fields.length > 0)
-      await updateUser(scope, { id: await scope.idOf(user, name), after, fields });
+    if (fields.length === 0) return;
+    // Looking the new user up would list all users again.
+    const id = Number(headers.get("location")?.split("/").at(-1)) || (await scope.idOf(user, name));
+    await updateUser(scope, { id, after, fields });
   },
   update: updateUser,
   remove: ({ api }, id) => call(api, "DELETE", `/users/${id}`),
