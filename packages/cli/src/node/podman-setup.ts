@@ -60,9 +60,13 @@ export const podman: ContainerRuntime = {
   },
 };
 
-/** An image path cannot contain a colon, so the agent accepts an underscore before the port. */
+/**
+ * An image path cannot contain a colon, so the agent accepts an underscore before the port. A host without
+ * a dot gets a dot instead, or the agent would take it for a namespace of its default registry.
+ */
 export function mirrorOf(registry: string, mirror: string): string {
-  return `${mirror}/${registry.replace(":", "_")}`;
+  const isNamespaceLike = /^(?!localhost:)[^.:[]+:\d+$/.test(registry);
+  return `${mirror}/${registry.replace(":", isNamespaceLike ? "." : "_")}`;
 }
 
 function mirrorTable(registry: string, mirror: string): string {

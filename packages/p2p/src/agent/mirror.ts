@@ -4,12 +4,13 @@
 
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { type Env, errorCode, errorMessage, IoError } from "@sampan/env";
+import type { UpstreamHost } from "../source/registry-location.ts";
 import { type BlobResponseDeps, sendBlob, type Visit } from "./blob-response.ts";
 import { credentialOf, isTokenRequest, sendBase, sendToken } from "./logins.ts";
 import type { Manifests } from "./manifests.ts";
 import { sendFailure, sendRefusal } from "./replies.ts";
 import type { RuntimePulls } from "./runtime-pulls.ts";
-import { parseTarget, type Target } from "./target.ts";
+import { announcedRegistry, parseTarget, type Target } from "./target.ts";
 
 export interface MirrorDeps extends BlobResponseDeps {
   readonly manifests: Manifests;
@@ -19,6 +20,7 @@ export interface MirrorDeps extends BlobResponseDeps {
 export interface MirrorOptions {
   /** The registry for requests that do not name one. */
   readonly registryDefault: string;
+  readonly upstreams?: readonly UpstreamHost[];
 }
 
 export type HttpHandler = (request: IncomingMessage, response: ServerResponse) => void;
@@ -30,13 +32,23 @@ export function createMirror(env: Env, deps: MirrorDeps, options: MirrorOptions)
   });
   return (request, response) => {
     const gone = new AbortController();
-    const target = parseTarget(request.url ?? "/", options.registryDefault);
+    const announced = announcedRegistry(request, options.upstreams ?? []);
+    const target = parseTarget(
+      request.url ?? "/",
+      options.registryDefault,
+      announced.ok ? announced.value : null,
+    );
     response.once("close", () => {
       const kind = target.ok ? target.value.type : "other";
       const status = response.headersSent ? String(response.statusCode) : "none";
       answers.add(1, { kind, status });
       gone.abort(new IoError("gone", "the container runtime closed the connection"));
     });
+    if (!announced.ok) {
+      env.log.warn("mirror request refused", { path: request.url, reason: announced.error });
+      sendFailure(response, { error: "name-invalid", message: announced.error });
+      return;
+    }
     const visit = { request, response, signal: gone.signal };
     answer(env, deps, visit, target).catch((error: unknown) => {
       if (gone.signal.aborted) return;

@@ -4,7 +4,7 @@ import { equal, ok } from "node:assert/strict";
 import { test } from "node:test";
 import { isRegistryHost, parseRepositoryName } from "@sampan/oci/model";
 import { fuzz, mutateText, pick, randomText } from "@sampan/oci/testing/fuzz";
-import { parseTarget } from "./target.ts";
+import { announcedRegistry, parseTarget } from "./target.ts";
 
 const digest = `sha256:${"a".repeat(64)}`;
 
@@ -35,6 +35,31 @@ test("containerd names the registry in the query", () => {
   check("/v2/app/manifests/1?ns=", "name-invalid");
 });
 
+test("Dragonfly's header names the registry, and must agree with the query", () => {
+  const upstreams = [{ registry: "quay.io", host: "cache.example" }];
+  for (const [header, query, expected] of [
+    ["https://r.example", "", "r.example"],
+    ["http://r.example:5000/", "", "r.example:5000"],
+    ["https://R.example:443", "?ns=r.example", "r.example"],
+    ["https://index.docker.io", "?ns=docker.io", "docker.io"],
+    ["https://cache.example", "?ns=quay.io", "quay.io"],
+    ["https://cache.example", "?ns=ghcr.io", null],
+    ["https://r.example/project", "", null],
+    ["https://a.example, https://b.example", "", null],
+    ["https://user@r.example", "", null],
+    ["", "", null],
+  ] as const) {
+    const url = `/v2/my.team/app/manifests/1${query}`;
+    const found = announcedRegistry(
+      { url, headers: { "x-dragonfly-registry": header } },
+      upstreams,
+    );
+    const target = found.ok ? parseTarget(url, "docker.io", found.value) : null;
+    const shown = target?.ok ? render(target.value) : null;
+    equal(shown, expected && `manifest ${expected} my.team/app 1`, header);
+  }
+});
+
 test("others have it in front of the repository", () => {
   check("/v2/docker.io/library/alpine/manifests/3", "manifest docker.io library/alpine 3");
   check("/v2/localhost:8080/library/app/manifests/1", "manifest localhost:8080 library/app 1");
@@ -46,6 +71,8 @@ test("others have it in front of the repository", () => {
 test("an underscore stands for the colon that no image name may hold", () => {
   check("/v2/localhost_8080/library/app/manifests/1", "manifest localhost:8080 library/app 1");
   check("/v2/r.example.com_5000/app/manifests/1", "manifest r.example.com:5000 app 1");
+  check("/v2/registry.5000/app/manifests/1", "manifest registry:5000 app 1");
+  check("/v2/10.0.0.5/app/manifests/1", "manifest 10.0.0.5 app 1");
   check("/v2/team_1/app/manifests/1", "manifest docker.io team_1/app 1");
 });
 

@@ -7,7 +7,7 @@ import { createMirrorServer } from "./mirror-server.ts";
 
 const stallMs = 50;
 
-async function ask(context: TestContext, answer: (response: ServerResponse) => void) {
+async function ask(context: TestContext, answer: (response: ServerResponse) => void, target = "/") {
   const server = createMirrorServer((_, response) => answer(response), { stallMs });
   server.listen(0, "127.0.0.1");
   await once(server, "listening");
@@ -17,7 +17,7 @@ async function ask(context: TestContext, answer: (response: ServerResponse) => v
     server.closeAllConnections();
     server.close();
   });
-  socket.write("GET / HTTP/1.1\r\nhost: x\r\n\r\n");
+  socket.write(`GET ${target} HTTP/1.1\r\nhost: x\r\n\r\n`);
   return socket;
 }
 
@@ -43,4 +43,12 @@ test("an engine that takes nothing loses its connection", async (context) => {
     });
     isCut.then((socket) => socket.pause(), reject);
   });
+});
+
+test("a request to the mirror as an HTTP proxy names its registry", async (context) => {
+  const { req } = await new Promise<ServerResponse>((resolve, reject) => {
+    ask(context, resolve, "http://registry.example/v2/app/manifests/1").catch(reject);
+  });
+  assert.equal(req.url, "/v2/app/manifests/1");
+  assert.equal(req.headers["x-dragonfly-registry"], "http://registry.example");
 });

@@ -1,6 +1,6 @@
 // The registry mirror's HTTP server, with limits sized for the container runtimes of one node.
 
-import { createServer, type Server } from "node:http";
+import { createServer, type IncomingMessage, type Server } from "node:http";
 import type { Socket } from "node:net";
 import type { HttpHandler } from "@sampan/p2p/agent";
 import { takeOriginForm } from "@sampan/registry/http/target";
@@ -24,7 +24,7 @@ export function createMirrorServer(
   };
   const server = createServer(options, (request, response) => {
     if (!server.listening) response.shouldKeepAlive = false;
-    takeOriginForm(request);
+    nameProxiedRegistry(request);
     // Without this listener, Node also closes the connection while the client is waiting for the
     // agent. That wait can be long if pieces arrive over slow links.
     response.on("timeout", (socket: Socket) => {
@@ -36,4 +36,15 @@ export function createMirrorServer(
   server.maxConnections = connectionsMax;
   server.timeout = stallMs;
   return server;
+}
+
+/**
+ * Dragonfly's proxy and mirror share this port, so a client may use it as its HTTP proxy. The URL's host
+ * is then the registry, unless the client has addressed the agent itself.
+ */
+function nameProxiedRegistry(request: IncomingMessage): void {
+  const { url, headers, socket } = request;
+  takeOriginForm(request);
+  if (request.url === url || headers.host?.endsWith(`:${socket.localPort}`)) return;
+  headers["x-dragonfly-registry"] ??= `${url?.split(":", 1)[0]}://${headers.host}`;
 }
