@@ -1562,6 +1562,101 @@ paths:
                 $ref: "#/components/schemas/Errors"
           description: Error.
       security: []
+  /api/v2.0/overrides:
+    delete:
+      description: Requires system permission `project:create`.
+      operationId: sampanRemoveOverride
+      parameters:
+        - in: query
+          name: name
+          required: true
+          schema:
+            maxLength: 255
+            type: string
+      responses:
+        2XX:
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+    get:
+      description: Requires system permission `project:create`.
+      operationId: sampanListOverrides
+      parameters:
+        - in: query
+          name: page
+          required: false
+          schema:
+            default: 1
+            type: integer
+        - in: query
+          name: page_size
+          required: false
+          schema:
+            default: 10
+            maximum: 100
+            type: integer
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                items:
+                  properties:
+                    creation_time:
+                      format: date-time
+                      type: string
+                    creator:
+                      type: string
+                    name:
+                      type: string
+                    origin:
+                      enum:
+                        - declared
+                        - upgrade
+                      type: string
+                  required:
+                    - name
+                    - origin
+                    - creator
+                    - creation_time
+                  type: object
+                type: array
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+    put:
+      description: Requires system permission `project:create`.
+      operationId: sampanAddOverride
+      parameters:
+        - in: query
+          name: name
+          required: true
+          schema:
+            maxLength: 255
+            type: string
+      responses:
+        2XX:
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
   /api/v2.0/p2p/preheat/instances:
     get:
       description: Requires system permission `preheat-instance:list`.

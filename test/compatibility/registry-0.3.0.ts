@@ -165,6 +165,10 @@ const checks: Readonly<Record<string, (installation: Installation) => Promise<vo
     await assertContent(send, expected.routed);
   },
 
+  async "the local names are overrides, listed for review"({ command }) {
+    assert.match(await command("project override list"), /^team +upgrade/m);
+  },
+
   async "immutability and replication select by version and platform"({ send, command }) {
     assert.equal((await send("DELETE", "/v2/team/app/manifests/1.0.0")).status, 412);
     assert.equal((await send("DELETE", "/v2/team/app/manifests/2.0.0")).status, 202);

@@ -65,7 +65,7 @@ import type { Replication } from "./features/replication/replication.ts";
 import { createRetentionFeature } from "./features/retention/index.ts";
 import { createRobotsFeature } from "./features/robots/index.ts";
 import { createRolesFeature } from "./features/roles/index.ts";
-import { createResolveName, createRoutingFeature } from "./features/routing/index.ts";
+import { createNameRouting, createRoutingFeature } from "./features/routing/index.ts";
 import { createSbomFeature, createSbomScans } from "./features/sbom/index.ts";
 import { createScannersFeature, createSelectScanner } from "./features/scanners/index.ts";
 import { createScanning } from "./features/scanning/index.ts";
@@ -301,7 +301,7 @@ export function createRegistry(env: Env, deps: RegistryDeps, options: RegistryOp
       pulls: pulls.counter,
       pullPolicy: createPullPolicy(env, { store, blobs, auth, checks }),
       findMissHandler: proxyCache.findMissHandler,
-      resolveName: createResolveName(env, { store, auth }),
+      ...createNameRouting(env, { store, auth }),
     },
     {
       uploadExpiryMs,

@@ -232,17 +232,6 @@ test("a plan says what choosing platforms does to digests", async () => {
   match(changes[0]?.notice ?? "", /new digest/);
 });
 
-test("a plan with a new mirror says if users can replace its images", async () => {
-  const registries = `registries: [{name: b, type: harbor, url: "http://127.0.0.1:1"}]\n`;
-  const mirror = "projects: [{name: hub, proxy_cache: b, mirror: true}]\n";
-  const restricted = "settings: {project_creation_restriction: adminonly}\n";
-  const notices = async (current: string, wanted: string) =>
-    (await plan(current, wanted)).changes.map(({ notice }) => notice).join("");
-  match(await notices(registries, mirror), /any user can replace/);
-  equal(await notices(registries, mirror + restricted), "");
-  equal(await notices(registries + restricted, mirror), "");
-});
-
 test("a document that omits a robot's limit does not widen it", async () => {
   const robot = (name: string, limits = "") =>
     `${shop()}\nrobots:\n- name: a\n  projects: {${name}: repository:pull}\n  ${limits}`;

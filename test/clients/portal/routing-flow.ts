@@ -23,6 +23,13 @@ export const routingFlow: TabCheck = {
     await button(mirror, "Save").click();
     await page.getByTitle("Mirror of images.example").waitFor();
 
+    const override = page.getByRole("form", { name: "Add override" });
+    await textbox(override, "Project or repository").fill("vendor/db");
+    await button(override, "Add override").click();
+    await page.getByRole("cell", { name: "vendor/db" }).waitFor();
+    await submit(await openDialog(page, "Remove"), "Remove");
+    await page.getByText("There are no overrides.").waitFor();
+
     await page.goto("/projects");
     const dialog = await openDialog(page, "New project");
     await textbox(dialog, "Name").fill("everything");

@@ -111,6 +111,7 @@ async function prepare(bench: Bench): Promise<readonly Check[]> {
       },
     },
     { name: "serves containerd, podman and helm", run: pullAll },
+    ...nameChecks({ bench, site, upstream, tools, tool, internal }),
     {
       name: "serves them while the upstream is stopped",
       async run() {
@@ -145,17 +146,74 @@ async function prepare(bench: Bench): Promise<readonly Check[]> {
       },
     },
     {
-      name: "lets podman push a mirrored image into library, whose name stays local until it is released",
+      name: "lets podman push a mirrored image into library after an override, which ends with the name's release",
       async run() {
         const local = `${site.host}/library/nginx`;
         await tools.podman("pull", `${local}:v1`);
-        await tools.podman("push", `${local}:v1`, `${local}:mine`);
+        const push = () => tools.podman("push", `${local}:v1`, `${local}:mine`);
+        await rejects(push(), /override add library.nginx/);
+        await site.sampan("project", "override", "add", local);
+        match(await site.sampan("project", "override", "list"), /library.nginx +declared/);
+        await push();
         await site.api.send("DELETE", "/projects/library/repositories/nginx");
         equal(await site.registry.resolve("library/nginx", "v1"), null);
         await site.sampan("project", "release", local);
         await tools.podmanPull(`${local}:v1`, nginx);
         await site.sampan("project", "update", "hub", "--no-mirror");
         await rejects(tools.podmanPull(`${local}:v1`, nginx), /unknown|not known/);
+      },
+    },
+  ];
+}
+
+interface Mirrored {
+  readonly bench: Bench;
+  readonly site: Awaited<ReturnType<typeof startSite>>;
+  readonly upstream: { readonly host: string };
+  readonly tools: Awaited<ReturnType<typeof startTools>>;
+  /** The upstream's `vendor/tool:v1`. */
+  readonly tool: TestImage;
+  /** The site's `team/app:v1`. */
+  readonly internal: TestImage;
+}
+
+function nameChecks({ bench, site, upstream, tools, tool, internal }: Mirrored): Check[] {
+  return [
+    {
+      name: "keeps serving the upstream's images beside a project of the same name",
+      async run() {
+        await site.sampan("project", "create", "vendor");
+        await rejects(site.registry.push("vendor/tool", internal, "v1"), /override add/);
+        await tools.podman("pull", `${site.host}/all/app:v1`);
+        await tools.podman("push", `${site.host}/all/app:v1`, `${site.host}/vendor/own:v1`);
+        await tools.podman("rmi", "--all", "--force");
+        await tools.podmanPull(`${site.host}/vendor/own:v1`, internal);
+        await tools.podmanPull("docker.io/vendor/tool:v1", tool);
+        await tools.ctrPull(`${upstream.host}/vendor/tool:v1`, tool, site.host);
+      },
+    },
+    {
+      name: "serves containerd through a second tier",
+      async run() {
+        const edge = await startSite(bench, "edge");
+        const endpoint = {
+          name: "site",
+          type: "harbor",
+          host: site.host,
+          login: administrator,
+        } as const;
+        await edge.api.addEndpoint(endpoint);
+        await edge.sampan(
+          "project",
+          "create",
+          "up",
+          "--proxy",
+          "site",
+          "--mirror-host",
+          upstream.host,
+        );
+        await site.sampan("project", "update", "hub", "--proxy-filter", "{library,charts}/**");
+        await tools.ctrPull(`${upstream.host}/vendor/tool:v1`, tool, edge.host);
       },
     },
   ];

@@ -20,3 +20,13 @@ export function repositoryUrl(endpoint: RepositoryEndpoint, path: string): URL {
 export function repositoryScope(endpoint: RepositoryEndpoint, actions: string): string {
   return `repository:${endpoint.name}:${actions}`;
 }
+
+/** Adds `ns` to every request to the registry, including those for a next page, whose link may lack it. */
+export function inNamespace(exchange: Exchange, registry: URL, namespace?: string): Exchange {
+  if (namespace === undefined) return exchange;
+  return (request) => {
+    const url = new URL(request.url);
+    if (url.origin === registry.origin) url.searchParams.set("ns", namespace);
+    return exchange({ ...request, url });
+  };
+}

@@ -14,6 +14,7 @@ import type {
 import type { Credentials } from "./authorization.ts";
 import { createAuthorization } from "./authorization.ts";
 import { deleteBlob, getBlob, headBlob } from "./blobs.ts";
+import { inNamespace } from "./endpoint.ts";
 import { createExchange } from "./exchange.ts";
 import type { RemoteFailure } from "./failure.ts";
 import { createHttpClient, type HttpClient } from "./http-client.ts";
@@ -61,7 +62,8 @@ export interface Remote {
    * Fetches all pages of the catalog. A registry may deny access or list only some repositories.
    */
   listRepositories(options?: ListOptions): Promise<Result<RepositoryName[], RemoteFailure>>;
-  repository(name: RepositoryName): RemoteRepository;
+  /** If the registry mirrors several hosts, `namespace` names one of them, as containerd's `ns` does. */
+  repository(name: RepositoryName, namespace?: string): RemoteRepository;
   /** Closes the pooled connections. */
   close(): void;
 }
@@ -198,8 +200,8 @@ export function createRemote(env: Env, deps: RemoteDeps, options: RemoteOptions)
     ping: (signal) => ping({ exchange, registry }, signal),
     listRepositories: (list = {}) => listRepositories(env, { exchange, registry }, list),
     close: () => http.close(),
-    repository: (name) => {
-      const endpoint = { exchange, registry, name };
+    repository: (name, namespace) => {
+      const endpoint = { exchange: inNamespace(exchange, registry, namespace), registry, name };
       return {
         getManifest: (reference, signal) => getManifest(endpoint, reference, signal),
         headManifest: (reference, signal, report) =>

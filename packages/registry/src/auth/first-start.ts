@@ -4,6 +4,7 @@
 import type { Env, Result } from "@sampan/env";
 import { assert, err, ok } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
+import { migrateOverrides } from "../features/routing/migration.store.ts";
 import type { FormatFailure } from "../features/system/installation.store.ts";
 import { install, isInstalled } from "../features/system/installation.store.ts";
 import type { UpgradeOptions } from "../features/system/upgrade.store.ts";
@@ -45,6 +46,9 @@ export async function initialise(
   if (installed.value) {
     const migrated = await migrate(env, store, options);
     if (!migrated.ok) return migrated;
+    const kept = await migrateOverrides(store, env.clock.now());
+    if (!kept.ok) return kept;
+    if (kept.value > 0) env.log.warn(overridesKeptText, { names: kept.value });
     const saved = options.trash ? await saveTrashSettings(store, options.trash) : ok(null);
     return saved.ok ? ok(there) : saved;
   }
@@ -61,6 +65,8 @@ export async function initialise(
   return ok({ created: true, generatedPassword: options.adminPassword === null ? password : null });
 }
 
+const overridesKeptText =
+  "local names still replace those of the upstreams; review them with: sampan project override list";
 const progressIntervalMs = 5_000;
 
 /** Runs the pending migration, if there is one, and logs its progress. */

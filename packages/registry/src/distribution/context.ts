@@ -9,7 +9,7 @@ import type { BufferPool } from "./buffer-pool.ts";
 import type { ConcurrencyLimit, PerClientLimit } from "./concurrency-limit.ts";
 import type { DeletionGate } from "./deletion-gate.ts";
 import type { FindMissHandler } from "./miss-handler.ts";
-import type { ResolveName } from "./name-resolution.ts";
+import type { CheckPush, ResolveName } from "./name-resolution.ts";
 import type { PullPolicy } from "./pull-policy.ts";
 import type { HashPool } from "./uploads/hash-pool.ts";
 import type { UploadIntake } from "./uploads/intake.ts";
@@ -33,6 +33,7 @@ export interface DistributionContext {
   readonly findMissHandler?: FindMissHandler | undefined;
   /** If absent, every name stands for itself. */
   readonly resolveName?: ResolveName | undefined;
+  readonly checkPush?: CheckPush | undefined;
   /** If true, an index may reference manifests that the repository lacks. */
   readonly sparseIndexes: boolean;
   /** True if the requests come from a feature of this registry. */

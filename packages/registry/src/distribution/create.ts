@@ -18,7 +18,7 @@ import { createHttpEdge, type HttpEdge } from "./http/edge.ts";
 import { createPullFor, type PullFor } from "./local/pulls.ts";
 import { createLocalRepositories } from "./local/repository.ts";
 import type { FindMissHandler } from "./miss-handler.ts";
-import type { ResolveName } from "./name-resolution.ts";
+import type { CheckPush, ResolveName } from "./name-resolution.ts";
 import type { PullPolicy } from "./pull-policy.ts";
 import { HashPool } from "./uploads/hash-pool.ts";
 import { createUploadIntake } from "./uploads/intake.ts";
@@ -47,6 +47,7 @@ export interface DistributionDeps {
   readonly findMissHandler?: FindMissHandler;
   /** If absent, every name stands for itself. */
   readonly resolveName?: ResolveName;
+  readonly checkPush?: CheckPush;
 }
 
 export interface DistributionOptions {
@@ -93,6 +94,7 @@ export function createDistributionServices(
     deletions: createDeletionGate(env, deps.store),
     findMissHandler: deps.findMissHandler,
     resolveName: deps.resolveName,
+    checkPush: deps.checkPush,
     sparseIndexes: options.sparseIndexes,
     pool,
     hashes,

@@ -2,6 +2,7 @@
 
 import type { RepositoryName } from "@sampan/oci/model";
 import type { MissHandler } from "./miss-handler.ts";
+import type { Reply } from "./reply.ts";
 import type { DistributionRequest } from "./request.ts";
 
 export interface Resolution {
@@ -15,4 +16,7 @@ export interface Resolution {
 export type ResolveName = (
   name: RepositoryName,
   request: DistributionRequest,
-) => null | Promise<Resolution | null>;
+) => Resolution | null | Promise<Resolution | null>;
+
+/** Runs before a manifest is stored. Returns a refusal if the push would take a name from a mirror. */
+export type CheckPush = (name: RepositoryName) => Promise<Reply | null>;

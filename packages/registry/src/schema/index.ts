@@ -23,6 +23,7 @@ export * from "./label.ts";
 export * from "./ldap.ts";
 export * from "./member.ts";
 export * from "./oidc.ts";
+export * from "./override.ts";
 export * from "./overview.ts";
 export * from "./preheat.ts";
 export * from "./preheat-settings.ts";

@@ -395,6 +395,15 @@ const mirrorHost = text(255, (given) => {
   return host === null ? err("must be HOST or HOST:PORT, such as quay.io") : ok(host);
 });
 
+const overridesMax = 100_000;
+const overriddenName = text(255, (given) =>
+  checks.parseRepositoryName(given).ok ? ok(given) : err("must be PROJECT or PROJECT/REPOSITORY"),
+);
+const override = object(
+  { name: about("A project or repository for which no upstream answers", overriddenName) },
+  ["name"],
+);
+
 const immutability = listOf(object({ ...selection, enabled }), checks.immutableRulesMax);
 
 const systemPolicy = {
@@ -459,6 +468,7 @@ export const documentField = object({
   users: section(user),
   groups: section(group),
   roles: section(customRole, customRolesMax),
+  overrides: section(override, overridesMax),
   labels: section(label),
   registries: section(registry),
   scanners: section(scanner),

@@ -5,6 +5,7 @@ import { immutabilityRule } from "./immutability.ts";
 import type { Kind } from "./kind.ts";
 import { label, projectLabel } from "./labels.ts";
 import { member } from "./members.ts";
+import { override } from "./overrides.ts";
 import { preheatInstance, preheatPolicy } from "./preheat.ts";
 import { project, projectMetadata, quota } from "./projects.ts";
 import { registry } from "./registries.ts";
@@ -36,6 +37,7 @@ export const kinds: readonly Kind[] = [
   signer,
   ...Object.values(defaults),
   ...Object.values(minimums),
+  override,
   project,
   quota,
   projectScanner,

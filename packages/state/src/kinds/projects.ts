@@ -53,11 +53,6 @@ export const project: Kind<Project> = {
       ? null
       : "virtual_members must list other projects, each once";
   },
-  notice: ({ mirror }, { settings }) =>
-    mirror && settings.project_creation_restriction !== "adminonly"
-      ? "any user can replace a mirrored image by creating a project; " +
-        "set project_creation_restriction to adminonly"
-      : undefined,
   keep: ({ name }, { hasImages }) => (hasImages(name) ? "it has images" : null),
   async read(scope) {
     const registries = new Map(

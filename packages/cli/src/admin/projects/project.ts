@@ -29,6 +29,7 @@ import {
   undoWithin,
   warnOfHeld,
 } from "../trash/notices.ts";
+import { overrideNoun } from "./overrides.ts";
 import { policyVerb } from "./policy.ts";
 import { type ProxyOptions, proxyFacts, proxyMetadata, proxyOptions } from "./proxy.ts";
 import {
@@ -280,6 +281,7 @@ export const projectNoun: Noun = {
     "Create and manage projects. A project groups repositories and controls who can pull " +
     "and push.",
   verbs: [create, list, show, update, policyVerb, remove, releaseVerb],
+  nouns: [overrideNoun],
 };
 
 async function readProject(server: ServerClient, name: string) {

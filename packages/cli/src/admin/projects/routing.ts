@@ -63,20 +63,15 @@ export async function describeRouting(
     throw new CommandFailure(
       `${server.url} has no mirrors or virtual projects, so ${name} is neither`,
     );
-  const text = `${name} is now the mirror of ${project.mirror_host} at ${server.url}`;
-  const { body } = await server.ask("GET", api`/configurations`);
-  const settings = body as { project_creation_restriction?: { value: string } } | null;
-  if (settings?.project_creation_restriction?.value !== "everyone") return text;
-  return `${text}
-every user can create a project, whose images then replace the upstream's of the same name;
-to prevent that, run: sampan config set project_creation_restriction adminonly`;
+  return `${name} is now the mirror of ${project.mirror_host} at ${server.url}`;
 }
 
 export const releaseVerb = verb({
   name: "release",
   words: { "<NAME>": "a deleted PROJECT or PROJECT/REPOSITORY" },
   description: "Let mirrors and virtual projects fetch a deleted name from an upstream.",
-  notes: "Until then it is reserved, so that no public image replaces an internal one.",
+  notes:
+    "Until then it is reserved, so that no public image replaces an internal one.\nThis also removes its override.",
   examples: ["sampan project release library/alpine"],
   async run(call, typed) {
     const name = typed.replace(`${new URL(call.server.url).host}/`, "");

@@ -43,6 +43,8 @@ signers:
       -----END PUBLIC KEY-----
 roles:
   - {name: releaser, description: Pushes and scans, permissions: [repository:push, scan:create]}
+overrides:
+  - name: library/nginx
 projects:
   - name: library
     public: true

@@ -5,7 +5,7 @@ import type { ApiProjectSummary } from "@sampan/registry/schema";
 import { type ReactNode, useState } from "react";
 import { path, request } from "../../api/client.ts";
 import { useJson } from "../../api/queries.ts";
-import { useProject } from "../../api/session.ts";
+import { useProject, useSession } from "../../api/session.ts";
 import { ConfirmDialog } from "../../components/dialogs.tsx";
 import { Section } from "../../components/page.tsx";
 import { Loaded } from "../../components/states.tsx";
@@ -13,12 +13,14 @@ import { useCommonText } from "../../i18n/shared-messages.ts";
 import { PeriodSection } from "../undo/period.tsx";
 import { DeleteSection } from "./delete-section.tsx";
 import { useText } from "./messages.ts";
+import { OverridesSection } from "./overrides-section.tsx";
 import { ProxySection } from "./proxy-section.tsx";
 import { QuotaSection } from "./quota-section.tsx";
 import { MirrorSection, VirtualSection } from "./routing-sections.tsx";
 
 export function ProjectSettingsPage(): ReactNode {
   const summary = useJson<ApiProjectSummary>(path`/projects/${useProject().project.name}/summary`);
+  const { isAdmin } = useSession();
   const isVirtual = useProject().project.virtual_members !== undefined;
   return (
     <Stack maw={860}>
@@ -32,6 +34,7 @@ export function ProjectSettingsPage(): ReactNode {
             )}
             {registry && <ProxySection upstream={registry} />}
             {registry && <MirrorSection />}
+            {isAdmin && (registry || isVirtual) && <OverridesSection />}
             {!registry && !isVirtual && <PeriodSection />}
             <DeleteSection />
           </>

@@ -54,6 +54,8 @@ export async function putManifest(context: DistributionContext, call: Call): Pro
   try {
     const bytes = await readWhole(call.request.body, manifestBytesMax);
     if (bytes === null) return tooLarge();
+    const refusal = await context.checkPush?.(call.repository);
+    if (refusal) return refusal;
     // The body may have taken long. The credential or its permission may have ended, or read-only mode
     // may have begun, and a push accepted then could miss the registry's last backup.
     const need: Need = {

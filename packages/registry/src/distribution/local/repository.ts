@@ -47,6 +47,7 @@ function distributionFor(context: DistributionContext, actor: string): Distribut
     auth: authFor(context.auth, actor),
     pulls: { note: () => {} },
     pullPolicy: { check: () => null },
+    checkPush: context.checkPush,
     findMissHandler: forPushesOnly(context.findMissHandler),
   });
 }

@@ -47,6 +47,7 @@ import { unlinkUpstream } from "../proxy-cache/upstream-links.store.ts";
 import { deletePage } from "../replication/records.store.ts";
 import { removeProjectRobots } from "../robots/robots.store.ts";
 import { mirrorKey, reserveName } from "../routing/names.store.ts";
+import { putOverride } from "../routing/overrides.store.ts";
 import { auditPurge, purgeEntries } from "../trash/entries/purge.store.ts";
 import { readTrashPeriod } from "../trash/period/period.store.ts";
 import { keepProject, keepSetting } from "../trash/projects/deleted.store.ts";
@@ -378,6 +379,9 @@ async function removeProject(
   if (project.public) transaction.delete(publicProjectKey(name));
   if (project.registryId !== undefined) unlinkUpstream(transaction, project.registryId, name);
   else reserveName(transaction, name);
+  // A virtual project has no repositories whose names would stay reserved.
+  if (project.virtualOf !== undefined)
+    putOverride(transaction, { name, origin: "declared", actor, createdMs: nowMs });
   if (project.mirrorHost !== undefined) transaction.delete(mirrorKey(project.mirrorHost));
   for (const cleanup of projectCleanups) await cleanup(transaction, project);
   await removeProjectMembers(transaction, name);

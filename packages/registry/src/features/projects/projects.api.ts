@@ -33,8 +33,8 @@ import { purgedSchema } from "../../schema/trash.ts";
 import { readConfiguration } from "../configuration/configuration.store.ts";
 import { storageLimitProblem } from "../quotas/quota.core.ts";
 import { setStorageLimit } from "../quotas/quotas.api.ts";
-import { mirrorExists, readRouting, withMirrorWarning } from "../routing/settings.api.ts";
-import { findShadowedHost } from "../routing/sources.store.ts";
+import { denyMirror, denyProjectName } from "../routing/refusals.api.ts";
+import { mirrorExists, readRouting } from "../routing/settings.api.ts";
 import { createProjectWithDefaults } from "../system-policy/defaults.ts";
 import { apiMinimums } from "../system-policy/policies.api.ts";
 import { denyWeakening } from "../system-policy/weakening.api.ts";
@@ -226,15 +226,8 @@ async function create(
   }
   const name = parseProjectName(body.project_name);
   if (name === null) return failed("bad-request", nameRule);
-  const shadowed = isAdministrator
-    ? null
-    : await read(context, (reader) => findShadowedHost(reader, name));
-  if (shadowed !== null) {
-    return failed(
-      "forbidden",
-      `only administrators can create ${name}: it would replace mirrored images of ${shadowed}`,
-    );
-  }
+  const taken = await read(context, (reader) => denyProjectName(reader, request, name));
+  if (taken !== null) return taken;
   // Go clients send 0 for an ordinary project.
   const registryId = body.registry_id || null;
   if (registryId !== null && !isAdministrator) {
@@ -262,14 +255,14 @@ async function create(
     ...(identity.type === "user" ? { ownerId: identity.id } : {}),
     nowMs: context.env.clock.now(),
   };
+  const hidden = await denyMirror(context, routing.value, creation);
+  if (hidden !== null) return hidden;
   const created = await createProjectWithDefaults(context.store, creation, body.use_defaults);
   if (created.ok) {
     const byName = parseBoolean(request.headers["x-resource-name-in-location"]);
     const location = `${base}/${byName ? name : created.value.id}`;
     const answer = { status: 201, headers: { Location: location }, body: null };
-    return isAdministrator
-      ? withMirrorWarning(context, routing.value, answer)
-      : withoutLimit(answer, body.storage_limit);
+    return isAdministrator ? answer : withoutLimit(answer, body.storage_limit);
   }
   if (created.error.code === "registry-unknown") {
     return failed("bad-request", `invalid registry_id: registry ${registryId} not found`);
@@ -322,7 +315,11 @@ async function update(
   if (!routing.ok) return routing.error;
   const denied =
     (await denyShorterPeriod(context, request, settings.value.metadata)) ??
-    (await denyWeakening(context, projectIn(request), settings.value));
+    (await denyWeakening(context, projectIn(request), settings.value)) ??
+    (await denyMirror(context, routing.value, {
+      ...projectIn(request),
+      metadata: { ...metadata, ...settings.value.metadata },
+    }));
   if (denied !== null) return denied;
   const changed = await changeProject(context.store, {
     name,
@@ -332,12 +329,7 @@ async function update(
     nowMs: context.env.clock.now(),
   });
   if (changed.ok && storage !== null) return setStorageLimit(context, request, { id, storage });
-  if (changed.ok)
-    return withMirrorWarning(
-      context,
-      routing.value,
-      withoutLimit(reply(200, null), request.body.storage_limit),
-    );
+  if (changed.ok) return withoutLimit(reply(200, null), request.body.storage_limit);
   if (changed.error.code === "project-unknown") return projectGone(name);
   if (changed.error.code === "mirror-exists") return mirrorExists(changed.error);
   return commitFailed(changed.error);

@@ -12,6 +12,7 @@ import { pageEntriesMax, parsePage } from "../../distribution/pages.ts";
 import { jsonReply, type Reply } from "../../distribution/reply.ts";
 import { type Call, queryOf } from "../../distribution/request.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
+import { fetchFailureReply } from "./failure.api.ts";
 import type { CachedRepository, Tasks } from "./upstream.ts";
 
 export interface ListRequest {
@@ -30,7 +31,12 @@ export async function getMergedTags(tasks: Tasks, request: ListRequest): Promise
   const upstream = await tasks.run(listTimeoutMs, async (signal) =>
     (await repository.upstream(signal)).listTags({ signal }),
   );
-  if (!upstream.ok) return getTags(context, call);
+  if (!upstream.ok) {
+    const stored = await getTags(context, call);
+    const failure = fetchFailureReply(upstream.error, "manifest-unknown");
+    // A 404 would tell a mirror in front of this one that the upstream lacks the repository.
+    return stored.status === 404 && failure.upstreamFailure === "outage" ? failure : stored;
+  }
   const { after, limit } = page.value;
   const stored = await withSnapshot(context.store, (reader) =>
     listTags(reader, repository.name, page.value),

@@ -15,6 +15,7 @@ import { withSnapshot } from "../../meta/snapshot.ts";
 import { findProject, type Project } from "../projects/projects.store.ts";
 import type { Connect } from "../registries/connection.ts";
 import { findRemoteRegistry } from "../registries/remote-registries.store.ts";
+import { namespaceFor } from "../routing/hosts.core.ts";
 import { createBlobDownloads } from "./blob-downloads.ts";
 import { fetchFailureReply } from "./failure.api.ts";
 import { getMergedReferrers, getMergedTags } from "./lists.api.ts";
@@ -130,7 +131,8 @@ export function createProxyCache(
         if (!connection.ok) throw new IoError("unavailable", connection.error.message);
         if (signal.aborted) connection.value.close();
         else signal.addEventListener("abort", () => connection.value.close());
-        return connection.value.repository(remote);
+        const namespace = namespaceFor(of.project.mirrorHost, connection.value.registry);
+        return connection.value.repository(remote, namespace);
       },
     };
   }

@@ -97,9 +97,9 @@ export function openClient(env: Env, target: RemoteTarget, options: ClientOption
     { registry: origin, stallMs, connectionsMax, retriesMax, hasDeleteAction, ...identity },
   );
 
-  function repository(given: RepositoryName): RemoteRepository {
+  function repository(given: RepositoryName, namespace?: string): RemoteRepository {
     const name = type === "docker-hub" ? withLibrary(given) : given;
-    const plain = remote.repository(name);
+    const plain = remote.repository(name, namespace);
     return {
       ...plain,
       async deleteManifest(reference, signal, ...rest) {

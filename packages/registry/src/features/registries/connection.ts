@@ -27,8 +27,8 @@ export interface RegistryConnection {
     readonly type: RegistryType;
     readonly url: string;
   };
-  /** On Docker Hub, `alpine` means `library/alpine`. */
-  repository(name: RepositoryName): RemoteRepository;
+  /** On Docker Hub, `alpine` means `library/alpine`. `namespace` is as in `Remote`. */
+  repository(name: RepositoryName, namespace?: string): RemoteRepository;
   /**
    * Returns the sorted names that match a doublestar pattern; an empty pattern matches all. A
    * pattern without wildcards needs no request, so its repositories may not exist.

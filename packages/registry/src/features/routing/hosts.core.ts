@@ -1,6 +1,7 @@
 // The registry hosts that mirrors answer for.
 
 import { isRegistryHost } from "@sampan/oci/model";
+import { addressOf, type RegistryType } from "../registries/registry-type.core.ts";
 
 export const dockerHub = "docker.io";
 
@@ -14,4 +15,12 @@ export function parseMirrorHost(text: string): string | null {
     .replace(/^https?:\/\/|(?::443|:80)?\/?$/g, "");
   if (!isRegistryHost(host)) return null;
   return dockerHubAlias.test(host) ? dockerHub : host;
+}
+
+/** Returns the host that requests to an endpoint name in `ns`: the mirrored one, unless it is the endpoint's. */
+export function namespaceFor(
+  mirrorHost: string | undefined,
+  endpoint: { readonly type: RegistryType; readonly url: string },
+): string | undefined {
+  return mirrorHost === parseMirrorHost(addressOf(endpoint).host) ? undefined : mirrorHost;
 }

@@ -1,10 +1,11 @@
 // Mirrors and virtual projects: names that stand for the repositories of other projects.
 
 import type { Feature } from "../../management/feature.ts";
+import { overrideRoutes } from "./overrides.api.ts";
 import { releaseRoute } from "./release.api.ts";
 
-export { createResolveName } from "./resolver.api.ts";
+export { createNameRouting } from "./resolver.api.ts";
 
 export function createRoutingFeature(): Feature {
-  return { routes: [releaseRoute] };
+  return { routes: [releaseRoute, ...overrideRoutes] };
 }

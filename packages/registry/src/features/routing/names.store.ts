@@ -1,21 +1,24 @@
-// Stores the mirror of each host, and the names of deleted projects and repositories. These names stay
-// reserved, so that a deletion does not hand an internal name to an upstream.
+// Stores the mirror of each host, and the names of deleted projects and repositories. A repository's name
+// stays reserved, so that a deletion does not hand an internal name to an upstream. A project's name
+// counts only for 0.3.0, which may share the store.
 //
 //   routing 1  host:text   the project's name
 //   routing 2  name:text   (empty)
 
 import type { Key, Reader, Transaction } from "@sampan/kv/txn";
+import type { RepositoryName } from "@sampan/oci/model";
 import type { ProjectName } from "../../core/project-name.ts";
 import { textSegment } from "../../meta/key-segments.ts";
-import { bytes, featurePrefix, readFeatureKey, under } from "../../meta/keys.ts";
+import { bytes, featurePrefix, readFeatureKey, under, underAfter } from "../../meta/keys.ts";
 
 const mirrorsMax = 10_000;
+const reservedPageMax = 1_000;
+const reservedPrefix = featurePrefix("routing", 2);
 const mirrorsPrefix = featurePrefix("routing", 1);
 
 export const mirrorKey = (host: string): Key => bytes(mirrorsPrefix + textSegment(host));
 
-export const reservedNameKey = (name: string): Key =>
-  bytes(featurePrefix("routing", 2) + textSegment(name));
+export const reservedNameKey = (name: string): Key => bytes(reservedPrefix + textSegment(name));
 
 export async function findMirror(reader: Reader, host: string): Promise<ProjectName | null> {
   const value = await reader.get(mirrorKey(host));
@@ -61,4 +64,18 @@ export function reserveName(transaction: Transaction, name: string): void {
 
 export async function isReserved(reader: Reader, name: string): Promise<boolean> {
   return (await reader.get(reservedNameKey(name))) !== null;
+}
+
+/** Yields the reserved names that start with `prefix`, in lexical order. */
+export async function* reservedNames(
+  reader: Reader,
+  prefix: string,
+): AsyncGenerator<RepositoryName> {
+  for (let range = under(reservedPrefix + prefix); ; ) {
+    const entries = await reader.scan(range, { limit: reservedPageMax, keysOnly: true });
+    const names = entries.map(({ key }) => readFeatureKey(key).text() as RepositoryName);
+    yield* names;
+    if (names.length < reservedPageMax) return;
+    range = { ...range, start: underAfter(reservedPrefix, names.at(-1) ?? null).start };
+  }
 }

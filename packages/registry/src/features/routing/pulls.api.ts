@@ -19,27 +19,26 @@ import { getTags } from "../../distribution/endpoints/tags.ts";
 import { dispatch } from "../../distribution/miss-handler.ts";
 import type { Resolution } from "../../distribution/name-resolution.ts";
 import { failureReply, type Reply } from "../../distribution/reply.ts";
-import { type Call, headerOf, queryOf } from "../../distribution/request.ts";
+import { type Call, headerOf } from "../../distribution/request.ts";
 import type { RepositoryRoute } from "../../distribution/routes.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { isList, mergeLists } from "./lists.api.ts";
-import { findCandidates, type Member, sharedProject } from "./sources.store.ts";
+import { findCandidates, type Member } from "./sources.store.ts";
 
-export function throughMirror(source: RepositoryName): Resolution {
+/** `mayBeLocal` is true if the request names no host, and a local project has the name's prefix. */
+export function throughMirror(source: RepositoryName, mayBeLocal: boolean): Resolution {
   return {
     isAlias: true,
     async serve(context, route, call) {
       const may = await permissionsOf(context, call);
       const isLocal =
-        isBeforePush(call) || (mayPrecedePush(route, call) && (await may(call.repository, "push")));
+        isBeforePush(call) || (mayBeLocal && (await isPartOfPush(context, route, call, may)));
       const repository = isLocal ? call.repository : source;
       if (!(await may(repository, "pull"))) return refusal(call);
       const reply = await dispatch(context, route, { ...call, repository });
       // A miss must look like a local repository that the caller may not read.
-      const local = withoutProject(source);
       const mayBeMiss = reply.status >= 400 || route.handle === getReferrers;
-      const isHidden =
-        mayBeMiss && projectOf(local) === sharedProject && !(await may(local, "pull"));
+      const isHidden = mayBeMiss && mayBeLocal && !(await may(call.repository, "pull"));
       if (isHidden && !(await exists(context, source))) return refusal(call);
       return (isList(route) && mergeLists(route, call, [reply])) || reply;
     },
@@ -65,7 +64,9 @@ export function throughVirtual(members: readonly Member[]): Resolution {
         ? mergeLists(
             route,
             call,
-            await Promise.all(calls.map((each) => dispatch(context, route, each))),
+            (await Promise.all(calls.map((each) => dispatch(context, route, each)))).filter(
+              ({ upstreamFailure }) => upstreamFailure === undefined,
+            ),
           )
         : await firstFound(context, route, calls, members);
       if (reply !== null) return reply;
@@ -142,13 +143,22 @@ function isBeforePush({ identity, repository: name, request }: Call): boolean {
   return grants(identity.access, "repository", { name, actions: ["push"] });
 }
 
-/** Some clients check for blobs before they have a token to push, and so does replication for manifests. */
-function mayPrecedePush(route: RepositoryRoute, { repository, request }: Call): boolean {
-  if (projectOf(repository) !== sharedProject || queryOf(request).has("ns")) return false;
-  return (
-    (route.handle === getBlob && request.method === "HEAD") ||
-    headerOf(request, uncountedHeader) !== null
-  );
+/**
+ * Some clients check for blobs before they have a token to push, and so does replication for manifests.
+ * A client may also read a blob that it has uploaded, before a manifest has created the repository.
+ */
+async function isPartOfPush(
+  context: DistributionContext,
+  route: RepositoryRoute,
+  call: Call,
+  may: Awaited<ReturnType<typeof permissionsOf>>,
+): Promise<boolean> {
+  const { repository, request } = call;
+  const isBlob = route.handle === getBlob;
+  const isCheck =
+    (isBlob && request.method === "HEAD") || headerOf(request, uncountedHeader) !== null;
+  if (!(isCheck || isBlob) || !(await may(repository, "push"))) return false;
+  return isCheck || isStored(context, route, call);
 }
 
 /** An agent passes on its client's login only after a 401. A missing signature tag must stay a 404. */

@@ -2,45 +2,29 @@
 
 import { err, ok } from "@sampan/env";
 import { parseRepositoryName } from "@sampan/oci/model";
-import type { XStatic } from "typebox/schema";
 import { actorOf } from "../../auth/auth.ts";
 import { findRepository } from "../../content/repositories/repositories.ts";
 import { parseProjectName } from "../../core/project-name.ts";
-import { createOutbox } from "../../events/outbox.ts";
 import { commitFailed, failed } from "../../management/failure.ts";
-import {
-  type ApiReply,
-  type ApiRequest,
-  type Context,
-  type Route,
-  reply,
-} from "../../management/route.ts";
+import { type ApiReply, type Context, type Route, reply } from "../../management/route.ts";
 import { runTransaction } from "../../meta/outcome.ts";
 import { findProject } from "../projects/projects.store.ts";
 import { isReserved, reservedNameKey } from "./names.store.ts";
-
-const query = {
-  type: "object",
-  required: ["name"],
-  properties: { name: { type: "string", maxLength: 255 } },
-} as const;
+import { auditName, invalidName, type NameRequest, nameQuery } from "./overrides.api.ts";
+import { overrideKey } from "./overrides.store.ts";
 
 export const releaseRoute: Route = {
   operation: "sampanReleaseName",
   method: "DELETE",
   path: "/api/v2.0/reserved-names",
   access: { system: "project:create" },
-  schema: { query },
+  schema: { query: nameQuery },
   handle: release,
 };
 
-async function release(
-  context: Context,
-  request: ApiRequest<unknown, XStatic<typeof query>>,
-): Promise<ApiReply> {
+async function release(context: Context, request: NameRequest): Promise<ApiReply> {
   const parsed = parseRepositoryName(request.query.name);
-  if (!parsed.ok)
-    return failed("bad-request", "name must have the form PROJECT or PROJECT/REPOSITORY");
+  if (!parsed.ok) return invalidName();
   const name = parsed.value;
   const project = parseProjectName(name);
   const by = { actor: actorOf(request.identity), occurredMs: context.env.clock.now() };
@@ -54,13 +38,8 @@ async function release(
         return attempt.mayBeDone ? ok(null) : err({ code: "not-deleted" });
       }
       transaction.delete(reservedNameKey(name));
-      createOutbox(transaction, by).add({
-        type: "managed",
-        resource: "project",
-        operation: "update",
-        name: `${name}: name released`,
-        project: null,
-      });
+      transaction.delete(overrideKey(name));
+      auditName(transaction, by, `${name}: name released`);
       return ok(null);
     },
   );

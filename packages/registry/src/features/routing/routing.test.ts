@@ -1,75 +1,18 @@
 import { deepEqual, equal, match } from "node:assert/strict";
-import { type TestContext, test } from "node:test";
-import { buildArtifact, content, type TestImage } from "@sampan/oci/testing";
-import { adminLogin, imageOf, openProxyWorld } from "../proxy-cache/testing/proxy-world.ts";
+import { test } from "node:test";
+import { buildArtifact, content } from "@sampan/oci/testing";
+import { adminLogin } from "../proxy-cache/testing/proxy-world.ts";
 import { parseMirrorHost } from "./hosts.core.ts";
-
-const [outside, inside, other] = [imageOf("outside"), imageOf("inside"), imageOf("other")];
-const [outsideDigest, insideDigest, otherDigest] = [outside, inside, other].map(
-  ({ manifest }) => manifest.digest,
-);
-const json = ({ body }: { readonly body: Buffer }) => JSON.parse(body.toString());
-
-/** `hub` is the public mirror of Docker Hub, and `corp` is a private project. */
-async function open(context: TestContext) {
-  const world = await openProxyWorld(context, { hasLogins: true, metadata: { public: "true" } });
-  const { send } = world;
-  async function api(status: number, method: string, path: string, body?: object) {
-    const answer = await world.api(method, path, body);
-    equal(answer.status, status, answer.body.toString());
-    return answer;
-  }
-  async function token(scope: string, login?: string) {
-    const headers = login === undefined ? {} : { authorization: login };
-    const issued = await send("GET", `/service/token?scope=repository:${scope}`, { headers });
-    return { headers: { authorization: `Bearer ${json(issued).token}` } };
-  }
-  const get = async (name: string, path: string, login?: string) =>
-    send("GET", `/v2/${name}/${path}`, await token(`${name}:pull`, login));
-  const create = (name: string, fields: object = {}, status = 201) =>
-    api(status, "POST", "/projects", { project_name: name, public: true, ...fields });
-  await api(200, "PUT", "/projects/hub", { mirror_host: "index.docker.io" });
-  await create("corp", { public: false });
-  return {
-    ...world,
-    api,
-    token,
-    get,
-    create,
-    /** Returns the digest, or the status of a failure. */
-    async resolve(name: string, reference = "v1", login?: string) {
-      const { status, headers } = await get(name, `manifests/${reference}`, login);
-      return status === 200 ? headers["docker-content-digest"] : status;
-    },
-    async push(name: string, { manifest, config, layers }: TestImage, tag = "v1") {
-      const headers = { authorization: adminLogin, "content-type": manifest.mediaType };
-      for (const { digest, bytes } of [config, ...layers]) {
-        await send("POST", `/v2/${name}/blobs/uploads/?digest=${digest}`, { headers, body: bytes });
-      }
-      equal(
-        (await send("PUT", `/v2/${name}/manifests/${tag}`, { headers, body: manifest.bytes }))
-          .status,
-        201,
-      );
-    },
-    async addUser(roles: Record<string, object>) {
-      const [username, password] = ["ann", "Correct-horse-2"];
-      await api(201, "POST", "/users", {
-        username,
-        password,
-        email: "ann@example.com",
-        realname: "Ann",
-      });
-      for (const [project, role] of Object.entries(roles)) {
-        await api(201, "POST", `/projects/${project}/members`, {
-          member_user: { username },
-          ...role,
-        });
-      }
-      return `Basic ${btoa(`${username}:${password}`)}`;
-    },
-  };
-}
+import {
+  inside,
+  insideDigest,
+  json,
+  open,
+  other,
+  otherDigest,
+  outside,
+  outsideDigest,
+} from "./testing/routing-world.ts";
 
 test("a host has one name for all its spellings", () => {
   for (const [text, host] of [
@@ -133,21 +76,6 @@ test("a mirror answers for its host only, with the permissions of its project", 
     );
   }
 
-  for (const [project_name, status] of [
-    ["team", 403],
-    ["tea", 201],
-  ]) {
-    equal(
-      (
-        await send("POST", "/api/v2.0/projects", {
-          headers,
-          body: JSON.stringify({ project_name }),
-        })
-      ).status,
-      status,
-    );
-  }
-
   const second = { registry_id: 1, mirror_host: "docker.io" };
   await api(400, "PUT", "/projects/corp", { mirror: true });
   await create("second", second, 409);
@@ -155,10 +83,10 @@ test("a mirror answers for its host only, with the permissions of its project", 
   equal(await resolve("library/nginx"), 404);
   await create("second", second);
   await api(200, "DELETE", "/projects/second");
-  match((await create("third", second)).headers.warning ?? "", /project_creation_restriction/);
+  await create("third", second);
 });
 
-test("a mirror sends no local name upstream, even before its push or after its deletion", async (context) => {
+test("a mirror sends no overridden name upstream, even before its push or after its deletion", async (context) => {
   const { upstream, api, resolve, push, send, token } = await open(context);
   for (const name of ["library/nginx", "corp/app"]) upstream.add(outside, "v2", name);
   for (const [path, actions] of [
@@ -176,6 +104,7 @@ test("a mirror sends no local name upstream, even before its push or after its d
       404,
     );
   }
+  for (const name of ["library/nginx", "corp"]) await api(200, "PUT", `/overrides?name=${name}`);
   await push("library/nginx", inside);
   equal(await resolve("library/nginx", "v1?ns=docker.io"), insideDigest);
   const expectMisses = async () => {
@@ -196,6 +125,7 @@ test("a mirror sends no local name upstream, even before its push or after its d
 
 test("a virtual project sends no name of a local member upstream, whatever the order", async (context) => {
   const { upstream, api, create, resolve, push, get, addUser } = await open(context);
+  await api(200, "PUT", "/projects/hub", { mirror: false });
   await create("all", { virtual_members: ["hub", "corp"] });
   for (const name of ["app", "corp/app", "public"]) upstream.add(outside, "v1", name);
   for (const name of ["corp/app", "corp/mine"]) await push(name, inside);
@@ -204,7 +134,7 @@ test("a virtual project sends no name of a local member upstream, whatever the o
     equal(await resolve(name, "v1", adminLogin), insideDigest);
   equal(await resolve("all/app", "v2", adminLogin), 404);
   equal(await resolve("all/app"), 401);
-  await create("apart");
+  await api(200, "PUT", "/overrides?name=apart");
   for (const name of ["all/corp/new", "all/apart/app"])
     equal(await resolve(name, "v1", adminLogin), 404);
   equal(await resolve("all/mine", "v1", ann), insideDigest);

@@ -7,8 +7,7 @@ import type { Identity } from "../../auth/auth.ts";
 import { administersProjects, allowedRepositories } from "../../auth/permissions.ts";
 import { parseProjectName } from "../../core/project-name.ts";
 import { failed } from "../../management/failure.ts";
-import type { ApiReply, Context } from "../../management/route.ts";
-import { withWarnings } from "../../management/unapplied.ts";
+import type { ApiReply } from "../../management/route.ts";
 import type { ApiProjectUpdate } from "../../schema/index.ts";
 import { findProject, type Project, type Routing } from "../projects/projects.store.ts";
 import { addressOf } from "../registries/registry-type.core.ts";
@@ -119,16 +118,4 @@ export function mirrorExists({ host, project }: MirrorExists): ApiReply {
     "conflict",
     `project ${project} is already the mirror of ${host}; turn that mirror off first`,
   );
-}
-
-export async function withMirrorWarning(
-  { auth }: Context,
-  { mirrorHost }: Routing,
-  answer: ApiReply,
-): Promise<ApiReply> {
-  if (mirrorHost === undefined) return answer;
-  const isOpen = (await auth.configuration()).project_creation_restriction === "everyone";
-  const text =
-    "any user can replace its images with a project; set project_creation_restriction to adminonly";
-  return withWarnings(answer, [isOpen && text], "mirror");
 }

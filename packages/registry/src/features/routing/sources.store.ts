@@ -3,51 +3,84 @@
 
 import type { Reader, Snapshot } from "@sampan/kv/txn";
 import { parseRepositoryName, type RepositoryName } from "@sampan/oci/model";
-import { findRepository, listRepositoryNames } from "../../content/repositories/repositories.ts";
+import {
+  filteredNames,
+  findRepository,
+  listRepositoryNames,
+} from "../../content/repositories/repositories.ts";
 import { type ProjectName, projectOf } from "../../core/project-name.ts";
-import { findProject, findProjectById, type Project } from "../projects/projects.store.ts";
+import { allRepositories } from "../../core/repository-limit.ts";
+import { findProjectById, listProjects, type Project } from "../projects/projects.store.ts";
 import { proxyNamesOf } from "../proxy-cache/names.core.ts";
+import { addressOf } from "../registries/registry-type.core.ts";
 import { findRemoteRegistry, type RemoteRegistry } from "../registries/remote-registries.store.ts";
-import { dockerHub } from "./hosts.core.ts";
-import { findMirror, isReserved, listMirrors } from "./names.store.ts";
+import { dockerHub, parseMirrorHost } from "./hosts.core.ts";
+import { findMirror, isReserved } from "./names.store.ts";
+import { isOverridden } from "./overrides.store.ts";
 
 /**
- * Both a new installation and Docker Hub have this project, so it owns only its repositories. Any other
- * project owns every name under it.
+ * Both a new installation and Docker Hub have this project, so as a member of a virtual project it owns
+ * only its repositories. Any other member owns every name under it.
  */
 export const sharedProject = "library";
 
-/** Returns the repository in the mirror of `host`, or null if the host has none or the name is local. */
+const listedTogether = 1_000;
+
+/**
+ * Returns the repository in the mirror of `host`, or null if the host has none or the name is local. A
+ * null host stands for a request that names none, which is for Docker Hub or for this registry.
+ */
 export async function findMirrored(
   reader: Reader,
-  host: string,
+  host: string | null,
   asked: RepositoryName,
 ): Promise<RepositoryName | null> {
-  const mirror = await findMirror(reader, host);
-  const [name] = validNames(host === dockerHub ? withLibrary(asked) : asked);
-  if (mirror === null || name === undefined || (await isLocalName(reader, name))) return null;
+  const mirror = await findMirror(reader, host ?? dockerHub);
+  const [name] = validNames((host ?? dockerHub) === dockerHub ? withLibrary(asked) : asked);
+  if (mirror === null || name === undefined || (await isOverridden(reader, name))) return null;
+  if (host === null && (await isOwned(reader, name))) return null;
   return validNames(`${mirror}/${name}`)[0] ?? null;
 }
 
-async function isLocalName(reader: Reader, name: RepositoryName): Promise<boolean> {
-  if (await isOwned(reader, name)) return true;
-  const prefix = projectOf(name);
-  if (prefix === null || prefix === sharedProject) return false;
-  const project = await findProject(reader, prefix);
-  return project === null ? isReserved(reader, prefix) : project.registryId === undefined;
+/** Returns true if a new repository of this name would take its pulls from the mirror of Docker Hub. */
+export async function isLeftToDockerHub(reader: Reader, name: RepositoryName): Promise<boolean> {
+  return (await findMirrored(reader, null, name)) !== null;
 }
 
-/** Returns the host whose cached images a project of this name would replace, or null. */
-export async function findShadowedHost(
+/** Returns the hosts whose images a proxy cache or a virtual project serves under its own name. */
+export async function findServedHosts(reader: Reader, project: Project): Promise<Set<string>> {
+  const hosts = new Set<string>();
+  for (const { registryId, mirrorHost } of [project, ...(await findMembers(reader, project))]) {
+    const registry = await findRemoteRegistry(reader, registryId ?? 0);
+    const host = mirrorHost ?? (registry && parseMirrorHost(addressOf(registry).host));
+    if (host !== null) hosts.add(host);
+  }
+  return hosts;
+}
+
+export async function* allProjects(reader: Reader): AsyncGenerator<Project> {
+  for (let after: string | null = null; ; ) {
+    const { projects, more } = await listProjects(reader, { after, limit: listedTogether });
+    yield* projects;
+    if (!more) return;
+    after = projects.at(-1)?.name ?? null;
+  }
+}
+
+export function repositoriesOf(
   reader: Snapshot,
   name: ProjectName,
-): Promise<string | null> {
-  for (const [host, mirror] of await listMirrors(reader)) {
-    const after = `${mirror}/${name}/`;
-    const { names } = await listRepositoryNames(reader, { project: null, after, limit: 1 });
-    if (names[0]?.startsWith(after)) return host;
-  }
-  return null;
+): AsyncGenerator<RepositoryName> {
+  return filteredNames(reader, { name, repositories: allRepositories });
+}
+
+/** Returns true if the mirror of Docker Hub has cached an image whose name starts with this one. */
+export async function isCachedNamespace(reader: Snapshot, name: ProjectName): Promise<boolean> {
+  const mirror = await findMirror(reader, dockerHub);
+  if (mirror === null) return false;
+  const after = `${mirror}/${name}/`;
+  const { names } = await listRepositoryNames(reader, { project: null, after, limit: 1 });
+  return names[0]?.startsWith(after) === true;
 }
 
 /** Returns the members of a virtual project in order, without the deleted ones. */
@@ -86,7 +119,8 @@ export interface Candidate {
 
 /**
  * Returns the names that `path` has in the members of a virtual project, in order. The sources are the
- * local repositories that exist or are reserved, and only without any of those the proxy caches.
+ * local repositories that exist or are reserved, and only without any of those, and without an override,
+ * the proxy caches.
  */
 export async function findCandidates(
   reader: Reader,
@@ -111,7 +145,7 @@ export async function findCandidates(
     if (names === null) continue;
     candidates.push({
       repository: names.local,
-      isSource: !isLocal && !(await isLocalName(reader, names.remote)),
+      isSource: !isLocal && !named && !(await isOverridden(reader, names.remote)),
     });
   }
   return candidates;

@@ -46,6 +46,8 @@ const samples: Readonly<Record<string, (targets: Targets) => Sample>> = {
   sampanLogin: () => ({ body: { principal: "admin", password: adminPassword } }),
   sampanOidcOnboard: () => ({ body: { username: "ann" } }),
   sampanMoveOidcAccounts: () => ({ body: { from: "https://old.example.com" } }),
+  sampanAddOverride: () => ({ query: "name=overridden" }),
+  sampanRemoveOverride: () => ({ query: "name=unknown" }),
   sampanReleaseName: () => ({ query: "name=unknown" }),
   sampanRollbackTag: () => ({ body: { expected_digest: "" } }),
   pingOIDC: () => ({ body: {} }),

@@ -15,6 +15,7 @@ import { commitFailed, failed, tagImmutable } from "../../../management/failure.
 import type { ApiReply, ApiRequest, Context, Route } from "../../../management/route.ts";
 import { projectIn, read } from "../../../management/route.ts";
 import { describeExcess } from "../../quotas/quota.core.ts";
+import { denyRepositoryName } from "../../routing/refusals.api.ts";
 import type { RepositoryParams } from "../path-params.api.ts";
 import { artifactsPath, repositoryIn, repositoryParams } from "../path-params.api.ts";
 import type { CopyDeps } from "./artifact-copy.api.ts";
@@ -53,6 +54,8 @@ async function copy(context: Context, request: CopyRequest, deps: CopyDeps): Pro
   }
   const source = await sourceOf(context, request);
   if (!source.ok) return source.error;
+  const denied = await denyRepositoryName(context, to);
+  if (denied !== null) return denied;
   const { from, digest, shown } = source.value;
   const by = { actor: actorOf(request.identity), nowMs: context.env.clock.now() };
   const copied = await copyArtifact(deps, { from, to, digest, ...by });

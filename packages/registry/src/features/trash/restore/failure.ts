@@ -30,6 +30,12 @@ export function describeFailure(failure: RestoreFailure): { kind: Kind; message:
       return as("precondition", "it stays, because an older artifact of its repository is gone");
     case "history-expired":
       return as("not-found", "the history of the tag does not reach back to that time");
+    case "name-released":
+      return as(
+        "conflict",
+        "the mirror of docker.io now answers for the repository's name; " +
+          "an administrator can take it back with: sampan project override add NAME",
+      );
     case "read-only":
       return as("denied", "the registry is in read-only mode");
     case "contended":

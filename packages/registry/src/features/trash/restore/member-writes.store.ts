@@ -24,6 +24,7 @@ import {
 import { findLabels } from "../../labels/labels.store.ts";
 import { manifestPullKey } from "../../pulls/pull-keys.store.ts";
 import { putNumber } from "../../pulls/pulls.store.ts";
+import { isLeftToDockerHub } from "../../routing/sources.store.ts";
 import { putSbomRecord } from "../../sbom/sbom-records.store.ts";
 import type { TrashMember } from "../entries/records.store.ts";
 import {
@@ -77,6 +78,8 @@ export async function* memberWrites(
     async run(transaction, result) {
       const isMissing = (await transaction.get(manifestKey(repository, digest))) === null;
       if (isMissing && mustExist) throw new RestoreError({ code: "deleted" });
+      if (isMissing && (await isLeftToDockerHub(transaction, repository)))
+        throw new RestoreError({ code: "name-released" });
       if (!isMissing) await transaction.lock([manifestKey(repository, digest)]);
       else if (!isLarge) await relink(transaction, { repository, blobs }, null);
       const moved = await tagsToMove(transaction, job, { digest, page }, result);

@@ -51,7 +51,7 @@ export type RestoreFailure =
   | ManifestPushFailure
   | CommitFailure
   | { readonly code: "artifact-gone" | "entry-gone" | "being-deleted" | "deleted" | "read-only" }
-  | { readonly code: "bin-off" | "incomplete" | "history-expired" }
+  | { readonly code: "bin-off" | "incomplete" | "history-expired" | "name-released" }
   | { readonly code: "tag-changed"; readonly tag: Tag };
 
 /** Thrown to roll back a transaction that has already pushed some manifests. */

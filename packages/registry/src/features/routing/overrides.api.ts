@@ -1,0 +1,128 @@
+// Overrides: /api/v2.0/overrides.
+
+import { ok } from "@sampan/env";
+import type { Transaction } from "@sampan/kv/txn";
+import { parseRepositoryName } from "@sampan/oci/model";
+import type { XStatic } from "typebox/schema";
+import { actorOf } from "../../auth/auth.ts";
+import { createOutbox } from "../../events/outbox.ts";
+import { commitFailed, failed } from "../../management/failure.ts";
+import { type PageQuery, pagedReply, pageQuery } from "../../management/paging.ts";
+import type { ApiReply, ApiRequest, Context, Route } from "../../management/route.ts";
+import { read, reply } from "../../management/route.ts";
+import { isoTime } from "../../management/time.ts";
+import { runTransaction } from "../../meta/outcome.ts";
+import { type ApiOverride, arrayOf, overrideSchema } from "../../schema/index.ts";
+import { findOverride, overrideKey, pageOverrides, putOverride } from "./overrides.store.ts";
+
+const path = "/api/v2.0/overrides";
+/** The permission that also sets up mirrors. */
+const access = { system: "project:create" } as const;
+
+export const nameQuery = {
+  type: "object",
+  required: ["name"],
+  properties: { name: { type: "string", maxLength: 255 } },
+} as const;
+export type NameRequest = ApiRequest<unknown, XStatic<typeof nameQuery>>;
+
+const listQuery = {
+  type: "object",
+  required: ["page", "page_size"],
+  properties: { page: pageQuery.page, page_size: pageQuery.page_size },
+} as const;
+
+export const overrideRoutes: readonly Route[] = [
+  {
+    operation: "sampanListOverrides",
+    method: "GET",
+    path,
+    access,
+    schema: { query: listQuery, reply: arrayOf(overrideSchema) },
+    handle: list,
+  },
+  {
+    operation: "sampanAddOverride",
+    method: "PUT",
+    path,
+    access,
+    schema: { query: nameQuery },
+    handle: add,
+  },
+  {
+    operation: "sampanRemoveOverride",
+    method: "DELETE",
+    path,
+    access,
+    schema: { query: nameQuery },
+    handle: remove,
+  },
+];
+
+async function list(context: Context, request: ApiRequest<unknown, PageQuery>): Promise<ApiReply> {
+  const { page, page_size: limit } = request.query;
+  const { overrides, total } = await read(context, (reader) =>
+    pageOverrides(reader, { skip: Math.min((page - 1) * limit, 2 ** 31), limit }),
+  );
+  const body = overrides.map(
+    ({ name, origin, actor, createdMs }): ApiOverride => ({
+      name,
+      origin,
+      creator: actor,
+      creation_time: isoTime(createdMs),
+    }),
+  );
+  return pagedReply(request.url, request.query, { total, body });
+}
+
+/** Also confirms an override from the upgrade. */
+async function add(context: Context, request: NameRequest): Promise<ApiReply> {
+  const parsed = parseRepositoryName(request.query.name);
+  if (!parsed.ok) return invalidName();
+  const name = parsed.value;
+  const by = { actor: actorOf(request.identity), occurredMs: context.env.clock.now() };
+  const added = await runTransaction<null, never>(context.store, async (transaction) => {
+    if ((await findOverride(transaction, name))?.origin === "declared") return ok(null);
+    putOverride(transaction, {
+      name,
+      origin: "declared",
+      actor: by.actor,
+      createdMs: by.occurredMs,
+    });
+    auditName(transaction, by, `${name}: override added`);
+    return ok(null);
+  });
+  return added.ok ? reply(200, null) : commitFailed(added.error);
+}
+
+async function remove(context: Context, request: NameRequest): Promise<ApiReply> {
+  const parsed = parseRepositoryName(request.query.name);
+  if (!parsed.ok) return invalidName();
+  const name = parsed.value;
+  const notFound = failed("not-found", `${name} has no override`);
+  if ((await read(context, (reader) => findOverride(reader, name))) === null) return notFound;
+  const { checkOverrideRemoval } = await import("./contested-names.ts");
+  const refusal = await checkOverrideRemoval(context, name);
+  if (refusal !== null) return failed(refusal.code, refusal.message);
+  const by = { actor: actorOf(request.identity), occurredMs: context.env.clock.now() };
+  const removed = await runTransaction<null, never>(context.store, async (transaction) => {
+    if ((await findOverride(transaction, name)) === null) return ok(null);
+    transaction.delete(overrideKey(name));
+    auditName(transaction, by, `${name}: override removed`);
+    return ok(null);
+  });
+  return removed.ok ? reply(200, null) : commitFailed(removed.error);
+}
+
+export function invalidName(): ApiReply {
+  return failed("bad-request", "name must have the form PROJECT or PROJECT/REPOSITORY");
+}
+
+export function auditName(
+  transaction: Transaction,
+  by: { readonly actor: string; readonly occurredMs: number },
+  name: string,
+): void {
+  const change = { resource: "project", operation: "update", name, project: null } as const;
+  createOutbox(transaction, by).add({ type: "managed", ...change });
+}
