@@ -11,7 +11,7 @@ export const selectorFlow: TabCheck = {
   async run({ page }, { site }) {
     await site.api.send("POST", "/projects", { project_name: "versions" });
     await site.api.send("POST", "/labels", { name: "withdrawn", scope: "g" });
-    for (const version of ["1.10.0", "1.9.0"]) {
+    for (const version of ["1.10", "1.9.0"]) {
       const image = buildDemoImage({ name: "versions/app", version, runtime: "base" });
       await site.registry.push("versions/app", image, version);
     }
@@ -30,6 +30,18 @@ export const selectorFlow: TabCheck = {
     await button(page, "Dry run").click();
     await button(page.getByRole("dialog", { name: "Dry run #" }), "Log").click();
     await tableRow(page, "1.9.0").getByText("rule 1: not the highest version").waitFor();
+
+    await page.goto("/projects/versions/retention");
+    await page.getByRole("switch", { name: "Rule 1" }).press("Space");
+    await page.getByText("Saved").waitFor();
+    const emptying = await openDialog(page, "Add rule");
+    await textbox(emptying, "Tag pattern").fill("v*");
+    await submit(emptying, "Add");
+    const warning = "A run would empty these repositories: app";
+    await page.getByText(warning).waitFor();
+    await page.reload();
+    await button(page, "Dry run").first().click();
+    await page.getByRole("dialog", { name: "Dry run #" }).getByText(warning).waitFor();
 
     await page.goto("/admin/replication");
     const policy = await openDialog(page, "New policy");

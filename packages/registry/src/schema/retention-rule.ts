@@ -5,6 +5,7 @@ import {
   type ApiRetentionPolicy,
   type ApiRetentionRule,
   type RetentionTemplate,
+  type RetentionVersions,
   retentionTemplates,
 } from "./retention.ts";
 
@@ -25,6 +26,7 @@ export interface RetentionRuleSettings {
   readonly labels?: readonly string[] | undefined;
   readonly excludeLabels?: readonly string[] | undefined;
   readonly expiry?: boolean | undefined;
+  readonly versions?: RetentionVersions | undefined;
 }
 
 type Selector = NonNullable<ApiRetentionRule["tag_selectors"]>[number];
@@ -40,6 +42,7 @@ export function decodeRetentionRule(rule: ApiRetentionRule): RetentionRuleSettin
     ...(rule.labels?.length ? { labels: rule.labels } : {}),
     ...(rule.exclude_labels?.length ? { excludeLabels: rule.exclude_labels } : {}),
     ...(rule.expiry ? { expiry: true } : {}),
+    ...(rule.versions ? { versions: rule.versions } : {}),
   };
 }
 
@@ -84,6 +87,7 @@ export function encodeRetentionRule(settings: RetentionRuleSettings): ApiRetenti
     labels: [...(settings.labels ?? [])],
     exclude_labels: [...(settings.excludeLabels ?? [])],
     expiry: settings.expiry === true,
+    ...(settings.versions && { versions: settings.versions }),
   };
 }
 
@@ -95,4 +99,47 @@ export function retentionTrigger(cron: string): NonNullable<ApiRetentionPolicy["
 export function emptyRetentionPolicy(projectId: number): ApiRetentionPolicy {
   const scope = { level: "project", ref: projectId };
   return { algorithm: "or", rules: [], trigger: retentionTrigger(""), scope };
+}
+
+/** Returns true if the rule ranks versions or selects a range of them. */
+export function readsVersions(rule: Pick<RetentionRuleSettings, "template" | "tags">): boolean {
+  const hasRange = rule.tags.some(({ pattern }) => pattern.startsWith("semver:"));
+  return hasRange || rule.template === "latestVersionK";
+}
+
+/**
+ * Gives each rule that reads versions and omits `versions` that of the stored rule which it continues, or
+ * else `loose`. `replaces` is true if the stored rules that are not given are removed: a rule with other
+ * patterns may then be an edit of one of those.
+ */
+export function withStoredVersions(
+  given: readonly ApiRetentionRule[],
+  stored: readonly ApiRetentionRule[],
+  replaces = true,
+): ApiRetentionRule[] {
+  // The parameters of a given rule have not been validated.
+  const settingsOf = (rule: ApiRetentionRule) => decodeRetentionRule({ ...rule, params: {} });
+  const selection = (rule: ApiRetentionRule): string => {
+    const { template, repositories, tags } = settingsOf(rule);
+    return JSON.stringify([template, repositories, tags]);
+  };
+  const content = (rule: ApiRetentionRule): string =>
+    JSON.stringify([{ ...settingsOf(rule), versions: null }, rule.params, rule.disabled === true]);
+  const readers = (rules: readonly ApiRetentionRule[]) =>
+    rules.filter((rule) => readsVersions(settingsOf(rule)));
+  const unclaimed = readers(stored);
+  // The rules that state their reading choose first.
+  const open = readers(given).sort((a, b) => Number(!a.versions) - Number(!b.versions));
+  const found = new Map<ApiRetentionRule, RetentionVersions>();
+  for (const keyOf of [content, selection, ...(replaces ? [() => ""] : [])]) {
+    for (const rule of open.filter((each) => !found.has(each))) {
+      const index = unclaimed.findIndex(
+        (each) => keyOf(each) === keyOf(rule) && (rule.versions ?? each.versions) === each.versions,
+      );
+      if (index >= 0) found.set(rule, unclaimed.splice(index, 1)[0]?.versions ?? "strict");
+    }
+  }
+  return given.map((rule) =>
+    open.includes(rule) ? { ...rule, versions: rule.versions ?? found.get(rule) ?? "loose" } : rule,
+  );
 }

@@ -24,6 +24,10 @@ export const retentionTemplates = {
 } as const;
 export type RetentionTemplate = keyof typeof retentionTemplates;
 
+/** `strict` reads only X.Y.Z as a version, and `loose` also 1.0, v2 and 2027.01.0. */
+export const retentionVersions = ["loose", "strict"] as const;
+export type RetentionVersions = (typeof retentionVersions)[number];
+
 const text = { type: ["string", "null"], maxLength: 255 } as const;
 const string = { type: "string" } as const;
 const integer = { type: "integer" } as const;
@@ -71,6 +75,8 @@ const ruleSchema = {
     exclude_labels: labelNames,
     /** Retains an artifact with an expiry until then, in place of what the template decides. */
     expiry: { type: "boolean" },
+    /** Only in a rule that ranks versions or has a `semver:` range. A new rule's default is `loose`. */
+    versions: { type: "string", enum: retentionVersions },
   },
 } as const;
 export type ApiRetentionRule = XStatic<typeof ruleSchema>;
@@ -101,6 +107,15 @@ export const retentionPolicySchema = {
 } as const;
 export type ApiRetentionPolicy = XStatic<typeof retentionPolicySchema>;
 
+/** With this request header, the reply to a saved policy has a body. Harbor's has none. */
+export const preferEmptied = { prefer: "emptied-repositories" } as const;
+
+export interface ApiSavedRetention {
+  /** Without the project's name. */
+  readonly emptied_repositories: readonly string[];
+  readonly complete: boolean;
+}
+
 export const startRetentionSchema = {
   type: "object",
   properties: { dry_run: { type: "boolean" } },
@@ -122,6 +137,8 @@ const counts = {
   trash_bytes: integer,
   /** The part of `retained` that stays only because it was restored recently. Absent if there is none. */
   spared: integer,
+  /** The repositories that lose all their tags or, without tags, all artifacts. Absent if there is none. */
+  emptied: integer,
 } as const;
 
 export const retentionExecutionSchema = {
@@ -140,6 +157,8 @@ export const retentionExecutionSchema = {
     start_time: time,
     end_time: time,
     ...counts,
+    /** Sampan only: the first 100 of the `emptied` repositories. Their tasks show all. */
+    emptied_repositories: { type: "array", items: string },
   },
 } as const;
 export type ApiRetentionExecution = XStatic<typeof retentionExecutionSchema>;

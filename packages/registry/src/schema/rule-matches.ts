@@ -1,6 +1,7 @@
 // The number of tags that the patterns of a rule match. Harbor has no such operation.
 
 import type { XStatic } from "typebox/schema";
+import { type RetentionVersions, retentionVersions } from "./retention.ts";
 
 const pattern = { type: "string", maxLength: 255 } as const;
 
@@ -12,6 +13,8 @@ export const ruleMatchesQuerySchema = {
     except_repositories: pattern,
     tags: pattern,
     except_tags: pattern,
+    /** How a `semver:` range reads tags. The default is `strict`. */
+    versions: { type: "string", enum: retentionVersions },
   },
 } as const;
 export type ApiRuleMatchesQuery = XStatic<typeof ruleMatchesQuerySchema>;
@@ -37,12 +40,14 @@ type Selections = readonly { readonly pattern: string; readonly excludes: boolea
 export function ruleMatchesQuery(rule: {
   readonly repositories: Selections;
   readonly tags: Selections;
+  readonly versions?: RetentionVersions | undefined;
 }): ApiRuleMatchesQuery | null {
   const entries = (["repositories", "tags"] as const).flatMap((field) =>
     rule[field].map(({ pattern, excludes }) => [excludes ? `except_${field}` : field, pattern]),
   );
   const query: ApiRuleMatchesQuery = Object.fromEntries(entries);
-  return Object.keys(query).length === entries.length ? query : null;
+  if (Object.keys(query).length < entries.length) return null;
+  return rule.versions === undefined ? query : { ...query, versions: rule.versions };
 }
 
 /**

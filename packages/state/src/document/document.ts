@@ -294,6 +294,10 @@ const retentionRule = object({
   pushed_within: about("Retain what was pushed within this time", days),
   pulled_within: about("Retain what was pulled within this time", days),
   always: flag("Retain all that match"),
+  versions: about(
+    "Whether only X.Y.Z is a version, or also 1.0, v2 and 2027.01.0; a stored rule keeps its own, and a new one is loose",
+    choice(["loose", "strict"]),
+  ),
   expiry: flag("Retain an artifact that has an expiry until then, and no longer"),
   labels: about("Only artifacts that have all of these labels", setOf(name(128), 8)),
   exclude_labels: about("Not artifacts that have all of these labels", setOf(name(128), 8)),

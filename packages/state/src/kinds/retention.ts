@@ -10,8 +10,10 @@ import {
   emptyRetentionPolicy,
   encodeRetentionRule,
   type RetentionTemplate,
+  readsVersions,
   retentionTemplates,
   retentionTrigger,
+  withStoredVersions,
 } from "@sampan/registry/schema";
 import { find } from "../api.ts";
 import type { Retention, RetentionRule } from "../document/document.ts";
@@ -63,6 +65,7 @@ export function encode(rule: RetentionRule): ApiRetentionRule {
     labels: rule.labels,
     excludeLabels: rule.exclude_labels,
     expiry: rule.expiry,
+    versions: rule.versions,
   };
   return { ...encodeRetentionRule(settings), disabled: rule.enabled === false };
 }
@@ -76,6 +79,8 @@ export function decode(rule: ApiRetentionRule): RetentionRule {
     ...selectionOf(selectors),
     untagged,
     expiry,
+    // A server of release 0.3.0 has only the strict reading.
+    versions: readsVersions({ template, ...selectors }) ? (rule.versions ?? "strict") : undefined,
     labels: rule.labels,
     exclude_labels: rule.exclude_labels,
     enabled: !rule.disabled,
@@ -114,8 +119,11 @@ export const retentionPolicy: Kind<Retention> = {
       .flatMap((rule) => [...(rule.labels ?? []), ...(rule.exclude_labels ?? [])])
       .map((key) => ({ kind: label, key, at: [], mayBeAbsent: true })),
   merge(wanted, { before, prune }) {
-    const listed = (wanted.rules ?? []).map((rule) => ({
+    const [given, stored] = [wanted, before].map((policy) => (policy?.rules ?? []).map(encode));
+    const readings = withStoredVersions(given ?? [], stored ?? [], prune).map(decode);
+    const listed = (wanted.rules ?? []).map((rule, index) => ({
       ...rule,
+      versions: readings[index]?.versions,
       and: undefined,
       ...selectionOf(selectorsOf(rule)),
     }));
@@ -148,6 +156,7 @@ export const retentionPolicy: Kind<Retention> = {
       identityOf(rule) === identityOf(old) &&
       amountOf(rule) >= amountOf(old) &&
       rule.expiry === old.expiry &&
+      rule.versions === old.versions &&
       rule.untagged === old.untagged;
     const lost = enabledRules(before).filter((old) => !rules.some((rule) => covers(rule, old)));
     // A policy without rules deletes nothing.

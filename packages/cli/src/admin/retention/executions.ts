@@ -7,7 +7,7 @@ import type {
 } from "@sampan/registry/schema";
 import { CommandFailure } from "../../failure.ts";
 import { rejectUnused } from "../../input.ts";
-import { openTable, printJson } from "../../output.ts";
+import { openTable, printable, printJson } from "../../output.ts";
 import { createdId, parseId, stateOf, warnIfPaused } from "../client/executions.ts";
 import { findIn, pagesOf, printList } from "../client/lists.ts";
 import { confirm, printDone, yesOption } from "../client/results.ts";
@@ -56,7 +56,10 @@ function resultOf(counts: Task | Execution, isDryRun: boolean | undefined): stri
   const spared = counts.spared
     ? `; spared ${counts.spared} that no rule retains, for seven days from their restore`
     : "";
-  return `${isDryRun ? "would delete" : "deleted"} ${what}, freeing ${now}${later}${spared}`;
+  const emptied = counts.emptied
+    ? `; ${counts.emptied} ${counts.emptied === 1 ? "repository" : "repositories"} left empty`
+    : "";
+  return `${isDryRun ? "would delete" : "deleted"} ${what}, freeing ${now}${later}${spared}${emptied}`;
 }
 
 export function summaryOf(execution: Execution): string {
@@ -114,6 +117,7 @@ undo a run with: sampan trash restore PROJECT --retention EXECUTION`,
     });
     const { json, quiet } = call.options;
     if (json !== true && quiet !== true) await printRepositories(call, policy, id);
+    if (ended.emptied) await warnOfEmptied(call, policy, ended);
     const details = `for details, run: sampan retention logs ${project} ${id}`;
     const hasSucceeded = ended.status === "Success";
     const text = hasSucceeded ? `${summaryOf(ended)}\n${details}` : summaryOf(ended);
@@ -123,6 +127,17 @@ undo a run with: sampan trash restore PROJECT --retention EXECUTION`,
     if (!hasSucceeded) throw new CommandFailure(`${name} ${stateOf(ended)}; ${details}`);
   },
 });
+
+/** The execution names only the first repositories, so this reads its tasks. */
+async function warnOfEmptied(call: Call, policy: ApiRetentionPolicy, execution: Execution) {
+  const path = `${executionsPath(policy)}/${execution.id}/tasks`;
+  const effect = execution.dry_run ? "a run would empty" : "the run has emptied";
+  for await (const page of pagesOf<Task>(call.server, path)) {
+    const names = page.flatMap(({ emptied, repository = "" }) => (emptied ? repository : []));
+    if (names.length === 0) continue;
+    call.terminal.err(`warning: retention: ${effect} ${printable(names.join(", "))}\n`);
+  }
+}
 
 async function printRepositories(call: Call, policy: ApiRetentionPolicy, id: number) {
   const table = openTable(call.terminal, ["REPOSITORY", "STATE", "TOTAL", "RETAINED", "FREED"]);

@@ -6,9 +6,12 @@ import {
   encodeRetentionRule,
   type RetentionSelection,
   type RetentionTemplate,
+  type RetentionVersions,
+  readsVersions,
+  retentionVersions,
 } from "@sampan/registry/schema";
 import { CommandFailure } from "../../failure.ts";
-import { invalidValue } from "../../input.ts";
+import { invalidValue, rejectUnused } from "../../input.ts";
 import { patternOf } from "../client/patterns.ts";
 import { parseWholeUnits } from "../client/times.ts";
 import { append, type VerbOption } from "../client/verb.ts";
@@ -29,6 +32,7 @@ export interface RuleOptions {
   readonly label?: readonly string[];
   readonly excludeLabel?: readonly string[];
   readonly expiry?: boolean;
+  readonly versions?: RetentionVersions;
 }
 
 const count = (flag: string, means: string) => ({ flags: `${flag} <N>`, means, parse: parseCount });
@@ -53,7 +57,7 @@ export const ruleOptions: readonly VerbOption[] = [
   count("--last-pushed", "retain the N most recently pushed"),
   count("--last-pulled", "retain the N most recently pulled"),
   count("--last-active", "retain the N most recently pushed or pulled"),
-  count("--last-versions", "retain the N highest semantic versions"),
+  count("--last-versions", "retain the N highest versions"),
   days("--pushed-within", "retain those pushed in this period, such as 30d"),
   days("--pulled-within", "retain those pulled in this period"),
   { flags: "--always", means: "retain all that match" },
@@ -65,7 +69,18 @@ export const ruleOptions: readonly VerbOption[] = [
   label("--label", "only artifacts with this label; repeat to require several"),
   label("--exclude-label", "not artifacts with this label; repeat for those that have all"),
   { flags: "--expiry", means: "retain an artifact that has an expiry until then, and no longer" },
+  {
+    flags: "--versions <READING>",
+    means: "loose (the default) reads 1.0, v2 and 2027.01.0 as versions; strict only X.Y.Z",
+    parse: parseVersions,
+  },
 ];
+
+function parseVersions(text: string): RetentionVersions {
+  const reading = retentionVersions.find((each) => each === text.trim().toLowerCase());
+  if (reading !== undefined) return reading;
+  throw invalidValue(text, "is not a reading of versions", "loose or strict");
+}
 
 function parseCount(text: string): number {
   if (/^\s*\d{1,9}\s*$/.test(text)) return Number(text);
@@ -96,7 +111,7 @@ export function ruleOf(options: RuleOptions): ApiRetentionRule {
       2,
     );
   }
-  return encodeRetentionRule({
+  const settings = {
     template: chosen[0],
     amount: chosen[1] ?? 0,
     repositories: selectionsOf(options.repository, options.excludeRepository),
@@ -105,7 +120,12 @@ export function ruleOf(options: RuleOptions): ApiRetentionRule {
     labels: options.label,
     excludeLabels: options.excludeLabel,
     expiry: options.expiry,
-  });
+  };
+  if (readsVersions(settings)) {
+    return encodeRetentionRule({ ...settings, versions: options.versions ?? "loose" });
+  }
+  rejectUnused({ "--versions": options.versions }, "without --last-versions or a semver: pattern");
+  return encodeRetentionRule(settings);
 }
 
 function selectionsOf(matching?: string, except?: string): RetentionSelection[] {

@@ -4,8 +4,10 @@ import {
   type ApiProject,
   type ApiRetentionPolicy,
   type ApiRetentionRule,
+  type ApiSavedRetention,
   decodeRetentionRule,
   emptyRetentionPolicy,
+  preferEmptied,
   type RetentionRuleSettings,
   type RetentionSelection,
 } from "@sampan/registry/schema";
@@ -35,9 +37,23 @@ export async function requirePolicy(call: Call, project: string): Promise<ApiRet
   );
 }
 
-export async function savePolicy({ server }: Call, policy: ApiRetentionPolicy): Promise<void> {
-  if (policy.id === undefined) await server.demand("POST", api`/retentions`, policy);
-  else await server.demand("PUT", policyPath(policy), policy);
+/** Returns the fields for the command's JSON. */
+export async function savePolicy(
+  { server, terminal }: Call,
+  policy: ApiRetentionPolicy,
+): Promise<Partial<ApiSavedRetention>> {
+  const { headers, body } =
+    policy.id === undefined
+      ? await server.demand("POST", api`/retentions`, policy, { headers: preferEmptied })
+      : await server.demand("PUT", policyPath(policy), policy, { headers: preferEmptied });
+  const saved = (body ?? {}) as Partial<ApiSavedRetention>;
+  // The server's warnings have been printed, but a header has room for only some names.
+  const named = new Set(headers.get("warning")?.split(/[ ,"]/));
+  const rest = saved.emptied_repositories?.filter((name) => !named.has(name)) ?? [];
+  if (rest.length > 0) {
+    terminal.err(`warning: retention: a run would also empty ${printable(rest.join(", "))}\n`);
+  }
+  return saved;
 }
 
 /** Describes a rule, such as `retain the 10 most recently pushed (repositories **; tags v*)`. */
@@ -45,13 +61,14 @@ export function ruleText(rule: ApiRetentionRule): string {
   const settings = decodeRetentionRule(rule);
   const repositories = selectionText(settings.repositories);
   const tags = `${selectionText(settings.tags)}${settings.untagged ? ", and untagged" : ""}`;
-  const { labels, excludeLabels, expiry } = settings;
+  const { labels, excludeLabels, expiry, versions } = settings;
   const conditions = [
     `repositories ${repositories}`,
     `tags ${tags}`,
     labels && `labels ${labels.join(" and ")}`,
     excludeLabels && `except labels ${excludeLabels.join(" and ")}`,
     expiry && "those with an expiry until then",
+    versions === "strict" && "only X.Y.Z is a version",
   ];
   return `retain ${retainedText(settings)} (${conditions.filter(Boolean).join("; ")})`;
 }

@@ -3,6 +3,7 @@
 import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { test } from "node:test";
 import { pushImage, startAdminSession } from "../../testing/admin-session.ts";
+import { password, run } from "../../testing/running-server.ts";
 import { scriptedApi } from "../../testing/scripted-api.ts";
 
 const usage = { code: 2 };
@@ -78,4 +79,32 @@ test("a repository pattern that starts with the project causes a warning", async
   match((await add("--repositories", "team/app")).err, /^warning: repository patterns omit/);
   match((await add("--except-repositories", "web,team/app")).err, /^warning: /);
   equal((await add("--repositories", "team-tools/*")).err, "");
+});
+
+test("a rule keeps its reading of versions through edits, an export and an older file", async (context) => {
+  const { sampan } = await startAdminSession(context);
+  await sampan("retention add library --always --versions strict", /--versions/, usage);
+  await sampan("retention add library --last-versions 5 --versions strict", /only X.Y.Z/);
+  await sampan("retention add library --last-versions 3");
+  await sampan("retention disable library 2");
+  const input = await sampan("export", /versions: strict.*versions: loose/s);
+  const older = input.replace(/^ *versions: \w+\n/gm, "");
+  for (const flags of ["", " --prune"]) {
+    await sampan(`apply -f -${flags}`, /^no changes\n$/, { input: older });
+  }
+  await sampan("retention delete library --yes");
+  await sampan("apply -f -", /applied/, { input });
+  equal(await sampan("export"), input);
+});
+
+test("saving a rule and a dry run name all repositories that would be emptied", async (context) => {
+  const { url } = await startAdminSession(context);
+  // These names do not all fit into the server's warnings.
+  const names = [..."abcdefgh"].map((letter) => letter.repeat(100));
+  for (const name of names) await pushImage(url, `library/${name}`, "main");
+  const all = new RegExp(`warning: retention: a run would empty ${names.join(".*")}`, "s");
+  const environment = { SAMPAN_URL: url, SAMPAN_PASSWORD: password };
+  for (const line of ["add library --always --tag v*", "run library --dry-run"]) {
+    match((await run(`retention ${line}`.split(" "), { environment })).err, all);
+  }
 });

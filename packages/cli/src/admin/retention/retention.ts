@@ -69,7 +69,8 @@ a rule with --untagged retains them.
 
 ${markNotes}
 
---last-versions also retains selected artifacts without a version tag (X.Y.Z).
+--last-versions also retains what it cannot rank, such as latest or a commit
+hash, unless a wildcard or regex: pattern leaves that out.
 An expiry is the annotation or image label sampan.expires or quay.expires-after:
 a time, or a duration such as 2w that counts from the push.`,
   examples: [
@@ -83,7 +84,7 @@ a time, or a duration such as 2w that counts from the push.`,
     const rule = ruleOf(call.options);
     const policy = await readPolicy(call, project);
     const rules = [...(policy.rules ?? []), rule];
-    await savePolicy(call, { ...policy, rules });
+    const saved = await savePolicy(call, { ...policy, rules });
     const { line, json } = await countMatches(
       call,
       project,
@@ -94,7 +95,11 @@ a time, or a duration such as 2w that counts from the push.`,
       warnOfProjectPrefix(call, project, [call.options.repository, call.options.excludeRepository]);
     }
     const text = `added rule ${rules.length}: ${ruleText(rule)}${line}\n${nextStep(policy, project)}`;
-    printDone(call, { text, json: { project, rule: rules.length, ...json }, name: rules.length });
+    printDone(call, {
+      text,
+      json: { project, rule: rules.length, ...json, ...saved },
+      name: rules.length,
+    });
   },
 });
 
@@ -124,13 +129,13 @@ function ruleVerb(
           `project ${project} has no retention rule ${number}; see: sampan retention show ${project}`,
         );
       }
-      await savePolicy(call, {
+      const saved = await savePolicy(call, {
         ...policy,
         rules: before.toSpliced(number - 1, 1, ...change(rule)),
       });
       printDone(call, {
         text: `${name}d rule ${number}: ${ruleText(rule)}\n${nextStep(policy, project)}`,
-        json: { project, rule: number },
+        json: { project, rule: number, ...saved },
       });
     },
   });

@@ -1,6 +1,6 @@
 // Shows what one retention execution deleted or would delete, with the log of each repository.
 
-import { Alert, Button, Group, SimpleGrid, Stack, Text } from "@mantine/core";
+import { Alert, Badge, Button, Group, SimpleGrid, Stack, Text } from "@mantine/core";
 import type { ApiRetentionExecution, ApiRetentionTask } from "@sampan/registry/schema";
 import { History } from "lucide-react";
 import { type ReactNode, useState } from "react";
@@ -15,6 +15,7 @@ import { isUnfinished, StatusBadge, useFormats } from "../../components/values.t
 import { useCommonText } from "../../i18n/shared-messages.ts";
 import { RestoreDialog, UndoExecutionButton } from "../undo/restore-plan.tsx";
 import { useText } from "./messages.ts";
+import { emptiedText } from "./policy-changes.ts";
 import { TaskLog } from "./task-log.tsx";
 
 export interface ExecutionDialogProps {
@@ -54,7 +55,12 @@ export function ExecutionDialog({ target, execution, onClose }: ExecutionDialogP
   const columns: Column<ApiRetentionTask>[] = [
     {
       title: t("repository"),
-      cell: (task) => <span className="wrap-anywhere">{task.repository}</span>,
+      cell: (task) => (
+        <Group gap="xs">
+          <span className="wrap-anywhere">{task.repository}</span>
+          {task.emptied !== undefined && <Badge color="red">{t("leftEmpty")}</Badge>}
+        </Group>
+      ),
     },
     {
       title: common("status"),
@@ -90,6 +96,11 @@ export function ExecutionDialog({ target, execution, onClose }: ExecutionDialogP
         {execution.status_message && (
           <Alert color="red" className="wrap-anywhere">
             {execution.status_message}
+          </Alert>
+        )}
+        {execution.emptied_repositories && (
+          <Alert color="yellow" className="wrap-anywhere">
+            {emptiedText(kind, execution.emptied_repositories, execution.emptied)}
           </Alert>
         )}
         <SimpleGrid cols={{ base: 1, xs: 3 }}>

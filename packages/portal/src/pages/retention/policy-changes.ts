@@ -5,9 +5,12 @@ import {
   type ApiProject,
   type ApiRetentionPolicy,
   type ApiRetentionRule,
+  type ApiSavedRetention,
   emptyRetentionPolicy,
+  preferEmptied,
 } from "@sampan/registry/schema";
 import { getJson, path, request } from "../../api/client.ts";
+import { notify } from "../../api/queries.ts";
 import { text } from "./messages.ts";
 
 /** Creates the policy if the project has none. */
@@ -21,7 +24,23 @@ export async function changePolicy(
   const policy = id
     ? await getJson<ApiRetentionPolicy>(target)
     : emptyRetentionPolicy(project.project_id);
-  await request(id ? "PUT" : "POST", target, { body: { ...policy, ...change(policy) } });
+  const body = { ...policy, ...change(policy) };
+  const response = await request(id ? "PUT" : "POST", target, { body, headers: preferEmptied });
+  // A registry of an older release sends no body.
+  const saved = (await response.json().catch(() => null)) as ApiSavedRetention | null;
+  const names = saved?.emptied_repositories ?? [];
+  if (names.length > 0) notify(emptiedText("Dry", names), "yellow");
+  if (saved?.complete === false) notify(text("notAllChecked"), "yellow");
+}
+
+/** A longer list would cover the page. */
+const namesMax = 100;
+
+export function emptiedText(kind: "Dry" | "Real", all: readonly string[], total = all.length) {
+  const names = all.slice(0, namesMax);
+  const more =
+    total > names.length ? ` ${text("emptiedMore", { more: total - names.length })}` : "";
+  return text(`emptied${kind}`, { names: names.join(", ") }) + more;
 }
 
 /** Adds a rule if `before` is null, and removes one if `after` is null. */

@@ -17,6 +17,7 @@ import {
   encodeRetentionRule,
   type RetentionSelection,
   type RetentionTemplate,
+  readsVersions,
   retentionTemplates,
 } from "@sampan/registry/schema";
 import { type ReactNode, use } from "react";
@@ -73,6 +74,7 @@ export function RuleDialog({ rule, save, onClose }: RuleDialogProps): ReactNode 
       labels: rule?.labels ?? [],
       excludeLabels: rule?.exclude_labels ?? [],
       expiry: rule?.expiry ?? false,
+      isStrict: rule?.versions === "strict",
     },
     validate: {
       amount: (text, { template }) =>
@@ -88,6 +90,7 @@ export function RuleDialog({ rule, save, onClose }: RuleDialogProps): ReactNode 
     ...encodeRetentionRule({
       ...values,
       amount: Number(values.amount),
+      versions: values.isStrict ? "strict" : "loose",
       repositories: values.repositories.map(joined),
       tags: values.tags.map(joined),
     }),
@@ -147,6 +150,13 @@ export function RuleDialog({ rule, save, onClose }: RuleDialogProps): ReactNode 
       </Group>
       {(["repositories", "tags"] as const).flatMap((field) =>
         values[field].map(({ excludes }, index) => selection(field, index, excludes)),
+      )}
+      {readsVersions(decodeRetentionRule(edited)) && (
+        <Checkbox
+          label={t("strictVersions")}
+          description={t("strictVersionsHint")}
+          {...form.getInputProps("isStrict", { type: "checkbox" })}
+        />
       )}
       {project && (
         <>

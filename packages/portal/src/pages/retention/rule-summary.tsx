@@ -5,6 +5,7 @@ import {
   type ApiRetentionRule,
   decodeRetentionRule,
   type RetentionSelection,
+  readsVersions,
 } from "@sampan/registry/schema";
 import { Fragment, type ReactNode } from "react";
 import { useText } from "./messages.ts";
@@ -24,6 +25,11 @@ export function RuleSummary({ rule }: { readonly rule: ApiRetentionRule }): Reac
           const names = settings[field]?.map((pattern) => ({ pattern, excludes: false }));
           return names && <Selections key={field} label={t(field)} selections={names} />;
         })}
+        {settings.versions === "strict" && readsVersions({ template, tags }) && (
+          <Text size="sm" c="dimmed">
+            {t("strictVersions")}
+          </Text>
+        )}
         {settings.expiry && (
           <Text size="sm" c="dimmed">
             {t("withExpiry")}

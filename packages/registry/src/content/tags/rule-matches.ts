@@ -3,9 +3,10 @@
 import type { Snapshot } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
 import type { Selector } from "../../core/doublestar.ts";
+import { asSemver } from "../../core/loose-version.ts";
 import { isInDoubt, type PatternScope, patternProblem } from "../../core/pattern-check.ts";
 import type { ProjectName } from "../../core/project-name.ts";
-import { selects } from "../../core/selector.ts";
+import { markOf, selects } from "../../core/selector.ts";
 import { listRepositoryNames } from "../repositories/repositories.ts";
 import { listTags } from "./tags.ts";
 
@@ -34,11 +35,11 @@ const tagsTogether = 200;
 export async function countMatches(
   reader: Snapshot,
   project: ProjectName | null,
-  rule: RuleSelectors,
+  rule: RuleSelectors & { readonly looseVersions?: boolean },
   pause: () => Promise<void> = async () => {},
 ): Promise<RuleMatches> {
   const { repositories, tags, isComplete } = await readTags(reader, project, rule.repositories);
-  const passes = passesAll(rule.tags);
+  const passes = passesAll(rule.tags, rule.looseVersions);
   let matches = 0;
   for (let start = 0; start < tags.length; start += tagsTogether) {
     if (start > 0) await pause();
@@ -96,8 +97,12 @@ function readNames(reader: Snapshot, project: ProjectName | null) {
 
 const withinProject = (name: RepositoryName): string => name.slice(name.indexOf("/") + 1);
 
-function passesAll(selectors: readonly Selector[]): (name: string) => boolean {
-  const tests = selectors.map(selects);
+function passesAll(selectors: readonly Selector[], isLoose = false): (name: string) => boolean {
+  const tests = selectors.map((selector) => {
+    const test = selects(selector);
+    const isLooseRange = isLoose && markOf(selector.pattern)?.mark === "semver";
+    return isLooseRange ? (tag: string) => test(asSemver(tag)) : test;
+  });
   return (name) => tests.every((test) => test(name));
 }
 

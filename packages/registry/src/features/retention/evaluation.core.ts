@@ -2,8 +2,10 @@
 // applies its template to those. Whatever any rule retains is retained.
 
 import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
-import { parseSelector, type Version, versionOf } from "../../core/selector.ts";
+import type { TagVersion } from "../../core/loose-version.ts";
+import { parseSelector } from "../../core/selector.ts";
 import type { PolicyFields, Rule, Selector } from "./policy.core.ts";
+import { highestOf, isRange, rangeTestOf, versionBy } from "./versions.core.ts";
 
 /** An artifact that the rules apply to. Times are milliseconds since the epoch. */
 export interface Candidate {
@@ -47,6 +49,11 @@ function compile({ pattern, excludes }: Selector): (name: string) => boolean {
   return (name) => parsed.value(name) !== excludes;
 }
 
+function tagTestOf(rule: Rule, selector: Selector): (tag: string) => boolean {
+  const test = compile(selector);
+  return isRange(selector) ? rangeTestOf(rule, selector, test) : test;
+}
+
 /** Returns the enabled rules that select the repository. Without any, it is left untouched. */
 export function rulesFor(rules: readonly Rule[], repository: RepositoryName): Rule[] {
   const name = repository.slice(repository.indexOf("/") + 1);
@@ -63,10 +70,15 @@ export function dependsOnPulls({ template }: Rule): boolean {
 export function selectorOf(rule: Rule): (item: Item) => boolean {
   const selectors = rule.tags.map((selector) => {
     const { excludes, untagged } = selector;
-    const selectsTag = compile(selector);
+    const selectsTag = tagTestOf(rule, selector);
+    // A range cannot judge an artifact without a version, and a version rule retains what it cannot rank.
+    const keepsUnranked =
+      rule.looseVersions && rule.template === "latestVersionK" && isRange(selector);
+    const isUnranked = (tag: string) => keepsUnranked && versionBy(rule, tag) === null;
     // Without `extras`, both decorations select untagged artifacts.
     const selectsUntagged = untagged === null || untagged !== excludes;
-    return ({ tags }: Item) => (tags.length === 0 ? selectsUntagged : tags.some(selectsTag));
+    return ({ tags }: Item) =>
+      tags.length === 0 ? selectsUntagged : tags.some(selectsTag) || tags.every(isUnranked);
   });
   const { labels = [], excludeLabels } = rule;
   return (item) => {
@@ -116,30 +128,31 @@ export function retainedBy(
 }
 
 /** Returns a function that lists the versions among an item's selected tags. */
-function versionsBy(rule: Rule): (item: Item) => Version[] {
-  const tests = rule.tags.map(compile);
+function versionsBy(rule: Rule): (item: Item) => TagVersion[] {
+  const tests = rule.tags.map((selector) => tagTestOf(rule, selector));
   return ({ tags }) =>
-    tags.filter((tag) => tests.every((test) => test(tag))).flatMap((tag) => versionOf(tag) ?? []);
+    tags
+      .filter((tag) => tests.every((test) => test(tag)))
+      .flatMap((tag) => versionBy(rule, tag) ?? []);
 }
 
-/**
- * A version is X.Y.Z with all its suffixes, since `-alpine` cannot be told from `-rc`. Versions that have no
- * release yet do not displace those that have one. An item without a version cannot be ranked, so it stays.
- */
+/** An item without a version cannot be ranked, so it stays. */
 function highestVersions(rule: Rule, selected: readonly Item[], isPartial: boolean): Item[] {
   const versions = selected.map(versionsBy(rule));
-  const all = versions
-    .flat()
-    .sort((a, b) => b.major - a.major || b.minor - a.minor || b.patch - a.patch);
-  const numberOf = ({ major, minor, patch }: Version) => `${major}.${minor}.${patch}`;
-  const isRelease = ({ prerelease }: Version) => prerelease.length === 0;
-  const highest = (list: Version[]) => [...new Set(list.map(numberOf))].slice(0, rule.amount);
-  const numbers = new Set([...highest(all), ...highest(all.filter(isRelease))]);
+  const isHighest = highestOf(rule, versions.flat());
   // The release that retains a suffixed tag may be in another part.
-  const stays = (each: Version) => numbers.has(numberOf(each)) || (isPartial && !isRelease(each));
+  const stays = (each: TagVersion) => isHighest(each) || (isPartial && each.suffix !== "");
   return selected.filter(
     (_, index) => versions[index]?.length === 0 || versions[index]?.some(stays),
   );
+}
+
+/** Returns true if a repository loses all its tags or, if it has none, all its artifacts. */
+export function isEmptied(
+  counts: Readonly<Record<"total" | "retained" | "tags" | "deletedTags", number>>,
+): boolean {
+  const { total, retained, tags, deletedTags } = counts;
+  return tags > 0 ? deletedTags === tags : total > 0 && retained === 0;
 }
 
 /** Returns a function that explains the template's decision about an item, for the task's log. */

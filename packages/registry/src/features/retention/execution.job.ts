@@ -10,7 +10,7 @@ import { listExecutions } from "../../jobs/executions.ts";
 import { FinalJobError, type JobContext } from "../../jobs/job-kind.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { readMinimums } from "../system-policy/policy.store.ts";
-import { rulesFor } from "./evaluation.core.ts";
+import { isEmptied, rulesFor } from "./evaluation.core.ts";
 import { deleteHistory, History } from "./history.ts";
 import type { Policy, Rule } from "./policy.core.ts";
 import {
@@ -31,6 +31,7 @@ const repositoriesPage = 100;
 const defaultPartSizeMax = 150_000;
 /** A dry run then forgets earlier repositories, and no longer counts the blobs shared with them. */
 const goneMax = 250_000;
+const emptiedNamesMax = 100;
 const eventDeletionsMax = 100;
 const eventTagsMax = 10;
 /** A task's counts are saved after its first deletion, and then after this many more. */
@@ -56,6 +57,7 @@ export async function runExecution(
   let tasks = 0;
   let failures = 0;
   let lastWarning = "";
+  const emptied: string[] = [];
   const run: Execution = {
     partSizeMax: defaultPartSizeMax,
     ...given,
@@ -77,7 +79,10 @@ export async function runExecution(
       counts = sum(counts, task);
       tasks = task.id;
       if (task.status === "Error") failures += 1;
-      report({ counts });
+      if (task.emptied && emptied.length < emptiedNamesMax) {
+        emptied.push(task.repository.slice(policy.project.length + 1));
+      }
+      report({ counts, emptied });
     },
   };
   let after = await resume(run, id);
@@ -159,6 +164,7 @@ async function runTask(
   const started = { id, repository, startMs: env.clock.now(), deleted };
   let deletions = 0;
   let errors = 0;
+  let tags = 0;
   const notes: string[] = [];
   const progress: Progress = {
     warn(message) {
@@ -166,8 +172,9 @@ async function runTask(
       if (!notes.includes(message)) notes.push(message);
     },
     evaluated(items) {
-      counts.total += items;
-      counts.retained += items;
+      counts.total += items.length;
+      counts.retained += items.length;
+      for (const item of items) tags += item.tags.length;
     },
     freed(bytes, isInTrash) {
       if (isInTrash) counts.trashBytes = (counts.trashBytes ?? 0) + bytes;
@@ -178,13 +185,13 @@ async function runTask(
       if (verdict === "RESTORED") counts.spared = (counts.spared ?? 0) + items.length;
       if (verdict === "ERR") errors += 1;
       if (verdict !== "DEL" || items[0] === undefined) return;
-      const tags = items.flatMap((item) => item.tags);
+      const lost = items.flatMap((item) => item.tags);
       counts.retained -= items.length;
-      counts.deletedTags += tags.length;
+      counts.deletedTags += lost.length;
       if (isWhole) counts.deletedArtifacts += 1;
       if (isDryRun) return;
       if (deleted.length < eventDeletionsMax) {
-        deleted.push({ digest: items[0].candidate.digest, tags: tags.slice(0, eventTagsMax) });
+        deleted.push({ digest: items[0].candidate.digest, tags: lost.slice(0, eventTagsMax) });
       }
       if (deletions++ % deletionsPerSave !== 0) return;
       await history.add({ ...started, ...counts, status: "Running", endMs: null });
@@ -197,6 +204,12 @@ async function runTask(
   try {
     await applyRules(run, of, progress);
     if (errors > 0) throw new Error(`${errors} deletions conflicted with other changes; run again`);
+    if (isEmptied({ ...counts, tags })) {
+      counts.emptied = 1;
+      progress.warn(
+        `${isDryRun ? "A real run would empty" : "The run has emptied"} ${repository}.`,
+      );
+    }
   } catch (error) {
     if (error instanceof AssertionError) throw error;
     status = run.signal.aborted ? "Stopped" : "Error";
@@ -230,6 +243,7 @@ function sum(a: Counts, b: Counts): Counts {
     deletedTags: a.deletedTags + b.deletedTags,
     freedBytes: a.freedBytes + b.freedBytes,
     spared: (a.spared ?? 0) + (b.spared ?? 0),
+    emptied: (a.emptied ?? 0) + (b.emptied ?? 0),
     trashBytes: (a.trashBytes ?? 0) + (b.trashBytes ?? 0),
   };
 }

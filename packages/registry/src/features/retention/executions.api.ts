@@ -171,12 +171,14 @@ function apiResult(counts: Counts, { startMs, endMs }: Task | Execution) {
     deleted_tags: counts.deletedTags,
     freed_bytes: counts.freedBytes + (counts.trashBytes ?? 0),
     ...(counts.spared ? { spared: counts.spared } : {}),
+    ...(counts.emptied ? { emptied: counts.emptied } : {}),
     ...(counts.trashBytes ? { trash_bytes: counts.trashBytes } : {}),
   };
 }
 
 function apiExecution(execution: Execution): ApiRetentionExecution {
   const { id, vendor, status, message, trigger, attributes } = execution;
+  const emptied = (attributes["emptied"] as string[] | undefined) ?? [];
   return {
     id,
     policy_id: vendor.id,
@@ -185,6 +187,7 @@ function apiExecution(execution: Execution): ApiRetentionExecution {
     trigger,
     dry_run: attributes["isDryRun"] === true,
     ...apiResult((attributes["counts"] as Counts | undefined) ?? noCounts, execution),
+    ...(emptied.length > 0 && { emptied_repositories: emptied }),
   };
 }
 

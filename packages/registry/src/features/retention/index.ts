@@ -5,6 +5,7 @@ import type { Store } from "@sampan/kv/txn";
 import type { OpenLocalRepository } from "../../content/repositories/local-repository.ts";
 import type { JobKind } from "../../jobs/job-kind.ts";
 import type { Feature } from "../../management/feature.ts";
+import { withDeps } from "../../management/route.ts";
 import { executionRoutes } from "./executions.api.ts";
 import { policyRoutes } from "./policies.api.ts";
 import { createProjectCleanup } from "./policies.ts";
@@ -57,7 +58,7 @@ export function createRetentionFeature(
     },
   };
   return {
-    routes: [...policyRoutes, ...executionRoutes],
+    routes: [...withDeps({ localRepository }, policyRoutes), ...executionRoutes],
     jobKinds: [run, sweep],
     consumers: [createProjectCleanup(env)],
   };

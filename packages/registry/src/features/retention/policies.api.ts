@@ -2,6 +2,7 @@
 
 import { err, ok, type Result } from "@sampan/env";
 import type { XStatic } from "typebox/schema";
+import type { OpenLocalRepository } from "../../content/repositories/local-repository.ts";
 import { findSchedule } from "../../jobs/records.ts";
 import { authorize } from "../../management/authorization.ts";
 import { commitFailed, failed } from "../../management/failure.ts";
@@ -16,7 +17,9 @@ import {
   retentionMetadataSchema,
   retentionPolicySchema,
   retentionTemplates,
+  withStoredVersions,
 } from "../../schema/index.ts";
+import { withEmptied } from "./emptied.api.ts";
 import {
   deletePolicy,
   type PolicyChange,
@@ -46,25 +49,29 @@ export const policyParams = {
 } as const;
 export type PolicyParams = XStatic<typeof policyParams>;
 
+interface Deps {
+  readonly localRepository: OpenLocalRepository;
+}
+
 type Action = "create" | "read" | "update" | "delete" | "list";
 
 export const accessTo = (action: Action) => ({ ofProject: `tag-retention:${action}` }) as const;
 
 /** The access and the handler of a route whose path names a policy, which decides the project. */
-export function withPolicy<Request extends ApiRequest<PolicyParams>>(
+export function withPolicy<Request extends ApiRequest<PolicyParams>, Given = unknown>(
   action: Action,
-  handle: (context: Context, request: Request, policy: Policy) => Promise<ApiReply>,
-): Pick<Route, "access" | "handle"> {
+  handle: (context: Context, request: Request, policy: Policy, deps: Given) => Promise<ApiReply>,
+): Pick<Route<Given>, "access" | "handle"> {
   return {
     access: accessTo(action),
-    async handle(context: Context, request: Request) {
+    async handle(context: Context, request: Request, deps: Given) {
       const id = request.params.policy;
       const policy = await read(context, (reader) => findPolicy(reader, id));
       const denial = await denialOf(context, request, { action, projectId: policy?.projectId });
       if (denial !== null) return denial;
       return policy === null
         ? retentionFailed(policyNotFound(id))
-        : handle(context, request, policy);
+        : handle(context, request, policy, deps);
     },
   };
 }
@@ -81,7 +88,7 @@ async function denialOf(
   return allowed.ok ? null : allowed.error;
 }
 
-export const policyRoutes: readonly Route[] = [
+export const policyRoutes: readonly Route<Deps>[] = [
   {
     // The spelling is Harbor's.
     operation: "getRentenitionMetadata",
@@ -147,7 +154,11 @@ function describeRules(): ApiRetentionMetadata {
   };
 }
 
-async function create(context: Context, request: ApiRequest<unknown, unknown, ApiRetentionPolicy>) {
+async function create(
+  context: Context,
+  request: ApiRequest<unknown, unknown, ApiRetentionPolicy>,
+  deps: Deps,
+) {
   const projectId = request.body.scope?.ref;
   const denial = await denialOf(context, request, { action: "create", projectId });
   if (denial !== null) return denial;
@@ -156,7 +167,8 @@ async function create(context: Context, request: ApiRequest<unknown, unknown, Ap
   if (!fields.ok) return retentionFailed(fields.error);
   const saved = await save(context, request, { ...fields.value, id: null, projectId });
   if (!saved.ok) return retentionFailed(saved.error);
-  return { status: 201, headers: { Location: `${all}/${saved.value}` }, body: null };
+  const created = { status: 201, headers: { Location: `${all}/${saved.value}` }, body: null };
+  return warnOfEmptied(context, { ...deps, id: saved.value, request }, created);
 }
 
 async function get(context: Context, _request: ApiRequest<PolicyParams>, policy: Policy) {
@@ -178,16 +190,30 @@ async function update(
   context: Context,
   request: ApiRequest<PolicyParams, unknown, ApiRetentionPolicy>,
   { id, projectId, unit, rules: stored }: Policy,
+  deps: Deps,
 ): Promise<ApiReply> {
   if ((request.body.scope?.ref ?? projectId) !== projectId) {
     return failed("bad-request", `scope.ref must be ${projectId}: a policy stays in its project`);
   }
   const rules = withStoredFields(request.body.rules ?? [], stored);
   if (!rules.ok) return retentionFailed(rules.error);
-  const fields = fieldsOf({ ...request.body, rules: rules.value }, unit);
+  const complete = withStoredVersions(rules.value, apiRules(stored));
+  const fields = fieldsOf({ ...request.body, rules: complete }, unit);
   if (!fields.ok) return retentionFailed(fields.error);
   const saved = await save(context, request, { ...fields.value, id, projectId });
-  return saved.ok ? reply(200, null) : retentionFailed(saved.error);
+  if (!saved.ok) return retentionFailed(saved.error);
+  return warnOfEmptied(context, { ...deps, id, request }, reply(200, null));
+}
+
+async function warnOfEmptied(
+  context: Context,
+  { localRepository, id, request }: Deps & { readonly id: number; readonly request: ApiRequest },
+  saved: ApiReply,
+): Promise<ApiReply> {
+  const { findEmptied } = await import("./emptied.ts");
+  const { env, store } = context;
+  const { actor } = requestActor(context, request.identity);
+  return withEmptied(request, saved, await findEmptied(env, { store, localRepository, actor }, id));
 }
 
 async function save(

@@ -12,9 +12,9 @@ import { addExecution, listExecutions, numbersSetting } from "../../jobs/executi
 import { isFinal } from "../../jobs/jobs.core.ts";
 import { checkCron, deleteSchedule, writeSchedule } from "../../jobs/schedules.ts";
 import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
+import { encodeJson } from "../../meta/record-bytes.ts";
 import { lineUpForNumber, nextNumber } from "../../meta/settings.ts";
 import { findProjectById, type Project, putProjectMetadata } from "../projects/projects.store.ts";
-import { putRecord } from "../replication/records.store.ts";
 import { hasOwnFields, type Policy, type PolicyFields, type Rule } from "./policy.core.ts";
 import {
   findPolicy,
@@ -89,7 +89,10 @@ export async function writePolicy(
     revision: (before?.revision ?? 0) + (isSame ? 0 : 1),
     changeTs: String(transaction.startTs),
   };
-  putRecord(transaction, policyKey(policy.id), policy, rules.some(needsVersion2) ? 2 : 1);
+  transaction.put(
+    policyKey(policy.id),
+    encodeJson(Math.max(1, ...rules.map(recordVersionOf)), policy),
+  );
   if (before === null) {
     await putProjectMetadata(transaction, project.name, { retention_id: String(policy.id) });
   }
@@ -104,9 +107,11 @@ export async function writePolicy(
   return policy.id;
 }
 
-function needsVersion2(rule: Rule): boolean {
+/** An older release refuses a newer record, and so cannot delete by a rule that it would misread. */
+function recordVersionOf(rule: Rule): number {
+  if (rule.looseVersions) return 3;
   const hasMark = [...rule.repositories, ...rule.tags].some(isMarked);
-  return hasMark || hasOwnFields(rule) || rule.template === "latestVersionK";
+  return hasMark || hasOwnFields(rule) || rule.template === "latestVersionK" ? 2 : 1;
 }
 
 /** A run of the policy ends before its next deletion. */

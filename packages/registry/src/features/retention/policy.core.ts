@@ -1,7 +1,11 @@
 // A retention policy and its rules, as they are stored and as the API and events show them.
 
 import type { ProjectName } from "../../core/project-name.ts";
-import type { ApiRetentionRule, RetentionTemplate } from "../../schema/index.ts";
+import {
+  type ApiRetentionRule,
+  type RetentionTemplate,
+  readsVersions,
+} from "../../schema/index.ts";
 
 export interface PolicyFields {
   readonly rules: readonly Rule[];
@@ -38,6 +42,8 @@ export interface Rule {
   readonly boundLabels?: readonly { readonly id: number; readonly name: string }[];
   /** An artifact with an expiry is retained until then, and the template decides about the others. */
   readonly expiry?: true;
+  /** It reads `1.0` and the like as versions (versions.core.ts). */
+  readonly looseVersions?: true;
 }
 
 export function labelNamesOf({ labels = [], excludeLabels = [] }: Rule): string[] {
@@ -91,5 +97,6 @@ export function apiRule(rule: Rule): ApiRetentionRule {
     tag_selectors: apiSelectors(rule.tags, tagDecorations),
     scope_selectors: { repository: apiSelectors(rule.repositories, repositoryDecorations) },
     ...(hasOwnFields(rule) && ownFieldsOf(rule)),
+    ...(readsVersions(rule) && { versions: rule.looseVersions ? "loose" : "strict" }),
   };
 }

@@ -12,6 +12,7 @@ import type { RepositoryName } from "@sampan/oci/model";
 import type { EventBody } from "../../events/event.ts";
 import { u32Segment } from "../../meta/key-segments.ts";
 import { bytes, featurePrefix, under } from "../../meta/keys.ts";
+import { decodeJson } from "../../meta/record-bytes.ts";
 import { isSequenceNumber } from "../../meta/settings.ts";
 import { findRecord, scanRecords } from "../replication/records.store.ts";
 import type { Policy } from "./policy.core.ts";
@@ -39,6 +40,8 @@ export interface Counts {
   readonly trashBytes?: number;
   /** The part of `retained` that stays only because it was restored recently. */
   readonly spared?: number;
+  /** The repositories that are left empty (`isEmptied`). */
+  readonly emptied?: number;
 }
 
 export const noCounts: Counts = {
@@ -90,12 +93,15 @@ export function historyRanges(policy: number, first: number, last: number): Rang
   }));
 }
 
+const policyVersionMax = 3;
+
 export async function findPolicy(reader: Reader, id: number): Promise<Policy | null> {
-  return isSequenceNumber(id) ? findRecord<Policy>(reader, policyKey(id)) : null;
+  const value = isSequenceNumber(id) ? await reader.get(policyKey(id)) : null;
+  return value === null ? null : decodeJson<Policy>(value, policyVersionMax);
 }
 
 export function scanPolicies(reader: Reader): AsyncGenerator<Policy> {
-  return scanRecords<Policy>(reader, under(prefix("policy")));
+  return scanRecords<Policy>(reader, under(prefix("policy")), policyVersionMax);
 }
 
 const tasksRange = ({ policy, execution }: ExecutionOf) => under(prefix("task", policy, execution));

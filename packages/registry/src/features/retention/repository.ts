@@ -57,9 +57,23 @@ export interface Run extends RetentionDeps, RunParameters {
   nameOf(rule: Rule): string;
 }
 
+/** The part of a run that reads and evaluates. */
+export type Evaluator = Pick<
+  Run,
+  | "env"
+  | "signal"
+  | "store"
+  | "localRepository"
+  | "actor"
+  | "unit"
+  | "minimums"
+  | "partSizeMax"
+  | "nameOf"
+>;
+
 /** Receives the results as they are known. */
 export interface Progress {
-  evaluated(items: number): void;
+  evaluated(items: readonly Item[]): void;
   /** `isWhole` is true if the items are all those of an artifact, and the verdict is the artifact's. */
   decided(items: readonly Item[], verdict: Verdict, isWhole: boolean): Promise<void>;
   /** `isInTrash` is true if the bytes stay until they leave the recycle bin. */
@@ -83,21 +97,12 @@ export async function applyRules(
 ): Promise<void> {
   const minimums = rulesFor(run.minimums, repository);
   const pullsCount = [...rules, ...minimums].some(dependsOnPulls);
-  const labelsCount = rules.some((rule) => labelNamesOf(rule).length > 0);
   let after: Digest | null = null;
   do {
     if (pullsCount) await run.flushPulls();
-    const start: Digest | null = after;
-    const part: Part = await withSnapshot(run.store, (at) =>
-      readPart(at, run, { repository, labelsCount }, start),
-    );
-    progress.evaluated(part.items.length);
-    const nowMs = run.env.clock.now();
+    const { part, kept, nowMs } = await evaluatePart(run, { repository, rules }, after);
+    progress.evaluated(part.items);
     const { loss } = part;
-    const isPartial = start !== null || part.next !== null;
-    const of = { repository, isPartial, items: part.items, loss, nowMs };
-    const kept = await evaluate(run, { ...of, rules });
-    if (minimums.length > 0) await keepMinimums(run, { ...of, rules: minimums }, kept);
     if (loss !== null && [...kept.values()].includes("UNCERTAIN")) {
       progress.warn(lossWarning([...rules, ...minimums], loss));
     }
@@ -139,6 +144,25 @@ export async function applyRules(
   } while (after !== null);
 }
 
+/** Reads the part that follows `after`, and returns the verdicts of what the rules and minimums keep. */
+export async function evaluatePart(
+  run: Evaluator,
+  { repository, rules }: { readonly repository: RepositoryName; readonly rules: readonly Rule[] },
+  after: Digest | null,
+): Promise<{ readonly part: Part; readonly kept: Map<Item, Verdict>; readonly nowMs: number }> {
+  const minimums = rulesFor(run.minimums, repository);
+  const labelsCount = rules.some((rule) => labelNamesOf(rule).length > 0);
+  const part = await withSnapshot(run.store, (at) =>
+    readPart(at, run, { repository, labelsCount }, after),
+  );
+  const nowMs = run.env.clock.now();
+  const isPartial = after !== null || part.next !== null;
+  const of = { repository, isPartial, items: part.items, loss: part.loss, nowMs };
+  const kept = await evaluate(run, { ...of, rules });
+  if (minimums.length > 0) await keepMinimums(run, { ...of, rules: minimums }, kept);
+  return { part, kept, nowMs };
+}
+
 function restoredWarning(repository: RepositoryName, dueMs: number): string {
   return (
     `No rule retains the RESTORED artifacts of ${repository}. Unless the rules change, ` +
@@ -162,7 +186,7 @@ type Part = Pick<Removal, "immutable" | "related" | "loss"> & {
 
 async function readPart(
   reader: Reader,
-  run: Run,
+  run: Evaluator,
   {
     repository,
     labelsCount,
@@ -194,7 +218,7 @@ async function readPart(
 }
 
 async function evaluate(
-  run: Run,
+  run: Evaluator,
   of: Pick<Part, "items" | "loss"> & {
     readonly rules: readonly Rule[];
     readonly nowMs: number;
@@ -236,7 +260,7 @@ async function evaluate(
 }
 
 /** Reads the expiry of each artifact at most once. */
-function expiryReader(run: Run, repository: RepositoryName) {
+function expiryReader(run: Evaluator, repository: RepositoryName) {
   const known = new Map<Candidate, number | null>();
   return async (candidate: Candidate): Promise<number | null> => {
     if (!known.has(candidate)) {
@@ -249,7 +273,7 @@ function expiryReader(run: Run, repository: RepositoryName) {
 
 /** The minimums count whole artifacts, since a project could otherwise shrink them by counting tags. */
 async function keepMinimums(
-  run: Run,
+  run: Evaluator,
   of: Parameters<typeof evaluate>[1],
   kept: Map<Item, Verdict>,
 ) {

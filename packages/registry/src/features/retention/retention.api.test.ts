@@ -204,7 +204,11 @@ test("rules rank versions and honour expiry, and the log gives the reasons", asy
   let log = await preview();
   assert.deepEqual(deletedIn(log), ["1.2.0", "1.2.0-alpine"]);
   assert.match(log, /20240101 .* rule 1: it has no version/);
-  await save([ruleOf("latestVersionK", 2, { tags: "semver:*" })]);
+  const releases = ruleOf("latestVersionK", 2, { tags: "semver:*" });
+  await save([releases]);
+  assert.deepEqual(deletedIn(await preview()), ["1.2.0", "1.2.0-alpine", "2.0.0-rc.1"]);
+  await save([{ ...releases, versions: "strict" }]);
+  await save([releases]);
   assert.match(await preview(), /20240101 .* no rule selects it .* DEL/);
 
   const values = {
@@ -239,6 +243,39 @@ test("rules rank versions and honour expiry, and the log gives the reasons", asy
   assert.match(log, /future .* rule 1: expires 2.* RETAIN/);
   assert.match(log, /typo .* unreadable .* RETAIN/);
   assert.match(log, /past .* expired 2020-01-01T00:00:00Z .* DEL/);
+});
+
+check("saving a policy and a dry run name the repositories that it would empty", async (api) => {
+  const { call, store, env } = api;
+  const contents = { ci: ["b1"], mixed: ["b1", "v1"], "old/web": ["b1", "-"], spared: ["b1"] };
+  for (const [name, tags] of Object.entries(contents)) {
+    for (const tag of tags) {
+      const at = { repository: repository(`library/${name}`), nowMs: env.clock.now() - dayMs };
+      await pushAt(store, testImage(`${name}:${tag}`), {
+        ...at,
+        tags: tag === "-" ? [] : [tag],
+      });
+    }
+  }
+  const minimum = ruleOf("latestVersionK", 1, { repositories: "spared" });
+  const minimums = "/api/v2.0/system/policies/minimums";
+  for (const rule of [{ ...minimum, versions: "strict" }, minimum]) {
+    await call(`PUT ${minimums}`, { body: { retention_rules: [rule] } });
+  }
+  assert.equal((await call(`GET ${minimums}`)).json.retention_rules[0].versions, "strict");
+
+  const body = await policyOf(api, [ruleOf("always", 0, { tags: "v*" })]);
+  const { headers } = await call(`POST ${all}`, { body });
+  assert.equal(headers.get("warning"), '299 - "retention: a run would empty ci, old/web"');
+  const path = headers.get("location") ?? "";
+  await call(`POST ${path}/executions`, { body: { dry_run: true } });
+  const { emptied, emptied_repositories } = await ended(api, path);
+  assert.deepEqual([emptied, emptied_repositories], [2, ["ci", "old/web"]]);
+
+  const safe = await call(`PUT ${path}`, { body: { rules: [ruleOf("latestVersionK", 1)] } });
+  assert.deepEqual([safe.status, safe.headers.get("warning"), safe.text], [200, null, ""]);
+  const record = await withSnapshot(store, (at) => at.get(policyKey(1)));
+  assert.throws(() => decodeJson(record ?? assert.fail(), 2), /start a newer sampan/);
 });
 
 test("a rule's labels survive Harbor's clients, and a changed label stops the run", async (t) => {

@@ -6,6 +6,7 @@ import { err, ok, type Result } from "@sampan/env";
 import {
   type ApiRetentionRule,
   type RetentionTemplate,
+  readsVersions,
   retentionRulesMax,
   retentionTemplates,
 } from "../../schema/index.ts";
@@ -127,6 +128,7 @@ function parseRule(rule: ApiRetentionRule, position: number): Result<Rule, strin
   if (excludeLabels.length > 0 && excludeLabels.every((name) => labels.includes(name))) {
     return err("it requires the labels that it excludes, so it would retain nothing");
   }
+  const isLoose = rule.versions !== "strict" && readsVersions({ template, tags: tags.value });
   return ok({
     id: rule.id || position,
     priority: rule.priority ?? 0,
@@ -138,6 +140,7 @@ function parseRule(rule: ApiRetentionRule, position: number): Result<Rule, strin
     ...(labels.length > 0 && { labels }),
     ...(excludeLabels.length > 0 && { excludeLabels }),
     ...(rule.expiry === true && { expiry: true as const }),
+    ...(isLoose && { looseVersions: true as const }),
   });
 }
 

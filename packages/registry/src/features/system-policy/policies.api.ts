@@ -21,6 +21,7 @@ import {
   type SystemPolicyName,
   systemPolicyNames,
   systemPolicySchema,
+  withStoredVersions,
 } from "../../schema/index.ts";
 import { type ImmutableRule, selectorsOf } from "../immutability/immutability.core.ts";
 import { apiRule as apiImmutableRule, ruleOf } from "../immutability/immutable.api.ts";
@@ -87,7 +88,8 @@ async function update(
   name: SystemPolicyName,
 ): Promise<ApiReply> {
   const by = requestActor(context, request.identity);
-  const change = parseChange(request.body, by.nowMs);
+  const stored = await read(context, (reader) => readSystemPolicy(reader, name));
+  const change = parseChange(request.body, stored, by.nowMs);
   if (!change.ok) return failed("bad-request", change.error);
   if (name === "minimums" && change.value.cron) {
     return failed("bad-request", "the minimums delete nothing, so they have no retention_schedule");
@@ -98,7 +100,11 @@ async function update(
   return changed.ok ? reply(200, null) : commitFailed(changed.error);
 }
 
-function parseChange(body: ApiSystemPolicy, nowMs: number): Result<Partial<SystemPolicy>, string> {
+function parseChange(
+  body: ApiSystemPolicy,
+  stored: SystemPolicy,
+  nowMs: number,
+): Result<Partial<SystemPolicy>, string> {
   const fields = Object.keys(systemPolicySchema.properties);
   if (Object.keys(body).some((field) => !fields.includes(field))) {
     return err(`a system policy has only the fields ${fields.join(", ")}`);
@@ -107,8 +113,8 @@ function parseChange(body: ApiSystemPolicy, nowMs: number): Result<Partial<Syste
   if (metadata?.ok === false) return metadata;
   const immutability = body.immutable_rules && parseImmutability(body.immutable_rules);
   if (immutability?.ok === false) return immutability;
-  const retention =
-    body.retention_rules && parseRules(body.retention_rules.map((rule) => ({ ...rule, id: 0 })));
+  const given = body.retention_rules?.map((rule) => ({ ...rule, id: 0 }));
+  const retention = given && parseRules(withStoredVersions(given, stored.retention.map(apiRule)));
   if (retention?.ok === false) return err(retention.error.message);
   if (retention?.value.some(hasOwnFields)) {
     return err("a retention rule for all projects cannot use labels or expiry");

@@ -9,6 +9,7 @@ const retentionCounts = [
   "freed_bytes",
   "trash_bytes",
   "spared",
+  "emptied",
 ];
 
 /** Sampan's extra fields in Harbor's objects. Harbor's generated clients ignore unknown fields. */
@@ -20,9 +21,15 @@ const ownFields: Readonly<Record<string, readonly string[]>> = {
   GeneralInfo: ["sampan_auth", "sampan_version"],
   ImmutableRule: ["problem"],
   ReplicationPolicy: ["platforms"],
-  RetentionRule: ["labels", "exclude_labels", "expiry"],
+  RetentionRule: ["labels", "exclude_labels", "expiry", "versions"],
   RetentionPolicy: ["unit"],
-  RetentionExecution: ["status_message", "total", "retained", ...retentionCounts],
+  RetentionExecution: [
+    "status_message",
+    "total",
+    "retained",
+    "emptied_repositories",
+    ...retentionCounts,
+  ],
   RetentionExecutionTask: retentionCounts,
   ProjectMemberEntity: ["sampan_ldap_group_dn", "repositories"],
   ProjectSummary: ["custom_role_count"],

@@ -40,6 +40,7 @@ async function count(
   const rule = {
     repositories: selectorsOf(query.repositories, query.except_repositories),
     tags: selectorsOf(query.tags, query.except_tags),
+    looseVersions: query.versions === "loose",
   };
   const name = project?.name ?? null;
   const pause = () => context.env.clock.sleep(1);

@@ -1,0 +1,82 @@
+// How a rule reads tags as versions, and which versions are the highest.
+//
+// A rule from release 0.3.0 ranks only X.Y.Z. Ranking more would displace versions that it retains, so it
+// keeps that reading, and newer rules have `looseVersions`.
+
+import {
+  asSemver,
+  looseVersionOf,
+  type TagVersion,
+  withoutVariant,
+} from "../../core/loose-version.ts";
+import { type Matcher, markOf, versionOf } from "../../core/selector.ts";
+import type { Rule, Selector } from "./policy.core.ts";
+
+export const isRange = ({ pattern }: Selector): boolean => markOf(pattern)?.mark === "semver";
+
+/** Returns null if the rule cannot rank the tag. */
+export function versionBy({ looseVersions }: Rule, tag: string): TagVersion | null {
+  if (looseVersions) return looseVersionOf(tag);
+  const version = versionOf(tag);
+  if (version === null) return null;
+  const { major, minor, patch, prerelease } = version;
+  return { numbers: [major, minor, patch], suffix: prerelease.join(".") };
+}
+
+/** Adapts the test of a range selector, with its exclusion applied, to the rule's reading. */
+export function rangeTestOf(rule: Rule, { excludes }: Selector, test: Matcher): Matcher {
+  const loose: Matcher = (tag) => test(asSemver(tag));
+  if (rule.template !== "latestVersionK" || excludes) return rule.looseVersions ? loose : test;
+  // A strict rule cannot rank `1.0`, so selecting it retains it and displaces nothing.
+  if (!rule.looseVersions) return loose;
+  return (tag) => loose(tag) || loose(withoutVariant(tag));
+}
+
+const keyOf = (numbers: readonly number[]): string => numbers.join(".");
+
+/** `1` and `1.2` for 1.2.3. */
+function prefixesOf({ numbers }: TagVersion): string[] {
+  return numbers.slice(1).map((_, index) => keyOf(numbers.slice(0, index + 1)));
+}
+
+/** Years, dates and build numbers would outrank every ordinary version, so each is ranked separately. */
+function schemeOf({ numbers }: TagVersion): number {
+  const [first = 0] = numbers;
+  const digits = String(first).length;
+  if (numbers.length === 1) return first < 100 ? 0 : -digits;
+  return first < 1_000 ? 0 : digits;
+}
+
+function highestFirst({ numbers: a }: TagVersion, { numbers: b }: TagVersion): number {
+  const index = [0, 1, 2, 3].find((each) => a[each] !== b[each]) ?? 0;
+  return (b[index] ?? -1) - (a[index] ?? -1);
+}
+
+/**
+ * Returns a predicate for the versions that the rule retains. Suffixes do not make a version of their own,
+ * since `-alpine` cannot be told from every prerelease, and versions without a release displace none that has
+ * one. `1.2` beside `1.2.3` is probably a moving tag, so it is not counted, and stays as long as a 1.2.x does.
+ */
+export function highestOf(
+  rule: Rule,
+  all: readonly TagVersion[],
+): (version: TagVersion) => boolean {
+  const retained = new Set<string>();
+  const sorted = all.toSorted(highestFirst);
+  for (const versions of [sorted, sorted.filter(({ suffix }) => suffix === "")]) {
+    const seen = new Set<string>();
+    const counts = new Map<number, number>();
+    for (const version of versions) {
+      const key = keyOf(version.numbers);
+      const scheme = rule.looseVersions ? schemeOf(version) : 0;
+      const count = counts.get(scheme) ?? 0;
+      if (seen.has(key) || count === rule.amount) continue;
+      counts.set(scheme, count + 1);
+      for (const each of [key, ...prefixesOf(version)]) {
+        seen.add(each);
+        retained.add(each);
+      }
+    }
+  }
+  return ({ numbers }) => retained.has(keyOf(numbers));
+}
