@@ -120,6 +120,18 @@ export const restorePlanSchema = {
     total: count,
     /** Steps with a problem or a conflict come first. */
     steps: { type: "array", items: restoreStepSchema },
+    /** The effect of all steps together, if the plan is for one project and that has a limit. */
+    quota: {
+      type: "object",
+      required: ["hard_bytes", "used_bytes", "added_bytes", "freed_bytes", "fits"],
+      properties: {
+        hard_bytes: count,
+        used_bytes: count,
+        added_bytes: count,
+        freed_bytes: count,
+        fits: { type: "boolean" },
+      },
+    },
     warnings: texts,
   },
 } as const;

@@ -39,6 +39,11 @@ const filesystemLayer = /^application\/vnd\.(?:oci\.image\.layer|docker\.image\.
 const accessoryLayer =
   /^(?:application|text)\/(?:vnd\.(?:dev\.cosign|dsse|in-toto|cyclonedx|syft)|spdx)/;
 
+export function hasAccessoryLayers(manifest: Manifest): boolean {
+  const layers = manifest.type === "image" ? manifest.layers : [];
+  return layers.length > 0 && layers.every(({ mediaType }) => accessoryLayer.test(mediaType));
+}
+
 export function createManifestKinds({ blobs }: { readonly blobs: BlobStore }): ManifestKinds {
   const cache = new LRUCache<string, ManifestKind>({
     maxSize: cachedDigestsMax,
@@ -93,10 +98,8 @@ export function createManifestKinds({ blobs }: { readonly blobs: BlobStore }): M
     if ((await hasImageConfig(reader, manifest)) && (await hasFilesystem(reader, manifest))) {
       return { type: "runnable" };
     }
-    const { subject, layers } = manifest;
-    const hasAccessoryLayers =
-      layers.length > 0 && layers.every(({ mediaType }) => accessoryLayer.test(mediaType));
-    return { type: subject !== null || hasAccessoryLayers ? "accessory" : "artifact" };
+    const isAccessory = manifest.subject !== null || hasAccessoryLayers(manifest);
+    return { type: isAccessory ? "accessory" : "artifact" };
   }
 
   return {

@@ -109,6 +109,10 @@ export interface ManifestPush {
   readonly tagPushedMs?: readonly number[];
   /** Marks the event as that of a restore. */
   readonly restored?: { readonly wasScanned: boolean };
+  /** When the repository had a restored manifest. The default is from now on. */
+  readonly presence?: readonly number[] | undefined;
+  /** By how much a restore may exceed the quota, because it deletes as much afterwards. */
+  readonly overdraftBytes?: number | undefined;
 }
 
 /** The maximum number of tags in one push (the `tag` parameters of a PUT by digest). */
@@ -342,8 +346,8 @@ async function chargePush(
     const blob = seen.blobs[index] ?? null;
     if (blob !== null) named.push({ kind: "blob", digest, bytes: decodeBlob(blob).bytes });
   }
-  const { repository, nowMs } = push;
-  return chargeQuota(transaction, { project, repository, value, named, nowMs });
+  const { repository, nowMs, overdraftBytes } = push;
+  return chargeQuota(transaction, { project, repository, value, named, nowMs }, overdraftBytes);
 }
 
 /**
@@ -403,6 +407,7 @@ function linkManifest(transaction: Transaction, plan: Plan, children: Values): v
     pushedMs: push.pushedMs ?? push.nowMs,
     totalBytes: push.bytes + namedBytes(manifest, outline, children),
     artifactType: referrerArtifactType(manifest),
+    presence: push.presence ?? [push.nowMs],
   });
   transaction.put(manifestKey(repository, digest), record);
   const refer = (to: Digest, kind: "blob" | "child") =>

@@ -6,7 +6,7 @@
 //                   tagVersion equals pushedMs)
 //   manifest's tag  version ‖ pushedMs:varint, as the tag has it; empty in old rows
 //   manifest link   version ‖ media ‖ size:varint ‖ pushedMs:varint ‖ totalBytes:varint ‖
-//                   artifactType:text (may be empty)
+//                   artifactType:text (may be empty) ‖ presence:varint… (only if it is not just pushedMs)
 
 import type { Digest, RepositoryName } from "@sampan/oci/model";
 import { RecordReader, RecordWriter } from "../../meta/record-bytes.ts";
@@ -42,6 +42,8 @@ export interface ManifestRecord {
   readonly totalBytes: number;
   /** The manifest's artifact type, or else its config media type. Null for an index without one. */
   readonly artifactType: string | null;
+  /** When the repository had the manifest, if not simply since `pushedMs` (presence.core.ts). */
+  readonly presence?: readonly number[] | undefined;
 }
 
 export function encodeTag(record: TagRecord): Uint8Array {
@@ -85,6 +87,10 @@ export function encodeManifest(record: ManifestRecord): Uint8Array {
   writer.varint(record.pushedMs);
   writer.varint(record.totalBytes);
   writer.text(record.artifactType ?? "");
+  const { presence = [] } = record;
+  if (presence.length > 1 || presence[0] !== record.pushedMs) {
+    for (const timeMs of presence) writer.varint(Math.floor(timeMs));
+  }
   return writer.finish();
 }
 
@@ -95,6 +101,10 @@ export function decodeManifest(bytes: Uint8Array): ManifestRecord {
   const size = reader.varint();
   const pushedMs = reader.varint();
   const totalBytes = reader.varint();
-  const artifactType = reader.text();
-  return { mediaType, bytes: size, pushedMs, totalBytes, artifactType: artifactType || null };
+  const artifactType = reader.text() || null;
+  const record = { mediaType, bytes: size, pushedMs, totalBytes, artifactType };
+  if (reader.done) return record;
+  const presence: number[] = [];
+  while (!reader.done) presence.push(reader.varint());
+  return { ...record, presence };
 }

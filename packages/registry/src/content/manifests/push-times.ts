@@ -15,6 +15,7 @@ import {
 } from "../../meta/keys.ts";
 import { decodeManifest, encodeManifest, type ManifestRecord } from "./manifest-records.ts";
 import type { ListedManifest } from "./manifests.ts";
+import { presenceOf } from "./presence.core.ts";
 
 export interface PushTime {
   readonly repository: RepositoryName;
@@ -48,7 +49,8 @@ export async function movePushTime(
   record: ManifestRecord,
 ): Promise<void> {
   const { repository, digest, pushedMs } = of;
-  transaction.put(manifestKey(repository, digest), encodeManifest({ ...record, pushedMs }));
+  const moved = { ...record, pushedMs, presence: presenceOf(record) };
+  transaction.put(manifestKey(repository, digest), encodeManifest(moved));
   if ((await transaction.get(pushTimeKey(repository, record.pushedMs, digest))) === null) return;
   deletePushTime(transaction, { repository, digest, pushedMs: record.pushedMs });
   putPushTime(transaction, of);

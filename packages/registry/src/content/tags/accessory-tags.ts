@@ -45,8 +45,10 @@ export async function accessoryTagsOf(
 }
 
 /** An ordinary image may have such a tag too: some mirroring tools tag images with a digest. */
-async function isAttachment(reader: Reader, record: AccessoryTag): Promise<boolean> {
-  const { tag, digest, mediaType } = record;
+export async function isAttachment(
+  reader: Reader,
+  { tag, digest, mediaType }: Pick<AccessoryTag, "tag" | "digest" | "mediaType">,
+): Promise<boolean> {
   if (!tag.includes(".")) return mediaType === mediaTypes.ociIndex;
   if (!tag.endsWith(".sig")) return true;
   const outline = await reader.get(outlineKey(digest));

@@ -23,7 +23,11 @@ export interface ArtifactContent {
   ): Promise<T | null>;
   /** The caller must have checked that the descriptor's size is small enough. */
   blob(reader: Reader, blob: Pick<Descriptor, "digest" | "size">): Promise<Uint8Array | null>;
+  /** Returns the blobs that the blob store lacks, or has in another size. It reads no bytes. */
+  missingBlobs(reader: Reader, digests: readonly Digest[]): Promise<Digest[]>;
 }
+
+const statsTogetherMax = 16;
 
 export function createArtifactContent(
   env: Env,
@@ -59,6 +63,20 @@ export function createArtifactContent(
     async blob(reader, { digest, size }) {
       const [stored = null] = await locateBlobs(reader, [digest]);
       return stored === null || stored.bytes > size ? null : readVerified(digest, stored);
+    },
+    async missingBlobs(reader, digests) {
+      const missing: Digest[] = [];
+      for (let start = 0; start < digests.length; start += statsTogetherMax) {
+        const some = digests.slice(start, start + statsTogetherMax);
+        const areStored = await Promise.all(
+          (await locateBlobs(reader, some)).map(
+            async (stored) =>
+              stored !== null && (await blobs.stat(stored.location))?.bytes === stored.bytes,
+          ),
+        );
+        missing.push(...some.filter((_, index) => !areStored[index]));
+      }
+      return missing;
     },
   };
 }

@@ -46,20 +46,23 @@ export interface QuotaCharged {
 export async function chargeQuota(
   transaction: Transaction,
   change: QuotaChange,
+  overdraftBytes = 0,
 ): Promise<Result<QuotaCharged, QuotaExcess>> {
   const before = decodeQuota(change.value);
   const { project, repository } = change;
   const added = await findUnreferenced(transaction, change);
   const addedBytes = sumOf(added);
-  const addition = { project, usage: before, addedBytes, blobs: added.filter(isBlob) };
+  const allowed = { ...before, hardBytes: before.hardBytes + overdraftBytes };
+  const addition = { project, usage: allowed, addedBytes, blobs: added.filter(isBlob) };
   const excess = await findExcess(transaction, addition);
-  if (excess !== null) return err(excess);
-  const charged = charge(before, addedBytes);
+  if (excess !== null) return err({ ...excess, hardBytes: before.hardBytes });
+  const charged = charge(allowed, addedBytes);
   if (!charged.ok) return charged;
   const { usage, warns } = charged.value;
   const quota = {
     ...before,
     ...usage,
+    hardBytes: before.hardBytes,
     changeBytes: before.changeBytes + addedBytes,
     updatedMs: change.nowMs,
   };

@@ -137,6 +137,16 @@ async function readExcess(reader: Reader, addition: Addition): Promise<QuotaExce
   return excessOf({ usedBytes, hardBytes: usage.hardBytes }, addition.addedBytes - prepaidBytes);
 }
 
+/** Returns the bytes of these blobs that the project has reserved. */
+export async function readPrepaidBytes(
+  reader: Reader,
+  project: ProjectName,
+  blobs: readonly SizedBlob[],
+): Promise<number> {
+  const values = await reader.getMany(blobs.map(({ digest }) => reservationKey(project, digest)));
+  return values.reduce((total, value) => total + bytesIn(value), 0);
+}
+
 /** The blobs of one manifest in one repository. */
 export interface ManifestBlobs {
   readonly project: ProjectName;

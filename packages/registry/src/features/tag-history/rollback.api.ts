@@ -19,6 +19,7 @@ import type { ArtifactContent } from "../artifacts/artifact-content.store.ts";
 import { repositoryPath } from "../artifacts/path-params.api.ts";
 import { restoreArtifact } from "../trash/restore/artifact.ts";
 import { describeFailure } from "../trash/restore/failure.ts";
+import { mayDeleteIn } from "../trash/restore/restore.api.ts";
 import { restoreWarnings } from "../trash/restore/warnings.ts";
 import {
   type History,
@@ -76,16 +77,24 @@ async function rollBack(
     );
   }
   const { env, store } = context;
+  const actor = actorOf(request.identity);
+  const mayDelete = await mayDeleteIn(context, request.identity, project, repository);
   const restored = await restoreArtifact(
-    { env, store, artifactContent, actor: actorOf(request.identity), cause: { type: "rollback" } },
+    { env, store, artifactContent, actor, cause: { type: "rollback" }, mayDelete },
     { project, repository, digest, tags: [{ tag, expected: current }] },
   );
   if (!restored.ok) {
     const { kind, message } = describeFailure(restored.error);
     return failed(kind, `cannot roll back ${name} to ${digest}: ${message}`);
   }
-  const { isRevived } = restored.value;
-  const what = { repository, nowMs: env.clock.now(), isRevived, hasUntagged: false };
+  const { isRevived, lacksWithdrawn } = restored.value;
+  const what = {
+    repository,
+    nowMs: env.clock.now(),
+    isRevived,
+    lacksWithdrawn,
+    hasUntagged: false,
+  };
   const warnings = await read(context, (reader) => restoreWarnings(reader, project, what));
   return done({ changed: true, restored: isRevived, warnings });
 }

@@ -93,7 +93,7 @@ export interface TestManifest {
 }
 
 /** Size of every made-up blob. */
-const blobBytes = 7;
+export const blobBytes = 7;
 
 /** An image of made-up blobs; equal arguments make equal images. */
 export function testImage(

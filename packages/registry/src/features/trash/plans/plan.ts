@@ -8,31 +8,94 @@ import {
   restoreItemsMax,
 } from "../../../schema/restore.ts";
 import { findProjectById, type Project } from "../../projects/projects.store.ts";
+import { findSource } from "../restore/entry-writes.store.ts";
 import { describeFailure } from "../restore/failure.ts";
-import { replicationWarning, restoreWarnings } from "../restore/warnings.ts";
+import { replicationWarning, restoreWarnings, withdrawalWarning } from "../restore/warnings.ts";
+import { undoesWithdrawal } from "../restore/withdrawals.store.ts";
 import { executionSteps, repositorySteps } from "./deletions.store.ts";
 import { pointInTimeSteps } from "./point-in-time.store.ts";
 import { noCounts } from "./queue.ts";
-import type { Selection, Step } from "./steps.store.ts";
+import { fitsQuota, overdraftOf, type QuotaPlan, quotaWarning } from "./quota.core.ts";
+import { planQuota } from "./quota.store.ts";
+import {
+  isRemoval,
+  mayDeleteFor,
+  restorationOf,
+  type Selection,
+  type Step,
+} from "./steps.store.ts";
 
-export async function* stepsOf(reader: Snapshot, selection: Selection): AsyncGenerator<Step> {
-  const { execution, atMs, projectId } = selection;
+export interface Plan {
+  /** Null unless the selection is in one project, and that has a limit. */
+  readonly quota: QuotaPlan | null;
+  /** All removals come last. */
+  readonly steps: AsyncIterable<Step>;
+}
+
+export async function openPlan(reader: Snapshot, selection: Selection): Promise<Plan> {
+  const project = await findProjectById(reader, selection.projectId ?? 0);
+  const steps = () => permittedSteps(reader, selection, project);
+  const quota = project && (await planQuota(reader, project.name, steps()));
+  const isWhole = quota !== null && selection.atMs !== undefined;
+  return { quota, steps: isWhole ? withinQuota(steps(), quota) : steps() };
+}
+
+async function* permittedSteps(
+  reader: Snapshot,
+  selection: Selection,
+  project: Project | null,
+): AsyncGenerator<Step> {
+  for await (const step of stepsOf(reader, selection, project)) {
+    const what = mayDeleteFor(selection) ? null : restorationOf(step);
+    const source = what && (await findSource(reader, what));
+    const isDenied =
+      source !== null && what !== null && (await undoesWithdrawal(reader, what, source));
+    yield isDenied ? { ...step, problem: { code: "withdrawn" } } : step;
+  }
+}
+
+async function* stepsOf(
+  reader: Snapshot,
+  selection: Selection,
+  project: Project | null,
+): AsyncGenerator<Step> {
+  const { execution, atMs } = selection;
   if (execution !== undefined) return yield* executionSteps(reader, selection, execution);
-  const project = await findProjectById(reader, projectId ?? 0);
   if (project === null) return;
   if (atMs === undefined) yield* repositorySteps(reader, selection, project);
   else yield* pointInTimeSteps(reader, { ...selection, project, atMs });
 }
 
+/** A restore to a time whose result does not fit changes nothing. */
+async function* withinQuota(steps: AsyncIterable<Step>, quota: QuotaPlan): AsyncGenerator<Step> {
+  const overdraftBytes = overdraftOf(quota);
+  for await (const step of steps) {
+    if (!fitsQuota(quota)) yield { ...step, problem: step.problem ?? { code: "over-quota" } };
+    else yield step.how ? { ...step, how: { ...step.how, overdraftBytes } } : step;
+  }
+}
+
 export async function planRestore(reader: Snapshot, selection: Selection): Promise<ApiRestorePlan> {
   const summary = new Summary(noCounts);
-  for await (const step of stepsOf(reader, selection)) summary.add(step);
+  const { quota, steps: all } = await openPlan(reader, selection);
+  const warning = quota && quotaWarning(quota);
+  if (warning !== null) summary.warn(warning);
+  for await (const step of all) summary.add(step);
   const { counts, total, problems, others } = summary;
   const steps = [...problems, ...others].slice(0, restoreItemsMax);
   return {
     counts,
     total,
     steps,
+    ...(quota && {
+      quota: {
+        hard_bytes: quota.hardBytes,
+        used_bytes: quota.usedBytes,
+        added_bytes: quota.addedBytes,
+        freed_bytes: quota.freedBytes,
+        fits: fitsQuota(quota),
+      },
+    }),
     warnings: await summary.warnings(reader, selection),
     planned_at: new Date(selection.askedMs).toISOString(),
   };
@@ -65,6 +128,8 @@ export class Summary {
   readonly problems: ApiRestoreStep[] = [];
   readonly others: ApiRestoreStep[] = [];
   total = 0;
+  /** True if something that was to be restored is missing. */
+  isIncomplete = false;
   readonly #projects = new Map<number, Project>();
   readonly #warnings = new Set<string>();
   #hasUntagged = false;
@@ -79,12 +144,16 @@ export class Summary {
     const list = step.problem !== undefined || step.conflictCount > 0 ? this.problems : this.others;
     if (list.length < restoreItemsMax) list.push(apiStep(step));
     this.total += 1;
+    this.isIncomplete ||= isRemoval(step)
+      ? step.problem?.code === "incomplete"
+      : step.problem !== undefined;
+    for (const warning of (step.problem === undefined && step.warnings) || []) this.warn(warning);
     if (step.problem !== undefined) counts.failed += 1;
     else if (step.action === "untag") counts.deleted_tags += 1;
     else if (step.action === "delete") counts.deleted_artifacts += 1;
     else {
       counts.artifacts += step.action === "restore" ? 1 : 0;
-      for (const warning of step.warnings ?? []) this.warn(warning);
+      if (step.lacksWithdrawn) this.warn(withdrawalWarning);
       counts.tags += step.tagCount;
       counts.conflicts += step.conflictCount;
       this.#hasUntagged ||= step.action === "restore" && step.tagCount === 0;

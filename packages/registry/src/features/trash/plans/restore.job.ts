@@ -1,11 +1,12 @@
-// Runs the steps of a restore plan. A step that fails does not stop the others.
+// Runs the steps of a restore plan. A step that fails does not stop the other restores, but it stops all
+// removals. These come last in a plan, and a run that starts again plans again, so a crash cannot skip a restore.
 
 import { ok } from "@sampan/env";
-import { type Reader, type Snapshot, snapshotAgeMsMax } from "@sampan/kv/txn";
+import { type Snapshot, snapshotAgeMsMax, type Transaction } from "@sampan/kv/txn";
 import { deleteTagUnless } from "../../../content/manifests/manifest-removal.ts";
-import { findListedManifest } from "../../../content/manifests/manifests.ts";
 import { FinalJobError, type JobContext } from "../../../jobs/job-kind.ts";
 import { findExecution, putExecution } from "../../../jobs/records.ts";
+import { manifestKey, tagKey } from "../../../meta/keys.ts";
 import { runTransaction } from "../../../meta/outcome.ts";
 import { withSnapshot } from "../../../meta/snapshot.ts";
 import { deleteArtifact } from "../../artifacts/deletion/artifact-removal.store.ts";
@@ -16,21 +17,31 @@ import { restoreSettings } from "../projects/revival.ts";
 import { restoreArtifacts } from "../restore/artifact.ts";
 import { describeFailure } from "../restore/failure.ts";
 import type { Restorer } from "../restore/restoration.store.ts";
-import { apiStep, Summary, stepsOf } from "./plan.ts";
+import { apiStep, openPlan, Summary } from "./plan.ts";
 import { noCounts, type RestoreParameters, type RestoreProgress } from "./queue.ts";
-import type { Step } from "./steps.store.ts";
+import { fitsQuota, quotaWarning } from "./quota.core.ts";
+import {
+  isPresent,
+  isRemoval,
+  mayDeleteFor,
+  readTag,
+  restorationOf,
+  type Step,
+} from "./steps.store.ts";
 
 type Run = JobContext & Restorer & RestoreParameters & { readonly signal: AbortSignal };
 
+const incomplete = { code: "incomplete" } as const;
 const batchSteps = 32;
 /** The problems that the execution's attributes hold. The log has more. */
 const problemsMax = 12;
 /** The pause after each batch, so that requests are not starved. */
 const pauseMs = 1;
 
-export async function runRestore(given: Omit<Run, "cause">): Promise<void> {
+export async function runRestore(given: Omit<Run, "cause" | "mayDelete">): Promise<void> {
   const { env, store, selection, execution, actor, log } = given;
-  const run: Run = { ...given, cause: { type: "restore", executionId: execution } };
+  const cause = { type: "restore", executionId: execution } as const;
+  const run: Run = { ...given, cause, mayDelete: mayDeleteFor(selection) };
   const by = { actor, nowMs: env.clock.now() };
   const refused =
     selection.projectId === null ? [] : await restoreSettings(store, selection.projectId, by);
@@ -44,7 +55,7 @@ export async function runRestore(given: Omit<Run, "cause">): Promise<void> {
     counts = summary.counts;
   }
   if (counts.failed === 0) return;
-  throw new FinalJobError(`${counts.failed} of the restore's steps failed; the others are done`);
+  throw new FinalJobError(`${counts.failed} of the restore's steps failed or were left out`);
 }
 
 /** Returns false if the rest has to be planned on a newer snapshot. */
@@ -52,7 +63,10 @@ async function runPass(run: Run, reader: Snapshot, summary: Summary): Promise<bo
   const { clock } = run.env;
   const startMs = clock.monotonic();
   let batch: Step[] = [];
-  for await (const step of stepsOf(reader, run.selection)) {
+  const { quota, steps } = await openPlan(reader, run.selection);
+  const warning = quota === null || fitsQuota(quota) ? null : quotaWarning(quota);
+  if (warning !== null) summary.warn(warning);
+  for await (const step of steps) {
     run.signal.throwIfAborted();
     if (batch.length === batchSteps || batch.some((other) => !mayShare(step, other))) {
       await runBatch(run, batch, summary);
@@ -74,22 +88,28 @@ function mayShare(a: Step, b: Step): boolean {
 }
 
 async function runBatch(run: Run, batch: readonly Step[], summary: Summary): Promise<void> {
-  const pushes = batch.filter(({ how, problem }) => how !== undefined && problem === undefined);
+  const pushes = batch.filter((step) => restorationOf(step) !== null);
   const outcomes = await restoreArtifacts(
     run,
-    pushes.map(({ project, repository, digest, how }) => ({ project, repository, digest, ...how })),
+    pushes.flatMap((step) => restorationOf(step) ?? []),
   );
   const done: Step[] = [];
   for (const step of batch) {
     const outcome = outcomes[pushes.indexOf(step)];
-    const isRemoval = step.action === "untag" || step.action === "delete";
+    let ended: Step | null = step;
     if (outcome?.ok)
-      done.push({ ...step, ...outcome.value, action: outcome.value.isRevived ? "restore" : "tag" });
-    else if (outcome !== undefined) done.push({ ...step, problem: outcome.error });
-    else done.push(...(isRemoval && step.problem === undefined ? await remove(run, step) : [step]));
+      ended = { ...step, ...outcome.value, action: outcome.value.isRevived ? "restore" : "tag" };
+    else if (outcome !== undefined) ended = { ...step, problem: outcome.error };
+    else if (isRemoval(step) && step.problem === undefined) {
+      // The job ends after this batch, and records what it has done.
+      if (run.signal.aborted) break;
+      ended = summary.isIncomplete ? { ...step, problem: incomplete } : await remove(run, step);
+    }
+    if (ended === null) continue;
+    summary.add(ended);
+    done.push(ended);
   }
   for (const step of done) {
-    summary.add(step);
     const { action, repository, digest, tags, conflicts, problem } = apiStep(step);
     const what = `${action} ${repository}@${digest} ${tags.join(",")}`.trimEnd();
     if (problem === undefined) run.log.info(what);
@@ -98,6 +118,7 @@ async function runBatch(run: Run, batch: readonly Step[], summary: Summary): Pro
       run.log.warn(`left the tag ${repository}:${each.tag} at ${each.digest}`);
   }
   await saveProgress(run, summary);
+  run.signal.throwIfAborted();
   for (const { problem } of done) {
     if (problem === undefined) continue;
     const message = `cannot finish the restore: ${describeFailure(problem).message}`;
@@ -107,47 +128,42 @@ async function runBatch(run: Run, batch: readonly Step[], summary: Summary): Pro
   }
 }
 
-/** Returns no step if the tag or artifact has changed since the plan, and so stays. */
-async function remove(run: Run, step: Step): Promise<Step[]> {
-  const { env, store, actor, cause, selection } = run;
-  const { repository, digest } = step;
+/** Returns null if the tag or artifact has changed since the plan, and so stays. */
+async function remove(run: Run, step: Step): Promise<Step | null> {
+  const { env, store, actor, cause } = run;
+  const { repository, digest, isKept: isChildKept = async () => false } = step;
   let problem: Step["problem"];
-  const isKept = async (reader: Reader) => {
-    problem = await whyNotToRemove(reader, step);
-    return problem !== undefined;
-  };
-  const isOld = async (reader: Reader, of: Pick<Step, "digest">) => {
-    const found = await findListedManifest(reader, repository, {
-      type: "digest",
-      digest: of.digest,
-    });
-    return found !== null && found.pushedMs <= (selection.atMs ?? 0);
+  const isKept = async (transaction: Transaction) => {
+    problem = await whyNotToRemove(transaction, step);
+    return problem !== undefined || (await isChildKept(transaction, step));
   };
   const deletion = { repository, digest, actor, cause, nowMs: env.clock.now() };
   const [tag] = step.tags;
-  // A new index may list older artifacts. The children of a restored index only have old push times.
-  const isNew = tag === undefined && !(await withSnapshot(store, (reader) => isOld(reader, step)));
   const removed =
     tag === undefined
-      ? await deleteArtifact(store, {
-          ...deletion,
-          onlyUntagged: true,
-          isKept,
-          ...(isNew && { isChildKept: isOld }),
-        })
+      ? await deleteArtifact(store, { ...deletion, onlyUntagged: true, isKept, isChildKept })
       : await deleteTagUnless(store, { ...deletion, tag }, isKept);
-  if (removed.ok || problem !== undefined) return [{ ...step, problem }];
+  if (removed.ok || problem !== undefined) return { ...step, problem };
   const { error } = removed;
   const isFailure =
     error.code === "contended" || error.code === "undetermined" || error.code === "tag-immutable";
-  return isFailure ? [{ ...step, problem: error }] : [];
+  return isFailure ? { ...step, problem: error } : null;
 }
 
-async function whyNotToRemove(reader: Reader, step: Step): Promise<Step["problem"]> {
-  if ((await readConfiguration(reader)).read_only) return { code: "read-only" };
-  const project = await findProject(reader, step.project.name);
+async function whyNotToRemove(transaction: Transaction, step: Step): Promise<Step["problem"]> {
+  if ((await readConfiguration(transaction)).read_only) return { code: "read-only" };
+  const project = await findProject(transaction, step.project.name);
   if (project?.id !== step.project.id) return { code: "project-unknown" };
-  return (await readTrashPeriod(reader, project)).periodMs > 0 ? undefined : { code: "bin-off" };
+  if ((await readTrashPeriod(transaction, project)).periodMs === 0) return { code: "bin-off" };
+  const { repository, survivor } = step;
+  if (survivor === undefined) return undefined;
+  // The lock conflicts with a deletion of what was to stay.
+  const { digest, tag } = survivor;
+  await transaction.lock([tag ? tagKey(repository, tag) : manifestKey(repository, digest)]);
+  const isThere = tag
+    ? (await readTag(transaction, repository, tag))?.digest === digest
+    : await isPresent(transaction, { repository, digest });
+  return isThere ? undefined : incomplete;
 }
 
 /** If the commit fails, the next batch or the end of the run stores the progress. */

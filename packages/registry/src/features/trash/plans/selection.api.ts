@@ -15,7 +15,7 @@ import { findExecution as findReplication } from "../../replication/executions/e
 import { findPolicy, retentionJob } from "../../retention/records.store.ts";
 import { completeSinceMs } from "../../tag-history/horizon.store.ts";
 import { pathOf } from "../entries/keys.store.ts";
-import { repositoryNamed } from "../restore/restore.api.ts";
+import { mayDeleteIn, repositoryNamed } from "../restore/restore.api.ts";
 import type { Selection } from "./steps.store.ts";
 
 /** Only administrators have this system permission. */
@@ -93,6 +93,7 @@ export async function selectionOf(
     path: repository.value === null ? undefined : pathOf(repository.value),
     atMs,
     overwrite: body.overwrite === true,
+    mayDelete: project === null || (await mayDeleteIn(context, identity, project, body.repository)),
     askedMs: Math.min(Date.parse(body.planned_at ?? "") || nowMs, nowMs),
   };
   const executionId = body.retention_execution ?? body.replication_execution;

@@ -27,6 +27,8 @@ export interface Selection {
   readonly execution?: Cause | undefined;
   readonly atMs?: number | undefined;
   readonly overwrite: boolean;
+  /** True if the requester may delete artifacts. It is absent in the jobs of release 0.3.0. */
+  readonly mayDelete?: boolean;
   /** The time of the confirmed plan, or else of the request. What is pushed or deleted later stays so. */
   readonly askedMs: number;
 }
@@ -37,8 +39,32 @@ export interface Step extends ManifestOf, Omit<Restored, "isRevived"> {
   readonly problem?: RestoreFailure | undefined;
   readonly warnings?: readonly string[];
   /** How a `restore` or `tag` step is done. One without it only reports a conflict. */
-  readonly how?: Pick<Restoration, "entryId" | "tags" | "overwrite">;
+  readonly how?: Pick<Restoration, "entryId" | "tags" | "overwrite" | "overdraftBytes">;
+  /** A removal is done only while its repository still has this. */
+  readonly survivor?: Survivor | undefined;
+  /** Whether the artifact of a `delete` step, or one of its children, has to stay. */
+  readonly isKept?: (reader: Reader, of: ManifestOf) => Promise<boolean>;
 }
+
+/** An artifact that can be pulled after a restore to a time, by this tag if it has one. */
+export interface Survivor {
+  readonly digest: Digest;
+  readonly tag?: Tag | undefined;
+}
+
+/** Returns null unless the step restores something, and has no problem. */
+export function restorationOf(step: Step): Restoration | null {
+  const { project, repository, digest, how, problem } = step;
+  return how === undefined || problem !== undefined
+    ? null
+    : { project, repository, digest, ...how };
+}
+
+export const isRemoval = ({ action }: Step): boolean => action === "untag" || action === "delete";
+
+/** A restore to a time has always needed the permission to delete. */
+export const mayDeleteFor = ({ mayDelete, atMs }: Selection): boolean =>
+  mayDelete ?? atMs !== undefined;
 
 export type Target = Pick<Step, "project" | "repository" | "digest">;
 

@@ -23,6 +23,7 @@ import {
 } from "../entries/records.store.ts";
 import { unlistEntry } from "../entries/removal.store.ts";
 import { findNewestEntry } from "../entries/search.store.ts";
+import { contentsOf } from "./contents.store.ts";
 import { restoredKey, undoneDeletionKey } from "./keys.store.ts";
 import { memberWrites, type Write } from "./member-writes.store.ts";
 import {
@@ -33,6 +34,7 @@ import {
   type TagRestore,
 } from "./restoration.store.ts";
 import { findRestored, type RestoredRecord } from "./restored.store.ts";
+import { isWithdrawnSince, undoesWithdrawal } from "./withdrawals.store.ts";
 
 export interface Source {
   /** The entry that has the tags, and that the restore removes. */
@@ -81,6 +83,10 @@ export async function* entryWrites(
   source: Source,
 ): AsyncGenerator<Write> {
   const { entry, from, live } = source;
+  if (!job.mayDelete && (await undoesWithdrawal(reader, job, source)))
+    throw new RestoreError({ code: "withdrawn" });
+  if (job.tags !== undefined || job.overwrite) await checkBytes(reader, job, source);
+  const deletedMs = from?.deletedMs;
   const tags = job.tags ?? (entry === null ? [] : entryTagsOf(reader, entry, job.digest));
   const others: Key[] = [];
   let artifact = live;
@@ -90,25 +96,49 @@ export async function* entryWrites(
       continue;
     }
     // A child's own tags were not deleted with its index.
-    const hasTags = from !== null && member.role === "accessory";
+    const isAccessory = from !== null && member.role === "accessory";
     const own: TagRestore[] = [];
-    for await (const each of hasTags ? entryTagsOf(reader, from, member.digest) : []) {
+    for await (const each of isAccessory ? entryTagsOf(reader, from, member.digest) : []) {
       own.push(each);
-      others.push(tagKey(job.repository, each.tag));
     }
-    yield* memberWrites(reader, job, { member, tags: own, isLive: false });
-    others.push(manifestKey(job.repository, member.digest));
+    const names = own.map(({ tag }) => tag);
+    const keys = [
+      manifestKey(job.repository, member.digest),
+      ...names.map((tag) => tagKey(job.repository, tag)),
+    ];
+    if (isAccessory && !job.mayDelete && (await isWithdrawnSince(reader, from, member, names))) {
+      if ((await reader.getMany(keys)).includes(null)) yield withdrawnWrite;
+      continue;
+    }
+    yield* memberWrites(reader, job, { member, tags: own, isLive: false, deletedMs });
+    others.push(...keys);
   }
   if (artifact === null) throw new RestoreError({ code: "content-unknown" });
   for await (const write of memberWrites(reader, job, {
     member: artifact,
     tags,
     isLive: live !== null,
+    deletedMs,
   })) {
     yield afterCheck(write, others);
   }
   const run: Write["run"] = (transaction, result) => finish(transaction, job, source, result);
   yield afterCheck({ keys: 15, run }, [manifestKey(job.repository, job.digest)]);
+}
+
+const withdrawnWrite: Write = {
+  keys: 0,
+  async run(_, result) {
+    result.lacksWithdrawn = true;
+  },
+};
+
+/** An artifact that cannot be pulled must not take the tag or the place of another. */
+async function checkBytes(reader: Reader, job: Job, source: Source): Promise<void> {
+  for await (const { blobs } of contentsOf(reader, job, source)) {
+    const digests = await job.artifactContent.missingBlobs(reader, blobs);
+    if (digests.length > 0) throw new RestoreError({ code: "manifest-blob-unknown", digests });
+  }
 }
 
 /** The manifests and tags may have been restored by an earlier transaction, and deleted since. */

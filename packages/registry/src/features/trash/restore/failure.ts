@@ -27,7 +27,14 @@ export function describeFailure(failure: RestoreFailure): { kind: Kind; message:
     case "bin-off":
       return as("precondition", "the recycle bin is off, so this removal could not be undone");
     case "incomplete":
-      return as("precondition", "it stays, because an older artifact of its repository is gone");
+      return as("precondition", "it stays, because not everything of that time can be restored");
+    case "over-quota":
+      return as("forbidden", "the result of the restore would exceed the project's storage quota");
+    case "withdrawn":
+      return as(
+        "forbidden",
+        "it is a signature or another accessory, so restoring it needs the permission artifact:delete",
+      );
     case "history-expired":
       return as("not-found", "the history of the tag does not reach back to that time");
     case "name-released":

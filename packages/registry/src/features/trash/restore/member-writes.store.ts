@@ -10,6 +10,7 @@ import { readContents } from "../../../content/manifests/batch-lookups.ts";
 import { outlineOf } from "../../../content/manifests/content-records.ts";
 import { pushTagsMax, putManifestIn } from "../../../content/manifests/manifest-push.ts";
 import { decodeTag } from "../../../content/manifests/manifest-records.ts";
+import { presenceAfterRestore } from "../../../content/manifests/presence.core.ts";
 import { recordFormerAccessory, subjectOfTag } from "../../../content/tags/accessory-tags.ts";
 import { putTagPulls } from "../../../content/tags/tag-times.ts";
 import { getGroups } from "../../../meta/groups.ts";
@@ -52,12 +53,14 @@ export interface MemberRestore {
   readonly tags: AsyncIterable<TagRestore> | Iterable<TagRestore>;
   /** If true, only the tags are restored, and the repository must have the manifest. */
   readonly isLive: boolean;
+  /** When the member's entry was deleted. */
+  readonly deletedMs?: number | undefined;
 }
 
 export async function* memberWrites(
   reader: Reader,
   job: Restorer & Restoration,
-  { member, tags, isLive }: MemberRestore,
+  { member, tags, isLive, deletedMs }: MemberRestore,
 ): AsyncGenerator<Write> {
   const { env, repository, actor, cause } = job;
   const { digest, bytes, pushedMs, blobs } = member;
@@ -90,6 +93,11 @@ export async function* memberWrites(
         tags: moved.map(({ tag }) => tag),
         tagPushedMs: moved.map((tag) => tag.pushedMs ?? nowMs),
         restored: { wasScanned: member.wasScanned === true },
+        presence: presenceAfterRestore(member, {
+          deletedMs: deletedMs ?? nowMs,
+          restoredMs: nowMs,
+        }),
+        overdraftBytes: job.overdraftBytes,
         nowMs,
       });
       if (!pushed.ok) throw new RestoreError(pushed.error);

@@ -16,6 +16,8 @@ export interface Restorer {
   readonly artifactContent: ArtifactContent;
   readonly actor: string;
   readonly cause: Cause;
+  /** True if the actor may delete artifacts, and so may undo the withdrawal of a signature. */
+  readonly mayDelete: boolean;
 }
 
 export interface TagRestore {
@@ -35,6 +37,8 @@ export interface Restoration extends ManifestOf {
   readonly tags?: readonly TagRestore[];
   /** Moves all tags, or this one, even if they point at another artifact. */
   readonly overwrite?: boolean | Tag;
+  /** By how much the restore may exceed the quota. */
+  readonly overdraftBytes?: number;
 }
 
 export interface Restored {
@@ -45,6 +49,8 @@ export interface Restored {
   tagCount: number;
   conflicts: { tag: Tag; digest: Digest }[];
   conflictCount: number;
+  /** True if an accessory stayed deleted, because the actor may not undo its withdrawal. */
+  lacksWithdrawn?: boolean;
 }
 
 export type RestoreFailure =
@@ -52,6 +58,7 @@ export type RestoreFailure =
   | CommitFailure
   | { readonly code: "artifact-gone" | "entry-gone" | "being-deleted" | "deleted" | "read-only" }
   | { readonly code: "bin-off" | "incomplete" | "history-expired" | "name-released" }
+  | { readonly code: "withdrawn" | "over-quota" }
   | { readonly code: "tag-changed"; readonly tag: Tag };
 
 /** Thrown to roll back a transaction that has already pushed some manifests. */

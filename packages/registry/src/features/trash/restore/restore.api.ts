@@ -8,11 +8,13 @@ import {
   type RepositoryName,
   type Tag,
 } from "@sampan/oci/model";
-import { actorOf } from "../../../auth/auth.ts";
+import { actorOf, type Identity } from "../../../auth/auth.ts";
+import { subjectIn } from "../../../auth/permissions.ts";
 import type { ReachableProject } from "../../../auth/visible-projects.ts";
 import { finishProjectDeletions } from "../../../content/repositories/repository-removal.ts";
 import { readTagState } from "../../../content/tags/tag-versions.ts";
 import { projectOf } from "../../../core/project-name.ts";
+import { mayUseRepository } from "../../../core/rbac.ts";
 import { commitFailed, failed } from "../../../management/failure.ts";
 import type { ApiReply, ApiRequest, Context, Route } from "../../../management/route.ts";
 import { projectIn, projectParams, reachedIn, read, reply } from "../../../management/route.ts";
@@ -61,24 +63,45 @@ async function restore(
   const overwrite = request.body.overwrite === true && (tag ?? true);
   const { restoreArtifact } = await import("./artifact.ts");
   const { replicationWarning, restoreWarnings } = await import("./warnings.ts");
+  const { identity } = request;
+  const mayDelete = await mayDeleteIn(context, identity, project, of.repository);
   const restored = await restoreArtifact(
-    { env, store, artifactContent, actor: actorOf(request.identity), cause: { type: "restore" } },
+    {
+      env,
+      store,
+      artifactContent,
+      actor: actorOf(identity),
+      cause: { type: "restore" },
+      mayDelete,
+    },
     { ...of, project, entryId: entry.id, overwrite },
   );
   if (!restored.ok) {
     const { kind, message } = describeFailure(restored.error);
     return failed(kind, `cannot restore ${of.repository}@${of.digest}: ${message}`);
   }
-  const { tags, conflicts, isRevived } = restored.value;
+  const { tags, conflicts, isRevived, lacksWithdrawn } = restored.value;
   const what = {
     ...of,
     nowMs: env.clock.now(),
     isRevived,
+    lacksWithdrawn,
     hasUntagged: isRevived && tags.length === 0,
   };
   const warnings = await read(context, (reader) => restoreWarnings(reader, project, what));
   if (entry.cause.type === "replication") warnings.push(replicationWarning);
   return reply(200, { ...of, tags, conflicts, warnings } satisfies ApiRestored);
+}
+
+/** Without `repository`, the permission must hold in the whole project. */
+export async function mayDeleteIn(
+  context: Context,
+  identity: Identity,
+  project: Project,
+  repository?: string,
+): Promise<boolean> {
+  const subject = await read(context, (reader) => subjectIn(reader, identity, project.name));
+  return mayUseRepository(subject, project, "delete", repository);
 }
 
 /** `tag` is set if the request named the entry by a tag. */

@@ -48,6 +48,7 @@ import {
   checkBin,
   digestAt,
   entriesIn,
+  immutableRule,
   presence,
   pushSigned,
   turnOn,
@@ -222,8 +223,6 @@ checkBin("retention and garbage collection spare a restored image for a week", a
 });
 
 const restorePath = "POST /projects/library/trash/restore";
-
-const immutableRule = { ...ruleOf("immutable_template", 0, { tags: "v1" }), action: "immutable" };
 
 checkApi(
   "a newer tag is overwritten only on request, and never if it is immutable",

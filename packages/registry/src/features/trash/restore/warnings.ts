@@ -11,6 +11,10 @@ import { sparedMs } from "./restored.store.ts";
 export const replicationWarning =
   "The replication policy may repeat this change; check the policy and its source.";
 
+export const withdrawalWarning =
+  "A signature or another accessory stays deleted, because it was deleted by itself later. " +
+  "Restoring it needs the permission artifact:delete.";
+
 export async function restoreWarnings(
   reader: Reader,
   project: Project,
@@ -18,13 +22,14 @@ export async function restoreWarnings(
     readonly nowMs: number;
     readonly hasUntagged: boolean;
     readonly isRevived?: boolean;
+    readonly lacksWithdrawn?: boolean | undefined;
     readonly repository?: RepositoryName;
   },
 ): Promise<string[]> {
   const until = `${new Date(what.nowMs + sparedMs).toISOString().slice(0, 19)}Z`;
   const { rules = [] } = (await findPolicy(reader, Number(project.metadata["retention_id"]))) ?? {};
   const applied = what.repository === undefined ? rules : rulesFor(rules, what.repository);
-  const warnings: string[] = [];
+  const warnings = what.lacksWithdrawn ? [withdrawalWarning] : [];
   if (applied.some(({ disabled }) => !disabled)) {
     warnings.push(
       `The retention policy of ${project.name} spares restored artifacts until ${until}. ` +

@@ -2,14 +2,17 @@
 
 import assert from "node:assert/strict";
 import test from "node:test";
+import type { Env } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
 import { strictCalm } from "@sampan/kv/txn/strict";
+import type { BlobStore } from "../../../blobs/blobs.ts";
 import { createMemoryBlobs } from "../../../blobs/memory.ts";
 import { type Api, check } from "../../../management/testing/api-world.ts";
 import { app } from "../../../management/testing/content.ts";
 import { withSnapshot } from "../../../meta/snapshot.ts";
 import { brokenInvariants } from "../../../meta/testing/invariants.ts";
 import {
+  blobBytes,
   type MetaWorld,
   type TestManifest,
   tag,
@@ -21,7 +24,7 @@ import {
 import { createArtifactContent } from "../../artifacts/artifact-content.store.ts";
 import { deleteArtifact } from "../../artifacts/deletion/artifact-removal.store.ts";
 import { until } from "../../replication/testing/sites.ts";
-import { dayMs, exists, library, pushAt } from "../../retention/testing/retention-world.ts";
+import { dayMs, exists, library, pushAt, ruleOf } from "../../retention/testing/retention-world.ts";
 import { listEntries } from "../entries/search.store.ts";
 import { saveTrashSettings } from "../period/period.store.ts";
 import { readTag } from "../plans/steps.store.ts";
@@ -75,6 +78,7 @@ function binOf({ env, calm, store }: MetaWorld) {
         artifactContent,
         actor: "ann",
         cause: { type: "restore" },
+        mayDelete: true,
       } as const;
       return restoreArtifact(restorer, { project, repository: app, digest, entryId });
     },
@@ -124,13 +128,34 @@ function clientOf({ env, call }: Api) {
   return { ask, must, ended, undo, mark };
 }
 
-export function checkApi(
-  sentence: string,
-  body: (api: Api & ReturnType<typeof clientOf>) => Promise<void>,
-) {
-  check(sentence, async (api) => {
+export const immutableRule = {
+  ...ruleOf("immutable_template", 0, { tags: "v1" }),
+  action: "immutable",
+};
+
+export type BinApi = Api &
+  ReturnType<typeof clientOf> & {
+    /** Makes the blob store lack these made-up blobs. */
+    lose(digests: readonly string[]): void;
+  };
+
+export function checkApi(sentence: string, body: (api: BinApi) => Promise<void>) {
+  const lost: string[] = [];
+  const run = async (api: Api) => {
     await turnOn(api.store);
-    await body({ ...api, ...clientOf(api) });
+    await body({ ...api, ...clientOf(api), lose: (digests) => void lost.push(...digests) });
     assert.deepEqual(await withSnapshot(api.store, brokenInvariants), []);
-  });
+  };
+  check(sentence, run, (env) => createMadeUpBlobs(env, lost));
+}
+
+/** A blob store that also reports the made-up blobs of `testImage`, which have only records. */
+export function createMadeUpBlobs(env: Env, lost: readonly string[] = []): BlobStore {
+  const blobs = createMemoryBlobs(env);
+  const stat = blobs.stat.bind(blobs);
+  blobs.stat = async (location) => {
+    if (lost.some((digest) => location.endsWith(digest))) return null;
+    return location.includes("/sha256:") ? { bytes: blobBytes, modifiedMs: 0 } : stat(location);
+  };
+  return blobs;
 }
