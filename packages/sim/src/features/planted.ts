@@ -6,6 +6,7 @@ import type { Entry, Store, Transaction } from "@sampan/kv/txn";
 import { pulledAgoHeader, pushTimeHeader, tagVersionHeader } from "@sampan/oci/model";
 import type { HttpClient, HttpRequest, HttpResponse } from "@sampan/oci/remote";
 import { nodeNames } from "./swarm.ts";
+import { loseRestoresOverQuota } from "./undo/lost-restores.ts";
 
 export interface PlantedFault {
   readonly effect: string;
@@ -53,6 +54,10 @@ export const plantedFaults: Readonly<Record<string, PlantedFault>> = {
       network.send(
         isDeletionByDigest(request) ? withoutHeader(request, tagVersionHeader) : request,
       ),
+  },
+  "restore-quota": {
+    effect: "a restore to a time deletes the newer images although the quota refused the old ones",
+    alterStore: loseRestoresOverQuota,
   },
   "bin-holds": {
     effect: "garbage collection ignores the recycle bin",

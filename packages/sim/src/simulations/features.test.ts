@@ -14,6 +14,7 @@ const losses = {
   "push-order": /^production has lost a tag of .* \(pushed recently\)/,
   signatures: /^production has lost a cosign signature/,
   "local-tags": /^production has lost a tag of .* \(promoted\)/,
+  "restore-quota": /left neither the old nor the new images/,
   "bin-holds": /cannot restore/,
 };
 
@@ -52,6 +53,7 @@ const expected = [
   "undo: roll back 200",
   "undo: undo a retention run Success",
   "undo: go back in time Success",
+  "undo: go back within a quota, after nothing: Success",
   "checked at build: in the bin",
   "restored at build: deleted by retention",
   "restored at production: deleted by replication",

@@ -18,6 +18,7 @@ import { plantedFaults } from "../features/planted.ts";
 import { pulledRepository, repositories, siteNames, trashRetentionMs } from "../features/rules.ts";
 import { Topology, type TopologyParts } from "../features/topology.ts";
 import { BinChecks, type UndoParts } from "../features/undo/checks.ts";
+import { QuotaWorkload } from "../features/undo/quota.ts";
 import { UndoWorkload } from "../features/undo/workload.ts";
 import { Workload } from "../features/workload.ts";
 import { Count, type Simulation, type SimulationReport } from "../simulation.ts";
@@ -78,6 +79,7 @@ async function run(
   const deletions = Object.values(topology.sites).map((site) => new Deletions(site));
   const undoParts = { images, topology, operations, problem };
   const undo = new UndoWorkload(env, undoParts);
+  const quota = new QuotaWorkload(env, undoParts);
   const { direct, routes } = topology;
   const collect = async (phases: number): Promise<void> => {
     for (let phase = 0; phase < phases; phase += 1) {
@@ -92,6 +94,7 @@ async function run(
     if (day > 1) await topology.suspend(drawNightMs(env));
     env.log.info("morning", { day });
     const working = teams.map(({ workload }) => workload.work(workMs));
+    working.push(quota.work(workMs));
     await Promise.all([topology.injectFaults(workMs), undo.work(workMs), ...working]);
     await Promise.all(teams.map(({ checker }) => checker.awaitArrivals(direct.production)));
     if (problems.length > 0) break;

@@ -1,7 +1,7 @@
 // An administrator's client of one site's management API, with the retries of the users' client.
 
 import type { Clock } from "@sampan/env";
-import type { ApiTrashEntry } from "@sampan/registry/schema";
+import type { ApiRestoreJob, ApiTrashEntry } from "@sampan/registry/schema";
 import type { Site } from "../../replication/site.ts";
 import type { Answer } from "../../workloads/registry-client.ts";
 import { withRetries } from "../client.ts";
@@ -9,6 +9,8 @@ import { project } from "../rules.ts";
 
 export const binPath = `projects/${project}/trash`;
 const pageSize = 100;
+const pollMs = 200;
+const jobMsMax = 5 * 60_000;
 
 export class Admin {
   readonly #clock: Clock;
@@ -34,6 +36,17 @@ export class Admin {
 
   async get<T>(path: string): Promise<T> {
     return jsonOf(await this.send("GET", path));
+  }
+
+  /** A repeated request may have started a second job, so this waits for all. Returns null on timeout. */
+  async awaitRestores(inProject: string): Promise<ApiRestoreJob[] | null> {
+    const clock = this.#clock;
+    for (const endMs = clock.monotonic() + jobMsMax; clock.monotonic() < endMs; ) {
+      await clock.sleep(pollMs);
+      const jobs = await this.get<ApiRestoreJob[]>(`restores?project=${inProject}`);
+      if (jobs.every(({ status }) => status !== "Pending" && status !== "Running")) return jobs;
+    }
+    return null;
   }
 
   async listBin(repository?: string): Promise<ApiTrashEntry[]> {

@@ -24,8 +24,6 @@ const repositoryPath = `projects/${project}/repositories/${undoRepository}`;
 const lost = [404, 409];
 const stepsPerDay = 4;
 const recentReleases = 3;
-const pollMs = 200;
-const jobMsMax = 5 * 60_000;
 
 export class UndoWorkload {
   readonly #env: Env;
@@ -149,20 +147,14 @@ export class UndoWorkload {
     this.#record(`${name} ${status}`, `${path} ${body}`);
   }
 
-  /** A repeated request may have started a second job, so this waits for all of them. */
   async #runJob(name: string, selection: ApiRestoreRequest): Promise<void> {
-    const { clock } = this.#env;
     const request = { repository: `${project}/${undoRepository}`, ...selection };
     const started = await this.#admin.send("POST", "restores", request, lost);
     const { id } = jsonOf<Partial<ApiRestoreJob>>(started);
-    for (const endMs = clock.monotonic() + jobMsMax; clock.monotonic() < endMs; ) {
-      await clock.sleep(pollMs);
-      const jobs = await this.#admin.get<ApiRestoreJob[]>(`restores?project=${project}`);
-      if (jobs.some(({ status }) => status === "Pending" || status === "Running")) continue;
-      const job = jobs.find((each) => each.id === id);
-      return this.#record(`${name} ${job?.status ?? started.status}`, JSON.stringify(job));
-    }
-    this.#parts.problem(`the job to ${name} does not finish`);
+    const jobs = await this.#admin.awaitRestores(project);
+    if (jobs === null) return this.#parts.problem(`the job to ${name} does not finish`);
+    const job = jobs.find((each) => each.id === id);
+    this.#record(`${name} ${job?.status ?? started.status}`, JSON.stringify(job));
   }
 
   #record(operation: string, detail = ""): void {
