@@ -42,7 +42,7 @@ export interface ManifestRecord {
   readonly totalBytes: number;
   /** The manifest's artifact type, or else its config media type. Null for an index without one. */
   readonly artifactType: string | null;
-  /** When the repository had the manifest, if not simply since `pushedMs` (presence.core.ts). */
+  /** When the repository had the manifest, if not simply since `pushedMs` (presence.ts). */
   readonly presence?: readonly number[] | undefined;
 }
 

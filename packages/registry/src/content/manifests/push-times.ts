@@ -15,7 +15,7 @@ import {
 } from "../../meta/keys.ts";
 import { decodeManifest, encodeManifest, type ManifestRecord } from "./manifest-records.ts";
 import type { ListedManifest } from "./manifests.ts";
-import { presenceOf } from "./presence.core.ts";
+import { presenceOf } from "./presence.ts";
 
 export interface PushTime {
   readonly repository: RepositoryName;

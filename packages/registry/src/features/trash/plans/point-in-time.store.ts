@@ -7,7 +7,7 @@ import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
 import { decodeOutline } from "../../../content/manifests/content-records.ts";
 import type { ManifestOf } from "../../../content/manifests/manifest-records.ts";
 import { findListedManifest } from "../../../content/manifests/manifests.ts";
-import { lastArrivalMs, wasPresentAt } from "../../../content/manifests/presence.core.ts";
+import { lastArrivalMs, wasPresentAt } from "../../../content/manifests/presence.ts";
 import { lastPushMs } from "../../../content/manifests/repeated-pushes.ts";
 import { listRepositoryNames } from "../../../content/repositories/repositories.ts";
 import { subjectOfTag } from "../../../content/tags/accessory-tags.ts";

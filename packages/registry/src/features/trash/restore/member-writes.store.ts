@@ -10,7 +10,7 @@ import { readContents } from "../../../content/manifests/batch-lookups.ts";
 import { outlineOf } from "../../../content/manifests/content-records.ts";
 import { pushTagsMax, putManifestIn } from "../../../content/manifests/manifest-push.ts";
 import { decodeTag } from "../../../content/manifests/manifest-records.ts";
-import { presenceAfterRestore } from "../../../content/manifests/presence.core.ts";
+import { presenceAfterRestore } from "../../../content/manifests/presence.ts";
 import { recordFormerAccessory, subjectOfTag } from "../../../content/tags/accessory-tags.ts";
 import { putTagPulls } from "../../../content/tags/tag-times.ts";
 import { getGroups } from "../../../meta/groups.ts";
