@@ -81,6 +81,15 @@ export interface Distribution {
   readonly name: string;
   /** Red Hat's CPEs, from `CPE_NAME`. */
   readonly cpes?: readonly string[];
+  /** Red Hat's products on top of RHEL. They are derived from the whole image, and never stored. */
+  readonly products?: readonly LayeredProduct[];
+}
+
+export interface LayeredProduct {
+  /** The product and version of its CPE, such as `openshift:4.14`. */
+  readonly id: string;
+  /** What suggests that the image has rpms of the product. Without advisories, that is a gap. */
+  readonly evidence?: string;
 }
 
 export interface InstalledPackage extends Package {

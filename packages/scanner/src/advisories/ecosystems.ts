@@ -92,7 +92,7 @@ export function ecosystemsOf(inventory: Inventory, optIn: readonly string[] = []
  */
 export function releasesOf(distribution: Distribution | null): string[] {
   if (distribution === null) return [];
-  const { id, version, name, cpes = [] } = distribution;
+  const { id, version, name, cpes = [], products = [] } = distribution;
   if (id === "wolfi") return ["Wolfi"];
   if (id === "chainguard") return ["Chainguard"];
   if (id === "minimos") return ["MinimOS"];
@@ -119,9 +119,9 @@ export function releasesOf(distribution: Distribution | null): string[] {
       return [`openEuler:${major}.${minor}-LTS${servicePack ? `-${servicePack}` : ""}`];
     }
     case "rhel": {
-      const products = cpes.flatMap((cpe) => /^cpe:\/[oa]:redhat:(.+)/.exec(cpe)?.[1] ?? []);
-      if (products.length === 0) products.push(`enterprise_linux:${major}`);
-      return [...new Set(products.map(redHatRelease))];
+      const ids = cpes.flatMap((cpe) => /^cpe:\/[oa]:redhat:(.+)/.exec(cpe)?.[1] ?? []);
+      if (ids.length === 0) ids.push(`enterprise_linux:${major}`);
+      return [...new Set([...ids, ...products.map((product) => product.id)].map(redHatRelease))];
     }
     case "opensuse-leap":
       return [`openSUSE:Leap ${major}.${minor}`];
@@ -132,8 +132,11 @@ export function releasesOf(distribution: Distribution | null): string[] {
   }
 }
 
-/** Drops the repository (`baseos`, `appstream`), because an image's CPE names only one of them. */
-function redHatRelease(cpe: string): string {
+/**
+ * Drops the repository (`baseos`, `appstream`), because an image's CPE names only one of them. For a
+ * layered product that part is RHEL's release (`el9`), which the versions also have.
+ */
+export function redHatRelease(cpe: string): string {
   const [product, version = ""] = cpe.split(":");
   return `Red Hat:${product}:${product === "enterprise_linux" ? version.split(".")[0] : version}`;
 }
@@ -229,7 +232,7 @@ export function streamLookupsOf(pkg: Candidate, distribution: Distribution | nul
   const [, major, minor] = /[.+]el(\d+)[._](\d+)/.exec(pkg.version) ?? [];
   if (major === undefined) return [];
   const cpes = extendedSupport.map((product) => `cpe:/a:redhat:${product}:${major}.${minor}`);
-  return lookupsOf(pkg, { ...distribution, cpes });
+  return lookupsOf(pkg, { ...distribution, cpes, products: [] });
 }
 
 /** Returns the keys of the advisories that can only show that a package is fixed. */

@@ -11,7 +11,13 @@ import { compareText } from "../versions/compare.ts";
 import { compareVersions } from "../versions/index.ts";
 import type { Advisory, VersionRange } from "./advisory.ts";
 import { type Match, matchAdvisory } from "./affects.ts";
-import { ecosystemOfKey, isSystemPackage, lookupsOf, streamLookupsOf } from "./ecosystems.ts";
+import {
+  ecosystemOfKey,
+  isSystemPackage,
+  lookupsOf,
+  releaseOfKey,
+  streamLookupsOf,
+} from "./ecosystems.ts";
 import {
   borrowRating,
   inOrder,
@@ -22,7 +28,7 @@ import {
   severityOfAdvisory,
   sharedIds,
 } from "./ratings.ts";
-import { hasStreamFix } from "./rpm-ranges.ts";
+import { installedFixes } from "./rpm-ranges.ts";
 import { severityOfScore } from "./severity.ts";
 import { groupByAlias, groupByCve, type Vulnerability } from "./vulnerabilities.ts";
 
@@ -65,21 +71,24 @@ export function startMatch(
   for (const advisory of advisories) {
     if (advisory.id.startsWith("MAL-") && mayBeNamesake(pkg, advisory)) continue;
     // If a record lists both the binary and the source package, the binary's entry decides.
-    const lookup = lookups.find(({ key }) => advisory.affected.some((entry) => entry.key === key));
-    const match = lookup === undefined ? null : matchAdvisory(pkg, lookup, advisory);
-    if (match !== null) matches.push(match);
-    else if (lookup !== undefined || !isSystemPackage(pkg.type)) others.push(advisory);
-    if (lookup !== undefined && isPerCve(advisory.id)) listed.add(advisory.cves[0] ?? "");
+    const named = lookups.filter(({ key }) => advisory.affected.some((it) => it.key === key));
+    const deciding = named.filter(({ key }, index) =>
+      named.slice(0, index).every((earlier) => releaseOfKey(earlier.key) !== releaseOfKey(key)),
+    );
+    const [match] = deciding.flatMap((lookup) => matchAdvisory(pkg, lookup, advisory) ?? []);
+    if (match !== undefined) matches.push(match);
+    else if (named.length > 0 || !isSystemPackage(pkg.type)) others.push(advisory);
+    if (named.length > 0 && isPerCve(advisory.id)) listed.add(advisory.cves[0] ?? "");
   }
   if (matches.length === 0) return { ratingKeys: [], finish: () => [] };
   matches.sort((a, b) => compareAdvisories(a.advisory, b.advisory));
 
   const streams = pkg.type === "rpm" ? [...lookups, ...streamLookupsOf(pkg, distribution)] : [];
-  const streamFixes = advisories.filter((each) =>
-    streams.some((it) => hasStreamFix(pkg, it, each)),
+  const fixes = streams.flatMap((it) =>
+    advisories.flatMap((each) => installedFixes(pkg, it, each)),
   );
   const vulnerabilities = isSystemPackage(pkg.type)
-    ? groupByCve(pkg, matches, { others, streamFixes })
+    ? groupByCve(pkg, matches, { others, fixes })
     : groupByAlias(matches, others.sort(compareAdvisories));
   const unrated = vulnerabilities.filter((each) => ownRating(pkg, each) === null);
   const errata = new Set(unrated.flatMap((each) => each.matches.map(({ advisory }) => advisory)));

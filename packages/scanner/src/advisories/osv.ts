@@ -99,6 +99,7 @@ function parseAffected(
   if (textOf(fieldsOf(entry["database_specific"])["informational"]) !== "") return null;
 
   const ranges = rangesOf(entry, type, counts);
+  if (ecosystem === "openEuler") ranges.push(...otherFixedBuilds(entry, name, ranges));
   const versions = listOf(entry["versions"])
     .map(textOf)
     .filter((version) => version !== "" && version.length <= maxNameLength)
@@ -121,6 +122,22 @@ function parseAffected(
     ...(severity === null ? {} : { severity }),
     ...(osvEcosystem.startsWith("Ubuntu:Pro:") ? { pro: true } : {}),
   };
+}
+
+/** openEuler's range has one fixed build, and its list of source rpms has those of the release. */
+function otherFixedBuilds(entry: Fields, name: string, ranges: VersionRange[]): VersionRange[] {
+  const [range] = ranges;
+  if (range?.fixed === undefined || ranges.length > 1) return [];
+  const tagOf = (version: string) => version.slice(version.lastIndexOf("."));
+  const tag = tagOf(range.fixed);
+  return listOf(fieldsOf(entry["ecosystem_specific"])["src"])
+    .slice(0, maxBinaries)
+    .flatMap((file) => {
+      const [, source, fixed = ""] =
+        /^(.+)-([^-]+-[^-]+)\.src\.rpm$/.exec(textOf(file).slice(0, maxNameLength)) ?? [];
+      const isOther = source === name && fixed !== range.fixed && tagOf(fixed) === tag;
+      return isOther ? [{ ...range, fixed }] : [];
+    });
 }
 
 /** Returns what limits an entry to an architecture, to some binary packages or to some CVEs. */

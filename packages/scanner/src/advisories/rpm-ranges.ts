@@ -3,7 +3,6 @@
 // one stream says nothing about the others, but OSV has no field for the stream.
 
 import type { Package } from "../model.ts";
-import { compareVersions } from "../versions/index.ts";
 import type { Advisory, Affected, VersionRange } from "./advisory.ts";
 import { ecosystemOfKey, type Lookup } from "./ecosystems.ts";
 import { contains } from "./ranges.ts";
@@ -13,45 +12,106 @@ const looseEcosystems = ["Azure Linux", "openEuler"];
 /** These file the fixes of several streams under one release. */
 const streamEcosystems = ["Red Hat", "SUSE", "openSUSE"];
 
+const moduleBuild = /\.module[+_]el[\d.]+\+\d+\+[0-9a-f]+/;
+/** The builds of optional repositories, such as Rocky Linux's SIG Cloud and AlmaLinux's Plus. */
+const variantBuild = /\.el\d.*?\.(cloud|security|plus)\b/;
+
 export function containsRpm(
   pkg: Package,
   version: string,
   range: VersionRange,
   source: { readonly advisory: Advisory; readonly entry: Affected },
 ): boolean {
-  const { advisory, entry } = source;
+  const { entry } = source;
   const { fixed } = range;
-  if (fixed !== undefined && !isSameModule(pkg, fixed, advisory)) return false;
-  if (entry.binaries?.includes(pkg.name) === false && !isSameStream(version, fixed)) return false;
-  if (looseEcosystems.includes(ecosystemOfKey(entry.key))) {
+  if (fixed !== undefined && !isFixFor(pkg, fixed, source)) return false;
+  if (entry.binaries?.includes(pkg.name) === false && !isSameSeries(version, fixed)) return false;
+  return isInRange(pkg, { key: entry.key, version }, range);
+}
+
+function isInRange(pkg: Package, { key, version }: Lookup, range: VersionRange): boolean {
+  if (looseEcosystems.includes(ecosystemOfKey(key))) {
     const bounds = Object.entries(range).map(([kind, bound]) => [kind, withoutTag(bound)]);
     const hasEpoch = Object.values(range).some((bound) => /^[1-9]\d*:/.test(bound));
     const installed = withoutTag(hasEpoch ? version : withoutEpoch(version));
     return contains("rpm", Object.fromEntries(bounds), installed);
   }
-  // The name of a source rpm has no epoch, so a source version is assumed to have the fix's epoch.
-  const lacksEpoch = version !== pkg.version && !version.includes(":");
-  const epoch = lacksEpoch ? (/^\d+:/.exec(fixed ?? "")?.[0] ?? "") : "";
-  return contains("rpm", range, epoch + version);
+  if (version === pkg.version) return contains("rpm", range, version);
+  // The name of a source rpm has no epoch, and a package with a version of its own also has its own
+  // epoch. So the source is assumed to have the epoch of the fix.
+  const epoch = /^\d+:/.exec(range.fixed ?? range.lastAffected ?? version)?.[0] ?? "";
+  return contains("rpm", range, epoch + withoutEpoch(version));
 }
 
-/** Returns true if the package has a fix that the advisory made in the package's own stream. */
-export function hasStreamFix(pkg: Package, lookup: Lookup, advisory: Advisory): boolean {
-  if (!streamEcosystems.includes(ecosystemOfKey(lookup.key))) return false;
-  const isInstalled = ({ fixed }: VersionRange): boolean =>
-    fixed !== undefined &&
-    isSameStream(lookup.version, fixed) &&
-    isSameModule(pkg, fixed, advisory) &&
-    compareVersions("rpm", lookup.version, fixed) >= 0;
-  return advisory.affected.some(
-    ({ key, ranges }) => key === lookup.key && ranges.some(isInstalled),
+/** A build that an advisory names as fixed, and that is not newer than the installed package. */
+export interface InstalledFix {
+  readonly advisory: Advisory;
+  readonly lookup: Lookup;
+  readonly fixed: string;
+  /** The installed package is this very build. */
+  readonly isExact: boolean;
+}
+
+export function installedFixes(pkg: Package, lookup: Lookup, advisory: Advisory): InstalledFix[] {
+  const fixes: InstalledFix[] = [];
+  for (const entry of advisory.affected) {
+    if (entry.key !== lookup.key) continue;
+    for (const { fixed } of entry.ranges) {
+      if (fixed === undefined || isInRange(pkg, lookup, { fixed })) continue;
+      if (!isFixFor(pkg, fixed, { advisory, entry })) continue;
+      const isExact = isInRange(pkg, lookup, { lastAffected: fixed });
+      fixes.push({ advisory, lookup, fixed, isExact });
+    }
+  }
+  return fixes;
+}
+
+/**
+ * Returns true if an installed fix of the same vulnerability makes a higher one needless. An erratum can
+ * list several builds of a package, and they are alternatives.
+ */
+export function replacesFix(fix: InstalledFix, advisory: Advisory, higher: string): boolean {
+  // The number of a module build orders the builds of all modules, and not the fixes of one.
+  const sourceOf = (version: string) => withoutEpoch(version).replace(moduleBuild, "");
+  if (moduleBuild.test(higher) && sourceOf(higher) === sourceOf(fix.fixed)) return true;
+  if (fix.advisory !== advisory) return false;
+  const { version } = fix.lookup;
+  return fix.isExact || (isSameStream(version, fix.fixed) && !isSameStream(version, higher));
+}
+
+/** Returns true if the fix was made in the package's own stream, which has errata of its own. */
+export function isStreamFix({ lookup, fixed }: InstalledFix): boolean {
+  return (
+    streamEcosystems.includes(ecosystemOfKey(lookup.key)) && isSameStream(lookup.version, fixed)
   );
+}
+
+/** Returns false if the fixed build is of another module, variant or release of RHEL. */
+function isFixFor(
+  pkg: Package,
+  fixed: string,
+  { advisory, entry }: { readonly advisory: Advisory; readonly entry: Affected },
+): boolean {
+  const variant = variantBuild.exec(fixed)?.[1];
+  if (variant !== undefined && variant !== variantBuild.exec(pkg.version)?.[1]) return false;
+  // One version of a layered product has builds for several releases of RHEL.
+  if (/^Red Hat:(?!enterprise_linux:)/.test(entry.key)) {
+    const [own, other] = [pkg.version, fixed].map((each) => /[.+]el(\d+)/.exec(each)?.[1]);
+    if (own !== undefined && other !== undefined && own !== other) return false;
+  }
+  return isSameModule(pkg, fixed, advisory);
 }
 
 /** Returns false if the stream of either version is unknown. */
 export function isSameStream(version: string, other: string | null | undefined): boolean {
   const stream = streamOf(version);
   return stream !== undefined && stream === streamOf(other ?? "");
+}
+
+/** SLES 12 has no streams in its releases, so there the upstream version decides. */
+function isSameSeries(version: string, fixed = ""): boolean {
+  if ((streamOf(version) ?? streamOf(fixed)) !== undefined) return isSameStream(version, fixed);
+  return withoutEpoch(version).split("-")[0] === withoutEpoch(fixed).split("-")[0];
 }
 
 /** The release names the stream: `18.el9_2`, `1.module+el8.6.0+1`, or SUSE's `150600.3.23.1`. */

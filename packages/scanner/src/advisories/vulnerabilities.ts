@@ -4,7 +4,7 @@ import type { Package } from "../model.ts";
 import type { Advisory } from "./advisory.ts";
 import type { Match } from "./affects.ts";
 import { isPerCve } from "./ratings.ts";
-import { isSameStream } from "./rpm-ranges.ts";
+import { type InstalledFix, isSameStream, isStreamFix, replacesFix } from "./rpm-ranges.ts";
 
 export interface Vulnerability {
   readonly id: string;
@@ -19,21 +19,25 @@ const nonSecurityErratum = /^(?:(?:AL|RH|RL|RX)[BE]A|(?:open)?SUSE-[RFO]U)-/;
 
 /**
  * Splits a distribution's errata into their CVEs. If the distribution also has a record for the
- * single CVE, such as `DEBIAN-CVE-2024-1234`, that record alone decides. `streamFixes` are the
- * advisories whose fix for the package's own stream is installed.
+ * single CVE, such as `DEBIAN-CVE-2024-1234`, that record alone decides.
  */
 export function groupByCve(
   pkg: Package,
   matches: readonly Match[],
-  unmatched: { readonly others: readonly Advisory[]; readonly streamFixes: readonly Advisory[] },
+  unmatched: { readonly others: readonly Advisory[]; readonly fixes: readonly InstalledFix[] },
 ): Vulnerability[] {
   const unaffected = new Set(unmatched.others.filter(({ id }) => isPerCve(id)).flatMap(cvesOrId));
-  const fixedInStream = new Set(unmatched.streamFixes.flatMap(cvesOrId));
+  const fixesById = new Map<string, InstalledFix[]>();
+  for (const fix of unmatched.fixes) {
+    for (const id of cvesOrId(fix.advisory)) fixesById.set(id, [...(fixesById.get(id) ?? []), fix]);
+  }
   const byId = new Map<string, Match[]>();
   for (const match of matches) {
-    const { advisory } = match;
+    const { advisory, fixedVersion } = match;
     if (advisory.cves.length === 0 && nonSecurityErratum.test(advisory.id)) continue;
     for (const cve of match.cves ?? cvesOrId(advisory)) {
+      const fixes = fixesById.get(cve) ?? [];
+      if (fixedVersion && fixes.some((fix) => replacesFix(fix, advisory, fixedVersion))) continue;
       byId.set(cve, [...(byId.get(cve) ?? []), match]);
     }
   }
@@ -41,7 +45,7 @@ export function groupByCve(
     const perCve = all.filter((match) => isPerCve(match.advisory.id));
     if (perCve.length === 0 && unaffected.has(id)) return [];
     const isOpenInStream = (match: Match) => isSameStream(pkg.version, match.fixedVersion);
-    if (fixedInStream.has(id) && !all.some(isOpenInStream)) return [];
+    if (fixesById.get(id)?.some(isStreamFix) && !all.some(isOpenInStream)) return [];
     const aliases = all.map((match) => match.advisory.id);
     return [{ id, aliases, matches: perCve.length > 0 ? perCve : all, others: [] }];
   });

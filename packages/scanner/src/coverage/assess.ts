@@ -4,9 +4,10 @@ import {
   ecosystemOfRelease,
   isSystemPackage,
   lookupKeysOf,
+  redHatRelease,
   releaseOfKey,
 } from "../advisories/ecosystems.ts";
-import type { Distribution, InstalledPackage, Inventory } from "../model.ts";
+import type { Distribution, InstalledPackage, Inventory, LayeredProduct } from "../model.ts";
 import { isOrderable } from "../versions/index.ts";
 import { isBasic } from "./basic-packages.ts";
 import type { Coverage, FeedFacts, Gap, StrictGap } from "./coverage.ts";
@@ -54,12 +55,15 @@ export function assessCoverage(inventory: Inventory, feed: FeedFacts): Coverage 
   if (distribution !== null && !hasDatabase) {
     missing.set(`${system} is not covered: the image has no package database`, true);
   }
+  const products = distribution?.products ?? [];
+  const matched = products.filter(({ id }) => feed.releases.has(redHatRelease(id)));
   const conda = unmatchedConda(packages);
   const isEmpty = distribution === null && packages.length === 0;
   const notCovered: Gap[] = [
     ...[...missing.keys()].sort().map((reason) => (missing.get(reason) ? reason : { reason })),
     ...[
       ...(isEmpty ? ["no operating system and no package was recognised in the image"] : []),
+      ...(hasDatabase ? unmatchedProducts(products, feed) : []),
       ...about(conda, "no advisories exist for conda packages"),
       ...about(unlisted, "the advisory feed has no records for these programs"),
       ...about(unordered, "these versions cannot be compared with their packages' advisories"),
@@ -78,6 +82,7 @@ export function assessCoverage(inventory: Inventory, feed: FeedFacts): Coverage 
     notCovered,
     notes: [
       ...limits,
+      ...matched.map(({ id }) => `the rpms were also matched with Red Hat's product ${id}`),
       ...(isUnrated ? [`the advisories of ${system} have no severity ratings`] : []),
       ...about(guessed, "these packages were identified by a guess, and may have other advisories"),
     ],
@@ -103,9 +108,11 @@ function sortPackages(inventory: Inventory, feed: FeedFacts, system: string): So
     unordered: [],
     guessed: [],
   };
+  // The advisories of a layered product do not cover the system under it.
+  const base = inventory.distribution && { ...inventory.distribution, products: [] };
   for (const pkg of inventory.packages) {
     if (pkg.owner !== undefined || pkg.type === "conda") continue;
-    const keys = lookupKeysOf(pkg, inventory.distribution);
+    const keys = lookupKeysOf(pkg, base);
     const releases = keys.map(releaseOfKey);
     const release = releases.find((name) => feed.releases.has(name));
     if (release === undefined) {
@@ -125,6 +132,14 @@ function sortPackages(inventory: Inventory, feed: FeedFacts, system: string): So
     }
   }
   return sorted;
+}
+
+function unmatchedProducts(products: readonly LayeredProduct[], feed: FeedFacts): string[] {
+  return products.flatMap(({ id, evidence }) =>
+    evidence === undefined || feed.releases.has(redHatRelease(id))
+      ? []
+      : [`Red Hat's rpms are not covered for ${evidence}: ${noRecords}`],
+  );
 }
 
 /** A conda package is matched only through the Python metadata or the runtime that it installs. */

@@ -32,8 +32,15 @@ export interface FileNotes {
   /** Records that the system package `owner` installed the file at `path`. */
   addOwnedFile(owner: string, path: string): void;
   addDetails(details: PackageDetails): void;
+  setBuild(build: BuildInformation): void;
   /** Records that a part of the file could not be examined. The message is shown as it is. */
   warn(message: string): void;
+}
+
+/** What one of Red Hat's builds states about itself. The property names are stored names. */
+export interface BuildInformation {
+  readonly cpes: readonly string[];
+  readonly contentSets: readonly string[];
 }
 
 /** Facts about a package that another file lists. Without a version they apply to all versions. */

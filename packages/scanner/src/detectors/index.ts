@@ -25,6 +25,7 @@ import {
 import { programDetector } from "./programs/programs.ts";
 import { javaRuntimeDetector } from "./programs/runtimes.ts";
 import { eggDetector, pythonDetector } from "./python.ts";
+import { redHatBuildDetector } from "./red-hat-build.ts";
 import { rpmManifestDetector } from "./rpm/manifest.ts";
 import { rpmDetector } from "./rpm/rpm.ts";
 
@@ -36,6 +37,7 @@ export const detectors: readonly Detector[] = [
   apkDetector,
   rpmDetector,
   rpmManifestDetector,
+  redHatBuildDetector,
   npmDetector,
   npmReleaseDetector,
   npmChecksumDetector,

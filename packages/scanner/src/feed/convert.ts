@@ -5,7 +5,7 @@ import { basename } from "node:path";
 import { errorMessage } from "@sampan/env";
 import { ScanError } from "../model.ts";
 import type { RecordFile } from "./archive.ts";
-import { type ReadStored, recordFormat, type StoredRecord } from "./feed-update.ts";
+import { type ReadStored, recordFormatOf, type StoredRecord } from "./feed-update.ts";
 import { IdFile } from "./id-file.ts";
 import { type Input, openInput } from "./input.ts";
 import { convertedBytesMax, expandedBytesMax, recordBytesMax, recordsMax } from "./limits.ts";
@@ -65,7 +65,7 @@ export async function convert(
     let checksum: string;
     try {
       if (file.bytes > recordBytesMax) throw new Error(`it has more than ${recordBytesMax} bytes`);
-      checksum = `${recordFormat} ${file.bytes} ${file.crc().toString(36)}`;
+      checksum = `${recordFormatOf(ecosystem)} ${file.bytes} ${file.crc().toString(36)}`;
       if (stored?.checksum === checksum && ids.add(idOf(file), "usable")) {
         unchanged += 1;
         newestMs = Math.max(newestMs, stored.modifiedMs);

@@ -15,8 +15,10 @@ export interface FeedPosition {
   readonly newestMs: number;
 }
 
-/** Raise this when `parseOsv` or the lookup keys change, so that every ecosystem is reloaded. */
-export const recordFormat = 2;
+/** Raise this for each ecosystem whose parsed records or lookup keys change, so that it is reloaded. */
+export function recordFormatOf(ecosystem: string): number {
+  return ecosystem === "openEuler" ? 3 : 2;
+}
 
 /** One OSV record, converted and serialised so that storing it needs little work. */
 export interface FeedRecord {

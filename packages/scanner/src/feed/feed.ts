@@ -13,7 +13,7 @@ import {
   type FeedRecord,
   type FeedUpdate,
   type ReadStored,
-  recordFormat,
+  recordFormatOf,
 } from "./feed-update.ts";
 import { createHttpSource } from "./http-source.ts";
 import { Lanes } from "./lanes.ts";
@@ -103,7 +103,11 @@ async function prepare(run: Run): Promise<Prepared | null> {
   const found = await source.stat(ecosystem, run.signal);
   if (found === null) return null;
   const { version } = found;
-  if (since === null || since.source !== source.name || since.recordFormat !== recordFormat) {
+  if (
+    since === null ||
+    since.source !== source.name ||
+    since.recordFormat !== recordFormatOf(ecosystem)
+  ) {
     return prepareFull(run, version);
   }
   const isSameArchive = version !== null && version === since.version;
@@ -144,7 +148,7 @@ async function prepareFull(run: Run, version: string | null): Promise<Prepared> 
   return updateOf([...converted, all], skipped, true, {
     source: source.name,
     format: 1,
-    recordFormat,
+    recordFormat: recordFormatOf(ecosystem),
     version,
     fullLoadMs: nowMs,
     newestMs: newestOf(archiveMs, isComplete ? converted : [], nowMs),

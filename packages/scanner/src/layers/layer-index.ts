@@ -1,10 +1,10 @@
 // What the scanner stores about one layer. The property names are stored names.
 
-import type { PackageDetails } from "../detectors/detector.ts";
+import type { BuildInformation, PackageDetails } from "../detectors/detector.ts";
 import type { Distribution, Package } from "../model.ts";
 
 /** Raise this when a detector or the format changes, so that stored layers are indexed again. */
-export const indexVersion = 2;
+export const indexVersion = 3;
 
 export interface LayerIndex {
   readonly version: number;
@@ -20,6 +20,7 @@ export interface IndexedFile {
   /** Maps the name of a system package to the hashes of its files. See owned-files.ts. */
   readonly owns?: readonly (readonly [owner: string, hashes: string])[];
   readonly details?: readonly PackageDetails[];
+  readonly build?: BuildInformation;
   /** Why the file, or a part of it, was skipped. */
   readonly warning?: string;
   /** The content of an os-release file. */

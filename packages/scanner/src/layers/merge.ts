@@ -4,6 +4,7 @@ import { type Distribution, type Inventory, type Package, ScanError } from "../m
 import { withDetails } from "./details.ts";
 import { lockedTypesOf, withoutDuplicates } from "./duplicates.ts";
 import type { IndexedFile, LayerIndex } from "./layer-index.ts";
+import { layeredProducts } from "./layered-products.ts";
 import { withOwners } from "./owned-files.ts";
 import { PathChanges } from "./path-changes.ts";
 import { isSystemPackage, type VisibleFile } from "./visible-file.ts";
@@ -13,6 +14,8 @@ const osReleasePaths = ["etc/os-release", "usr/lib/os-release"];
 /** Linux has the same limit. */
 const linksFollowedMax = 40;
 const warningsMax = 100;
+/** Each product adds lookup keys to every rpm. */
+const productsMax = 16;
 
 /** No feed covers this distribution, so system packages without an os-release never look clean. */
 const unknownDistribution: Distribution = {
@@ -63,6 +66,15 @@ export function mergeLayers(layers: readonly IndexedLayer[]): Inventory {
     warnings.push("the image has no os-release file, so its system packages cannot be checked");
   } else if (distribution !== null && !hasSystemPackages) {
     warnings.push("the image has no dpkg, apk or rpm database, so no system package was checked");
+  }
+  if (distribution?.id === "rhel") {
+    // A later build replaces the files of an earlier one, whose packages stay installed.
+    const builds = layers.flatMap(({ index }) => index.files.flatMap(({ build }) => build ?? []));
+    const products = layeredProducts(builds, packages);
+    if (products.splice(productsMax).length > 0) {
+      warnings.push(`the image has more than ${productsMax} of Red Hat's products`);
+    }
+    if (products.length > 0) distribution = { ...distribution, products };
   }
   const lockedTypes = lockedTypesOf(packageFiles);
   return { distribution, packages, warnings, ...(lockedTypes.length > 0 && { lockedTypes }) };

@@ -5,7 +5,13 @@ import { posix } from "node:path";
 import { pipeline } from "node:stream";
 import { errorMessage } from "@sampan/env";
 import { extract, type Header } from "tar-stream";
-import type { Detector, FileHeader, FileNotes, PackageDetails } from "../detectors/detector.ts";
+import type {
+  BuildInformation,
+  Detector,
+  FileHeader,
+  FileNotes,
+  PackageDetails,
+} from "../detectors/detector.ts";
 import { isFixture } from "../detectors/locations.ts";
 import { isOsRelease, osReleaseBytesMax, parseOsRelease } from "../detectors/os-release.ts";
 import { unsupportedSoftwareWarning } from "../detectors/unsupported.ts";
@@ -180,9 +186,13 @@ class LayerReader {
       let packages: Package[] = [];
       const owned = new OwnedFilesBuilder(this.#options.detectors);
       const details: PackageDetails[] = [];
+      let build: BuildInformation | undefined;
       const notes: FileNotes = {
         addOwnedFile: (owner, path) => owned.add(owner, path),
         addDetails: (each) => details.push(each),
+        setBuild(stated) {
+          build = stated;
+        },
         warn(message) {
           warning = message;
         },
@@ -200,6 +210,7 @@ class LayerReader {
         ...(packages.length > 0 && { packages }),
         ...(owns.length > 0 && { owns }),
         ...(details.length > 0 && { details }),
+        ...(build !== undefined && { build }),
         // Test data is often damaged on purpose.
         ...(warning !== undefined && !isFixture(file.path) && { warning }),
       };

@@ -32,7 +32,7 @@ export async function detect(
           return join(directory, "file");
         },
       },
-      { addOwnedFile() {}, addDetails() {}, warn() {} },
+      { addOwnedFile() {}, addDetails() {}, setBuild() {}, warn() {} },
     );
   } finally {
     if (directory !== undefined) rmSync(directory, { recursive: true });

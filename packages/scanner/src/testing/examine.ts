@@ -17,7 +17,12 @@ export async function examine(
         throw new Error("this detector needs a file on disk");
       },
     },
-    { addOwnedFile() {}, addDetails() {}, warn: (message) => warnings.push(message) },
+    {
+      addOwnedFile() {},
+      addDetails() {},
+      setBuild() {},
+      warn: (message) => warnings.push(message),
+    },
   );
   return { packages, warnings };
 }
