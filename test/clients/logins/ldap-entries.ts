@@ -4,6 +4,8 @@ export const domain = "dc=example,dc=test";
 export const windowsDomain = "dc=corp,dc=test";
 export const manager = { dn: "cn=manager,dc=test", password: "manager-secret" } as const;
 export const searchAccount = { dn: `cn=search,${domain}`, password: "search-secret" } as const;
+/** Search accounts that cannot read `entryUUID`, and no identifier at all. */
+export const limitedSearchDns = [`cn=limited,${domain}`, `cn=minimal,${domain}`] as const;
 /** The password of every person. It has characters that need care in Basic authentication. */
 export const password = "pässword: 1 (ldap)";
 /** More than the server returns without paging. */
@@ -56,10 +58,19 @@ const windowsUser = (name: string, guid: string, flags: number): [string, Attrib
 const entries: [string, Attributes][] = [
   ...["dc=test", domain, windowsDomain, windowsUsers].map(container),
   ...["people", "groups", "crowd", "legacy"].map((name) => container(`ou=${name},${domain}`)),
-  [
-    searchAccount.dn,
-    { objectClass: "person", cn: "search", sn: "search", userPassword: searchAccount.password },
-  ],
+  ...[searchAccount.dn, ...limitedSearchDns].map((dn): [string, Attributes] => [
+    dn,
+    {
+      objectClass: "person",
+      cn: dn.split(/[=,]/)[1] ?? "",
+      sn: "search",
+      userPassword: searchAccount.password,
+    },
+  ]),
+  ...["ida", "ivo", "ike"].map((name): [string, Attributes] => [
+    personDn(name),
+    person(name, { nsUniqueId: `id-of-${name}` }),
+  ]),
   // The overlay maintains memberOf only for changes to a running server.
   [personDn("alice"), person("alice", { memberOf: groupDn("developers") })],
   [personDn("bob"), person("bob", { memberOf: groupDn("guests") })],

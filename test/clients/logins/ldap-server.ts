@@ -9,7 +9,14 @@ import { type Daemon, isInstalled, run, startDaemon } from "../../harness/comman
 import { programFolder } from "../built-programs.ts";
 import type { Need, PreparedNeed } from "../client.ts";
 import { authorityNeeds, issueCertificate } from "../registry/authority.ts";
-import { domain, ldif, manager, searchAccount, windowsDomain } from "./ldap-entries.ts";
+import {
+  domain,
+  ldif,
+  limitedSearchDns,
+  manager,
+  searchAccount,
+  windowsDomain,
+} from "./ldap-entries.ts";
 
 /** The package is unpacked into the cache, because installing it would start a system service. */
 const slapd: PreparedNeed = {
@@ -111,11 +118,13 @@ export async function createLdapServer(folder: string): Promise<LdapServer> {
  */
 function configuration(paths: Record<"root" | "data" | "certificate" | "key", string>): string {
   const schemas = ["core", "cosine", "inetorgperson", "nis"];
+  const readBy = (...dns: string[]) => dns.map((dn) => `by dn.exact="${dn}" read`).join(" ");
   const syntax = "SYNTAX 1.3.6.1.4.1.1466.115.121.1";
   return `${schemas.map((name) => `include "${paths.root}/etc/ldap/schema/${name}.schema"`).join("\n")}
 attributetype ( 1.2.840.113556.1.4.2 NAME 'objectGUID' EQUALITY octetStringMatch ${syntax}.40 )
 attributetype ( 1.2.840.113556.1.4.8 NAME 'userAccountControl' EQUALITY integerMatch ${syntax}.27 )
 attributetype ( 1.2.840.113556.1.4.221 NAME 'sAMAccountName' EQUALITY caseIgnoreMatch ${syntax}.15 )
+attributetype ( 2.16.840.1.113730.3.1.542 NAME 'nsUniqueId' EQUALITY caseIgnoreMatch ${syntax}.15 )
 modulepath "${paths.root}/usr/lib/ldap"
 moduleload back_mdb
 moduleload memberof
@@ -134,6 +143,8 @@ overlay memberof
 access to attrs=userPassword by * auth
 access to dn.subtree="${windowsDomain}" attrs=entryUUID by * none
 access to dn.subtree="ou=legacy,${domain}" attrs=entryUUID by * none
-access to * by dn.exact="${searchAccount.dn}" read by * auth
+access to attrs=entryUUID ${readBy(searchAccount.dn)} by * none
+access to attrs=nsUniqueId ${readBy(searchAccount.dn, limitedSearchDns[0])} by * none
+access to * ${readBy(searchAccount.dn, ...limitedSearchDns)} by * auth
 `;
 }

@@ -11,6 +11,7 @@ import { podman } from "../registry/podman.ts";
 import { administrator } from "../registry/registry-under-test.ts";
 import { directoryChecks } from "./ldap-directories.ts";
 import { groupDn, password, person, personDn } from "./ldap-entries.ts";
+import { identityChecks } from "./ldap-identity.ts";
 import { ldapServerNeeds } from "./ldap-server.ts";
 import {
   addGroup,
@@ -45,6 +46,7 @@ async function prepare(bench: Bench): Promise<readonly Check[]> {
     ...accountChecks(site),
     ...removalChecks(site),
     ...directoryChecks(site),
+    ...identityChecks(site),
     ...outageChecks(site),
   ];
 }

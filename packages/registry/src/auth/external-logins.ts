@@ -8,6 +8,7 @@ import { ensureGroups } from "../features/groups/groups.store.ts";
 import {
   type Confirmation,
   type ExternalSaveFailure,
+  findAccount,
   findExternalUser,
   saveExternalUser,
 } from "../features/users/external-users.store.ts";
@@ -105,12 +106,19 @@ export function createExternalLogins(env: Env, deps: ExternalLoginsDeps): Extern
     if (current === null || !isFrom(current, source)) {
       return err(refused("provider", "this login provider is not in use; check auth_mode"));
     }
-    const { subject } = profile;
+    const { subject, entry } = profile;
     if (subject === "" || subject.length > subjectCharsMax) {
       return err(refused("provider", "the login provider sent no usable ID for this user"));
     }
     const name = profile.name.normalize("NFC");
-    const known = await find(source, subject);
+    const id = {
+      provider: source.provider,
+      issuer: source.issuer,
+      subject,
+      ...(entry && { entry }),
+    };
+    const names = { name, realName: usableProfile(profile).realName };
+    const known = await withSnapshot(store, (snapshot) => findAccount(snapshot, id, names));
     if (known === null) {
       const problem = newNameProblem(name, current.configuration);
       if (problem !== null) return err(refused("name", `cannot create an account: ${problem}`));
@@ -120,12 +128,12 @@ export function createExternalLogins(env: Env, deps: ExternalLoginsDeps): Extern
     if (!confirmation.ok) return confirmation;
     const saved = await saveExternalUser(store, {
       ...confirmation.value,
-      id: { provider: source.provider, issuer: source.issuer, subject },
+      id,
       name,
       passwordHash: passwords.unusable(),
       actor,
     });
-    return saved.ok ? saved : err(saveFailure(saved.error, name));
+    return saved.ok ? saved : err(saveFailure(saved.error, name, source));
   }
 
   return {
@@ -181,7 +189,14 @@ export async function confirmationOf(
   const nowMs = env.clock.now();
   const groupIds = await ensureGroups(store, profile.groups, { actor, nowMs });
   if (!groupIds.ok) return groupIds;
-  return ok({ ...usableProfile(profile), groupIds: groupIds.value, admin: profile.admin, nowMs });
+  const { admin, entry } = profile;
+  return ok({
+    ...usableProfile(profile),
+    groupIds: groupIds.value,
+    admin,
+    nowMs,
+    ...(entry && { entry }),
+  });
 }
 
 function refused(field: AccountRefused["field"], message: string): AccountRefused {
@@ -191,8 +206,16 @@ function refused(field: AccountRefused["field"], message: string): AccountRefuse
 function saveFailure(
   failure: ExternalSaveFailure | CommitFailure,
   name: string,
+  { provider }: ProfileSource,
 ): AccountRefused | CommitFailure {
   if (failure.code === "contended" || failure.code === "undetermined") return failure;
+  if (failure.code === "other-person" && provider === "ldap") {
+    return refused(
+      "name",
+      `cannot create the account ${name}: the account ${failure.account} belongs to an earlier ` +
+        "entry with the same DN or ID; ask an administrator to delete that account",
+    );
+  }
   if (failure.code === "other-person") {
     return refused(
       "provider",

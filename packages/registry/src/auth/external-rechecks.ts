@@ -117,6 +117,8 @@ export function createRechecks(env: Env, deps: Deps, intervalMs: number): Rechec
 }
 
 function isAbout(profile: ExternalProfile, user: ExternalUser): boolean {
+  // A directory's provider has already compared the entry with the account.
+  if (profile.entry !== undefined) return true;
   return profile.subject === user.external.subject && !isOtherPerson(user, profile);
 }
 

@@ -5,14 +5,17 @@
 
 import type { Configuration } from "../features/configuration/configuration.core.ts";
 import type { ProviderGroup } from "../features/groups/group.core.ts";
+import type { EntryIdentity } from "../features/users/entry-identity.core.ts";
 import type { ExternalUser, ProviderName } from "../features/users/users.store.ts";
 
 export type { ExternalUser, ProviderName };
 
 /** A person as the provider describes them. */
 export interface ExternalProfile {
-  /** Identifies the person within the issuer, and never changes: `sub`, or an entry's UUID. */
+  /** Identifies the person within the issuer: `sub`, or the best readable identifier of an entry. */
   readonly subject: string;
+  /** A directory's subjects change with the search account's rights, so there this decides. */
+  readonly entry?: EntryIdentity;
   /** The user name of a new account. An existing account keeps its name. */
   readonly name: string;
   /** Empty if unknown. */

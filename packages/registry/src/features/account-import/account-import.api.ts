@@ -90,7 +90,10 @@ async function externalIdOf(
   if (!ldap) return ok(undefined);
   const current = await context.auth.external.active();
   const found = await current?.provider.lookUp?.(current.configuration, username);
-  if (found?.status === "active") return ok({ ...ldapSource, subject: found.profile.subject });
+  if (found?.status === "active") {
+    const { subject, entry } = found.profile;
+    return ok({ ...ldapSource, subject, ...(entry && { entry }) });
+  }
   if (found?.status === "unknown") {
     return err(failed("not-found", "the LDAP directory has no enabled user of this name"));
   }

@@ -14,7 +14,7 @@ import { withSnapshot } from "../../meta/snapshot.ts";
 import type { ApiImportedAccount, ApiUserImport } from "../../schema/index.ts";
 import { importGrant } from "../oidc/grants.store.ts";
 import { openSecret, sealSecret } from "../registries/sealed-secrets.ts";
-import { cliSecretAddress, findExternalUser } from "../users/external-users.store.ts";
+import { cliSecretAddress, findAccount } from "../users/external-users.store.ts";
 import { usableProfile } from "../users/user-profile.core.ts";
 import {
   type CliSecret,
@@ -104,7 +104,10 @@ function findOrCreate(
     await lineUpForUserId(transaction, attempt);
     const named = await findUser(transaction, name);
     if (named?.imported?.origin === origin) return ok(named);
-    const same = id === undefined ? null : await findExternalUser(transaction, id);
+    const same =
+      id === undefined
+        ? null
+        : await findAccount(transaction, id, { name, realName: given.realname ?? "" });
     if (same !== null) return ok(same);
     const passwordHash = auth.unusableHash();
     const imported = firstImport(origin, id === undefined ? secretFingerprint(passwordHash) : "");

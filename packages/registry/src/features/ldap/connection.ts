@@ -6,7 +6,8 @@ import { type ConnectionOptions, connect as connectTls } from "node:tls";
 import { type Env, errorCode, errorMessage } from "@sampan/env";
 import { createContextFor } from "@sampan/oci/remote";
 import { Client, type Filter, type Entry as RawEntry, ResultCodeError } from "ldapts";
-import { type Entry, idAttributes } from "./entry.core.ts";
+import { idAttributes } from "../users/entry-identity.core.ts";
+import type { Entry } from "./entry.core.ts";
 import { DirectoryError, type Scope, type Server } from "./settings.core.ts";
 
 /** Active Directory returns at most 1,000 entries to one request, and OpenLDAP 500. */

@@ -6,15 +6,14 @@ import { Semaphore } from "@sampan/env/async";
 import type { Filter } from "ldapts";
 import { isSameDn } from "../../core/distinguished-name.ts";
 import { reportedGroupsMax } from "../groups/group.core.ts";
-import { type Connection, resultCodes, type Search, withConnection } from "./connection.ts";
 import {
-  type DirectoryUser,
-  type Entry,
-  idOfSubject,
-  textsOf,
-  userAttributes,
-  userOf,
-} from "./entry.core.ts";
+  type Account,
+  idAttributes,
+  isEntryOf,
+  knownIdentity,
+} from "../users/entry-identity.core.ts";
+import { type Connection, resultCodes, type Search, withConnection } from "./connection.ts";
+import { type DirectoryUser, type Entry, textsOf, userAttributes, userOf } from "./entry.core.ts";
 import { both, equals, hasMember, parseFilter, present } from "./filters.ts";
 import { DirectoryError, isInScope, type LdapSettings, SettingsError } from "./settings.core.ts";
 
@@ -112,13 +111,19 @@ export class Directory {
   }
 
   /** Returns null if the user was deleted or disabled, or no longer matches the base and filter. */
-  async findBySubject(subject: string): Promise<Member | null> {
-    const id = idOfSubject(subject);
-    const found =
-      id === null
-        ? await this.#findByDn(subject.slice("dn:".length))
-        : await this.#findOne(equals(id.attribute, id.value));
-    return found?.user.subject === subject ? this.#withGroups(found) : null;
+  async findByAccount(account: Account): Promise<Member | null> {
+    const { ids, dn } = knownIdentity(account.external);
+    const ifOwn = (found: Found | null) =>
+      found !== null && isEntryOf(account, found.user.identity, found.user) ? found : null;
+    let found: Found | null = null;
+    for (const attribute of idAttributes) {
+      const hex = ids[attribute];
+      if (hex === undefined) continue;
+      found ??= ifOwn(await this.#findOne(equals(attribute, Buffer.from(hex, "hex"))));
+    }
+    if (dn !== undefined) found ??= ifOwn(await this.#findByDn(dn));
+    found ??= ifOwn(await this.#findOne(equals(this.#settings.nameAttribute, account.name)));
+    return found === null ? null : this.#withGroups(found);
   }
 
   /** Returns the enabled users with this name, or any enabled users if the name is empty. */

@@ -1,6 +1,6 @@
 import { deepEqual, equal } from "node:assert/strict";
 import test from "node:test";
-import { idOfSubject, userOf } from "./entry.core.ts";
+import { userOf } from "./entry.core.ts";
 
 const nowMs = Date.UTC(2030, 0, 1);
 
@@ -16,6 +16,7 @@ test("the profile falls back to the user name, and an entry without a name is no
   deepEqual(read({}), {
     dn: "UID=ann,dc=example",
     subject: "dn:uid=ann,dc=example",
+    identity: { ids: {}, dn: "uid=ann,dc=example" },
     name: "ann",
     realName: "ann",
     email: "",
@@ -28,12 +29,24 @@ test("the profile falls back to the user name, and an entry without a name is no
 
 test("a subject keeps a binary GUID, and prefers the identifier that users cannot write", () => {
   const value = Buffer.from("ff00fe2a28295c80", "hex");
-  deepEqual(idOfSubject(read({ objectGUID: value })?.subject ?? ""), {
-    attribute: "objectGUID",
-    value,
-  });
+  equal(read({ objectGUID: value })?.subject, "objectGUID:ff00fe2a28295c80");
   equal(read({ objectGUID: value, entryUUID: "1" })?.subject, "entryUUID:31");
-  equal(idOfSubject("dn:uid=ann"), null);
+});
+
+test("an identity has every readable identifier, and the time of creation in any zone", () => {
+  deepEqual(
+    read({ entryUUID: "1", nsUniqueId: "2", createTimestamp: "20300101000000Z" })?.identity,
+    {
+      ids: { entryUUID: "31", nsUniqueId: "32" },
+      dn: "uid=ann,dc=example",
+      createdMs: nowMs,
+    },
+  );
+  const times = ["20300101000000.0Z", "20300101020000+0200", "yesterday"];
+  deepEqual(
+    times.map((createTimestamp) => read({ createTimestamp })?.identity.createdMs),
+    [nowMs, nowMs, undefined],
+  );
 });
 
 test("disabled and expired accounts are recognized, and a temporary lockout is not one", () => {

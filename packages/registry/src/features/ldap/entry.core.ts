@@ -1,4 +1,11 @@
-// Reads a user from a directory entry: the stable identifier, the profile and the account's state.
+// Reads a user from a directory entry: its identifiers, the profile and the account's state.
+
+import {
+  comparableDn,
+  type EntryIdentity,
+  idAttributes,
+  subjectsOf,
+} from "../users/entry-identity.core.ts";
 
 export interface Entry {
   readonly dn: string;
@@ -10,8 +17,9 @@ export interface Entry {
 
 export interface DirectoryUser {
   readonly dn: string;
-  /** Identifies the entry, also after it is renamed or moved: `ATTRIBUTE:HEX`, or else `dn:DN`. */
+  /** The subject of a new account: `ATTRIBUTE:HEX`, or else `dn:DN`. */
   readonly subject: string;
+  readonly identity: EntryIdentity;
   readonly name: string;
   readonly realName: string;
   /** Empty if the entry has no address. */
@@ -19,14 +27,12 @@ export interface DirectoryUser {
   readonly isDisabled: boolean;
 }
 
-/**
- * The identifiers that OpenLDAP, Active Directory, FreeIPA and 389 Directory Server assign. The
- * standard one (RFC 4530) comes first, because a server that has it may let users write the others.
- */
-export const idAttributes = ["entryUUID", "objectGUID", "ipaUniqueID", "nsUniqueId"] as const;
+/** A longer identifier is ignored. */
+const idBytesMax = 1_000;
 
 export const userAttributes: readonly string[] = [
   ...idAttributes,
+  "createTimestamp",
   "displayName",
   "cn",
   "mail",
@@ -48,9 +54,12 @@ export function userOf(entry: Entry, nameAttribute: string, nowMs: number): Dire
   if (name === undefined) return null;
   const [realName = name] = [...textsOf(entry, "displayName"), ...textsOf(entry, "cn")];
   const addresses = [...textsOf(entry, "mail"), ...textsOf(entry, "email")];
+  const identity = identityOf(entry);
+  const [id] = subjectsOf({ ids: identity.ids });
   return {
     dn: entry.dn,
-    subject: subjectOf(entry),
+    subject: id ?? `dn:${entry.dn.toLowerCase()}`,
+    identity,
     name,
     realName,
     email: addresses[0] ?? (name.includes("@") ? name : ""),
@@ -58,19 +67,21 @@ export function userOf(entry: Entry, nameAttribute: string, nowMs: number): Dire
   };
 }
 
-function subjectOf(entry: Entry): string {
-  for (const attribute of idAttributes) {
+function identityOf(entry: Entry): EntryIdentity {
+  const ids = idAttributes.flatMap((attribute) => {
     const value = entry.attributes.get(attribute.toLowerCase())?.[0];
-    if (value !== undefined && value.length > 0) return `${attribute}:${value.toString("hex")}`;
-  }
-  return `dn:${entry.dn.toLowerCase()}`;
+    const isUsable = value !== undefined && value.length > 0 && value.length <= idBytesMax;
+    return isUsable ? [[attribute, value.toString("hex")]] : [];
+  });
+  const createdMs = parseTime(textsOf(entry, "createTimestamp")[0] ?? "");
+  const created = Number.isNaN(createdMs) ? {} : { createdMs };
+  return { ids: Object.fromEntries(ids), dn: comparableDn(entry.dn), ...created };
 }
 
-/** Returns the attribute and value that find the subject's entry, or null for a `dn:` subject. */
-export function idOfSubject(subject: string): { attribute: string; value: Buffer } | null {
-  const attribute = idAttributes.find((name) => subject.startsWith(`${name}:`));
-  if (attribute === undefined) return null;
-  return { attribute, value: Buffer.from(subject.slice(attribute.length + 1), "hex") };
+/** Parses a generalized time (RFC 4517) with seconds, and drops the fraction. Returns NaN for another. */
+function parseTime(text: string): number {
+  const parts = /^(\d{4})(\d\d)(\d\d)(\d\d)(\d\d)(\d\d)(?:[.,]\d+)?(Z|[+-]\d{4})$/;
+  return parts.test(text) ? Date.parse(text.replace(parts, "$1-$2-$3T$4:$5:$6$7")) : Number.NaN;
 }
 
 /** The ACCOUNTDISABLE flag of Active Directory's userAccountControl. */

@@ -6,15 +6,15 @@ import type { Directory, Member } from "./directory.ts";
 import type { DirectoryError } from "./settings.core.ts";
 
 /**
- * A subject is a UUID or a full DN, so it is unique across directories. Accounts therefore survive a
- * change of `ldap_url` or `ldap_base_dn`, and another directory does not confirm them.
+ * An entry's identifiers are UUIDs and a full DN, which are unique across directories. Accounts therefore
+ * survive a change of `ldap_url` or `ldap_base_dn`.
  */
 export const ldapSource = { provider: "ldap", issuer: "directory" } as const;
 
 export function profileOf(member: Member): ExternalProfile {
-  const { subject, name, email, realName, isAdmin } = member;
+  const { subject, identity: entry, name, email, realName, isAdmin } = member;
   const groups = member.groups.map((group) => ({ type: "ldap" as const, ...group }));
-  return { subject, name, email, realName, groups, admin: isAdmin };
+  return { subject, entry, name, email, realName, groups, admin: isAdmin };
 }
 
 export function createLdapProvider(useDirectory: UseDirectory): LoginProvider {
@@ -32,10 +32,8 @@ export function createLdapProvider(useDirectory: UseDirectory): LoginProvider {
       }
       return found.value === null ? { status: "wrong" } : active(found.value);
     },
-    async recheck(configuration, { external }) {
-      const found = await useDirectory(configuration, (directory) =>
-        directory.findBySubject(external.subject),
-      );
+    async recheck(configuration, user) {
+      const found = await useDirectory(configuration, (directory) => directory.findByAccount(user));
       if (!found.ok) return unavailable(found.error);
       return found.value === null ? { status: "removed" } : active(found.value);
     },

@@ -1,5 +1,5 @@
-// Users of an outside login provider. Such a user is found only by provider, issuer and subject, never
-// by name or email address, so an outside identity cannot take over another account.
+// Users of an outside login provider. Such a user is found by what identifies them at the provider, never
+// by a name or email address alone, so an outside identity cannot take over another account.
 
 import { isDeepStrictEqual } from "node:util";
 import { err, ok, type Result } from "@sampan/env";
@@ -7,7 +7,14 @@ import type { Reader, Store, Transaction } from "@sampan/kv/txn";
 import { createOutbox } from "../../events/outbox.ts";
 import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
-import { externalUserKey } from "./user-keys.store.ts";
+import {
+  type EntryIdentity,
+  isEntryOf,
+  knownIdentity,
+  mergeIdentities,
+  subjectsOf,
+} from "./entry-identity.core.ts";
+import { entryKeys, entryRange, externalUserKey, userIdIn } from "./user-keys.store.ts";
 import {
   type CliSecret,
   type ExternalId,
@@ -36,6 +43,40 @@ export async function findExternalUser(
   const value = await reader.get(externalUserKey(id));
   const user = value === null ? null : await findUser(reader, nameIn(value));
   return user !== null && isExternal(user) ? user : null;
+}
+
+/** The most accounts that are read for one identifier or DN. */
+const accountsPerSubjectMax = 100;
+
+/**
+ * Returns the account of a person, also if a directory showed other identifiers when it was created. If
+ * the person has none, it returns the account that has the subject, for which `isOtherPerson` is true.
+ */
+export async function findAccount(
+  reader: Reader,
+  id: ExternalId,
+  names: Pick<User, "name" | "realName">,
+): Promise<ExternalUser | null> {
+  const { entry } = id;
+  const bySubject = await findExternalUser(reader, id);
+  if (entry === undefined) return bySubject;
+  const isOwn = (user: User | null): user is ExternalUser =>
+    user?.external?.provider === id.provider &&
+    user.external.issuer === id.issuer &&
+    isExternal(user) &&
+    isEntryOf(user, entry, names);
+  if (bySubject !== null && isEntryOf(bySubject, entry, names)) return bySubject;
+  for (const subject of subjectsOf(entry)) {
+    const first = await findExternalUser(reader, { ...id, subject });
+    if (isOwn(first)) return first;
+    const options = { limit: accountsPerSubjectMax, keysOnly: true };
+    for (const { key } of await reader.scan(entryRange(subject), options)) {
+      const user = await findUserById(reader, userIdIn(key));
+      if (isOwn(user)) return user;
+    }
+  }
+  const named = await findUser(reader, names.name);
+  return isOwn(named) ? named : bySubject;
 }
 
 const pageSize = 500;
@@ -68,8 +109,15 @@ export function isSamePerson(user: ExternalUser, person: Person): boolean {
   );
 }
 
-/** Returns true if the user was moved to an issuer that has given its subject to someone else. */
-export function isOtherPerson(user: ExternalUser, person: Person): boolean {
+/**
+ * Returns true if the user's subject now belongs to someone else: to a new directory entry with the same
+ * DN, or to a person at the issuer that the user was moved to.
+ */
+export function isOtherPerson(
+  user: ExternalUser,
+  person: Person & Pick<Confirmation, "entry">,
+): boolean {
+  if (person.entry !== undefined) return !isEntryOf(user, person.entry, person);
   return user.external.unverifiedMove === true && !isSamePerson(user, person);
 }
 
@@ -99,6 +147,7 @@ export interface Confirmation {
   readonly realName: string;
   readonly groupIds: readonly number[];
   readonly admin: boolean;
+  readonly entry?: EntryIdentity;
   /** Wall clock, milliseconds since the epoch. */
   readonly nowMs: number;
 }
@@ -122,12 +171,12 @@ export function saveExternalUser(
 ): Promise<Result<ExternalUser, ExternalSaveFailure | CommitFailure>> {
   return runTransaction<ExternalUser, ExternalSaveFailure>(store, async (transaction, attempt) => {
     await lineUpForUserId(transaction, attempt);
-    const known = await findExternalUser(transaction, save.id);
+    const known = await findAccount(transaction, save.id, save);
     if (known !== null && isOtherPerson(known, save)) {
       return err({ code: "other-person", account: known.name });
     }
     if (known !== null) return ok(await confirm(transaction, known, save));
-    const { id, admin, ...given } = save;
+    const { id, admin, entry: _, ...given } = save;
     const external = { ...id, admin, confirmedMs: save.nowMs };
     const creation = { ...given, comment: "", admin: false, external };
     const created = await insertUser(transaction, attempt, creation);
@@ -138,7 +187,7 @@ export function saveExternalUser(
 async function confirm(
   transaction: Transaction,
   user: ExternalUser,
-  { email: wanted, realName, groupIds, admin, nowMs }: Confirmation,
+  { email: wanted, realName, groupIds, admin, entry, nowMs }: Confirmation,
 ): Promise<ExternalUser> {
   // An address that another account has stays with that account.
   const isMoved =
@@ -149,10 +198,24 @@ async function confirm(
   const changed = { ...user, email, realName, groupIds, external: { ...kept, admin } };
   const isSame = isDeepStrictEqual(changed, user);
   if (!isSame) addEvent(transaction, user, { operation: "update", actor: user.name, nowMs });
-  const external = { ...changed.external, confirmedMs: nowMs };
+  const seen = entry && { entry: rememberEntry(transaction, user, entry) };
+  const external = { ...changed.external, ...seen, confirmedMs: nowMs };
   const confirmed = { ...changed, external, updatedMs: isSame ? user.updatedMs : nowMs };
   putUser(transaction, confirmed);
   return confirmed;
+}
+
+/** Updates the keys that find the user, and returns the identity to store. */
+function rememberEntry(
+  transaction: Transaction,
+  { id, external }: ExternalUser,
+  seen: EntryIdentity,
+): EntryIdentity {
+  const entry = mergeIdentities(knownIdentity(external), seen);
+  if (isDeepStrictEqual(entry, external.entry)) return entry;
+  for (const key of entryKeys(external.entry, id)) transaction.delete(key);
+  for (const key of entryKeys(entry, id)) transaction.put(key, Buffer.alloc(0));
+  return entry;
 }
 
 /** `passwordHash` replaces the user's, which ends their sessions and registry tokens for good. */

@@ -4,6 +4,7 @@ import type { Key, Range } from "@sampan/kv/txn";
 import { computeDigest } from "@sampan/oci/model";
 import { digestSegment, textSegment, u32Segment } from "../../meta/key-segments.ts";
 import { bytes, featurePrefix, keyPrefixes, under, underAfter } from "../../meta/keys.ts";
+import { type EntryIdentity, subjectsOf } from "./entry-identity.core.ts";
 import { skeletonsOf } from "./look-alike.core.ts";
 
 export function userKey(name: string): Key {
@@ -30,7 +31,8 @@ export function lookAlikeKeys(name: string, id: number): Key[] {
   return lookAlikePrefixes(name).map((prefix) => bytes(prefix + u32Segment(id)));
 }
 
-export function lookAlikeId(key: Key): number {
+/** Returns the ID at the end of a look-alike key or an entry key. */
+export function userIdIn(key: Key): number {
   return Buffer.from(key).readUInt32BE(key.length - 4);
 }
 
@@ -53,4 +55,20 @@ export function externalUserKey(id: {
 }): Key {
   const text = JSON.stringify([id.provider, id.issuer, id.subject]);
   return bytes(featurePrefix("externalUsers", 1) + digestSegment(computeDigest(Buffer.from(text))));
+}
+
+// Kind 2 of `externalUsers`: digest of an identifier or the DN of a directory entry, id:u32 → (empty). The
+// ID is part of the key because a DN can pass from one person to another.
+
+export function entryKeys(entry: EntryIdentity | undefined, id: number): Key[] {
+  const subjects = entry === undefined ? [] : subjectsOf(entry);
+  return subjects.map((subject) => bytes(entryPrefix(subject) + u32Segment(id)));
+}
+
+export function entryRange(subject: string): Range {
+  return under(entryPrefix(subject));
+}
+
+function entryPrefix(subject: string): string {
+  return featurePrefix("externalUsers", 2) + digestSegment(computeDigest(Buffer.from(subject)));
 }

@@ -17,12 +17,14 @@ import {
   nextNumber,
   reserveNumber,
 } from "../../meta/settings.ts";
+import type { EntryIdentity } from "./entry-identity.core.ts";
 import {
+  entryKeys,
   externalUserKey,
-  lookAlikeId,
   lookAlikeKeys,
   lookAlikeRanges,
   userEmailKey,
+  userIdIn,
   userIdKey,
   userKey,
   usersRange,
@@ -74,6 +76,8 @@ export interface ExternalId {
   readonly provider: ProviderName;
   readonly issuer: string;
   readonly subject: string;
+  /** For a directory's user, everything that identifies the entry. The subject is only a part of it. */
+  readonly entry?: EntryIdentity;
 }
 
 export interface External extends ExternalId {
@@ -339,8 +343,12 @@ export async function addUser(transaction: Transaction, creation: UserCreation):
   return user;
 }
 
-export function putExternalKey(transaction: Transaction, { name, external }: ExternalUser): void {
+export function putExternalKey(
+  transaction: Transaction,
+  { id, name, external }: ExternalUser,
+): void {
   transaction.put(externalUserKey(external), encodeJson(userVersion, { name }));
+  for (const key of entryKeys(external.entry, id)) transaction.put(key, Buffer.alloc(0));
 }
 
 export function putLookAlikeKeys(transaction: Transaction, { name, id }: User): void {
@@ -355,7 +363,7 @@ async function findLookAlikes(reader: Reader, name: string): Promise<User[]> {
   const found: User[] = [];
   for (const range of lookAlikeRanges(name)) {
     for (const { key } of await reader.scan(range, { limit: lookAlikesMax, keysOnly: true })) {
-      const user = await findUserById(reader, lookAlikeId(key));
+      const user = await findUserById(reader, userIdIn(key));
       if (user !== null) found.push(user);
     }
   }
@@ -491,6 +499,8 @@ export function userKeys({ id, name, email, external }: User): readonly Key[] {
     userIdKey(id),
     ...lookAlikeKeys(name, id),
     ...(email === "" ? [] : [emailKey(email)]),
-    ...(external === undefined ? [] : [externalUserKey(external)]),
+    ...(external === undefined
+      ? []
+      : [externalUserKey(external), ...entryKeys(external.entry, id)]),
   ];
 }
