@@ -113,7 +113,7 @@ export const reportItemSchema = {
     published_time: time,
     /** The record of another source that the severity was taken from. */
     rated_by: text,
-    /** `allowlisted`, or the VEX status `not_affected` or `fixed`. Such a finding blocks no pull. */
+    /** `allowlisted`, `kernel_headers`, or the VEX status `not_affected` or `fixed`. It blocks no pull. */
     exemption: text,
     /** The justification of the VEX statement, or the reason of the allowlist entry. */
     justification: text,

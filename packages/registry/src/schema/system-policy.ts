@@ -18,6 +18,7 @@ export const initialPolicySettings = {
   prevent_vul_grace_hours: "0",
   prevent_vul_audit_only: "false",
   prevent_vul_fixable_only: "false",
+  prevent_vul_kernel_headers: "false",
   prevent_vul_vex: "false",
   prevent_vul_allow_not_covered: "false",
   prevent_vul_strict_coverage: "true",

@@ -54,6 +54,7 @@ export const metadataFields = {
     "none",
   ),
   prevent_vul_fixable_only: flag("Count only vulnerabilities that have a fix"),
+  prevent_vul_kernel_headers: flag("Count the kernel's vulnerabilities in packages of its headers"),
   prevent_vul_grace_hours: about(
     "Grace period of the vulnerability policy",
     integer(0, 365 * 24),

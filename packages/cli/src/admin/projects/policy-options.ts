@@ -20,6 +20,11 @@ export const switches = [
     key: "prevent_vul_fixable_only",
     means: "block only findings that have a fixed version",
   },
+  {
+    name: "kernel-headers",
+    key: "prevent_vul_kernel_headers",
+    means: "also block the kernel's vulnerabilities in packages of its headers",
+  },
   { name: "vex", key: "prevent_vul_vex", means: "apply the project's VEX documents" },
   {
     name: "allow-not-covered",

@@ -206,7 +206,11 @@ function printReport(call: Call<ReportOptions>, name: string, image: ImageReport
   }
   const hidden = (image.report?.vulnerabilities?.length ?? 0) - shown.length;
   line(`vulnerabilities: ${scanText(image.scan)}${hidden > 0 ? `; ${hidden} not shown` : ""}`);
-  const exempt = shown.flatMap(({ id, exemption }) => (exemption ? [`${id} (${exemption})`] : []));
+  // A package of the kernel's headers can have thousands of findings.
+  const exempt = shown.flatMap(({ id, package: name, exemption }) => {
+    if (exemption === "kernel_headers") return [`all of ${name} (kernel headers)`];
+    return exemption ? [`${id} (${exemption})`] : [];
+  });
   if (exempt.length > 0) line(`exempt from the pull policy: ${[...new Set(exempt)].join(", ")}`);
   const { examined, coverage, warnings = [] } = image.report ?? {};
   const parts = (examined?.parts ?? []).map(

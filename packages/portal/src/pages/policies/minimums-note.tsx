@@ -26,6 +26,7 @@ export function MinimumsNote({ tab }: { readonly tab: string }): ReactNode {
   const blocking = [
     t("prevent_vul", { severity: level ? common(level) : t("any") }),
     metadata["prevent_vul_fixable_only"] && t("prevent_vul_fixable_only"),
+    metadata["prevent_vul_kernel_headers"] && t("prevent_vul_kernel_headers"),
     hours && t("prevent_vul_grace_hours", { hours }),
     !metadata["reuse_sys_cve_allowlist"] && t("noAllowlist"),
     !metadata["prevent_vul_vex"] && t("noVex"),

@@ -93,9 +93,6 @@ export function ExemptionBadge({
 }): ReactNode {
   const t = useArtifactText();
   if (exemption === undefined) return null;
-  return (
-    <Badge color="gray">
-      {t(exemption === "not_affected" || exemption === "fixed" ? exemption : "allowlisted")}
-    </Badge>
-  );
+  const kinds = ["not_affected", "fixed", "kernel_headers"] as const;
+  return <Badge color="gray">{t(kinds.find((kind) => kind === exemption) ?? "allowlisted")}</Badge>;
 }

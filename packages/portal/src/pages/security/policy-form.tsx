@@ -36,6 +36,7 @@ type Flag =
   | "auto_sbom_generation"
   | "prevent_vul"
   | "prevent_vul_fixable_only"
+  | "prevent_vul_kernel_headers"
   | "prevent_vul_vex"
   | "reuse_sys_cve_allowlist"
   | "prevent_vul_allow_not_covered"
@@ -177,6 +178,7 @@ export function PolicyForm({ system }: PolicyFormProps): ReactNode {
           </Stack>
           <Stack>
             {toggle("prevent_vul_fixable_only")}
+            {toggle("prevent_vul_kernel_headers", t("kernelHeadersHint"))}
             {toggle("prevent_vul_vex")}
             {system &&
               toggle("reuse_sys_cve_allowlist", isMinimum ? t("systemListOnly") : undefined)}

@@ -35,6 +35,7 @@ const rules: Readonly<Record<string, Rule>> = {
   severity: "severity",
   // Options of the vulnerability policy that Harbor lacks.
   prevent_vul_fixable_only: "flag",
+  prevent_vul_kernel_headers: "flag",
   prevent_vul_grace_hours: "hours",
   prevent_vul_audit_only: "flag",
   prevent_vul_vex: "flag",
