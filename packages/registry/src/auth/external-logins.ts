@@ -175,9 +175,10 @@ export function isFrom(current: ActiveProvider, source: ProfileSource): boolean 
 export function newNameProblem(
   name: string,
   { robot_name_prefix: prefix }: Configuration,
+  problemOf = userNameProblem,
 ): string | null {
   if (name.startsWith(prefix)) return `username must not start with the robot prefix ${prefix}`;
-  return userNameProblem(name);
+  return problemOf(name);
 }
 
 /** Converts a profile to what is stored, and creates the groups that are new. */

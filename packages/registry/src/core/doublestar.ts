@@ -57,7 +57,10 @@ export function parsePattern(text: string): Result<Pattern, string> {
 }
 
 /** Expands `{one,two}`, including nested braces. */
-export function expandBraces(text: string): Result<string[], string> {
+export function expandBraces(
+  text: string,
+  limits = { alternativesMax, charsMax: expandedCharsMax },
+): Result<string[], string> {
   const done: string[] = [];
   const open = [text];
   for (let next = open.pop(); next !== undefined; next = open.pop()) {
@@ -70,12 +73,14 @@ export function expandBraces(text: string): Result<string[], string> {
       const end = next.slice(braces.end);
       open.push(...braces.options.map((option) => start + option + end));
     }
-    if (done.length + open.length > alternativesMax) {
-      return err(`the pattern's braces must expand to at most ${alternativesMax} alternatives`);
+    if (done.length + open.length > limits.alternativesMax) {
+      return err(
+        `the pattern's braces must expand to at most ${limits.alternativesMax} alternatives`,
+      );
     }
   }
-  if (done.join("").length > expandedCharsMax) {
-    return err(`the pattern's braces must expand to at most ${expandedCharsMax} characters`);
+  if (done.join("").length > limits.charsMax) {
+    return err(`the pattern's braces must expand to at most ${limits.charsMax} characters`);
   }
   return ok(done);
 }

@@ -4,8 +4,8 @@
 
 import { createRequire } from "node:module";
 import type { Result } from "@sampan/env";
-import type * as Re2 from "re2js";
 import { matchesPattern, parsePattern, patternCharsMax, type Selector } from "./doublestar.ts";
+import { compileRegex } from "./re2.ts";
 
 export type Matcher = (name: string) => boolean;
 
@@ -34,10 +34,7 @@ function semver(): Semver {
   return loadedSemver;
 }
 
-/** A match costs at most this many steps for each character of the name. */
-const programSizeMax = 300;
-/** The counts of repeated groups multiply, so their product is limited before the program is built. */
-const groupCopiesMax = 100;
+const regexLimits = { programSizeMax: 300, groupCopiesMax: 100 };
 /** Immutability rules are parsed for every push. The oldest entry makes room. */
 const cachedMax = 256;
 const cache = new Map<string, Result<Matcher, string>>();
@@ -76,25 +73,8 @@ export function selects({ pattern, excludes }: Selector): Matcher {
 }
 
 function parseRegex(expression: string): Result<Matcher, string> {
-  const { RE2JS, RE2JSException } = require("re2js") as typeof Re2;
-  const tooLarge = err("the expression is too large; use smaller repetition counts");
-  const counts = [...expression.matchAll(/(?:\)|\\E)\{(?:\d+,)?(\d+),?\}/g)];
-  const copies = counts.reduce((product, [, count]) => product * (Number(count) || 1), 1);
-  if (copies > groupCopiesMax) return tooLarge;
-  try {
-    const regex = RE2JS.compile(expression);
-    if (regex.programSize() > programSizeMax) return tooLarge;
-    // A matcher does not build the automaton of `testExact`, which can hold megabytes for one expression.
-    return ok((name) => regex.matcher(name).matches());
-  } catch (error) {
-    if (!(error instanceof RE2JSException)) throw error;
-    const cause = error.message.replace("error parsing regexp: ", "");
-    return err(
-      /\(\?<?[=!]|\\[1-9]/.test(expression)
-        ? `${cause}; RE2 has no lookaround or backreferences`
-        : cause,
-    );
-  }
+  const regex = compileRegex(expression, regexLimits);
+  return regex.ok ? ok(regex.value.matches) : err(regex.error.message);
 }
 
 /** As in Helm, a comma means "and", and a range takes prereleases only if it names one. */

@@ -11,7 +11,9 @@ export {
   type PatternScope,
   patternProblem,
 } from "../core/pattern-check.ts";
+export { equivalentPatterns } from "../core/pattern-equivalent.ts";
 export { parseProjectName } from "../core/project-name.ts";
+export { compileRegex } from "../core/re2.ts";
 export { parseRepositoryLimit } from "../core/repository-limit.ts";
 export { projectCatalogue, systemCatalogue } from "../core/robot-permissions.ts";
 export { normalizeTrashSetting, parseTrashPeriod } from "../core/trash-period.ts";
@@ -33,7 +35,10 @@ export {
 export { parseSettings as parsePreheatSettings } from "../features/preheat/policy.core.ts";
 export { vulnerabilityKey } from "../features/projects/allowlist.core.ts";
 export { isProxyKey } from "../features/projects/project-metadata.api.ts";
-export { parseRepositoryFilter } from "../features/proxy-cache/repository-filter.ts";
+export {
+  filterChangeProblem,
+  parseRepositoryFilter,
+} from "../features/proxy-cache/repository-filter.ts";
 export {
   changeDraft as changeRegistryDraft,
   checkTarget as checkRegistryDraft,

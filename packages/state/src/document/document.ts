@@ -94,7 +94,7 @@ const user = object(
 
 const group = object(
   {
-    name: trimmed(255),
+    name: text(255),
     dn: about("The DN of an LDAP group; an OIDC group has none", trimmed(1024), ""),
   },
   ["name"],
@@ -121,7 +121,7 @@ const customRole = object(
 const member = object(
   {
     user: text(255),
-    group: about("The name of a group, or the DN of an LDAP group", trimmed(1024)),
+    group: about("The name of a group, or the DN of an LDAP group", text(1024)),
     role: about(
       `${builtInRoles.join(", ")} or a custom role`,
       text(64, (given) => ok(builtInRoleNamed(given) ?? given.toLowerCase())),
@@ -152,18 +152,24 @@ const registry = object(
     username: about("User name or access key", text(255), ""),
     password: secret,
     insecure,
-    ca_certificate: pem("The CA to trust"),
+    ca_certificate: about("The CA to trust, as PEM", text(256 * 1024), ""),
     client_certificate: pem("The certificate for mutual TLS"),
     client_key: secret,
   },
   ["name", "url"],
 );
 
+/** The server returns an endpoint as it was spelled. */
+function endpoint(given: string) {
+  const parsed = checks.parseEndpoint(given);
+  return parsed.ok ? ok(given) : parsed;
+}
+
 const scanner = object(
   {
     name: name(128),
     description: description(),
-    url: text(256, checks.parseEndpoint),
+    url: text(256, endpoint),
     auth: about(
       "How the credential is sent",
       choice(["none", "Basic", "Bearer", "APIKey"]),
@@ -181,7 +187,7 @@ const preheatInstance = object(
     name: name(255, checks.preheatNameProblem),
     description: description(4096),
     vendor: choice(["dragonfly", "kraken"]),
-    url: text(1024, checks.parseEndpoint),
+    url: text(1024, endpoint),
     auth: about("How the credential is sent", choice(["none", "basic", "oauth", "custom"]), "none"),
     credential: about(
       "USER:PASSWORD for basic, a token for oauth, HEADER:VALUE for custom",
@@ -314,10 +320,7 @@ const retention = object({
 });
 
 const webhookTarget = object({
-  url: about(
-    "The address of an HTTP target",
-    text(2048, (given) => ok(given.includes("://") ? given.trim() : `http://${given.trim()}`)),
-  ),
+  url: about("The address of an HTTP target", text(2048)),
   slack: about("The address of a Slack target, which contains its token", secret),
   teams: about("The address of a Teams workflow, which contains its token", secret),
   format: about(
@@ -332,7 +335,7 @@ const webhookTarget = object({
 
 const webhook = object(
   {
-    name: trimmed(255),
+    name: text(255),
     description: description(4096),
     events: setOf(choice<string>(systemWebhookEventTypes), 100),
     targets: listOf(webhookTarget, webhookTargetsMax),
@@ -370,7 +373,7 @@ const filters = {
 
 const replicationPolicy = object(
   {
-    name: trimmed(255),
+    name: text(255),
     description: description(),
     to: about("The registry to push to", name()),
     from: about("The registry to pull from", name()),

@@ -20,7 +20,8 @@ function setting(name: string, item: { default: unknown; means: string }): Field
       [name]: isNumber && /^-?\d+$/.test(given) ? Number(given) : given,
     });
     if (!change.ok) return err(change.error.replace(`${name} `, ""));
-    return ok(change.value.items[name as keyof Configuration]);
+    const key = name as keyof Configuration;
+    return ok(change.value.texts[key] ?? change.value.items[key]);
   });
   return about(item.means, checked, item.default);
 }

@@ -12,7 +12,7 @@ export const intended: readonly (readonly [RegExp, reason: string])[] = [
   [/\.job_status: Harbor "Running", Sampan "Pending"$/, released],
   [/^POST \S+members .*status: Harbor 404, Sampan 400$/, released],
   [/Harbor (500, Sampan 40[49]|"UNKNOWN")/, "a client's mistake is not a server error"],
-  [/(\$member #2|\$group #2|none\/artifacts|:none) \.status.*404$/, "a missing object is 404"],
+  [/(\$member #2|\$group #2|:none) \.status.*404$/, "a missing object is 404"],
   [/(tags\?|repositories\?|policies\S+)page=1 \.body\.\d:/, "the default order is by name or ID"],
   [/^GET \/labels\S+owner_id=1 \.(total|body)/, "a filter is never ignored"],
   [/\$p\/logs \.(total|body)/, "the old audit log routes show the current log"],

@@ -18,11 +18,21 @@ export async function* artifactPages(
   const { reference, ...repository } = parseRepositoryOrArtifact(name, server.url);
   if (reference === null) {
     const path = withQuery(`${repositoryPath(repository)}/artifacts`, query);
-    for await (const page of pagesOf<ApiArtifact>(server, path)) yield page.map(withoutZeroTimes);
+    let isFirst = true;
+    for await (const page of pagesOf<ApiArtifact>(server, path)) {
+      if (isFirst && page.length === 0) await demandRepository(server, repositoryPath(repository));
+      isFirst = false;
+      yield page.map(withoutZeroTimes);
+    }
     return;
   }
   const path = withQuery(artifactPath({ ...repository, reference }), query);
   yield [withoutZeroTimes((await server.demand("GET", path)).body as Partial<ApiArtifact>)];
+}
+
+/** A mistyped repository has an empty list too. The caller may lack the permission to check it. */
+async function demandRepository(server: ServerClient, path: string): Promise<void> {
+  if ((await server.ask("GET", path)).status === 404) await server.demand("GET", path);
 }
 
 /** A script that reads `--json` would take the API's "never", in the year 1, for a very old pull. */

@@ -109,7 +109,7 @@ check("an import takes over no account, and does not lock out its caller", async
   const fields = { password_hash, sysadmin_flag: true, email: "bob@example.com" };
   equal((await importAnn(api, fields)).email_refused, true);
   for (const dry_run of [true, false]) {
-    for (const username of ["admin", "bob", "Bob", "bob@example.com", "ann"]) {
+    for (const username of ["admin", "bob", "bob@example.com", "ann"]) {
       equal(
         await statusOf(api, { username, origin: "other/4", password_hash, dry_run }),
         409,
@@ -238,4 +238,21 @@ check("an OIDC user's refresh token is first used when the CLI secret is", async
     client.close();
     await provider.close();
   }
+});
+
+check("an imported name may look like another, and logs in to its own account", async (api) => {
+  const names = ["Ian", "lan", "ian", "adrnin", "guest#EXT#"];
+  for (const [index, username] of names.entries()) {
+    const password_hash = hashOf(`Secret-${index}`);
+    equal(
+      await statusOf(api, { username, origin: `other/${index}`, password_hash }),
+      200,
+      username,
+    );
+    const own = await api.call("GET /api/v2.0/users/current", {
+      authorization: basic(username, `Secret-${index}`),
+    });
+    equal(own.json.username, username);
+  }
+  equal(await statusOf(api, { username: "anonymous" }), 400);
 });

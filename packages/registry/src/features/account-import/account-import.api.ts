@@ -13,6 +13,7 @@ import type { ApiRobotImport, ApiUserImport } from "../../schema/index.ts";
 import { importedAccountSchema, robotImportSchema, userImportSchema } from "../../schema/index.ts";
 import { ldapSource } from "../ldap/provider.ts";
 import { issuerName } from "../oidc/issuer-url.core.ts";
+import { importedNameProblem } from "../users/user-profile.core.ts";
 import { userFailed } from "../users/users.api.ts";
 import { type ExternalId, findUser } from "../users/users.store.ts";
 import { importRobot } from "./robot-import.ts";
@@ -82,7 +83,7 @@ async function externalIdOf(
 ): Promise<Result<ExternalId | undefined, ApiReply>> {
   const known = await read(context, (reader) => findUser(reader, username));
   if (known?.imported?.origin === origin) return ok(known.external);
-  const problem = newNameProblem(username, await context.auth.configuration());
+  const problem = newNameProblem(username, await context.auth.configuration(), importedNameProblem);
   if (problem !== null) return err(failed("bad-request", problem));
   if (oidc !== undefined) {
     return ok({ provider: "oidc", issuer: issuerName(oidc.issuer), subject: oidc.subject });

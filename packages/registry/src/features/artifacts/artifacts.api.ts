@@ -21,6 +21,7 @@ import { type Page, sortedPage } from "../../management/sorted-page.ts";
 import { arrayOf, artifactSchema } from "../../schema/index.ts";
 import { purgedSchema } from "../../schema/trash.ts";
 import { isReadOnly } from "../configuration/configuration.store.ts";
+import { storesNothing } from "../routing/virtual.core.ts";
 import { reportTypeOf } from "../scanning/reports/scan-overview.api.ts";
 import type { Verdicts } from "../signing/verdicts.ts";
 import { pathOf } from "../trash/entries/keys.store.ts";
@@ -106,10 +107,14 @@ async function list(
   deps: ArtifactDeps,
 ): Promise<ApiReply> {
   return read(context, async (reader) => {
+    const project = projectIn(request);
     const resolved = await resolveRepository(reader, request);
-    if (!resolved.ok) return resolved.error;
+    // As in Harbor, a repository that nobody has pushed to has an empty list.
+    if (!resolved.ok && storesNothing(project)) return resolved.error;
+    if (!resolved.ok)
+      return pageReply(context, { ...deps, reader }, { items: [], total: 0 }, request);
     const scope = { repository: resolved.value.repository.name };
-    const page = await listed(artifactsOf(reader, scope, projectIn(request).id), request.query);
+    const page = await listed(artifactsOf(reader, scope, project.id), request.query);
     return page.ok ? pageReply(context, { ...deps, reader }, page.value, request) : page.error;
   });
 }

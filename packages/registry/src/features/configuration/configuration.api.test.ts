@@ -119,7 +119,7 @@ check("a secret is never returned, and stays with the URL that it was set for", 
     readConfigurationSecret(store, await auth.configuration(), "ldap_search_password");
   await put({ ldap_url: " ldaps://one.test\n", ldap_search_password: "s3cret", ldap_timeout: 0 });
   const { json, text } = await call(`GET ${path}`);
-  deepEqual([json.ldap_url.value, json.ldap_timeout.value], ["ldaps://one.test", 5]);
+  deepEqual([json.ldap_url.value, json.ldap_timeout.value], [" ldaps://one.test\n", 5]);
   doesNotMatch(text, /s3cret|ldap_search_password/);
   equal((await put({ ldap_url: "ldaps://one.test", ldap_search_password: "" })).status, 200);
   match((await put({ ldap_url: "ldaps://two.test" })).text, /set ldap_search_password in the same/);

@@ -23,6 +23,7 @@ import {
   changeConfiguration,
   type InvalidChange,
   readConfiguration,
+  readSentTexts,
 } from "./configuration.store.ts";
 import { sealChangedSecrets } from "./configuration-secrets.ts";
 import { loginItems } from "./login-items.core.ts";
@@ -63,7 +64,10 @@ async function get(context: Context): Promise<ApiReply> {
 }
 
 async function readItems(context: Context): Promise<ApiConfiguration> {
-  const configuration = await read(context, readConfiguration);
+  const configuration = await read(context, async (reader) => {
+    const stored = await readConfiguration(reader);
+    return { ...stored, ...(await readSentTexts(reader, stored)) };
+  });
   const items = Object.entries(configuration).map(([name, value]) => {
     const isFixed = "fixed" in configurationItems[name as keyof typeof configuration];
     return [name, { value, editable: !isFixed }];
@@ -81,7 +85,7 @@ async function update(
 ): Promise<ApiReply> {
   const change = checkChange(request.body);
   if (!change.ok) return failed("bad-request", change.error);
-  const { items, secrets: given } = change.value;
+  const { items, texts, secrets: given } = change.value;
   if (items.read_only === true && context.auth.mode === "none") {
     return failed("bad-request", "cannot turn on read_only while authentication is off");
   }
@@ -101,6 +105,7 @@ async function update(
   if (!secrets.ok) return changeFailed(secrets.error);
   const changed = await changeConfiguration(store, {
     change: items,
+    texts,
     secrets: secrets.value,
     actor: actorOf(request.identity),
     nowMs: env.clock.now(),

@@ -17,9 +17,9 @@ const limit = (value: Value) =>
     : "must be a number of bytes, or -1 for no limit";
 /** A prefix may contain only characters that are safe in a login name. */
 const prefix = (value: Value) =>
-  /^[^\s:/,"~#%+\p{C}]{1,32}$/u.test(String(value))
+  /^[^\s:,"\p{C}]{1,32}$/u.test(String(value))
     ? null
-    : 'must have 1 to 32 characters, with no spaces and none of : / , " ~ # % +';
+    : 'must have 1 to 32 characters, with no spaces and none of : , "';
 
 export const configurationItems = {
   ...loginItems,
@@ -127,8 +127,12 @@ export type Secrets = Partial<Record<SecretName, string>>;
 
 export type ConfigurationChange = Readonly<Record<string, unknown>>;
 
+/** The texts of the trimmed items, as the client sent them. */
+export type SentTexts = Partial<Record<keyof Configuration, string>>;
+
 export interface CheckedChange {
   readonly items: Partial<Configuration>;
+  readonly texts: SentTexts;
   readonly secrets: Secrets;
 }
 
@@ -138,6 +142,7 @@ export interface CheckedChange {
  */
 export function checkChange(change: ConfigurationChange): Result<CheckedChange, string> {
   const items: Record<string, Value> = {};
+  const texts: Record<string, string> = {};
   const secrets: Record<string, string> = {};
   for (const [name, sent] of Object.entries(change)) {
     if (sent === null) continue;
@@ -154,8 +159,9 @@ export function checkChange(change: ConfigurationChange): Result<CheckedChange, 
     const fault = item === null ? absentFault(name, value) : itemFault(item, value);
     if (fault !== null) return { ok: false, error: `${name} ${fault}` };
     if (item !== null && item.fixed === undefined) items[name] = value as Value;
+    if (item?.trimmed && String(sent).trim() === value) texts[name] = String(sent);
   }
-  return { ok: true, value: { items, secrets } };
+  return { ok: true, value: { items, texts, secrets } };
 }
 
 /** Returns an error message if items contradict each other, or null. */

@@ -12,21 +12,42 @@ import { runTransaction } from "../../meta/outcome.ts";
 import { findSetting, putSetting } from "../../meta/settings.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { switchForwarding } from "../audit/forwarding.store.ts";
+import { type GroupFilter, groupFilterFault, groupFilterOf } from "../oidc/group-filter.core.ts";
 import {
   type Configuration,
   combinationFault,
   defaultConfiguration,
+  type SentTexts,
 } from "./configuration.core.ts";
 import { type SecretName, secretNames, secretUrlItems } from "./login-items.core.ts";
 
 const configurationSetting = "configuration";
 /** A separate record, so that a `Configuration` never contains a secret. */
 const secretsSetting = "configuration-secrets";
+/** A separate record, because earlier releases fail on an item that they do not know. */
+const textsSetting = "configuration-texts";
 
 /** Reads a single key. */
 export async function readConfiguration(reader: Reader): Promise<Configuration> {
   const changed = await findSetting<Partial<Configuration>>(reader, configurationSetting);
   return changed === null ? defaultConfiguration : { ...defaultConfiguration, ...changed };
+}
+
+/** Omits the items that an earlier release has stored, also if it has changed them since. */
+export async function readSentTexts(
+  reader: Reader,
+  configuration: Configuration,
+): Promise<SentTexts> {
+  const texts = Object.entries((await findSetting<SentTexts>(reader, textsSetting)) ?? {});
+  return Object.fromEntries(
+    texts.filter(([name, text]) => text.trim() === configuration[name as keyof Configuration]),
+  );
+}
+
+export async function readGroupFilter(reader: Reader): Promise<GroupFilter> {
+  const configuration = await readConfiguration(reader);
+  const texts = await readSentTexts(reader, configuration);
+  return groupFilterOf(configuration.oidc_group_filter, texts.oidc_group_filter);
 }
 
 /** Background work that deletes anything must pause while this returns true. */
@@ -50,6 +71,7 @@ export interface InvalidChange {
 
 export interface ConfigurationSetting {
   readonly change: Partial<Configuration>;
+  readonly texts?: SentTexts;
   readonly secrets?: SealedSecrets;
   readonly actor: string;
   /** Milliseconds since the epoch. */
@@ -58,25 +80,32 @@ export interface ConfigurationSetting {
 
 export function changeConfiguration(
   store: Store,
-  { change, secrets = {}, actor, nowMs }: ConfigurationSetting,
+  { change, texts = {}, secrets = {}, actor, nowMs }: ConfigurationSetting,
 ): Promise<Result<null, InvalidChange | CommitFailure>> {
   return runTransaction<null, InvalidChange>(store, async (transaction) => {
     const before = await readConfiguration(transaction);
     const after = { ...before, ...change };
     const items = Object.keys(change) as (keyof Configuration)[];
-    const names = [
-      ...items.filter((item) => before[item] !== after[item]),
-      ...Object.keys(secrets),
-    ];
+    const textsBefore = await readSentTexts(transaction, before);
+    const isChanged = (item: keyof Configuration) =>
+      (textsBefore[item] ?? before[item]) !== (texts[item] ?? after[item]);
+    const names = [...items.filter(isChanged), ...Object.keys(secrets)];
     if (names.length === 0) return ok(null);
     const fault = combinationFault(after);
     if (fault !== null) return err({ code: "invalid", message: fault });
+    const filter = names.includes("oidc_group_filter") ? texts.oidc_group_filter : undefined;
+    const filterFault = filter === undefined ? null : groupFilterFault(filter);
+    if (filterFault !== null)
+      return err({ code: "invalid", message: `oidc_group_filter ${filterFault}` });
     const stored = await readSealedSecrets(transaction);
     const kept = secretsFor(after, { ...stored, ...secrets });
     if (!kept.ok) return kept;
     if (!isDeepStrictEqual(kept.value, stored)) putSetting(transaction, secretsSetting, kept.value);
     const saved = await findSetting<Partial<Configuration>>(transaction, configurationSetting);
     putSetting(transaction, configurationSetting, { ...saved, ...change });
+    const newTexts = Object.entries(texts).filter(([name]) => names.includes(name));
+    if (newTexts.length > 0)
+      putSetting(transaction, textsSetting, { ...textsBefore, ...Object.fromEntries(newTexts) });
     if (names.includes("audit_log_forward_endpoint")) {
       await switchForwarding(transaction, after.audit_log_forward_endpoint);
     }

@@ -12,7 +12,7 @@ export interface Item {
   readonly fixed?: true;
   /** "" or 0 selects the default. Go clients send these for a field that was not set. */
   readonly zeroIsDefault?: true;
-  /** Spaces and line breaks around a pasted value are removed. */
+  /** Spaces and line breaks around a pasted value have no effect, but the API returns them. */
   readonly trimmed?: true;
 }
 

@@ -1,5 +1,6 @@
 // The runtime settings of LDAP and OIDC logins, under Harbor's names.
 
+import { storedGroupFilterFault } from "../oidc/group-filter.core.ts";
 import { unsafeUrlReason } from "../oidc/issuer-url.core.ts";
 import { atMost, type Item, oneOf, type Value } from "./item.core.ts";
 
@@ -47,15 +48,6 @@ function issuerUrl(value: string): string | null {
   if (value.includes("/.well-known/")) return "must be the issuer's URL, without /.well-known/…";
   const unsafe = unsafeUrlReason(value);
   return unsafe === null ? null : `is not safe: ${unsafe}`;
-}
-
-function pattern(value: string): string | null {
-  try {
-    new RegExp(value);
-    return null;
-  } catch {
-    return "must be a regular expression";
-  }
 }
 
 function stringMap(value: string): string | null {
@@ -117,7 +109,7 @@ export const loginItems = {
   oidc_user_claim: text("Claim that holds the user name"),
   oidc_groups_claim: text("Claim that lists the user's groups"),
   oidc_admin_group: text("Group whose members are administrators"),
-  oidc_group_filter: text("Regular expression that groups must match", pattern),
+  oidc_group_filter: text("Regular expression that groups must match", storedGroupFilterFault),
   oidc_verify_cert: { default: true, means: "Verify the certificate of the OIDC provider" },
   oidc_auto_onboard: { default: false, means: "Create accounts without asking for a user name" },
   oidc_extra_redirect_parms: {

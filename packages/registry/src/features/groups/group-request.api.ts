@@ -45,7 +45,7 @@ export async function readGroup(
 ): Promise<Result<GroupFields, ApiReply>> {
   const type = await typeOf(context, request);
   if (!type.ok) return type;
-  const name = request.group_name?.trim() ?? "";
+  const name = request.group_name ?? "";
   const dn = request.ldap_group_dn ?? "";
   if (type.value === "ldap" && dn === "") return badRequest("an LDAP group needs ldap_group_dn");
   const fault = name === "" ? null : groupNameFault(name);

@@ -69,7 +69,7 @@ check("groups are created, found, renamed and deleted", async (api) => {
   const create = (body: object) => call(`POST ${groups}`, { body });
   const one = locationOf(await create({ group_type: 1, ldap_group_dn: dev }));
   const two = locationOf(
-    await create({ group_name: " api-devs ", group_type: 3, ldap_group_dn: "" }),
+    await create({ group_name: "api-devs", group_type: 3, ldap_group_dn: "" }),
   );
   locationOf(await create({ group_name: "qa", group_type: 3 }));
   const shown = { id: 1, group_name: "Dev", group_type: 1, ldap_group_dn: dev };

@@ -176,7 +176,7 @@ async function update(
   request: ApiRequest<Params, unknown, ApiGroupRequest>,
 ): Promise<ApiReply> {
   const { group_type: type = 0, ldap_group_dn: dn = "" } = request.body;
-  const name = request.body.group_name?.trim() ?? "";
+  const name = request.body.group_name ?? "";
   const fault = groupNameFault(name);
   if (fault !== null) return failed("bad-request", fault);
   const group = await read(context, (reader) => findGroupById(reader, request.params.group));

@@ -1,12 +1,13 @@
 // Reads a user's profile and groups from the claims of an ID token and of the UserInfo endpoint.
 
+import type { GroupFilter } from "./group-filter.core.ts";
+
 export type Claims = Readonly<Record<string, unknown>>;
 
 export interface ClaimSettings {
   readonly oidc_user_claim: string;
   readonly oidc_groups_claim: string;
   readonly oidc_admin_group: string;
-  readonly oidc_group_filter: string;
 }
 
 export interface Profile {
@@ -29,21 +30,23 @@ export function usedClaims(claims: Claims, settings: ClaimSettings): Claims {
 }
 
 /** The profile's name is empty if the claim is missing. */
-export function profileOf(subject: string, claims: Claims, settings: ClaimSettings): Profile {
+export function profileOf(
+  subject: string,
+  claims: Claims,
+  settings: ClaimSettings,
+  filter: GroupFilter,
+): Profile {
   const text = (claim: string): string => textsOf(claims[claim])[0]?.trim() ?? "";
   const { oidc_user_claim: userClaim, oidc_admin_group: adminGroup } = settings;
   const name = userClaim === "" ? text("name") || text("preferred_username") : text(userClaim);
   const groups = [...new Set(textsOf(claims[settings.oidc_groups_claim]))];
-  const filter = new RegExp(settings.oidc_group_filter);
   return {
     subject,
     name: name.replace(/\s+/g, "_"),
     // An unverified address could be another person's, whose account would then get none.
     email: String(claims["email_verified"]) === "false" ? "" : text("email"),
     realName: text("name"),
-    groups: groups
-      .filter((group) => filter.test(group))
-      .map((group) => ({ type: "oidc", name: group })),
+    groups: groups.filter(filter).map((group) => ({ type: "oidc", name: group })),
     // As in Harbor, the filter does not apply to the administrators' group.
     admin: groups.includes(adminGroup),
   };

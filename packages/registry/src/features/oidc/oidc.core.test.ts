@@ -1,6 +1,7 @@
 import { deepEqual, equal, match } from "node:assert/strict";
 import test from "node:test";
 import { profileOf } from "./claims.core.ts";
+import { groupFilterOf } from "./group-filter.core.ts";
 import { unsafeUrlReason } from "./issuer-url.core.ts";
 import { configuredParameters, portalPath } from "./redirects.core.ts";
 
@@ -45,11 +46,11 @@ test("a profile has the filtered groups, and no unverified email address", () =>
     oidc_user_claim: "login",
     oidc_groups_claim: "roles",
     oidc_admin_group: "admins",
-    oidc_group_filter: "^team-",
   };
+  const filter = groupFilterOf("^team-", "^team-");
   const roles = ["team-a", "team-a", "admins", 7, ""];
   const claims = { login: "a b", name: "Ann", email: "a@a.test", email_verified: false, roles };
-  deepEqual(profileOf("1", claims, settings), {
+  deepEqual(profileOf("1", claims, settings, filter), {
     subject: "1",
     name: "a_b",
     email: "",
@@ -57,8 +58,8 @@ test("a profile has the filtered groups, and no unverified email address", () =>
     groups: [{ type: "oidc", name: "team-a" }],
     admin: true,
   });
-  deepEqual(profileOf("1", { roles: "team-b" }, settings).groups, [
+  deepEqual(profileOf("1", { roles: "team-b" }, settings, filter).groups, [
     { type: "oidc", name: "team-b" },
   ]);
-  equal(profileOf("1", { roles }, { ...settings, oidc_admin_group: "" }).admin, false);
+  equal(profileOf("1", { roles }, { ...settings, oidc_admin_group: "" }, filter).admin, false);
 });

@@ -8,6 +8,7 @@ import { decodeJwt } from "jose";
 import type { BearerVerdict, ExternalProfile, RecheckVerdict } from "../../auth/login-provider.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import type { Configuration } from "../configuration/configuration.core.ts";
+import { readGroupFilter } from "../configuration/configuration.store.ts";
 import { readConfigurationSecret } from "../configuration/configuration-secrets.ts";
 import { type Claims, profileOf, usedClaims } from "./claims.core.ts";
 import {
@@ -27,6 +28,7 @@ import {
   leaseGrant,
   putGrant,
 } from "./grants.store.ts";
+import type { GroupFilter } from "./group-filter.core.ts";
 import { issuerName } from "./issuer-url.core.ts";
 import { createIssuers, issuerLimits } from "./issuers.ts";
 import { openJson, sealJson } from "./sealed-json.ts";
@@ -78,14 +80,16 @@ export function createOidcProvider(env: Env, { store }: { readonly store: Store 
   const exchanges = new Semaphore(exchangeLimits.running);
   const seal = (id: GrantId, secrets: Secrets) =>
     sealJson({ env, store }, grantPurpose(id), secrets);
+  const groupFilter = () => withSnapshot(store, readGroupFilter);
   const open = (grant: Grant) => openJson<Secrets>(store, grantPurpose(grant), grant.sealed);
 
-  async function client(configuration: Configuration): Outcome<OidcClient> {
-    return connect(env, configuration.oidc_verify_cert ? verifying : trusting, {
+  async function client(configuration: Configuration): Outcome<Connection> {
+    const connected = await connect(env, configuration.oidc_verify_cert ? verifying : trusting, {
       endpoint: configuration.oidc_endpoint,
       clientId: configuration.oidc_client_id,
       clientSecret: await readConfigurationSecret(store, configuration, "oidc_client_secret"),
     });
+    return connected.ok ? ok({ ...connected.value, groupFilter }) : connected;
   }
 
   async function signIn(
@@ -125,7 +129,7 @@ export function createOidcProvider(env: Env, { store }: { readonly store: Store 
 
   /** The caller holds the grant's lease. */
   async function confirm(
-    connected: OidcClient,
+    connected: Connection,
     configuration: Configuration,
     grant: Grant,
   ): Outcome<ExternalProfile> {
@@ -248,6 +252,8 @@ function revoked(message: string): Result<never, ClientFailure> {
   return err({ code: "revoked", message });
 }
 
+type Connection = OidcClient & { groupFilter(): Promise<GroupFilter> };
+
 interface Known {
   readonly subject: string;
   readonly idClaims: Claims;
@@ -255,7 +261,7 @@ interface Known {
 
 /** Verifies the ID token, if there is one, and adds the claims of the UserInfo endpoint. */
 async function readClaims(
-  client: OidcClient,
+  client: Connection,
   configuration: Configuration,
   { idToken, accessToken }: Tokens,
   before: Known | null,
@@ -280,7 +286,12 @@ async function readClaims(
   const infoClaims = (info.ok ? info.value : null) ?? {};
   const onlyInToken = Object.entries(idClaims).filter(([name]) => !(name in infoClaims));
   return ok({
-    profile: profileOf(subject, { ...idClaims, ...infoClaims }, configuration),
+    profile: profileOf(
+      subject,
+      { ...idClaims, ...infoClaims },
+      configuration,
+      await client.groupFilter(),
+    ),
     idClaims: Object.fromEntries(onlyInToken),
   });
 }

@@ -11,6 +11,8 @@ export interface Instance {
   readonly description: string;
   readonly vendor: ExternalVendor | "sampan";
   readonly endpoint: string;
+  /** The endpoint as the client spelled it. The API returns it. */
+  readonly sentEndpoint?: string | undefined;
   readonly authMode: string;
   /** The encrypted `AuthHeaders` as JSON, bound to the endpoint; null for the mode `NONE`. */
   readonly sealedHeaders: string | null;

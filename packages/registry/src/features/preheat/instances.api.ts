@@ -115,14 +115,14 @@ export const instanceRoutes: readonly Route<PreheatDeps>[] = [
 ];
 
 function apiInstance(deps: PreheatDeps, instance: Instance): ApiPreheatInstance {
-  const { id, name, description, vendor, endpoint, insecure } = instance;
+  const { id, name, description, vendor, insecure } = instance;
   const enabled = isEnabled(deps, instance);
   return {
     id,
     name,
     description,
     vendor,
-    endpoint,
+    endpoint: instance.sentEndpoint ?? instance.endpoint,
     auth_mode: instance.authMode,
     status: id === builtIn.id && enabled ? "Healthy" : "Unknown",
     enabled,
@@ -189,6 +189,7 @@ async function save(context: Context, request: SettingsRequest, before: Instance
   if (!sealed.ok) return commitFailed(sealed.error);
   const fields = {
     ...settings,
+    sentEndpoint: body.endpoint || before?.sentEndpoint,
     name,
     description: body.description ?? "",
     sealedHeaders: sealed.value,

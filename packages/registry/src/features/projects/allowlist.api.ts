@@ -17,7 +17,7 @@ export function readAllowlist(body: ApiCveAllowlist): CveAllowlist {
     .filter(isNew)
     .map((item) => ({ id: item.cve_id.trim(), expiresS: item.expires_at }));
   return {
-    cves: (body.items ?? []).filter(isNew).map((item) => item.cve_id.trim()),
+    cves: (body.items ?? []).filter(isNew).map((item) => item.cve_id),
     expiresS: body.expires_at ?? null,
     ...(body.expiring_items && { expiring }),
     ...(body.reasons && {

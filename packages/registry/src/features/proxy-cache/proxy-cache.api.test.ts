@@ -300,7 +300,7 @@ test("the repository filter hides other repositories, and must be valid", async 
     assert.equal((await get("manifests/v1")).status, status, pattern);
     assert.equal((await get(`blobs/${one.config.digest}`)).status, status, pattern);
   }
-  for (const pattern of ["(", "a)|(b", "(a)\\1", "[[:alpha:]]"]) {
+  for (const pattern of ["(", "a)|(b", "(a)\\1", "(?!a)b"]) {
     assert.equal(await set(pattern, "regex"), 400, pattern);
   }
   assert.equal(await set("a", "glob"), 400);

@@ -26,3 +26,27 @@ test("a stored filter with a wrong alternative keeps serving, and blocks no othe
   assert.ok(parsed.ok && parsed.value("library/alpine"));
   assert.equal(filterChangeProblem(stored, { ...stored, auto_scan: "true" }), null);
 });
+
+test("a new expression has Go's syntax, and a stored one keeps its meaning", () => {
+  const matches = (text: string) => {
+    const parsed = parseRepositoryFilter(filter(text, "regex"));
+    return parsed.ok && parsed.value("a/b");
+  };
+  for (const text of [
+    "[[:alpha:]]/\\pL",
+    "(?i)A/B",
+    "\\A\\Qa/b\\E\\z",
+    "(?P<x>a)/b",
+    "(?s)\\x{61}/b",
+  ]) {
+    assert.deepEqual(
+      [filterChangeProblem({}, filter(text, "regex")), matches(text)],
+      [null, true],
+      text,
+    );
+  }
+  for (const text of ["\\u0061/b", "[^]/b", "\\a/b"]) {
+    assert.notEqual(filterChangeProblem({}, filter(text, "regex")), null, text);
+    assert.ok(matches(text), text);
+  }
+});

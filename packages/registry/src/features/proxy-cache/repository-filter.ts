@@ -3,12 +3,18 @@
 
 import { isDeepStrictEqual } from "node:util";
 import { setFlagsFromString } from "node:v8";
-import { err, errorMessage, ok, type Result } from "@sampan/env";
-import { matchesPattern, parsePattern, patternCharsMax } from "../../core/doublestar.ts";
+import { err, ok, type Result } from "@sampan/env";
+import { matchesPattern, parsePattern } from "../../core/doublestar.ts";
 import { doublestarProblem } from "../../core/pattern-check.ts";
+import { compileRegex } from "../../core/re2.ts";
 import type { ProjectMetadata } from "../projects/projects.store.ts";
 
 export type RepositoryFilter = (name: string) => boolean;
+
+const regexCharsMax = 1_024;
+const linearFlag: string = "l";
+/** The author of such an expression knows Go's syntax, so it is taken as it is written. */
+const startsWithFlags = /^\(\?[a-zA-Z-]+\)/;
 
 /** Without a pattern, every name matches. The error is a message for the user. */
 export function parseRepositoryFilter(metadata: ProjectMetadata): Result<RepositoryFilter, string> {
@@ -47,18 +53,25 @@ export function filterChangeProblem(
 
 /** Finds the common ways in which an expression, or one of its alternatives, matches no name. */
 function regexProblem(text: string): string | null {
+  const regex = compileRegex(text);
+  if (!regex.ok) return regex.error.message;
+  if (startsWithFlags.test(text)) return null;
   const named = `the regular expression "${text}"`;
+  if (isLegacy(text)) return `${named} is ambiguous; start it with (?s) to use Go's syntax`;
   // Each class, escape of a class and count becomes one letter, and each group a plain one.
   const plain = text
-    .replace(/\\[dDwWSbB]|\\x\w\w|\\u\w{4}|\[(?:\\.|[^\]])*\]|\{\d+,?\d*\}/g, "x")
-    .replace(/\(\?(?::|<\w+>)/g, "(");
+    .replace(/\\[pP](?:\{[^}]*\}|\w)|\\[dDwWSbB]|\\x\w\w|\{\d+,?\d*\}/g, "x")
+    .replace(/\[(?:\[:\^?\w+:\]|\\.|[^\]])*\]/g, "x")
+    .replace(/\\[AzQE]|\(\?[a-zA-Z-]+\)/g, "")
+    .replace(/\(\?(?:[a-zA-Z-]*:|P?<\w+>)/g, "(");
   if (/\/\*(?:$|[|)])/.test(plain)) {
     return `in ${named}, /* matches only slashes; use "${text.replaceAll("/*", "/.*")}"`;
   }
   if (/^\^?\/(?![?*])|\/\$?$/.test(plain)) {
     return `${named} can match no repository: a whole name neither starts nor ends with a slash`;
   }
-  const [foreign] = /[^a-z\d._/\\^$|()*+?-]/u.exec(plain) ?? [];
+  const [foreign] =
+    /[^a-z\d._/\\^$|()*+?-]/u.exec(/\(\?\w*i/.test(text) ? plain.toLowerCase() : plain) ?? [];
   if (foreign === undefined) return null;
   return `${named} has "${foreign}", but a repository has only a-z, 0-9, ".", "_", "-" and "/"`;
 }
@@ -68,27 +81,31 @@ function parseDoublestar(text: string): Result<RepositoryFilter, string> {
   return pattern.ok ? ok((name) => matchesPattern(pattern.value, name)) : pattern;
 }
 
-/**
- * Uses V8's linear-time engine (the `l` flag), because backtracking on a user's pattern could block
- * the process. Like Go's engine in Harbor, it rejects backreferences and lookahead.
- */
 function parseRegex(text: string): Result<RepositoryFilter, string> {
-  if (text.length > patternCharsMax) {
-    return err(`a pattern must have at most ${patternCharsMax} characters`);
+  if (text.length > regexCharsMax) {
+    return err(`a regular expression must have at most ${regexCharsMax} characters`);
   }
-  // JavaScript would accept these with another meaning.
-  if (/\[:\^?[a-z]+:\]|\\[AzpPQ]/.test(text)) {
-    return err("POSIX classes and the escapes \\A, \\z, \\p and \\Q are not supported");
-  }
+  const regex = compileRegex(text);
+  const legacy = regex.ok && !isLegacy(text) ? null : parseLegacyRegex(text);
+  if (legacy !== null) return ok(legacy);
+  return regex.ok ? ok(regex.value.matches) : err(regex.error.message);
+}
+
+/** Returns true if release 0.3 accepted the expression, and gave it another meaning than RE2 does. */
+function isLegacy(text: string): boolean {
+  return /\[\^?\]|\\a|\\x\{/.test(text) && parseLegacyRegex(text) !== null;
+}
+
+/** Up to release 0.3, a filter ran on V8's linear-time engine. Returns null for what that refused. */
+function parseLegacyRegex(text: string): RepositoryFilter | null {
+  if (/\[:\^?[a-z]+:\]|\\[AzpPQ]/.test(text)) return null;
   // This only makes the flag available. Other expressions in the process keep the default engine.
   setFlagsFromString("--enable-experimental-regexp-engine");
   try {
     // Compiling the pattern alone first rejects one such as `a)|(b`, which would escape the anchors.
     const regex = new RegExp(`^(?:${new RegExp(text).source})$`, linearFlag);
-    return ok((name) => regex.test(name));
-  } catch (error) {
-    return err(errorMessage(error));
+    return (name) => regex.test(name);
+  } catch {
+    return null;
   }
 }
-
-const linearFlag: string = "l";

@@ -51,14 +51,14 @@ export function changeDraft(before: RegistryDraft, change: Said): RegistryDraft 
   const url = urlOf(change.url ?? before.url, before.type);
   const given = change.access_secret === secretMask ? null : (change.access_secret ?? null);
   const givenKey = change.client_key === secretMask ? null : (change.client_key ?? null);
-  const clientCertificate = (change.client_certificate ?? before.clientCertificate).trim();
+  const clientCertificate = pemOf(change.client_certificate ?? before.clientCertificate);
   return {
     name: change.name ?? before.name,
     description: change.description ?? before.description,
     type: before.type,
     url,
     insecure: change.insecure ?? before.insecure,
-    caCertificate: (change.ca_certificate ?? before.caCertificate).trim(),
+    caCertificate: pemOf(change.ca_certificate ?? before.caCertificate),
     clientCertificate,
     clientKey:
       givenKey ?? (url === before.url && clientCertificate !== "" ? before.clientKey : null),
@@ -67,6 +67,9 @@ export function changeDraft(before: RegistryDraft, change: Said): RegistryDraft 
     secret: given ?? (url === before.url && change.access_key !== "" ? before.secret : null),
   };
 }
+
+/** Blank text means no certificate. Any other text reads back as it was sent. */
+const pemOf = (text: string) => (text.trim() === "" ? "" : text);
 
 /** Normalizes the URL. An invalid URL is returned unchanged. */
 function urlOf(text: string, type: string): string {

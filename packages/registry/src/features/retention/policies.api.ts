@@ -244,7 +244,8 @@ function fieldsOf(
   const invalid = (message: string) => err({ code: "bad-request" as const, message });
   if ((algorithm || "or").toLowerCase() !== "or") return invalid("algorithm must be or");
   if ((scope?.level || "project") !== "project") return invalid("scope.level must be project");
-  const cron = trigger?.settings?.cron?.trim() ?? "";
+  const given = trigger?.settings?.cron ?? "";
+  const cron = given.trim() && given;
   if (trigger?.kind !== "Schedule" && (trigger?.kind || cron)) {
     return invalid("trigger.kind must be Schedule; with an empty cron it runs only on request");
   }

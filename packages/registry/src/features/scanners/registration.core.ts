@@ -18,6 +18,8 @@ export interface AdapterTarget {
 export interface RegistrationFields extends Omit<AdapterTarget, "credential"> {
   readonly name: string;
   readonly description: string;
+  /** The URL as the client spelled it. The API returns it. */
+  readonly sentUrl?: string;
   /** Encrypted and bound to the URL; null if `auth` is empty. */
   readonly sealedCredential: string | null;
   readonly disabled: boolean;

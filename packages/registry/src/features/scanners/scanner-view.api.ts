@@ -65,7 +65,7 @@ export async function listScanners(
     Promise.all([listRegistrations(reader), findDefaultScanner(reader)]),
   );
   const found = all.filter((scanner) => {
-    const { uuid, name, url, description, disabled } = scanner;
+    const { uuid, name, sentUrl: url = scanner.url, description, disabled } = scanner;
     const times = { create_time: scanner.createdMs, update_time: scanner.updatedMs };
     const fields = { uuid, name, url, description, disabled, is_default: uuid === fallback.uuid };
     return (
@@ -93,7 +93,7 @@ export async function showScanner(context: Context, scanner: Registration): Prom
 }
 
 export function apiScanner(scanner: Registration, fallback: Registration): ApiScanner {
-  const { uuid, name, description, url, auth, disabled } = scanner;
+  const { uuid, name, description, sentUrl: url = scanner.url, auth, disabled } = scanner;
   const times = {
     create_time: isoTime(scanner.createdMs),
     update_time: isoTime(scanner.updatedMs),

@@ -298,6 +298,7 @@ async function fieldsOf(
   if (!sealed.ok) return err(commitFailed(sealed.error));
   return ok({
     ...connection,
+    sentUrl: body.url,
     name: body.name,
     description: body.description ?? "",
     sealedCredential: sealed.value,

@@ -21,7 +21,7 @@ function fold(text: string): string {
 }
 
 /** The actors in the audit log that are not users: no login, the server's command line, and the GC job. */
-const reservedNames = ["anonymous", "host", "GARBAGE_COLLECTION"];
+export const reservedNames = ["anonymous", "host", "GARBAGE_COLLECTION"];
 
 /** Returns the reserved name that `name` looks like, or null. */
 export function imitatedReservedName(name: string): string | null {

@@ -1,7 +1,7 @@
 // Validates user names and profiles. The rules are Harbor's, plus two: a name must be usable in
 // Basic authentication, and must not look like another user's name.
 
-import { imitatedReservedName } from "./look-alike.core.ts";
+import { imitatedReservedName, reservedNames } from "./look-alike.core.ts";
 
 export interface Profile {
   readonly email: string;
@@ -46,6 +46,12 @@ export function userNameProblem(name: string): string | null {
   const reserved = imitatedReservedName(name);
   if (reserved === null) return null;
   return `username must not look like "${reserved}", which is reserved for the audit log`;
+}
+
+/** Like `userNameProblem`, for a name that is in use in another registry and cannot be changed there. */
+export function importedNameProblem(name: string): string | null {
+  const isUsable = /^[^:\p{Cc}\p{Cs}]+$/u.test(name) && [...name].length <= charsMax;
+  return isUsable && !reservedNames.includes(name) ? null : userNameProblem(name);
 }
 
 /** Returns the error message for an invalid profile, or null. */

@@ -274,11 +274,15 @@ export async function insertUser(
   return ok(user);
 }
 
-/** Returns true if a new user's name is too similar to that of an existing one. */
+/**
+ * Returns true if a new user's name is too similar to that of an existing one. An administrator may
+ * import such a name, because its owner already logs in with it.
+ */
 export async function hasLookAlike(
   reader: Reader,
-  { name, external }: Pick<User, "name" | "external">,
+  { name, external, imported }: Pick<User, "name" | "external" | "imported">,
 ): Promise<boolean> {
+  if (imported !== undefined && external?.provider !== "ldap") return false;
   const lookAlikes = await findLookAlikes(reader, name);
   return lookAlikes.some(
     (other) => external?.provider !== "ldap" || blocksDirectoryName(other, name),

@@ -147,7 +147,7 @@ export function withPolicy(
 
 async function apiTarget(reader: Reader, target: Target): Promise<ApiWebhookTarget> {
   const { tail, progress, backlog } = await readQueue(reader, target.id);
-  const { address, format } = target;
+  const { sentAddress: address = target.address, format } = target;
   return {
     ...(format === "Slack" ? { type: "slack" } : webhookFormats[format]),
     address,

@@ -17,8 +17,8 @@ export function parsePolicy(
   request: ApiWebhookPolicyRequest,
   isSystem = false,
 ): Result<PolicyFields, string> {
-  const name = (request.name ?? "").trim();
-  if (name === "" || /\p{Cc}/u.test(name)) {
+  const name = request.name ?? "";
+  if (name.trim() === "" || /\p{Cc}/u.test(name)) {
     return err("a webhook policy needs a name without control characters");
   }
   const eventTypes = new Set<WebhookEventType>();
@@ -66,7 +66,8 @@ function parseTarget(request: ApiWebhookTargetRequest): Result<TargetFields, str
   if (/[^ -~]/.test(authHeader ?? "")) return err("auth_header must be one line of ASCII text");
   const skipCertVerify = request.skip_cert_verify === true;
   const secret = request.secret ?? null;
-  return ok({ address: address.value, format, skipCertVerify, authHeader, secret });
+  const sent = request.address !== address.value && { sentAddress: request.address };
+  return ok({ address: address.value, ...sent, format, skipCertVerify, authHeader, secret });
 }
 
 /** Errors do not repeat the address, which may hold a token. Like Harbor, it defaults to HTTP. */

@@ -7,6 +7,8 @@ export type Format = WebhookFormat;
 
 export interface TargetFields {
   readonly address: string;
+  /** The address as the client spelled it, if that differs. The API returns it. */
+  readonly sentAddress?: string | undefined;
   /** Null, in a request for a Slack target, keeps its format. */
   readonly format: Format | null;
   readonly skipCertVerify: boolean;

@@ -23,8 +23,8 @@ export function parsePolicyRequest(
   request: Request,
   before: PolicyFields | null,
 ): Result<PolicyFields, string> {
-  const name = request.name?.trim() ?? "";
-  if (name === "") return err("name must not be empty");
+  const name = request.name ?? "";
+  if (name.trim() === "") return err("name must not be empty");
   if (/\p{Cc}/u.test(name)) return err("name must not contain control characters");
 
   const sourceId = request.src_registry?.id ?? 0;
@@ -115,7 +115,8 @@ function parseDeletion(request: Request, before: PolicyFields | null): Result<bo
 
 function parseTrigger(trigger: Request["trigger"]): Result<PolicyTrigger, string> {
   const type = trigger?.type || "manual";
-  const cron = trigger?.trigger_settings?.cron?.trim() ?? "";
+  const given = trigger?.trigger_settings?.cron ?? "";
+  const cron = given.trim() && given;
   if (type === "scheduled") {
     return cron === ""
       ? err("a scheduled trigger needs trigger_settings.cron")
