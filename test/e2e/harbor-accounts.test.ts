@@ -71,12 +71,12 @@ test("accounts arrive without the database, and their secrets with it", async (t
   });
   const run = async (accounts: Accounts, dryRun = false) => {
     const users = await importUsers(api, accounts, { dryRun });
-    ok(users.names.has("ann") && !users.names.has("Ann") && !users.names.has("a:b"));
+    ok(users.names.has("ann") && users.names.has("Ann") && !users.names.has("a:b"));
     const robots = await importRobots(api, accounts, new Set(["c-nodes"]), { dryRun });
     return lines([...users.findings, ...robots]).sort();
   };
-  const always = ["changed user admin", "conflict user Ann", "missing user a:b"];
-  const secrets = ["robot c-nodes", "user ann", "user bob", "user carol"].map(
+  const always = ["changed user admin", "missing user a:b"];
+  const secrets = ["robot c-nodes", "user Ann", "user ann", "user bob", "user carol"].map(
     (name) => `secret ${name}`,
   );
   for (const dryRun of [true, false]) {
@@ -94,7 +94,9 @@ test("accounts arrive without the database, and their secrets with it", async (t
   for (const name of ["ann", "bob", "carol", "robot$c-nodes"]) equal(await status(name), 200, name);
 
   const users = accounts.users.filter(({ username }) => username !== "bob");
-  const origins = new Set(users.map(({ origin }) => origin));
+  const origins = new Map(users.map(({ origin, username }) => [origin, username]));
+  deepEqual(await run({ ...accounts, users, origins, hasAllUsers: false }), always);
+  equal(await status("bob"), 200);
   ok((await run({ ...accounts, users, origins })).includes("changed user bob"));
   equal(await status("bob"), 401);
 });

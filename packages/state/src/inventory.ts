@@ -11,7 +11,10 @@ export function isInProject(kind: Kind | undefined): boolean {
   return kind !== undefined && (kind === project || isInProject(kind.parent));
 }
 
-export function createInventory(api: Api) {
+/** Reads the objects of a kind. `owner` has the keys of their parent. */
+export type KindReader = (kind: Kind, scope: Scope, owner: Keys) => Promise<Stored[]>;
+
+export function createInventory(api: Api, read: KindReader = (kind, scope) => kind.read(scope)) {
   const notes: Note[] = [];
   const bodies = new Map<string, Promise<unknown>>();
   const lists = new Map<string, Promise<Map<string, Stored>>>();
@@ -33,7 +36,7 @@ export function createInventory(api: Api) {
     return once(lists, subjectOf(kind, owner), async () => {
       const scope = await scopeOf(kind, owner);
       const found = new Map<string, Stored>();
-      for (const stored of await kind.read(scope)) {
+      for (const stored of await read(kind, scope, owner)) {
         const key = kind.key?.(stored.value, {}) ?? "";
         if (found.has(key)) scope.note(key, "it exists twice, and only the first is kept");
         else found.set(key, stored);

@@ -5,7 +5,7 @@ import { type Api, ApiError, get, list } from "./api.ts";
 import { type Document, documentField } from "./document/document.ts";
 import { isMapping } from "./document/field.ts";
 import type { Note } from "./entries.ts";
-import { createInventory, type Inventory } from "./inventory.ts";
+import { createInventory, type Inventory, type KindReader } from "./inventory.ts";
 import { childKinds } from "./kinds/index.ts";
 import type { Facts, Kind } from "./kinds/kind.ts";
 import { customRole, hasRolesAndLimits } from "./kinds/roles.ts";
@@ -21,8 +21,8 @@ export interface Reading {
 const objectsAtOnce = 4;
 
 /** Needs an administrator's login. */
-export async function readDocument(api: Api): Promise<Reading> {
-  const inventory = createInventory(api);
+export async function readDocument(api: Api, readKind?: KindReader): Promise<Reading> {
+  const inventory = createInventory(api, readKind);
   const read = { version: 1, ...(await readChildren(inventory, undefined, [])) };
   const document = documentField.parse(read, [], { problems: [], omitsDefaults: true });
   const projects = await list<ApiProject>(api, "/projects");

@@ -76,9 +76,14 @@ export async function runImport(call: Call<ImportFlags>, url: string | undefined
   if (options.json === true) printJson(terminal, { dry_run: dryRun, ...report });
   else printReport(terminal, report, { dryRun, route: `${harbor.url} into ${server.url}` });
   const open = report.findings.filter(({ type }) => type === "missing" || type === "conflict");
-  if (open.length > 0) {
+  const denied = report.findings.filter(({ type }) => type === "denied");
+  const counts = [
+    ...(open.length > 0 ? [`${open.length} missing or in conflict`] : []),
+    ...(denied.length > 0 ? [`${denied.length} served by Harbor but denied by Sampan`] : []),
+  ];
+  if (counts.length > 0) {
     throw new CommandFailure(
-      `the import ${dryRun ? "would be" : "is"} incomplete: ${open.length} missing or in conflict`,
+      `the import ${dryRun ? "would be" : "is"} incomplete: ${counts.join(", ")}`,
     );
   }
 }

@@ -10,6 +10,7 @@ import type { Terminal } from "../terminal.ts";
 const headings: Readonly<Record<Finding["type"], string>> = {
   changed: "Different in Sampan",
   secret: "In need of a new secret",
+  denied: "Served by Harbor, but denied by Sampan",
   conflict: "In conflict, and left alone",
   missing: "Missing",
 };

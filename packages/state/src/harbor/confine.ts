@@ -80,8 +80,9 @@ function mayUse(
   const endpoint = `${endpointKinds[section]} ${name}`;
   if (isImported(endpoint)) return true;
   const [theirs, ours] = [harbor, current].map((each) => named<Registry>(each[section], name));
-  if (theirs === undefined || ours === undefined) return true;
-  if (hostOf(theirs.url) === hostOf(ours.url) && theirs.username === ours.username) return true;
+  if (ours === undefined) return true;
+  if (theirs && hostOf(theirs.url) === hostOf(ours.url) && theirs.username === ours.username)
+    return true;
   report(
     "conflict",
     subject,

@@ -3,9 +3,10 @@
 export interface Finding {
   /**
    * `missing`: it was not carried over. `conflict`: Sampan has something else there, which was left
-   * alone. `changed`: it arrived in another form. `secret`: it needs a new secret.
+   * alone. `changed`: it arrived in another form. `secret`: it needs a new secret. `denied`: Harbor
+   * serves the artifact, and a pull policy of Sampan does not.
    */
-  readonly type: "missing" | "conflict" | "changed" | "secret";
+  readonly type: "missing" | "conflict" | "denied" | "changed" | "secret";
   /** For example `robot shop+ci`, or `artifact shop/web@sha256:…`. */
   readonly subject: string;
   /** The cause, and the remedy if there is one. */
@@ -14,7 +15,7 @@ export interface Finding {
 
 export type Report = (type: Finding["type"], subject: string, message: string) => void;
 
-const order: readonly Finding["type"][] = ["missing", "conflict", "secret", "changed"];
+const order: readonly Finding["type"][] = ["missing", "conflict", "denied", "secret", "changed"];
 
 /** Collects findings without repetitions. */
 export class Findings {

@@ -24,12 +24,13 @@ import {
   copyContent,
   surveyContent,
 } from "./content/index.ts";
+import { findDenials } from "./denials.ts";
 import { type Finding, Findings, type Report } from "./finding.ts";
 import { holdBack } from "./hold-back.ts";
 import { openLedger, untilEventsLogged } from "./ledger.ts";
 import { applyMerge, isImported, planMerge } from "./merge.ts";
 import { type Claims, claimProjects, confirmProjects, type ProjectSides } from "./projects.ts";
-import { checkSides, readSource, type Source } from "./source.ts";
+import { checkSides, readSource, restsOnGap, type Source } from "./source.ts";
 import { absent, fingerprintOf, type UnitChange, unitsOf } from "./units.ts";
 
 export interface ImportOptions {
@@ -129,7 +130,10 @@ async function prepare(sides: ContentSides, options: ImportOptions): Promise<Run
   const current = await readDocument(sampan);
   const projectSides = { sampan, ledger, harborIds: source.harborIds };
   const wanted = { harbor: source.document, merged: options.merge };
-  const claims = await claimProjects(projectSides, current, wanted, findings.report);
+  const claimed = await claimProjects(projectSides, current, wanted, findings.report);
+  // A project that could not be read must not count as deleted.
+  const readable = [...claimed.projects].filter((name) => !source.gaps.has(project, [name]));
+  const claims = { ...claimed, projects: new Set(readable) };
   if (options.database !== null) await ledger.write({ [databaseKey]: "true" });
   const isFinished = ledger.get(finishedKey) !== undefined;
   return {
@@ -166,6 +170,12 @@ async function carryOut(env: Env, run: Run) {
   run.withDeleted = compared.withDeleted;
 
   options.onProgress("importing the rules");
+  if (options.finish) {
+    run.current = await readDocument(run.sampan);
+    await merge(run, ignore, ({ kind }) => kind === projectMetadata.name);
+    run.current = await readDocument(run.sampan);
+    await addDenials(run, projects);
+  }
   if (options.finish) await run.ledger.write({ [finishedKey]: "true" });
   run.isFinished ||= options.finish;
   if (run.isFinished) await untilEventsLogged(env.clock, run.sampan);
@@ -190,6 +200,7 @@ async function rehearse(run: Run) {
   );
   const content = await surveyContent(run.sides, contentOptions(run, "measuring", projects));
   run.findings.add(content.findings);
+  if (run.options.finish) await addDenials(run, projects);
   return { projects, content };
 }
 
@@ -209,10 +220,12 @@ function desiredOf(run: Run, report: Report): Document {
   );
 }
 
-function plan(run: Run, report: Report): Promise<UnitChange[]> {
+async function plan(run: Run, report: Report): Promise<UnitChange[]> {
   const desired = desiredOf(run, report);
   const options = { overwrite: run.options.overwrite, report };
-  return planMerge(run.ledger, run.current, run.isFinished ? desired : holdBack(desired), options);
+  const wanted = run.isFinished ? desired : holdBack(desired);
+  const changes = await planMerge(run.ledger, run.current, wanted, options);
+  return changes.filter((change) => !restsOnGap(run.source, change));
 }
 
 async function merge(
@@ -266,6 +279,11 @@ async function addRobotSecrets(run: Run, findings: Findings): Promise<void> {
     else findings.addUnexplained([{ type: "conflict", subject, message }]);
   }
   findings.add(await importRobots(run.sampan, run.source.accounts, names, run.options));
+}
+
+async function addDenials(run: Run, projects: readonly string[]): Promise<void> {
+  const options = contentOptions(run, "checking the pull policies", projects);
+  run.findings.add(await findDenials(run.sides, run.current.document, options));
 }
 
 function contentOptions({ options }: Run, step: string, projects: readonly string[]) {

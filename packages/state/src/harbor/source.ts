@@ -3,10 +3,17 @@
 import { IoError } from "@sampan/env";
 import type { ApiProject, ApiUser } from "@sampan/registry/schema";
 import { type Api, ApiError, get, list } from "../api.ts";
-import type { Document } from "../document/document.ts";
+import type { Document, Robot } from "../document/document.ts";
 import type { Note } from "../entries.ts";
 import { immutabilityRule } from "../kinds/immutability.ts";
-import { readDocument } from "../read.ts";
+import { kinds } from "../kinds/index.ts";
+import { byName } from "../kinds/kind.ts";
+import { label, projectLabel } from "../kinds/labels.ts";
+import { project } from "../kinds/projects.ts";
+import { replicationPolicy } from "../kinds/replication.ts";
+import { retentionPolicy } from "../kinds/retention.ts";
+import { robot } from "../kinds/robots.ts";
+import type { Change } from "../plan.ts";
 import {
   type Accounts,
   checkImporter,
@@ -14,7 +21,9 @@ import {
   readAccounts,
   withSecrets,
 } from "./accounts/index.ts";
+import { readConfiguration } from "./configuration.ts";
 import type { Report } from "./finding.ts";
+import { createGaps, type Gaps } from "./gaps.ts";
 import { ledgerPath } from "./ledger.ts";
 import { translate } from "./translate.ts";
 
@@ -22,6 +31,7 @@ export interface Source {
   /** Harbor's configuration in Sampan's terms, without the users. */
   readonly document: Document;
   readonly accounts: Accounts;
+  readonly gaps: Gaps;
   readonly harborIds: ReadonlyMap<string, number>;
   readonly isReadOnly: boolean;
   /** The addresses under which Harbor is known. */
@@ -83,44 +93,72 @@ export async function readSource(
   if (Number(/^v?2\.(\d+)/.exec(version)?.[1]) < minorVersionMin) {
     throw refusal(`Harbor ${version} is too old; upgrade it to 2.${minorVersionMin} or later`);
   }
-  const { document: read, notes } = await readDocument(harbor);
+  const gaps = createGaps(harbor, report);
+  const { document: read, notes } = await readConfiguration(harbor, gaps, report);
   // These come second, so that they include all that the document refers to.
-  const projects = await list<ApiProject>(harbor, "/projects?with_detail=false");
-  const accounts = await readAccounts(harbor, database);
+  const projects = await gaps.read(
+    [project],
+    (api) => list<ApiProject>(api, "/projects?with_detail=false"),
+    byName,
+  );
+  const accounts = await readAccounts(harbor, database, { gaps, projects });
   for (const { subject, message } of notes)
     report(message.startsWith("left out") ? "missing" : "changed", subject, message);
   const robots = new Set(accounts.robots.map(({ name }) => name));
-  const translated = translate(withoutUnguardedRetention(read, notes, report), robots, report);
+  const translated = translate(withoutUnguardedRules(read, notes, gaps, report), robots, report);
   const { document, findings } = withSecrets(translated, accounts);
   for (const { type, subject, message } of [...accounts.findings, ...findings])
     report(type, subject, message);
   return {
     document,
     accounts,
+    gaps,
     harborIds: new Map(projects.map(({ name, project_id }) => [name, project_id])),
     isReadOnly: read.settings?.read_only === true,
     urls: [harbor.url, publicUrl ?? harbor.url],
   };
 }
 
-/** Retention spares immutable tags, so without one of those rules it would delete more. */
-function withoutUnguardedRetention(
+/** Returns true if the change could come from an object that was not read, and not from a change in Harbor. */
+export function restsOnGap({ gaps }: Source, change: Change): boolean {
+  const kind = kinds.find(({ name }) => name === change.kind);
+  const grants = kind === robot ? (change.before as Robot | undefined)?.projects : undefined;
+  if (Object.keys(grants ?? {}).some((name) => name !== "*" && gaps.has(project, [name])))
+    return true;
+  return kind !== undefined && gaps.has(kind, change.keys);
+}
+
+/** Leaves out the rules that would delete or copy more than in Harbor, because of what else is missing. */
+function withoutUnguardedRules(
   document: Document,
   notes: readonly Note[],
+  gaps: Gaps,
   report: Report,
 ): Document {
-  const projects = document.projects?.map((project) => {
-    const start = `${immutabilityRule.name} ${project.name}/`;
+  const projects = document.projects?.map((each) => {
+    const start = `${immutabilityRule.name} ${each.name}/`;
+    const isUnread = !gaps.isComplete(immutabilityRule, [each.name]);
     const lacksRule = notes.some(
       ({ subject, message }) => subject.startsWith(start) && message.startsWith("left out"),
     );
-    if (!lacksRule || project.retention === undefined) return project;
-    report(
-      "missing",
-      `retention policy ${project.name}`,
-      "the project's immutability rules are incomplete",
-    );
-    return { ...project, retention: undefined };
+    if (!(lacksRule || isUnread) || each.retention === undefined) return each;
+    // Retention spares immutable tags.
+    const message = "the project's immutability rules are incomplete";
+    report("missing", `${retentionPolicy.name} ${each.name}`, message);
+    if (isUnread) gaps.add(retentionPolicy, [each.name]);
+    return { ...each, retention: undefined };
   });
-  return { ...document, projects };
+  const hasAllLabels =
+    gaps.isComplete(label) &&
+    (projects ?? []).every(({ name }) => gaps.isComplete(projectLabel, [name]));
+  const replication = document.replication?.filter((policy) => {
+    const excludesLabels = [policy, ...(policy.and ?? [])].some((each) => each.exclude_labels);
+    if (hasAllLabels || policy.to === undefined || !excludesLabels) return true;
+    const message = "it excludes labels, and not all of Harbor's labels could be read";
+    report("missing", `${replicationPolicy.name} ${policy.name}`, message);
+    return false;
+  });
+  if (replication?.length !== document.replication?.length)
+    gaps.add(replicationPolicy, [], replication?.map(byName));
+  return { ...document, projects, replication };
 }

@@ -1,23 +1,25 @@
 // Replaces the values that only Harbor has, where Sampan has an equivalent or can do without them.
 // Any other value stays, so that the plan refuses its whole object instead of changing its meaning.
 
-import { projectCatalogue, registryTypes, systemCatalogue } from "@sampan/registry/checks";
+import { compileRegex, registryTypes } from "@sampan/registry/checks";
 import { webhookEventTypes } from "@sampan/registry/schema";
 import type { Document, Project, Registry, Robot, Settings } from "../document/document.ts";
 import { isMapping } from "../document/field.ts";
 import { Secret } from "../document/secret.ts";
 import type { Report } from "./finding.ts";
+import { translatePatterns } from "./patterns.ts";
 
 /** The address at which Harbor's installer and its chart register the bundled Trivy. */
 const bundledTrivyHost = /^(trivy-adapter|[\w-]+-trivy|localhost|127\.0\.0\.1)$/;
 
 /** `robots` names those that can be imported, as `ci` or `shop+ci`. */
 export function translate(harbor: Document, robots: ReadonlySet<string>, report: Report): Document {
-  const { users: _, ...document } = withoutBundledTrivy(translateCrons(harbor), report);
-  const robotsOf = (given: readonly Robot[] | undefined, prefix: string) =>
-    (given ?? [])
-      .filter(({ name }) => robots.has(prefix + name))
-      .map((robot) => translateRobot(robot, prefix, report));
+  const { users: _, ...document } = translatePatterns(
+    withoutBundledTrivy(translateCrons(harbor), report),
+    report,
+  );
+  const robotsOf = <Item extends Robot>(given: readonly Item[] | undefined, prefix: string) =>
+    (given ?? []).filter(({ name }) => robots.has(prefix + name));
   return {
     ...document,
     // Harbor lacks these sections, so Sampan's stay as they are.
@@ -74,6 +76,9 @@ function translateSettings(given: Settings, report: Report): Settings {
     drop("auth_mode", "missing", `Sampan has no ${mode}; connect the provider with OIDC`);
   if (given.self_registration && mode !== "db_auth")
     drop("self_registration", "changed", `it is off, because Harbor ignores it with ${mode}`);
+  const filter = compileRegex(given.oidc_group_filter ?? "");
+  if (!filter.ok && filter.error.isSyntax)
+    drop("oidc_group_filter", "changed", "it is left out, because Harbor ignores an invalid one");
   if (given.quota_per_project_enable === false)
     drop(
       "quota_per_project_enable",
@@ -91,37 +96,12 @@ function translateRegistry(registry: Registry, report: Report): Registry {
   return generic;
 }
 
-function translateRobot(robot: Robot, prefix: string, report: Report) {
-  const known = (given: readonly string[] | undefined, catalogue: Iterable<string>) =>
-    keepKnown(given ?? [], catalogue, `robot ${prefix}${robot.name}`, report);
-  if (prefix !== "") return { ...robot, permissions: known(robot.permissions, projectCatalogue) };
-  const projects = Object.entries(robot.projects ?? {})
-    .map(([name, given]) => [name, known(given, projectCatalogue)] as const)
-    .filter(([, permissions]) => permissions.length > 0);
-  const permissions = known(robot.permissions, systemCatalogue);
-  return { ...robot, permissions, projects: Object.fromEntries(projects) };
-}
-
 function translateWebhooks({ name, webhooks }: Project, report: Report): Project["webhooks"] {
-  return webhooks?.map((webhook) => ({
-    ...webhook,
-    events: keepKnown(webhook.events, webhookEventTypes, `webhook ${name}/${webhook.name}`, report),
-  }));
-}
-
-function keepKnown(
-  given: readonly string[],
-  catalogue: Iterable<string>,
-  subject: string,
-  report: Report,
-): string[] {
-  const known = new Set(catalogue);
-  const unknown = given.filter((each) => !known.has(each));
-  if (unknown.length > 0)
-    report(
-      "changed",
-      subject,
-      `Sampan does not have these, so they are left out: ${unknown.join(", ")}`,
-    );
-  return given.filter((each) => known.has(each));
+  const known = new Set<string>(webhookEventTypes);
+  return webhooks?.map((webhook) => {
+    const unknown = webhook.events.filter((each) => !known.has(each));
+    const message = `Sampan does not have these, so they are left out: ${unknown.join(", ")}`;
+    if (unknown.length > 0) report("changed", `webhook ${name}/${webhook.name}`, message);
+    return { ...webhook, events: webhook.events.filter((each) => known.has(each)) };
+  });
 }

@@ -4,13 +4,17 @@
 import { IoError } from "@sampan/env";
 import type {
   ApiOidcTokens,
+  ApiProject,
   ApiRobot,
   ApiRobotImport,
   ApiUser,
   ApiUserImport,
 } from "@sampan/registry/schema";
-import { type Api, ApiError, get, items } from "../../api.ts";
+import { type Api, ApiError, get, list } from "../../api.ts";
+import { projectRobot, robot as robotKind } from "../../kinds/robots.ts";
+import { user as userKind } from "../../kinds/users.ts";
 import type { Finding } from "../finding.ts";
+import { createGaps, type Gaps } from "../gaps.ts";
 import type { HarborDatabase, Row } from "./database.ts";
 import { hashOf } from "./encryption.ts";
 
@@ -20,8 +24,10 @@ export interface Accounts {
   /** The name of Harbor's initial administrator, who is not in `users`. */
   readonly admin: string;
   readonly users: readonly ApiUserImport[];
-  /** The origins of all of Harbor's users, including those that cannot be imported. */
-  readonly origins: ReadonlySet<string>;
+  /** The names of Harbor's users by origin, including those that cannot be imported. */
+  readonly origins: ReadonlyMap<string, string>;
+  /** False if a user could not be read. */
+  readonly hasAllUsers: boolean;
   readonly robots: readonly ApiRobotImport[];
   readonly settings: Settings;
   readonly database: HarborDatabase | null;
@@ -42,7 +48,11 @@ const secondsPerDay = 86_400;
 const zoneStepMs = 15 * 60_000;
 
 /** Throws an `IoError` if the database is that of another Harbor. */
-export async function readAccounts(api: Api, database: HarborDatabase | null): Promise<Accounts> {
+export async function readAccounts(
+  api: Api,
+  database: HarborDatabase | null,
+  known?: { readonly gaps: Gaps; readonly projects: readonly ApiProject[] },
+): Promise<Accounts> {
   const admin = await get<ApiUser>(api, "/users/1");
   if (database !== null && !isRowOf(database.find("user", admin.username), admin)) {
     throw new IoError(
@@ -52,22 +62,28 @@ export async function readAccounts(api: Api, database: HarborDatabase | null): P
   }
   const settings = await get<Settings>(api, "/configurations");
   const harbor: Harbor = { api, database, settings, findings: [] };
+  const gaps =
+    known?.gaps ??
+    createGaps(api, (type, subject, message) => harbor.findings.push({ type, subject, message }));
   const source = `harbor/${Date.parse(admin.creation_time ?? "")}/`;
   const users: ApiUserImport[] = [];
-  const origins = new Set<string>();
-  for await (const user of items<ApiUser>(api, "/users?sort=user_id")) {
+  const origins = new Map<string, string>();
+  const listUsers = (from: Api) => list<ApiUser>(from, "/users?sort=user_id");
+  for (const user of await gaps.read([userKind], listUsers, ({ username }) => username)) {
     const origin = source + user.user_id;
     if (user.user_id === admin.user_id || origins.has(origin)) continue;
-    origins.add(origin);
+    origins.set(origin, user.username);
     const { username, email = "", realname = "", comment = "", sysadmin_flag } = user;
     const profile = { origin, username, email, realname, comment, sysadmin_flag, disabled: false };
     const login = await loginOf(harbor, user);
     if (typeof login !== "string") users.push({ ...profile, ...login });
     else harbor.findings.push({ type: "missing", subject: `user ${username}`, message: login });
   }
-  const robots = await readRobots(harbor);
+  const projects = known?.projects ?? (await list<ApiProject>(api, "/projects?with_detail=false"));
+  const robots = await readRobots(harbor, gaps, projects);
   const findings = [...harbor.findings, ...unusedRows(database)];
-  return { source, admin: admin.username, users, origins, robots, settings, database, findings };
+  const people = { admin: admin.username, users, origins, hasAllUsers: gaps.isComplete(userKind) };
+  return { source, ...people, robots, settings, database, findings };
 }
 
 /** Tells an account from another one of the same name. Harbor stores its times without a zone. */
@@ -127,15 +143,21 @@ function tokensIn(json: string): ApiOidcTokens | null {
   }
 }
 
-async function readRobots({ api, database, settings, findings }: Harbor) {
-  const filters = ["Level=system"];
-  for await (const project of items<{ project_id: number }>(api, "/projects?with_detail=false")) {
-    filters.push(`Level=project,ProjectID=${project.project_id}`);
-  }
+async function readRobots(
+  { database, settings, findings }: Harbor,
+  gaps: Gaps,
+  projects: readonly ApiProject[],
+) {
   const prefix = String(settings["robot_name_prefix"]?.value ?? "");
   const robots: ApiRobotImport[] = [];
-  for (const filter of filters) {
-    for await (const robot of items<ApiRobot>(api, `/robots?q=${encodeURIComponent(filter)}`)) {
+  for (const project of [null, ...projects]) {
+    const filter = project ? `Level=project,ProjectID=${project.project_id}` : "Level=system";
+    const listed = await gaps.read(
+      project ? [projectRobot, project.name] : [robotKind],
+      (api) => list<ApiRobot>(api, `/robots?q=${encodeURIComponent(filter)}`),
+      ({ name }) => name.slice(prefix.length + (project ? project.name.length + 1 : 0)),
+    );
+    for (const robot of listed) {
       if (!robot.editable) {
         const message = "its secret is a token from before Harbor 2.2; create a new robot";
         findings.push({ type: "missing", subject: `robot ${robot.name}`, message });

@@ -1,6 +1,5 @@
 // Sends Harbor's accounts to Sampan, which merges each with what it has, and reports the results.
 
-import { skeletonsOf } from "@sampan/registry/checks";
 import type { ApiImportedAccount, ApiUser, ApiUserImport } from "@sampan/registry/schema";
 import { type Api, ApiError, call, get, items } from "../../api.ts";
 import type { Finding } from "../finding.ts";
@@ -64,8 +63,6 @@ export async function importUsers(
     ? undefined
     : await findOther(sampan, accounts, directorySettings);
   let directoryProblem = otherSetting && `Sampan's ${otherSetting} differs from Harbor's`;
-  // A dry run stores no user, so Sampan cannot compare the new names with each other.
-  const planned = new Set<string>();
 
   for (const user of accounts.users) {
     const subject = `user ${user.username}`;
@@ -73,12 +70,6 @@ export async function importUsers(
     earlier.delete(user.origin);
     if (user.ldap && known === undefined && directoryProblem !== undefined) {
       findings.push({ type: "missing", subject, message: directoryProblem });
-      continue;
-    }
-    const skeletons = options.dryRun && !user.ldap && !known ? skeletonsOf(user.username) : [];
-    if (skeletons.some((skeleton) => planned.has(skeleton))) {
-      const message = `username looks like that of another user; ${leftOut}`;
-      findings.push({ type: "conflict", subject, message });
       continue;
     }
     const username = known?.username ?? user.username;
@@ -89,15 +80,21 @@ export async function importUsers(
       const message = `${result.reason}; ${leftOut}`;
       findings.push({ type: result.status === 409 ? "conflict" : "missing", subject, message });
     } else {
-      for (const skeleton of skeletons) planned.add(skeleton);
       names.set(user.username, result.name);
       findings.push(...userFindings(user, result, accounts));
     }
   }
 
   const imported = new Set(names.values());
+  const inHarbor = new Set(accounts.origins.values());
   for (const [origin, { username, disabled }] of earlier) {
-    if (disabled || accounts.origins.has(origin) || imported.has(username)) continue;
+    if (disabled || imported.has(username)) continue;
+    // A user who could not be read this time keeps the account and the memberships.
+    const name = accounts.origins.get(origin);
+    if (name !== undefined || !(accounts.hasAllUsers || inHarbor.has(username))) {
+      names.set(name ?? username, username);
+      continue;
+    }
     const result = await put(sampan, "users", { origin, username, disabled: true }, options);
     const isDisabled = !(result instanceof ApiError) && result.disabled;
     findings.push({

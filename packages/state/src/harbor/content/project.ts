@@ -31,8 +31,12 @@ export async function readProjects(run: Run, names: readonly string[]): Promise<
   const global = await labelIds("scope=g");
   const projects: Project[] = [];
   await run.each(names, async (name) => {
-    const source = await find<HarborProject>(harbor.api, `/projects/${name}`);
     const subject = `content of project ${name}`;
+    const read = await run.attempt(subject, async () => ({
+      source: await find<HarborProject>(harbor.api, `/projects/${name}`),
+    }));
+    if (read === null) return;
+    const { source } = read;
     if (source === null)
       return run.report("missing", subject, "Harbor no longer returns it; run the import again");
     const { registry_id, repo_count = 0, metadata } = source;
@@ -51,10 +55,9 @@ export async function readProjects(run: Run, names: readonly string[]): Promise<
     run.count("repositoriesTotal", repo_count);
     const target = await find<ApiProject>(sampan.api, `/projects/${name}`);
     const own = target && (await labelIds(`scope=p&project_id=${target.project_id}`));
-    const summary = await find<{ quota?: { used?: { storage?: number } } }>(
-      harbor.api,
-      `/projects/${name}/summary`,
-    );
+    // It only improves an estimate, so an error does not matter.
+    const { body } = await harbor.api.send("GET", `/projects/${name}/summary`);
+    const summary = body as { quota?: { used?: { storage?: number } } } | null;
     projects.push({
       name,
       isInSampan: target !== null,
