@@ -19,6 +19,7 @@ import { createArtifactContent } from "../../artifacts/artifact-content.store.ts
 import { findQuota, setQuota } from "../../quotas/quotas.store.ts";
 import { library, pushAt } from "../../retention/testing/retention-world.ts";
 import { artifacts } from "../../scanning/testing/scan-world.ts";
+import { changesPrefix } from "../../tag-history/changes.store.ts";
 import {
   type BinApi,
   checkApi,
@@ -71,11 +72,26 @@ function runOn({ env, blobs }: BinApi, store: Store, at: string, signal?: AbortS
   });
 }
 
-/** Calls `before` ahead of each transaction, with the number of the earlier ones. */
+/** Calls `before` ahead of each transaction that follows the plan, with the number of earlier ones. */
 function watched(store: Store, before: (count: number) => Promise<void>): Store {
   let count = 0;
-  const transact: Store["transact"] = (body) => before(count++).then(() => store.transact(body));
-  return { ...overlapped(store, async () => {}), transact };
+  let isPlanned = false;
+  return {
+    ...overlapped(store, async () => {}),
+    async snapshot(at) {
+      const snapshot = await store.snapshot(at);
+      const scan = snapshot.scan.bind(snapshot);
+      snapshot.scan = (range, options) => {
+        isPlanned ||= Buffer.from(range.start).toString("latin1").startsWith(changesPrefix);
+        return scan(range, options);
+      };
+      return snapshot;
+    },
+    async transact(body) {
+      if (isPlanned) await before(count++);
+      return store.transact(body);
+    },
+  };
 }
 
 checkApi("old and new images that fit the quota only in turn are exchanged", async (api) => {
