@@ -8,11 +8,18 @@ import type { LayeredProduct, Package } from "../model.ts";
 /** The CPEs of RHEL itself, with or without extended support. */
 const rhelProduct = /^(?:enterprise_linux(?:_eus)?|rhel_(?:eus|e4s|aus|tus|els)):/;
 /** The parts of a repository's name that give RHEL's release, the architecture or the kind of content. */
-const platform =
-  /\b(?:(?:for-)?(?:rhel|ubi)(?:-server)?-?\d*|for|x86_64|aarch64|ppc64le|s390x|power-(?:le|9)|system-z|arm-64|(?<!web-)server|eus|e4s|aus|tus|els|beta|source|debug|rpms|multi)\b/g;
+const platformParts = [
+  "(?:for-)?(?:rhel|ubi)(?:-server)?-?\\d*|for|(?<!web-)server",
+  "x86_64|aarch64|ppc64le|s390x|power-(?:le|9)|system-z|arm-64",
+  "eus|e4s|aus|tus|els|beta|source|debug|rpms|multi",
+];
+const platform = new RegExp(`\\b(?:${platformParts.join("|")})\\b`, "g");
 /** The errata of these repositories are filed under RHEL. */
-const rhelRepository =
-  /^(?:|baseos|appstream|codeready-builder|optional|supplementary|highavailability|ha|resilientstorage|rs|rt|nfv|sap(?:-\w+)?|fast-datapath)$/;
+const rhelRepositories = [
+  "|baseos|appstream|codeready-builder|optional|supplementary|fast-datapath",
+  "highavailability|ha|resilientstorage|rs|rt|nfv|sap(?:-\\w+)?",
+];
+const rhelRepository = new RegExp(`^(?:${rhelRepositories.join("|")})$`);
 
 /** The products whose CPE is not just the name of their repository. */
 const productNames = new Map([
