@@ -38,12 +38,12 @@ export async function withRetries(
   throw new Error(`${what} keeps failing`);
 }
 
-export class Client {
-  readonly route: Route;
+export class Client<Way extends Pick<Route, "name" | "send"> = Route> {
+  readonly route: Way;
   readonly #clock: Clock;
   readonly #repository: string;
 
-  constructor(clock: Clock, route: Route, repository: string) {
+  constructor(clock: Clock, route: Way, repository: string) {
     this.#clock = clock;
     this.route = route;
     this.#repository = repository;

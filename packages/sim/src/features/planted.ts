@@ -5,6 +5,7 @@ import type { Clock } from "@sampan/env";
 import type { Entry, Store, Transaction } from "@sampan/kv/txn";
 import { pulledAgoHeader, pushTimeHeader, tagVersionHeader } from "@sampan/oci/model";
 import type { HttpClient, HttpRequest, HttpResponse } from "@sampan/oci/remote";
+import { mirrorFaults } from "./mirrors/planted.ts";
 import { nodeNames } from "./swarm.ts";
 import { loseRestoresOverQuota } from "./undo/lost-restores.ts";
 
@@ -14,9 +15,12 @@ export interface PlantedFault {
   readonly senders?: readonly string[];
   send?(request: HttpRequest, network: HttpClient, clock: Clock): Promise<HttpResponse>;
   readonly alterStore?: (store: Store) => Store;
+  /** Like `alterStore`, for the registries that are mirrors. */
+  readonly alterMirrorStore?: (store: Store) => Store;
 }
 
 export const plantedFaults: Readonly<Record<string, PlantedFault>> = {
+  ...mirrorFaults,
   "agent-pulls": {
     effect: "a site does not count the pulls that agents serve",
     senders: nodeNames,

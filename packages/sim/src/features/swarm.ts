@@ -15,7 +15,7 @@ import {
   runSupernode,
 } from "@sampan/p2p/agent/testing";
 import { createMemoryPieces } from "@sampan/p2p/pieces";
-import { createRegistrySource } from "@sampan/p2p/source";
+import { createRegistrySource, type Upstream } from "@sampan/p2p/source";
 import { createMemoryNetwork } from "@sampan/p2p/wire";
 import type { Answer } from "../workloads/registry-client.ts";
 import { siteNames } from "./rules.ts";
@@ -40,7 +40,15 @@ export interface Period {
 const saveMs = 250;
 const sourceOptions = { plainHttp: siteNames, registries: null, stallMs: 0, connectionsMax: 0 };
 
+export interface SwarmOptions {
+  /** Starts the names of the processes, if a world has several swarms. */
+  readonly name?: string;
+  readonly plainHttp?: readonly string[];
+  readonly upstreams?: readonly Upstream[];
+}
+
 export class Swarm {
+  readonly #options: SwarmOptions;
   readonly #world: SimulatedWorld;
   readonly #networkOf: (env: Env, node: NodeName) => HttpClient;
   readonly #links;
@@ -51,7 +59,12 @@ export class Swarm {
   readonly #crashesMs: number[] = [];
   #boots = 0;
 
-  constructor(world: SimulatedWorld, networkOf: (env: Env, node: NodeName) => HttpClient) {
+  constructor(
+    world: SimulatedWorld,
+    networkOf: (env: Env, node: NodeName) => HttpClient,
+    options: SwarmOptions = {},
+  ) {
+    this.#options = options;
     this.#world = world;
     this.#networkOf = networkOf;
     this.#links = createMemoryNetwork(world.env, { latencyMs: 1 });
@@ -103,9 +116,9 @@ export class Swarm {
 
   #boot(name: NodeName): void {
     this.#boots += 1;
-    const process = this.#world.process(`${name}-${this.#boots}`);
+    const process = this.#world.process(`${this.#options.name ?? ""}${name}-${this.#boots}`);
     const env = { ...process.env, network: this.#networkOf(process.env, name) };
-    const source = createRegistrySource(env, sourceOptions);
+    const source = createRegistrySource(env, { ...sourceOptions, ...this.#options });
     const unsentPulls = this.#unsentPulls.get(name) ?? new Map();
     this.#unsentPulls.set(name, unsentPulls);
     const cluster = { network: this.#links, keys: this.#keys, source, unsentPulls };

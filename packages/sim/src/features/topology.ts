@@ -28,7 +28,7 @@ export interface TopologyParts {
 }
 
 /** The other simulations cover the store's own failures and collection, which are slow to simulate. */
-const storeSettings: StoreSettings = {
+export const storeSettings: StoreSettings = {
   retentionMs: 5_000,
   collectPauseMsMax: null,
   strict: null,

@@ -15,6 +15,8 @@ const losses = {
   signatures: /^production has lost a cosign signature/,
   "local-tags": /^production has lost a tag of .* \(promoted\)/,
   "restore-quota": /left neither the old nor the new images/,
+  "mirror-host": /serves the wrong image for quay.io/,
+  "local-projects": /serves the wrong image/,
   "bin-holds": /cannot restore/,
 };
 
@@ -57,6 +59,11 @@ const expected = [
   "checked at build: in the bin",
   "restored at build: deleted by retention",
   "restored at production: deleted by replication",
+  "mirrors: override",
+  "mirrors: push refused",
+  "mirrors: push to a user's project",
+  "mirrors: pull from edge",
+  "mirrors: pull from an agent",
   "no bytes left after purge",
   "no bytes left after expiry",
 ];

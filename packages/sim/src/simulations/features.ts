@@ -4,15 +4,19 @@
 //
 // A run has several days. In the morning, users work and faults happen while the scheduled jobs run. In
 // the evening the jobs run again, and then the checker. In between, all processes are suspended.
+// After the last day, two tiers of mirrors serve while users create projects.
 
 import "@sampan/registry/preload";
 import { assert, type Env } from "@sampan/env";
 import type { SimulatedWorld } from "@sampan/env/simulated";
+import type { MemoryEngine } from "@sampan/kv/engine/memory";
 import { diskErrorLines } from "../faults/disk-errors.ts";
 import { Checker } from "../features/checker.ts";
 import { Deletions } from "../features/deletions.ts";
 import { Images } from "../features/images.ts";
 import { installSite } from "../features/install.ts";
+import { Tiers } from "../features/mirrors/tiers.ts";
+import { MirrorWorkload } from "../features/mirrors/workload.ts";
 import { Model } from "../features/model.ts";
 import { plantedFaults } from "../features/planted.ts";
 import { pulledRepository, repositories, siteNames, trashRetentionMs } from "../features/rules.ts";
@@ -21,11 +25,12 @@ import { BinChecks, type UndoParts } from "../features/undo/checks.ts";
 import { QuotaWorkload } from "../features/undo/quota.ts";
 import { UndoWorkload } from "../features/undo/workload.ts";
 import { Workload } from "../features/workload.ts";
+import { installRegistry } from "../registry-life.ts";
 import { Count, type Simulation, type SimulationReport } from "../simulation.ts";
 
 export const features: Simulation = {
   name: "features",
-  summary: "replication, caches, agents, retention, immutability, signatures, GC and undo",
+  summary: "replication, caches, mirrors, agents, retention, immutability, signatures, GC and undo",
   checks: Object.fromEntries(
     Object.entries(plantedFaults).map(([name, { effect }]) => [name, effect]),
   ),
@@ -35,7 +40,8 @@ export const features: Simulation = {
       build: await installSite("build"),
       production: await installSite("production"),
     };
-    return (world, faults) => run(world, { installed, faults, planted });
+    const empty = await installRegistry();
+    return (world, faults) => run(world, { installed, faults, planted }, empty);
   },
 };
 
@@ -58,6 +64,7 @@ const nightMsMax = 21 * hourMs;
 async function run(
   world: SimulatedWorld,
   parts: Omit<TopologyParts, "problem">,
+  empty: MemoryEngine,
 ): Promise<SimulationReport> {
   const { env } = world;
   const { clock, random } = env;
@@ -123,6 +130,10 @@ async function run(
     for (const each of deletions) problems.push(...(await each.report(operations)));
   }
   if (problems.length === 0) await checkBins(env, undoParts, undo);
+  if (problems.length === 0) {
+    const tiers = new Tiers(world, { ...parts, installed: empty, problem });
+    await new MirrorWorkload(env, { tiers, images, operations, problem }).run();
+  }
   return { operations: operations.tally, problems };
 }
 
