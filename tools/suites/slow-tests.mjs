@@ -120,6 +120,7 @@ export const slowTests = [
   "test/clients/harbor/content-faults.test.ts",
   "test/clients/harbor/import-access.test.ts",
   "test/clients/harbor/import-faults.test.ts",
+  "test/clients/harbor/import-ids.test.ts",
   "test/clients/harbor/import.test.ts",
   "test/compatibility/full-registry.test.ts",
   "test/compatibility/kv-cluster-data.test.ts",

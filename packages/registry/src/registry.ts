@@ -111,6 +111,7 @@ export {
   replaceKeyPair,
 } from "./http/server.ts";
 
+import { createImportedIdsFeature } from "./features/imported-ids/index.ts";
 import { createSystemPolicyFeature } from "./features/system-policy/index.ts";
 
 export { pathOf, takeOriginForm } from "./http/target.ts";
@@ -226,6 +227,7 @@ export function createApiFeatures(env: Env, deps: FeatureDeps, options: FeatureO
     createTagHistoryFeature(env, deps),
     createTrashFeature(env, deps),
     createImportedContentFeature(),
+    createImportedIdsFeature(),
     createLdapFeature(env, deps),
     createWebhooksFeature(env, deps, options),
     createImmutabilityFeature(),

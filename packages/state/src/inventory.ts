@@ -7,6 +7,13 @@ import { project } from "./kinds/projects.ts";
 
 type Keys = readonly string[];
 
+/** An object on a server, with the keys of its ancestors and its own. */
+export interface StoredObject {
+  readonly kind: Kind;
+  readonly keys: Keys;
+  readonly id: number | string;
+}
+
 export function isInProject(kind: Kind | undefined): boolean {
   return kind !== undefined && (kind === project || isInProject(kind.parent));
 }
@@ -16,6 +23,7 @@ export type KindReader = (kind: Kind, scope: Scope, owner: Keys) => Promise<Stor
 
 export function createInventory(api: Api, read: KindReader = (kind, scope) => kind.read(scope)) {
   const notes: Note[] = [];
+  const objects: StoredObject[] = [];
   const bodies = new Map<string, Promise<unknown>>();
   const lists = new Map<string, Promise<Map<string, Stored>>>();
 
@@ -41,6 +49,7 @@ export function createInventory(api: Api, read: KindReader = (kind, scope) => ki
         if (found.has(key)) scope.note(key, "it exists twice, and only the first is kept");
         else found.set(key, stored);
       }
+      for (const [key, { id }] of found) objects.push({ kind, keys: [...owner, key], id });
       return found;
     });
   }
@@ -57,7 +66,7 @@ export function createInventory(api: Api, read: KindReader = (kind, scope) => ki
     return stored.id;
   }
 
-  return { notes, scopeOf, byKey, idOf };
+  return { notes, objects, scopeOf, byKey, idOf };
 }
 
 export type Inventory = ReturnType<typeof createInventory>;

@@ -5,7 +5,7 @@ import { type Api, ApiError, get, list } from "./api.ts";
 import { type Document, documentField } from "./document/document.ts";
 import { isMapping } from "./document/field.ts";
 import type { Note } from "./entries.ts";
-import { createInventory, type Inventory, type KindReader } from "./inventory.ts";
+import { createInventory, type Inventory, type KindReader, type StoredObject } from "./inventory.ts";
 import { childKinds } from "./kinds/index.ts";
 import type { Facts, Kind } from "./kinds/kind.ts";
 import { customRole, hasRolesAndLimits } from "./kinds/roles.ts";
@@ -16,6 +16,7 @@ export interface Reading {
   /** What the document lacks. */
   readonly notes: readonly Note[];
   readonly facts: Facts;
+  readonly objects: readonly StoredObject[];
 }
 
 const objectsAtOnce = 4;
@@ -31,6 +32,7 @@ export async function readDocument(api: Api, readKind?: KindReader): Promise<Rea
   return {
     document,
     notes: inventory.notes,
+    objects: inventory.objects,
     facts: { caller: await readCaller(api), ignoresLimits, projectsWithImages },
   };
 }

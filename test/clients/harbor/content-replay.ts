@@ -13,6 +13,7 @@ import {
   importedFieldsOf,
   type ListedArtifact,
   linesOf,
+  notFound,
   prepareProject,
   type Replies,
   recordingFile,
@@ -34,7 +35,7 @@ export async function start(t: TestContext) {
   const harbor = await serveReplies(async (target) => {
     requests.push(target);
     await hooks.beforeReply(target);
-    return replies[target] ?? { status: 404 };
+    return replies[target] ?? notFound;
   });
   const world = await startRegistryWorld();
   const sides = connectSides(harbor, { url: world.url.origin, login: world.admin });
@@ -42,6 +43,7 @@ export async function start(t: TestContext) {
   const registry = createRegistryClient(world.url.origin, world.admin);
   const api = createManagementClient(registry);
   await prepareProject({ api }, "shop");
+  await api.send("PUT", "/projects/shop", { metadata: { trash_retention: "1d" } });
   const bodies = (part: string) =>
     Object.entries(replies).flatMap(([key, { json }]) => (key.includes(part) ? [json] : []));
   const listed = bodies("/artifacts?")[0] as ListedArtifact[];

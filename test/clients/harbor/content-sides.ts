@@ -21,6 +21,9 @@ export interface Reply {
   base64?: string;
 }
 
+/** Harbor's reply for an object that does not exist. */
+export const notFound: Reply = { status: 404, json: { errors: [{ code: "NOT_FOUND" }] } };
+
 /** Each project gets a label of this name. */
 export const contentLabel = "reviewed";
 export const recordingFile = pathToFileURL(`${root}/test/clients/harbor/testdata/content.jsonl`);

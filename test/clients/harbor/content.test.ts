@@ -16,7 +16,7 @@ test("every artifact arrives with its times and labels, and its content is read 
   equal(reads.length, bodies("/blobs/").length + 12);
 });
 
-test("a catch-up moves tags and labels, restores a deleted tag, and reports deletions", async (t) => {
+test("a catch-up moves tags and labels, restores a deleted tag, and follows deletions", async (t) => {
   const { copy, differences, expectSame, api, listed, tagged, untagged } = await start(t);
   await copy();
   await api.send("DELETE", `${path}/artifacts/v3/tags/v3`);
@@ -24,10 +24,7 @@ test("a catch-up moves tags and labels, restores a deleted tag, and reports dele
   Object.assign(tagged, { tags: null, labels: null, pull_time: new Date().toISOString() });
   const chart = listed.pop();
   ok((await differences()).includes(`changed repository ${repository}`));
-  deepEqual(linesOf(await copy()), []);
+  deepEqual(linesOf(await copy()), [`changed artifact ${repository}@${chart?.digest}`]);
   await expectSame();
-  deepEqual(await differences(), [
-    `changed artifact ${repository}@${chart?.digest}`,
-    `changed tag ${repository}:1.0.5`,
-  ]);
+  deepEqual(await differences(), []);
 });

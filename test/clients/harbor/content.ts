@@ -100,17 +100,14 @@ export async function contentChecks(site: Site): Promise<Check[]> {
       await sampan.registry.push(repository, local, "build-0");
       for (const tag of ["v0", "build-0"]) await harbor.registry.push(repository, moved, tag);
       await harbor.registry.push(repository, detached, "detached");
-      const deleted = await harbor.registry.resolve(repository, "v8");
       await harbor.api.send("DELETE", `${path}/artifacts/v8`);
       await harbor.api.send("DELETE", repositoryPath(second));
-      equal((await copyContent(sides, options)).copied, 2);
+      const { copied, deleted } = await copyContent(sides, options);
+      deepEqual([copied, deleted], [2, 2]);
       await sampan.registry.expectImage(repository, "v0", moved);
       await sampan.registry.expectImage(repository, "build-0", local);
       await sampan.registry.expectImage(repository, "detached", detached);
       deepEqual(linesOf(await compareContent(sides, options)), [
-        `changed artifact ${repository}@${deleted}`,
-        `changed repository ${second}`,
-        `changed tag ${repository}:v8`,
         `conflict tag ${repository}:build-0`,
       ]);
     },

@@ -15,6 +15,7 @@ test("retention gets no schedule while it would count a tag that Harbor has dele
   const { sampan, edit, run, read } = await startReplay(t);
   const artifacts = `${team}/repositories/group%252Fapp-0/artifacts`;
   await run();
+  await sampan.api.send("PUT", "/configurations", { trash_retention: "off" });
   edit(artifacts, '"name":"v0"', '"name":"v1"');
   deepEqual(failuresOf(await run({ finish: true })), ["missing retention schedule acme-team"]);
   equal((await read()).team?.retention?.schedule, undefined);
@@ -58,7 +59,7 @@ test("a pull policy that is lifted in Harbor for a run stays on in Sampan", asyn
 test("--merge publishes neither side's private images, and warns of retention", async (t) => {
   const { sampan, edit, run, read } = await startReplay(t);
   await sampan.api.create("/projects", { project_name: "acme-team", public: true });
-  const refused = await run({ merge });
+  const refused = await run({ merge, newIds: true });
   deepEqual(await sampan.api.read(`${team}/repositories`), []);
   match(messageOf(refused, "project acme-team"), /private in Harbor/);
 

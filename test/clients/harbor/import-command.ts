@@ -2,6 +2,7 @@
 
 import { equal } from "node:assert/strict";
 import { join } from "node:path";
+import { type Api, readDocument } from "@sampan/state";
 import type { ImportReport } from "@sampan/state/harbor";
 import { tryRun } from "../../harness/command.ts";
 import { root } from "../../harness/root.ts";
@@ -46,4 +47,16 @@ export function failuresOf({ findings }: ImportReport): string[] {
     .filter(({ type }) => type === "missing" || type === "conflict")
     .map(({ type, subject }) => `${type} ${subject}`)
     .sort();
+}
+
+/** Returns the ID of each object, except for the built-in ones and those that share their parent's. */
+export async function idsOf(api: Api): Promise<Record<string, number | string>> {
+  const { objects } = await readDocument(api);
+  const numbered = objects.filter(
+    ({ kind, keys }) =>
+      (kind.key || kind.name === "retention policy") && keys.at(-1) !== kind.builtIn,
+  );
+  return Object.fromEntries(
+    numbered.map(({ kind, keys, id }) => [`${kind.name} ${keys.join("/")}`, id]),
+  );
 }

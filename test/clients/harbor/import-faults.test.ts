@@ -77,7 +77,7 @@ test("a later run follows Harbor's changes, and keeps those made in Sampan", asy
   equal((await read()).team?.members?.length, 1);
 });
 
-test("a project that Harbor has deleted keeps its images, and loses its members and robots", async (t) => {
+test("a project that Harbor has deleted loses its images, members and robots", async (t) => {
   const { sampan, edit, run, read } = await startReplay(t);
   await run();
   edit(
@@ -88,7 +88,7 @@ test("a project that Harbor has deleted keeps its images, and loses its members 
   ok(linesOf(await run({ finish: true })).includes("changed project acme-team"));
   const { members, robots, retention } = (await read()).team ?? {};
   deepEqual([members, robots, retention?.schedule], [undefined, undefined, undefined]);
-  ok(await sampan.registry.resolve("acme-team/group/app-0", "v0"));
+  equal(await sampan.registry.resolve("acme-team/group/app-0", "v0"), null);
 });
 
 test("Sampan's own project, user and robot get nothing of Harbor's namesakes", async (t) => {
@@ -109,7 +109,7 @@ test("Sampan's own project, user and robot get nothing of Harbor's namesakes", a
     permissions: [{ kind: "system", namespace: "/", access }],
   });
   const before = await read();
-  deepEqual(failuresOf(await run({ finish: true })), [
+  deepEqual(failuresOf(await run({ finish: true, newIds: true })), [
     "conflict project acme-team",
     "conflict project library",
     "conflict robot acme-nodes",
@@ -143,7 +143,7 @@ test("nothing is replicated to another registry of the same name, or back to Har
     host: sampan.host,
     login: null,
   });
-  ok(failuresOf(await run({ finish: true })).includes("conflict project acme-cache"));
+  ok(failuresOf(await run({ finish: true, newIds: true })).includes("conflict project acme-cache"));
   deepEqual((await read()).replication, []);
   await sampan.api.send("DELETE", `/registries/${id}`);
   edit("/systeminfo", /"external_url":"[^"]*"/, `"external_url":"${endpoint.url}"`);

@@ -9,7 +9,7 @@ import { createNodeEnv } from "@sampan/env/node";
 import { readDocument } from "@sampan/state";
 import { type ImportOptions, importHarbor } from "@sampan/state/harbor";
 import { createEnds } from "../suite.ts";
-import { connectSides, type Replies, serveReplies } from "./content-sides.ts";
+import { connectSides, notFound, type Replies, serveReplies } from "./content-sides.ts";
 import { importRecording, recordedStubHost } from "./import-command.ts";
 import { startSampan } from "./servers.ts";
 
@@ -40,7 +40,7 @@ export async function startReplay(t: TestContext) {
       .split("\n")
       .map((line) => JSON.parse(line)),
   );
-  const harbor = await serveReplies(async (path) => replies[path] ?? { status: 404 });
+  const harbor = await serveReplies(async (path) => replies[path] ?? notFound);
   ends.add(harbor.close);
   const sampan = await startSampan({ folder, atEnd: ends.add });
   const sides = connectSides(harbor, sampan);

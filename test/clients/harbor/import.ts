@@ -14,7 +14,7 @@ import { expectPulls, retentionVerdicts } from "./content.ts";
 import { recordReplies } from "./content-sides.ts";
 import { fillConfiguration } from "./fill-configuration.ts";
 import { fillContent } from "./fill-content.ts";
-import { importCommand, importRecording, recordedStubHost } from "./import-command.ts";
+import { idsOf, importCommand, importRecording, recordedStubHost } from "./import-command.ts";
 import { apiOf, type Server, type Site, startSampan } from "./servers.ts";
 
 export async function importChecks(site: Site): Promise<Check[]> {
@@ -89,6 +89,7 @@ export async function importChecks(site: Site): Promise<Check[]> {
       const { changes, content } = await command.report();
       deepEqual([changes, content.copied], [[], 0]);
     },
+    "has objects that keep their IDs": () => expectSameIds(harbor, sampan, prefix),
     async "selects the same artifacts in a dry run of retention"() {
       const [expected = [], found] = await Promise.all(
         [harbor, sampan].map((each) => verdictsOf(each, team)),
@@ -148,6 +149,19 @@ export async function importChecks(site: Site): Promise<Check[]> {
     },
   };
   return Object.entries(checks).map(([name, check]) => ({ name, run: check }));
+}
+
+async function expectSameIds(harbor: Server, sampan: Server, prefix: string): Promise<void> {
+  const [theirs = [], ours] = await Promise.all(
+    [harbor, sampan].map(async (each) =>
+      // The first preheat instance is Sampan's built-in one.
+      Object.entries(await idsOf(apiOf(each)))
+        .filter(([name]) => name.includes(prefix) && !name.startsWith("preheat instance"))
+        .sort(),
+    ),
+  );
+  ok(theirs.length > 20);
+  deepEqual(ours, theirs);
 }
 
 async function liftPolicies(

@@ -11,6 +11,8 @@ import { importChecks } from "./import.ts";
 import { optionChecks } from "./options.ts";
 import { replicationChecks } from "./replication.ts";
 import { connectHarbor, type Site } from "./servers.ts";
+import { terraformChecks } from "./terraform.ts";
+import { wayBackChecks } from "./way-back.ts";
 
 type Part = readonly [summary: string, prepare: (site: Site) => Promise<readonly Check[]>];
 
@@ -22,6 +24,8 @@ const parts: Readonly<Record<string, Part>> = {
   ],
   accounts: ["import local, LDAP and OIDC accounts; needs a Harbor without users", accountChecks],
   import: ["sampan import harbor, from a dry run to the cut-over", importChecks],
+  terraform: ["a Terraform state made against Harbor fits the imported Sampan", terraformChecks],
+  "way-back": ["import, retention in Harbor, the cut-over and the way back", wayBackChecks],
   content: ["the import of artifacts, with their times and labels", contentChecks],
   document: ["export Harbor's configuration, and apply it to Sampan", documentChecks],
   replication: ["replication and proxy caches in both directions", replicationChecks],
@@ -43,7 +47,9 @@ ${Object.entries(parts)
   HARBOR_ARTIFACTS        the number of artifacts for the part import (default: 2000)
   HARBOR_RECORD           if set, the parts record the replies that npm test replays
   HARBOR_DATABASE         the URL of Harbor's PostgreSQL database, for the parts accounts and import
-  HARBOR_SECRET_KEY_FILE  the file with Harbor's secret key, for the same parts`;
+  HARBOR_SECRET_KEY_FILE  the file with Harbor's secret key, for the same parts
+  TOFU                    the program of OpenTofu, for the part terraform
+  HARBOR_PROVIDER         the program terraform-provider-harbor, for the same part`;
 
 process.exitCode = await main(process.argv.slice(2));
 

@@ -30,6 +30,7 @@ export interface ImportFlags {
   readonly finish?: boolean;
   readonly merge?: readonly string[];
   readonly overwrite?: boolean;
+  readonly newIds?: boolean;
   readonly concurrency?: string;
   readonly caFile?: string;
   readonly insecure?: boolean;
@@ -64,6 +65,7 @@ export async function runImport(call: Call<ImportFlags>, url: string | undefined
     dryRun,
     finish,
     overwrite,
+    newIds: options.newIds,
     merge,
     concurrency,
     onProgress: progress.show,

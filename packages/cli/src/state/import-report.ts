@@ -54,5 +54,6 @@ export function printReport(
     tags: String(content.tags),
     artifacts: String(content.artifacts),
     ...transfer,
+    ...(content.deleted > 0 && { "to the bin": String(content.deleted) }),
   });
 }

@@ -30,6 +30,7 @@ const harborVerb = verb<ImportFlags>({
       repeatable: true,
     },
     { flags: "--overwrite", means: "replace conflicting settings, rules and robots with Harbor's" },
+    { flags: "--new-ids", means: "go on although some of Harbor's IDs are taken in Sampan" },
     { flags: "--concurrency <N>", means: "artifacts to copy at once (default: 16)" },
     { flags: "--ca-file <FILE>", means: "the CA of Harbor's certificate, as PEM" },
     { flags: "--insecure", means: "do not verify Harbor's certificate" },

@@ -181,6 +181,7 @@ export const featureBytes = {
   pulls: 24,
   importLedger: 25,
   importedContent: 26,
+  importedIds: 40,
   trash: 27,
   tagHistory: 28,
   roles: 30,

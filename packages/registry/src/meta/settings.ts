@@ -67,6 +67,6 @@ export async function reserveNumber(
   if (last < number) putSetting(transaction, sequence, { last: number });
 }
 
-async function lastNumber(reader: Reader, sequence: string): Promise<number> {
+export async function lastNumber(reader: Reader, sequence: string): Promise<number> {
   return (await findSetting<{ readonly last: number }>(reader, sequence))?.last ?? 0;
 }

@@ -112,3 +112,36 @@ export const importedReferencesSchema = {
   },
 } as const;
 export type ApiImportedReferences = XStatic<typeof importedReferencesSchema>;
+
+export const importedDeletionRequestSchema = {
+  type: "object",
+  required: ["repository"],
+  properties: {
+    repository: name,
+    /** A digest or a tag. Without one, the request is for the whole repository. */
+    reference: name,
+    /** Also deletes an accessory whose subject is here. */
+    detach: { type: "boolean" },
+    dry_run: { type: "boolean" },
+  },
+} as const;
+export type ApiImportedDeletionRequest = XStatic<typeof importedDeletionRequestSchema>;
+
+export const importedDeletionSchema = {
+  type: "object",
+  required: ["state"],
+  properties: {
+    /**
+     * These are the reasons to keep it. `local`: a user has pushed, tagged or signed it here. `listed`:
+     * an index lists it. `attached`: it is an accessory of `subject`. `no-bin`: the recycle bin is off.
+     */
+    state: {
+      type: "string",
+      enum: ["deleted", "absent", "local", "listed", "attached", "immutable", "no-bin"],
+    },
+    subject: { type: "string" },
+    /** The number of other manifests and accessory tags that go with an artifact. */
+    dependants: { type: "integer" },
+  },
+} as const;
+export type ApiImportedDeletion = XStatic<typeof importedDeletionSchema>;

@@ -15,6 +15,7 @@ export * from "./configuration.ts";
 export * from "./event.ts";
 export * from "./group.ts";
 export * from "./immutable.ts";
+export * from "./import-ids.ts";
 export * from "./import-ledger.ts";
 export * from "./imported-content.ts";
 export * from "./infrastructure.ts";

@@ -168,7 +168,7 @@ function confineMember(
   return [];
 }
 
-/** An import never deletes content, but it does withdraw the access that it has granted. */
+/** An import never deletes a project, but it does withdraw the access that it has granted. */
 function deletedProjects({ harbor, current, projects, report }: Scope): Project[] {
   const inHarbor = new Set(harbor.projects?.map(({ name }) => name));
   const deleted = (current.projects ?? []).filter(

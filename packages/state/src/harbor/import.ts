@@ -27,9 +27,17 @@ import {
 import { findDenials } from "./denials.ts";
 import { type Finding, Findings, type Report } from "./finding.ts";
 import { holdBack } from "./hold-back.ts";
+import { applyIdentities, planIdentities, reportIdentity } from "./identities.ts";
+import { checkIds, differingIds, type Reservation, reportIds, reserveIds, unitOf } from "./ids.ts";
 import { openLedger, untilEventsLogged } from "./ledger.ts";
 import { applyMerge, isImported, planMerge } from "./merge.ts";
-import { type Claims, claimProjects, confirmProjects, type ProjectSides } from "./projects.ts";
+import {
+  type Claims,
+  claimProjects,
+  confirmProjects,
+  isShared,
+  type ProjectSides,
+} from "./projects.ts";
 import { checkSides, readSource, restsOnGap, type Source } from "./source.ts";
 import { absent, fingerprintOf, type UnitChange, unitsOf } from "./units.ts";
 
@@ -39,6 +47,8 @@ export interface ImportOptions {
   /** Switches on what `holdBack` leaves off. */
   readonly finish: boolean;
   readonly overwrite: boolean;
+  /** Gives an object another ID if Harbor's is taken. Otherwise the import refuses to start. */
+  readonly newIds?: boolean | undefined;
   /** Projects that Sampan already has, and that may receive Harbor's of the same name. */
   readonly merge: readonly string[];
   readonly concurrency?: number | undefined;
@@ -100,12 +110,12 @@ export async function importHarbor(
   const { projects, content } = await (options.dryRun ? rehearse(run) : carryOut(env, run));
   const waiting = run.isFinished ? [] : waitingOf(run);
   addRemarks(run, waiting);
-  const { repositories, artifacts, tags, absent, copied, bytes } = content;
+  const { repositories, artifacts, tags, absent, copied, deleted, bytes } = content;
   return {
     finished: run.isFinished,
     projects: projects.length,
     users: run.users.size,
-    content: { repositories, artifacts, tags, absent, copied, bytes },
+    content: { repositories, artifacts, tags, absent, copied, deleted, bytes },
     changes: summarize(run.changes),
     waiting,
     findings: run.findings.sorted(),
@@ -128,6 +138,7 @@ async function prepare(sides: ContentSides, options: ImportOptions): Promise<Run
   }
   const ledger = await openLedger(sampan, source.accounts.source, options);
   const current = await readDocument(sampan);
+  await checkIds({ sampan, ledger, source, current, users: new Map() }, options, findings.report);
   const projectSides = { sampan, ledger, harborIds: source.harborIds };
   const wanted = { harbor: source.document, merged: options.merge };
   const claimed = await claimProjects(projectSides, current, wanted, findings.report);
@@ -154,10 +165,17 @@ async function prepare(sides: ContentSides, options: ImportOptions): Promise<Run
 async function carryOut(env: Env, run: Run) {
   const { sides, options, findings } = run;
   options.onProgress("importing the accounts");
+  await reserveIds(run, options);
   // LDAP users are looked up with these settings.
   await merge(run, ignore, ({ kind }) => kind === settings.name);
   await addUsers(run);
-  run.current = await readDocument(run.sampan);
+  // Members are named after their users, whose names in Sampan are known only now.
+  const reservations = await reserveIds(run, options);
+  // A rule that protects tags is replaced only just before the merge that creates the new one.
+  await followIdentities(
+    run,
+    reservations.filter(({ kind }) => kind !== immutabilityRule),
+  );
   options.onProgress("importing the projects");
   const projects = await addProjects(run);
   // Otherwise a secret that is refreshed in Sampan during the copy would be replaced.
@@ -179,16 +197,29 @@ async function carryOut(env: Env, run: Run) {
   if (options.finish) await run.ledger.write({ [finishedKey]: "true" });
   run.isFinished ||= options.finish;
   if (run.isFinished) await untilEventsLogged(env.clock, run.sampan);
-  run.current = await readDocument(run.sampan);
+  await followIdentities(
+    run,
+    reservations.filter(({ kind }) => kind === immutabilityRule),
+  );
   await merge(run, findings.report, () => true);
   await addRobotSecrets(run, run.findings);
   await compareConfiguration(run, projects);
-  return { projects, content: { ...compared, copied: copy.copied, bytes: copy.bytes } };
+  reportIds(differingIds(reservations, run.current), findings.report);
+  return {
+    projects,
+    content: { ...compared, copied: copy.copied, deleted: copy.deleted, bytes: copy.bytes },
+  };
 }
 
 async function rehearse(run: Run) {
   run.isFinished ||= run.options.finish;
   await addUsers(run);
+  const reservations = await reserveIds(run, run.options);
+  const steps = planIdentities(run, reservations);
+  for (const step of steps) reportIdentity(step, run.findings.report);
+  const followed = new Set(steps.map(({ pair }) => pair.theirs));
+  const others = reservations.filter((each) => !followed.has(each));
+  reportIds(differingIds(others, run.current), run.findings.report);
   // The plan must find the users that a real run would have created by now.
   const users = [...run.users.values()].map((name) => ({ name }));
   run.current = { ...run.current, document: { ...run.current.document, users } };
@@ -202,6 +233,19 @@ async function rehearse(run: Run) {
   run.findings.add(content.findings);
   if (run.options.finish) await addDenials(run, projects);
   return { projects, content };
+}
+
+/** Also reads Sampan's configuration again. */
+async function followIdentities(run: Run, reservations: readonly Reservation[]): Promise<void> {
+  run.current = await readDocument(run.sampan);
+  const claimed = reservations.filter((each) => {
+    const name = unitOf(each).project;
+    return name === undefined || run.claims.projects.has(name);
+  });
+  const steps = planIdentities(run, claimed);
+  if (steps.length === 0) return;
+  await applyIdentities(run, steps, run.findings.report);
+  run.current = await readDocument(run.sampan);
 }
 
 function desiredOf(run: Run, report: Report): Document {
@@ -286,10 +330,16 @@ async function addDenials(run: Run, projects: readonly string[]): Promise<void> 
   run.findings.add(await findDenials(run.sides, run.current.document, options));
 }
 
-function contentOptions({ options }: Run, step: string, projects: readonly string[]) {
+function contentOptions(
+  { options, claims, harborIds, ledger }: Run,
+  step: string,
+  projects: readonly string[],
+) {
   const { concurrency, onProgress } = options;
   return {
     projects,
+    deletedProjects: [...claims.projects].filter((name) => !harborIds.has(name)),
+    shared: [...claims.projects].filter((name) => isShared(ledger, name)),
     unlisted: options.database?.all("detached accessory").map(({ name }) => name),
     ...(concurrency && { concurrency }),
     onProgress: (progress: ContentProgress) => onProgress(step, progress),

@@ -8,6 +8,8 @@ import { type Api, call, get } from "../api.ts";
 export interface Ledger {
   get(key: string): string | undefined;
   keys(prefix: string): string[];
+  /** Returns true if the import of another Harbor has this key. */
+  isShared(key: string): boolean;
   /** A key is printable ASCII. A null value deletes its key. */
   write(entries: Readonly<Record<string, string | null>>): Promise<void>;
 }
@@ -27,16 +29,19 @@ export async function openLedger(
   { dryRun }: { dryRun: boolean },
 ): Promise<Ledger> {
   const known = new Map<string, string>();
-  for (let after: string | undefined = source; after?.startsWith(source); ) {
+  const others = new Set<string>();
+  for (let after: string | undefined = ""; after !== undefined; ) {
     const page: Page = await get(sampan, `${ledgerPath}?after=${encodeURIComponent(after)}`);
     for (const { key, value } of page.entries) {
       if (key.startsWith(source)) known.set(key.slice(source.length), value);
+      else others.add(key.replace(/^harbor\/[^/]*\//, ""));
     }
     after = page.entries.at(-1)?.key;
   }
   return {
     get: (key) => known.get(key),
     keys: (prefix) => [...known.keys()].filter((key) => key.startsWith(prefix)),
+    isShared: (key) => others.has(key),
     async write(given) {
       const changed = Object.entries(given)
         .map(([key, value]) => ({ key, value }))

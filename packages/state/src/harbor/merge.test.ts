@@ -5,7 +5,12 @@ import { Findings } from "./finding.ts";
 import { planMerge } from "./merge.ts";
 
 test("a project's scanner is a conflict only if it was chosen in Sampan", async () => {
-  const ledger = { get: () => undefined, keys: () => [], write: async () => {} };
+  const ledger = {
+    get: () => undefined,
+    keys: () => [],
+    isShared: () => false,
+    write: async () => {},
+  };
   const scanners = ["a", "b", "c"].map((name) => ({ name, url: `https://${name}.example.com` }));
   const projects = [{ name: "plain" }, { name: "chosen", scanner: "c" }];
   const document = { scanners, default_scanner: "Sampan", projects };
@@ -14,7 +19,12 @@ test("a project's scanner is a conflict only if it was chosen in Sampan", async 
     default_scanner: "a",
     projects: projects.map(({ name }) => ({ name, scanner: "b" })),
   };
-  const reading = { document, notes: [], facts: { caller: null, projectsWithImages: [] } };
+  const reading = {
+    document,
+    notes: [],
+    objects: [],
+    facts: { caller: null, projectsWithImages: [] },
+  };
   const findings = new Findings();
   const changes = await planMerge(ledger, reading, desired, {
     overwrite: false,
@@ -55,8 +65,8 @@ test("--overwrite keeps a mirror and chosen platforms, which Harbor does not hav
     replication: [{ ...policy, description: "new" }],
   };
   const changes = await planMerge(
-    { get: () => undefined, keys: () => [], write: async () => {} },
-    { document: current, notes: [], facts: { caller: null, projectsWithImages: [] } },
+    { get: () => undefined, keys: () => [], isShared: () => false, write: async () => {} },
+    { document: current, notes: [], objects: [], facts: { caller: null, projectsWithImages: [] } },
     confine(harbor, destination, report),
     { overwrite: true, report },
   );

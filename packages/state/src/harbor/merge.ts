@@ -55,6 +55,14 @@ export function isImported(ledger: Ledger, unit: Unit): boolean {
   return writtenOf(ledger, unit)?.states.includes(absent) === false;
 }
 
+export function isAsImported(ledger: Ledger, unit: Unit, fingerprint: string): boolean {
+  return writtenOf(ledger, unit)?.states.includes(fingerprint) === true;
+}
+
+export function forgetUnit(ledger: Ledger, unit: Unit): Promise<void> {
+  return record(ledger, [[unit, null]]);
+}
+
 /** Lets the import change these units as if it had written them. */
 export function adopt(ledger: Ledger, units: ReturnType<typeof unitsOf>): Promise<void> {
   return record(

@@ -30,6 +30,11 @@ const pending = "pending";
 const mergeWarning =
   "Harbor's members, robots, retention and replication also cover the images that Sampan has there";
 
+/** Returns true if another Harbor was imported into the project too. */
+export function isShared(ledger: Ledger, name: string): boolean {
+  return ledger.isShared(keyOf(name));
+}
+
 /** `merged` names the projects of Sampan that the operator has opened to the import. */
 export async function claimProjects(
   { sampan, ledger, harborIds }: ProjectSides,

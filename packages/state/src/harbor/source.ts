@@ -5,6 +5,7 @@ import type { ApiProject, ApiUser } from "@sampan/registry/schema";
 import { type Api, ApiError, get, list } from "../api.ts";
 import type { Document, Robot } from "../document/document.ts";
 import type { Note } from "../entries.ts";
+import type { StoredObject } from "../inventory.ts";
 import { immutabilityRule } from "../kinds/immutability.ts";
 import { kinds } from "../kinds/index.ts";
 import { byName } from "../kinds/kind.ts";
@@ -32,6 +33,7 @@ export interface Source {
   readonly document: Document;
   readonly accounts: Accounts;
   readonly gaps: Gaps;
+  readonly objects: readonly StoredObject[];
   readonly harborIds: ReadonlyMap<string, number>;
   readonly isReadOnly: boolean;
   /** The addresses under which Harbor is known. */
@@ -94,7 +96,7 @@ export async function readSource(
     throw refusal(`Harbor ${version} is too old; upgrade it to 2.${minorVersionMin} or later`);
   }
   const gaps = createGaps(harbor, report);
-  const { document: read, notes } = await readConfiguration(harbor, gaps, report);
+  const { document: read, notes, objects } = await readConfiguration(harbor, gaps, report);
   // These come second, so that they include all that the document refers to.
   const projects = await gaps.read(
     [project],
@@ -113,6 +115,7 @@ export async function readSource(
     document,
     accounts,
     gaps,
+    objects,
     harborIds: new Map(projects.map(({ name, project_id }) => [name, project_id])),
     isReadOnly: read.settings?.read_only === true,
     urls: [harbor.url, publicUrl ?? harbor.url],

@@ -23,6 +23,7 @@ import { projectOf } from "../../core/project-name.ts";
 import { createOutbox } from "../../events/outbox.ts";
 import { immutableTagsKey } from "../../features/immutability/immutable-keys.store.ts";
 import type { TagImmutable } from "../../features/immutability/immutable-tags.store.ts";
+import { noteImportOf } from "../../features/imported-content/import-keys.store.ts";
 import { projectKey } from "../../features/projects/project-keys.store.ts";
 import type { QuotaExcess } from "../../features/quotas/quota.core.ts";
 import type { Named, QuotaCharged } from "../../features/quotas/quota-charge.store.ts";
@@ -281,6 +282,7 @@ async function runPush(
     await lockChildren(transaction, plan);
     linkManifest(transaction, plan, children);
   }
+  await noteImportOf(transaction, push, { isNew: !linked });
   const { moved, raised } = await moveTags(transaction, push, { ...seen, project });
   if (linked && moved.length > 0) {
     await transaction.lock([manifestKey(push.repository, push.digest)]);

@@ -119,6 +119,11 @@ async function formerSubjectsOf(reader: Reader, of: ManifestOf): Promise<Digest[
 
 /** Returns true if the repository has a manifest that this one refers to, or is or was attached to. */
 export async function hasSubject(reader: Reader, of: ManifestOf): Promise<boolean> {
+  return (await findSubject(reader, of)) !== null;
+}
+
+/** Returns the first such manifest, or null. */
+export async function findSubject(reader: Reader, of: ManifestOf): Promise<Digest | null> {
   const { repository, digest } = of;
   const [outline, tags, former] = await Promise.all([
     reader.get(outlineKey(digest)),
@@ -129,9 +134,7 @@ export async function hasSubject(reader: Reader, of: ManifestOf): Promise<boolea
     outline && decodeOutline(outline).subject,
     ...tags.map(subjectOfTag),
     ...former,
-  ];
-  const keys = subjects.flatMap((each) =>
-    each === null || each === digest ? [] : [manifestKey(repository, each)],
-  );
-  return (await reader.getMany(keys)).some((link) => link !== null);
+  ].filter((each): each is Digest => each !== null && each !== digest);
+  const links = await reader.getMany(subjects.map((each) => manifestKey(repository, each)));
+  return subjects.find((_, index) => links[index] !== null) ?? null;
 }

@@ -43,6 +43,11 @@ export function parseGroup(group: ProviderGroup): Result<GroupFields, string> {
   return { ok: true, value: { type: "ldap", name: name ?? "unnamed", dn: group.dn } };
 }
 
+/** Returns the name under which an import reserves a group's ID. */
+export function reservedNameOf({ name, dn }: Pick<GroupFields, "name" | "dn">): string {
+  return normalizeDn(dn || name) ?? (dn || name);
+}
+
 /** Returns why the name is invalid, or null. */
 export function groupNameFault(name: string): string | null {
   if (name.trim() === "") return "the group name is empty";

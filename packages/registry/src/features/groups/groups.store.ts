@@ -7,8 +7,9 @@ import type { Reader, Store, Transaction } from "@sampan/kv/txn";
 import { createOutbox } from "../../events/outbox.ts";
 import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
 import { decodeJson, encodeJson } from "../../meta/record-bytes.ts";
-import { lineUpForNumber, nextNumber } from "../../meta/settings.ts";
+import { lineUpForNumber } from "../../meta/settings.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
+import { idSequences, takeId } from "../imported-ids/ids.store.ts";
 import { groupMembershipKeys } from "../members/member-keys.store.ts";
 import { listGroupMemberships } from "../members/members.store.ts";
 import {
@@ -17,6 +18,7 @@ import {
   type ProviderGroup,
   parseGroup,
   reportedGroupsMax,
+  reservedNameOf,
 } from "./group.core.ts";
 import { groupCountKey, groupIdentityKey, groupKey } from "./group-keys.store.ts";
 import {
@@ -27,7 +29,7 @@ import {
   groupVersion,
 } from "./group-records.store.ts";
 
-const groupSequence = "group-id";
+const groupSequence = idSequences.group;
 
 /** At this limit, logins create no more groups and `createGroup` fails. */
 export const groupsMax = 50_000;
@@ -131,7 +133,7 @@ async function addGroups(
   const outbox = createOutbox(transaction, { actor, occurredMs: nowMs });
   const ids: number[] = [];
   for (const fields of groups.slice(0, groupsMax - count)) {
-    const id = await nextNumber(transaction, groupSequence);
+    const id = await takeId(transaction, "group", { name: reservedNameOf(fields), actor });
     putGroup(transaction, { id, ...fields });
     outbox.add(groupEvent("create", fields.name));
     ids.push(id);

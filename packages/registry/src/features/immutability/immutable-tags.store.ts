@@ -18,6 +18,7 @@ import type { Attempt, CommitFailure } from "../../meta/outcome.ts";
 import { runTransaction } from "../../meta/outcome.ts";
 import { decodeJson, encodeJson } from "../../meta/record-bytes.ts";
 import { lineUpForNumber, nextNumber } from "../../meta/settings.ts";
+import { idSequences, takeId } from "../imported-ids/ids.store.ts";
 import { projectKey } from "../projects/project-keys.store.ts";
 import { findProject } from "../projects/projects.store.ts";
 import { decodeMinimums, minimumsKey } from "../system-policy/policy.store.ts";
@@ -126,7 +127,7 @@ export type ImmutableRuleFailure =
   /** The project already has `immutableRulesMax` rules. */
   | { readonly code: "rules-too-many" };
 
-const ruleSequence = "immutable-rule-id";
+const ruleSequence = idSequences["immutability rule"];
 
 /** Returns the id of the new rule. */
 export function createImmutableRule(
@@ -145,7 +146,7 @@ export function createImmutableRule(
     if (rules.length >= immutableRulesMax) return err({ code: "rules-too-many" });
     // Conflicts with a concurrent deletion of the project, which would miss the new rule.
     await transaction.lock([projectKey(what.project)]);
-    const id = await nextNumber(transaction, ruleSequence);
+    const id = await takeId(transaction, "immutability rule", { ...what, name: nameOf(what.rule) });
     const rule = { ...what.rule, id, birthTs: String(transaction.startTs) };
     putRules(transaction, what.project, { rules: [...rules, rule] });
     addEvent(transaction, what, { operation: "create", id });
@@ -166,6 +167,13 @@ export async function putFirstRules(
     addEvent(transaction, by, { operation: "create", id });
   }
   putRules(transaction, by.project, { rules });
+}
+
+/** Returns the name under which an import reserves the rule's ID. */
+function nameOf({ repositories, tags }: Omit<ImmutableRule, "id">): string {
+  return [repositories, tags]
+    .map(({ pattern, excludes }) => (excludes ? "!" : "") + pattern)
+    .join(":");
 }
 
 function isSameRule(a: Omit<ImmutableRule, "id">, b: Omit<ImmutableRule, "id">): boolean {

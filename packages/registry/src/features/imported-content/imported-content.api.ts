@@ -1,6 +1,6 @@
-// The routes through which an import stores what a push cannot carry, and finds what it has yet to
-// push. They are no pulls, so pull policies do not apply. Only administrators may call them, because
-// an earlier push time can make retention delete an artifact.
+// The routes through which an import stores what a push cannot carry, finds what it has yet to
+// push, and repeats deletions. They are no pulls, so pull policies do not apply. Only administrators may
+// call them, because an earlier push time can make retention delete an artifact.
 
 import { err, ok, type Result } from "@sampan/env";
 import { parseDigest, parseRepositoryName, parseTag, type RepositoryName } from "@sampan/oci/model";
@@ -18,14 +18,22 @@ import {
 import {
   type ApiImportedArtifact,
   type ApiImportedContent,
+  type ApiImportedDeletionRequest,
   type ApiImportedReferencesQuery,
   type ApiImportState,
   importedContentSchema,
+  importedDeletionRequestSchema,
+  importedDeletionSchema,
   importedReferencesQuerySchema,
   importedReferencesSchema,
   importedTagsMax,
   importStatesSchema,
 } from "../../schema/index.ts";
+import {
+  deleteImportedArtifact,
+  deleteImportedRepository,
+  deleteImportedTag,
+} from "./deletions.store.ts";
 import { listImportedDigests, listImportedTags, readTagStates } from "./references.store.ts";
 import { applyUpdate, planArtifact, planRepository, type SourceArtifact } from "./updates.store.ts";
 
@@ -47,6 +55,14 @@ export const importedContentRoutes: readonly Route[] = [
     access: { system: "configuration:read" },
     schema: { query: importedReferencesQuerySchema, reply: importedReferencesSchema },
     handle: list,
+  },
+  {
+    operation: "sampanDeleteImportedContent",
+    method: "PUT",
+    path: `${path}/deletions`,
+    access: { system: "configuration:update" },
+    schema: { body: importedDeletionRequestSchema, reply: importedDeletionSchema },
+    handle: remove,
   },
 ];
 
@@ -92,6 +108,31 @@ async function list(
     if (!digest.ok) return failed("bad-request", `invalid digest ${after}`);
     return reply(200, await listImportedDigests(reader, repository.value, digest.value));
   });
+}
+
+async function remove(
+  { store, env }: Context,
+  { body, identity }: ApiRequest<unknown, unknown, ApiImportedDeletionRequest>,
+): Promise<ApiReply> {
+  const repository = parseRepository(body.repository);
+  if (!repository.ok) return repository.error;
+  const what = {
+    repository: repository.value,
+    actor: actorOf(identity),
+    nowMs: env.clock.now(),
+    isDryRun: body.dry_run === true,
+    detaches: body.detach === true,
+  };
+  const { reference } = body;
+  const [digest, tag] = [parseDigest(reference ?? ""), parseTag(reference ?? "")];
+  if (reference !== undefined && !digest.ok && !tag.ok)
+    return failed("bad-request", `invalid reference ${reference}`);
+  const deleted = await (digest.ok
+    ? deleteImportedArtifact(store, what, digest.value)
+    : tag.ok
+      ? deleteImportedTag(store, what, tag.value)
+      : deleteImportedRepository(store, what));
+  return deleted.ok ? reply(200, deleted.value) : commitFailed(deleted.error);
 }
 
 function parseRepository(text: string): Result<RepositoryName, ApiReply> {

@@ -33,7 +33,12 @@ import {
 import { findLabels } from "../labels/labels.store.ts";
 import { manifestPullKey, repositoryPullsKey } from "../pulls/pull-keys.store.ts";
 import { decodeNumber, putNumber } from "../pulls/pulls.store.ts";
-import { importedManifestKey, importedRepositoryKey } from "./import-keys.store.ts";
+import {
+  decodeImported,
+  encodeImported,
+  importedManifestKey,
+  importedRepositoryKey,
+} from "./import-keys.store.ts";
 
 const version = 1;
 
@@ -133,7 +138,9 @@ async function planLabels(
 ): Promise<Update> {
   const key = importedManifestKey(of.repository, of.digest);
   const value = await reader.get(key);
-  const imported = new Set(value && decodeJson<{ labelIds: number[] }>(value, version).labelIds);
+  // An import's own push writes the record, so a manifest without one is a user's.
+  const record = value === null ? { labelIds: [], isLocal: true } : decodeImported(value);
+  const imported = new Set(record.labelIds);
   const removed = [...imported].filter((id) => !wanted.includes(id));
   const changed = [...removed, ...wanted.filter((id) => !imported.has(id))];
   const update: Update = { writes: [], hasConflict: false };
@@ -157,7 +164,7 @@ async function planLabels(
     }
   }
   if (value === null || changed.length > 0) {
-    update.writes.push((to) => to.put(key, encodeJson(version, { labelIds: [...imported] })));
+    update.writes.push((to) => to.put(key, encodeImported({ ...record, labelIds: [...imported] })));
   }
   return update;
 }

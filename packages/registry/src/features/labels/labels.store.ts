@@ -14,7 +14,8 @@ import { readKey } from "../../meta/keys.ts";
 import type { Attempt, CommitFailure } from "../../meta/outcome.ts";
 import { runTransaction } from "../../meta/outcome.ts";
 import { decodeJson, encodeJson } from "../../meta/record-bytes.ts";
-import { isSequenceNumber, lineUpForNumber, nextNumber } from "../../meta/settings.ts";
+import { isSequenceNumber, lineUpForNumber } from "../../meta/settings.ts";
+import { idSequences, takeId } from "../imported-ids/ids.store.ts";
 import { projectKey } from "../projects/project-keys.store.ts";
 import { findProject } from "../projects/projects.store.ts";
 import {
@@ -127,7 +128,7 @@ export type LabelFailure =
   | { readonly code: "label-exists" }
   | { readonly code: "project-unknown" };
 
-const labelSequence = "label-id";
+const labelSequence = idSequences.label;
 
 export function createLabel(
   store: Store,
@@ -146,7 +147,7 @@ export function createLabel(
       await transaction.lock([projectKey(project.name)]);
     }
     const label: Label = {
-      id: await nextNumber(transaction, labelSequence),
+      id: await takeId(transaction, "label", { ...what, project: project?.name }),
       name: what.name,
       description: what.description,
       color: what.color,

@@ -1,5 +1,4 @@
-// The routes of /api/v2.0/projects/{project}/members. A member's id follows from the id of its user or
-// group, so it stays the same if the member is removed and added again.
+// The routes of /api/v2.0/projects/{project}/members.
 
 import { err, ok, type Result } from "@sampan/env";
 import type { Reader } from "@sampan/kv/txn";
@@ -14,7 +13,6 @@ import { pagedReply, pageOf, pageQuery } from "../../management/paging.ts";
 import type { ApiReply, ApiRequest, Context, Route } from "../../management/route.ts";
 import { projectIn, projectParams, read, reply } from "../../management/route.ts";
 import type { CommitFailure } from "../../meta/outcome.ts";
-import { isSequenceNumber } from "../../meta/settings.ts";
 import type { ApiMember, ApiMemberRequest, ApiRoleRequest } from "../../schema/index.ts";
 import {
   arrayOf,
@@ -30,12 +28,14 @@ import { findUser, findUserById, findUserNames } from "../users/users.store.ts";
 import {
   type Assignment,
   addMember,
+  findMemberById,
   findNamedMember,
   idOf,
   listGroupMembers,
   listMembers,
   type MemberFailure,
   type MemberRef,
+  memberIdOf,
   membersMax,
   type NamedMember,
   removeMember,
@@ -44,17 +44,6 @@ import {
 
 const all = "/api/v2.0/projects/:project/members";
 const one = `${all}/:member`;
-
-/** Added to a group's id to form its member id. It is above every user id, and leaves room in 31 bits. */
-const groupMemberIdBase = 1_000_000_000;
-
-function memberIdOf(member: MemberRef): number {
-  return "userId" in member ? member.userId : groupMemberIdBase + member.groupId;
-}
-
-function memberOfId(id: number): MemberRef {
-  return id > groupMemberIdBase ? { groupId: id - groupMemberIdBase } : { userId: id };
-}
 
 const memberParams = {
   type: "object",
@@ -199,7 +188,9 @@ async function create(
   const change = { ...changeBy(context, request), ...member.value, ...wanted.value };
   const added = await addMember(context.store, change);
   if (!added.ok) return memberFailed(added.error, project.name);
-  const location = `/api/v2.0/projects/${request.params.project}/members/${memberIdOf(member.value)}`;
+  const stored = await read(context, (reader) => findNamedMember(reader, change));
+  const id = memberIdOf({ ...member.value, ...stored });
+  const location = `/api/v2.0/projects/${request.params.project}/members/${id}`;
   return { status: 201, headers: { Location: location }, body: null };
 }
 
@@ -280,7 +271,8 @@ async function readAssignment(
 
 async function get(context: Context, request: ApiRequest<MemberParams>): Promise<ApiReply> {
   const project = projectIn(request);
-  const ref = memberOfId(request.params.member);
+  const ref = await memberIn(context, request);
+  if (ref === null) return unknownMember(project.name);
   const member = await read(context, (reader) =>
     findNamedMember(reader, { project: project.name, ...ref }),
   );
@@ -297,8 +289,8 @@ async function update(
   const project = projectIn(request);
   const wanted = await readAssignment(context, project, request.body);
   if (!wanted.ok) return wanted.error;
-  const member = memberOfId(request.params.member);
-  if (!isSequenceNumber(idOf(member))) return unknownMember(project.name);
+  const member = await memberIn(context, request);
+  if (member === null) return unknownMember(project.name);
   const change = { ...changeBy(context, request), ...member, ...wanted.value };
   const changed = await setMemberRole(
     context.store,
@@ -311,11 +303,18 @@ async function update(
 }
 
 async function remove(context: Context, request: ApiRequest<MemberParams>): Promise<ApiReply> {
-  const change = { ...changeBy(context, request), ...memberOfId(request.params.member) };
+  const member = await memberIn(context, request);
+  if (member === null) return unknownMember(projectIn(request).name);
+  const change = { ...changeBy(context, request), ...member };
   const removed = await removeMember(context.store, change, (reader, current) =>
     denyMemberChange(reader, request.identity, projectIn(request), current),
   );
   return removed.ok ? reply(200, null) : memberFailed(removed.error, change.project);
+}
+
+function memberIn(context: Context, request: ApiRequest<MemberParams>): Promise<MemberRef | null> {
+  const { name } = projectIn(request);
+  return read(context, (reader) => findMemberById(reader, name, request.params.member));
 }
 
 function changeBy(context: Context, request: ApiRequest) {

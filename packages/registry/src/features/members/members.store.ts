@@ -15,9 +15,16 @@ import { keyAfter, readKey } from "../../meta/keys.ts";
 import type { CommitFailure } from "../../meta/outcome.ts";
 import { runTransaction } from "../../meta/outcome.ts";
 import { decodeJson, encodeJson } from "../../meta/record-bytes.ts";
-import { isSequenceNumber } from "../../meta/settings.ts";
+import { isSequenceNumber, lastNumber } from "../../meta/settings.ts";
+import { reservedNameOf } from "../groups/group.core.ts";
 import { groupKey } from "../groups/group-keys.store.ts";
 import { findGroupById } from "../groups/group-records.store.ts";
+import {
+  findReservedId,
+  idSequences,
+  type NewObject,
+  reservedIdMax,
+} from "../imported-ids/ids.store.ts";
 import { projectKey } from "../projects/project-keys.store.ts";
 import { findCustomRole, findRoleName, roleKey } from "../roles/role-records.store.ts";
 import { userIdKey, userKey } from "../users/user-keys.store.ts";
@@ -46,6 +53,8 @@ export interface Assignment {
   readonly role: MemberRole;
   /** The limit (core/repository-limit.ts). Absent for the whole project. */
   readonly repositories?: readonly string[] | undefined;
+  /** Absent if the ID follows from that of the user or group (`memberIdOf`). */
+  readonly memberId?: number | undefined;
 }
 
 export interface Member extends Assignment {
@@ -58,6 +67,7 @@ export interface Member extends Assignment {
 interface MemberRecord {
   readonly role: number;
   readonly repositories?: readonly string[];
+  readonly memberId?: number;
   readonly createdMs: number;
   readonly updatedMs: number;
 }
@@ -69,8 +79,12 @@ function decodeMember(userId: number, bytes: Uint8Array): Member {
 
 /** Decodes either record of a membership. */
 export function decodeAssignment(bytes: Uint8Array): Assignment {
-  const { role, repositories } = decodeJson<MemberRecord>(bytes, limitedVersion);
-  return { role: memberRoleOf(role), ...(repositories && { repositories }) };
+  const { role, repositories, memberId } = decodeJson<MemberRecord>(bytes, limitedVersion);
+  return {
+    role: memberRoleOf(role),
+    ...(repositories && { repositories }),
+    ...(memberId && { memberId }),
+  };
 }
 
 export async function findMember(
@@ -228,8 +242,13 @@ async function lockRole(transaction: Transaction, { role }: Assignment): Promise
 
 /** The transaction must have found or created the project. */
 export function putMember(transaction: Transaction, what: Change, createdMs: number): void {
-  const record: MemberRecord = { role: idOfRole(what.role), createdMs, updatedMs: what.nowMs };
-  const { repositories = [] } = what;
+  const { repositories = [], memberId, nowMs: updatedMs } = what;
+  const record: MemberRecord = {
+    role: idOfRole(what.role),
+    createdMs,
+    updatedMs,
+    ...(memberId && { memberId }),
+  };
   const value =
     repositories.length === 0
       ? encodeJson(memberVersion, record)
@@ -258,7 +277,9 @@ export function addMember(
     });
     if (others.length === membersMax) return err({ code: "members-too-many" });
     await transaction.lock([projectKey(what.project), ...entity.keys]);
-    putMember(transaction, what, what.nowMs);
+    const name = "userId" in what ? entity.name : `group:${reservedNameOf(entity)}`;
+    const memberId = what.memberId ?? (await newMemberId(transaction, { ...what, name }));
+    putMember(transaction, { ...what, memberId }, what.nowMs);
     await addEvent(transaction, what, "create");
     return ok(null);
   });
@@ -279,6 +300,7 @@ export function setMemberRole<Refusal = never>(
       role,
       repositories: before = [],
       createdMs,
+      memberId,
     } = decodeJson<MemberRecord>(value, limitedVersion);
     const { repositories = before } = what;
     const isSame = role === idOfRole(what.role) && repositories.join(" ") === before.join(" ");
@@ -288,7 +310,7 @@ export function setMemberRole<Refusal = never>(
     if (refusal) return err(refusal);
     if (isSame) return ok(null);
     if (!(await lockRole(transaction, what))) return err({ code: "role-unknown" });
-    putMember(transaction, { ...what, repositories }, createdMs);
+    putMember(transaction, { ...what, repositories, memberId }, createdMs);
     await addEvent(transaction, { ...what, repositories }, "update");
     return ok(null);
   });
@@ -343,6 +365,43 @@ async function findEntity(
   }
   const group = await findGroupById(reader, what.groupId);
   return group && { name: group.name, dn: group.dn, keys: [groupKey(group.id)] };
+}
+
+/** Added to a group's id to form its member id. It is above every user id, and leaves room in 31 bits. */
+const groupMemberIdBase = 1_000_000_000;
+
+export function memberIdOf(member: MemberRef & Pick<Assignment, "memberId">): number {
+  return (
+    member.memberId ?? ("userId" in member ? member.userId : groupMemberIdBase + member.groupId)
+  );
+}
+
+/** No index exists, so it reads the project's members. */
+export async function findMemberById(
+  reader: Reader,
+  project: ProjectName,
+  id: number,
+): Promise<MemberRef | null> {
+  const user = (await listMembers(reader, project)).find((each) => memberIdOf(each) === id);
+  if (user !== undefined) return { userId: user.userId };
+  const group = (await listGroupMembers(reader, project)).find((each) => memberIdOf(each) === id);
+  return group === undefined ? null : { groupId: group.groupId };
+}
+
+/**
+ * Returns the ID to store for a new member, if any. Harbor numbers the members themselves, so after an
+ * import a user's own ID could be that of another member. A member's ID may be used again, because no
+ * record refers to it.
+ */
+export async function newMemberId(
+  reader: Reader,
+  member: InProject & NewObject,
+): Promise<number | undefined> {
+  if ((await lastNumber(reader, idSequences.member)) === 0) return undefined;
+  const reserved = Number(await findReservedId(reader, "member", member));
+  if (reserved > 0 && (await findMemberById(reader, member.project, reserved)) === null)
+    return reserved;
+  return "userId" in member ? reservedIdMax + member.userId : undefined;
 }
 
 export function idOf(member: MemberRef): number {

@@ -4,7 +4,7 @@ import { err, ok, type Result } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
 import type { Actor } from "../../jobs/actor.ts";
 import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
-import { nextNumber } from "../../meta/settings.ts";
+import { takeId } from "../imported-ids/ids.store.ts";
 import { findProjectById } from "../projects/projects.store.ts";
 import { putRecord } from "../replication/records.store.ts";
 import { builtIn, type Instance } from "./instance.core.ts";
@@ -58,7 +58,7 @@ export function saveInstance(
     }
     const instance: Instance = {
       ...fields,
-      id: id ?? builtIn.id + (await nextNumber(transaction, "preheat-instance-id")),
+      id: id ?? (await takeId(transaction, "preheat instance", { ...by, name })),
       createdMs: before?.createdMs ?? by.nowMs,
       updatedMs: by.nowMs,
     };

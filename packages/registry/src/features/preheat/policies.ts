@@ -10,7 +10,7 @@ import { addExecution, listExecutions } from "../../jobs/executions.ts";
 import { isFinal } from "../../jobs/jobs.core.ts";
 import { checkCron, deleteSchedule, writeSchedule } from "../../jobs/schedules.ts";
 import { runTransaction } from "../../meta/outcome.ts";
-import { nextNumber } from "../../meta/settings.ts";
+import { takeId } from "../imported-ids/ids.store.ts";
 import { projectKey } from "../projects/project-keys.store.ts";
 import { findProjectById } from "../projects/projects.store.ts";
 import { putRecord } from "../replication/records.store.ts";
@@ -63,7 +63,7 @@ export function savePolicy(store: Store, change: PolicyChange, by: Actor): Promi
     if (problem !== null) return err({ code: "bad-request", message: problem });
     const policy: Policy = {
       ...fields,
-      id: id ?? (await nextNumber(transaction, "preheat-policy-id")),
+      id: id ?? (await takeId(transaction, "preheat policy", { ...by, project, name })),
       project,
       projectId,
       createdMs: before?.createdMs ?? nowMs,

@@ -11,8 +11,9 @@ import { prefixBytes, readKey } from "../../meta/keys.ts";
 import type { CommitFailure } from "../../meta/outcome.ts";
 import { runTransaction } from "../../meta/outcome.ts";
 import { decodeJson, encodeJson } from "../../meta/record-bytes.ts";
-import { isSequenceNumber, lineUpForNumber, nextNumber } from "../../meta/settings.ts";
-import { putMember } from "../members/members.store.ts";
+import { isSequenceNumber, lineUpForNumber } from "../../meta/settings.ts";
+import { idSequences, takeId } from "../imported-ids/ids.store.ts";
+import { newMemberId, putMember } from "../members/members.store.ts";
 import { linkUpstream } from "../proxy-cache/upstream-links.store.ts";
 import { unlimitedBytes } from "../quotas/quota.core.ts";
 import { addQuota } from "../quotas/quotas.store.ts";
@@ -240,7 +241,7 @@ export async function addProject(
   const { actor, nowMs } = creation;
   const ownerId = await lockOwner(transaction, creation.ownerId ?? 0);
   const project: Project = {
-    id: await nextNumber(transaction, projectSequence),
+    id: await takeId(transaction, "project", { name, actor }),
     name,
     public: creation.public,
     owner: actor,
@@ -258,7 +259,8 @@ export async function addProject(
   addQuota(transaction, name, { hardBytes, nowMs });
   if (ownerId !== 0) {
     const member = { project: name, userId: ownerId, role: "projectAdmin", actor, nowMs } as const;
-    putMember(transaction, member, nowMs);
+    const memberId = await newMemberId(transaction, { ...member, name: actor });
+    putMember(transaction, { ...member, memberId }, nowMs);
   }
   return project;
 }
@@ -283,7 +285,7 @@ async function lockOwner(transaction: Transaction, id: number): Promise<number> 
   return id;
 }
 
-const projectSequence = "project-id";
+const projectSequence = idSequences.project;
 
 function putProject(transaction: Transaction, record: ProjectRecord): void {
   transaction.put(projectKey(record.name), encodeJson(projectVersion, record));

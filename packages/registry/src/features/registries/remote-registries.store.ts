@@ -8,7 +8,8 @@ import { createOutbox } from "../../events/outbox.ts";
 import type { CommitFailure } from "../../meta/outcome.ts";
 import { runTransaction } from "../../meta/outcome.ts";
 import { decodeJson, encodeJson } from "../../meta/record-bytes.ts";
-import { isSequenceNumber, lineUpForNumber, nextNumber } from "../../meta/settings.ts";
+import { isSequenceNumber, lineUpForNumber } from "../../meta/settings.ts";
+import { idSequences, takeId } from "../imported-ids/ids.store.ts";
 import type { RegistryType } from "./registry-type.core.ts";
 import {
   remoteRegistriesRange,
@@ -101,7 +102,7 @@ export async function holdRemoteRegistry(
   return found;
 }
 
-const registrySequence = "registry-id";
+const registrySequence = idSequences.registry;
 
 /** Stores the registry as healthy: the caller has just pinged it. */
 export function createRemoteRegistry(
@@ -117,7 +118,7 @@ export function createRemoteRegistry(
       if (taken !== null) return err({ code: "registry-exists" });
       const registry: RemoteRegistry = {
         ...fields,
-        id: await nextNumber(transaction, registrySequence),
+        id: await takeId(transaction, "registry", { name: fields.name, actor }),
         isHealthy: true,
         createdMs: nowMs,
         updatedMs: nowMs,

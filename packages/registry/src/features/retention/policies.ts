@@ -13,7 +13,8 @@ import { isFinal } from "../../jobs/jobs.core.ts";
 import { checkCron, deleteSchedule, writeSchedule } from "../../jobs/schedules.ts";
 import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
 import { encodeJson } from "../../meta/record-bytes.ts";
-import { lineUpForNumber, nextNumber } from "../../meta/settings.ts";
+import { lineUpForNumber } from "../../meta/settings.ts";
+import { idSequences, takeId } from "../imported-ids/ids.store.ts";
 import { findProjectById, type Project, putProjectMetadata } from "../projects/projects.store.ts";
 import { hasOwnFields, type Policy, type PolicyFields, type Rule } from "./policy.core.ts";
 import {
@@ -33,7 +34,7 @@ export interface RetentionFailure {
 
 type Outcome<Value> = Promise<Result<Value, RetentionFailure | CommitFailure>>;
 
-const policySequence = "retention-policy-id";
+const policySequence = idSequences["retention policy"];
 /** The actor of the deletions of a scheduled run. */
 const scheduleActor = "retention";
 
@@ -80,7 +81,9 @@ export async function writePolicy(
 ): Promise<number> {
   const isSame = before?.unit === unit && isDeepStrictEqual(before.rules, rules);
   const policy: Policy = {
-    id: before?.id ?? (await nextNumber(transaction, policySequence)),
+    id:
+      before?.id ??
+      (await takeId(transaction, "retention policy", { ...by, project: project.name, name: "" })),
     project: project.name,
     projectId: project.id,
     rules,

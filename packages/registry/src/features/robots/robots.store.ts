@@ -15,6 +15,7 @@ import type { CommitFailure } from "../../meta/outcome.ts";
 import { runTransaction } from "../../meta/outcome.ts";
 import { decodeJson, encodeJson, unlessUnreadable } from "../../meta/record-bytes.ts";
 import { isSequenceNumber, lineUpForNumber, nextNumber } from "../../meta/settings.ts";
+import { idSequences, takeId } from "../imported-ids/ids.store.ts";
 import { projectKey } from "../projects/project-keys.store.ts";
 import { findProject } from "../projects/projects.store.ts";
 import { scanRecords } from "../replication/records.store.ts";
@@ -143,7 +144,7 @@ export type RobotFailure =
 
 export type RobotCreation = Omit<Robot, "id" | "createdMs" | "updatedMs"> & By;
 
-const robotSequence = "robot-id";
+const robotSequence = idSequences.robot;
 
 export function createRobot(
   store: Store,
@@ -162,7 +163,7 @@ export function createRobot(
       // Conflicts with a concurrent deletion of the project, which would miss the new robot.
       await transaction.lock([projectKey(project.name)]);
     }
-    const id = await nextNumber(transaction, robotSequence);
+    const id = await takeId(transaction, "robot", { project: project?.name, name, actor });
     const robot: Robot = { ...given, id, createdMs: nowMs, updatedMs: nowMs };
     const birthTs = String(transaction.startTs);
     transaction.put(robotKey(id), encodeRobot({ ...robot, birthTs }));

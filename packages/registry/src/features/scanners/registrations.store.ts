@@ -15,6 +15,7 @@ import { bytes, featurePrefix, under } from "../../meta/keys.ts";
 import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
 import { decodeJson, encodeJson } from "../../meta/record-bytes.ts";
 import { isEnforced } from "../../schema/system-policy.ts";
+import { takeReservedId } from "../imported-ids/ids.store.ts";
 import { projectKey } from "../projects/project-keys.store.ts";
 import { readMinimums } from "../system-policy/policy.store.ts";
 import { builtIn, type Registration, type RegistrationFields } from "./registration.core.ts";
@@ -109,6 +110,8 @@ export function saveRegistration(
       return err({ code: "bad-request", message });
     }
     await transaction.lock([defaultKey()]);
+    if (before === undefined)
+      await takeReservedId(transaction, "scanner", { ...change, name: fields.name });
     const record = { ...fields, uuid, createdMs: before?.createdMs ?? nowMs, updatedMs: nowMs };
     transaction.put(registrationKey(uuid), encodeJson(recordVersion, record));
     audit(transaction, change, { operation, name: fields.name, project: null });

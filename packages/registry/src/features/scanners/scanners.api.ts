@@ -19,6 +19,7 @@ import {
   scannerSchema,
 } from "../../schema/index.ts";
 import { isEnforced } from "../../schema/system-policy.ts";
+import { findReservedId } from "../imported-ids/ids.store.ts";
 import { sealSecret } from "../registries/sealed-secrets.ts";
 import { minimumsHint } from "../system-policy/minimums.ts";
 import { readMinimums } from "../system-policy/policy.store.ts";
@@ -161,7 +162,9 @@ async function create(context: Context, request: SettingsRequest): Promise<ApiRe
   if (!target.ok) return target.error;
   const fields = await fieldsOf(context, request, target.value);
   if (!fields.ok) return fields.error;
-  const uuid = context.env.random.uuid();
+  const scanner = { name: fields.value.name, actor: actorOf(request.identity) };
+  const reserved = await read(context, (reader) => findReservedId(reader, "scanner", scanner));
+  const uuid = reserved ?? context.env.random.uuid();
   const change = { ...changeOf(context, request, uuid), fields: fields.value };
   const created = { status: 201, headers: { Location: `${base}/${uuid}` }, body: null };
   return replyTo(await saveRegistration(context.store, "create", change), created);

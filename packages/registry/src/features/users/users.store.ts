@@ -11,12 +11,8 @@ import { prefixBytes } from "../../meta/keys.ts";
 import type { Attempt, CommitFailure } from "../../meta/outcome.ts";
 import { runTransaction } from "../../meta/outcome.ts";
 import { decodeJson, encodeJson } from "../../meta/record-bytes.ts";
-import {
-  isSequenceNumber,
-  lineUpForNumber,
-  nextNumber,
-  reserveNumber,
-} from "../../meta/settings.ts";
+import { isSequenceNumber, lineUpForNumber, reserveNumber } from "../../meta/settings.ts";
+import { idSequences, takeId } from "../imported-ids/ids.store.ts";
 import type { EntryIdentity } from "./entry-identity.core.ts";
 import {
   entryKeys,
@@ -34,7 +30,7 @@ import {
 const firstAdminId = 1;
 
 const userVersion = 1;
-const userSequence = "user-id";
+const userSequence = idSequences.user;
 
 export interface User {
   readonly id: number;
@@ -335,7 +331,7 @@ export function nameIn(value: Uint8Array): string {
 /** The transaction must have checked that the name and the email address are free. */
 export async function addUser(transaction: Transaction, creation: UserCreation): Promise<User> {
   const { actor: _, nowMs, ...given } = creation;
-  const id = await nextNumber(transaction, userSequence);
+  const id = await takeId(transaction, "user", creation);
   const user: User = { id, ...given, disabled: false, createdMs: nowMs, updatedMs: nowMs };
   putUser(transaction, { ...user, birthTs: String(transaction.startTs) });
   transaction.put(userIdKey(id), encodeJson(userVersion, { name: user.name }));

@@ -8,6 +8,7 @@ import { readHead } from "../../events/log.ts";
 import { createOutbox } from "../../events/outbox.ts";
 import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
 import { isSequenceNumber, nextNumber } from "../../meta/settings.ts";
+import { takeId } from "../imported-ids/ids.store.ts";
 import { projectIdKey } from "../projects/project-keys.store.ts";
 import { findRecord, listRecords, putRecord } from "../replication/records.store.ts";
 import { policiesRange, policyKey } from "./keys.store.ts";
@@ -84,7 +85,7 @@ export function savePolicy(store: Store, change: PolicyChange, by: By): Promise<
       eventTypes: fields.eventTypes,
       enabled: fields.enabled,
       targets: await storedTargets(transaction, before?.targets ?? [], fields),
-      id: id ?? (await nextNumber(transaction, "webhook-policy-id")),
+      id: id ?? (await takeId(transaction, "webhook", { ...by, project, name })),
       project,
       projectId,
       origin,

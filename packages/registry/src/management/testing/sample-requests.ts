@@ -51,6 +51,10 @@ const samples: Readonly<Record<string, (targets: Targets) => Sample>> = {
   sampanReleaseName: () => ({ query: "name=unknown" }),
   sampanRollbackTag: () => ({ body: { expected_digest: "" } }),
   pingOIDC: () => ({ body: {} }),
+  sampanReserveImportedIds: () => ({
+    body: { source: "other", kind: "label", highest: 0, objects: [], dry_run: true },
+  }),
+  sampanDeleteImportedContent: () => ({ body: { repository: "library/none" } }),
   sampanUpdateImportLedger: () => ({ body: { entries: [] } }),
   sampanGetBackupBlob: () => ({ query: "location=none&bytes=0" }),
   ListWebhookJobs: () => ({ query: "policy_id=1" }),

@@ -1,7 +1,7 @@
 // The three passes over Harbor's content. Each throws if a registry is down, and can then be repeated.
 
 import { parseRepositoryName } from "@sampan/oci/model";
-import { reportDeletedRepositories } from "./deletions.ts";
+import { followDeletedRepositories } from "./deletions.ts";
 import { BoundedSet, listRepositories } from "./listing.ts";
 import { readProjects } from "./project.ts";
 import { visitRepository } from "./repository.ts";
@@ -25,7 +25,7 @@ export function surveyContent(
   return visitProjects(new Run("survey", sides, options), options.projects);
 }
 
-/** Copies what Sampan lacks. The projects and labels must exist there. */
+/** Copies what Sampan lacks, and follows deletions. The projects and labels must exist there. */
 export function copyContent(sides: ContentSides, options: ContentOptions): Promise<ContentResult> {
   return visitProjects(new Run("copy", sides, options), options.projects);
 }
@@ -64,11 +64,14 @@ async function visitProjects(run: Run, names: readonly string[]): Promise<Conten
 async function* repositoriesOf(run: Run, names: readonly string[]) {
   for (const project of await readProjects(run, names)) {
     const seen = new BoundedSet();
+    let isComplete = true;
     for await (const source of listRepositories(run, project.name)) {
+      isComplete = source !== null;
+      if (source === null) continue;
       seen.add(source.name);
       yield { project, source };
     }
-    if (run.pass !== "copy" && project.isInSampan)
-      await reportDeletedRepositories(run, project.name, seen);
+    if (isComplete && project.isInSampan) await followDeletedRepositories(run, project.name, seen);
   }
+  for (const name of run.deletedProjects) await followDeletedRepositories(run, name, new Set());
 }

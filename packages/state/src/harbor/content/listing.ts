@@ -103,15 +103,16 @@ async function* pagesById<Item extends { readonly id: number }>(
   }
 }
 
-/** Reports a list that cannot be read to its end. */
+/** Reports a list that cannot be read to its end, and then yields null. */
 export async function* listRepositories(
   run: Run,
   project: string,
-): AsyncGenerator<HarborRepository> {
+): AsyncGenerator<HarborRepository | null> {
   const path = `/projects/${project}/repositories?sort=repository_id&q=repository_id`;
   const pages = pagesById<HarborRepository>(run.harbor.api, (range) => path + range);
   for (;;) {
     const page = await run.attempt(`content of project ${project}`, () => pages.next());
+    if (page === null) yield null;
     if (page === null || page.done) return;
     yield* page.value;
   }
@@ -122,10 +123,11 @@ export function findArtifact(
   repository: RepositoryName,
   reference: string,
 ): Promise<HarborArtifact | null> {
-  return find(
-    api,
-    `${repositoryPath(repository)}/artifacts/${encodeURIComponent(reference)}?${details}`,
-  );
+  return find(api, artifactPath(repository, reference));
+}
+
+export function artifactPath(repository: RepositoryName, reference: string): string {
+  return `${repositoryPath(repository)}/artifacts/${encodeURIComponent(reference)}?${details}`;
 }
 
 /** Yields all artifacts of a repository in groups, and adds their digests and tags to `seen`. */

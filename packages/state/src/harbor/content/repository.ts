@@ -10,7 +10,7 @@ import {
   importedTagsMax,
 } from "@sampan/registry/schema";
 import { call } from "../../api.ts";
-import { reportDeletedReferences } from "./deletions.ts";
+import { followDeletedReferences } from "./deletions.ts";
 import {
   type Artifact,
   BoundedSet,
@@ -45,18 +45,7 @@ export async function visitRepository(
   source: HarborRepository & { readonly name: RepositoryName },
 ): Promise<void> {
   const repository = source.name;
-  const visit: Visit = {
-    run,
-    project,
-    repository,
-    present: new BoundedSet(),
-    isOutdated: false,
-    localTags: 0,
-  };
-  const seen = new BoundedSet();
-  for await (const artifacts of listArtifacts(run, repository, seen)) {
-    for (const batch of batchesOf(artifacts)) await visitBatch(visit, batch);
-  }
+  const { visit, seen } = await visitArtifacts(run, project, repository);
   const details = await updateDetails(visit, source);
   if (seen.size === 0 && details === "absent") {
     run.report(
@@ -73,7 +62,25 @@ export async function visitRepository(
     const message = `its times, pull count, labels or description have changed since the copy; ${runAgain}`;
     run.report("changed", `repository ${repository}`, message);
   }
-  if (run.pass !== "copy") await reportDeletedReferences(run, repository, seen);
+  // An artifact takes its platforms and accessories with it, but Harbor may have kept some of them.
+  if (await followDeletedReferences(run, repository, seen))
+    await visitArtifacts(run, project, repository);
+}
+
+async function visitArtifacts(run: Run, project: Project, repository: RepositoryName) {
+  const visit: Visit = {
+    run,
+    project,
+    repository,
+    present: new BoundedSet(),
+    isOutdated: false,
+    localTags: 0,
+  };
+  const seen = new BoundedSet();
+  for await (const artifacts of listArtifacts(run, repository, seen)) {
+    for (const batch of batchesOf(artifacts)) await visitBatch(visit, batch);
+  }
+  return { visit, seen };
 }
 
 /** Splits the artifacts into requests. */

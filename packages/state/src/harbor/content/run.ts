@@ -15,6 +15,10 @@ export type ContentSides = Readonly<
 
 export interface ContentOptions {
   readonly projects: readonly string[];
+  /** The imported projects that Harbor no longer has. */
+  readonly deletedProjects?: readonly string[];
+  /** The projects that also have another Harbor's content. Nothing is deleted in them. */
+  readonly shared?: readonly string[];
   /** The artifacts that Harbor's API does not list, as `REPOSITORY@DIGEST`. */
   readonly unlisted?: readonly string[] | undefined;
   /** The number of artifacts that are read or copied at once. */
@@ -32,6 +36,8 @@ export interface ContentProgress {
   /** The artifacts that Sampan did not have. */
   absent: number;
   copied: number;
+  /** The repositories, artifacts and tags that go to the recycle bin, because Harbor has deleted them. */
+  deleted: number;
   /** The bytes that a copy has sent. In the other passes, an upper bound of those to send. */
   bytes: number;
 }
@@ -54,6 +60,8 @@ export class Run {
   readonly signal: AbortSignal | undefined;
   /** The digests of `unlisted`, by repository. */
   readonly unlisted = new Map<string, string[]>();
+  readonly deletedProjects: readonly string[];
+  readonly shared: ReadonlySet<string>;
   readonly withDeleted = new Set<string>();
   readonly mounts = createMountCache();
   readonly damagedBlobs = new DamagedBlobs();
@@ -64,6 +72,7 @@ export class Run {
     tags: 0,
     absent: 0,
     copied: 0,
+    deleted: 0,
     bytes: 0,
   };
   readonly #options: ContentOptions;
@@ -77,6 +86,8 @@ export class Run {
     this.harbor = sides.harbor;
     this.sampan = sides.sampan;
     this.#options = options;
+    this.deletedProjects = options.deletedProjects ?? [];
+    this.shared = new Set(options.shared);
     this.#slots = new Semaphore(options.concurrency ?? concurrencyDefault);
     for (const each of options.unlisted ?? []) {
       const [repository = "", digest = ""] = each.split("@");

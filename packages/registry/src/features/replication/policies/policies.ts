@@ -10,6 +10,7 @@ import type { Actor } from "../../../jobs/actor.ts";
 import { checkCron, deleteSchedule, writeSchedule } from "../../../jobs/schedules.ts";
 import { runTransaction } from "../../../meta/outcome.ts";
 import { lineUpForNumber, nextNumber } from "../../../meta/settings.ts";
+import { idSequences, takeId } from "../../imported-ids/ids.store.ts";
 import { holdRemoteRegistry } from "../../registries/remote-registries.store.ts";
 import { listExecutions } from "../executions/executions.store.ts";
 import { policyKey } from "../keys.store.ts";
@@ -21,7 +22,7 @@ import { followsEvents, type Policy, type PolicyFields } from "./policy.core.ts"
 
 /** Harbor's name for the job type and the vendor of its schedules. */
 export const replicationJob = "REPLICATION";
-const policySequence = "replication-policy-id";
+const policySequence = idSequences["replication policy"];
 const policiesMax = 1_000;
 
 export function unknownPolicy(id: number): Result<never, ReplicationFailure> {
@@ -42,7 +43,7 @@ export function createPolicy(store: Store, fields: PolicyFields, by: Actor): Out
     if (failure !== null) return err(failure);
     const policy: Policy = {
       ...fields,
-      id: await nextNumber(transaction, policySequence),
+      id: await takeId(transaction, "replication policy", { ...by, name: fields.name }),
       creator: by.actor,
       createdMs: by.nowMs,
       updatedMs: by.nowMs,

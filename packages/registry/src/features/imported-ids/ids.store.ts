@@ -1,0 +1,155 @@
+// Gives out the IDs of the objects that an import can create. An import moves each sequence past all
+// that its source has used or may still use, and reserves single IDs of that range by name. No ID is
+// given out twice, so an object never inherits what refers to a deleted one.
+//
+// The keys follow `featurePrefix("importedIds", kind)`:
+//
+//   1  kind:text source:text   JSON { first, last }: the range of a source
+//   2  kind:text hash:text     JSON { id, actor }: a reservation, by the hash of the object's name
+//   3  kind:text id:text       (empty) the ID has been given out
+
+import { createHash } from "node:crypto";
+import { ok, type Result } from "@sampan/env";
+import type { Key, Reader, Store, Transaction } from "@sampan/kv/txn";
+import { textSegment } from "../../meta/key-segments.ts";
+import { bytes, featurePrefix } from "../../meta/keys.ts";
+import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
+import { decodeJson, encodeJson } from "../../meta/record-bytes.ts";
+import { lastNumber, lineUpForNumber, nextNumber, reserveNumber } from "../../meta/settings.ts";
+import type {
+  ApiImportedIdState,
+  ApiImportedIdStates,
+  ApiImportedIds,
+  ImportedIdKind,
+} from "../../schema/index.ts";
+
+/** These names are stored. Members and scanners take no numbers from their sequences. */
+export const idSequences = {
+  group: "group-id",
+  "immutability rule": "immutable-rule-id",
+  label: "label-id",
+  member: "member-id",
+  "preheat instance": "preheat-instance-id",
+  "preheat policy": "preheat-policy-id",
+  project: "project-id",
+  registry: "registry-id",
+  "replication policy": "replication-policy-id",
+  "retention policy": "retention-policy-id",
+  robot: "robot-id",
+  scanner: "scanner-id",
+  user: "user-id",
+  webhook: "webhook-policy-id",
+} as const satisfies Record<ImportedIdKind, string>;
+
+const version = 1;
+/** A source can create at least this many more objects of a kind before the cut-over. */
+const headroom = 1_000_000;
+/** No range goes beyond this, which leaves room in 31 bits for the IDs that members derive. */
+export const reservedIdMax = 400_000_000;
+const uuidPattern = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/;
+
+/** An object that is being created. `ApiImportedId` describes the names. */
+export interface NewObject {
+  readonly project?: string | null | undefined;
+  readonly name: string;
+  readonly actor: string;
+}
+
+interface Reservation {
+  readonly id: string;
+  readonly actor: string;
+}
+
+type Range = Pick<ApiImportedIdStates, "first" | "last">;
+
+function keyOf(part: number, kind: ImportedIdKind, text: string): Key {
+  return bytes(featurePrefix("importedIds", part) + textSegment(kind) + textSegment(text));
+}
+
+function reservationKey(kind: ImportedIdKind, { project, name }: Omit<NewObject, "actor">): Key {
+  const text = JSON.stringify([project ?? "", name]);
+  return keyOf(2, kind, createHash("sha256").update(text).digest("base64url"));
+}
+
+const usedKey = (kind: ImportedIdKind, id: string) => keyOf(3, kind, id);
+/** The built-in preheat instance has the first ID. */
+const offsetOf = (kind: ImportedIdKind) => (kind === "preheat instance" ? 1 : 0);
+
+/** Returns the unused ID that the object's creator has reserved for it, or null. */
+export async function findReservedId(
+  reader: Reader,
+  kind: ImportedIdKind,
+  object: NewObject,
+): Promise<string | null> {
+  const value = await reader.get(reservationKey(kind, object));
+  if (value === null) return null;
+  const { id, actor } = decodeJson<Reservation>(value, version);
+  return actor === object.actor && (await reader.get(usedKey(kind, id))) === null ? id : null;
+}
+
+/** Like `findReservedId`, but no other object can get the ID afterwards. */
+export async function takeReservedId(
+  transaction: Transaction,
+  kind: ImportedIdKind,
+  object: NewObject,
+): Promise<string | null> {
+  const id = await findReservedId(transaction, kind, object);
+  if (id !== null) transaction.put(usedKey(kind, id), Buffer.alloc(0));
+  return id;
+}
+
+/** Returns the ID of a new object. It always advances the sequence, so concurrent callers conflict. */
+export async function takeId(
+  transaction: Transaction,
+  kind: Exclude<ImportedIdKind, "member" | "scanner">,
+  object: NewObject,
+): Promise<number> {
+  const next = offsetOf(kind) + (await nextNumber(transaction, idSequences[kind]));
+  return Number((await takeReservedId(transaction, kind, object)) ?? next);
+}
+
+export function reserveIds(
+  store: Store,
+  request: ApiImportedIds,
+  actor: string,
+): Promise<Result<ApiImportedIdStates, CommitFailure>> {
+  const { kind, objects, dry_run: isDryRun } = request;
+  return runTransaction<ApiImportedIdStates, never>(store, async (transaction, attempt) => {
+    await lineUpForNumber(transaction, idSequences[kind], attempt);
+    const range = await rangeOf(transaction, request);
+    const keys = objects.map(({ id }) => usedKey(kind, id));
+    const used = keys.length === 0 ? [] : await transaction.getMany(keys);
+    const states = objects.map((object, index): ApiImportedIdState => {
+      const { id } = object;
+      if (!(kind === "scanner" ? uuidPattern.test(id) : isInRange(id, range))) return "taken";
+      if (used[index] !== null) return "used";
+      if (!isDryRun)
+        transaction.put(reservationKey(kind, object), encodeJson(version, { id, actor }));
+      return "reserved";
+    });
+    return ok({ ...range, states });
+  });
+}
+
+function isInRange(id: string, { first, last }: Range): boolean {
+  return /^[1-9]\d*$/.test(id) && Number(id) >= first && Number(id) <= last;
+}
+
+/** The first request of a source reserves its range. The range is empty if no room is left. */
+async function rangeOf(
+  transaction: Transaction,
+  { source, kind, highest, dry_run: isDryRun }: ApiImportedIds,
+): Promise<Range> {
+  const key = keyOf(1, kind, source);
+  const stored = await transaction.get(key);
+  if (stored !== null) return decodeJson<Range>(stored, version);
+  const first = offsetOf(kind) + (await lastNumber(transaction, idSequences[kind])) + 1;
+  const range = {
+    first,
+    last: Math.min((Math.ceil(highest / headroom) + 1) * headroom, reservedIdMax),
+  };
+  if (isDryRun) return range;
+  transaction.put(key, encodeJson(version, range));
+  await reserveNumber(transaction, idSequences[kind], range.last - offsetOf(kind));
+  return range;
+}
