@@ -8,10 +8,9 @@ import { project } from "./kinds/projects.ts";
 type Keys = readonly string[];
 
 /** An object on a server, with the keys of its ancestors and its own. */
-export interface StoredObject {
+export interface StoredObject extends Stored {
   readonly kind: Kind;
   readonly keys: Keys;
-  readonly id: number | string;
 }
 
 export function isInProject(kind: Kind | undefined): boolean {
@@ -49,7 +48,7 @@ export function createInventory(api: Api, read: KindReader = (kind, scope) => ki
         if (found.has(key)) scope.note(key, "it exists twice, and only the first is kept");
         else found.set(key, stored);
       }
-      for (const [key, { id }] of found) objects.push({ kind, keys: [...owner, key], id });
+      for (const [key, each] of found) objects.push({ ...each, kind, keys: [...owner, key] });
       return found;
     });
   }

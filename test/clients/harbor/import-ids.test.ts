@@ -23,6 +23,10 @@ test("objects keep their IDs, also if Harbor renames them or creates them again"
   edit("/robots?q=Level%3Dsystem", /"id":(\d+)/g, '"id":10$1');
   edit(`${team}/members`, /"id":(\d+)/g, '"id":10$1');
   await expectSame();
+  const [rule] = await sampan.api.read<{ id: number }[]>(`${team}/immutabletagrules`);
+  edit(`${team}/immutabletagrules`, "release-*", "v1, v2");
+  await run();
+  ok(await sampan.api.send("DELETE", `${team}/immutabletagrules/${rule?.id}`));
   // Harbor may create more objects before the cut-over.
   ok((await sampan.api.create("/projects", { project_name: "own" })) > 1_000_000);
 });

@@ -9,6 +9,7 @@ import {
   importedIdsMax,
 } from "@sampan/registry/schema";
 import { type Api, ApiError } from "../api.ts";
+import type { ImmutabilityRule } from "../document/document.ts";
 import { entriesOf, subjectOf } from "../entries.ts";
 import { isInProject, type StoredObject } from "../inventory.ts";
 import { immutabilityRule } from "../kinds/immutability.ts";
@@ -22,12 +23,14 @@ import { replicationPolicy } from "../kinds/replication.ts";
 import { retentionPolicy } from "../kinds/retention.ts";
 import { projectRobot, robot } from "../kinds/robots.ts";
 import { scanner } from "../kinds/scanners.ts";
+import { selectionText } from "../kinds/selection.ts";
 import { group, user } from "../kinds/users.ts";
 import { systemWebhook, webhook } from "../kinds/webhooks.ts";
 import type { Reading } from "../read.ts";
 import type { Report } from "./finding.ts";
 import type { Ledger } from "./ledger.ts";
 import { isImported } from "./merge.ts";
+import { translatePatterns } from "./patterns.ts";
 import type { Source } from "./source.ts";
 
 /** The kinds that share a sequence of IDs, in both registries. */
@@ -165,12 +168,22 @@ async function sendReservations(sampan: Api, body: object): Promise<ApiImportedI
 function wantedObjects({ source, users }: IdSides): StoredObject[] {
   const listed = new Set(entriesOf(source.document).map(({ subject }) => subject));
   return source.objects
+    .map((each) => (each.kind === immutabilityRule ? translatedRule(each) : each))
     .filter((each) => each.kind === user || listed.has(unitOf(each).subject))
     .map((each) => {
       if (each.kind !== user && each.kind !== member) return each;
       const name = each.keys.at(-1) ?? "";
       return { ...each, keys: each.keys.with(-1, users.get(name) ?? name.normalize("NFC")) };
     });
+}
+
+/** Its patterns name a rule. If it becomes several rules, the first gets the ID. */
+function translatedRule(rule: StoredObject): StoredObject {
+  const [name = ""] = rule.keys;
+  const projects = [{ name, immutability: [rule.value as ImmutabilityRule] }];
+  const translated = translatePatterns({ version: 1, projects }, () => undefined);
+  const first = translated.projects?.[0]?.immutability?.[0];
+  return first === undefined ? rule : { ...rule, keys: [name, selectionText(first)] };
 }
 
 /** Returns Harbor's objects that Sampan does not have with the same ID. */
