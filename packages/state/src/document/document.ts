@@ -169,7 +169,7 @@ const scanner = object(
   {
     name: name(128),
     description: description(),
-    url: text(256, endpoint),
+    url: text(256, (given) => endpoint(given.replace(/\/+$/, ""))),
     auth: about(
       "How the credential is sent",
       choice(["none", "Basic", "Bearer", "APIKey"]),

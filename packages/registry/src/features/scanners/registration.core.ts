@@ -18,7 +18,7 @@ export interface AdapterTarget {
 export interface RegistrationFields extends Omit<AdapterTarget, "credential"> {
   readonly name: string;
   readonly description: string;
-  /** The URL as the client spelled it. The API returns it. */
+  /** The URL that the API returns: as the client spelled it, but without final slashes, as in Harbor. */
   readonly sentUrl?: string;
   /** Encrypted and bound to the URL; null if `auth` is empty. */
   readonly sealedCredential: string | null;

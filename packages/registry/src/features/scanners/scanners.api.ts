@@ -301,7 +301,7 @@ async function fieldsOf(
   if (!sealed.ok) return err(commitFailed(sealed.error));
   return ok({
     ...connection,
-    sentUrl: body.url,
+    sentUrl: body.url.replace(/\/+$/, ""),
     name: body.name,
     description: body.description ?? "",
     sealedCredential: sealed.value,
