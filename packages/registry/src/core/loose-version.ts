@@ -32,11 +32,13 @@ export function asSemver(tag: string): string {
 }
 
 const prereleaseWord =
-  /(?:^|[.-])(?:rc|alpha|beta|pre|preview|dev|snapshot|nightly|canary|next|[abm](?=\.?\d))(?![a-z])|^\d+(?:$|\.)/i;
+  /(?:^|[.-])(?:rc|alpha|beta|pre|preview|dev|snapshot|nightly|canary|next|[abm](?=\.?\d))(?![a-z])/i;
+const prereleaseNumber = /^\d+(?:$|\.)/;
 
 /** Returns `1.2` for a variant such as `1.2-alpine`. A prerelease or any other tag is returned unchanged. */
 export function withoutVariant(tag: string): string {
   const version = looseVersionOf(tag);
-  if (version === null || prereleaseWord.test(version.suffix)) return tag;
+  if (version === null) return tag;
+  if (prereleaseWord.test(version.suffix) || prereleaseNumber.test(version.suffix)) return tag;
   return `v${version.numbers.join(".")}`;
 }

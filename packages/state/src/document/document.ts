@@ -301,7 +301,7 @@ const retentionRule = object({
   pulled_within: about("Retain what was pulled within this time", days),
   always: flag("Retain all that match"),
   versions: about(
-    "Whether only X.Y.Z is a version, or also 1.0, v2 and 2027.01.0; a stored rule keeps its own, and a new one is loose",
+    "Whether 1.0 and v2 are versions too; a stored rule keeps its reading, and a new one is loose",
     choice(["loose", "strict"]),
   ),
   expiry: flag("Retain an artifact that has an expiry until then, and no longer"),

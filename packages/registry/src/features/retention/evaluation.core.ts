@@ -4,8 +4,8 @@
 import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
 import type { TagVersion } from "../../core/loose-version.ts";
 import { parseSelector } from "../../core/selector.ts";
-import type { PolicyFields, Rule, Selector } from "./policy.core.ts";
-import { highestOf, isRange, rangeTestOf, versionBy } from "./versions.core.ts";
+import { isRange, type PolicyFields, type Rule, type Selector } from "./policy.core.ts";
+import { highestOf, rangeTestOf, versionBy } from "./versions.core.ts";
 
 /** An artifact that the rules apply to. Times are milliseconds since the epoch. */
 export interface Candidate {

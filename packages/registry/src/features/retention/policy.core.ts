@@ -1,11 +1,8 @@
 // A retention policy and its rules, as they are stored and as the API and events show them.
 
 import type { ProjectName } from "../../core/project-name.ts";
-import {
-  type ApiRetentionRule,
-  type RetentionTemplate,
-  readsVersions,
-} from "../../schema/index.ts";
+import { markOf } from "../../core/selector.ts";
+import type { ApiRetentionRule, RetentionTemplate } from "../../schema/index.ts";
 
 export interface PolicyFields {
   readonly rules: readonly Rule[];
@@ -61,6 +58,8 @@ export interface Selector {
   readonly untagged: boolean | null;
 }
 
+export const isRange = ({ pattern }: Selector): boolean => markOf(pattern)?.mark === "semver";
+
 export type Decorations = readonly [matches: string, excludes: string];
 
 export const tagDecorations: Decorations = ["matches", "excludes"];
@@ -80,6 +79,7 @@ export function ownFieldsOf({ labels = [], excludeLabels = [], expiry }: Rule) {
 
 export function apiRule(rule: Rule): ApiRetentionRule {
   const { id, priority, disabled, template, amount } = rule;
+  const readsVersions = template === "latestVersionK" || rule.tags.some(isRange);
   const apiSelectors = (selectors: readonly Selector[], decorations: Decorations) =>
     selectors.map(({ pattern, excludes, untagged }) => ({
       kind: "doublestar",
@@ -97,6 +97,6 @@ export function apiRule(rule: Rule): ApiRetentionRule {
     tag_selectors: apiSelectors(rule.tags, tagDecorations),
     scope_selectors: { repository: apiSelectors(rule.repositories, repositoryDecorations) },
     ...(hasOwnFields(rule) && ownFieldsOf(rule)),
-    ...(readsVersions(rule) && { versions: rule.looseVersions ? "loose" : "strict" }),
+    ...(readsVersions && { versions: rule.looseVersions ? "loose" : "strict" }),
   };
 }

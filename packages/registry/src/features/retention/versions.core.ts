@@ -9,10 +9,8 @@ import {
   type TagVersion,
   withoutVariant,
 } from "../../core/loose-version.ts";
-import { type Matcher, markOf, versionOf } from "../../core/selector.ts";
+import { type Matcher, versionOf } from "../../core/selector.ts";
 import type { Rule, Selector } from "./policy.core.ts";
-
-export const isRange = ({ pattern }: Selector): boolean => markOf(pattern)?.mark === "semver";
 
 /** Returns null if the rule cannot rank the tag. */
 export function versionBy({ looseVersions }: Rule, tag: string): TagVersion | null {
@@ -55,7 +53,7 @@ function highestFirst({ numbers: a }: TagVersion, { numbers: b }: TagVersion): n
 /**
  * Returns a predicate for the versions that the rule retains. Suffixes do not make a version of their own,
  * since `-alpine` cannot be told from every prerelease, and versions without a release displace none that has
- * one. `1.2` beside `1.2.3` is probably a moving tag, so it is not counted, and stays as long as a 1.2.x does.
+ * one. `1.2` beside `1.2.3` is probably a moving tag, so it is not counted, and stays while a 1.2.x does.
  */
 export function highestOf(
   rule: Rule,
