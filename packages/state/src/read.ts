@@ -5,7 +5,12 @@ import { type Api, ApiError, get, list } from "./api.ts";
 import { type Document, documentField } from "./document/document.ts";
 import { isMapping } from "./document/field.ts";
 import type { Note } from "./entries.ts";
-import { createInventory, type Inventory, type KindReader, type StoredObject } from "./inventory.ts";
+import {
+  createInventory,
+  type Inventory,
+  type KindReader,
+  type StoredObject,
+} from "./inventory.ts";
 import { childKinds } from "./kinds/index.ts";
 import type { Facts, Kind } from "./kinds/kind.ts";
 import { customRole, hasRolesAndLimits } from "./kinds/roles.ts";
