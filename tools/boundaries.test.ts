@@ -104,8 +104,8 @@ test("core imports nothing from Node but the synchronous hash", () => {
   const broken: string[] = [];
   for (const file of sources.filter((path) => isCore(path) && !isTest(path))) {
     for (const { specifier, typesOnly, line } of importsOf(readTree(file))) {
-      // The selector is synchronous, and loads two pure libraries on first use.
-      if (specifier === "node:module" && file.endsWith("/core/selector.ts")) continue;
+      // Matching is synchronous, and each of these files loads a pure library on first use.
+      if (specifier === "node:module" && /\/core\/(selector|re2)\.ts$/.test(file)) continue;
       if (specifier.startsWith("node:") && !typesOnly && specifier !== "node:crypto") {
         broken.push(`${file}:${line}: ${specifier}`);
       }

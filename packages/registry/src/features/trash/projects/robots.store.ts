@@ -7,7 +7,6 @@ import {
   type ProjectUnknown,
   refusalIn,
 } from "../../../content/project-admission.ts";
-import type { Actor } from "../../../jobs/actor.ts";
 import { type CommitFailure, runTransaction } from "../../../meta/outcome.ts";
 import { isUnreadable } from "../../../meta/record-bytes.ts";
 import { findProjectById } from "../../projects/projects.store.ts";
@@ -34,7 +33,7 @@ export function keepRobot(transaction: Transaction, projectId: number, robot: Re
 export async function restoreRobots(
   store: Store,
   projectId: number,
-  by: Actor,
+  by: { readonly actor: string; readonly nowMs: number },
 ): Promise<Result<Set<string>, ProjectUnknown | CommitFailure>> {
   const refused = new Set<string>();
   for (;;) {
