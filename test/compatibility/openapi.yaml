@@ -14715,8 +14715,10 @@ paths:
                       - access
                     type: object
                   maxItems: 500
-                  minItems: 1
+                  minItems: 0
                   type: array
+                sampan_allow_empty:
+                  type: boolean
                 secret:
                   type:
                     - string
@@ -15013,8 +15015,10 @@ paths:
                       - access
                     type: object
                   maxItems: 500
-                  minItems: 1
+                  minItems: 0
                   type: array
+                sampan_allow_empty:
+                  type: boolean
                 secret:
                   type:
                     - string
@@ -21573,6 +21577,8 @@ paths:
                     enum:
                       - password
                       - none
+                    type: string
+                  sampan_robot_prefix:
                     type: string
                   sampan_version:
                     type: string

@@ -32,6 +32,8 @@ export const slowTests = [
   "packages/cli/src/process.test.ts",
   "packages/cli/src/secret-source.test.ts",
   "packages/cli/src/state/apply.test.ts",
+  "packages/cli/src/state/rights.test.ts",
+  "packages/cli/src/state/round-trip.test.ts",
   "packages/kv/src/backup/backup.test.ts",
   "packages/kv/src/client/txn-store/cluster-store.conformance.test.ts",
   "packages/kv/src/client/txn-store/cluster-store.grpc.test.ts",

@@ -1,6 +1,6 @@
 // The management API of a Sampan or a Harbor, as this package calls it.
 
-export type Method = "DELETE" | "GET" | "PATCH" | "POST" | "PUT";
+export type Method = "DELETE" | "GET" | "HEAD" | "PATCH" | "POST" | "PUT";
 
 export interface ApiResponse {
   readonly status: number;
@@ -97,4 +97,19 @@ export async function listIfSupported<Item>(api: Api, path: string): Promise<Ite
     if (error instanceof ApiError && error.status === 404) return [];
     throw error;
   }
+}
+
+export const isForbidden = (error: unknown) => error instanceof ApiError && error.status === 403;
+
+const requestsAtOnce = 4;
+
+/** Like `map`, with a few calls in flight. */
+export async function mapInBatches<Item, Value>(
+  all: readonly Item[],
+  read: (item: Item) => Promise<Value>,
+): Promise<Value[]> {
+  const values: Value[] = [];
+  for (let start = 0; start < all.length; start += requestsAtOnce)
+    values.push(...(await Promise.all(all.slice(start, start + requestsAtOnce).map(read))));
+  return values;
 }

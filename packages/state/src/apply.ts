@@ -15,6 +15,8 @@ export interface Outcome {
 export interface ApplyOptions {
   /** Continues after a refused change. */
   readonly keepGoing?: boolean | undefined;
+  /** The caller is not a system administrator. */
+  readonly isRestricted?: boolean | undefined;
   onOutcome?(outcome: Outcome): unknown;
 }
 
@@ -24,7 +26,7 @@ export async function applyChanges(
   changes: readonly Change[],
   options: ApplyOptions = {},
 ): Promise<Outcome[]> {
-  const inventory = createInventory(api);
+  const inventory = createInventory(api, options.isRestricted);
   const outcomes: Outcome[] = [];
   const failed: Change[] = [];
   for (const change of changes) {

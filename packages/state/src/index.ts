@@ -5,8 +5,10 @@ export { applyChanges, type Outcome } from "./apply.ts";
 export { type Document, documentSchema } from "./document/document.ts";
 export { maskedText, Secret, secretsIn } from "./document/secret.ts";
 export type { Note } from "./entries.ts";
+export { exportOf } from "./export.ts";
+export { withStoredPatterns } from "./literal-patterns.ts";
 export { type Change, type Plan, planChanges } from "./plan.ts";
-export { withProjectDefaults } from "./project-defaults.ts";
+export { notesOnDefaults, withProjectDefaults } from "./project-defaults.ts";
 export { readDocument } from "./read.ts";
 export {
   documentBytesMax,

@@ -20,7 +20,11 @@ export function isInProject(kind: Kind | undefined): boolean {
 /** Reads the objects of a kind. `owner` has the keys of their parent. */
 export type KindReader = (kind: Kind, scope: Scope, owner: Keys) => Promise<Stored[]>;
 
-export function createInventory(api: Api, read: KindReader = (kind, scope) => kind.read(scope)) {
+export function createInventory(
+  api: Api,
+  isRestricted = false,
+  read: KindReader = (kind, scope) => kind.read(scope),
+) {
   const notes: Note[] = [];
   const objects: StoredObject[] = [];
   const bodies = new Map<string, Promise<unknown>>();
@@ -30,13 +34,18 @@ export function createInventory(api: Api, read: KindReader = (kind, scope) => ki
   async function scopeOf(kind: Kind, owner: Keys): Promise<Scope> {
     return {
       api,
+      isRestricted,
       project: isInProject(kind.parent) ? (owner[0] ?? null) : null,
       ownerId: kind.parent === undefined ? 0 : await idOf(kind.parent, owner),
-      all: async <T>(other: Kind<T>) => [...(await byKey(other, [])).values()] as Stored<T>[],
+      all,
       idOf: (other, key) => idOf(other, [key]),
       cached: <Body>(path: string) => once(bodies, path, () => get(api, path)) as Promise<Body>,
       note: (key, message) => notes.push({ subject: subjectOf(kind, [...owner, key]), message }),
     };
+  }
+
+  async function all<T>(kind: Kind<T>): Promise<Stored<T>[]> {
+    return [...(await byKey(kind, [])).values()] as Stored<T>[];
   }
 
   function byKey(kind: Kind, owner: Keys): Promise<Map<string, Stored>> {

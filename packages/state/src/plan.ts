@@ -6,12 +6,15 @@ import { isMapping, type Path, type Problem } from "./document/field.ts";
 import { maskedText } from "./document/secret.ts";
 import { type Entry, type Note, omit, ownValue, slotsOf, subjectOf, valueAt } from "./entries.ts";
 import { isInProject } from "./inventory.ts";
-import { kinds } from "./kinds/index.ts";
+import { childKinds, kinds } from "./kinds/index.ts";
 import type { Facts, Kind, Planning } from "./kinds/kind.ts";
+import { member } from "./kinds/members.ts";
 import { project } from "./kinds/projects.ts";
 import { defaultScanner } from "./kinds/scanners.ts";
 import { readOnlyMode, settings } from "./kinds/settings.ts";
 import { minimums } from "./kinds/system-policies.ts";
+import { user } from "./kinds/users.ts";
+import { isUnread, setMembersLast, whyDenied, whyPartlyRead } from "./rights.ts";
 
 export interface Change {
   readonly action: "create" | "update" | "delete";
@@ -34,6 +37,8 @@ export interface Plan {
   readonly changes: Change[];
   /** An object with a problem has no change, and neither has what depends on its creation. */
   readonly problems: (Problem & Note)[];
+  /** The changes for which the caller lacks a permission. */
+  readonly denied: (Problem & Note)[];
   readonly notes: Note[];
   /** The objects that pruning would delete or change further. */
   readonly unlisted: string[];
@@ -53,9 +58,10 @@ interface Draft extends Plan {
   readonly options: PlanOptions;
   /** The document without its defaults. */
   readonly compact: Document;
-  readonly stored: ReadonlyMap<string, Entry>;
+  readonly stored: Map<string, Entry>;
   /** The names of the projects that have images. */
   readonly withImages: ReadonlySet<string>;
+  readonly isNewRegistry: boolean;
   readonly listed: Set<string>;
   /** The objects that exist after the changes so far. */
   readonly values: Map<string, unknown>;
@@ -65,19 +71,30 @@ interface Draft extends Plan {
   readonly faulty: Set<string>;
 }
 
-export function planChanges(current: Document, desired: Document, options: PlanOptions = {}): Plan {
+export function planChanges(server: Document, desired: Document, options: PlanOptions = {}): Plan {
+  // A project's type cannot be changed, so a new registry's `library` makes way for one of another type.
+  const replaces = desired.projects?.some(
+    (each) => each.name === "library" && (each.proxy_cache ?? each.virtual_members),
+  );
+  const library = replaces ? unusedLibrary(server, options.facts) : undefined;
+  const current = library
+    ? { ...server, projects: server.projects?.filter((each) => each !== library) }
+    : server;
   const invalid: Problem[] = [];
   const written = documentField.parse(desired, [], { problems: invalid, omitsDefaults: false });
   const stored = slotsOf(compacted(current));
   const draft: Draft = {
     changes: [],
     problems: [],
+    denied: [],
     notes: [],
     unlisted: [],
     options,
     compact: compacted(desired),
     stored: new Map(stored.map((entry) => [entry.subject, entry])),
     withImages: new Set(options.facts?.projectsWithImages),
+    isNewRegistry:
+      server.projects?.length === 1 && unusedLibrary(server, options.facts) !== undefined,
     listed: new Set(),
     values: new Map(stored.map(({ subject, value }) => [subject, value])),
     usedBy: new Map(),
@@ -86,13 +103,17 @@ export function planChanges(current: Document, desired: Document, options: PlanO
   const isManaged = ({ path }: Entry) => valueAt(written, path.slice(0, 1)) !== undefined;
   const slots = slotsOf(written).filter(isManaged);
   const faults = groupByEntry(draft, slots, invalid);
-  for (const entry of inOrder(slots)) planEntry(draft, entry, faults.get(entry) ?? []);
+  for (const entry of inOrder(readable(draft, slots, written)))
+    planEntry(draft, entry, faults.get(entry) ?? []);
+  if (library) deleteBeforeCreation(draft, library);
+  createUsersBeforePrefix(draft);
   planRemovals(draft, stored, isManaged);
   checkUniqueFields(draft, slots);
   if (current.project_minimums?.metadata === undefined) setMinimumsLast(draft);
   orderAroundReadOnlyMode(draft, current.settings?.read_only === true);
-  const { changes, problems, notes, unlisted } = draft;
-  return { changes, problems, notes, unlisted };
+  if (options.facts?.rights) setMembersLast(draft.changes, options.facts.caller);
+  const { changes, problems, denied, notes, unlisted } = draft;
+  return { changes, problems, denied, notes, unlisted };
 }
 
 const compacted = (document: Document) =>
@@ -108,6 +129,40 @@ function inOrder(entries: readonly Entry[]): Entry[] {
   const byKind = new Map<Kind, Entry[]>();
   for (const entry of entries) append(byKind, entry.kind, entry);
   return kinds.flatMap((kind) => byKind.get(kind)?.sort((a, b) => rankOf(a) - rankOf(b)) ?? []);
+}
+
+/** Reports the objects that the caller cannot read, and returns the others. */
+function readable(draft: Draft, slots: readonly Entry[], written: Document): readonly Entry[] {
+  const rights = draft.options.facts?.rights;
+  if (rights === undefined) return slots;
+  const left = new Set<Entry | undefined>();
+  for (const entry of slots) {
+    const { kind, keys, parent, value } = entry;
+    const isHidden = kind === project && rights.hidden.has(entry.name);
+    if (left.has(parent)) left.add(entry);
+    else if (isHidden || isUnread(rights, kind, keys.slice(0, -1))) {
+      left.add(entry);
+      if (value !== undefined)
+        report(
+          draft,
+          entry,
+          isHidden
+            ? "it exists, and you have no access to it"
+            : "you have no permission to read it",
+        );
+    }
+  }
+  if (!draft.options.prune) return slots.filter((entry) => !left.has(entry));
+  const noteUnread = (parent: Entry | undefined) => {
+    const unread = childKinds(parent?.kind).filter(
+      (kind) =>
+        isUnread(rights, kind, parent?.keys) && (parent || valueAt(written, kind.at.slice(0, 1))),
+    );
+    const message = `not pruned, because you cannot read them: ${unread.map(({ at }) => at.join(".")).join(", ")}`;
+    if (unread.length > 0) draft.notes.push({ subject: parent?.subject ?? "sections", message });
+  };
+  for (const parent of [undefined, ...slots]) noteUnread(parent);
+  return slots.filter((entry) => !left.has(entry));
 }
 
 /** Gives each problem to the innermost object that contains it, with a path from that object. */
@@ -142,27 +197,28 @@ function report(
 }
 
 function planningOf(
-  { options, values, stored, withImages }: Draft,
+  { options, values, stored, withImages, isNewRegistry }: Draft,
   { kind, keys, subject }: Entry,
 ): Planning<unknown> {
   const hasMinimums =
     options.checksMinimums && stored.get(minimums.metadata.name)?.value !== undefined;
   const planning = {
     key: keys.at(-1) ?? "",
-    before: stored.get(subject)?.value,
+    before: stored.get(subject)?.value as unknown,
     project: isInProject(kind.parent)
       ? (values.get(subjectOf(project, keys.slice(0, 1))) as Project)
       : undefined,
     settings: (values.get(settings.name) ?? {}) as Settings,
+    settingsBefore: (stored.get(settings.name)?.value ?? {}) as Settings,
     defaultScanner: values.get(defaultScanner.name) as string | undefined,
     minimums: hasMinimums ? (values.get(minimums.metadata.name) as Project["metadata"]) : undefined,
     facts: options.facts ?? { caller: null, projectsWithImages: [] },
     hasImages: (name?: string) => (name === undefined ? withImages.size > 0 : withImages.has(name)),
     prune: options.prune === true,
+    isNewRegistry,
   };
-  return stored.has(subject)
-    ? { ...planning, before: planning.before ?? kind.implied?.(planning) }
-    : planning;
+  if (stored.has(subject)) planning.before ??= kind.implied?.(planning);
+  return planning;
 }
 
 function changeOf(
@@ -260,7 +316,34 @@ function planEntry(draft: Draft, entry: Entry, faults: readonly Problem[]): void
   }
   draft.values.set(subject, after);
   const notice = entry.kind.notice?.(after, planning);
-  draft.changes.push({ ...changeOf(entry, before, after, fields), notice });
+  addChange(draft, entry, Object.assign(changeOf(entry, before, after, fields), { notice }));
+  if (kind === project && before === undefined) addCreator(draft, entry);
+}
+
+/** A user who is not a system administrator stays the administrator of a project that it creates. */
+function addCreator({ options: { facts }, stored }: Draft, parent: Entry): void {
+  if (facts?.rights === undefined || facts.caller === null) return;
+  const keys = [...parent.keys, facts.caller];
+  const subject = subjectOf(member, keys);
+  stored.set(subject, {
+    ...parent,
+    kind: member,
+    keys,
+    subject,
+    parent,
+    value: { user: facts.caller, role: "admin" },
+  });
+}
+
+function addChange(draft: Draft, entry: Entry, change: Change): void {
+  draft.changes.push(change);
+  if (draft.options.facts?.rights === undefined) return;
+  const message = whyDenied(entry.kind, change, planningOf(draft, entry), (subject) =>
+    draft.values.get(subject),
+  );
+  // The path of a deleted object is that in the server's document.
+  const path = change.action === "delete" ? entry.path.slice(0, 1) : entry.path;
+  if (message !== null) draft.denied.push({ subject: entry.subject, path, message });
 }
 
 /** Reports dangling references. Returns why the object must wait for another one, or null. */
@@ -277,7 +360,7 @@ function resolveDependencies(
     draft.usedBy.set(target, entry.subject);
     if (reference.key === reference.kind.builtIn) continue;
     if (draft.listed.has(target) || draft.values.has(target)) needed.push(target);
-    else if (!reference.mayBeAbsent)
+    else if (!reference.mayBeAbsent && !isUnread(draft.options.facts?.rights, reference.kind))
       report(
         draft,
         entry,
@@ -310,14 +393,21 @@ function planRemovals(
     // A rule that protects images stays if its replacement may be the one that has a problem.
     if (kind.warn && draft.faulty.has(subjectOf(kind, entry.keys.slice(0, -1)))) continue;
     const alias = kind.referredToAs && subjectOf(kind.referredToAs, entry.keys.slice(-1));
-    const user = draft.usedBy.get(alias ?? subject);
-    const reason = kind.keep?.(value, planningOf(draft, entry)) ?? (user && `${user} refers to it`);
-    if (isManaged(entry) && !reason) {
-      if (draft.options.prune) draft.changes.push(changeOf(entry, value, undefined, []));
+    const referrer = draft.usedBy.get(alias ?? subject);
+    const rights = kind === project ? draft.options.facts?.rights : undefined;
+    // A project that the caller cannot delete belongs to others, who list it in their own documents.
+    const isOwn =
+      isManaged(entry) && rights?.projects.get(entry.name)?.has("project:delete") !== false;
+    const reason =
+      kind.keep?.(value, planningOf(draft, entry)) ??
+      whyPartlyRead(rights, childKinds(project), entry.name) ??
+      (referrer && `${referrer} refers to it`);
+    if (isOwn && !reason) {
+      if (draft.options.prune) addChange(draft, entry, changeOf(entry, value, undefined, []));
       else draft.unlisted.push(subject);
       continue;
     }
-    if (isManaged(entry) && draft.options.prune)
+    if (isOwn && draft.options.prune)
       draft.notes.push({ subject, message: `not deleted: ${reason}` });
     for (const kept of families.get(entry) ?? []) {
       for (const target of kept.kind.references?.(kept.value, planningOf(draft, kept)) ?? []) {
@@ -346,6 +436,41 @@ function checkUniqueFields(draft: Draft, entries: readonly Entry[]): void {
       report(draft, entry, `${holder} also has ${name}: ${value}`, [name]);
     holders.set(claim, holder);
   }
+}
+
+/** Returns the project `library` if it is as a new registry has it. */
+function unusedLibrary({ projects }: Document, facts: Facts | undefined): Project | undefined {
+  const stored = projects?.find(({ name }) => name === "library");
+  if (stored === undefined) return undefined;
+  if (facts === undefined || facts.rights || facts.projectsWithImages.includes("library"))
+    return undefined;
+  const { members = [], ...rest } = omit(stored, ["name", "public"]) as Project;
+  const isUnused = maskedText(rest) === "{}" && members.every((each) => each.user === user.builtIn);
+  return isUnused ? stored : undefined;
+}
+
+function deleteBeforeCreation({ changes }: Draft, before: Project): void {
+  const index = changes.findIndex(
+    ({ kind, name }) => kind === project.name && name === before.name,
+  );
+  const creation = changes[index];
+  if (creation)
+    changes.splice(index, 0, {
+      ...creation,
+      action: "delete",
+      fields: [],
+      before,
+      after: undefined,
+    });
+}
+
+/** The server refuses a new user whose name has the robot prefix, but keeps one that is older. */
+function createUsersBeforePrefix({ changes, values }: Draft): void {
+  const prefix = (values.get(settings.name) as Settings | undefined)?.robot_name_prefix;
+  if (prefix === undefined) return;
+  const isEarly = ({ kind, action, name }: Change) =>
+    Number(kind === user.name && action === "create" && name.startsWith(prefix));
+  changes.sort((a, b) => isEarly(b) - isEarly(a));
 }
 
 /** An export may have projects that are weaker than its minimums, which a new server must accept. */

@@ -2,15 +2,12 @@
 
 import { deepEqual, doesNotMatch, equal, match, ok } from "node:assert/strict";
 import { generateKeyPairSync, X509Certificate } from "node:crypto";
-import { once } from "node:events";
 import { readFile, writeFile } from "node:fs/promises";
-import { createServer } from "node:http";
-import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { rootCertificates } from "node:tls";
-import { reportMediaTypes } from "@sampan/registry/schema";
 import { pushImage, startAdminSession } from "../testing/admin-session.ts";
+import { startEndpoint } from "../testing/endpoint.ts";
 import { createDirectory, password, run } from "../testing/running-server.ts";
 
 const secret = "First-secret-1";
@@ -20,12 +17,7 @@ const readSource = (path: string) =>
 
 /** Starts a server that passes for a registry and a scanner, and returns the sample that uses it. */
 async function startSample(context: TestContext) {
-  const capabilities = [{ consumes_mime_types: [], produces_mime_types: reportMediaTypes }];
-  const metadata = { scanner: { name: "Example", vendor: "Acme", version: "2.0" }, capabilities };
-  const server = createServer((_, response) => response.end(JSON.stringify(metadata)));
-  await once(server.listen(0, "127.0.0.1"), "listening");
-  context.after(() => server.close());
-  const host = `127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const host = await startEndpoint(context);
   const input = (await readSource("testdata/everything.yaml")).replaceAll("127.0.0.1:1", host);
   return { input, environment: { SECRET: secret, SLACK: `http://${host}/${secret}` } };
 }
@@ -53,7 +45,7 @@ test("every kind is created, exported to another server, updated and pruned", as
   equal(await other.sampan("export"), empty);
   const names = exported.match(/(?<=env: )\w+/g) ?? [];
   const environment = Object.fromEntries(names.map((name) => [name, sample.environment.SLACK]));
-  await other.sampan("apply -f -", /applied/, { input: exported, environment });
+  await other.sampan("apply -f - --prune", /applied/, { input: exported, environment });
   equal(await other.sampan("export"), exported);
 
   // None of these updates needs a secret again.
@@ -239,4 +231,16 @@ test("the server's warnings name their object, and leave the JSON valid", async 
   });
   equal(JSON.parse(out).applied, 2);
   match(err, /^warning: project robot shop\/ci: not applied: label:create: it concerns the whole/);
+});
+
+test("a file's defaults apply to the projects that it creates", async (context) => {
+  const { sampan } = await start(context);
+  await sampan("policy defaults update --auto-sbom");
+  const input = `project_defaults: {metadata: {auto_scan: true}, immutability: [{tags: v*}]}
+projects: [{name: library}, {name: shop}]`;
+  await sampan("apply -f - --prune --json", /exist already[^"]*: library"/, { input });
+  await sampan("project policy shop", /auto-scan +on\s+auto-sbom +off/);
+  await sampan("tag immutable list shop", /v\*/);
+  await sampan("apply -f - --prune", unchanged, { input });
+  await sampan("export", /name: library.*auto_scan: false.*immutability: \[\]/s);
 });

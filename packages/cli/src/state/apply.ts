@@ -5,9 +5,11 @@ import {
   applyChanges,
   type Change,
   maskedText,
+  notesOnDefaults,
   type Plan,
   planChanges,
   withProjectDefaults,
+  withStoredPatterns,
 } from "@sampan/state";
 import { confirm } from "../admin/client/results.ts";
 import type { Call } from "../admin/client/verb.ts";
@@ -38,8 +40,9 @@ export async function runApply(call: Call<ApplyOptions>): Promise<void> {
     );
   }
   const { document, lineOf } = await readDocumentFile(terminal, file);
-  const { document: current, facts, notes: unread } = await readServer(server);
-  const plan = planChanges(current, withProjectDefaults(current, document, prune), {
+  const { document: current, facts, notes: unread } = await readServer(server, document);
+  const desired = withStoredPatterns(current, document);
+  const plan = planChanges(current, withProjectDefaults(current, desired, prune), {
     checksMinimums: true,
     prune,
     rotateSecrets,
@@ -48,18 +51,26 @@ export async function runApply(call: Call<ApplyOptions>): Promise<void> {
   const { changes, unlisted } = plan;
   // Pruning cannot remove an object that a document cannot describe.
   const kept = unread.filter(({ message }) => prune && message.startsWith("left out"));
-  const notes = [...plan.notes, ...kept];
-  const problems = plan.problems.map(({ path, subject, message }) => ({
-    line: lineOf(path),
-    message: `${subject}: ${message}`,
-  }));
+  // An account that can only read must be able to check a registry for drift.
+  const denied = plan.denied.map(({ subject, message }) => ({ subject, message }));
+  const notes = [...plan.notes, ...kept, ...notesOnDefaults(current, desired), ...denied];
+  const problems = [...plan.problems, ...(dryRun ? [] : plan.denied)].map(
+    ({ path, subject, message }) => ({
+      line: lineOf(path),
+      message: `${subject}: ${message}`,
+    }),
+  );
   if (problems.length > 0) throw invalidDocument(file, problems);
 
   if (!options.json) printPlan(call, { ...plan, notes });
   if (prune && !dryRun && changes.some(({ warning }) => warning !== undefined)) {
     await confirm(call, "The plan weakens rules that protect images from deletion.");
   }
-  const { applied, error } = await carryOut(call, dryRun ? [] : changes);
+  const { applied, error } = await carryOut(
+    call,
+    dryRun ? [] : changes,
+    facts.rights !== undefined,
+  );
   const total = `${changes.length} ${changes.length === 1 ? "change" : "changes"}`;
   if (options.json) {
     printJson(terminal, {
@@ -82,11 +93,12 @@ export async function runApply(call: Call<ApplyOptions>): Promise<void> {
 }
 
 /** Stops at the first change that is refused or gets no response. */
-async function carryOut({ server }: Call, changes: readonly Change[]) {
+async function carryOut({ server }: Call, changes: readonly Change[], isRestricted: boolean) {
   const result = { applied: 0, error: null as string | null };
   const api = apiOf(server, () => objectOf(changes[result.applied] as Change));
   try {
     await applyChanges(api, changes, {
+      isRestricted,
       onOutcome({ error }) {
         if (error === null) result.applied += 1;
         result.error = error;

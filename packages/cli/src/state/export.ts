@@ -1,6 +1,6 @@
 // Runs `sampan export`.
 
-import { documentSchema, formatDocument } from "@sampan/state";
+import { documentSchema, exportOf, formatDocument } from "@sampan/state";
 import type { Call } from "../admin/client/verb.ts";
 import { printJson } from "../output.ts";
 import { printNotes, readServer } from "./server-state.ts";
@@ -11,7 +11,7 @@ export async function runExport({
   options,
 }: Call<{ readonly schema?: boolean }>): Promise<void> {
   if (options.schema) return printJson(terminal, documentSchema);
-  const { document, notes } = await readServer(server);
+  const { document, notes } = exportOf(await readServer(server));
   if (options.json) printJson(terminal, document);
   else terminal.out(formatDocument(document));
   printNotes(terminal, notes);

@@ -1,6 +1,6 @@
 // Reads a server's configuration with the client of the admin verbs.
 
-import { type Api, ApiError, type Note, readDocument } from "@sampan/state";
+import { type Api, ApiError, type Document, type Note, readDocument } from "@sampan/state";
 import type { ServerClient } from "../admin/client/server-client.ts";
 import { CommandFailure } from "../failure.ts";
 import { printable } from "../output.ts";
@@ -16,13 +16,25 @@ export function apiOf(server: ServerClient, subject?: () => string): Api {
   };
 }
 
-export async function readServer(server: ServerClient): ReturnType<typeof readDocument> {
-  // Only an administrator can read this, and any other caller would get partial lists.
-  const { body } = await server.demand("GET", `${base}/configurations`);
-  if (body === null) throw new CommandFailure(`${server.url} does not serve the management API`);
-  return readDocument(apiOf(server)).catch((error: unknown) => {
+export async function readServer(
+  server: ServerClient,
+  wanted?: Document,
+): ReturnType<typeof readDocument> {
+  // Only a system administrator can read this.
+  const probe = await server.ask("GET", `${base}/configurations`);
+  const isRestricted = probe.status === 403 && (await reportsRights(server));
+  if (!isRestricted && (probe.status < 200 || probe.status >= 300)) throw server.refused(probe);
+  if (probe.body === null)
+    throw new CommandFailure(`${server.url} does not serve the management API`);
+  return readDocument(apiOf(server), { isRestricted, wanted }).catch((error: unknown) => {
     throw error instanceof ApiError ? new CommandFailure(printable(error.message)) : error;
   });
+}
+
+/** Harbor and earlier releases do not tell other callers enough for a safe plan. */
+async function reportsRights(server: ServerClient): Promise<boolean> {
+  const { body } = await server.ask("GET", `${base}/systeminfo`);
+  return (body as { sampan_robot_prefix?: string } | null)?.sampan_robot_prefix !== undefined;
 }
 
 export function printNotes(terminal: Terminal, notes: readonly Note[]): void {

@@ -31,7 +31,7 @@ export function fuzz(
   });
 }
 
-function* seedsOf(rounds: number): Generator<number> {
+export function* seedsOf(rounds: number): Generator<number> {
   const one = numberFrom("SAMPAN_FUZZ_SEED");
   if (one !== null) {
     yield one;

@@ -112,6 +112,27 @@ export function isInDoubt(text: string, scope: PatternScope): boolean {
   return alternativesOf(text).some((each) => doubtOf(each, scope) !== null);
 }
 
+/** Returns a spelling of a pattern in doubt that needs no existing name. Other patterns stay as they are. */
+export function literalSpelling(text: string, scope: PatternScope): string {
+  if (!/\/|\.\*/.test(text) || !isInDoubt(text, scope) || patternProblem(text, scope) === null)
+    return text;
+  const marked = markOf(text);
+  const alternatives = alternativesOf(text).map((each) => {
+    const once = doubtOf(each, scope)?.literal ?? each;
+    return doubtOf(once, scope)?.literal ?? once;
+  });
+  const literal =
+    marked !== null
+      ? text.replace(
+          `${doubtfulPrefix(marked.body, scope)}/`,
+          (start) => `(${start.slice(0, -1)})/`,
+        )
+      : alternatives.length === 1
+        ? alternatives.join()
+        : `{${alternatives.toReversed()}}`;
+  return patternProblem(literal, scope) === null ? literal : text;
+}
+
 function alternativesOf(text: string): readonly string[] {
   const expanded = parsePattern(text).ok ? expandBraces(text) : null;
   return expanded?.ok === true ? expanded.value.toReversed() : [];

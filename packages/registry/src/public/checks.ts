@@ -8,14 +8,27 @@ export { normalizeDn } from "../core/distinguished-name.ts";
 export {
   doublestarProblem,
   isInDoubt,
+  literalSpelling,
   type PatternScope,
   patternProblem,
 } from "../core/pattern-check.ts";
 export { equivalentPatterns } from "../core/pattern-equivalent.ts";
 export { parseProjectName } from "../core/project-name.ts";
+export {
+  ofPublic as publicPermissions,
+  permissionsOfRole,
+  roleOfId,
+  type Subject,
+} from "../core/rbac.ts";
 export { compileRegex } from "../core/re2.ts";
 export { parseRepositoryLimit } from "../core/repository-limit.ts";
-export { projectCatalogue, systemCatalogue } from "../core/robot-permissions.ts";
+export {
+  missingForRobot,
+  missingForRole,
+  projectCatalogue,
+  systemCatalogue,
+  type WantedGrant,
+} from "../core/robot-permissions.ts";
 export { normalizeTrashSetting, parseTrashPeriod } from "../core/trash-period.ts";
 export {
   absentItems,

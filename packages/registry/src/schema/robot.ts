@@ -74,6 +74,9 @@ export const robotRequestSchema = {
   required: ["name", "level", "permissions"],
   properties: {
     ...common,
+    permissions: { ...common.permissions, minItems: 0 },
+    /** Allows a system robot without permissions, like one whose projects were all deleted. */
+    sampan_allow_empty: { type: "boolean" },
     /** The secret of a new robot. Without it, or if it is weak, one is generated. */
     secret: { type: ["string", "null"] },
   },

@@ -17,6 +17,7 @@ export const systemInfoSchema = {
     /** The remaining fields are returned only to authenticated callers. */
     harbor_version: { type: "string" },
     sampan_version: { type: "string" },
+    sampan_robot_prefix: { type: "string" },
     registry_url: { type: "string" },
     external_url: { type: "string" },
     project_creation_restriction: { type: "string" },

@@ -317,6 +317,10 @@ const retention = object({
   schedule: cron,
   unit: about("What the rules count and delete", choice(["artifact", "tag"]), "artifact"),
   rules: listOf(retentionRule, retentionRulesMax),
+  missing_labels: about(
+    "Labels that the rules name, but that were deleted or renamed; runs fail until the rules are corrected",
+    setOf(name(128), 256),
+  ),
 });
 
 const webhookTarget = object({

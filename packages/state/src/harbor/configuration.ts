@@ -36,7 +36,7 @@ export function readConfiguration(harbor: Api, gaps: Gaps, report: Report): Prom
   // The list of projects is also read on its own, and its broken items are reported there.
   return readDocument(
     skipBrokenItems(harbor, () => {}),
-    readKind,
+    { readKind },
   );
 }
 

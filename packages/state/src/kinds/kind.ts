@@ -1,7 +1,7 @@
 // What export, plan and apply need to know about one kind of object.
 
 import type { Result } from "@sampan/env";
-import { type Api, call } from "../api.ts";
+import { type Api, call, isForbidden } from "../api.ts";
 import type { Document, Project, Settings } from "../document/document.ts";
 import type { Path } from "../document/field.ts";
 
@@ -12,6 +12,22 @@ export interface Facts {
   readonly projectsWithImages: readonly string[];
   /** The server would ignore a repository limit, and so give the whole project. */
   readonly ignoresLimits?: boolean;
+  /** Absent for a system administrator. */
+  readonly rights?: Rights | undefined;
+}
+
+export interface Rights {
+  readonly isRobot: boolean;
+  readonly system: ReadonlySet<string>;
+  /** For each project that the caller sees, the permissions that hold for all its repositories. */
+  readonly projects: ReadonlyMap<string, ReadonlySet<string>>;
+  readonly inNewProject: ReadonlySet<string>;
+  /** The projects that the caller sees only because they are public. */
+  readonly foreign: ReadonlySet<string>;
+  /** The projects of the document that exist, but that the caller does not see. */
+  readonly hidden: ReadonlySet<string>;
+  /** Each kind, with its parent's name, whose objects the caller cannot read. */
+  readonly unread: ReadonlySet<string>;
 }
 
 /** An object on a server. */
@@ -23,6 +39,8 @@ export interface Stored<T = unknown> {
 /** The system, a project or a robot on a server. */
 export interface Scope {
   readonly api: Api;
+  /** False for a system administrator. */
+  readonly isRestricted: boolean;
   /** The name of the enclosing project, or null. */
   readonly project: string | null;
   /** The id of the parent object. */
@@ -44,10 +62,13 @@ export interface Planning<T> {
   readonly project: Project | undefined;
   readonly settings: Settings;
   readonly defaultScanner: string | undefined;
+  readonly settingsBefore: Settings;
   /** The minimums that are in force when a project is changed. */
   readonly minimums?: Project["metadata"];
   readonly facts: Facts;
   readonly prune: boolean;
+  /** The caller is a system administrator, and the only project is the unused `library`. */
+  readonly isNewRegistry: boolean;
   /** Without a name, returns true if any project has images. */
   hasImages(project?: string): boolean;
 }
@@ -126,6 +147,19 @@ export class Refusal extends Error {
 }
 
 export const limitsIgnored = "this server cannot limit access to repositories";
+
+/** Like `scope.all`, but returns null if a restricted caller cannot read the objects. */
+export async function allIfAllowed<T>(
+  scope: Scope,
+  kind: Kind<T>,
+): Promise<readonly Stored<T>[] | null> {
+  try {
+    return await scope.all(kind);
+  } catch (error) {
+    if (scope.isRestricted && isForbidden(error)) return null;
+    throw error;
+  }
+}
 
 export const byName = ({ name }: { readonly name: string }) => name;
 

@@ -1,6 +1,6 @@
 // The members of a project.
 
-import { parseRepositoryLimit } from "@sampan/registry/checks";
+import { normalizeDn, parseRepositoryLimit } from "@sampan/registry/checks";
 import {
   type ApiMember,
   builtInRoleIds,
@@ -11,10 +11,18 @@ import {
 import { call, list } from "../api.ts";
 import type { Group, Member } from "../document/document.ts";
 import { suggest } from "../document/field.ts";
-import { collection, errorOf, type Kind, limitsIgnored, projectPath, type Scope } from "./kind.ts";
+import {
+  allIfAllowed,
+  collection,
+  errorOf,
+  type Kind,
+  limitsIgnored,
+  projectPath,
+  type Scope,
+} from "./kind.ts";
 import { project } from "./projects.ts";
 import { customRole } from "./roles.ts";
-import { group, groupKey, user } from "./users.ts";
+import { group, groupKey, groupTypes, user } from "./users.ts";
 
 /** A user's name has no colon. */
 const groupPrefix = "group:";
@@ -80,9 +88,10 @@ export const member: Kind<Member> = {
       ? []
       : [{ kind: user, key, at: ["user"], mayBeAbsent }, ...roles];
   },
-  keep: (value, { facts }) => (value.user === facts.caller ? "it is your own membership" : null),
+  keep: (value, { facts, isNewRegistry }) =>
+    value.user === facts.caller && !isNewRegistry ? "it is your own membership" : null,
   async read(scope) {
-    const groups = await scope.all(group);
+    const groups = await allIfAllowed(scope, group);
     const custom = await scope.all(customRole);
     return (await list<ApiMember>(scope.api, pathOf(scope))).flatMap((each) => {
       const { id, entity_name: name, repositories } = each;
@@ -91,7 +100,10 @@ export const member: Kind<Member> = {
         custom.find((stored) => stored.id === each.role_id)?.value.name;
       if (role !== undefined && each.entity_type === "u")
         return { id, value: { user: name, role, repositories } };
-      const found = groups.find((stored) => stored.id === each.entity_id)?.value;
+      const found =
+        groups === null
+          ? { name, dn: each.sampan_ldap_group_dn }
+          : groups.find((stored) => stored.id === each.entity_id)?.value;
       if (role !== undefined && found !== undefined)
         return { id, value: { group: found.dn || found.name, role, repositories } };
       scope.note(name, "left out: its role or its type of group is not supported");
@@ -103,10 +115,18 @@ export const member: Kind<Member> = {
     const entity =
       value.group === undefined
         ? { member_user: { username: value.user } }
-        : { member_group: { id: await scope.idOf(group, key.slice(groupPrefix.length)) } };
+        : { member_group: await groupOf(scope, value.group, key.slice(groupPrefix.length)) };
     await call(scope.api, "POST", pathOf(scope), {
       ...entity,
       ...(await assignmentOf(value, scope)),
     });
   },
 };
+
+/** The server finds the group for a caller who cannot list the groups. */
+async function groupOf(scope: Scope, name: string, key: string): Promise<object> {
+  if ((await allIfAllowed(scope, group)) !== null) return { id: await scope.idOf(group, key) };
+  return normalizeDn(name) === null
+    ? { group_name: name, group_type: groupTypes.oidc }
+    : { ldap_group_dn: name };
+}

@@ -10,7 +10,15 @@ import {
 import { list } from "../api.ts";
 import type { PreheatInstance, PreheatPolicy } from "../document/document.ts";
 import { Secret } from "../document/secret.ts";
-import { byName, collection, errorOf, type Kind, projectPath, type Scope } from "./kind.ts";
+import {
+  byName,
+  collection,
+  errorOf,
+  type Kind,
+  projectPath,
+  Refusal,
+  type Scope,
+} from "./kind.ts";
 import { project } from "./projects.ts";
 import { selectionProblem } from "./selection.ts";
 import { decodeTrigger, encodeTrigger, triggerProblem } from "./trigger.ts";
@@ -67,6 +75,17 @@ export const preheatInstance: Kind<PreheatInstance> = {
   ),
 };
 
+/** A project shows the instances as `VENDOR NAME` to a caller who cannot list them. */
+async function instancesOf(scope: Scope): Promise<{ id: number | string; name: string }[]> {
+  if (!scope.isRestricted)
+    return (await scope.all(preheatInstance)).map(({ id, value }) => ({ id, name: value.name }));
+  const providers = await list<{ id: number; provider: string }>(
+    scope.api,
+    projectPath(scope, "/preheat/providers"),
+  );
+  return providers.map(({ id, provider }) => ({ id, name: provider.replace(/^\S+ /, "") }));
+}
+
 function encode(value: PreheatPolicy) {
   const { repositories = "**", tags = "**", labels = [], scope = "", zone = "" } = value;
   const { type: trigger, cron } = encodeTrigger(value);
@@ -98,7 +117,7 @@ export const preheatPolicy: Kind<PreheatPolicy> = {
     );
   },
   async read(scope) {
-    const instances = await scope.all(preheatInstance);
+    const instances = await instancesOf(scope);
     // Harbor 2.12 has the scope in a field of its own.
     return (await list<ApiPreheatPolicy & { scope?: string }>(scope.api, policiesPath(scope))).map(
       (each) => {
@@ -113,7 +132,7 @@ export const preheatPolicy: Kind<PreheatPolicy> = {
           description,
           enabled,
           instance:
-            instances.find((stored) => stored.id === provider_id)?.value.name ?? `#${provider_id}`,
+            instances.find((stored) => stored.id === provider_id)?.name ?? `#${provider_id}`,
           repositories: settings.repository,
           tags: settings.tag,
           labels: String(settings.label)
@@ -131,13 +150,17 @@ export const preheatPolicy: Kind<PreheatPolicy> = {
   },
   ...collection<PreheatPolicy>(
     policiesPath,
-    async (value, { idOf }) => {
+    async (value, scope) => {
       const { name, description, instance = builtIn, enabled = true } = value;
+      const id = scope.isRestricted
+        ? (await instancesOf(scope)).find((each) => each.name === instance)?.id
+        : await scope.idOf(preheatInstance, instance);
+      if (id === undefined) throw new Refusal(`preheat instance ${instance} does not exist`);
       return {
         name,
         description,
         enabled,
-        provider_id: await idOf(preheatInstance, instance),
+        provider_id: id,
         ...encode(value),
       };
     },

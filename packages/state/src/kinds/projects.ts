@@ -1,12 +1,12 @@
 // Projects, with their metadata and quotas.
 
 import { isProxyKey, parseRepositoryFilter, whyWeaker } from "@sampan/registry/checks";
-import type { ApiMember, ApiProject, ApiQuota } from "@sampan/registry/schema";
-import { call, list } from "../api.ts";
+import type { ApiMember, ApiProject, ApiProjectSummary, ApiQuota } from "@sampan/registry/schema";
+import { call, get, list, mapInBatches } from "../api.ts";
 import type { Metadata, Project } from "../document/document.ts";
 import { bytesOf, sizeText } from "../document/scalars.ts";
 import { metadataFields } from "../document/settings.ts";
-import { byName, errorOf, type Kind, projectPath, type Scope } from "./kind.ts";
+import { allIfAllowed, byName, errorOf, type Kind, projectPath, type Scope } from "./kind.ts";
 import { registry } from "./registries.ts";
 import { readSetting, warnOfTrashPeriod } from "./settings.ts";
 
@@ -19,6 +19,21 @@ const routingOf = ({ mirror, mirror_host, virtual_members }: Partial<Project>) =
   mirror_host,
   virtual_members,
 });
+
+/** A proxy cache's summary names its registry for a caller who cannot list the registries. */
+async function registryNames(
+  scope: Scope,
+  projects: readonly ApiProject[],
+): Promise<Map<unknown, string | undefined>> {
+  const all = await allIfAllowed(scope, registry);
+  if (all !== null) return new Map(all.map(({ id, value }) => [id, value.name]));
+  const caches = projects.filter((each) => each.registry_id);
+  const names = await mapInBatches(caches, async ({ name, registry_id }) => {
+    const { body } = await scope.api.send("GET", `/projects/${name}/summary`);
+    return [registry_id, (body as ApiProjectSummary | null)?.registry?.name] as const;
+  });
+  return new Map(names.filter(([, name]) => name !== undefined));
+}
 
 export const project: Kind<Project> = {
   name: "project",
@@ -55,10 +70,9 @@ export const project: Kind<Project> = {
   },
   keep: ({ name }, { hasImages }) => (hasImages(name) ? "it has images" : null),
   async read(scope) {
-    const registries = new Map(
-      (await scope.all(registry)).map(({ id, value }) => [id, value.name]),
-    );
-    return (await list<ApiProject>(scope.api, "/projects")).map(
+    const projects = await list<ApiProject>(scope.api, "/projects");
+    const registries = await registryNames(scope, projects);
+    return projects.map(
       ({ project_id: id, name, metadata, registry_id, mirror, mirror_host, virtual_members }) => {
         const proxy_cache = registry_id
           ? (registries.get(registry_id) ?? `#${registry_id}`)
@@ -74,7 +88,7 @@ export const project: Kind<Project> = {
       },
     );
   },
-  async create({ api, idOf }, { name, proxy_cache, ...value }) {
+  async create({ api, idOf, isRestricted }, { name, proxy_cache, ...value }) {
     const registry_id = proxy_cache === undefined ? null : await idOf(registry, proxy_cache);
     await call(api, "POST", "/projects", {
       project_name: name,
@@ -84,7 +98,8 @@ export const project: Kind<Project> = {
       // The plan has the defaults that apply (project-defaults.ts).
       use_defaults: "none",
     });
-    // The server adds the caller as a member, but the result must not depend on who applies.
+    // The server adds the caller as a member. Only a system administrator can do without that.
+    if (isRestricted) return;
     const members = `/projects/${name}/members`;
     for (const { id } of await list<ApiMember>(api, members))
       await call(api, "DELETE", `${members}/${id}`);
@@ -157,16 +172,26 @@ export const quota: Kind<string> = {
   parent: project,
   at: ["quota"],
   implied: () => "unlimited",
-  reset: ({ settings }) => settings.storage_per_project ?? "unlimited",
+  // Only a system administrator can read the default.
+  reset: ({ settings, facts, before }) =>
+    (facts.rights && before) ?? settings.storage_per_project ?? "unlimited",
   async read(scope) {
-    const [stored] = await list<ApiQuota>(
-      scope.api,
-      `/quotas?reference=project&reference_id=${scope.ownerId}`,
-    );
+    const stored = scope.isRestricted
+      ? ((await get<ApiProjectSummary>(scope.api, projectPath(scope, "/summary"))).quota ??
+        (await readQuota(scope)))
+      : await readQuota(scope);
     const bytes = stored?.hard.storage ?? -1;
     const hasDefault = Number(await readSetting(scope, "storage_per_project")) > 0;
     return bytes > 0 || hasDefault ? [{ id: 0, value: sizeText(bytes) }] : [];
   },
-  create: (scope, value) =>
-    call(scope.api, "PUT", projectPath(scope), { storage_limit: bytesOf(value) }),
+  async create(scope, value) {
+    const storage = bytesOf(value);
+    if (!scope.isRestricted)
+      return call(scope.api, "PUT", projectPath(scope), { storage_limit: storage });
+    return call(scope.api, "PUT", `/quotas/${(await readQuota(scope))?.id}`, { hard: { storage } });
+  },
 };
+
+async function readQuota({ api, ownerId }: Scope): Promise<ApiQuota | undefined> {
+  return (await list<ApiQuota>(api, `/quotas?reference=project&reference_id=${ownerId}`))[0];
+}

@@ -21,7 +21,7 @@ import { apiCron } from "../document/scalars.ts";
 import { maskedText } from "../document/secret.ts";
 import { immutabilityRule } from "./immutability.ts";
 import { collection, type Kind } from "./kind.ts";
-import { label } from "./labels.ts";
+import { label, projectLabel } from "./labels.ts";
 import { project, readMetadata } from "./projects.ts";
 import {
   hasOnlyPatterns,
@@ -108,6 +108,19 @@ function unlistedRules(stored: readonly RetentionRule[], listed: readonly Retent
 const enabledRules = (policy: Retention | undefined) =>
   (policy?.rules ?? []).filter((rule) => rule.enabled !== false);
 
+export const labelsOf = (rules: readonly RetentionRule[]) =>
+  rules.flatMap((rule) => [...(rule.labels ?? []), ...(rule.exclude_labels ?? [])]);
+
+const writes = collection<Retention>(
+  () => "/retentions",
+  ({ schedule, unit = "artifact", rules = [] }, { ownerId }) => ({
+    ...emptyRetentionPolicy(Number(ownerId)),
+    trigger: retentionTrigger(apiCron(schedule)),
+    unit,
+    rules: rules.map(encode),
+  }),
+);
+
 export const retentionPolicy: Kind<Retention> = {
   name: "retention policy",
   parent: project,
@@ -115,9 +128,7 @@ export const retentionPolicy: Kind<Retention> = {
   guardedBy: immutabilityRule,
   // Pruning must spare these labels. Each may be the project's or a global one.
   references: ({ rules = [] }) =>
-    rules
-      .flatMap((rule) => [...(rule.labels ?? []), ...(rule.exclude_labels ?? [])])
-      .map((key) => ({ kind: label, key, at: [], mayBeAbsent: true })),
+    labelsOf(rules).map((key) => ({ kind: label, key, at: [], mayBeAbsent: true })),
   merge(wanted, { before, prune }) {
     const [given, stored] = [wanted, before].map((policy) => (policy?.rules ?? []).map(encode));
     const readings = withStoredVersions(given ?? [], stored ?? [], prune).map(decode);
@@ -132,6 +143,7 @@ export const retentionPolicy: Kind<Retention> = {
     const texts = (list: RetentionRule[] = []) => list.map(maskedText).sort();
     return {
       ...wanted,
+      missing_labels: before ? undefined : wanted.missing_labels,
       rules: isDeepStrictEqual(texts(rules), texts(before?.rules)) ? before?.rules : rules,
     };
   },
@@ -149,6 +161,8 @@ export const retentionPolicy: Kind<Retention> = {
     const parsed = parseRetentionRules(rules.map(encode));
     return parsed.ok ? null : parsed.error.message;
   },
+  notice: ({ missing_labels }) =>
+    missing_labels && "its runs fail until no rule names a missing label",
   warn(before, after) {
     const rules = enabledRules(after);
     const covers = (rule: RetentionRule, old: RetentionRule) =>
@@ -180,13 +194,22 @@ export const retentionPolicy: Kind<Retention> = {
     const schedule = policy.trigger?.settings?.cron || undefined;
     return [{ id, value: { schedule, unit: policy.unit, rules: rules.map(decode) } }];
   },
-  ...collection<Retention>(
-    () => "/retentions",
-    ({ schedule, unit = "artifact", rules = [] }, { ownerId }) => ({
-      ...emptyRetentionPolicy(Number(ownerId)),
-      trigger: retentionTrigger(apiCron(schedule)),
-      unit,
-      rules: rules.map(encode),
-    }),
-  ),
+  ...writes,
+  /** The server accepts only labels that exist, so the missing ones exist while the policy is saved. */
+  async create(scope, value, key) {
+    const missing = value.missing_labels ?? [];
+    const readLabels = async () => (missing.length === 0 ? [] : projectLabel.read(scope));
+    const existing = (await readLabels()).map((each) => each.value.name);
+    const temporary = missing.filter((name) => !existing.includes(name));
+    try {
+      for (const name of temporary) await projectLabel.create(scope, { name }, name);
+      await writes.create(scope, value, key);
+    } finally {
+      for (const {
+        id,
+        value: { name },
+      } of await readLabels())
+        if (temporary.includes(name)) await projectLabel.remove?.(scope, id, name);
+    }
+  },
 };

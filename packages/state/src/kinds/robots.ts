@@ -31,7 +31,16 @@ function bodyOf({ name, description, duration, enabled, ...value }: Robot, scope
     ...Object.entries(value.projects ?? {}).flatMap((entry) => grant("project", ...entry)),
   ];
   const days = duration === "never" ? -1 : duration && daysOf(duration);
-  return { name, description, level, duration: days, disable: enabled === false, permissions };
+  const empty = permissions.length === 0 && { sampan_allow_empty: true };
+  return {
+    name,
+    description,
+    level,
+    duration: days,
+    disable: enabled === false,
+    permissions,
+    ...empty,
+  };
 }
 
 /** Returns why the document cannot describe the robot, or null. */
@@ -105,10 +114,11 @@ export const robot: Kind<Robot> = {
       .map((key) => ({ kind: project, key, at: ["projects", key] })),
   check(
     { permissions, projects = {}, duration, secret, repositories = [], ...value },
-    { before, facts },
+    { before, facts, project: owner },
   ) {
     const lists = [...(permissions ? [permissions] : []), ...Object.values(projects)];
-    if (lists.length === 0 || lists.some((each) => each.length === 0))
+    // A system robot has none after its projects were deleted.
+    if ((owner && lists.length === 0) || lists.some((each) => each.length === 0))
       return "needs permissions, such as repository:pull";
     const limits = limitsOf(value);
     const added = Object.keys(projects).find(
@@ -126,6 +136,8 @@ export const robot: Kind<Robot> = {
     if (duration === "0d") return "duration must be at least 1d, or never";
     return secret?.value === undefined ? null : robotSecretWeakness(secret.value);
   },
+  notice: ({ permissions, projects }) =>
+    permissions || projects ? undefined : "it has no permissions",
   async read(scope) {
     const q = scope.project === null ? "Level=system" : `Level=project,ProjectID=${scope.ownerId}`;
     const owner = scope.project === null ? "" : `${scope.project}+`;

@@ -9,6 +9,7 @@ import { readSetting } from "./settings.ts";
 
 /** Returns false for Harbor and for earlier releases, which also lack this setting. */
 export async function hasRolesAndLimits(scope: Scope): Promise<boolean> {
+  if (scope.isRestricted) return (await readSetting(scope, "robot_name_prefix")) !== undefined;
   return (await readSetting(scope, "trash_retention")) !== undefined;
 }
 

@@ -5,7 +5,15 @@ import type { ApiScanner } from "@sampan/registry/schema";
 import { call, find, list } from "../api.ts";
 import type { Scanner } from "../document/document.ts";
 import { Secret } from "../document/secret.ts";
-import { byName, collection, errorOf, type Kind, projectPath } from "./kind.ts";
+import {
+  allIfAllowed,
+  byName,
+  collection,
+  errorOf,
+  type Kind,
+  projectPath,
+  Refusal,
+} from "./kind.ts";
 import { project } from "./projects.ts";
 
 const builtIn = "Sampan";
@@ -74,18 +82,26 @@ export const projectScanner: Kind<string> = {
   parent: project,
   at: ["scanner"],
   implied: (planning) => planning.defaultScanner ?? builtIn,
+  reset: ({ defaultScanner: usual, facts, before }) => usual ?? (facts.rights && before) ?? builtIn,
   references,
   async read(scope) {
-    const [[usual], all] = [await scope.all(defaultScanner), await scope.all(scanner)];
+    const all = await allIfAllowed(scope, scanner);
+    // A caller who cannot see the default gets the scanner in use, whichever it is.
+    const [usual] = all === null ? [] : await scope.all(defaultScanner);
     // The request makes the server contact the scanner, so it is sent only if there is a choice.
-    if (all.every(({ id }) => id === usual?.id)) return [];
+    if (all?.every(({ id }) => id === usual?.id)) return [];
     const chosen = await find<ApiScanner>(scope.api, projectPath(scope, "/scanner"));
     return chosen?.uuid && chosen.uuid !== usual?.id
       ? [{ id: chosen.uuid, value: chosen.name }]
       : [];
   },
-  create: async (scope, name) =>
-    call(scope.api, "PUT", projectPath(scope, "/scanner"), {
-      uuid: await scope.idOf(scanner, name),
-    }),
+  async create(scope, name) {
+    const path = projectPath(scope, "/scanner");
+    const uuid = scope.isRestricted
+      ? (await list<ApiScanner>(scope.api, `${path}/candidates`)).find((each) => each.name === name)
+          ?.uuid
+      : await scope.idOf(scanner, name);
+    if (uuid === undefined) throw new Refusal(`scanner ${name} does not exist`);
+    await call(scope.api, "PUT", path, { uuid });
+  },
 };

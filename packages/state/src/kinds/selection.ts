@@ -72,20 +72,26 @@ export function hasOnlyPatterns(
   );
 }
 
+/** The names of another registry, from which a policy pulls, need not start with a project. */
+export function repositoryScopeOf(project: string | undefined, from?: string): PatternScope {
+  if (project !== undefined) return { kind: "repository", project };
+  return { kind: from === undefined ? "full-name" : "repository" };
+}
+
 /** Existing names can justify a doubtful pattern, so the server judges those if it has images. */
 export function selectionProblem(
-  selection: Selection,
+  selection: Selection & { from?: string | undefined },
   { project, hasImages }: Planning<unknown>,
 ): string | null {
   const hasNames = hasImages(project?.name);
   const problemsOf = (selectors: readonly RetentionSelection[], scope: PatternScope) =>
     selectors.map(({ pattern }) =>
-      hasNames && isInDoubt(pattern, scope) ? null : patternProblem(pattern, scope),
+      pattern === "**" || (hasNames && isInDoubt(pattern, scope))
+        ? null
+        : patternProblem(pattern, scope),
     );
   const { repositories, tags } = selectorsOf(selection);
-  const scope: PatternScope = project
-    ? { kind: "repository", project: project.name }
-    : { kind: "full-name" };
+  const scope = repositoryScopeOf(project?.name, selection.from);
   return (
     [...problemsOf(repositories, scope), ...problemsOf(tags, { kind: "tag" })].find(Boolean) ?? null
   );

@@ -6,6 +6,7 @@ import {
   defaultConfiguration,
   parseTrashPeriod,
 } from "@sampan/registry/checks";
+import type { ApiSystemInfo } from "@sampan/registry/schema";
 import { call } from "../api.ts";
 import type { Settings } from "../document/document.ts";
 import { bytesOf, sizeText } from "../document/scalars.ts";
@@ -23,7 +24,20 @@ export const secrets = [
 type Items = Record<string, { value?: unknown } | null>;
 
 export async function readSetting(scope: Scope, name: keyof Settings): Promise<unknown> {
+  if (scope.isRestricted) return ((await readPublicSettings(scope)) as Settings)[name];
   return (await scope.cached<Items>(path))[name]?.value;
+}
+
+/** Returns the settings that the server shows to any account. */
+export async function readPublicSettings(scope: Scope): Promise<object> {
+  const info = await scope.cached<ApiSystemInfo>("/systeminfo");
+  const { auth_mode, project_creation_restriction, read_only } = info;
+  return {
+    auth_mode,
+    project_creation_restriction,
+    read_only,
+    robot_name_prefix: info.sampan_robot_prefix,
+  };
 }
 
 function write({ api }: Scope, after: Settings, fields: readonly string[]) {

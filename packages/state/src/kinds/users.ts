@@ -11,7 +11,7 @@ import {
 } from "@sampan/registry/checks";
 import type { ApiGroup, ApiUser } from "@sampan/registry/schema";
 import { call, list } from "../api.ts";
-import type { Group, User } from "../document/document.ts";
+import type { Group, Settings, User } from "../document/document.ts";
 import { byName, collection, errorOf, type Kind, type Scope, type Update } from "./kind.ts";
 import { readSetting } from "./settings.ts";
 
@@ -20,6 +20,9 @@ const profileOf = ({ name, source, email = "", real_name, comment = "" }: User) 
   realname: real_name ?? (source === undefined ? name : ""),
   comment,
 });
+
+const prefixOf = (settings: Settings) =>
+  settings.robot_name_prefix ?? defaultConfiguration.robot_name_prefix;
 
 async function updateUser({ api }: Scope, { id, after, fields }: Omit<Update<User>, "key">) {
   const put = (path: string, body: object) => call(api, "PUT", `/users/${id}${path}`, body);
@@ -40,7 +43,7 @@ export const user: Kind<User> = {
   cascades: true,
   merge: (wanted) =>
     wanted.real_name === wanted.name ? { ...wanted, real_name: undefined } : wanted,
-  check(value, { before, facts, settings }) {
+  check(value, { before, facts, settings, settingsBefore }) {
     const { name, source, password } = value;
     if (before !== undefined && before.source !== source)
       return `source is ${before.source ?? "local"}, and cannot be changed`;
@@ -55,8 +58,8 @@ export const user: Kind<User> = {
         ? "email, real_name and password come from the login provider"
         : null;
     }
-    const prefix = settings.robot_name_prefix ?? defaultConfiguration.robot_name_prefix;
-    if (before === undefined && name.startsWith(prefix))
+    const [prefix, earlier] = [prefixOf(settings), prefixOf(settingsBefore)];
+    if (before === undefined && name.startsWith(prefix) && name.startsWith(earlier))
       return `the name must not start with the robot prefix ${prefix}`;
     const { realname, ...profile } = profileOf(value);
     const isSameProfile =
@@ -67,6 +70,8 @@ export const user: Kind<User> = {
       (password?.value === undefined ? null : newPasswordWeakness(password.value))
     );
   },
+  notice: ({ name }, { settings }) =>
+    name.startsWith(prefixOf(settings)) ? "its name starts with the robot prefix" : undefined,
   postpone({ source }, { settings }) {
     if (source === "oidc")
       return "an OIDC account is created at its first login; apply again afterwards";
@@ -122,7 +127,7 @@ export const user: Kind<User> = {
   remove: ({ api }, id) => call(api, "DELETE", `/users/${id}`),
 };
 
-const groupTypes = { ldap: 1, oidc: 3 } as const;
+export const groupTypes = { ldap: 1, oidc: 3 } as const;
 
 export const groupKey = (nameOrDn: string) => normalizeDn(nameOrDn) ?? nameOrDn;
 

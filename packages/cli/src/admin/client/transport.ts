@@ -3,7 +3,7 @@
 import type { Clock } from "@sampan/env";
 import type { HttpClient, HttpResponse } from "@sampan/oci/remote";
 
-export type Method = "DELETE" | "GET" | "PATCH" | "POST" | "PUT";
+export type Method = "DELETE" | "GET" | "HEAD" | "PATCH" | "POST" | "PUT";
 
 export interface ApiRequest {
   readonly method: Method;

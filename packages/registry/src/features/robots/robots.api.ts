@@ -241,6 +241,11 @@ const nameRule =
   "a robot name must consist of lower-case letters and digits, with single separators " +
   "(. _ -) between them";
 
+const noPermissions = failed("bad-request", '"permissions" in the body must not be empty');
+
+const lacksPermissions = ({ permissions, level, sampan_allow_empty }: ApiRobotRequest) =>
+  permissions.length === 0 && !(level === "system" && sampan_allow_empty);
+
 const durationDaysMax = 2 ** 31 - 2;
 
 function durationProblem(days: number): string | null {
@@ -253,6 +258,7 @@ async function create(
   request: ApiRequest<unknown, unknown, ApiRobotRequest>,
 ): Promise<ApiReply> {
   const { body, identity } = request;
+  if (lacksPermissions(body)) return noPermissions;
   const project = body.level === "system" ? null : (body.permissions[0]?.namespace ?? "");
   const owner = await authorizeIn(context, request, { action: "create", project });
   if (!owner.ok) return owner.error;
@@ -337,6 +343,7 @@ async function update(
   const found = await findFor(context, request, "update");
   if (!found.ok) return found.error;
   const { body, identity } = request;
+  if (lacksPermissions(body)) return noPermissions;
   const robot = found.value;
   const { robot_name_prefix: prefix } = await read(context, readConfiguration);
   const level = robot.project === null ? "system" : "project";

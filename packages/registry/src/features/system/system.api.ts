@@ -141,16 +141,21 @@ async function systemInfo(
     banner_message: configuration.banner_message,
     sampan_auth: context.auth.mode === "none" ? "none" : "password",
   };
+  const forAccounts: ApiSystemInfo = {
+    ...open,
+    sampan_version: context.version,
+    sampan_robot_prefix: configuration.robot_name_prefix,
+    read_only: configuration.read_only,
+  };
+  if (request.identity.type === "robot") return reply(200, forAccounts);
   if (request.identity.type !== "user") return reply(200, open);
   const origin = context.originOf(request.headers);
   const full: ApiSystemInfo = {
-    ...open,
+    ...forAccounts,
     harbor_version: harborVersionOf(context.version),
-    sampan_version: context.version,
     registry_url: origin.replace(/^https?:\/\//, ""),
     external_url: origin,
     project_creation_restriction: configuration.project_creation_restriction,
-    read_only: configuration.read_only,
     notification_enable: configuration.notification_enable,
     has_ca_root: Boolean(await rootCertificate?.()),
     registry_storage_provider_name: blobs.provider ?? "filesystem",

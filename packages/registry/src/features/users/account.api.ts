@@ -76,8 +76,8 @@ function withCliSecret(user: ApiUser, secret: string): ApiUser {
 }
 
 /**
- * Lists the caller's permissions in a project (`/project/7`) or in the system (`/system`). As in
- * Harbor, the scope may go on to name a resource (`/project/7/repository`): a relative list then
+ * Lists the caller's permissions in a project (`/project/7`), in every project (`/project/*`) or in the
+ * system (`/system`). As in Harbor, the scope may go on to name a resource (`/project/7/repository`): a relative list then
  * contains only that resource, as ".", and an absolute list still covers the whole project.
  */
 async function permissions(
@@ -101,8 +101,8 @@ async function permissions(
       return reply(200, shown(systemPermissions.filter((each) => mayInSystem(subject, each))));
     }
     const project = await findAsked(reader, { project: name, isName: false });
-    if (project === null) return reply(200, []);
-    const subject = await subjectIn(reader, identity, project.name);
+    if (project === null && name !== "*") return reply(200, []);
+    const subject = await subjectIn(reader, identity, project?.name ?? null);
     const all = [...permissionsOfRole("projectAdmin")];
     const held = all.flatMap((permission) => {
       const { none, patterns } = repositoriesFor(subject, project, permission);

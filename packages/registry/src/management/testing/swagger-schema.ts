@@ -18,7 +18,7 @@ const ownFields: Readonly<Record<string, readonly string[]>> = {
   Project: ["minimums", "mirror", "mirror_host", "virtual_members"],
   ProjectMetadata: ["trash_retention"],
   CVEAllowlist: ["expiring_items", "reasons"],
-  GeneralInfo: ["sampan_auth", "sampan_version"],
+  GeneralInfo: ["sampan_auth", "sampan_robot_prefix", "sampan_version"],
   ImmutableRule: ["problem"],
   ReplicationPolicy: ["platforms"],
   RetentionRule: ["labels", "exclude_labels", "expiry", "versions"],

@@ -1,0 +1,121 @@
+// `sampan apply` and `sampan export` for callers who are not system administrators.
+
+import { deepEqual, doesNotMatch, equal } from "node:assert/strict";
+import { type TestContext, test } from "node:test";
+import { type Sampan, startAdminSession } from "../testing/admin-session.ts";
+import { startEndpoint } from "../testing/endpoint.ts";
+
+const secret = "First-secret-1";
+const unchanged = /^no changes\n$/;
+
+async function start(context: TestContext) {
+  const { sampan } = await startAdminSession(context, { SAMPAN_WEBHOOK_ALLOW: "127.0.0.0/8" });
+  const endpoint = `http://${await startEndpoint(context)}`;
+  const robot = "duration: never, secret: {env: SECRET}";
+  const input = `settings: {robot_name_prefix: bot_, storage_per_project: 5GB}
+users:
+  - {name: alice, email: alice@example.com, password: {env: SECRET}}
+  - {name: bob, email: bob@example.com}
+groups: [{name: qa}, {name: devs, dn: "cn=devs,dc=example"}]
+registries: [{name: hub, url: "${endpoint}"}]
+scanners: [{name: acme, url: "${endpoint}"}]
+default_scanner: acme
+projects:
+  - {name: secret}
+  - {name: cache, proxy_cache: hub, members: [{user: alice, role: guest}], immutability: []}
+  - name: shop
+    quota: 1GB
+    members: [{user: alice, role: admin}, {group: devs, role: guest}]
+    immutability: [{tags: v*}]
+robots:
+  - {name: labeller, ${robot}, projects: {shop: [project:read, label:list, label:create, label:delete]}}
+  - name: maker
+    duration: never
+    secret: {env: SECRET}
+    permissions: [project:create, quota:list, quota:update, robot:list]
+    projects: {"*": [project:read, label:list, label:create, robot:list, robot:create]}`;
+  await sampan("apply -f -", /applied/, { input, environment: { SECRET: secret } });
+  const as =
+    (user: string): Sampan =>
+    (line, expected, options) =>
+      sampan(`${line} --user ${user}`, expected, {
+        ...options,
+        environment: { SAMPAN_PASSWORD: secret },
+      });
+  return { sampan, as, endpoint };
+}
+
+test("a project's administrator exports, applies and prunes its own projects", async (context) => {
+  const { sampan, as, endpoint } = await start(context);
+  const alice = as("alice");
+  const exported = await alice("export --json", /"proxy_cache": "hub"/);
+  deepEqual(Object.keys(JSON.parse(exported)), ["version", "projects"]);
+  doesNotMatch(exported, /library|secret/);
+  await alice("apply -f - --prune", unchanged, { input: exported });
+
+  const input = `projects:
+  - {name: own, members: [{user: alice, role: admin}], labels: [{name: a}]}
+  - name: shop
+    public: true
+    scanner: Sampan
+    metadata: {auto_scan: true}
+    members: [{user: bob, role: developer}, {group: qa, role: guest}]
+    robots: [{name: ci, permissions: repository:push}]
+    retention: {rules: [{last_pushed: 3}]}
+    webhooks: [{name: hook, events: push_artifact, targets: [{url: "${endpoint}"}]}]
+    preheat: [{name: web}]`;
+  await alice("apply -f - --prune --yes", /delete member shop\/group:cn=devs/, { input });
+  await alice("apply -f - --prune", unchanged, { input });
+  await sampan("export", /name: cache.*name: library.*name: secret.*quota: 1GB\s+scanner: Sampan/s);
+
+  const before = await sampan("export");
+  for (const [text, expected] of [
+    [
+      "projects: [{name: new}, {name: secret}]",
+      /project secret: it exists, and you have no access/,
+    ],
+    [
+      "projects: [{name: new}]\nusers: [{name: x, email: x@example.com}]",
+      /line 2: user x: you have no permission to read/,
+    ],
+    [
+      "projects: [{name: new}]\nlabels: [{name: a}]",
+      /line 2: label a: .*system permission label:create/,
+    ],
+    ["projects: [{name: shop, quota: 2GB}]", /quota shop: .*system permission quota:/],
+    ["projects: [{name: cache, labels: [{name: a}]}]", /label:create in project cache/],
+    ["projects: [{name: new, proxy_cache: hub}]", /system permission project:create/],
+    ["settings: {self_registration: true}", /settings: you have no permission to read/],
+  ] as const) {
+    await alice("apply -f -", expected, { input: text, code: 2 });
+  }
+  equal(await sampan("export"), before);
+
+  const leaves =
+    "projects: [{name: own, members: [{user: alice, role: guest}], labels: [{name: b}]}]";
+  await alice("apply -f -", /applied 2/, { input: leaves });
+});
+
+test("a robot changes what it has permissions for, and prunes nothing that it cannot read", async (context) => {
+  const { sampan, as } = await start(context);
+  const [labeller, maker] = [as("bot_labeller"), as("bot_maker")];
+  const input = "users: []\nprojects: [{name: shop, labels: [{name: a}]}]";
+  await labeller(
+    "apply -f - --prune --json",
+    /"applied": 1,.*cannot read them: users.*immutability/s,
+    { input },
+  );
+  await sampan("tag immutable list shop", /v\*/);
+  const opened = { input: "projects: [{name: shop, public: true}]" };
+  await labeller("apply -f - --dry-run --json", /you need the permission project:update/, opened);
+  await labeller("apply -f -", /project:update in project shop\n.*nothing/, { ...opened, code: 2 });
+
+  const made = "projects: [{name: new, quota: 2GB, robots: [{name: ci, permissions: label:list}]}]";
+  await maker("apply -f -", /repository:push, which you do not have/, {
+    input: made.replace("label:list", "repository:push"),
+    code: 2,
+  });
+  await maker("apply -f -", /applied 3/, { input: made });
+  const exported = await maker("export", /name: labeller/);
+  await maker("apply -f - --prune", unchanged, { input: exported });
+});

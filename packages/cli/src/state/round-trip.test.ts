@@ -1,0 +1,59 @@
+// Whatever was done to a registry, its export applies to an empty one, which then exports the same.
+// SAMPAN_FUZZ_SEED=N runs one history, and SAMPAN_FUZZ_ROUNDS=N that many.
+
+import { equal } from "node:assert/strict";
+import { type TestContext, test } from "node:test";
+import { seededRandom } from "@sampan/oci/testing";
+import { seedsOf } from "@sampan/oci/testing/fuzz";
+import { createServerClient } from "../admin/client/server-client.ts";
+import { pushImage, type Sampan, startAdminSession } from "../testing/admin-session.ts";
+import { startEndpoint } from "../testing/endpoint.ts";
+import { runHistory } from "../testing/random-history.ts";
+import { password } from "../testing/running-server.ts";
+
+const steps = 300;
+const start = (context: TestContext) =>
+  startAdminSession(context, { SAMPAN_WEBHOOK_ALLOW: "127.0.0.0/8" });
+
+async function checkRoundTrip(context: TestContext, origin: Sampan, secret: string): Promise<void> {
+  const input = await origin("export");
+  await origin("apply -f - --prune", /^no changes\n$/, { input });
+  const { sampan } = await start(context);
+  const names = input.match(/(?<=env: )\w+/g) ?? [];
+  const environment = Object.fromEntries(names.map((name) => [name, secret]));
+  await sampan("apply -f - --prune --yes", /^/, { input, environment });
+  equal(await sampan("export"), input);
+}
+
+for (const seed of seedsOf(process.env["SAMPAN_SOAK"] === "1" ? 40 : 10)) {
+  test(`the export after random history ${seed} rebuilds the registry`, async (context) => {
+    const endpoint = `http://${await startEndpoint(context)}`;
+    const { sampan, url } = await start(context);
+    const server = createServerClient(url, { user: "admin", password });
+    const calls = await runHistory(server, seededRandom(seed), endpoint, steps);
+    await checkRoundTrip(context, sampan, endpoint).catch((error: unknown) => {
+      context.diagnostic(calls.join("\n"));
+      throw error;
+    });
+  });
+}
+
+test("states that only a history can reach are rebuilt too", async (context) => {
+  const endpoint = `http://${await startEndpoint(context)}`;
+  const { sampan, url } = await start(context);
+  const apply = (input: string) => sampan("apply -f -", /applied/, { input });
+  await apply(`users: [{name: bot-ann, email: ann@example.com}]
+registries: [{name: hub, url: "${endpoint}"}]
+projects: [{name: pilot}, {name: shop}]
+robots: [{name: deploy, projects: {pilot: repository:pull}}]
+replication: [{name: base, from: hub, repositories: alpine}]`);
+  await pushImage(url, "shop/shop/api", "rel-.1");
+  for (const name of ["pilot", "library"]) await sampan(`project delete ${name} --yes`);
+  await apply(`settings: {robot_name_prefix: bot-}
+projects:
+  - {name: library, proxy_cache: hub}
+  - name: shop
+    immutability: [{repositories: "{shop/**,web}", tags: rel-.*}]
+    retention: {rules: [{always: true, repositories: "regex:shop/.*"}]}`);
+  await checkRoundTrip(context, sampan, endpoint);
+});

@@ -1,0 +1,64 @@
+// Asks the server what a caller who is not a system administrator may do.
+
+import { permissionsOfRole, publicPermissions } from "@sampan/registry/checks";
+import type { ApiPermission, ApiProject } from "@sampan/registry/schema";
+import { type Api, get, mapInBatches } from "./api.ts";
+import type { Document } from "./document/document.ts";
+import { subjectOf } from "./entries.ts";
+import type { Rights } from "./kinds/kind.ts";
+import { projectRobot } from "./kinds/robots.ts";
+
+interface Question {
+  readonly isRobot: boolean;
+  /** The projects that the caller sees. */
+  readonly projects: readonly ApiProject[];
+  readonly wanted: Document | undefined;
+}
+
+/** The reader of the document adds to `unread` what the server refuses to show. */
+export async function readRights(
+  api: Api,
+  { isRobot, projects, wanted }: Question,
+): Promise<Rights & { readonly unread: Set<string> }> {
+  const unread = new Set<string>();
+  const foreign = new Set<string>();
+  const held = await mapInBatches(projects, async ({ project_id, name, metadata }) => {
+    const all = await permissionsIn(api, `/project/${project_id}`);
+    const whole = new Set(all.filter((each) => !each.repositories).map(nameOf));
+    // A caller with a repository limit gets a list that lacks the robots beyond that limit.
+    if (!whole.has("robot:list")) unread.add(subjectOf(projectRobot, [name]));
+    const isPublic = metadata?.public === "true";
+    if (
+      isPublic &&
+      all.every((each) => (publicPermissions as ReadonlySet<string>).has(nameOf(each)))
+    )
+      foreign.add(name);
+    return [name, whole] as const;
+  });
+  const byProject = new Map(held);
+  const unseen = (wanted?.projects ?? []).filter(({ name }) => !byProject.has(name));
+  const hidden = await mapInBatches(unseen, async ({ name }) => {
+    const { status } = await api.send("HEAD", `/projects?project_name=${name}`);
+    return status === 404 ? [] : [name];
+  });
+  const inAll = isRobot ? await permissionsIn(api, "/project/*") : [];
+  return {
+    isRobot,
+    system: new Set((await permissionsIn(api, "/system")).map(nameOf)),
+    projects: byProject,
+    // A user administers the projects that it creates.
+    inNewProject: isRobot
+      ? new Set(inAll.filter((each) => !each.repositories).map(nameOf))
+      : permissionsOfRole("projectAdmin"),
+    foreign,
+    hidden: new Set(hidden.flat()),
+    unread,
+  };
+}
+
+const nameOf = ({ resource, action }: ApiPermission) => `${resource}:${action}`;
+
+async function permissionsIn(api: Api, scope: string): Promise<ApiPermission[]> {
+  const path = `/users/current/permissions?relative=true&scope=${scope}`;
+  return (await get<ApiPermission[] | null>(api, path)) ?? [];
+}
