@@ -2409,6 +2409,11 @@ paths:
                                 type:
                                   - string
                                   - "null"
+                              versions:
+                                enum:
+                                  - loose
+                                  - strict
+                                type: string
                             type: object
                           maxItems: 15
                           type: array
@@ -2971,6 +2976,11 @@ paths:
                               type:
                                 - string
                                 - "null"
+                            versions:
+                              enum:
+                                - loose
+                                - strict
+                              type: string
                           type: object
                         maxItems: 15
                         type: array
@@ -8335,6 +8345,14 @@ paths:
           schema:
             maxLength: 255
             type: string
+        - in: query
+          name: versions
+          required: false
+          schema:
+            enum:
+              - loose
+              - strict
+            type: string
       responses:
         2XX:
           content:
@@ -12675,6 +12693,14 @@ paths:
           schema:
             maxLength: 255
             type: string
+        - in: query
+          name: versions
+          required: false
+          schema:
+            enum:
+              - loose
+              - strict
+            type: string
       responses:
         2XX:
           content:
@@ -13384,6 +13410,25 @@ paths:
                   planned_at:
                     format: date-time
                     type: string
+                  quota:
+                    properties:
+                      added_bytes:
+                        type: integer
+                      fits:
+                        type: boolean
+                      freed_bytes:
+                        type: integer
+                      hard_bytes:
+                        type: integer
+                      used_bytes:
+                        type: integer
+                    required:
+                      - hard_bytes
+                      - used_bytes
+                      - added_bytes
+                      - freed_bytes
+                      - fits
+                    type: object
                   steps:
                     items:
                       properties:
@@ -13755,6 +13800,11 @@ paths:
                         type:
                           - string
                           - "null"
+                      versions:
+                        enum:
+                          - loose
+                          - strict
+                        type: string
                     type: object
                   type:
                     - array
@@ -14021,6 +14071,11 @@ paths:
                           type:
                             - string
                             - "null"
+                        versions:
+                          enum:
+                            - loose
+                            - strict
+                          type: string
                       type: object
                     type:
                       - array
@@ -14194,6 +14249,11 @@ paths:
                         type:
                           - string
                           - "null"
+                      versions:
+                        enum:
+                          - loose
+                          - strict
+                        type: string
                     type: object
                   type:
                     - array
@@ -14285,6 +14345,12 @@ paths:
                       type: integer
                     dry_run:
                       type: boolean
+                    emptied:
+                      type: integer
+                    emptied_repositories:
+                      items:
+                        type: string
+                      type: array
                     end_time:
                       format: date-time
                       type: string
@@ -14434,6 +14500,8 @@ paths:
                     deleted_artifacts:
                       type: integer
                     deleted_tags:
+                      type: integer
+                    emptied:
                       type: integer
                     end_time:
                       format: date-time
@@ -16525,6 +16593,11 @@ paths:
                                     type:
                                       - string
                                       - "null"
+                                  versions:
+                                    enum:
+                                      - loose
+                                      - strict
+                                    type: string
                                 type: object
                               maxItems: 15
                               type: array
@@ -19436,6 +19509,11 @@ paths:
                           type:
                             - string
                             - "null"
+                        versions:
+                          enum:
+                            - loose
+                            - strict
+                          type: string
                       type: object
                     maxItems: 15
                     type: array
@@ -19643,6 +19721,11 @@ paths:
                         type:
                           - string
                           - "null"
+                      versions:
+                        enum:
+                          - loose
+                          - strict
+                        type: string
                     type: object
                   maxItems: 15
                   type: array
@@ -19855,6 +19938,11 @@ paths:
                           type:
                             - string
                             - "null"
+                        versions:
+                          enum:
+                            - loose
+                            - strict
+                          type: string
                       type: object
                     maxItems: 15
                     type: array
@@ -20062,6 +20150,11 @@ paths:
                         type:
                           - string
                           - "null"
+                      versions:
+                        enum:
+                          - loose
+                          - strict
+                        type: string
                     type: object
                   maxItems: 15
                   type: array

@@ -60,6 +60,7 @@ users:
 groups:
   - name: acme-engineers
 roles: []
+overrides: []
 labels:
   - name: acme-approved
     description: "Ready: 已批准"
