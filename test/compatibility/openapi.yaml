@@ -611,6 +611,99 @@ paths:
       security:
         - {}
         - password: []
+  /api/v2.0/imports/ids:
+    put:
+      description: Requires system permission `configuration:update`.
+      operationId: sampanReserveImportedIds
+      requestBody:
+        content:
+          application/json:
+            schema:
+              properties:
+                dry_run:
+                  type: boolean
+                highest:
+                  minimum: 0
+                  type: integer
+                kind:
+                  enum:
+                    - group
+                    - immutability rule
+                    - label
+                    - member
+                    - preheat instance
+                    - preheat policy
+                    - project
+                    - registry
+                    - replication policy
+                    - retention policy
+                    - robot
+                    - scanner
+                    - user
+                    - webhook
+                  type: string
+                objects:
+                  items:
+                    properties:
+                      id:
+                        maxLength: 64
+                        minLength: 1
+                        type: string
+                      name:
+                        maxLength: 4096
+                        type: string
+                      project:
+                        maxLength: 255
+                        type: string
+                    required:
+                      - id
+                      - name
+                    type: object
+                  maxItems: 200
+                  type: array
+                source:
+                  maxLength: 255
+                  minLength: 1
+                  type: string
+              required:
+                - source
+                - kind
+                - highest
+                - objects
+              type: object
+        required: true
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                properties:
+                  first:
+                    type: integer
+                  last:
+                    type: integer
+                  states:
+                    items:
+                      enum:
+                        - reserved
+                        - used
+                        - taken
+                      type: string
+                    type: array
+                required:
+                  - first
+                  - last
+                  - states
+                type: object
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
   /api/v2.0/imports/robots:
     put:
       description: Requires system permission `robot:update`.
@@ -18649,6 +18742,61 @@ paths:
                     type: string
                 required:
                   - artifacts
+                type: object
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+  /api/v2.0/system/imported-content/deletions:
+    put:
+      description: Requires system permission `configuration:update`.
+      operationId: sampanDeleteImportedContent
+      requestBody:
+        content:
+          application/json:
+            schema:
+              properties:
+                detach:
+                  type: boolean
+                dry_run:
+                  type: boolean
+                reference:
+                  maxLength: 255
+                  type: string
+                repository:
+                  maxLength: 255
+                  type: string
+              required:
+                - repository
+              type: object
+        required: true
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                properties:
+                  dependants:
+                    type: integer
+                  state:
+                    enum:
+                      - deleted
+                      - absent
+                      - local
+                      - listed
+                      - attached
+                      - immutable
+                      - no-bin
+                    type: string
+                  subject:
+                    type: string
+                required:
+                  - state
                 type: object
           description: Success.
         default:
