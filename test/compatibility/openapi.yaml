@@ -21105,6 +21105,7 @@ paths:
                           enum:
                             - blob
                             - manifest
+                            - record
                           type: string
                       required:
                         - kind

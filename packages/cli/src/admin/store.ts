@@ -16,7 +16,7 @@ export const storeNoun: Noun = {
       name: "check",
       description:
         "Verify stored content and report damage. Every blob and manifest is compared with " +
-        "its digest. No content is changed, and the server continues to serve requests. " +
+        "its digest, and every record is decoded. No content is changed, and the server continues to serve requests. " +
         "Requires an administrator.",
       notes: `To repair a damaged blob or manifest, push the image again. The check marks
 damaged content, so that clients upload it instead of skipping it. If your
@@ -42,15 +42,15 @@ async function check({ terminal, server, options }: Call): Promise<void> {
   if (options.json === true) printJson(terminal, report);
   else {
     for (const { kind, digest, damage, detail } of report.findings) {
-      terminal.out(`${damage} ${kind} ${digest}: ${printable(detail)}\n`);
+      terminal.out(`${damage} ${kind}${digest && ` ${digest}`}: ${printable(detail)}\n`);
     }
     if (report.findings.length === 0) terminal.out(`no damage found: ${summary(report)}\n`);
   }
   if (report.findings.length === 0) return;
   const damaged = report.findings.length === 1 ? "1 is" : `${report.findings.length} are`;
-  throw new CommandFailure(
-    `${summary(report)}, ${damaged} damaged; push the affected images again`,
-  );
+  const hasRecords = report.findings.some(({ kind }) => kind === "record");
+  const remedy = hasRecords ? "see the remedies above" : "push the affected images again";
+  throw new CommandFailure(`${summary(report)}, ${damaged} damaged; ${remedy}`);
 }
 
 function summary({ checked, bytes }: Report): string {

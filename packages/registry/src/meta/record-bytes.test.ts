@@ -23,7 +23,7 @@ import {
   encodeManifest,
   encodeTag,
 } from "../content/manifests/manifest-records.ts";
-import { decodeRepository, encodeRepository } from "../content/repositories/repositories.ts";
+import { encodeRepository, parseRepository } from "../content/repositories/repositories.ts";
 import {
   decodeJson,
   decodeVersionedJson,
@@ -95,7 +95,7 @@ const codecs = {
   }),
   repository: codec({
     encode: encodeRepository,
-    decode: decodeRepository,
+    decode: parseRepository,
     records: [
       { state: live, createdMs: 5 },
       { state: condemned, createdMs: 6 },

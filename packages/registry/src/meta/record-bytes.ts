@@ -166,6 +166,14 @@ export class RecordReader {
     return known;
   }
 
+  /** Reads a count, and then that many items of at least one byte each. */
+  list<Item>(readItem: () => Item): Item[] {
+    const length = this.varint();
+    if (length > this.#bytes.length - this.#offset)
+      throw corrupt("a record is truncated inside a list");
+    return Array.from({ length }, readItem);
+  }
+
   /** Returns the remaining bytes as a view, not a copy. */
   rest(): Uint8Array {
     return this.#bytes.subarray(this.#offset);
@@ -240,4 +248,18 @@ export function unlessUnreadable<Value>(decode: () => Value): Value | null {
     if (!isUnreadable(error)) throw error;
     return null;
   }
+}
+
+/** Decodes a stored value. Returns null if it is absent or unreadable. */
+export function readable<Value>(
+  value: Uint8Array | null | undefined,
+  decode: (value: Uint8Array) => Value,
+): Value | null {
+  return value == null ? null : unlessUnreadable(() => decode(value));
+}
+
+/** For `catch`: returns null for an unreadable record, and throws any other error again. */
+export function ignoreUnreadable(error: unknown): null {
+  if (!isUnreadable(error)) throw error;
+  return null;
 }

@@ -43,7 +43,8 @@ export const storeCheckSchema = {
         type: "object",
         required: ["kind", "digest", "damage", "detail"],
         properties: {
-          kind: { type: "string", enum: ["blob", "manifest"] },
+          kind: { type: "string", enum: ["blob", "manifest", "record"] },
+          /** Empty for a record that belongs to no blob or manifest. */
           digest: { type: "string" },
           damage: {
             type: "string",

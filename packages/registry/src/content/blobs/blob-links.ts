@@ -33,6 +33,7 @@ import {
 } from "../../meta/keys.ts";
 import type { Attempt, CommitFailure } from "../../meta/outcome.ts";
 import { runTransaction } from "../../meta/outcome.ts";
+import { readable } from "../../meta/record-bytes.ts";
 import type { RecordState } from "../../meta/record-state.ts";
 import { live } from "../../meta/record-state.ts";
 import { addWork, type WorkItem } from "../gc/work-queue.ts";
@@ -61,7 +62,10 @@ export async function findBlob(
   if (link === null || blob === null) return null;
   if (!(await linkCounts(reader, link, { repository, digest }))) return null;
   // The blob's state does not matter: garbage collection never deletes a blob whose link counts.
-  const { location, bytes, isDamaged } = decodeBlob(blob);
+  const record = readable(blob, decodeBlob);
+  // The client then uploads the blob, which replaces the unreadable record.
+  if (record === null) return null;
+  const { location, bytes, isDamaged } = record;
   return isDamaged === true ? { location, bytes, isDamaged } : { location, bytes };
 }
 
@@ -83,7 +87,7 @@ export interface BlobOf {
 
 /** Returns true if the link gives the repository the blob. A live link needs no further read. */
 export async function linkCounts(reader: Reader, link: Uint8Array, of: BlobOf): Promise<boolean> {
-  return decodeBlobLink(link).state.type === "live" || (await isNamed(reader, of));
+  return readable(link, decodeBlobLink)?.state.type === "live" || (await isNamed(reader, of));
 }
 
 /** Returns true if a manifest of the repository references the blob. */
@@ -156,7 +160,7 @@ async function runCommit(
   const { repository, digest, location } = commit;
   if (attempt.isRetry) await transaction.lock([...contested.quota, blobKey(digest)], { hot: true });
   const seen = await readCommit(transaction, commit);
-  const blob = seen.blob === null ? null : decodeBlob(seen.blob);
+  const blob = readable(seen.blob, decodeBlob);
   const isOurs = blob?.location === location;
   // The caller deletes the bytes after a refusal, so an earlier attempt that committed must not get one.
   if (seen.refusal !== null && isOurs) return ok({ location, surplus: null });
@@ -285,10 +289,10 @@ export function mountBlob(
     ]);
     const refusal = refusalIn(admission);
     if (refusal !== null) return err(refusal);
-    if (link === null || value === null) return err({ code: "blob-unknown" });
+    const blob = readable(value, decodeBlob);
+    if (link === null || blob === null) return err({ code: "blob-unknown" });
     const counts = await linkCounts(transaction, link, { repository: from, digest });
     if (!counts) return err({ code: "blob-unknown" });
-    const blob = decodeBlob(value);
     const added = { repository, digest, bytes: blob.bytes };
     const excess = await reserve(transaction, added, quota, contested);
     if (excess !== null) return err({ code: "quota-exceeded", ...excess });
@@ -312,7 +316,7 @@ export async function listBlobRepositories(
     segments.digest();
     segments.u8();
     const repository = segments.text() as RepositoryName;
-    if (decodeBlobLink(value).state.type === "live") repositories.push(repository);
+    if (readable(value, decodeBlobLink)?.state.type === "live") repositories.push(repository);
   }
   return repositories;
 }
@@ -379,7 +383,7 @@ export async function condemnLinksPage(
   for (const { key, value } of entries) {
     const segments = readKey(key);
     const of = { repository: segments.text() as RepositoryName, digest: segments.digest() };
-    const link = decodeBlobLink(value);
+    const link = readable(value, decodeBlobLink) ?? { state: live, linkedMs: 0 };
     if (link.state.type === "condemned" && !isUrgent) continue;
     condemnLink(transaction, of, link);
     items.push({ kind: "link", ...of });

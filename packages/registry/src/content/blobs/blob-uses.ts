@@ -3,6 +3,7 @@
 import type { Reader } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
 import { keyAfter, readKey, referenceKinds, referencesRange } from "../../meta/keys.ts";
+import { readable } from "../../meta/record-bytes.ts";
 import { type BlobOf, isNamed } from "./blob-links.ts";
 import { decodeBlobLink } from "./blob-records.ts";
 
@@ -76,8 +77,9 @@ export async function isBlobNeeded(
   }
 }
 
+/** An unreadable link may be live, so it keeps its blob. */
 function isLive(link: Uint8Array): boolean {
-  return decodeBlobLink(link).state.type === "live";
+  return (readable(link, decodeBlobLink)?.state.type ?? "live") === "live";
 }
 
 function linkedBy(referenceKey: Uint8Array): RepositoryName {

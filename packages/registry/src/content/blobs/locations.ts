@@ -8,7 +8,7 @@ import type { Reader } from "@sampan/kv/txn";
 import type { Digest } from "@sampan/oci/model";
 import type { BlobLocation } from "../../blobs/blobs.ts";
 import { locationKey } from "../../meta/keys.ts";
-import { RecordReader, RecordWriter } from "../../meta/record-bytes.ts";
+import { RecordReader, RecordWriter, readable } from "../../meta/record-bytes.ts";
 
 const locationVersion = 1;
 
@@ -44,7 +44,9 @@ export function decodeLocation(bytes: Uint8Array): LocationOwner {
 export async function findLocations(
   reader: Reader,
   locations: readonly BlobLocation[],
-): Promise<(LocationOwner | null)[]> {
+): Promise<(LocationOwner | { readonly type: "unreadable" } | null)[]> {
   const values = await reader.getMany(locations.map(locationKey));
-  return values.map((value) => (value === null ? null : decodeLocation(value)));
+  return values.map(
+    (value) => value && (readable(value, decodeLocation) ?? { type: "unreadable" as const }),
+  );
 }

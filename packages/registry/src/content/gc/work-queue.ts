@@ -17,7 +17,7 @@ import {
   keyAfter,
   readKey,
 } from "../../meta/keys.ts";
-import { RecordReader, RecordWriter } from "../../meta/record-bytes.ts";
+import { RecordReader, RecordWriter, readable } from "../../meta/record-bytes.ts";
 
 const workVersion = 1;
 
@@ -108,10 +108,15 @@ function decodeWork(stage: CollectionStage, { key, value }: Entry): WorkRow {
   const segments = readKey(key);
   segments.u8();
   const startTs = segments.u64();
+  // An unreadable row is processed as an empty one, so what it named is kept.
+  return { key, stage, startTs, ...(readable(value, parseWork) ?? { atMs: 0, items: [] }) };
+}
+
+export function parseWork(value: Uint8Array): Work {
   const reader = new RecordReader(value, workVersion);
   const atMs = reader.varint();
-  const items = Array.from({ length: reader.varint() }, () => readItem(reader));
-  return { key, stage, startTs, atMs, items, ...(!reader.done && { isUrgent: true }) };
+  const items = reader.list(() => readItem(reader));
+  return { atMs, items, ...(!reader.done && { isUrgent: true }) };
 }
 
 function readItem(reader: RecordReader): WorkItem {

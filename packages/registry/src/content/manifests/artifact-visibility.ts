@@ -18,6 +18,7 @@ import {
   referencesRange,
   tagKey,
 } from "../../meta/keys.ts";
+import { readable } from "../../meta/record-bytes.ts";
 import { listTagsOf } from "../tags/tags.ts";
 import { decodeOutline, type Outline } from "./content-records.ts";
 import { decodeManifest } from "./manifest-records.ts";
@@ -67,7 +68,12 @@ async function isHidden(reader: Reader, { repository, digest }: ManifestOf): Pro
     const outlines = await reader.getMany(
       page.map(({ key }) => outlineKey(manifestInReference(key))),
     );
-    if (outlines.some((outline) => outline !== null && hidesChildren(decodeOutline(outline)))) {
+    if (
+      outlines.some(
+        (value) =>
+          value !== null && hidesChildren(readable(value, decodeOutline) ?? { children: [] }),
+      )
+    ) {
       return true;
     }
     const last = page.at(-1);
@@ -103,9 +109,9 @@ export async function unlistUntagged(transaction: Transaction, of: ManifestOf): 
   if (!(await isHidden(transaction, of))) return;
   const key = manifestKey(of.repository, of.digest);
   await transaction.lock([key]);
-  const link = await transaction.get(key);
+  const link = readable(await transaction.get(key), decodeManifest);
   if (link === null || (await hasTag(transaction, of))) return;
-  deletePushTime(transaction, { ...of, pushedMs: decodeManifest(link).pushedMs });
+  deletePushTime(transaction, { ...of, pushedMs: link.pushedMs });
 }
 
 /** The children of an index and their manifest links; a link is null if the repository lacks it. */
@@ -127,9 +133,9 @@ export async function unlistChildren(transaction: Transaction, children: Childre
   const kept = tags.filter((tag) => tag !== null);
   await transaction.lock(kept.map((tag) => tagKey(repository, tag)));
   for (const [index, digest] of digests.entries()) {
-    const link = links[index] ?? null;
+    const link = readable(links[index], decodeManifest);
     if (link === null || (tags[index] ?? null) !== null) continue;
-    deletePushTime(transaction, { repository, digest, pushedMs: decodeManifest(link).pushedMs });
+    deletePushTime(transaction, { repository, digest, pushedMs: link.pushedMs });
   }
 }
 
@@ -148,10 +154,10 @@ export async function relistChildren(
   const links = await transaction.getMany(keys);
   const outlines = await transaction.getMany(digests.map(outlineKey));
   for (const [index, digest] of digests.entries()) {
-    const link = links[index] ?? null;
-    const outline = outlines[index] ?? null;
-    if (link === null || outline === null || decodeOutline(outline).isAccessory) continue;
+    const link = readable(links[index], decodeManifest);
+    const outline = readable(outlines[index], decodeOutline);
+    if (link === null || outline === null || outline.isAccessory) continue;
     if (await isHidden(transaction, { repository, digest })) continue;
-    putPushTime(transaction, { repository, digest, pushedMs: decodeManifest(link).pushedMs });
+    putPushTime(transaction, { repository, digest, pushedMs: link.pushedMs });
   }
 }

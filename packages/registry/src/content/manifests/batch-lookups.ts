@@ -5,19 +5,20 @@ import type { Reader } from "@sampan/kv/txn";
 import type { Digest } from "@sampan/oci/model";
 import type { BlobLocation } from "../../blobs/blobs.ts";
 import { blobKey, contentKey } from "../../meta/keys.ts";
+import { readable } from "../../meta/record-bytes.ts";
 import { decodeBlob } from "../blobs/blob-records.ts";
 import { decodeContent } from "./content-records.ts";
 import type { ManifestContent } from "./manifests.ts";
 
 /**
- * Returns the contents in the order of `digests`, with null for one that has since been deleted.
+ * Returns the contents in the order of `digests`, with null for one that is deleted or unreadable.
  */
 export async function readContents(
   reader: Reader,
   digests: readonly Digest[],
 ): Promise<(ManifestContent | null)[]> {
   const values = await reader.getMany(digests.map(contentKey));
-  return values.map((value) => (value === null ? null : decodeContent(value).content));
+  return values.map((value) => readable(value, decodeContent)?.content ?? null);
 }
 
 export interface LocatedBlob {
@@ -25,15 +26,14 @@ export interface LocatedBlob {
   readonly bytes: number;
 }
 
-/** Returns the blobs in the order of `digests`, with null for one that has since been deleted. */
+/** Returns the blobs in the order of `digests`, with null for one that is deleted or unreadable. */
 export async function locateBlobs(
   reader: Reader,
   digests: readonly Digest[],
 ): Promise<(LocatedBlob | null)[]> {
   const values = await reader.getMany(digests.map(blobKey));
   return values.map((value) => {
-    if (value === null) return null;
-    const { location, bytes } = decodeBlob(value);
-    return { location, bytes };
+    const blob = readable(value, decodeBlob);
+    return blob && { location: blob.location, bytes: blob.bytes };
   });
 }

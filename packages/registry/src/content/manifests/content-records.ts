@@ -121,5 +121,5 @@ export function decodeOutline(bytes: Uint8Array): Outline {
 }
 
 function readDigests(reader: RecordReader): Digest[] {
-  return Array.from({ length: reader.varint() }, () => reader.digest());
+  return reader.list(() => reader.digest());
 }

@@ -10,8 +10,10 @@ import { bareMediaType, mediaTypes, parseManifest } from "@sampan/oci/model";
 import { LRUCache } from "lru-cache";
 import type { BlobStore } from "../../blobs/blobs.ts";
 import { readBlobBody } from "../../blobs/whole-body.ts";
+import { blobKey } from "../../meta/keys.ts";
+import { decodeBlob } from "../blobs/blob-records.ts";
 import { mayBeArchive, mayBeImageConfig, tarBlockBytes } from "../blobs/runnable.core.ts";
-import { locateBlobs, readContents } from "./batch-lookups.ts";
+import { readContents } from "./batch-lookups.ts";
 import type { ManifestStat } from "./manifests.ts";
 
 export type ManifestKind =
@@ -65,8 +67,10 @@ export function createManifestKinds({ blobs }: { readonly blobs: BlobStore }): M
 
   /** Returns up to `bytesMax` leading bytes, or null if the registry does not store the blob. */
   async function readStart(reader: Reader, { digest }: Descriptor, bytesMax: number) {
-    const [stored = null] = await locateBlobs(reader, [digest]);
-    if (stored === null) return null;
+    const value = await reader.get(blobKey(digest));
+    if (value === null) return null;
+    // An unreadable record throws, because the answer decides whether a pull policy applies.
+    const stored = decodeBlob(value);
     const end = Math.min(stored.bytes, bytesMax);
     if (end === 0) return new Uint8Array();
     return readBlobBody(blobs.body(stored.location, { start: 0, end }));

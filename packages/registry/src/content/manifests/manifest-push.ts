@@ -47,6 +47,7 @@ import {
 } from "../../meta/keys.ts";
 import type { Attempt, CommitFailure } from "../../meta/outcome.ts";
 import { runTransaction, unlessDone } from "../../meta/outcome.ts";
+import { readable } from "../../meta/record-bytes.ts";
 import { live } from "../../meta/record-state.ts";
 import { decodeBlob } from "../blobs/blob-records.ts";
 import { encodeLocation } from "../blobs/locations.ts";
@@ -78,6 +79,7 @@ import type { SizeMismatch } from "./reference-checks.ts";
 import { missingDigests, rescueNamed, sizeMismatch } from "./reference-checks.ts";
 import { encodeReferrer, referrerBytesMax } from "./referrers.ts";
 import { putRepush, recordRepush } from "./repeated-pushes.ts";
+import { repairTag } from "./salvage.ts";
 
 export interface ManifestPush {
   readonly repository: RepositoryName;
@@ -243,7 +245,11 @@ async function runPush(
   if (attempt.isRetry) await transaction.lock(contestedKeys(planned), { hot: true });
   const plan = await withOptionalBlobs(transaction, planned);
   const { push, outline } = plan;
-  const seen = await readPush(transaction, plan);
+  const read = await readPush(transaction, plan);
+  const tags = push.tags.map((tag, index) =>
+    repairTag(transaction, { repository: push.repository, tag }, read.tags[index] ?? null),
+  );
+  const seen = { ...read, tags: await Promise.all(tags) };
   const refusal = refusalIn(seen.project);
   if (refusal !== null) return err(refusal);
   const project = seen.project[0] as Uint8Array;
@@ -273,7 +279,7 @@ async function runPush(
   if (!charged.ok) return err({ code: "quota-exceeded", ...charged.error });
   rescueNamed(transaction, named);
   const surplus = putContent(transaction, planned, seen.content[0] ?? null);
-  await completeOutline(transaction, planned);
+  completeOutline(transaction, planned, seen.outline[0] ?? null);
   if (linked) {
     if (push.tags.length === 0) await recordRepush(transaction, push, push.nowMs);
     await trackOptionalBlobs(transaction, push, planned.outline.optionalBlobs ?? []);
@@ -307,11 +313,21 @@ async function withOptionalBlobs(transaction: Transaction, plan: Plan): Promise<
   return { ...plan, outline: { ...plan.outline, blobs: [...blobs, ...available] } };
 }
 
-/** Format 2 stored no optional blobs, and its migration skips damaged or unreferenced content. */
-async function completeOutline(transaction: Transaction, { push, outline }: Plan): Promise<void> {
-  if (outline.optionalBlobs === undefined) return;
-  const stored = await transaction.get(outlineKey(push.digest));
-  if (stored === null || decodeOutline(stored).optionalBlobs !== undefined) return;
+/**
+ * Replaces an unreadable outline, and one that lacks the optional blobs: format 2 stored none, and its
+ * migration skips damaged or unreferenced content.
+ */
+function completeOutline(
+  transaction: Transaction,
+  { push, outline }: Plan,
+  value: Uint8Array | null,
+): void {
+  const stored = readable(value, decodeOutline);
+  if (
+    stored !== null &&
+    (outline.optionalBlobs === undefined || stored.optionalBlobs !== undefined)
+  )
+    return;
   transaction.put(outlineKey(push.digest), encodeOutline(outline));
 }
 
@@ -326,6 +342,7 @@ function readPush(transaction: Transaction, { push, project, outline }: Plan) {
     repository: [repositoryKey(repository)],
     manifest: [manifestKey(repository, digest)],
     content: [contentKey(digest)],
+    outline: [outlineKey(digest)],
     tags: push.tags.map((tag) => tagKey(repository, tag)),
     tombstones: push.tags.map((tag) => tombstoneKey({ repository, tag })),
     links: outline.blobs.map((blob) => blobLinkKey(repository, blob)),
@@ -353,7 +370,7 @@ async function chargePush(
 }
 
 /**
- * Stores the content if it is new. Returns the location of the pushed bytes if they are surplus.
+ * Stores the content if it is new, or if its record is unreadable. Returns the location of the pushed bytes if they are surplus.
  */
 function putContent(
   transaction: Transaction,
@@ -362,7 +379,8 @@ function putContent(
 ): BlobLocation | null {
   const { digest, content } = push;
   const own = content.type === "location" ? content.location : null;
-  if (value === null) {
+  const stored = readable(value, decodeContent);
+  if (stored === null) {
     transaction.put(contentKey(digest), encodeContent({ state: live, content }));
     transaction.put(outlineKey(digest), encodeOutline(outline));
     if (own !== null) {
@@ -370,7 +388,6 @@ function putContent(
     }
     return null;
   }
-  const stored = decodeContent(value);
   if (stored.state.type !== "live") {
     transaction.put(contentKey(digest), encodeContent({ ...stored, state: live }));
   }

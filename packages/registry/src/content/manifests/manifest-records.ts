@@ -9,7 +9,7 @@
 //                   artifactType:text (may be empty) ‖ presence:varint… (only if it is not just pushedMs)
 
 import type { Digest, RepositoryName } from "@sampan/oci/model";
-import { RecordReader, RecordWriter } from "../../meta/record-bytes.ts";
+import { RecordReader, RecordWriter, readable } from "../../meta/record-bytes.ts";
 
 const plainTagVersion = 1;
 const versionedTagVersion = 2;
@@ -107,4 +107,17 @@ export function decodeManifest(bytes: Uint8Array): ManifestRecord {
   const presence: number[] = [];
   while (!reader.done) presence.push(reader.varint());
   return { ...record, presence };
+}
+
+const unknownManifest: ManifestRecord = {
+  mediaType: "application/octet-stream",
+  bytes: 0,
+  pushedMs: 0,
+  totalBytes: 0,
+  artifactType: null,
+};
+
+/** For lists and sums. A manifest whose link is unreadable has no size, type or push time there. */
+export function describeManifest(bytes: Uint8Array): ManifestRecord {
+  return readable(bytes, decodeManifest) ?? unknownManifest;
 }

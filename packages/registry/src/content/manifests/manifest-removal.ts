@@ -22,6 +22,7 @@ import { proxyCacheActor } from "../../features/proxy-cache/names.core.ts";
 import { manifestPullKey } from "../../features/pulls/pull-keys.store.ts";
 import { type Named, refundQuota, sizedBlobs } from "../../features/quotas/quota-charge.store.ts";
 import { quotaKey } from "../../features/quotas/quota-keys.store.ts";
+import { noteCount } from "../../features/quotas/usage-count.store.ts";
 import { minimumsKey } from "../../features/system-policy/policy.store.ts";
 import { recordTagChange } from "../../features/tag-history/changes.store.ts";
 import {
@@ -41,6 +42,7 @@ import {
 } from "../../meta/keys.ts";
 import type { Attempt, Body, CommitFailure } from "../../meta/outcome.ts";
 import { runTransaction } from "../../meta/outcome.ts";
+import { ignoreUnreadable, readable } from "../../meta/record-bytes.ts";
 import { heldBlobs } from "../blobs/manifest-blobs.ts";
 import { adoptBlobs } from "../blobs/optional-blobs.ts";
 import { manifestCleanups } from "../cleanup.ts";
@@ -57,8 +59,9 @@ import {
 import { listTagsOf } from "../tags/tags.ts";
 import { hiddenChildrenMax, relistChildren, unlistUntagged } from "./artifact-visibility.ts";
 import { decodeOutline, type Outline } from "./content-records.ts";
-import { decodeManifest, decodeTag, type TagRecord } from "./manifest-records.ts";
+import { decodeManifest, decodeTag, describeManifest, type TagRecord } from "./manifest-records.ts";
 import { deletePushTime } from "./push-times.ts";
+import { repairTag, type Salvaged } from "./salvage.ts";
 
 /** What all steps of one deletion share. */
 export interface DeletionOrigin {
@@ -81,6 +84,8 @@ export interface ManifestDeletion extends DeletionStep {
   readonly digest: Digest;
   /** Deletes the manifest even if it has immutable tags; the caller has already checked them. */
   readonly evenImmutable?: boolean;
+  /** Stands in for its unreadable records. The recycle bin then gets no copy. */
+  readonly salvaged?: Salvaged | undefined;
   /** Runs in the transaction that removes the manifest. */
   readonly onUnlink?: (transaction: Transaction, outline: Outline) => Promise<void>;
   /** The caller marks the links of many deletions together, which keeps the collector's queue short. */
@@ -189,7 +194,8 @@ export async function deleteManifestIn(
     immutableTagsKey(project),
     minimumsKey,
   ]);
-  const references = outline === null ? null : decodeOutline(outline);
+  const references =
+    what.salvaged?.outline ?? (link === null || outline === null ? null : decodeOutline(outline));
   // Indexes with the same children lock all of them, so a retry need only wait for the first.
   const [child] = references?.children ?? [];
   met.contested = [
@@ -210,7 +216,9 @@ export async function deleteManifestIn(
   const onlyTags = tags.length === limit || (tags.length > 0 && spareKeys < 0);
   const step = { ...what, project: await findProjectOf(transaction, repository) };
   const kind = onlyTags ? "tag" : "artifact";
-  const kept = await keep(transaction, step, { kind, tags, spareKeys: Math.max(0, spareKeys) });
+  const kept = what.salvaged
+    ? "done"
+    : await keep(transaction, step, { kind, tags, spareKeys: Math.max(0, spareKeys) });
   if (kept === "unfinished") return ok("more");
   await removeTags(transaction, step, tags);
   const outbox = createOutbox(transaction, { actor: what.actor, occurredMs: what.nowMs });
@@ -230,16 +238,20 @@ export async function deleteManifestIn(
   else released.freed.push({ kind: "content", digest }, ...links);
   await relistChildren(transaction, repository, references.children);
   await forgetFormerSubjects(transaction, what);
-  for (const cleanup of manifestCleanups) await cleanup(transaction, what);
+  for (const cleanup of manifestCleanups) await cleanup(transaction, what).catch(ignoreUnreadable);
   if (quota !== null) {
-    const { bytes } = decodeManifest(link);
-    const blobs = await sizedBlobs(transaction, held);
+    const { bytes } = describeManifest(link);
+    const sized = await sizedBlobs(transaction, held).catch(ignoreUnreadable);
+    // The refund lacks the sizes that are unreadable.
+    if (sized === null || what.salvaged) noteCount(transaction, project);
+    const blobs = sized ?? [];
     const named: Named[] = [{ kind: "content", digest, bytes }, ...blobs];
     await refundQuota(transaction, { project, repository, value: quota, named, nowMs: what.nowMs });
   }
   // After the refund, because a manifest that takes over a blob is charged for it.
   await adoptBlobs(transaction, links);
-  deletePushTime(transaction, { repository, digest, pushedMs: decodeManifest(link).pushedMs });
+  const { pushedMs } = what.salvaged ?? decodeManifest(link);
+  deletePushTime(transaction, { repository, digest, pushedMs });
   outbox.add({ type: "artifact.deleted", repository, digest, tags });
   return ok("done");
 }
@@ -329,7 +341,7 @@ async function removeTags(
   const values = await transaction.getMany(tags.map((tag) => tagKey(repository, tag)));
   const tombstones = tags.map((tag, index) => {
     const value = values[index] ?? null;
-    recordTagDeletion(transaction, what, tag, value === null ? null : decodeTag(value));
+    recordTagDeletion(transaction, what, tag, readable(value, decodeTag));
     const version = deletionVersion(tagStateOf(value, null));
     return { repository, tag, version, deletedMs: nowMs };
   });
@@ -370,7 +382,8 @@ export async function deleteTagUnless(
     const project = projectOf(repository);
     if (project === null) return err({ code: "tag-unknown" });
     const keys = [tagKey(repository, tag), immutableTagsKey(project), minimumsKey];
-    const [value = null, ...rules] = await transaction.getMany(keys);
+    const [stored = null, ...rules] = await transaction.getMany(keys);
+    const value = await repairTag(transaction, what, stored);
     if (value === null) {
       const isRaised = await raiseTombstone(transaction, what, projectKey(project));
       return isRaised || attempt.mayBeDone ? ok(null) : err({ code: "tag-unknown" });

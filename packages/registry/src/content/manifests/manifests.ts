@@ -7,7 +7,7 @@ import type { BlobLocation } from "../../blobs/blobs.ts";
 import { contentKey, manifestKey, manifestsRange, readKey, tagKey } from "../../meta/keys.ts";
 import { decodeContent } from "./content-records.ts";
 import type { ManifestRecord } from "./manifest-records.ts";
-import { decodeManifest, decodeTag } from "./manifest-records.ts";
+import { decodeManifest, decodeTag, describeManifest } from "./manifest-records.ts";
 
 /** Larger manifests are kept in the blob store, which bounds the size of a transaction. */
 export const manifestInlineBytesMax = 256 * 1024;
@@ -122,7 +122,7 @@ export async function listManifests(
   const manifests = entries.slice(0, page.limit).map(({ key, value }) => {
     const segments = readKey(key);
     segments.text();
-    return { digest: segments.digest(), ...decodeManifest(value) };
+    return { digest: segments.digest(), ...describeManifest(value) };
   });
   return { manifests, more: entries.length > page.limit };
 }

@@ -13,7 +13,13 @@ import {
   pushTimesRange,
   readKey,
 } from "../../meta/keys.ts";
-import { decodeManifest, encodeManifest, type ManifestRecord } from "./manifest-records.ts";
+import { readable } from "../../meta/record-bytes.ts";
+import {
+  decodeManifest,
+  describeManifest,
+  encodeManifest,
+  type ManifestRecord,
+} from "./manifest-records.ts";
 import type { ListedManifest } from "./manifests.ts";
 import { presenceOf } from "./presence.ts";
 
@@ -38,7 +44,7 @@ export function deletePushTime(transaction: Transaction, of: PushTime): void {
 export async function lowerPushTime(transaction: Transaction, of: PushTime): Promise<void> {
   const { repository, digest, pushedMs } = of;
   const link = await transaction.get(manifestKey(repository, digest));
-  const record = link === null ? null : decodeManifest(link);
+  const record = readable(link, decodeManifest);
   if (record !== null && record.pushedMs > pushedMs) await movePushTime(transaction, of, record);
 }
 
@@ -102,7 +108,7 @@ export async function readArtifacts(
   const links = await reader.getMany(keys);
   return entries.flatMap((entry, index) => {
     const link = links[index] ?? null;
-    return link === null ? [] : [{ ...entry, ...decodeManifest(link) }];
+    return link === null ? [] : [{ ...entry, ...describeManifest(link) }];
   });
 }
 

@@ -5,6 +5,7 @@ import type { Reader, Transaction } from "@sampan/kv/txn";
 import type { Digest, Manifest, RepositoryName } from "@sampan/oci/model";
 import { requiredBlobs, requiredManifests } from "@sampan/oci/model";
 import type { Values } from "../../meta/groups.ts";
+import { readable } from "../../meta/record-bytes.ts";
 import { live } from "../../meta/record-state.ts";
 import { linkCounts, putLink, rescueBlob } from "../blobs/blob-links.ts";
 import { decodeBlob, decodeBlobLink } from "../blobs/blob-records.ts";
@@ -36,7 +37,7 @@ export async function missingDigests(reader: Reader, named: NamedContent): Promi
   for (const [index, digest] of outline.blobs.entries()) {
     const link = links[index] ?? null;
     const of = { repository, digest };
-    const there = link !== null && blobs[index] !== null;
+    const there = link !== null && readable(blobs[index], decodeBlob) !== null;
     const counts = there && (isUnused(link) || (await linkCounts(reader, link, of)));
     if (!counts) missing.push(digest);
   }
@@ -86,5 +87,5 @@ export function rescueNamed(transaction: Transaction, named: NamedContent): void
 }
 
 function isUnused(link: Uint8Array): boolean {
-  return decodeBlobLink(link).state.type === "unused";
+  return readable(link, decodeBlobLink)?.state.type === "unused";
 }

@@ -6,7 +6,12 @@ import type { Annotations, Digest, Manifest, RepositoryName } from "@sampan/oci/
 import { parseManifest, referrerArtifactType } from "@sampan/oci/model";
 import { signaturesOf } from "../../features/artifacts/accessories/accessories.store.ts";
 import { readKey, referrersRange } from "../../meta/keys.ts";
-import { decodeJson, encodeJson } from "../../meta/record-bytes.ts";
+import {
+  decodeJson,
+  encodeJson,
+  ignoreUnreadable,
+  unlessUnreadable,
+} from "../../meta/record-bytes.ts";
 import { findListedManifest, findManifest } from "./manifests.ts";
 
 const referrerVersion = 1;
@@ -64,15 +69,17 @@ export async function listReferrers(
   const referrers: Referrer[] = [];
   let bytes = 0;
   let after = page.after;
-  let signature = await signatureReferrer(reader, of, after);
+  let signature = await signatureReferrer(reader, of, after).catch(ignoreUnreadable);
   for (;;) {
     const range = referrersRange(of.repository, of.subject, after);
     const entries = await reader.scan(range, { limit: scanEntries });
-    const found = entries.map(({ key, value }) => ({
-      referrer: decodeReferrer(key, value),
-      size: value.length,
-    }));
-    after = found.at(-1)?.referrer.digest ?? after;
+    const found: { referrer: Referrer; size: number }[] = [];
+    for (const { key, value } of entries) {
+      const digest = referrerIn(key);
+      const referrer = unlessUnreadable(() => decodeReferrer(digest, value));
+      if (referrer !== null) found.push({ referrer, size: value.length });
+      after = digest;
+    }
     if (signature !== null && (entries.length < scanEntries || signature.digest < (after ?? ""))) {
       found.push({ referrer: signature, size: 0 });
       found.sort((a, b) => (a.referrer.digest < b.referrer.digest ? -1 : 1));
@@ -113,11 +120,14 @@ async function signatureReferrer(
   };
 }
 
-function decodeReferrer(key: Uint8Array, value: Uint8Array): Referrer {
+function referrerIn(key: Uint8Array): Digest {
   const segments = readKey(key);
   segments.text();
   segments.digest();
-  const digest = segments.digest();
+  return segments.digest();
+}
+
+export function decodeReferrer(digest: Digest, value: Uint8Array): Referrer {
   const record = decodeJson<ReferrerRecord>(value, referrerVersion);
   const { mediaType, size, artifactType, annotations } = record;
   return { digest, mediaType, size, artifactType, annotations };

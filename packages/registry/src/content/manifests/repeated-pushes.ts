@@ -9,7 +9,7 @@ import { ok } from "@sampan/env";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
 import { manifestKey, manifestTagsRange } from "../../meta/keys.ts";
 import { isStoreFailure, runTransaction } from "../../meta/outcome.ts";
-import { RecordReader, RecordWriter } from "../../meta/record-bytes.ts";
+import { ignoreUnreadable, RecordReader, RecordWriter } from "../../meta/record-bytes.ts";
 import { repushKey } from "../gc/gc-keys.ts";
 import type { ManifestOf } from "./manifest-records.ts";
 import { decodeManifest } from "./manifest-records.ts";
@@ -40,7 +40,7 @@ export async function recordRepush(
   of: ManifestOf,
   nowMs: number,
 ): Promise<void> {
-  const lastMs = await lastPushMs(transaction, of);
+  const lastMs = await lastPushMs(transaction, of).catch((error) => ignoreUnreadable(error) ?? 0);
   if (lastMs === null || nowMs - lastMs < resolutionMs) return;
   putRepush(transaction, of, nowMs);
 }

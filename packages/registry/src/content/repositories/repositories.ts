@@ -10,9 +10,9 @@ import type { RepositoryName } from "@sampan/oci/model";
 import type { ProjectName } from "../../core/project-name.ts";
 import type { RepositoryFilter } from "../../core/repository-limit.ts";
 import { prefixBytes, readKey, repositoriesRange, repositoryKey } from "../../meta/keys.ts";
-import { RecordReader, RecordWriter } from "../../meta/record-bytes.ts";
+import { RecordReader, RecordWriter, readable } from "../../meta/record-bytes.ts";
 import type { RecordState } from "../../meta/record-state.ts";
-import { readState, writeState } from "../../meta/record-state.ts";
+import { live, readState, writeState } from "../../meta/record-state.ts";
 
 const repositoryVersion = 1;
 
@@ -39,7 +39,12 @@ export function encodeRepository(record: RepositoryRecord): Uint8Array {
   return writer.finish();
 }
 
+/** A repository whose record is unreadable counts as live, so that it is served and can be deleted. */
 export function decodeRepository(bytes: Uint8Array): RepositoryRecord {
+  return readable(bytes, parseRepository) ?? { state: live, createdMs: 0 };
+}
+
+export function parseRepository(bytes: Uint8Array): RepositoryRecord {
   const reader = new RecordReader(bytes, repositoryVersion);
   return { state: readState(reader), createdMs: reader.varint() };
 }

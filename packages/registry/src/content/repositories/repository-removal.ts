@@ -26,7 +26,7 @@ import {
   repositoryKey,
 } from "../../meta/keys.ts";
 import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
-import { decodeJson, encodeJson, isUnreadable } from "../../meta/record-bytes.ts";
+import { decodeJson, encodeJson, isUnreadable, unlessUnreadable } from "../../meta/record-bytes.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { condemnLinksPage } from "../blobs/blob-links.ts";
 import { repositoryDeletionKey, repositoryDeletionsRange } from "../gc/gc-keys.ts";
@@ -202,7 +202,14 @@ async function runStep(
   await transaction.lock([key, quotaKey(project)], { hot: true });
   const [value = null, stored = null] = await transaction.getMany([key, repositoryKey(repository)]);
   if (value === null) return "done";
-  const record = decodeJson<DeletionRecord>(value, recordVersion);
+  // Without a readable record, the deletion starts over.
+  const record: DeletionRecord = unlessUnreadable(() =>
+    decodeJson<DeletionRecord>(value, recordVersion),
+  ) ?? {
+    actor: "system",
+    nowMs: Number(transaction.startTs >> 18n),
+    position: firstPosition,
+  };
   let changes: Partial<DeletionRecord> | null = null;
   // An older release that shares the store revives a repository without looking for this record.
   if (stored !== null && decodeRepository(stored).state.type === "condemned") {
@@ -263,7 +270,7 @@ async function deleteManifests(
   const freed: WorkItem[] = [];
   for (const digest of digests) {
     const deletion = { ...what, digest, evenImmutable: true, isDependant: true };
-    const hasParent = what.leftovers === undefined ? isChild : hasStoredParent;
+    const hasParent = what.leftovers === undefined && !isForced ? isChild : hasStoredParent;
     const isNeeded = async () =>
       (await hasParent(transaction, deletion)) ||
       (waits && (await hasSubject(transaction, deletion)));

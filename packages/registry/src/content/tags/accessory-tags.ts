@@ -9,6 +9,7 @@ import type { Reader, Transaction } from "@sampan/kv/txn";
 import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
 import { digestAlgorithm, digestHex, mediaTypes } from "@sampan/oci/model";
 import { manifestKey, outlineKey, readFeatureKey, tagKey } from "../../meta/keys.ts";
+import { readable } from "../../meta/record-bytes.ts";
 import { formerAccessoryKey, formerSubjectKey, formerSubjectsRange } from "../gc/gc-keys.ts";
 import { decodeOutline } from "../manifests/content-records.ts";
 import type { ManifestOf } from "../manifests/manifest-records.ts";
@@ -36,9 +37,9 @@ export async function accessoryTagsOf(
   const values = await reader.getMany(tags.map((tag) => tagKey(repository, tag)));
   const found: AccessoryTag[] = [];
   for (const [index, tag] of tags.entries()) {
-    const value = values[index] ?? null;
-    if (value === null) continue;
-    const record = { ...decodeTag(value), tag };
+    const stored = readable(values[index], decodeTag);
+    if (stored === null) continue;
+    const record = { ...stored, tag };
     if (record.digest !== subject && (await isAttachment(reader, record))) found.push(record);
   }
   return found;
@@ -52,7 +53,7 @@ export async function isAttachment(
   if (!tag.includes(".")) return mediaType === mediaTypes.ociIndex;
   if (!tag.endsWith(".sig")) return true;
   const outline = await reader.get(outlineKey(digest));
-  return outline !== null && decodeOutline(outline).isAccessory;
+  return readable(outline, decodeOutline)?.isAccessory === true;
 }
 
 /** Returns the subject that the tag names. A truncated sha512 hash names none. */
@@ -131,7 +132,7 @@ export async function findSubject(reader: Reader, of: ManifestOf): Promise<Diges
     formerSubjectsOf(reader, of),
   ]);
   const subjects = [
-    outline && decodeOutline(outline).subject,
+    readable(outline, decodeOutline)?.subject ?? null,
     ...tags.map(subjectOfTag),
     ...former,
   ].filter((each): each is Digest => each !== null && each !== digest);

@@ -12,6 +12,7 @@ import { decodeProject } from "../../features/projects/projects.store.ts";
 import { recordTagChange } from "../../features/tag-history/changes.store.ts";
 import type { Values } from "../../meta/groups.ts";
 import { manifestTagKey } from "../../meta/keys.ts";
+import { readable } from "../../meta/record-bytes.ts";
 import { unlistUntagged } from "../manifests/artifact-visibility.ts";
 import { decodeTag, type TagRecord } from "../manifests/manifest-records.ts";
 import { recordTagLoss } from "./accessory-tags.ts";
@@ -142,7 +143,7 @@ async function rewriteTag(transaction: Transaction, name: TagName, record: TagRe
   const { repository, tag } = name;
   const { digest } = record;
   const row = await transaction.get(manifestTagKey(repository, digest, tag));
-  const pulledMs = row === null ? null : decodeTagTimes(row).pulledMs;
+  const pulledMs = readable(row, decodeTagTimes)?.pulledMs ?? null;
   putTag(transaction, name, record);
   if (pulledMs === null) return;
   await putTagPulls(transaction, [{ repository, tags: new Map([[tag, { digest, pulledMs }]]) }]);

@@ -12,6 +12,7 @@ import { recordTagChange } from "../../features/tag-history/changes.store.ts";
 import { manifestKey, outlineKey, tagKey } from "../../meta/keys.ts";
 import type { CommitFailure } from "../../meta/outcome.ts";
 import { runTransaction } from "../../meta/outcome.ts";
+import { readable } from "../../meta/record-bytes.ts";
 import { decodeOutline } from "../manifests/content-records.ts";
 import { decodeManifest, decodeTag } from "../manifests/manifest-records.ts";
 import { putPushTime } from "../manifests/push-times.ts";
@@ -70,7 +71,7 @@ export async function createTag(
     });
     if (tombstone !== null) transaction.delete(tombstoneKey(what));
     // A child of an index is listed from now on.
-    const isAccessory = outline !== null && decodeOutline(outline).isAccessory;
+    const isAccessory = readable(outline, decodeOutline)?.isAccessory === true;
     if (!isAccessory) putPushTime(transaction, { repository, digest, pushedMs });
     const outbox = createOutbox(transaction, { actor, occurredMs: nowMs });
     outbox.add({ type: "artifact.pushed", repository, digest, mediaType, tags: [tag] });

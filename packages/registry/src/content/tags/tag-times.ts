@@ -8,7 +8,7 @@
 import type { Transaction } from "@sampan/kv/txn";
 import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
 import { manifestTagKey, tagKey } from "../../meta/keys.ts";
-import { RecordReader, RecordWriter } from "../../meta/record-bytes.ts";
+import { RecordReader, RecordWriter, readable } from "../../meta/record-bytes.ts";
 import { decodeTag } from "../manifests/manifest-records.ts";
 
 const pulledVersion = 2;
@@ -53,13 +53,13 @@ export async function putTagPulls(
   if (pulls.length === 0) return;
   const values = await transaction.getMany(pulls.flatMap((pull) => [pull.recordKey, pull.rowKey]));
   for (const [index, { rowKey, pulledMs }] of pulls.entries()) {
-    const record = values[2 * index] ?? null;
+    const record = readable(values[2 * index], decodeTag);
     const row = values[2 * index + 1] ?? null;
     if (record === null || row === null) continue;
     // Another registry may have written a later pull already.
-    if ((decodeTagTimes(row).pulledMs ?? 0) >= pulledMs) continue;
+    if ((readable(row, decodeTagTimes)?.pulledMs ?? 0) >= pulledMs) continue;
     const writer = new RecordWriter(pulledVersion);
-    writer.varint(decodeTag(record).pushedMs);
+    writer.varint(record.pushedMs);
     writer.varint(pulledMs);
     transaction.put(rowKey, writer.finish());
   }

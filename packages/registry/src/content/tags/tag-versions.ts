@@ -16,7 +16,7 @@ import type { ProjectName } from "../../core/project-name.ts";
 import { projectOf } from "../../core/project-name.ts";
 import { textSegment, u32Segment } from "../../meta/key-segments.ts";
 import { bytes, featurePrefix, keyAfter, readFeatureKey, tagKey, under } from "../../meta/keys.ts";
-import { RecordReader, RecordWriter } from "../../meta/record-bytes.ts";
+import { RecordReader, RecordWriter, readable } from "../../meta/record-bytes.ts";
 import { decodeTag } from "../manifests/manifest-records.ts";
 
 const tombstoneVersion = 1;
@@ -66,12 +66,11 @@ export function tagStateOf(
   tombstone: Uint8Array | null,
 ): TagState | null {
   if (record === null) {
-    return tombstone === null
-      ? null
-      : { version: decodeTombstone(tombstone).version, digest: null };
+    const deleted = readable(tombstone, decodeTombstone);
+    return deleted && { version: deleted.version, digest: null };
   }
-  const { tagVersion, digest } = decodeTag(record);
-  return { version: tagVersion, digest };
+  const tag = readable(record, decodeTag);
+  return tag && { version: tag.tagVersion, digest: tag.digest };
 }
 
 /** Returns the tag's version and digest, its tombstone, or null if there is neither. */

@@ -12,6 +12,7 @@ import {
   tagsPrefixBytes,
   tagsRange,
 } from "../../meta/keys.ts";
+import { readable } from "../../meta/record-bytes.ts";
 import {
   decodeTag,
   encodeTag,
@@ -87,7 +88,7 @@ export async function findTagged(
   const range = tagsRange(repository, null);
   const { total, keys } = await reader.count(range, { skip: 0, limit, keyPart });
   const values = keys.length === 0 ? [] : await reader.getMany(keys);
-  const digests = values.flatMap((value) => (value === null ? [] : decodeTag(value).digest));
+  const digests = values.flatMap((value) => readable(value, decodeTag)?.digest ?? []);
   return { digests: [...new Set(digests)], total };
 }
 
@@ -98,6 +99,8 @@ export interface TimedTag {
   readonly pushedMs: number;
   /** When the manifest was last pulled by this tag; null if it never was. */
   readonly pulledMs: number | null;
+  /** Its row is unreadable, so the pull time is unknown. */
+  readonly isDamaged?: boolean;
 }
 
 /**
@@ -180,8 +183,12 @@ export async function timedTags(
     const segments = readKey(key);
     segments.text();
     const digest = segments.digest();
-    const { pushedMs, pulledMs } = decodeTagTimes(value);
-    return { digest, tag: segments.text() as Tag, pushedMs, pulledMs };
+    const times = readable(value, decodeTagTimes) ?? {
+      pushedMs: null,
+      pulledMs: null,
+      isDamaged: true,
+    };
+    return { digest, tag: segments.text() as Tag, ...times };
   });
   if (tags.every((each): each is TimedTag => each.pushedMs !== null)) return tags;
   const old = tags.flatMap(({ tag, pushedMs }) => (pushedMs === null ? [tag] : []));
@@ -198,7 +205,7 @@ async function tagTimes(
   const values = await reader.getMany(tags.map((tag) => tagKey(repository, tag)));
   return new Map(
     values.map((value, index) => {
-      return [tags[index] ?? ("" as Tag), value === null ? 0 : decodeTag(value).pushedMs] as const;
+      return [tags[index] ?? ("" as Tag), readable(value, decodeTag)?.pushedMs ?? 0] as const;
     }),
   );
 }

@@ -11,7 +11,7 @@ import { quotaKey } from "../../features/quotas/quota-keys.store.ts";
 import { locationKey, readKey, uploadKey, uploadsRange } from "../../meta/keys.ts";
 import type { CommitFailure } from "../../meta/outcome.ts";
 import { runTransaction, unlessDone } from "../../meta/outcome.ts";
-import { decodeJson, encodeJson } from "../../meta/record-bytes.ts";
+import { decodeJson, encodeJson, unlessUnreadable } from "../../meta/record-bytes.ts";
 import { encodeLocation } from "../blobs/locations.ts";
 import { admissionKeys, type ProjectUnknown, refusalIn } from "../project-admission.ts";
 
@@ -129,8 +129,10 @@ export async function listUploadsOlder(
   page: { readonly beforeMs: number; readonly after: string | null; readonly limit: number },
 ): Promise<UploadPage> {
   const entries = await reader.scan(uploadsRange(page.after), { limit: page.limit });
-  const all = entries.map(({ key, value }) => decodeUpload(readKey(key).text(), value));
+  const all = entries.flatMap(
+    ({ key, value }) => unlessUnreadable(() => decodeUpload(readKey(key).text(), value)) ?? [],
+  );
   const uploads = all.filter((upload) => upload.startedMs < page.beforeMs);
-  const last = all.at(-1);
-  return { uploads, next: entries.length < page.limit || last === undefined ? null : last.id };
+  const last = entries[page.limit - 1];
+  return { uploads, next: last === undefined ? null : readKey(last.key).text() };
 }

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { readFile, rm, truncate, writeFile } from "node:fs/promises";
 import { mock } from "node:test";
 import { IoError } from "@sampan/env";
-import { computeDigest, type Digest } from "@sampan/oci/model";
+import { computeDigest } from "@sampan/oci/model";
 import type { BlobLocation } from "../../blobs/blobs.ts";
 import { findLocations } from "../../content/blobs/locations.ts";
 import { encodeContent } from "../../content/manifests/content-records.ts";
@@ -28,7 +28,7 @@ const digest = computeDigest(layer);
 const blobPath = `/v2/library/app/blobs/${digest}`;
 const mountPath = `/v2/library/other/blobs/uploads/?from=library/app&mount=${digest}`;
 
-async function check({ env, store, blobs, parts }: RegistryWorld): Promise<Digest[]> {
+async function check({ env, store, blobs, parts }: RegistryWorld): Promise<string[]> {
   const page = await createStoreCheck(env, { store, blobs, hash: parts.hash }).page(null);
   return page.findings.map((finding) => finding.digest);
 }

@@ -3,7 +3,7 @@
 
 import type { Entry, Range, Reader } from "@sampan/kv/txn";
 import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
-import { decodeManifest } from "../../content/manifests/manifest-records.ts";
+import { describeManifest } from "../../content/manifests/manifest-records.ts";
 import type { Artifact } from "../../content/manifests/push-times.ts";
 import type { ProjectName } from "../../core/project-name.ts";
 import type { KeyReader } from "../../meta/key-segments.ts";
@@ -54,7 +54,7 @@ export async function* scanManifests(
   for await (const entries of scanBatches(reader, range, false)) {
     yield entries.map(({ key, value }) => ({
       ...manifestIn(readKey(key)),
-      ...decodeManifest(value),
+      ...describeManifest(value),
     }));
   }
 }

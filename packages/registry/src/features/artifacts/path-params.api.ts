@@ -7,7 +7,7 @@ import type { Reader } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
 import { parseReference, parseRepositoryName } from "@sampan/oci/model";
 import type { XStatic } from "typebox/schema";
-import { findListedManifest } from "../../content/manifests/manifests.ts";
+import { findAnyManifest } from "../../content/manifests/salvage.ts";
 import type { Repository } from "../../content/repositories/repositories.ts";
 import { findRepository } from "../../content/repositories/repositories.ts";
 import { failed } from "../../management/failure.ts";
@@ -96,7 +96,7 @@ export async function artifactAt(
   if (!reference.ok)
     return err(failed("bad-request", "the reference is not a valid tag or digest"));
   const { name } = resolved.value.repository;
-  const manifest = await findListedManifest(reader, name, reference.value);
+  const manifest = await findAnyManifest(reader, name, reference.value);
   if (manifest !== null) return ok(sourceOf(resolved.value, manifest));
   return err(failed("not-found", `artifact ${name}:${request.params.reference} not found`));
 }

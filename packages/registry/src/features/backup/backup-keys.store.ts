@@ -13,6 +13,7 @@ import type { BlobLocation } from "../../blobs/blobs.ts";
 import { decodeLocation } from "../../content/blobs/locations.ts";
 import { textSegment, u8Segment, u64Segment } from "../../meta/key-segments.ts";
 import { bytes, featureBytes, featurePrefix, keyPrefixes, under } from "../../meta/keys.ts";
+import { readable } from "../../meta/record-bytes.ts";
 
 const holdPrefix = featurePrefix("backup", 1);
 const deferredPrefix = featurePrefix("backup", 2);
@@ -46,6 +47,7 @@ const omittedPrefixes: readonly string[] = [
 /** Returns false for a record that is meaningful only in the installation that wrote it. */
 export function isBackedUp({ key, value }: Entry): boolean {
   const start = String.fromCharCode(...key.subarray(0, 3));
-  if (start.startsWith(keyPrefixes.location)) return decodeLocation(value).type !== "upload";
+  if (start.startsWith(keyPrefixes.location))
+    return readable(value, decodeLocation)?.type !== "upload";
   return !omittedPrefixes.some((prefix) => start.startsWith(prefix));
 }

@@ -14,6 +14,7 @@ import { locateBlobs, readContents } from "../../content/manifests/batch-lookups
 import { decodeContent } from "../../content/manifests/content-records.ts";
 import { keyAfter, keyPrefixes, readKey, under } from "../../meta/keys.ts";
 import { isStoreFailure } from "../../meta/outcome.ts";
+import { readable } from "../../meta/record-bytes.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import type { ApiBackupOrigin, ApiBackupSchedule } from "../../schema/index.ts";
 import { readConfiguration } from "../configuration/configuration.store.ts";
@@ -143,16 +144,23 @@ async function* readRecords(env: Env, snapshot: Reader, blobs: BlobStore): Async
   }
 }
 
-/** Condemned content is included, because a push can still revive it. */
+/** Condemned content is included, because a push can still revive it. An unreadable record names no bytes. */
 async function blobOf({ key, value }: Entry, blobs: BlobStore): Promise<BlobItem | null> {
   const prefix = String.fromCharCode(...key.subarray(0, 2));
   if (prefix === keyPrefixes.blob) {
-    const { bytes, location } = decodeBlob(value);
-    return { type: "blob", digest: readKey(key).digest(), bytes, location };
+    const blob = readable(value, decodeBlob);
+    return (
+      blob && {
+        type: "blob",
+        digest: readKey(key).digest(),
+        bytes: blob.bytes,
+        location: blob.location,
+      }
+    );
   }
   if (prefix !== keyPrefixes.content) return null;
-  const { content } = decodeContent(value);
-  if (content.type === "inline") return null;
+  const content = readable(value, decodeContent)?.content;
+  if (content?.type !== "location") return null;
   // A manifest's record has no size. If its bytes are lost, reading them reports that.
   const bytes = (await blobs.stat(content.location))?.bytes ?? 0;
   return { type: "blob", digest: readKey(key).digest(), bytes, location: content.location };

@@ -2,11 +2,12 @@
 
 import type { Reader, Snapshot } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
-import { decodeManifest, decodeTag } from "../../content/manifests/manifest-records.ts";
+import { decodeTag, describeManifest } from "../../content/manifests/manifest-records.ts";
 import type { ListedManifest } from "../../content/manifests/manifests.ts";
 import { findRepository, listRepositoryNames } from "../../content/repositories/repositories.ts";
 import type { ProjectName } from "../../core/project-name.ts";
 import { manifestKey, readKey, tagsRange } from "../../meta/keys.ts";
+import { readable } from "../../meta/record-bytes.ts";
 import { helmTypePrefix, versionOf } from "./chart.core.ts";
 
 export interface Page<Item> {
@@ -73,13 +74,14 @@ export async function pageVersions(
   const page = merge(await Promise.all(pages), ({ tag }) => tag);
   const tags = page.items.flatMap(({ repository, tag, value }) => {
     const version = versionOf(tag);
-    return version === null ? [] : { repository, version, ...decodeTag(value) };
+    const record = readable(value, decodeTag);
+    return version === null || record === null ? [] : { repository, version, ...record };
   });
   const values = await reader.getMany(
     tags.map(({ repository, digest }) => manifestKey(repository, digest)),
   );
   const items = tags.flatMap((tag, index) => {
-    const record = values[index] && decodeManifest(values[index]);
+    const record = values[index] && describeManifest(values[index]);
     return record?.artifactType?.startsWith(helmTypePrefix) ? { ...record, ...tag } : [];
   });
   return { ...page, items };

@@ -5,6 +5,7 @@ import { decodeBlob } from "../../content/blobs/blob-records.ts";
 import { readBlobUses } from "../../content/blobs/blob-uses.ts";
 import { listWork, type WorkRow } from "../../content/gc/work-queue.ts";
 import { blobKey, type CollectionStage } from "../../meta/keys.ts";
+import { readable } from "../../meta/record-bytes.ts";
 
 export interface StageStatus {
   readonly links: number;
@@ -49,7 +50,7 @@ async function count(
       .map(([digest]) => digest);
   }
   for (const value of await reader.getMany(digests.map(blobKey))) {
-    if (value !== null) status.bytes += decodeBlob(value).bytes;
+    status.bytes += readable(value, decodeBlob)?.bytes ?? 0;
   }
   status.blobs += digests.length;
   status.links += items.filter(({ kind }) => kind === "link").length;

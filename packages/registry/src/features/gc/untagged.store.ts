@@ -17,6 +17,7 @@ import {
   readKey,
   referencesRange,
 } from "../../meta/keys.ts";
+import { readable } from "../../meta/record-bytes.ts";
 
 /** A set of manifests, keyed by `manifestName`. */
 export type ManifestSet = Pick<ReadonlySet<string>, "has">;
@@ -86,17 +87,17 @@ export async function ownBlobs(
   { gone, seen }: { readonly gone: ManifestSet; readonly seen: Set<Digest> },
 ): Promise<ReadonlyMap<Digest, number>> {
   const own = new Map<Digest, number>();
-  const outline = await reader.get(outlineKey(manifest.digest));
+  const outline = readable(await reader.get(outlineKey(manifest.digest)), decodeOutline);
   if (outline === null) return own;
-  const held = await heldBlobs(reader, manifest, decodeOutline(outline));
+  const held = await heldBlobs(reader, manifest, outline);
   const blobs = held.filter((blob) => !seen.has(blob));
   for (const blob of blobs) seen.add(blob);
   const values = await reader.getMany(blobs.map(blobKey));
   for (const [index, blob] of blobs.entries()) {
-    const value = values[index] ?? null;
+    const value = readable(values[index], decodeBlob);
     if (value === null) continue;
     const of = { digest: blob, kind: "blob", repository: null } as const;
-    if (!(await hasOther(reader, of, gone))) own.set(blob, decodeBlob(value).bytes);
+    if (!(await hasOther(reader, of, gone))) own.set(blob, value.bytes);
   }
   return own;
 }

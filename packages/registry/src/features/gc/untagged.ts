@@ -10,7 +10,7 @@ import type { RepositoryCursor } from "../../content/repositories/repositories.t
 import { listRepositoryNames } from "../../content/repositories/repositories.ts";
 import type { Cause } from "../../core/cause.ts";
 import { FinalJobError } from "../../jobs/job-kind.ts";
-import { isUnreadable } from "../../meta/record-bytes.ts";
+import { ignoreUnreadable, isUnreadable } from "../../meta/record-bytes.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { deleteArtifact, immutableIn } from "../artifacts/deletion/artifact-removal.store.ts";
 import { planDeletion } from "../artifacts/deletion/dependants.store.ts";
@@ -172,7 +172,7 @@ async function eachUnneeded(
     });
     for (const manifest of page.unneeded) {
       signal.throwIfAborted();
-      await visit(manifest);
+      await visit(manifest).catch(ignoreUnreadable);
     }
     after = page.last;
     if (!page.more) return;
@@ -193,7 +193,10 @@ async function unneededOf(
     const some = manifests
       .slice(from, from + looksTogether)
       .map(({ digest }): ManifestOf => ({ repository: of.repository, digest }));
-    const are = await Promise.all(some.map((each) => isManifestNeeded(reader, each, of)));
+    const are = await Promise.all(
+      some.map((each) => isManifestNeeded(reader, each, of).catch(ignoreUnreadable)),
+    );
+    // A manifest with an unreadable record is kept.
     unneeded.push(...some.filter((_, index) => are[index] === false));
   }
   return unneeded;

@@ -4,7 +4,7 @@
 import { type Env, errorMessage } from "@sampan/env";
 import { sleepUnlessAborted } from "@sampan/env/async";
 import type { Snapshot, Store } from "@sampan/kv/txn";
-import { decodeManifest } from "../../content/manifests/manifest-records.ts";
+import { describeManifest } from "../../content/manifests/manifest-records.ts";
 import { listRepositoryNames } from "../../content/repositories/repositories.ts";
 import { listLeases } from "../../jobs/runs.ts";
 import { listSchedules } from "../../jobs/schedules.ts";
@@ -169,7 +169,7 @@ async function* artifactSamples(store: Store, project: Project): AsyncGenerator<
   for (let range = projectManifestsRange(project.name, null); ; ) {
     const entries = await withSnapshot(store, (at) => at.scan(range, { limit }));
     yield entries.map(({ value }) => {
-      const type = typeOf(decodeManifest(value).artifactType);
+      const type = typeOf(describeManifest(value).artifactType);
       if (types.size < typesMax) types.add(type);
       const labels = [project.name, String(project.public), types.has(type) ? type : "UNKNOWN"];
       return ["project_artifact_total", 1, ...labels];

@@ -10,7 +10,7 @@ import { createOutbox, type Outbox } from "../../events/outbox.ts";
 import { prefixBytes, readKey } from "../../meta/keys.ts";
 import type { CommitFailure } from "../../meta/outcome.ts";
 import { runTransaction } from "../../meta/outcome.ts";
-import { decodeJson, encodeJson } from "../../meta/record-bytes.ts";
+import { decodeJson, encodeJson, readable } from "../../meta/record-bytes.ts";
 import { isSequenceNumber, lineUpForNumber } from "../../meta/settings.ts";
 import { idSequences, takeId } from "../imported-ids/ids.store.ts";
 import { newMemberId, putMember } from "../members/members.store.ts";
@@ -84,6 +84,10 @@ function projectIn(record: ProjectRecord): Project {
   return project;
 }
 
+function readableProjects(values: readonly (Uint8Array | null)[]): Project[] {
+  return values.flatMap((value) => readable(value, decodeProject) ?? []).map(projectIn);
+}
+
 export async function findProject(reader: Reader, name: ProjectName): Promise<Project | null> {
   const record = await findRecord(reader, name);
   return record === null ? null : projectIn(record);
@@ -128,7 +132,9 @@ export async function listProjects(
   page: { readonly after: string | null; readonly limit: number },
 ): Promise<ProjectPage> {
   const entries = await reader.scan(projectsRange(page.after), { limit: page.limit + 1 });
-  const records = entries.slice(0, page.limit).map(({ value }) => decodeProject(value));
+  const records = entries
+    .slice(0, page.limit)
+    .flatMap(({ value }) => readable(value, decodeProject) ?? []);
   return { projects: records.map(projectIn), more: entries.length > page.limit };
 }
 
@@ -141,9 +147,7 @@ export async function findProjects(
   for (let start = 0; start < names.length; start += projectsTogether) {
     const keys = names.slice(start, start + projectsTogether).map(projectKey);
     const values = await reader.getMany(keys);
-    projects.push(
-      ...values.flatMap((value) => (value === null ? [] : projectIn(decodeProject(value)))),
-    );
+    projects.push(...readableProjects(values));
   }
   return projects;
 }
@@ -177,9 +181,7 @@ export async function pageProjects(
   const keyPart = { from: prefixBytes, bytes: Buffer.from(part ?? "", "utf8") };
   const { total, keys } = await reader.count(projectsRange(null), { skip, limit, keyPart });
   const values = keys.length === 0 ? [] : await reader.getMany(keys);
-  const projects = values.flatMap((value) =>
-    value === null ? [] : projectIn(decodeProject(value)),
-  );
+  const projects = readableProjects(values);
   return { projects, total };
 }
 

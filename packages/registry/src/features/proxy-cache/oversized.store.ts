@@ -3,8 +3,9 @@
 import type { Reader } from "@sampan/kv/txn";
 import type { Digest } from "@sampan/oci/model";
 import { decodeOutline } from "../../content/manifests/content-records.ts";
-import { decodeManifest, type ManifestOf } from "../../content/manifests/manifest-records.ts";
+import { describeManifest, type ManifestOf } from "../../content/manifests/manifest-records.ts";
 import { manifestKey, outlineKey } from "../../meta/keys.ts";
+import { readable } from "../../meta/record-bytes.ts";
 import { addBlobSizes, readEach } from "../retention/freed-bytes.store.ts";
 
 /** Returns the size of the artifacts with their cached platforms. A shared layer counts once. */
@@ -17,13 +18,14 @@ export async function storedBytes(reader: Reader, roots: readonly ManifestOf[]):
     );
     for await (const [manifest, link] of links) {
       if (!sizes.has(manifest.digest)) stored.push(manifest);
-      sizes.set(manifest.digest, decodeManifest(link).bytes);
+      sizes.set(manifest.digest, describeManifest(link).bytes);
     }
     await addBlobSizes(reader, stored, sizes);
     const children: ManifestOf[] = [];
     const outlines = readEach(reader, stored, ({ digest }) => outlineKey(digest));
     for await (const [{ repository }, outline] of outlines) {
-      for (const digest of decodeOutline(outline).children) children.push({ repository, digest });
+      for (const digest of readable(outline, decodeOutline)?.children ?? [])
+        children.push({ repository, digest });
     }
     level = children;
   }

@@ -16,7 +16,7 @@ import { getGroups } from "../../meta/groups.ts";
 import { manifestKey, repositoryKey } from "../../meta/keys.ts";
 import type { CommitFailure } from "../../meta/outcome.ts";
 import { runTransaction } from "../../meta/outcome.ts";
-import { RecordReader, RecordWriter } from "../../meta/record-bytes.ts";
+import { RecordReader, RecordWriter, readable } from "../../meta/record-bytes.ts";
 import { manifestPullKey, repositoryPullsKey } from "./pull-keys.store.ts";
 
 const pullsVersion = 1;
@@ -102,7 +102,11 @@ export function putNumber(transaction: Transaction, key: Uint8Array, value: numb
 }
 
 export function decodeNumber(value: Uint8Array | null): number {
-  return value === null ? 0 : new RecordReader(value, pullsVersion).varint();
+  return readable(value, parseNumber) ?? 0;
+}
+
+export function parseNumber(value: Uint8Array): number {
+  return new RecordReader(value, pullsVersion).varint();
 }
 
 /** In the order of `repositories`. */
@@ -131,5 +135,5 @@ export async function readPullTimesOf(
   manifests: readonly { readonly repository: RepositoryName; readonly digest: Digest }[],
 ): Promise<(number | null)[]> {
   const keys = manifests.map(({ repository, digest }) => manifestPullKey(repository, digest));
-  return (await reader.getMany(keys)).map((value) => (value === null ? null : decodeNumber(value)));
+  return (await reader.getMany(keys)).map((value) => readable(value, parseNumber));
 }

@@ -31,6 +31,7 @@ import {
   under,
 } from "../../meta/keys.ts";
 import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
+import { readable } from "../../meta/record-bytes.ts";
 import { excessOf, type QuotaExcess, type Usage } from "./quota.core.ts";
 import { quotaKey } from "./quota-keys.store.ts";
 import { decodeUsage, encodeUsage } from "./quota-records.store.ts";
@@ -218,7 +219,7 @@ export async function refreshPendingLinks(
   let hasRemoved = false;
   for (const [index, link] of links.entries()) {
     const value = values[index] ?? null;
-    const isLive = value !== null && decodeBlobLink(value).state.type === "live";
+    const isLive = readable(value, decodeBlobLink)?.state.type === "live";
     if (isLive && !(await isReferencedInRepository(transaction, link))) continue;
     transaction.delete(pendingLinkKey(link));
     hasRemoved = true;

@@ -15,11 +15,12 @@ import { type Reader, readKeysMax, type Store, type Transaction } from "@sampan/
 import type { Digest } from "@sampan/oci/model";
 import { decodeBlob } from "../../content/blobs/blob-records.ts";
 import { decodeOutline } from "../../content/manifests/content-records.ts";
-import { decodeManifest } from "../../content/manifests/manifest-records.ts";
+import { describeManifest } from "../../content/manifests/manifest-records.ts";
 import type { ProjectName } from "../../core/project-name.ts";
 import { getGroups } from "../../meta/groups.ts";
 import { blobKey, outlineKey, projectManifestsRange, readKey } from "../../meta/keys.ts";
 import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
+import { readable } from "../../meta/record-bytes.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { projectKey } from "../projects/project-keys.store.ts";
 import { isNamedIn } from "./quota-charge.store.ts";
@@ -55,7 +56,7 @@ export async function countUsage(
     for (const { key, value } of links) {
       const digest = digestIn(key);
       if (!addNew(seen, digest)) continue;
-      bytes += decodeManifest(value).bytes;
+      bytes += describeManifest(value).bytes;
       fresh.push(digest);
     }
     bytes += await newBlobBytes(reader, project, fresh, seenBlobs);
@@ -86,9 +87,8 @@ async function newBlobBytes(
 ): Promise<number> {
   const outlines = await reader.getMany(manifests.map(outlineKey));
   const fresh: Digest[] = [];
-  for (const outline of outlines) {
-    if (outline === null) continue;
-    const { blobs, optionalBlobs = [] } = decodeOutline(outline);
+  for (const value of outlines) {
+    const { blobs = [], optionalBlobs = [] } = readable(value, decodeOutline) ?? {};
     for (const blob of blobs) if (addNew(seen, blob)) fresh.push(blob);
     for (const digest of optionalBlobs) {
       if (!addNew(seen, digest)) continue;
@@ -98,7 +98,7 @@ async function newBlobBytes(
   let bytes = 0;
   for (let start = 0; start < fresh.length; start += readKeysMax) {
     const values = await reader.getMany(fresh.slice(start, start + readKeysMax).map(blobKey));
-    for (const value of values) bytes += value === null ? 0 : decodeBlob(value).bytes;
+    for (const value of values) bytes += readable(value, decodeBlob)?.bytes ?? 0;
   }
   return bytes;
 }

@@ -10,7 +10,7 @@ import {
   repushKey,
 } from "../../content/gc/gc-keys.ts";
 import { decodeOutline } from "../../content/manifests/content-records.ts";
-import { decodeManifest, type ManifestOf } from "../../content/manifests/manifest-records.ts";
+import { describeManifest, type ManifestOf } from "../../content/manifests/manifest-records.ts";
 import { tagsTogetherMax } from "../../content/manifests/manifest-removal.ts";
 import { listManifests } from "../../content/manifests/manifests.ts";
 import { decodeRepush } from "../../content/manifests/repeated-pushes.ts";
@@ -24,6 +24,7 @@ import {
   pushTimeKey,
   readFeatureKey,
 } from "../../meta/keys.ts";
+import { ignoreUnreadable, readable } from "../../meta/record-bytes.ts";
 import { readSparedUntil } from "../trash/restore/restored.store.ts";
 import type { Candidate } from "./evaluation.core.ts";
 import { type PushedManifest, readLastPulls } from "./pull-times.store.ts";
@@ -69,9 +70,9 @@ async function relatedAmong(
   const former = await reader.scan({ start, end }, { limit: formerAccessoriesMax, keysOnly: true });
   const outlines = await reader.getMany(digests.map(outlineKey));
   const related = digests.flatMap((digest, index) => {
-    const outline = outlines[index] ?? null;
+    const outline = readable(outlines[index], decodeOutline);
     if (outline === null) return [digest];
-    const { children, subject } = decodeOutline(outline);
+    const { children, subject } = outline;
     // An accessory tag holds only a part of a longer digest, so `subjectOfTag` cannot find those.
     const isUnsure = !digest.startsWith("sha256:") || former.length === formerAccessoriesMax;
     const own = children.length > 0 || isUnsure ? [digest] : [];
@@ -85,14 +86,31 @@ async function relatedAmong(
   return related;
 }
 
+/** Leaves out the manifests that have an unreadable record, so the rules neither rank nor delete them. */
 async function candidatesAmong(
   reader: Reader,
   repository: RepositoryName,
   manifests: readonly PushedManifest[],
   tags: ReadonlyMap<Digest, readonly TagTimes[]>,
 ): Promise<Candidate[]> {
+  const read = (some: readonly PushedManifest[]) =>
+    readCandidates(reader, repository, some, tags).catch(ignoreUnreadable);
+  const all = await read(manifests);
+  if (all !== null) return all;
+  const candidates: Candidate[] = [];
+  for (const manifest of manifests) candidates.push(...((await read([manifest])) ?? []));
+  return candidates;
+}
+
+async function readCandidates(
+  reader: Reader,
+  repository: RepositoryName,
+  manifests: readonly PushedManifest[],
+  tags: ReadonlyMap<Digest, readonly TagTimes[]>,
+): Promise<Candidate[]> {
   const digests = manifests.map(({ digest }) => digest);
-  const [listed, repushes, pulls, spared] = await Promise.all([
+  const [outlines, listed, repushes, pulls, spared] = await Promise.all([
+    reader.getMany(digests.map(outlineKey)),
     reader.getMany(manifests.map((each) => pushTimeKey(repository, each.pushedMs, each.digest))),
     reader.getMany(digests.map((digest) => repushKey(repository, digest))),
     readLastPulls(reader, repository, manifests),
@@ -103,6 +121,8 @@ async function candidatesAmong(
     if (listed[index] === null) continue;
     const repush = repushes[index] ?? null;
     const own = tags.get(digest) ?? [];
+    if (readable(outlines[index], decodeOutline) === null || own.some((each) => each.isDamaged))
+      continue;
     const candidate = {
       digest,
       createdMs: pushedMs,
@@ -116,7 +136,10 @@ async function candidatesAmong(
   return candidates;
 }
 
-type TagTimes = Candidate["tags"][number] & { readonly pulledMs: number };
+type TagTimes = Candidate["tags"][number] & {
+  readonly pulledMs: number;
+  readonly isDamaged?: boolean;
+};
 
 /** `digests` are consecutive manifests of the repository, in key order. */
 async function readTags(reader: Reader, repository: RepositoryName, digests: readonly Digest[]) {
@@ -125,12 +148,12 @@ async function readTags(reader: Reader, repository: RepositoryName, digests: rea
   const { end } = manifestTagsRange(repository, digests.at(-1) as Digest);
   for (let count = 0; count < pageTagsMax; count += tagsPage) {
     const entries = await reader.scan({ start, end }, { limit: tagsPage });
-    for (const { digest, tag, pushedMs, pulledMs } of await timedTags(
+    for (const { digest, tag, pushedMs, pulledMs, isDamaged } of await timedTags(
       reader,
       repository,
       entries,
     )) {
-      const times = { tag, pushedMs, pulledMs: pulledMs ?? 0 };
+      const times = { tag, pushedMs, pulledMs: pulledMs ?? 0, ...(isDamaged && { isDamaged }) };
       const own = tags.get(digest);
       if (own === undefined) tags.set(digest, [times]);
       else own.push(times);
@@ -177,7 +200,7 @@ export async function hasChanged(
 ): Promise<boolean> {
   const link = await reader.get(manifestKey(repository, digest));
   if (link === null) return true;
-  const manifests = [{ digest, ...decodeManifest(link) }];
+  const manifests = [{ digest, ...describeManifest(link) }];
   const tags = await readTags(reader, repository, [digest]);
   const [now] = await candidatesAmong(reader, repository, manifests, tags);
   if (now === undefined || now.repushedMs !== before.repushedMs) return true;

@@ -8,6 +8,7 @@ import { heldBlobs } from "../../content/blobs/manifest-blobs.ts";
 import { decodeOutline } from "../../content/manifests/content-records.ts";
 import type { ManifestOf } from "../../content/manifests/manifest-records.ts";
 import { blobKey, outlineKey, readKey, referencesRange } from "../../meta/keys.ts";
+import { readable } from "../../meta/record-bytes.ts";
 import { type ManifestSet, manifestName } from "../gc/untagged.store.ts";
 import { holdsRange } from "../trash/entries/keys.store.ts";
 
@@ -22,11 +23,12 @@ export async function addBlobSizes(
   const blobs = new Set<Digest>();
   const outlines = readEach(reader, manifests, ({ digest }) => outlineKey(digest));
   for await (const [manifest, outline] of outlines) {
-    const held = await heldBlobs(reader, manifest, decodeOutline(outline));
+    const references = readable(outline, decodeOutline);
+    const held = references === null ? [] : await heldBlobs(reader, manifest, references);
     for (const blob of held) if (!sizes.has(blob)) blobs.add(blob);
   }
   for await (const [blob, record] of readEach(reader, [...blobs], blobKey)) {
-    sizes.set(blob, decodeBlob(record).bytes);
+    sizes.set(blob, readable(record, decodeBlob)?.bytes ?? 0);
   }
 }
 

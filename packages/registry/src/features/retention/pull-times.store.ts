@@ -9,7 +9,7 @@ import { decodeOutline } from "../../content/manifests/content-records.ts";
 import type { ManifestOf, ManifestRecord } from "../../content/manifests/manifest-records.ts";
 import { outlineKey } from "../../meta/keys.ts";
 import { manifestPullKey } from "../pulls/pull-keys.store.ts";
-import { readPullTimes } from "../pulls/pulls.store.ts";
+import { parseNumber } from "../pulls/pulls.store.ts";
 
 export type PushedManifest = { readonly digest: Digest } & Pick<
   ManifestRecord,
@@ -23,11 +23,11 @@ export async function readLastPulls(
   manifests: readonly PushedManifest[],
 ): Promise<number[]> {
   const digests = manifests.map(({ digest }) => digest);
-  const times = (await readPullTimes(reader, repository, digests)).map((each) => each ?? 0);
+  const times = (await readKnownPulls(reader, repository, digests)).map((each) => each ?? 0);
   for (const [index, { digest, mediaType, pushedMs }] of manifests.entries()) {
     if (mediaType !== mediaTypes.ociIndex && mediaType !== mediaTypes.dockerManifestList) continue;
     const children = await countedChildren(reader, digest);
-    const ofChildren = await readPullTimes(reader, repository, children);
+    const ofChildren = await readKnownPulls(reader, repository, children);
     const sincePush = ofChildren.flatMap((each) => (each !== null && each >= pushedMs ? each : []));
     times[index] = Math.max(times[index] ?? 0, ...sincePush);
   }
@@ -47,4 +47,14 @@ export async function lockPulls(
 async function countedChildren(reader: Reader, digest: Digest): Promise<readonly Digest[]> {
   const outline = await reader.get(outlineKey(digest));
   return outline === null ? [] : decodeOutline(outline).children.slice(0, hiddenChildrenMax);
+}
+
+/** Throws for an unreadable time, which must not count as never pulled. */
+async function readKnownPulls(
+  reader: Reader,
+  repository: RepositoryName,
+  digests: readonly Digest[],
+): Promise<(number | null)[]> {
+  const values = await reader.getMany(digests.map((digest) => manifestPullKey(repository, digest)));
+  return values.map((value) => value && parseNumber(value));
 }

@@ -16,6 +16,7 @@ import type { OpenLocalRepository } from "../../content/repositories/local-repos
 import type { Cause } from "../../core/cause.ts";
 import { FinalJobError } from "../../jobs/job-kind.ts";
 import { manifestKey, tagKey } from "../../meta/keys.ts";
+import { readable } from "../../meta/record-bytes.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { deleteArtifact, immutableIn } from "../artifacts/deletion/artifact-removal.store.ts";
 import { type IsChildKept, planDeletion } from "../artifacts/deletion/dependants.store.ts";
@@ -191,7 +192,7 @@ export async function removeTag(removal: Removal, item: Item): Promise<Verdict> 
   const mustKeep = async (transaction: Transaction): Promise<boolean> => {
     if ((await whyToEnd(transaction, removal)) !== null) return true;
     const record = await transaction.get(tagKey(repository, tag));
-    if (record === null || decodeTag(record).pushedMs !== item.pushedMs) return true;
+    if (readable(record, decodeTag)?.pushedMs !== item.pushedMs) return true;
     const [sparedMs = 0] = await readSparedUntil(transaction, repository, [digest]);
     if (sparedMs > env.clock.now()) return true;
     if (await hasOtherLabels(transaction, repository, item.candidate)) return true;

@@ -13,7 +13,7 @@ import { createOutbox } from "../../events/outbox.ts";
 import { keyPrefixes, under } from "../../meta/keys.ts";
 import type { CommitFailure } from "../../meta/outcome.ts";
 import { runTransaction } from "../../meta/outcome.ts";
-import { decodeJson, encodeJson, unlessUnreadable } from "../../meta/record-bytes.ts";
+import { decodeJson, encodeJson, readable, unlessUnreadable } from "../../meta/record-bytes.ts";
 import { isSequenceNumber, lineUpForNumber, nextNumber } from "../../meta/settings.ts";
 import { idSequences, takeId } from "../imported-ids/ids.store.ts";
 import { projectKey } from "../projects/project-keys.store.ts";
@@ -120,9 +120,8 @@ export async function listRobots(reader: Reader, project: RobotProject | null): 
   const range = robotNamesRange(projectIdOf(project));
   const entries = await reader.scan(range, { limit: robotsListedMax });
   const values = await reader.getMany(entries.map(({ value }) => robotKey(decodeNumber(value))));
-  return values
-    .filter((value) => value !== null)
-    .map((value) => robotIn(decodeJson<RobotRecord>(value, limitedVersion)));
+  const decode = (value: Uint8Array) => robotIn(decodeJson<RobotRecord>(value, limitedVersion));
+  return values.flatMap((value) => readable(value, decode) ?? []);
 }
 
 function decodeNumber(value: Uint8Array): number {

@@ -4,7 +4,7 @@
 import type { Reader } from "@sampan/kv/txn";
 import { mediaTypes, type RepositoryName } from "@sampan/oci/model";
 import { type InstalledPackage, ScanError } from "@sampan/scanner/model";
-import { decodeManifest, type ManifestOf } from "../../content/manifests/manifest-records.ts";
+import { describeManifest, type ManifestOf } from "../../content/manifests/manifest-records.ts";
 import type { ProjectName } from "../../core/project-name.ts";
 import { manifestKey, projectManifestsRange, readKey } from "../../meta/keys.ts";
 import { scanKey } from "../scanning/records/scan-keys.store.ts";
@@ -38,7 +38,7 @@ export async function listProjectManifests(
   );
   return (await reader.scan(range, { limit: pageSize })).map(({ key, value }) => {
     const segments = readKey(key);
-    const { mediaType } = decodeManifest(value);
+    const { mediaType } = describeManifest(value);
     return {
       repository: segments.text() as RepositoryName,
       digest: segments.digest(),

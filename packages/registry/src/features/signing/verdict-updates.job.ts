@@ -12,6 +12,7 @@ import type { EventConsumer } from "../../events/consumer.ts";
 import type { LogEvent } from "../../events/event.ts";
 import { outlineKey } from "../../meta/keys.ts";
 import { runTransaction } from "../../meta/outcome.ts";
+import { readable } from "../../meta/record-bytes.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { isSignatureTag } from "../artifacts/accessories/accessories.store.ts";
 import { findProject } from "../projects/projects.store.ts";
@@ -59,7 +60,7 @@ async function signedImages(reader: Reader, events: readonly LogEvent[]): Promis
   };
   for (const [index, { repository, digest, tags }] of pushes.entries()) {
     const outline = outlines[index] ?? null;
-    const subject = outline === null ? null : decodeOutline(outline).subject;
+    const subject = readable(outline, decodeOutline)?.subject ?? null;
     if (subject !== null) add({ repository, digest: subject }, { digest, isTagged: false });
     for (const tag of tags.filter(isSignatureTag)) {
       const signed = tag.slice(0, -".sig".length).replace("-", ":") as Digest;

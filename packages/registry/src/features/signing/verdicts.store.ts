@@ -21,7 +21,7 @@ import {
   tagKey,
   under,
 } from "../../meta/keys.ts";
-import { decodeJson, encodeJson } from "../../meta/record-bytes.ts";
+import { decodeJson, encodeJson, readable } from "../../meta/record-bytes.ts";
 import { signatureTag } from "../artifacts/accessories/accessories.store.ts";
 import type { Attachment, ImageVerdict } from "./verdict.core.ts";
 
@@ -68,7 +68,8 @@ export async function listAttachments(
       keysOnly: true,
     }),
   ]);
-  const attachments = tag === null ? [] : [{ digest: decodeTag(tag).digest, isTagged: true }];
+  const signature = readable(tag, decodeTag);
+  const attachments = signature === null ? [] : [{ digest: signature.digest, isTagged: true }];
   for (const { key } of entries.slice(0, referrersMax)) {
     const segments = readKey(key);
     segments.text();
@@ -87,7 +88,7 @@ export async function isAttached(
     return (await reader.get(referrerKey(repository, digest, attachment.digest))) !== null;
   }
   const tag = await reader.get(tagKey(repository, signatureTag(digest)));
-  return tag !== null && decodeTag(tag).digest === attachment.digest;
+  return readable(tag, decodeTag)?.digest === attachment.digest;
 }
 
 export interface Refresh {

@@ -3,6 +3,7 @@
 import type { Snapshot } from "@sampan/kv/txn";
 import { decodeBlob } from "../../content/blobs/blob-records.ts";
 import { keyAfter, storedBlobsRange } from "../../meta/keys.ts";
+import { readable } from "../../meta/record-bytes.ts";
 
 export interface BlobBytes {
   readonly bytes: number;
@@ -16,7 +17,10 @@ export async function sumBlobBytes(reader: Snapshot, from: Uint8Array | null): P
   const all = storedBlobsRange();
   const range = { start: from ?? all.start, end: all.end };
   const entries = await reader.scan(range, { limit: pageRows });
-  const bytes = entries.reduce((sum, { value }) => sum + decodeBlob(value).bytes, 0);
+  const bytes = entries.reduce(
+    (sum, { value }) => sum + (readable(value, decodeBlob)?.bytes ?? 0),
+    0,
+  );
   const last = entries.at(-1);
   return {
     bytes,

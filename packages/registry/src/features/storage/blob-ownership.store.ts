@@ -10,7 +10,7 @@ import { checkBlobLocation } from "../../blobs/location.ts";
 import { decodeLocation } from "../../content/blobs/locations.ts";
 import { bytes, featurePrefix, keyPrefixes, prefixBytes, under } from "../../meta/keys.ts";
 import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
-import { decodeJson, encodeJson } from "../../meta/record-bytes.ts";
+import { decodeJson, encodeJson, readable } from "../../meta/record-bytes.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 
 const version = 1;
@@ -65,7 +65,7 @@ export async function sampleLocations(store: Store, limit: number): Promise<Blob
   const range = under(keyPrefixes.location);
   const entries = await withSnapshot(store, (reader) => reader.scan(range, { limit }));
   return entries
-    .filter(({ value }) => decodeLocation(value).type !== "upload")
+    .filter(({ value }) => (readable(value, decodeLocation)?.type ?? "upload") !== "upload")
     .map((entry) => checkBlobLocation(Buffer.from(entry.key.subarray(prefixBytes, -1)).toString()));
 }
 

@@ -1,11 +1,13 @@
-// `sampan store check`: verifies every stored blob and manifest against its digest, a page at a time.
+// `sampan store check`: verifies every stored blob and manifest against its digest, a page at a time,
+// and then that every record can be read.
 // It marks what is damaged, so that the next push repairs it (damage.store.ts), and changes no content.
 
 import { type Env, errorCode, errorMessage, IoError } from "@sampan/env";
-import type { Reader, Store } from "@sampan/kv/txn";
+import type { Key, Reader, Store } from "@sampan/kv/txn";
 import type { Digest, DigestAlgorithm } from "@sampan/oci/model";
 import { computeDigest, digestAlgorithm } from "@sampan/oci/model";
 import type { BlobBody, BlobLocation, BlobStore } from "../../blobs/blobs.ts";
+import { ignoreUnreadable } from "../../meta/record-bytes.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { findProjectById } from "../projects/projects.store.ts";
 import { findEntry, repositoryOf } from "../trash/entries/records.store.ts";
@@ -13,6 +15,7 @@ import { findSoleHolder } from "../trash/space/usage.store.ts";
 import { markDamage } from "./damage.store.ts";
 import { findIncompleteIndexes } from "./missing-children.store.ts";
 import { listStored, type StoredRecord } from "./stored.store.ts";
+import { findUnreadable } from "./unreadable-records.store.ts";
 
 export type Damage =
   /** There is no data at the record's location. */
@@ -24,8 +27,9 @@ export type Damage =
   | "unreadable";
 
 export interface Finding {
-  readonly kind: "blob" | "manifest";
-  readonly digest: Digest;
+  readonly kind: "blob" | "manifest" | "record";
+  /** Empty for a record that belongs to no blob or manifest. */
+  readonly digest: Digest | "";
   readonly damage: Damage;
   /** A sentence for the operator. */
   readonly detail: string;
@@ -57,6 +61,8 @@ export interface StoreCheckDeps {
 /** A page ends after the record that exceeds this time, because the client is waiting. */
 const checkMsMax = 5_000;
 const recordsPage = 256;
+/** Starts a position in the second phase. It is not a character of base64url. */
+const recordsPhase = ".";
 
 export interface StoreCheckOptions {
   /** If true, an index with missing child manifests is not reported. */
@@ -75,7 +81,7 @@ export function createStoreCheck(
       let checked = 0;
       let bytes = 0;
       let at = after;
-      for (;;) {
+      while (!at?.startsWith(recordsPhase)) {
         const records = await readRecords(deps.store, at);
         for (const record of records) {
           const finding = await checkRecord(deps, record);
@@ -88,8 +94,24 @@ export function createStoreCheck(
           at = record.position;
           if (env.clock.monotonic() >= until) return { checked, bytes, findings, next: at };
         }
-        if (records.length < recordsPage) return { checked, bytes, findings, next: null };
+        if (records.length < recordsPage) at = recordsPhase;
       }
+      let from: Key | null = Buffer.from(at.slice(recordsPhase.length), "base64url");
+      do {
+        const start: Key = from;
+        const { found, next } = await withSnapshot(deps.store, (reader) =>
+          findUnreadable(reader, start),
+        );
+        for (const { digest, detail } of found)
+          findings.push({ kind: "record", digest: digest ?? "", damage: "unreadable", detail });
+        from = next;
+      } while (from !== null && env.clock.monotonic() < until);
+      return {
+        checked,
+        bytes,
+        findings,
+        next: from && recordsPhase + Buffer.from(from).toString("base64url"),
+      };
     },
   };
 }
@@ -117,8 +139,10 @@ async function checkRecord(deps: StoreCheckDeps, record: StoredRecord): Promise<
     if (!marked.ok) throw new IoError("unavailable", `cannot record the result for ${digest}`);
   }
   if (found === null) return null;
-  const note = await withSnapshot(deps.store, (reader) => trashNote(reader, record));
-  return { kind, digest, damage: found.damage, detail: found.detail + note };
+  const note = await withSnapshot(deps.store, (reader) =>
+    trashNote(reader, record).catch(ignoreUnreadable),
+  );
+  return { kind, digest, damage: found.damage, detail: found.detail + (note ?? "") };
 }
 
 /** The operator would otherwise look in vain for an image that has the damaged content. */

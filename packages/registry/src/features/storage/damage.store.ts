@@ -28,7 +28,7 @@ import {
   outlineKey,
 } from "../../meta/keys.ts";
 import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
-import { decodeJson, encodeJson } from "../../meta/record-bytes.ts";
+import { decodeJson, encodeJson, readable } from "../../meta/record-bytes.ts";
 
 const damagedManifestsVersion = 1;
 /** Further damaged manifests are reported, and a push repairs them, but HEAD still returns 200. */
@@ -39,8 +39,9 @@ function damagedManifestsKey(): Key {
 }
 
 function decodeDamagedManifests(value: Uint8Array | null): readonly Digest[] {
-  if (value === null) return [];
-  return decodeJson<{ readonly digests: Digest[] }>(value, damagedManifestsVersion).digests;
+  const decode = (bytes: Uint8Array) =>
+    decodeJson<{ readonly digests: Digest[] }>(bytes, damagedManifestsVersion);
+  return readable(value, decode)?.digests ?? [];
 }
 
 export async function listDamagedManifests(reader: Reader): Promise<readonly Digest[]> {
@@ -63,7 +64,7 @@ export async function statUndamagedManifest(
 /** Returns the blob's record in any state, whichever repositories link it. */
 export async function readBlobRecord(reader: Reader, digest: Digest): Promise<BlobRecord | null> {
   const value = await reader.get(blobKey(digest));
-  return value === null ? null : decodeBlob(value);
+  return readable(value, decodeBlob);
 }
 
 export interface StoredManifest {

@@ -6,6 +6,7 @@ import type { Digest, RepositoryName } from "@sampan/oci/model";
 import { decodeOutline } from "../../content/manifests/content-records.ts";
 import { projectOf } from "../../core/project-name.ts";
 import { keyAfter, manifestKey, outlineKey, readKey, referencesRange } from "../../meta/keys.ts";
+import { readable } from "../../meta/record-bytes.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { findProject } from "../projects/projects.store.ts";
 import { holderOf } from "../trash/entries/keys.store.ts";
@@ -58,8 +59,7 @@ async function isInProxyCache(reader: Reader, repository: RepositoryName): Promi
 /** An index may also list blobs, as BuildKit's cache does. Those are left out. */
 async function childManifestsOf(reader: Reader, digest: Digest): Promise<Digest[]> {
   const value = await reader.get(outlineKey(digest));
-  if (value === null) return [];
-  const { children, blobs, optionalBlobs = [] } = decodeOutline(value);
+  const { children = [], blobs = [], optionalBlobs = [] } = readable(value, decodeOutline) ?? {};
   const listedBlobs = new Set([...blobs, ...optionalBlobs]);
   return children.filter((child) => !listedBlobs.has(child));
 }

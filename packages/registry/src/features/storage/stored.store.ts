@@ -12,6 +12,7 @@ import {
   readKey,
   storedBlobsRange,
 } from "../../meta/keys.ts";
+import { unlessUnreadable } from "../../meta/record-bytes.ts";
 import { listDamagedManifests } from "./damage.store.ts";
 
 export interface StoredRecord {
@@ -43,11 +44,19 @@ export async function listStored(reader: Reader, page: StoredPage): Promise<Stor
   const damaged = new Set(await listDamagedManifests(reader));
   const records: StoredRecord[] = [];
   for (const range of [storedBlobsRange(), contentsRange()]) {
-    const limit = page.limit - records.length;
     const from = startingAt(range, start);
-    if (limit === 0 || from === null) continue;
-    for (const entry of await reader.scan(from, { limit }))
-      records.push(storedRecord(entry, damaged));
+    if (from === null) continue;
+    // unreadable-records.store.ts reports the records that are skipped here.
+    for (let rest = from; records.length < page.limit; ) {
+      const limit = page.limit - records.length;
+      const entries = await reader.scan(rest, { limit });
+      records.push(
+        ...entries.flatMap((each) => unlessUnreadable(() => storedRecord(each, damaged)) ?? []),
+      );
+      const last = entries[limit - 1];
+      if (last === undefined) break;
+      rest = { ...rest, start: keyAfter(last.key) };
+    }
   }
   return records;
 }

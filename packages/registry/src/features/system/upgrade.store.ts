@@ -16,7 +16,7 @@ import type { RepositoryName } from "@sampan/oci/model";
 import type { BlobStore } from "../../blobs/blobs.ts";
 import { isListed } from "../../content/manifests/artifact-visibility.ts";
 import { decodeOutline, encodeOutline } from "../../content/manifests/content-records.ts";
-import { decodeManifest } from "../../content/manifests/manifest-records.ts";
+import { describeManifest } from "../../content/manifests/manifest-records.ts";
 import { putPushTime } from "../../content/manifests/push-times.ts";
 import { listTagsOf } from "../../content/tags/tags.ts";
 import { indexEvent } from "../../events/event-index.ts";
@@ -24,6 +24,7 @@ import { readEntry } from "../../events/log.ts";
 import { allManifestsRange, eventsRange, formatKey, outlineKey, readKey } from "../../meta/keys.ts";
 import type { CommitFailure } from "../../meta/outcome.ts";
 import { runTransaction } from "../../meta/outcome.ts";
+import { readable } from "../../meta/record-bytes.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { isSignatureTag } from "../artifacts/accessories/accessories.store.ts";
 import { projectsRange } from "../projects/project-keys.store.ts";
@@ -188,7 +189,7 @@ async function addPushTime(
   const repository = segments.text() as RepositoryName;
   const digest = segments.digest();
   const outlineValue = await transaction.get(outlineKey(digest));
-  const outline = outlineValue === null ? null : decodeOutline(outlineValue);
+  const outline = readable(outlineValue, decodeOutline);
   const [tag = null] = await listTagsOf(transaction, repository, { digest, limit: 1 });
   // The old outline does not distinguish these signatures from images, but their tag does.
   const isSignature = tag !== null && isSignatureTag(tag);
@@ -197,7 +198,7 @@ async function addPushTime(
   }
   const isArtifact = outline !== null && !outline.isAccessory && !isSignature;
   if (isArtifact && (await isListed(transaction, { repository, digest }))) {
-    putPushTime(transaction, { repository, digest, pushedMs: decodeManifest(value).pushedMs });
+    putPushTime(transaction, { repository, digest, pushedMs: describeManifest(value).pushedMs });
   }
   // Conflicts with a concurrent deletion of the manifest, which would orphan the new rows.
   await transaction.lock([key]);

@@ -13,6 +13,7 @@ import type { ApiReply, ApiRequest, Context, Route } from "../../management/rout
 import { projectIn, read } from "../../management/route.ts";
 import { isoTime } from "../../management/time.ts";
 import { manifestKey, tagKey } from "../../meta/keys.ts";
+import { readable } from "../../meta/record-bytes.ts";
 import {
   arrayOf,
   changeCauseOf,
@@ -84,7 +85,7 @@ export async function historyAt(
   const tag = parseTag(request.params.tag);
   if (!tag.ok) return err(failed("bad-request", "the tag name is not valid"));
   const value = await reader.get(tagKey(repository, tag.value));
-  const record = value === null ? null : decodeTag(value);
+  const record = readable(value, decodeTag);
   const of = { projectId: project.id, path: pathOf(repository), tag: tag.value };
   const timeline = () => timelineOf(record, readChanges(reader, of));
   const name = `${repository}:${tag.value}`;

@@ -5,8 +5,8 @@ import type { Reader } from "@sampan/kv/txn";
 import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
 import { decodeOutline } from "../../../content/manifests/content-records.ts";
 import {
-  decodeManifest,
   decodeTag,
+  describeManifest,
   type ManifestRecord,
 } from "../../../content/manifests/manifest-records.ts";
 import {
@@ -18,6 +18,7 @@ import {
   tagKey,
   tagsRange,
 } from "../../../meta/keys.ts";
+import { readable } from "../../../meta/record-bytes.ts";
 
 export interface Accessory extends ManifestRecord {
   readonly digest: Digest;
@@ -50,7 +51,7 @@ export async function accessoriesOf(
   const links = await reader.getMany(found.map(({ digest }) => manifestKey(repository, digest)));
   const accessories = found.flatMap((each, index) => {
     const link = links[index] ?? null;
-    return link === null ? [] : [{ ...each, ...decodeManifest(link) }];
+    return link === null ? [] : [{ ...each, ...describeManifest(link) }];
   });
   return subjects.map((subject) => accessories.filter((each) => each.subject === subject));
 }
@@ -84,17 +85,16 @@ export async function signaturesOf(
   const values = await reader.getMany(tags);
   const found = values.flatMap((value, index): Found[] => {
     const subject = subjects[index];
-    if (value === null || subject === undefined) return [];
-    return [{ digest: decodeTag(value).digest, subject, isTagged: true }];
+    const record = readable(value, decodeTag);
+    if (record === null || subject === undefined) return [];
+    return [{ digest: record.digest, subject, isTagged: true }];
   });
   if (found.length === 0) return [];
   // A manifest that has such a tag but is not a signature is listed as an artifact.
   const outlines = await reader.getMany(found.map(({ digest }) => outlineKey(digest)));
   return found.filter((_, index) => {
-    const outline = outlines[index] ?? null;
-    if (outline === null) return false;
-    const { isAccessory, subject } = decodeOutline(outline);
-    return isAccessory && subject === null;
+    const outline = readable(outlines[index], decodeOutline);
+    return outline?.isAccessory === true && outline.subject === null;
   });
 }
 
@@ -127,6 +127,6 @@ export async function withoutAccessories(
   const outlines = await reader.getMany(digests.map(outlineKey));
   return digests.filter((_, index) => {
     const outline = outlines[index] ?? null;
-    return outline !== null && !decodeOutline(outline).isAccessory;
+    return outline !== null && readable(outline, decodeOutline)?.isAccessory !== true;
   });
 }

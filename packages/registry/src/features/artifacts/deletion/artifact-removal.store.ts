@@ -28,6 +28,7 @@ import {
   deleteTagUnless,
 } from "../../../content/manifests/manifest-removal.ts";
 import { lastPushMs } from "../../../content/manifests/repeated-pushes.ts";
+import { type Salvaged, salvageManifest } from "../../../content/manifests/salvage.ts";
 import {
   accessoryTagsOf,
   forgetFormerAccessory,
@@ -36,6 +37,7 @@ import {
 import { listTagsOf } from "../../../content/tags/tags.ts";
 import { collectionKey, manifestKey } from "../../../meta/keys.ts";
 import { type CommitFailure, isStoreFailure, runTransaction } from "../../../meta/outcome.ts";
+import { ignoreUnreadable } from "../../../meta/record-bytes.ts";
 import { markNow } from "../../gc/mark-phase.store.ts";
 import { isManifestNeeded } from "../../gc/untagged.store.ts";
 import {
@@ -106,7 +108,12 @@ export async function deleteArtifact(
   const { isKept, isChildKept } = what;
   const gone = nothingRemoved.manifests;
   const read = readerOf(store);
+  let salvaged: Salvaged | undefined;
   const blocked = await read(async (reader) => {
+    salvaged = (await salvageManifest(reader, root)) ?? undefined;
+    // A rule keeps what it cannot judge.
+    if (salvaged && (keepSinceMs !== null || isKept))
+      return { code: "manifest-in-use", index: null } as const;
     const immutable = await readImmutableTags(reader, repository);
     if (immutable.isEmpty || (await reader.get(manifestKey(repository, digest))) === null) {
       return null;
@@ -126,7 +133,7 @@ export async function deleteArtifact(
     isResumed: false,
     queue: [],
   };
-  const deleted = await deleteOne(run, root, async (reader) => {
+  const deleted = await deleteOne(run, { ...root, salvaged }, async (reader) => {
     if (keepSinceMs !== null) return isManifestNeeded(reader, root, { sinceMs: keepSinceMs, gone });
     if ((await isChild(reader, root)) || (await isKept?.(reader))) return true;
     if (what.onlyUntagged !== true) return false;
@@ -174,11 +181,11 @@ interface Run {
 /** Returns false if the manifest is needed. */
 async function deleteOne(
   run: Run,
-  manifest: ManifestOf | Dependant,
+  manifest: (ManifestOf | Dependant) & { readonly salvaged?: Salvaged | undefined },
   isNeeded: (transaction: Transaction) => Promise<boolean>,
 ): Promise<Result<boolean, ManifestDeletionFailure | CommitFailure>> {
   const { store, origin, keepSinceMs } = run;
-  const { repository, digest } = manifest;
+  const { repository, digest, salvaged } = manifest;
   const isDependant = "relation" in manifest;
   const of = { repository, digest };
   let isPending = false;
@@ -202,7 +209,15 @@ async function deleteOne(
   };
   const deleted = await deleteManifestUnless(
     store,
-    { ...of, ...origin, isDependant, onUnlink, onQueue, marksLater: run.unmarked !== undefined },
+    {
+      ...of,
+      ...origin,
+      isDependant,
+      salvaged,
+      onUnlink,
+      onQueue,
+      marksLater: run.unmarked !== undefined,
+    },
     isNeeded,
   );
   if (deleted.ok && deleted.value) {
@@ -228,8 +243,9 @@ async function drain(run: Run): Promise<Result<null, CommitFailure>> {
     const untagged = await deleteAccessoryTags(run, pending);
     if (!untagged.ok) return untagged;
     for await (const dependant of dependantsOf(read, pending, pending.children)) {
-      const deleted = await deleteDependant(run, dependant, pending.digest);
-      if (!deleted.ok) return deleted;
+      // A damaged dependant stays, and the store check reports it.
+      const deleted = await deleteDependant(run, dependant, pending.digest).catch(ignoreUnreadable);
+      if (deleted?.ok === false) return deleted;
     }
     const finished = await runTransaction<null, never>(run.store, async (transaction) => {
       const current = await findPendingDeletion(transaction, of);
@@ -259,8 +275,8 @@ async function deleteAccessoryTags(
       if (await isPushedSince(transaction, run, { repository, digest })) return true;
       recordFormerAccessory(transaction, { repository, digest }, subject.digest);
       return false;
-    });
-    if (!deleted.ok && isCommitFailure(deleted.error)) return err(deleted.error);
+    }).catch(ignoreUnreadable);
+    if (deleted?.ok === false && isCommitFailure(deleted.error)) return err(deleted.error);
   }
   return ok(null);
 }

@@ -6,7 +6,9 @@ import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
 import { formerAccessoriesRange } from "../../../content/gc/gc-keys.ts";
 import { decodeOutline } from "../../../content/manifests/content-records.ts";
 import type { ManifestOf } from "../../../content/manifests/manifest-records.ts";
+import { decodeManifest } from "../../../content/manifests/manifest-records.ts";
 import { lastPushMs } from "../../../content/manifests/repeated-pushes.ts";
+import { salvageManifest } from "../../../content/manifests/salvage.ts";
 import { accessoryTagsOf } from "../../../content/tags/accessory-tags.ts";
 import {
   keyAfter,
@@ -17,6 +19,7 @@ import {
   readKey,
   referrersRange,
 } from "../../../meta/keys.ts";
+import { readable } from "../../../meta/record-bytes.ts";
 import { withSnapshot } from "../../../meta/snapshot.ts";
 import { hasParent, type ManifestSet, manifestName } from "../../gc/untagged.store.ts";
 
@@ -98,7 +101,7 @@ export const nothingRemoved: Removed = { manifests: new Set(), tags: new Set() }
 /**
  * Returns true if something other than the deleted manifest needs the dependant: an index, a subject that
  * exists, or a tag. A referrer's own tags do not count, as in Harbor. With `keepSinceMs`, neither a child
- * that was pushed since then nor anything with a tag is deleted.
+ * that was pushed since then nor anything with a tag is deleted. A damaged dependant stays too.
  */
 export async function isDependantNeeded(
   reader: Reader,
@@ -107,8 +110,13 @@ export async function isDependantNeeded(
 ): Promise<boolean> {
   const { repository, digest, relation } = dependant;
   if (await hasParent(reader, dependant, removed.manifests)) return true;
-  const outline = await reader.get(outlineKey(digest));
-  const subject = outline === null ? null : decodeOutline(outline).subject;
+  const [link, stored] = await reader.getMany([
+    manifestKey(repository, digest),
+    outlineKey(digest),
+  ]);
+  const outline = readable(stored, decodeOutline);
+  if (link !== null && (outline === null || readable(link, decodeManifest) === null)) return true;
+  const subject = outline?.subject ?? null;
   if (subject !== null && (await exists(reader, repository, subject, removed))) return true;
   if (relation === "child" && keepSinceMs !== null) {
     const pushedMs = await lastPushMs(reader, dependant);
@@ -182,8 +190,9 @@ export async function planDeletion(
     for (const { tag } of attached) tags.add(tag);
     for (const { digest } of attached)
       await consider({ repository, digest, relation: "attachment" });
-    const outline = await reader.get(outlineKey(manifest.digest));
-    const children = outline === null ? [] : decodeOutline(outline).children;
+    const outline = readable(await reader.get(outlineKey(manifest.digest)), decodeOutline);
+    const children =
+      (outline ?? (await salvageManifest(reader, manifest))?.outline)?.children ?? [];
     for await (const dependant of dependantsOf((body) => body(reader), manifest, children)) {
       await consider(dependant);
     }

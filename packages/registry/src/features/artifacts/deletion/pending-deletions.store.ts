@@ -10,7 +10,13 @@ import { pendingDeletionKey, pendingDeletionsRange } from "../../../content/gc/g
 import type { ManifestOf } from "../../../content/manifests/manifest-records.ts";
 import type { DeletionOrigin } from "../../../content/manifests/manifest-removal.ts";
 import { readFeatureKey } from "../../../meta/keys.ts";
-import { decodeJson, encodeJson, RecordReader, RecordWriter } from "../../../meta/record-bytes.ts";
+import {
+  decodeJson,
+  encodeJson,
+  RecordReader,
+  RecordWriter,
+  unlessUnreadable,
+} from "../../../meta/record-bytes.ts";
 
 const pendingVersion = 1;
 
@@ -56,13 +62,19 @@ export async function listPendingDeletions(
   });
 }
 
-function decodePending({ repository, digest }: ManifestOf, value: Uint8Array): PendingDeletion {
+/** If the record is unreadable, everything counts as pushed after the deletion, and so stays. */
+function decodePending(of: ManifestOf, value: Uint8Array): PendingDeletion {
+  const unknown = { startTs: 0n, actor: "system", nowMs: 0, keepSinceMs: null, children: [] };
+  return unlessUnreadable(() => parsePending(of, value)) ?? { ...of, ...unknown };
+}
+
+function parsePending({ repository, digest }: ManifestOf, value: Uint8Array): PendingDeletion {
   const reader = new RecordReader(value, pendingVersion);
   const startTs = reader.u64();
   const nowMs = reader.varint();
   const keepSinceMs = reader.u8() === 0 ? null : reader.varint();
   const actor = reader.text();
-  const children = Array.from({ length: reader.varint() }, () => reader.digest());
+  const children = reader.list(() => reader.digest());
   const origin = reader.done ? {} : decodeJson(reader.rest(), pendingVersion);
   return { ...origin, repository, digest, startTs, actor, nowMs, keepSinceMs, children };
 }

@@ -4,7 +4,7 @@
 import type { Entry, Range, Reader } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
 import { locateBlobs } from "../../../content/manifests/batch-lookups.ts";
-import { decodeManifest } from "../../../content/manifests/manifest-records.ts";
+import { describeManifest } from "../../../content/manifests/manifest-records.ts";
 import {
   blobLinkKey,
   blobLinksRange,
@@ -48,7 +48,7 @@ export async function measurePage(
   const stored =
     kind === "blob"
       ? await locateBlobs(reader, digests)
-      : links.map(({ value }) => decodeManifest(value));
+      : links.map(({ value }) => describeManifest(value));
   const uses = await Promise.all(
     digests.map((digest) => findUse(reader, repository, digest, kind)),
   );

@@ -4,7 +4,7 @@ import { Semaphore } from "@sampan/env/async";
 import type { XStatic } from "typebox/schema";
 import { isAdmin } from "../../../auth/permissions.ts";
 import { reachableProjects } from "../../../auth/visible-projects.ts";
-import { decodeManifest } from "../../../content/manifests/manifest-records.ts";
+import { describeManifest } from "../../../content/manifests/manifest-records.ts";
 import { listTagsOf } from "../../../content/tags/tags.ts";
 import { failed } from "../../../management/failure.ts";
 import {
@@ -92,7 +92,7 @@ async function search(context: Context, { identity, query }: SearchRequest): Pro
     for (const [index, { repository: name, digest, match, value }] of matches.entries()) {
       const record = records[index];
       if (!record) continue;
-      const { totalBytes: size, pushedMs } = decodeManifest(record);
+      const { totalBytes: size, pushedMs } = describeManifest(record);
       const tags =
         match === "tag" ? [value] : await listTagsOf(reader, name, { digest, limit: tagsShownMax });
       artifacts.push({

@@ -21,6 +21,7 @@ import {
   tagKey,
   under,
 } from "../../../meta/keys.ts";
+import { readable } from "../../../meta/record-bytes.ts";
 import type { ApiFoundArtifact, SearchKind } from "../../../schema/index.ts";
 import { decodeNumber, manifestIn } from "../../labels/labels.store.ts";
 
@@ -191,8 +192,8 @@ async function* readTags({ reader, spend }: Pass, tags: readonly TagOf[]): Async
   if (tags.length === 0 || !spend(tags.length)) return;
   const records = await reader.getMany(tags.map((tag) => tagKey(...tag)));
   for (const [index, [repository, value]] of tags.entries()) {
-    const record = records[index];
-    if (record) yield { repository, digest: decodeTag(record).digest, match: "tag", value };
+    const record = readable(records[index], decodeTag);
+    if (record) yield { repository, digest: record.digest, match: "tag", value };
   }
 }
 

@@ -7,6 +7,7 @@ import { decodeOutline } from "../../../content/manifests/content-records.ts";
 import {
   decodeManifest,
   decodeTag,
+  describeManifest,
   type ManifestOf,
 } from "../../../content/manifests/manifest-records.ts";
 import { listManifests } from "../../../content/manifests/manifests.ts";
@@ -14,6 +15,7 @@ import { listRepositoryNames } from "../../../content/repositories/repositories.
 import { readTagState } from "../../../content/tags/tag-versions.ts";
 import { listTagsOf } from "../../../content/tags/tags.ts";
 import { manifestKey, outlineKey, tagKey, tagsRange } from "../../../meta/keys.ts";
+import { readable } from "../../../meta/record-bytes.ts";
 import { labelsOfArtifacts } from "../../labels/artifact-labels.store.ts";
 import {
   destinationOf,
@@ -200,8 +202,9 @@ export async function readArtifact(
   const keys = [manifestKey(repository, digest), outlineKey(digest)];
   const [link = null, outline = null] = await reader.getMany(keys);
   if (link === null || outline === null) return null;
-  const { subject } = decodeOutline(outline);
-  const isImage = isImageType(decodeManifest(link).artifactType);
+  // A damaged manifest still exists, so its replica is not deleted.
+  const subject = readable(outline, decodeOutline)?.subject ?? null;
+  const isImage = isImageType(describeManifest(link).artifactType);
   const tags = await listTagsOf(reader, repository, { digest, limit: tagsMax });
   const artifact = { subject, isImage, hasMoreTags: tags.length === tagsMax };
   if (filters.imagesOnly && !isImage) return { ...artifact, references: [] };

@@ -6,10 +6,11 @@
 
 import { type Env, errorCode, errorMessage, IoError, ok } from "@sampan/env";
 import { runPeriodically } from "@sampan/env/async";
-import type { Reader, Store, Transaction } from "@sampan/kv/txn";
+import type { Entry, Reader, Store, Transaction } from "@sampan/kv/txn";
 import { ScanError } from "@sampan/scanner/model";
 import type { ManifestOf } from "../../../content/manifests/manifest-records.ts";
 import { isStoreFailure, runTransaction } from "../../../meta/outcome.ts";
+import { readable } from "../../../meta/record-bytes.ts";
 import { withSnapshot } from "../../../meta/snapshot.ts";
 import { readChangedKeys, readFeedRevision } from "../../advisories/advisories.store.ts";
 import { manifestOfScanKey, scanKey, scanRange } from "../records/scan-keys.store.ts";
@@ -119,13 +120,13 @@ async function* recordPages(store: Store, signal: AbortSignal): AsyncGenerator<R
   for (let after: ManifestOf | null = null; !signal.aborted; ) {
     const range = scanRange("record", after);
     const entries = await withSnapshot(store, (it) => it.scan(range, { limit: pageRecords }));
-    const rows: Row[] = entries.map(({ key, value }) => ({
-      manifest: manifestOfScanKey(key),
-      record: decodeScanRecord(value),
-    }));
-    after = rows.at(-1)?.manifest ?? null;
-    if (after === null) return;
-    yield rows;
+    const last: Entry | undefined = entries.at(-1);
+    if (last === undefined) return;
+    after = manifestOfScanKey(last.key);
+    yield entries.flatMap(({ key, value }) => {
+      const record = readable(value, decodeScanRecord);
+      return record === null ? [] : { manifest: manifestOfScanKey(key), record };
+    });
   }
 }
 

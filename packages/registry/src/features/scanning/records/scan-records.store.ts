@@ -4,7 +4,7 @@
 import type { Reader, Transaction } from "@sampan/kv/txn";
 import type { Digest } from "@sampan/oci/model";
 import type { ManifestOf } from "../../../content/manifests/manifest-records.ts";
-import { decodeJson, encodeJson } from "../../../meta/record-bytes.ts";
+import { decodeJson, encodeJson, readable } from "../../../meta/record-bytes.ts";
 import type { MergedSummary } from "../reports/index-scan.core.ts";
 import type { Scan } from "../scan.core.ts";
 import { scanKey } from "./scan-keys.store.ts";
@@ -45,12 +45,13 @@ export function decodeScanRecord(value: Uint8Array): ScanRecord {
   return decodeJson<ScanRecord>(value, recordVersion);
 }
 
+/** An image whose record is unreadable counts as not scanned, so a new scan replaces it. */
 export async function findScanRecord(
   reader: Reader,
   manifest: ManifestOf,
 ): Promise<ScanRecord | null> {
   const value = await reader.get(scanKey("record", manifest));
-  return value === null ? null : decodeScanRecord(value);
+  return readable(value, decodeScanRecord);
 }
 
 /** Returns the records in the order of `manifests`, of which there may be `readKeysMax`. */
@@ -60,7 +61,7 @@ export async function findScanRecords(
 ): Promise<(ScanRecord | null)[]> {
   if (manifests.length === 0) return [];
   const values = await reader.getMany(manifests.map((manifest) => scanKey("record", manifest)));
-  return values.map((value) => (value === null ? null : decodeScanRecord(value)));
+  return values.map((value) => readable(value, decodeScanRecord));
 }
 
 export function putScanRecord(

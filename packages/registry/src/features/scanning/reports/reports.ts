@@ -5,6 +5,7 @@ import type { Clock } from "@sampan/env";
 import type { Reader } from "@sampan/kv/txn";
 import { LRUCache } from "lru-cache";
 import type { ManifestOf } from "../../../content/manifests/manifest-records.ts";
+import { readable } from "../../../meta/record-bytes.ts";
 import { readFeedRevision } from "../../advisories/advisories.store.ts";
 import type { ArtifactContent } from "../../artifacts/artifact-content.store.ts";
 import { gapsOf, reasonsAt } from "../coverage/gaps.core.ts";
@@ -85,7 +86,7 @@ export function createReports({ content, inventories, matcher }: ReportsDeps): R
     },
     async page(reader, { project, after, limit }) {
       const entries = await reader.scan(scanRange("record", after, project), { limit });
-      const stored = entries.map(({ value }) => decodeScanRecord(value));
+      const stored = entries.map(({ value }) => readable(value, decodeScanRecord));
       const records = await withTaskStatus(reader, stored);
       const manifests = entries.map(({ key }) => manifestOfScanKey(key));
       const images = manifests.flatMap((manifest, index) => {

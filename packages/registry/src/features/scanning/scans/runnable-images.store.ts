@@ -3,7 +3,7 @@
 import type { Reader } from "@sampan/kv/txn";
 import type { Digest } from "@sampan/oci/model";
 import { ScanError } from "@sampan/scanner/model";
-import { decodeManifest, type ManifestOf } from "../../../content/manifests/manifest-records.ts";
+import { describeManifest, type ManifestOf } from "../../../content/manifests/manifest-records.ts";
 import { manifestKey } from "../../../meta/keys.ts";
 import type { ArtifactContent } from "../../artifacts/artifact-content.store.ts";
 import { isRunnableImage } from "../scan.core.ts";
@@ -28,7 +28,7 @@ export async function findRunnableImages(
   for (const digest of manifests) {
     const link = await reader.get(manifestKey(repository, digest));
     if (link === null) continue;
-    const found = await content.manifest(reader, { digest, ...decodeManifest(link) }, (it) => ({
+    const found = await content.manifest(reader, { digest, ...describeManifest(link) }, (it) => ({
       isImage: isRunnableImage(it),
       children: it.type === "index" ? it.children.map((child) => child.digest) : [],
     }));

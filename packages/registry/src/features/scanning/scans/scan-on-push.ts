@@ -9,6 +9,7 @@ import type { ManifestOf } from "../../../content/manifests/manifest-records.ts"
 import { projectOf } from "../../../core/project-name.ts";
 import type { EventConsumer } from "../../../events/consumer.ts";
 import { outlineKey } from "../../../meta/keys.ts";
+import { readable } from "../../../meta/record-bytes.ts";
 import { findProject } from "../../projects/projects.store.ts";
 import { isOnFor } from "../../system-policy/policy.store.ts";
 import { indexesOf } from "../../vulnerability-policy/exemptions.store.ts";
@@ -63,7 +64,7 @@ async function hasScannedChild(
   { repository, digest }: ManifestOf,
 ): Promise<boolean> {
   const outline = await reader.get(outlineKey(digest));
-  const children = outline === null ? [] : decodeOutline(outline).children;
+  const children = readable(outline, decodeOutline)?.children ?? [];
   if (children.length === 0) return false;
   const records = await findScanRecords(
     reader,

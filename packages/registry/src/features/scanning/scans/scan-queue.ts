@@ -6,7 +6,7 @@ import { type Env, err, errorMessage, ok, type Result } from "@sampan/env";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
 import type { Digest } from "@sampan/oci/model";
 import { ScanError } from "@sampan/scanner/model";
-import { decodeManifest, type ManifestOf } from "../../../content/manifests/manifest-records.ts";
+import { describeManifest, type ManifestOf } from "../../../content/manifests/manifest-records.ts";
 import { projectOf } from "../../../core/project-name.ts";
 import type { Actor } from "../../../jobs/actor.ts";
 import { addExecution, numbersSetting, stopAll } from "../../../jobs/executions.ts";
@@ -152,7 +152,7 @@ async function findTargets(
     if (!(error instanceof ScanError)) throw error;
     return err({ code: "not-scannable", message: errorMessage(error) });
   }
-  const { artifactType, mediaType } = decodeManifest(link);
+  const { artifactType, mediaType } = describeManifest(link);
   const message =
     `the scanner does not support scanning artifact with mime type ${artifactType ?? mediaType}: ` +
     `${repository}@${digest} contains no runnable image`;

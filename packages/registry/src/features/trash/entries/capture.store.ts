@@ -11,6 +11,7 @@ import type { ManifestOf } from "../../../content/manifests/manifest-records.ts"
 import type { Cause } from "../../../core/cause.ts";
 import { projectOf } from "../../../core/project-name.ts";
 import { manifestsRange, repositoryDescriptionKey, under } from "../../../meta/keys.ts";
+import { readable } from "../../../meta/record-bytes.ts";
 import { findProject } from "../../projects/projects.store.ts";
 import { readTrashPeriod } from "../period/period.store.ts";
 import {
@@ -149,7 +150,8 @@ async function findBegun(reader: Reader, what: Capture): Promise<UnlistedEntry |
     mayBeCopied = false;
   }
   for await (const { value } of rowsIn(reader, unlistedAtRange(what.projectId, what.nowMs))) {
-    const draft = decodeRecord<UnlistedEntry>(value);
+    const draft = readable(value, decodeRecord<UnlistedEntry>);
+    if (draft === null) continue;
     const isOurs = draft.entry.path === what.path && draft.entry.digest === what.digest;
     if (draft.walk !== undefined && isOurs && isSameOrigin(draft.entry, what)) return draft;
   }

@@ -20,6 +20,7 @@ import {
 } from "../../../management/route.ts";
 import { isoTime } from "../../../management/time.ts";
 import { manifestKey } from "../../../meta/keys.ts";
+import { readable } from "../../../meta/record-bytes.ts";
 import { arrayOf } from "../../../schema/api.ts";
 import { changeCauseOf } from "../../../schema/tag-history.ts";
 import {
@@ -263,7 +264,7 @@ async function apiEntries(
       project_id: project.id,
       repository,
       digest: entry.digest,
-      tags: tags.map(({ value }) => decodeRecord<TrashTag>(value).tag),
+      tags: tags.flatMap(({ value }) => readable(value, decodeRecord<TrashTag>)?.tag ?? []),
       tag_count: entry.tagCount,
       media_type: entry.mediaType,
       artifact_type: entry.artifactType,

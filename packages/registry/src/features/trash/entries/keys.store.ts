@@ -43,6 +43,10 @@ export function idPrefixAt(ms: number): string {
   return Math.max(0, Math.floor(ms)).toString(16).padStart(12, "0");
 }
 
+export function deletedMsIn(id: string): number {
+  return Number.parseInt(id.slice(0, 12), 16);
+}
+
 /** Reads the ID from a key that ends with one. */
 export function idIn(key: Uint8Array): string {
   return Buffer.from(key.subarray(-entryIdChars - 1, -1)).toString("latin1");

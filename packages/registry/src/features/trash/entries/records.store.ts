@@ -5,22 +5,25 @@
 import type { Entry, Key, Range, Reader, Transaction } from "@sampan/kv/txn";
 import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
 import type { ManifestRecord } from "../../../content/manifests/manifest-records.ts";
-import type { Cause } from "../../../core/cause.ts";
-import { keyAfter } from "../../../meta/keys.ts";
-import { decodeJson, encodeJson } from "../../../meta/record-bytes.ts";
+import { byUser, type Cause } from "../../../core/cause.ts";
+import { keyAfter, readFeatureKey } from "../../../meta/keys.ts";
+import { decodeJson, encodeJson, readable } from "../../../meta/record-bytes.ts";
 import type { SbomRecord } from "../../sbom/sbom.core.ts";
 import {
   ageKey,
   byExecution,
   byPath,
+  deletedMsIn,
   descriptionKey,
   type EntryOf,
   entryKey,
   entryTagsRange,
+  idIn,
   indexKey,
   isEntryId,
   membersRange,
   type PathOf,
+  pathsRange,
 } from "./keys.store.ts";
 
 export interface TrashManifest extends ManifestRecord {
@@ -106,7 +109,43 @@ export function repositoryOf(project: { readonly name: string }, of: PathOf): Re
 
 /** Returns null unless the entry is listed. The ID may be any text. */
 export async function findEntry(reader: Reader, of: EntryOf): Promise<TrashEntry | null> {
-  return isEntryId(of.id) ? findRecord<TrashEntry>(reader, entryKey(of)) : null;
+  const key = isEntryId(of.id) ? entryKey(of) : null;
+  const value = key && (await reader.get(key));
+  return key === null || value === null ? null : entryIn(reader, { key, value });
+}
+
+/** An unreadable entry is rebuilt from its key and its other rows, so it can be restored and purged. */
+export async function entryIn(reader: Reader, { key, value }: Entry): Promise<TrashEntry> {
+  const stored = readable(value, decodeRecord<TrashEntry>);
+  if (stored !== null) return stored;
+  const of = { projectId: readFeatureKey(key).u32(), id: idIn(key) };
+  let path: string | undefined;
+  for await (const row of rowsIn(reader, pathsRange(of.projectId))) {
+    if (idIn(row.key) !== of.id) continue;
+    const segments = readFeatureKey(row.key);
+    segments.u32();
+    path = segments.text();
+    break;
+  }
+  const members: TrashMember[] = [];
+  for await (const member of membersOf(reader, of)) members.push(member);
+  const root = members.find(({ role }) => role === "root");
+  if (root === undefined || path === undefined) return decodeRecord(value);
+  let tagCount = 0;
+  for await (const _ of entryTagsOf(reader, of, root.digest)) tagCount += 1;
+  const count = (role: TrashMember["role"]) => members.filter((each) => each.role === role).length;
+  return {
+    ...root,
+    ...of,
+    path,
+    kind: "artifact",
+    deletedMs: deletedMsIn(of.id),
+    actor: "unknown",
+    cause: byUser,
+    tagCount,
+    childCount: count("child"),
+    accessoryCount: count("accessory"),
+  };
 }
 
 /** Yields children before their index, and the artifact before all accessories. */
@@ -114,13 +153,16 @@ export async function* membersOf(reader: Reader, of: EntryOf): AsyncGenerator<Tr
   for await (const { value } of rowsIn(reader, membersRange(of))) yield decodeRecord(value);
 }
 
-/** Yields the tags of one member, or of all members if `digest` is null. */
+/** Yields the tags of one member, or of all members if `digest` is null. Skips unreadable ones. */
 export async function* entryTagsOf(
   reader: Reader,
   of: EntryOf,
   digest: Digest | null,
 ): AsyncGenerator<TrashTag> {
-  for await (const row of rowsIn(reader, entryTagsRange(of, digest))) yield decodeRecord(row.value);
+  for await (const { value } of rowsIn(reader, entryTagsRange(of, digest))) {
+    const tag = readable(value, decodeRecord<TrashTag>);
+    if (tag !== null) yield tag;
+  }
 }
 
 /** Returns the description that the repository had when it was deleted, or an empty string. */

@@ -5,6 +5,7 @@ import type { Digest, Tag } from "@sampan/oci/model";
 import type { CauseType } from "../../../core/cause.ts";
 import type { RepositoryFilter } from "../../../core/repository-limit.ts";
 import { keyAfter, readFeatureKey, under } from "../../../meta/keys.ts";
+import { ignoreUnreadable } from "../../../meta/record-bytes.ts";
 import {
   ageKey,
   agesRange,
@@ -20,13 +21,7 @@ import {
   idIn,
   indexKey,
 } from "./keys.store.ts";
-import {
-  decodeRecord,
-  entryTagsOf,
-  memberRoles,
-  rowsIn,
-  type TrashEntry,
-} from "./records.store.ts";
+import { entryIn, entryTagsOf, memberRoles, rowsIn, type TrashEntry } from "./records.store.ts";
 
 export interface EntryFilter {
   readonly projectId: number;
@@ -129,7 +124,11 @@ export async function completeDigest(
 
 export async function readEntries(reader: Reader, keys: readonly Key[]): Promise<TrashEntry[]> {
   const values = await reader.getMany(keys);
-  return values.filter((value) => value !== null).map((value) => decodeRecord<TrashEntry>(value));
+  const entries = keys.map((key, index) => {
+    const value = values[index];
+    return value ? entryIn(reader, { key, value }).catch(ignoreUnreadable) : null;
+  });
+  return (await Promise.all(entries)).filter((entry) => entry !== null);
 }
 
 function indexFor({ projectId, path, tag, digest, executionId }: EntryFilter): string {

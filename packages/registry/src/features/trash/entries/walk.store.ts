@@ -26,7 +26,7 @@ import {
   referrersRange,
   tagKey,
 } from "../../../meta/keys.ts";
-import { isUnreadable } from "../../../meta/record-bytes.ts";
+import { ignoreUnreadable, isUnreadable, readable } from "../../../meta/record-bytes.ts";
 import { labelIdsOf } from "../../labels/artifact-labels.store.ts";
 import { manifestPullKey } from "../../pulls/pull-keys.store.ts";
 import { decodeNumber } from "../../pulls/pulls.store.ts";
@@ -204,7 +204,7 @@ async function copyManifest(walker: Walker, task: ManifestTask): Promise<number>
   const [manifest, blobs, sbom, scan] = await Promise.all([
     known ?? readTrashManifest(transaction, of),
     heldBlobs(transaction, of, outline),
-    findSbomRecord(transaction, of),
+    findSbomRecord(transaction, of).catch(ignoreUnreadable),
     transaction.get(scanKey("record", of)),
   ]);
   const member: TrashMember = {
@@ -250,13 +250,15 @@ export async function copyTags(
   for (const [index, tag] of tags.entries()) {
     const [record = null, time = null] = [records[index], times[index]];
     if (record === null || time === null || copies[index] !== null) continue;
-    const { pushedMs, tagVersion } = decodeTag(record);
+    const row = readable(time, decodeTagTimes);
+    const knownMs = row?.pushedMs ?? entry.pushedMs;
+    const { pushedMs = knownMs, tagVersion = knownMs } = readable(record, decodeTag) ?? {};
     putEntryTag(writer, {
       tag,
       digest,
       pushedMs,
       tagVersion,
-      pulledMs: decodeTagTimes(time).pulledMs,
+      pulledMs: row?.pulledMs ?? null,
     });
     added += 1;
   }

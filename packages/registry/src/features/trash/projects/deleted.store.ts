@@ -7,6 +7,7 @@ import type { Reader, Store, Transaction } from "@sampan/kv/txn";
 import { deferredProjectCleanups } from "../../../content/cleanup.ts";
 import type { ProjectName } from "../../../core/project-name.ts";
 import { type CommitFailure, runTransaction } from "../../../meta/outcome.ts";
+import { ignoreUnreadable, readable } from "../../../meta/record-bytes.ts";
 import { isSequenceNumber } from "../../../meta/settings.ts";
 import { withSnapshot } from "../../../meta/snapshot.ts";
 import { immutableTagsKey } from "../../immutability/immutable-keys.store.ts";
@@ -74,7 +75,7 @@ export async function keepProject(
 ): Promise<void> {
   const { id, name } = project;
   const [quota, ...stored] = await transaction.getMany([quotaKey(name), ...keysByName(name)]);
-  const hardBytes = quota ? decodeQuota(quota).hardBytes : unlimitedBytes;
+  const hardBytes = readable(quota, decodeQuota)?.hardBytes ?? unlimitedBytes;
   const values = stored.map((value) => value && Buffer.from(value).toString("base64"));
   const record: DeletedProject = { project, actor, deletedMs, hardBytes, values };
   putRecord(transaction, deletedProjectKey(id), record);
@@ -84,9 +85,13 @@ export async function keepProject(
     ...(await listGroupMembers(transaction, name)),
   ];
   if (members.length > 0) keep({ part: "members", value: members });
-  for (const value of await listWebhooks(transaction, id)) keep({ part: "webhook", value });
-  for (const value of await listPreheatPolicies(transaction, id)) keep({ part: "preheat", value });
-  const retention = await findPolicy(transaction, Number(project.metadata["retention_id"]));
+  for (const value of (await listWebhooks(transaction, id).catch(ignoreUnreadable)) ?? [])
+    keep({ part: "webhook", value });
+  for (const value of (await listPreheatPolicies(transaction, id).catch(ignoreUnreadable)) ?? [])
+    keep({ part: "preheat", value });
+  const retention = await findPolicy(transaction, Number(project.metadata["retention_id"])).catch(
+    ignoreUnreadable,
+  );
   if (retention !== null) keep({ part: "retention", value: retention });
 }
 
@@ -102,8 +107,10 @@ export async function findDeletedProject(
 
 /** Yields the highest ID first, and includes the forgotten projects. */
 export async function* deletedProjects(reader: Reader): AsyncGenerator<DeletedProject> {
-  for await (const { value } of rowsIn(reader, deletedProjectsRange(), true))
-    yield decodeRecord(value);
+  for await (const { value } of rowsIn(reader, deletedProjectsRange(), true)) {
+    const deleted = readable(value, decodeRecord<DeletedProject>);
+    if (deleted !== null) yield deleted;
+  }
 }
 
 export async function expiryMsOf(reader: Reader, deleted: DeletedProject): Promise<number> {

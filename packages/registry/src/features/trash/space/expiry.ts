@@ -1,14 +1,14 @@
 // Removes the entries and the deleted projects whose period is over. Any number of processes may do so.
 
 import { type Env, errorMessage } from "@sampan/env";
-import type { Key, Reader, Store } from "@sampan/kv/txn";
+import type { Entry, Key, Reader, Store } from "@sampan/kv/txn";
 import { keyAfter } from "../../../meta/keys.ts";
 import { isUnreadable } from "../../../meta/record-bytes.ts";
 import { withSnapshot } from "../../../meta/snapshot.ts";
 import { isReadOnly } from "../../configuration/configuration.store.ts";
 import { findProjectById } from "../../projects/projects.store.ts";
 import { entriesRange, entryKey, idPrefixAt } from "../entries/keys.store.ts";
-import { decodeRecord, type TrashEntry } from "../entries/records.store.ts";
+import { entryIn } from "../entries/records.store.ts";
 import { removeEntry } from "../entries/removal.store.ts";
 import { keptMsOf, readTrashPeriod } from "../period/period.store.ts";
 import { expireDeletedProjects, findDeletedProject } from "../projects/deleted.store.ts";
@@ -22,8 +22,8 @@ export async function expireTrash(
   let removed = 0;
 
   /** Returns the key to continue at, or null for the next entry. */
-  async function expire(value: Uint8Array): Promise<Key | null> {
-    const entry = decodeRecord<TrashEntry>(value);
+  async function expire(row: Entry): Promise<Key | null> {
+    const entry = await withSnapshot(store, (reader) => entryIn(reader, row));
     const { projectId, deletedMs } = entry;
     const period = await withSnapshot(store, (reader) => periodOf(reader, projectId));
     const nowMs = env.clock.now();
@@ -48,7 +48,7 @@ export async function expireTrash(
       await expireDeletedProjects(store, env.clock.now());
       break;
     }
-    const next = await expire(row.value).catch(skipUnreadable(env));
+    const next = await expire(row).catch(skipUnreadable(env));
     range.start = next !== null && Buffer.compare(next, row.key) > 0 ? next : keyAfter(row.key);
     await env.clock.sleep(0);
   }

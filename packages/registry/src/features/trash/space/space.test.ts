@@ -27,7 +27,6 @@ import { createCollector } from "../../gc/collect.job.ts";
 import { createProject } from "../../projects/projects.store.ts";
 import { condemnRepository } from "../../projects/repository-deletion.store.ts";
 import { entryKey } from "../entries/keys.store.ts";
-import { putRecord } from "../entries/records.store.ts";
 import { listOldestEntries } from "../entries/search.store.ts";
 import { keptMsOf, readTrashPeriod, saveTrashSettings } from "../period/period.store.ts";
 import { createDiskGuard } from "./disk-guard.ts";
@@ -246,8 +245,8 @@ check("an unreadable entry blocks neither eviction nor expiry", async (world) =>
   await world.store.transact(async (at) => at.put(entryKey(oldest), Buffer.from("\x01{")));
   await world.guard.keepReserve();
   await world.env.clock.sleep(10_000);
-  assert.equal(await world.expire(), 17);
-  await world.store.transact(async (at) => putRecord(at, entryKey(oldest), oldest));
+  assert.equal(await world.expire(), 18);
+  assert.equal(await world.read((reader) => reader.get(entryKey(oldest))), null);
 });
 
 check("eviction frees the blobs of a repository whose deletion is unfinished", async (world) => {

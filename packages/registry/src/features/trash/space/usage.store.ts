@@ -4,7 +4,8 @@
 import type { Range, Reader, Store } from "@sampan/kv/txn";
 import type { Digest } from "@sampan/oci/model";
 import { locateBlobs } from "../../../content/manifests/batch-lookups.ts";
-import { keyAfter, readKey, referencesRange, under } from "../../../meta/keys.ts";
+import { keyAfter, readFeatureKey, readKey, referencesRange, under } from "../../../meta/keys.ts";
+import { ignoreUnreadable } from "../../../meta/record-bytes.ts";
 import { withSnapshot } from "../../../meta/snapshot.ts";
 import {
   type EntryOf,
@@ -12,8 +13,9 @@ import {
   holderOf,
   holdersPrefix,
   holdKeys,
+  idIn,
 } from "../entries/keys.store.ts";
-import { decodeRecord, membersOf, type TrashEntry } from "../entries/records.store.ts";
+import { membersOf } from "../entries/records.store.ts";
 
 export interface Usage {
   entries: number;
@@ -33,8 +35,9 @@ export async function* measure(store: Store, projectId: number | null): AsyncGen
   for (let range = entriesRange(projectId); ; ) {
     const last = await withSnapshot(store, async (reader) => {
       const rows = await reader.scan(range, { limit: entriesPage });
-      for (const { value } of rows) {
-        await addEntry(reader, decodeRecord<TrashEntry>(value), projectId, usage);
+      for (const { key } of rows) {
+        const entry = { projectId: readFeatureKey(key).u32(), id: idIn(key) };
+        await addEntry(reader, entry, projectId, usage).catch(ignoreUnreadable);
       }
       return rows[entriesPage - 1];
     });

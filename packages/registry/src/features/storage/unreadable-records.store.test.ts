@@ -1,0 +1,208 @@
+// One damaged record is reported, can be deleted, and stops nothing else.
+
+import { deepEqual, equal, match, ok } from "node:assert/strict";
+import test from "node:test";
+import type { Key, Store } from "@sampan/kv/txn";
+import type { RepositoryName } from "@sampan/oci/model";
+import type { ProjectName } from "../../core/project-name.ts";
+import {
+  blobKey,
+  blobLinkKey,
+  contentKey,
+  manifestKey,
+  manifestTagKey,
+  outlineKey,
+  referrerKey,
+  repositoryKey,
+  tagKey,
+} from "../../meta/keys.ts";
+import { withSnapshot } from "../../meta/snapshot.ts";
+import { collect } from "../../meta/testing/deletion-world.ts";
+import { brokenInvariants } from "../../meta/testing/invariants.ts";
+import {
+  digestOf,
+  pushImage,
+  repository,
+  tag,
+  testImage,
+  withMeta,
+} from "../../meta/testing/meta-world.ts";
+import type { ApiStoreCheck } from "../../schema/index.ts";
+import { openSession } from "../backup/source.ts";
+import { deleteUntagged } from "../gc/untagged.ts";
+import { manifestPullKey } from "../pulls/pull-keys.store.ts";
+import { countUsage } from "../quotas/usage-count.store.ts";
+import {
+  exists,
+  pushAt,
+  ruleOf,
+  runPolicy,
+  setPolicy,
+} from "../retention/testing/retention-world.ts";
+import { scanKey } from "../scanning/records/scan-keys.store.ts";
+import { entryKey } from "../trash/entries/keys.store.ts";
+import { checkApi, digestAt, entriesIn, pushSigned } from "../trash/testing/restore-world.ts";
+
+type Signed = Awaited<ReturnType<typeof pushSigned>>;
+
+const child = ({ all }: Signed) => all[0] ?? testImage("none");
+const config = (image: Signed) => child(image).blobs[0] ?? digestOf("none");
+
+/** The records of the index `bad`, of its first platform and of its signature. */
+const records: Readonly<Record<string, (to: RepositoryName, image: Signed) => Key>> = {
+  link: (to, { index }) => manifestKey(to, index.digest),
+  outline: (_, { index }) => outlineKey(index.digest),
+  content: (_, { index }) => contentKey(index.digest),
+  tag: (to) => tagKey(to, tag("bad")),
+  "tag-times": (to, { index }) => manifestTagKey(to, index.digest, tag("bad")),
+  pull: (to, { index }) => manifestPullKey(to, index.digest),
+  scan: (to, { index }) => scanKey("record", { repository: to, digest: index.digest }),
+  "child-link": (to, image) => manifestKey(to, child(image).digest),
+  "child-outline": (_, image) => outlineKey(child(image).digest),
+  "signature-outline": (_, { signature }) => outlineKey(signature.digest),
+  referrer: (to, { index, signature }) => referrerKey(to, index.digest, signature.digest),
+  blob: (_, image) => blobKey(config(image)),
+  "blob-link": (to, image) => blobLinkKey(to, config(image)),
+  repository: (to) => repositoryKey(to),
+};
+
+/** Returns a function that undoes the damage, if it is still there. */
+async function damage(store: Store, key: Key, bytes = Buffer.of(1)) {
+  const before = await withSnapshot(store, (reader) => reader.get(key));
+  await store.transact(async (transaction) => transaction.put(key, bytes));
+  return () =>
+    store.transact(async (transaction) => {
+      const now = await transaction.get(key);
+      if (now === null || !bytes.equals(now)) return;
+      if (before === null) transaction.delete(key);
+      else transaction.put(key, before);
+    });
+}
+
+checkApi(
+  "a damaged record is reported, and stops no list, count, backup or deletion",
+  async (api) => {
+    const { env, store, blobs, must, ask } = api;
+    const reported = async () => {
+      const details: string[] = [];
+      for (let after: string | null = ""; after !== null; ) {
+        const page: ApiStoreCheck = await must(`POST /system/store/check?after=${after}`);
+        details.push(
+          ...page.findings.flatMap(({ kind, detail }) => (kind === "record" ? detail : [])),
+        );
+        after = page.next;
+      }
+      return details;
+    };
+    for (const [at, [name, keyOf]] of Object.entries(records).entries()) {
+      await must("POST /projects", { project_name: name, storage_limit: 1e9 });
+      const to = repository(`${name}/app`);
+      const image = await pushSigned(store, name, { to, tags: ["bad"] });
+      await pushImage(store, to, testImage(`${name} good`), ["good"]);
+      const undo = await damage(
+        store,
+        keyOf(to, image),
+        at % 2 ? Buffer.of(1) : Buffer.from("garbage"),
+      );
+
+      const [detail = "", ...others] = await reported();
+      deepEqual([detail.includes(to), others], [true, []], `${name}: ${detail}`);
+      const path = `/projects/${name}/repositories/app`;
+      const details = "with_accessory=true&with_scan_overview=true&with_label=true";
+      for (const list of [
+        `${path}/artifacts?${details}`,
+        `${path}/artifacts?sort=size`,
+        `/projects/${name}/artifacts`,
+      ])
+        match((await ask(`GET ${list}`)).text, /"good"/, `${name}: ${list}`);
+      for (const list of [
+        `/projects/${name}/repositories`,
+        `${path}/size`,
+        "/statistics",
+        "/system/gc/status",
+      ])
+        await must(`GET ${list}`);
+      await withSnapshot(store, (reader) => countUsage(reader, name as ProjectName, 100));
+      const backup = await openSession(
+        env,
+        { store, blobs, version: "1" },
+        new AbortController().signal,
+      );
+      for await (const items of backup.items()) ok(items.length > 0);
+      await backup.close();
+
+      await must(`DELETE ${path}/artifacts/bad`);
+      equal(await digestAt(store, "bad", to), undefined, name);
+      // A damaged dependant has stayed.
+      for (const { digest } of image.all)
+        ok([200, 404].includes((await ask(`DELETE ${path}/artifacts/${digest}`)).status), name);
+      equal((await must(`GET ${path}/artifacts`)).length, 1, name);
+      await must(`GET /projects/${name}/trash`);
+      await must(`DELETE /projects/${name}?recursive=true&permanent=true`);
+      deepEqual(await reported(), [], name);
+      await undo();
+    }
+  },
+);
+
+const app = repository("library/app");
+
+test("retention and garbage collection keep a damaged image, and delete the others", async () => {
+  for (const name of ["link", "outline", "tag-times", "pull"]) {
+    await withMeta({}, async (meta) => {
+      const { env, calm: store } = meta;
+      const bad = await pushSigned(store, "bad");
+      const [old, loose] = [testImage("old"), testImage("loose")];
+      await pushAt(store, old, { repository: app, tags: ["old"], nowMs: 2_000 });
+      await pushAt(store, testImage("new"), { repository: app, tags: ["new"], nowMs: 3_000 });
+      await pushAt(store, loose, { repository: app, tags: [], nowMs: 1_000 });
+      const undo = await damage(store, records[name]?.(app, bad) as Key);
+      const walk = { sinceMs: 9_000, actor: "gc", found() {} };
+      await deleteUntagged({ env, store, signal: new AbortController().signal }, walk);
+      equal(await exists(store, app, loose), false, name);
+      await setPolicy(meta, [ruleOf("latestPushedK", 1)]);
+      await runPolicy(env, { store });
+      await collect(meta);
+      deepEqual(
+        [await exists(store, app, old), await exists(store, app, bad.index)],
+        [false, true],
+        name,
+      );
+      await undo();
+      deepEqual(await meta.read(brokenInvariants), []);
+    });
+  }
+});
+
+test("a push replaces a damaged tag, outline, content or blob record", async () => {
+  for (const name of ["tag", "outline", "content", "blob", "blob-link"]) {
+    await withMeta({}, async ({ calm, read }) => {
+      await damage(calm, records[name]?.(app, await pushSigned(calm, "bad")) as Key);
+      await pushSigned(calm, "bad");
+      const broken = await read(brokenInvariants);
+      // The bytes that a damaged blob record named are kept.
+      deepEqual(name === "blob" ? broken.slice(1) : broken, [], name);
+    });
+  }
+});
+
+checkApi("an image is deleted completely without its outline and its content", async (api) => {
+  const { index } = await pushSigned(api.store, "bad");
+  const keys = [outlineKey(index.digest), contentKey(index.digest)];
+  const undo = await Promise.all(keys.map((key) => damage(api.store, key)));
+  await api.must("DELETE /projects/library/repositories/app/artifacts/bad");
+  deepEqual(await api.must("GET /projects/library/repositories/app/artifacts"), []);
+  for (const each of undo) await each();
+});
+
+checkApi("a damaged entry of the recycle bin is reported, listed and purged", async (api) => {
+  const { store, must } = api;
+  await pushSigned(store, "bad");
+  await must("DELETE /projects/library/repositories/app/artifacts/bad");
+  const [entry] = await entriesIn(store);
+  ok(entry);
+  await damage(store, entryKey(entry));
+  match(JSON.stringify(await must("POST /system/store/check")), new RegExp(entry.id));
+  deepEqual((await must("GET /projects/library/trash"))[0].tags, ["bad"]);
+  equal((await must("DELETE /projects/library/trash?all=true")).entries, 1);
+});
