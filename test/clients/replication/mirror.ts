@@ -146,7 +146,7 @@ async function prepare(bench: Bench): Promise<readonly Check[]> {
       },
     },
     {
-      name: "lets podman push a mirrored image into library after an override, which ends with the name's release",
+      name: "lets podman push a mirrored name after an override, which ends with the name's release",
       async run() {
         const local = `${site.host}/library/nginx`;
         await tools.podman("pull", `${local}:v1`);

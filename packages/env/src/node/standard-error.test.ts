@@ -29,7 +29,7 @@ function startLogging(stderr: "pipe" | number, prelude = "") {
   return { child, logged, exited };
 }
 
-test("a stalled reader stops nothing, and later gets whole lines and the number of dropped ones", async () => {
+test("a stalled reader stops nothing, and gets whole lines and the number dropped", async () => {
   const { child, logged } = startLogging("pipe");
   await logged;
   const output = text(child.stderr);

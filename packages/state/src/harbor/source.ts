@@ -122,7 +122,10 @@ export async function readSource(
   };
 }
 
-/** Returns true if the change could come from an object that was not read, and not from a change in Harbor. */
+/**
+ * Returns true if the change could come from an object that was not read, and not from a change in
+ * Harbor.
+ */
 export function restsOnGap({ gaps }: Source, change: Change): boolean {
   const kind = kinds.find(({ name }) => name === change.kind);
   const grants = kind === robot ? (change.before as Robot | undefined)?.projects : undefined;

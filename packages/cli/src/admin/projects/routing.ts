@@ -71,7 +71,8 @@ export const releaseVerb = verb({
   words: { "<NAME>": "a deleted PROJECT or PROJECT/REPOSITORY" },
   description: "Let mirrors and virtual projects fetch a deleted name from an upstream.",
   notes:
-    "Until then it is reserved, so that no public image replaces an internal one.\nThis also removes its override.",
+    "Until then it is reserved, so that no public image replaces an internal one.\n" +
+      "This also removes its override.",
   examples: ["sampan project release library/alpine"],
   async run(call, typed) {
     const name = typed.replace(`${new URL(call.server.url).host}/`, "");

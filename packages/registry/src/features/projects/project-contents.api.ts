@@ -103,7 +103,7 @@ export async function removeProject(context: Context, request: DeletionRequest):
     );
   }
   if (!isPending) return commitFailed(error);
-  const message = `project ${name} is not deleted yet; it refuses pushes, and the registry finishes the deletion`;
+  const message = `project ${name} refuses pushes, and the registry will finish its deletion`;
   return failed("unavailable", message, { "Retry-After": "1" });
 }
 

@@ -137,7 +137,10 @@ interface Run extends Pick<ProjectDeletion, "name" | "onEmptied"> {
   readonly signal?: AbortSignal;
 }
 
-/** `refilled` means that a push has reached the project: one that was in flight, or through an older release. */
+/**
+ * `refilled` means that a push has reached the project: one that was in flight, or through an older
+ * release.
+ */
 type Stage = Result<"done" | "refilled", StepFailure>;
 
 /** A further pass is left to the next call. */

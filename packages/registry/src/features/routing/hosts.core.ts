@@ -17,7 +17,10 @@ export function parseMirrorHost(text: string): string | null {
   return dockerHubAlias.test(host) ? dockerHub : host;
 }
 
-/** Returns the host that requests to an endpoint name in `ns`: the mirrored one, unless it is the endpoint's. */
+/**
+ * Returns the host that requests to an endpoint name in `ns`: the mirrored one, unless it is the
+ * endpoint's.
+ */
 export function namespaceFor(
   mirrorHost: string | undefined,
   endpoint: { readonly type: RegistryType; readonly url: string },

@@ -35,7 +35,10 @@ export async function denyProjectName(
   );
 }
 
-/** Returns a refusal if the project becomes the mirror of Docker Hub, and local names would hide its images. */
+/**
+ * Returns a refusal if the project becomes the mirror of Docker Hub, and local names would hide its
+ * images.
+ */
 export async function denyMirror(
   context: Context,
   { mirrorHost }: Routing,

@@ -86,7 +86,7 @@ test("a mirror answers for its host only, with the permissions of its project", 
   await create("third", second);
 });
 
-test("a mirror sends no overridden name upstream, even before its push or after its deletion", async (context) => {
+test("a mirror sends no overridden name upstream, even one that is unpushed or deleted", async (context) => {
   const { upstream, api, resolve, push, send, token } = await open(context);
   for (const name of ["library/nginx", "corp/app"]) upstream.add(outside, "v2", name);
   for (const [path, actions] of [

@@ -1,5 +1,6 @@
-// Runs the steps of a restore plan. A step that fails does not stop the other restores, but it stops all
-// removals. These come last in a plan, and a run that starts again plans again, so a crash cannot skip a restore.
+// Runs the steps of a restore plan. A step that fails does not stop the other restores, but it
+// stops all removals. These come last in a plan, and a run that starts again plans again, so a
+// crash cannot skip a restore.
 
 import { ok } from "@sampan/env";
 import { type Snapshot, snapshotAgeMsMax, type Transaction } from "@sampan/kv/txn";
