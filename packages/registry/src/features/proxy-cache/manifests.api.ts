@@ -51,10 +51,10 @@ export function createServeManifest(
   deps: ManifestDeps,
   options: RevalidationOptions,
 ): (request: ProxyRequest) => Promise<Reply> {
-  const { tasks, upstreamPulls, count } = deps;
+  const { upstreamPulls, count } = deps;
   const fills = createManifestFills(env, deps);
   const revalidation = createRevalidation(env, { ...deps, fills }, options);
-  const signatures = createSignatures(env, { tasks, revalidation });
+  const signatures = createSignatures(env, { ...deps, revalidation });
 
   async function serveManifest(request: ProxyRequest): Promise<Reply> {
     const { context, route, call, repository } = request;

@@ -15,7 +15,7 @@ import { isReadOnly } from "../configuration/configuration.store.ts";
 import { readImmutableTags } from "../immutability/immutable-tags.store.ts";
 import { type Fill, keyOf, type ManifestFills } from "./manifest-fills.ts";
 import type { CacheDeps, CachedRepository, Fetched } from "./upstream.ts";
-import { fetchFailed, singleFlight, waitAtMost } from "./upstream.ts";
+import { fetchFailed, keepsDeleted, singleFlight, waitAtMost } from "./upstream.ts";
 
 export interface Resolved {
   /** `stale`: the cached copy is served although the upstream has not confirmed it. */
@@ -196,7 +196,7 @@ export function createRevalidation(
       const cached = await findCached(repository, reference);
       if (cached === null) return fetch(repository, reference);
       if (reference.type === "digest") return ok(cached);
-      const { id, metadata } = repository.project;
+      const { id } = repository.project;
       // In read-only mode a newer image could not be stored, so a pull policy would refuse it.
       if (env.clock.monotonic() < (failing.get(id) ?? 0) || (await isReadOnly(store))) {
         return serveStale(repository, reference, cached);
@@ -212,7 +212,7 @@ export function createRevalidation(
       if (outcome === null && !failing.has(id)) failing.set(id, 0);
       if (outcome?.ok) return ok(await choose(repository, reference.tag, outcome.value));
       const isDeleted = outcome?.error.code === "not-found";
-      if (isDeleted && metadata["proxy_cache_local_on_not_found"] !== "true") return outcome;
+      if (isDeleted && !keepsDeleted(repository.project)) return outcome;
       return serveStale(repository, reference, cached);
     },
   };

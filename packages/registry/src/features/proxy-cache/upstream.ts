@@ -129,6 +129,11 @@ export function singleFlight<Value>(
   return flight;
 }
 
+/** Returns true if the project goes on serving what its upstream has deleted. */
+export function keepsDeleted({ metadata }: Project): boolean {
+  return metadata["proxy_cache_local_on_not_found"] === "true";
+}
+
 /** Returns a numeric setting of the project, or Infinity if it sets no limit. */
 export function limitOf(
   { metadata }: Project,
