@@ -72,10 +72,6 @@ export class SupernodeUpstreams {
   }
 }
 
-export function isToken(credential: string): boolean {
-  return /^Bearer /i.test(credential);
-}
-
 function nameOf(link: Link): string {
   return link.hello.address || link.node;
 }

@@ -10,7 +10,7 @@ import type { BlobRequest, Message, MessageOf } from "../wire/messages.ts";
 import { orAborted } from "./signals.ts";
 import type { SupernodeConnection, SupernodeRequest } from "./supernode-connection.ts";
 import { SupernodeConnections, type SupernodeConnectionsDeps } from "./supernode-connections.ts";
-import { isToken, SupernodeUpstreams, type UpstreamListStore } from "./supernode-upstreams.ts";
+import { SupernodeUpstreams, type UpstreamListStore } from "./supernode-upstreams.ts";
 
 type ReplyType = "found" | "manifest-found" | "file-found" | "segment-found";
 
@@ -86,11 +86,11 @@ export function createSupernodes(
     for (const connection of rankConnections(connections.all, subject)) {
       if (about.needs !== undefined && !connection.link?.supports(about.needs)) continue;
       const query = supportedBy(connection, about.query);
-      // A supernode that reads another host gets no token, and its challenges reach no client.
+      // A supernode that reads another host gets no credential, and its challenges reach no client.
       const { link } = connection;
       const differs =
         "credential" in query && link !== null && upstreams.differs(link, query.registry);
-      const withholds = differs && isToken(query.credential);
+      const withholds = differs && query.credential !== "";
       const reply = await connection.ask(withholds ? { ...query, credential: "" } : query, signal);
       if (reply !== "late" && reply?.type === "refused" && differs) {
         if (withholds || reply.status === 401) continue;

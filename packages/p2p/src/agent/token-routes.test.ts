@@ -115,3 +115,25 @@ test("a mirror's token does not reach a second supernode that reads the original
     deepEqual([(await agent.get(digest, withToken)).status, plain.seen, atAgent], [403, [], []]);
     await plain.stop();
   }));
+
+for (const host of ["mirror.example", "registry.example"]) {
+  test(`a password for ${host} reaches no other host when its supernode fails`, () =>
+    play(async (cluster, clock) => {
+      const password = `Basic ${btoa("ann:secret")}`;
+      const withPassword = { headers: { authorization: password } };
+      const digest = cluster.source.putBlob("library/app", content);
+      const atAgent = protect(cluster.source, "registry.example");
+      const first = supernodeAt(cluster, "s1", host);
+      const plain = supernodeAt(cluster, "s2", "registry.example");
+      cluster.supernodes = [first.address, plain.address];
+      const agent = cluster.agent("a");
+      await clock.sleep(1_000);
+      equal((await agent.get(digest)).status, 401);
+      await first.stop();
+      await clock.sleep(10_000);
+      const { status } = await agent.get(digest, withPassword);
+      const seen = [...new Set([...plain.seen, ...atAgent])];
+      deepEqual([status, seen], host === "mirror.example" ? [403, []] : [200, [password]]);
+      await plain.stop();
+    }));
+}

@@ -1,16 +1,17 @@
-// Keeps a client's bearer token away from a host that did not ask for it.
+// Keeps a client's bearer token or password away from a host that did not ask for it.
 //
 // A request reaches a registry by one of two routes: through a supernode, or directly. If their
 // `upstreams` differ, the routes end at different hosts, and a token that answers the challenge of
 // one must not be sent on the other. So the first route to challenge clients owns that registry's
 // tokens, and the other gets them only after it has returned the same challenge. If the agent has
 // seen no challenge, as after a restart or in a preheat, the `upstreams` of the supernodes decide.
+// They always do for a password, which podman sends without having seen a registry's challenge.
 
 import { type Env, err, type Result } from "@sampan/env";
 import { type Upstream, upstreamHost } from "../source/registry-location.ts";
 import type { Refusal, Source } from "../source/source.ts";
 import type { BlobRequest } from "../wire/messages.ts";
-import { isToken, tokenLifeMs } from "./supernode-upstreams.ts";
+import { tokenLifeMs } from "./supernode-upstreams.ts";
 import type { Supernodes } from "./supernodes.ts";
 
 export interface Routes {
@@ -68,13 +69,17 @@ export function guardTokens(
   ): Promise<Reply | Result<never, Refusal>> => {
     const registry = wanted.registry.toLowerCase();
     const known = current(registry);
-    const isExcluded = known === null && route === "source" && differsFromSupernodes(registry);
-    const isForeign = isExcluded || known?.routes.has(route) === false;
-    const withholds = isForeign && isToken(wanted.credential);
+    const hasToken = isToken(wanted.credential);
+    const hasPassword = wanted.credential !== "" && !hasToken;
+    const isExcluded =
+      route === "source" && (known === null || hasPassword) && differsFromSupernodes(registry);
+    const withholds = isExcluded || (hasToken && known?.routes.has(route) === false);
     const answer = await ask(withholds ? { ...wanted, credential: "" } : wanted);
     const issuer = issuerOf(answer);
-    if (issuer === null) return answer;
-    if (!isExcluded && note(route, registry, issuer)) return withholds ? await ask(wanted) : answer;
+    if (isExcluded) {
+      if (answer?.ok !== false || answer.error.status !== 401) return answer;
+    } else if (issuer === null) return answer;
+    else if (note(route, registry, issuer)) return withholds ? await ask(wanted) : answer;
     const message =
       `cannot authorize a pull from ${registry}: the agent and the supernode read it from ` +
       "different hosts; give both the same --upstreams";
@@ -98,6 +103,10 @@ export function guardTokens(
       },
     },
   };
+}
+
+function isToken(credential: string): boolean {
+  return /^Bearer /i.test(credential);
 }
 
 /** Returns the token service and audience of a Bearer challenge, or null for any other answer. */

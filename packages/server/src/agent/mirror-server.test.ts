@@ -5,50 +5,56 @@ import { type AddressInfo, connect } from "node:net";
 import { type TestContext, test } from "node:test";
 import { createMirrorServer } from "./mirror-server.ts";
 
-const stallMs = 50;
+const stallMs = 600_000;
 
-async function ask(context: TestContext, answer: (response: ServerResponse) => void, target = "/") {
-  const server = createMirrorServer((_, response) => answer(response), { stallMs });
-  server.listen(0, "127.0.0.1");
-  await once(server, "listening");
-  const socket = connect((server.address() as AddressInfo).port, "127.0.0.1");
+/** Sends a request, in which PORT stands for the server's port. The client reads nothing yet. */
+async function ask(context: TestContext, target = "/") {
+  const server = createMirrorServer(() => {}, { stallMs });
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  const { port } = server.address() as AddressInfo;
+  const client = connect(port, "127.0.0.1");
   context.after(() => {
-    socket.destroy();
+    client.destroy();
     server.closeAllConnections();
     server.close();
   });
-  socket.write(`GET ${target} HTTP/1.1\r\nhost: x\r\n\r\n`);
-  return socket;
+  client.write(`GET ${target.replace("PORT", String(port))} HTTP/1.1\r\nhost: x\r\n\r\n`);
+  const response: ServerResponse = (await once(server, "request"))[1];
+  return { client, response, socket: response.req.socket, port };
 }
 
-test("an engine that waits for a late piece keeps its connection", async (context) => {
-  const socket = await ask(context, (response) => {
-    response.write("first");
-    setTimeout(() => response.end("last"), 4 * stallMs);
-  });
+test("a runtime that waits for a late piece keeps its connection", async (context) => {
+  const { client, response, socket } = await ask(context);
+  await new Promise((resolve) => response.write("first", resolve));
+  socket.emit("timeout");
+  assert.equal(socket.destroyed, false);
+  response.end("last");
   let text = "";
-  socket.on("data", (chunk) => {
+  for await (const chunk of client) {
     text += chunk;
-    if (text.includes("last")) socket.end();
-  });
-  await once(socket, "close");
+    if (text.includes("last")) break;
+  }
   assert.match(text, /first.*last/s);
 });
 
-test("an engine that takes nothing loses its connection", async (context) => {
-  await new Promise<void>((resolve, reject) => {
-    const isCut = ask(context, (response) => {
-      response.on("close", resolve);
-      response.write(Buffer.alloc(64 * 1024 * 1024));
-    });
-    isCut.then((socket) => socket.pause(), reject);
-  });
+test("a runtime that reads nothing loses its connection", async (context) => {
+  const { response, socket } = await ask(context);
+  assert.equal(socket.timeout, stallMs);
+  response.write(Buffer.alloc(64 * 1024 * 1024));
+  socket.emit("timeout");
+  assert.equal(socket.destroyed, true);
 });
 
 test("a request to the mirror as an HTTP proxy names its registry", async (context) => {
-  const { req } = await new Promise<ServerResponse>((resolve, reject) => {
-    ask(context, resolve, "http://registry.example/v2/app/manifests/1").catch(reject);
-  });
-  assert.equal(req.url, "/v2/app/manifests/1");
-  assert.equal(req.headers["x-dragonfly-registry"], "http://registry.example");
+  for (const [origin, isRegistry] of [
+    ["http://registry.example", true],
+    ["http://registry.example:PORT", true],
+    ["http://127.0.0.1:PORT", false],
+    ["http://localhost:PORT", false],
+  ] as const) {
+    const { response, port } = await ask(context, `${origin}/v2/app/manifests/1`);
+    const expected = isRegistry ? origin.replace("PORT", String(port)) : undefined;
+    assert.equal(response.req.url, "/v2/app/manifests/1");
+    assert.equal(response.req.headers["x-dragonfly-registry"], expected);
+  }
 });

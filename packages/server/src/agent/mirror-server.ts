@@ -3,6 +3,7 @@
 import { createServer, type IncomingMessage, type Server } from "node:http";
 import type { Socket } from "node:net";
 import type { HttpHandler } from "@sampan/p2p/agent";
+import { isLoopbackName } from "@sampan/p2p/source";
 import { takeOriginForm } from "@sampan/registry/http/target";
 
 /** Runtimes open a connection for each layer, and some for each range of a layer. */
@@ -45,6 +46,12 @@ export function createMirrorServer(
 function nameProxiedRegistry(request: IncomingMessage): void {
   const { url, headers, socket } = request;
   takeOriginForm(request);
-  if (request.url === url || headers.host?.endsWith(`:${socket.localPort}`)) return;
-  headers["x-dragonfly-registry"] ??= `${url?.split(":", 1)[0]}://${headers.host}`;
+  if (request.url === url) return;
+  const { host = "" } = headers;
+  const { localAddress = "", localPort } = socket;
+  const address = localAddress.replace(/^::ffff:/, "");
+  const isOwnName =
+    isLoopbackName(host) || [`${address}:`, `[${address}]:`].some((own) => host.startsWith(own));
+  if (isOwnName && host.endsWith(`:${localPort}`)) return;
+  headers["x-dragonfly-registry"] ??= `${url?.split(":", 1)[0]}://${host}`;
 }
