@@ -4,13 +4,15 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import test, { type TestContext } from "node:test";
 import { createNodeEnv } from "@sampan/env/node";
+import { type RepositoryName, type Tag, uncountedHeader } from "@sampan/oci/model";
 import { get } from "../api.ts";
-import { connectHarbor } from "./connections.ts";
+import { connectHarbor, connectSampan } from "./connections.ts";
 
 /** Like Harbor, the server answers an unknown session as an anonymous one, with a new cookie. */
 async function start(t: TestContext) {
-  const state = { session: "", logins: 0, outage: 0 };
+  const state = { session: "", logins: 0, outage: 0, isCopy: false };
   const server = createServer(({ method, url, headers }, response) => {
+    state.isCopy = uncountedHeader in headers;
     if (url === "/c/login") {
       if (method === "POST") state.session = `sid=${++state.logins}`;
       response
@@ -31,7 +33,7 @@ async function start(t: TestContext) {
     { ...env, clock },
     { url, credentials: { username: "admin", password: "secret" } },
   );
-  return { state, api, read: () => get(api, "/projects") };
+  return { env, url, state, api, read: () => get(api, "/projects") };
 }
 
 test("requests share one login, and a lost session never yields an anonymous reply", async (t) => {
@@ -53,4 +55,12 @@ test("a short outage is outlasted, and a long one is an error", async (t) => {
 test("a write to Harbor is never sent", async (t) => {
   const { api } = await start(t);
   await rejects(api.send("DELETE", "/projects/shop"), /only reads/);
+});
+
+test("a check of Sampan is marked as a copy's, so that no mirror answers it", async (t) => {
+  const { env, url, state } = await start(t);
+  const { remote } = connectSampan(env, { url, credentials: { username: "a", password: "b" } });
+  const repository = remote.repository("library/nginx" as RepositoryName);
+  await repository.headManifest({ type: "tag", tag: "1" as Tag });
+  equal(state.isCopy, true);
 });

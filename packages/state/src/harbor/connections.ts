@@ -57,7 +57,9 @@ export function connectHarbor(env: Env, options: SideOptions): Side {
 }
 
 export function connectSampan(env: Env, options: SideOptions): Side {
-  return sideOf(env, httpClientOf(env, options), options, { [causeHeader]: "import" });
+  // Without the mark of a copy, Sampan's mirror of Docker Hub would answer whether an image is there.
+  const headers = { ...uncountedHeaders, [causeHeader]: "import" };
+  return sideOf(env, httpClientOf(env, options), options, headers);
 }
 
 function httpClientOf(env: Env, { url, credentials: _, ...tls }: SideOptions): HttpClient {
