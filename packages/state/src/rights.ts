@@ -17,6 +17,7 @@ import { immutabilityRule } from "./kinds/immutability.ts";
 import type { Kind, Planning, Rights } from "./kinds/kind.ts";
 import { label, projectLabel } from "./kinds/labels.ts";
 import { member } from "./kinds/members.ts";
+import { override } from "./kinds/overrides.ts";
 import { preheatInstance, preheatPolicy } from "./kinds/preheat.ts";
 import { project, projectMetadata, quota } from "./kinds/projects.ts";
 import { registry } from "./kinds/registries.ts";
@@ -65,6 +66,7 @@ const needs = new Map<Kind, Needs>([
   [scanner, byAction("/scanner")],
   [defaultScanner, always("/scanner:update")],
   [preheatInstance, byAction("/preheat-instance")],
+  [override, always("/project:create")],
   [project, needsOfProject],
   [quota, always("/quota:list", "/quota:update")],
   [projectScanner, always("scanner:create")],

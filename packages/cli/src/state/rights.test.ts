@@ -85,6 +85,7 @@ test("a project's administrator exports, applies and prunes its own projects", a
     ["projects: [{name: shop, quota: 2GB}]", /quota shop: .*system permission quota:/],
     ["projects: [{name: cache, labels: [{name: a}]}]", /label:create in project cache/],
     ["projects: [{name: new, proxy_cache: hub}]", /system permission project:create/],
+    ["overrides: [{name: shop}]", /override shop: you have no permission to read/],
     ["settings: {self_registration: true}", /settings: you have no permission to read/],
   ] as const) {
     await alice("apply -f -", expected, { input: text, code: 2 });
@@ -116,6 +117,7 @@ test("a robot changes what it has permissions for, and prunes nothing that it ca
     code: 2,
   });
   await maker("apply -f -", /applied 3/, { input: made });
+  await maker("apply -f -", /applied 1/, { input: "overrides: [{name: new}]" });
   const exported = await maker("export", /name: labeller/);
   await maker("apply -f - --prune", unchanged, { input: exported });
 });
