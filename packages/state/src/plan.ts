@@ -158,7 +158,8 @@ function readable(draft: Draft, slots: readonly Entry[], written: Document): rea
       (kind) =>
         isUnread(rights, kind, parent?.keys) && (parent || valueAt(written, kind.at.slice(0, 1))),
     );
-    const message = `not pruned, because you cannot read them: ${unread.map(({ at }) => at.join(".")).join(", ")}`;
+    const sections = unread.map(({ at }) => at.join(".")).join(", ");
+    const message = `not pruned, because you cannot read them: ${sections}`;
     if (unread.length > 0) draft.notes.push({ subject: parent?.subject ?? "sections", message });
   };
   for (const parent of [undefined, ...slots]) noteUnread(parent);

@@ -16,8 +16,8 @@ export const storeNoun: Noun = {
       name: "check",
       description:
         "Verify stored content and report damage. Every blob and manifest is compared with " +
-        "its digest, and every record is decoded. No content is changed, and the server continues to serve requests. " +
-        "Requires an administrator.",
+        "its digest, and every record is decoded. No content is changed, and the server " +
+        "continues to serve requests. Requires an administrator.",
       notes: `To repair a damaged blob or manifest, push the image again. The check marks
 damaged content, so that clients upload it instead of skipping it. If your
 client skips images whose manifest exists, push to another repository: all

@@ -97,7 +97,7 @@ test("a project's administrator exports, applies and prunes its own projects", a
   await alice("apply -f -", /applied 2/, { input: leaves });
 });
 
-test("a robot changes what it has permissions for, and prunes nothing that it cannot read", async (context) => {
+test("a robot changes what it may, and prunes nothing that it cannot read", async (context) => {
   const { sampan, as } = await start(context);
   const [labeller, maker] = [as("bot_labeller"), as("bot_maker")];
   const input = "users: []\nprojects: [{name: shop, labels: [{name: a}]}]";

@@ -370,7 +370,8 @@ async function chargePush(
 }
 
 /**
- * Stores the content if it is new, or if its record is unreadable. Returns the location of the pushed bytes if they are surplus.
+ * Stores the content if it is new, or if its record is unreadable. Returns the location of the
+ * pushed bytes if they are surplus.
  */
 function putContent(
   transaction: Transaction,

@@ -77,8 +77,9 @@ function withCliSecret(user: ApiUser, secret: string): ApiUser {
 
 /**
  * Lists the caller's permissions in a project (`/project/7`), in every project (`/project/*`) or in the
- * system (`/system`). As in Harbor, the scope may go on to name a resource (`/project/7/repository`): a relative list then
- * contains only that resource, as ".", and an absolute list still covers the whole project.
+ * system (`/system`). As in Harbor, the scope may go on to name a resource (`/project/7/repository`):
+ * a relative list then contains only that resource, as ".", and an absolute list still covers the
+ * whole project.
  */
 async function permissions(
   context: Context,
