@@ -54,6 +54,15 @@ test("a process exits although its reader stalls, also after a child has shared 
   child.stderr.destroy();
 });
 
+test("a process that exits without a flush still writes the lines that wait", async () => {
+  const { child, logged } = startLogging("pipe", `process.stdin.on("end", () => process.exit());`);
+  await logged;
+  // The exit begins while the pipe is full.
+  child.stdin.end();
+  await once(child.stdin, "close");
+  assert.match((await text(child.stderr)).slice(-200), /dropped log lines/);
+});
+
 test("a full disk under the log does not end the process", {
   skip: !existsSync("/dev/full") && "needs /dev/full",
 }, async (context) => {

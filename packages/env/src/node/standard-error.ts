@@ -52,8 +52,11 @@ export function createStandardError(onDropped: (lines: number) => void): Standar
   function scheduleRetry(): void {
     if (isRetryScheduled) return;
     isRetryScheduled = true;
+    // The timer keeps no process alive.
+    process.once("exit", flush);
     setTimeout(() => {
       isRetryScheduled = false;
+      process.off("exit", flush);
       drain();
     }, retryMs).unref();
   }
