@@ -172,6 +172,20 @@ for (const [reason, interfere] of Object.entries({
   });
 }
 
+checkApi("a job that leaves the project over its quota says so, and can be undone", async (api) => {
+  const { store, must, ended, mark } = api;
+  const { request, hardBytes, state } = await replaceReleases(api);
+  const before = await mark();
+  api.lose(testImage("v2 arm").blobs);
+  const warningsOf = async (body: object) =>
+    (await ended(await must("POST /restores", body))).warnings.join();
+  assert.match(await warningsOf(request), /exceeds its storage quota/);
+  assert.ok((await usage(store)) > hardBytes);
+  await mark();
+  assert.doesNotMatch(await warningsOf({ ...request, at: before }), /storage quota/);
+  assert.deepEqual([await state(), await usage(store)], [[[false], [true]], hardBytes]);
+});
+
 checkApi("the newer images stay if the old one is deleted after the plan", async (api) => {
   const push = pusher(api);
   await push(testImage("old"), ["old"]);

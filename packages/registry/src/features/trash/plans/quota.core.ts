@@ -25,6 +25,10 @@ export function overdraftOf(plan: QuotaPlan): number {
   return Math.max(plan.freedBytes, plan.usedBytes + plan.addedBytes - plan.hardBytes);
 }
 
+export const overdraftWarning =
+  "The project exceeds its storage quota, and refuses pushes. If the restore has ended, repeat it, " +
+  "restore to the time before it, delete artifacts or raise the quota.";
+
 export function quotaWarning(plan: QuotaPlan): string | null {
   const { hardBytes, usedBytes, addedBytes, freedBytes } = plan;
   if (addedBytes === 0 || usedBytes + addedBytes <= hardBytes) return null;

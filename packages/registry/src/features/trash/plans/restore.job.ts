@@ -3,7 +3,7 @@
 // crash cannot skip a restore.
 
 import { ok } from "@sampan/env";
-import { type Snapshot, snapshotAgeMsMax, type Transaction } from "@sampan/kv/txn";
+import { type Reader, type Snapshot, snapshotAgeMsMax, type Transaction } from "@sampan/kv/txn";
 import { deleteTagUnless } from "../../../content/manifests/manifest-removal.ts";
 import { FinalJobError, type JobContext } from "../../../jobs/job-kind.ts";
 import { findExecution, putExecution } from "../../../jobs/records.ts";
@@ -12,7 +12,9 @@ import { runTransaction } from "../../../meta/outcome.ts";
 import { withSnapshot } from "../../../meta/snapshot.ts";
 import { deleteArtifact } from "../../artifacts/deletion/artifact-removal.store.ts";
 import { readConfiguration } from "../../configuration/configuration.store.ts";
-import { findProject } from "../../projects/projects.store.ts";
+import { findProject, findProjectById } from "../../projects/projects.store.ts";
+import { unlimitedBytes } from "../../quotas/quota.core.ts";
+import { findQuota } from "../../quotas/quotas.store.ts";
 import { readTrashPeriod } from "../period/period.store.ts";
 import { restoreSettings } from "../projects/revival.ts";
 import { restoreArtifacts } from "../restore/artifact.ts";
@@ -20,7 +22,7 @@ import { describeFailure } from "../restore/failure.ts";
 import type { Restorer } from "../restore/restoration.store.ts";
 import { apiStep, openPlan, Summary } from "./plan.ts";
 import { noCounts, type RestoreParameters, type RestoreProgress } from "./queue.ts";
-import { fitsQuota, quotaWarning } from "./quota.core.ts";
+import { fitsQuota, overdraftWarning, quotaWarning } from "./quota.core.ts";
 import {
   isPresent,
   isRemoval,
@@ -167,16 +169,30 @@ async function whyNotToRemove(transaction: Transaction, step: Step): Promise<Ste
   return isThere ? undefined : incomplete;
 }
 
+/** Only a restore to a time can take a project beyond its limit. */
+async function isOverQuota(reader: Reader, { selection }: Run): Promise<boolean> {
+  if (selection.atMs === undefined) return false;
+  const project = await findProjectById(reader, selection.projectId ?? 0);
+  const quota = project && (await findQuota(reader, project.name));
+  return quota !== null && quota.hardBytes !== unlimitedBytes && quota.usedBytes > quota.hardBytes;
+}
+
 /** If the commit fails, the next batch or the end of the run stores the progress. */
 async function saveProgress(run: Run, summary: Summary): Promise<void> {
   await runTransaction<null, never>(run.store, async (transaction) => {
     const execution = await findExecution(transaction, run.execution);
     if (execution === null) return ok(null);
-    const earlier = (execution.attributes as RestoreProgress).warnings;
+    const earlier = (execution.attributes as RestoreProgress).warnings.filter(
+      (warning) => warning !== overdraftWarning,
+    );
+    const isOverdrawn = await isOverQuota(transaction, run);
     const progress: RestoreProgress = {
       counts: { ...summary.counts },
       problems: summary.problems.slice(0, problemsMax),
-      warnings: [...new Set([...earlier, ...(await summary.warnings(transaction, run.selection))])],
+      warnings: [
+        ...(isOverdrawn ? [overdraftWarning] : []),
+        ...new Set([...earlier, ...(await summary.warnings(transaction, run.selection))]),
+      ],
     };
     run.report(progress);
     putExecution(transaction, {
