@@ -3,8 +3,10 @@
 import { deepEqual, equal, match, ok } from "node:assert/strict";
 import test from "node:test";
 import { basic } from "../auth/testing/auth-world.ts";
+import type { ProjectName } from "../core/project-name.ts";
 import { permissionsOfRole } from "../core/rbac.ts";
 import { projectCatalogue, systemCatalogue } from "../core/robot-permissions.ts";
+import { projectKey } from "../features/projects/project-keys.store.ts";
 import { type Api, check, type Given } from "./testing/api-world.ts";
 
 const robots = "/api/v2.0/robots";
@@ -156,6 +158,9 @@ check("a robot cannot set the password of a user with more permissions", async (
   equal((await api.call(`GET ${users}/current`, owner)).status, 200);
   equal(await setPassword(await api.addUser("guest", "guest")), 200);
   equal(await setPassword(await api.addUser("newcomer")), 200);
+  const damaged = projectKey("other" as ProjectName);
+  await api.store.transact(async (transaction) => transaction.put(damaged, Buffer.of(1)));
+  equal(await setPassword(owner), 403);
 });
 
 test("no robot can be given the permission to extend robots or refresh their secrets", () => {

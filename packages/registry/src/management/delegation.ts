@@ -115,7 +115,10 @@ export async function denyTakeover(
   if (memberships.length > membershipsCheckedMax) return denied;
   const grants = await withPermissions(reader, memberships);
   const names = new Set(grants.map(({ project }) => project));
-  for (const project of await findProjects(reader, [...names])) {
+  const projects = await findProjects(reader, [...names]);
+  // The list omits a project whose record is unreadable.
+  if (projects.length < names.size) return denied;
+  for (const project of projects) {
     const held = grants.filter((grant) => grant.project === project.name);
     if (held.some((grant) => missingForRole(subject, project, grant) !== null)) return denied;
   }

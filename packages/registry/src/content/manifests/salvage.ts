@@ -143,15 +143,15 @@ export async function findAnyManifest(
   const digest =
     reference.type === "digest"
       ? reference.digest
-      : await digestOfTag(reader, { repository, tag: reference.tag });
+      : ((await findAnyTag(reader, { repository, tag: reference.tag }))?.digest ?? null);
   const link = digest && (await reader.get(manifestKey(repository, digest)));
   return digest === null || link === null ? null : { digest, ...describeManifest(link) };
 }
 
-async function digestOfTag(reader: Reader, name: TagName): Promise<Digest | null> {
+/** Also finds a tag whose record is unreadable. */
+export async function findAnyTag(reader: Reader, name: TagName): Promise<TagRecord | null> {
   const value = await reader.get(tagKey(name.repository, name.tag));
-  if (value === null) return null;
-  return (readable(value, decodeTag) ?? (await salvageTag(reader, name)))?.digest ?? null;
+  return value && (readable(value, decodeTag) ?? salvageTag(reader, name));
 }
 
 const rowsPage = 1_000;

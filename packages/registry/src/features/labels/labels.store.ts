@@ -13,7 +13,7 @@ import { createOutbox } from "../../events/outbox.ts";
 import { readKey } from "../../meta/keys.ts";
 import type { Attempt, CommitFailure } from "../../meta/outcome.ts";
 import { runTransaction } from "../../meta/outcome.ts";
-import { decodeJson, encodeJson } from "../../meta/record-bytes.ts";
+import { decodeJson, encodeJson, readable } from "../../meta/record-bytes.ts";
 import { isSequenceNumber, lineUpForNumber } from "../../meta/settings.ts";
 import { idSequences, takeId } from "../imported-ids/ids.store.ts";
 import { projectKey } from "../projects/project-keys.store.ts";
@@ -301,12 +301,12 @@ export async function removeProjectLabels(
 ): Promise<boolean> {
   const range = labelNamesRange(projectId);
   const entries = await transaction.scan(range, { limit: removedTogetherMax });
-  const ids = entries.map(({ value }) => decodeNumber(value));
-  for (const label of await findLabels(transaction, ids)) if (label !== null) onRemoved?.(label);
-  for (const { key, value } of entries) {
-    transaction.delete(key);
-    transaction.delete(labelKey(decodeNumber(value)));
+  const keys = entries.flatMap(({ value }) => readable(value, decodeNumber) ?? []).map(labelKey);
+  for (const value of await transaction.getMany(keys)) {
+    const record = readable(value, decodeLabel);
+    if (record !== null && !record.condemned) onRemoved?.(labelIn(record));
   }
+  for (const key of [...entries.map((entry) => entry.key), ...keys]) transaction.delete(key);
   return entries.length === removedTogetherMax;
 }
 

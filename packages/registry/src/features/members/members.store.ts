@@ -14,7 +14,7 @@ import { createOutbox } from "../../events/outbox.ts";
 import { keyAfter, readKey } from "../../meta/keys.ts";
 import type { CommitFailure } from "../../meta/outcome.ts";
 import { runTransaction } from "../../meta/outcome.ts";
-import { decodeJson, encodeJson } from "../../meta/record-bytes.ts";
+import { decodeJson, encodeJson, readable } from "../../meta/record-bytes.ts";
 import { isSequenceNumber, lastNumber } from "../../meta/settings.ts";
 import { reservedNameOf } from "../groups/group.core.ts";
 import { groupKey } from "../groups/group-keys.store.ts";
@@ -97,15 +97,20 @@ export async function findMember(
   return value === null ? null : decodeMember(userId, value);
 }
 
-/** Returns the members that are users, ordered by id. */
+/** Reads the user's or group's ID from the key of a member. */
+function idIn(key: Key): number {
+  const segments = readKey(key);
+  segments.text();
+  segments.u8();
+  return segments.u32();
+}
+
+/** Returns the members that are users, ordered by id. Both lists omit unreadable records. */
 export async function listMembers(reader: Reader, project: ProjectName): Promise<Member[]> {
   const entries = await reader.scan(membersOfKindRange(project, "user"), { limit: membersMax });
-  return entries.map(({ key, value }) => {
-    const segments = readKey(key);
-    segments.text();
-    segments.u8();
-    return decodeMember(segments.u32(), value);
-  });
+  return entries.flatMap(
+    ({ key, value }) => readable(value, (bytes) => decodeMember(idIn(key), bytes)) ?? [],
+  );
 }
 
 export interface GroupMember extends Assignment {
@@ -118,11 +123,9 @@ export async function listGroupMembers(
   project: ProjectName,
 ): Promise<GroupMember[]> {
   const entries = await reader.scan(membersOfKindRange(project, "group"), { limit: membersMax });
-  return entries.map(({ key, value }) => {
-    const segments = readKey(key);
-    segments.text();
-    segments.u8();
-    return { groupId: segments.u32(), ...decodeAssignment(value) };
+  return entries.flatMap(({ key, value }) => {
+    const assignment = readable(value, decodeAssignment);
+    return assignment === null ? [] : { groupId: idIn(key), ...assignment };
   });
 }
 
@@ -424,9 +427,12 @@ export async function removeProjectMembers(
   transaction: Transaction,
   project: ProjectName,
 ): Promise<void> {
-  const users = await listMembers(transaction, project);
-  for (const member of [...users, ...(await listGroupMembers(transaction, project))]) {
-    for (const key of keysOf({ ...member, project })) transaction.delete(key);
+  for (const kind of ["user", "group"] as const) {
+    const keysOfMember = kind === "user" ? membershipKeys : groupMembershipKeys;
+    const range = membersOfKindRange(project, kind);
+    for (const row of await transaction.scan(range, { limit: membersMax, keysOnly: true })) {
+      for (const key of keysOfMember(project, idIn(row.key))) transaction.delete(key);
+    }
   }
 }
 

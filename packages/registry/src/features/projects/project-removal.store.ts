@@ -37,6 +37,7 @@ import {
 } from "../../meta/keys.ts";
 import type { CommitFailure } from "../../meta/outcome.ts";
 import { runTransaction } from "../../meta/outcome.ts";
+import { readable } from "../../meta/record-bytes.ts";
 import { live } from "../../meta/record-state.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { isReadOnly, readConfiguration } from "../configuration/configuration.store.ts";
@@ -44,6 +45,9 @@ import { findImmutable, readImmutableTags } from "../immutability/immutable-tags
 import { type Label, removeProjectLabels } from "../labels/labels.store.ts";
 import { removeProjectMembers } from "../members/members.store.ts";
 import { unlinkUpstream } from "../proxy-cache/upstream-links.store.ts";
+import { quotaKey } from "../quotas/quota-keys.store.ts";
+import { decodeQuota } from "../quotas/quota-records.store.ts";
+import { removeQuota } from "../quotas/quotas.store.ts";
 import { deletePage } from "../replication/records.store.ts";
 import { removeProjectRobots } from "../robots/robots.store.ts";
 import { mirrorKey, reserveName } from "../routing/names.store.ts";
@@ -242,7 +246,13 @@ async function hasImmutableTag(run: Run): Promise<boolean> {
 /** Empties the condemned repositories, and removes them once no push into them can still commit. */
 async function removeRepositories(run: Run): Promise<Stage> {
   const { store, name } = run;
-  const read = await step(run, (transaction) => readCondemned(transaction, name));
+  const read = await step(run, async (transaction) => {
+    const found = await readCondemned(transaction, name);
+    // Every deletion of a manifest would fail to update an unreadable quota.
+    const quota = found && (await transaction.get(quotaKey(name)));
+    if (quota !== null && readable(quota, decodeQuota) === null) removeQuota(transaction, name);
+    return found;
+  });
   if (!read.ok) return read;
   const condemned = read.value;
   if (condemned === null) return ok("refilled");

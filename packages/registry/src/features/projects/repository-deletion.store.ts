@@ -65,7 +65,7 @@ export async function condemnRepository(
 }
 
 /** Skips a condemned repository, which an earlier call has already checked. */
-export async function findImmutableTag(
+async function findImmutableTag(
   store: Store,
   repository: RepositoryName,
 ): Promise<TagImmutable | null> {

@@ -1,5 +1,6 @@
 // Reads and writes the JSON records of replication.
 
+import { errorCode } from "@sampan/env";
 import type { Key, Range, Reader, Transaction } from "@sampan/kv/txn";
 import { keyAfter } from "../../meta/keys.ts";
 import { decodeJson, encodeJson } from "../../meta/record-bytes.ts";
@@ -26,14 +27,26 @@ export function putRecord(
 }
 
 /** Yields the records in key order, reading one page at a time. */
+interface ScanOptions {
+  readonly versionMax?: number;
+  /** A record of a newer release still throws, so that the work is left to that release. */
+  readonly skipsDamaged?: boolean;
+}
+
 export async function* scanRecords<Value extends object>(
   reader: Reader,
   range: Range,
-  versionMax = recordVersion,
+  { versionMax = recordVersion, skipsDamaged = false }: ScanOptions = {},
 ): AsyncGenerator<Value> {
   for (let start = range.start; ; ) {
     const entries = await reader.scan({ start, end: range.end }, { limit: pageRecords });
-    for (const { value } of entries) yield decodeJson<Value>(value, versionMax);
+    for (const { value } of entries) {
+      try {
+        yield decodeJson<Value>(value, versionMax);
+      } catch (error) {
+        if (!skipsDamaged || errorCode(error) !== "corrupt") throw error;
+      }
+    }
     const last = entries[pageRecords - 1];
     if (last === undefined) return;
     start = keyAfter(last.key);
@@ -43,9 +56,10 @@ export async function* scanRecords<Value extends object>(
 export async function listRecords<Value extends object>(
   reader: Reader,
   range: Range,
+  options?: ScanOptions,
 ): Promise<Value[]> {
   const records: Value[] = [];
-  for await (const record of scanRecords<Value>(reader, range)) records.push(record);
+  for await (const record of scanRecords<Value>(reader, range, options)) records.push(record);
   return records;
 }
 

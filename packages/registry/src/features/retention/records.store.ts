@@ -101,7 +101,7 @@ export async function findPolicy(reader: Reader, id: number): Promise<Policy | n
 }
 
 export function scanPolicies(reader: Reader): AsyncGenerator<Policy> {
-  return scanRecords<Policy>(reader, under(prefix("policy")), policyVersionMax);
+  return scanRecords<Policy>(reader, under(prefix("policy")), { versionMax: policyVersionMax });
 }
 
 const tasksRange = ({ policy, execution }: ExecutionOf) => under(prefix("task", policy, execution));

@@ -220,7 +220,10 @@ export async function replaceSecretHash(
 
 /** Yields the robots of the system and of all projects. */
 export function scanRobots(reader: Reader): AsyncGenerator<Robot> {
-  return scanRecords<Robot>(reader, under(keyPrefixes.robot), limitedVersion);
+  return scanRecords<Robot>(reader, under(keyPrefixes.robot), {
+    versionMax: limitedVersion,
+    skipsDamaged: true,
+  });
 }
 
 /** The mark commits with the event, so an expiry is announced once, whichever processes try. */

@@ -1,14 +1,15 @@
 // One damaged record is reported, can be deleted, and stops nothing else.
 
-import { deepEqual, equal, match, ok } from "node:assert/strict";
+import { deepEqual, equal, fail, match, ok } from "node:assert/strict";
 import test from "node:test";
-import type { Key, Store } from "@sampan/kv/txn";
+import type { Key, Range, Store } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
 import type { ProjectName } from "../../core/project-name.ts";
 import {
   blobKey,
   blobLinkKey,
   contentKey,
+  keyAfter,
   manifestKey,
   manifestTagKey,
   outlineKey,
@@ -30,7 +31,10 @@ import {
 import type { ApiStoreCheck } from "../../schema/index.ts";
 import { openSession } from "../backup/source.ts";
 import { deleteUntagged } from "../gc/untagged.ts";
+import { labelNamesRange } from "../labels/label-keys.store.ts";
+import { membersOfKindRange } from "../members/member-keys.store.ts";
 import { manifestPullKey } from "../pulls/pull-keys.store.ts";
+import { quotaKey } from "../quotas/quota-keys.store.ts";
 import { countUsage } from "../quotas/usage-count.store.ts";
 import {
   exists,
@@ -40,8 +44,9 @@ import {
   setPolicy,
 } from "../retention/testing/retention-world.ts";
 import { scanKey } from "../scanning/records/scan-keys.store.ts";
-import { entryKey } from "../trash/entries/keys.store.ts";
+import { entryKey, membersRange } from "../trash/entries/keys.store.ts";
 import { checkApi, digestAt, entriesIn, pushSigned } from "../trash/testing/restore-world.ts";
+import { policiesRange } from "../webhooks/keys.store.ts";
 
 type Signed = Awaited<ReturnType<typeof pushSigned>>;
 
@@ -205,4 +210,51 @@ checkApi("a damaged entry of the recycle bin is reported, listed and purged", as
   match(JSON.stringify(await must("POST /system/store/check")), new RegExp(entry.id));
   deepEqual((await must("GET /projects/library/trash"))[0].tags, ["bad"]);
   equal((await must("DELETE /projects/library/trash?all=true")).entries, 1);
+});
+
+checkApi("a damaged setting does not stop the deletion of its project", async ({ store, must }) => {
+  const settings: Record<string, (name: ProjectName, id: number) => Range> = {
+    member: (name) => membersOfKindRange(name, "user"),
+    label: (_, id) => labelNamesRange(id),
+    webhook: (_, id) => policiesRange(id),
+    quota: (name) => ({ start: quotaKey(name), end: keyAfter(quotaKey(name)) }),
+  };
+  for (const [name, rangeOf] of Object.entries(settings)) {
+    await must("POST /projects", { project_name: name, storage_limit: 1e9 });
+    const { project_id: id } = await must(`GET /projects/${name}`);
+    await must("POST /labels", { name, scope: "p", project_id: id });
+    await must(`POST /projects/${name}/webhook/policies`, {
+      name,
+      enabled: false,
+      event_types: ["PUSH_ARTIFACT"],
+      targets: [{ type: "http", address: "https://hooks.example/a" }],
+    });
+    await pushImage(store, repository(`${name}/app`), testImage(name), ["v1"]);
+    const rows = () =>
+      withSnapshot(store, (at) => at.scan(rangeOf(name as ProjectName, id), { limit: 1 }));
+    await damage(store, (await rows())[0]?.key ?? fail(name));
+    await must(`DELETE /projects/${name}?recursive=true`);
+    deepEqual(await rows(), [], name);
+  }
+});
+
+checkApi("a restore job goes on after a damaged record", async (api) => {
+  const { env, store, must, ended, mark } = api;
+  await must("PUT /quotas/1", { hard: { storage: 1e9 } });
+  const push = (name: string) =>
+    pushAt(store, testImage(name), { repository: app, tags: [name], nowMs: env.clock.now() });
+  for (const name of ["bad", "good", "stays"]) await push(name);
+  const at = await mark();
+  for (const name of ["bad", "good"])
+    await must(`DELETE /projects/library/repositories/app/artifacts/${name}`);
+  await push("newer");
+  const entry = (await entriesIn(store)).find(({ digest }) => digest === testImage("bad").digest);
+  const range = membersRange(entry ?? fail());
+  const [member] = await withSnapshot(store, (reader) => reader.scan(range, { limit: 1 }));
+  const keys = [member?.key ?? fail(), tagKey(app, tag("stays"))];
+  const repairs = await Promise.all(keys.map((key) => damage(store, key)));
+  const { counts } = await ended(await must("POST /restores", { project: "library", at }));
+  deepEqual([counts.artifacts, counts.failed], [1, 3]);
+  for (const name of ["good", "newer"]) ok(await digestAt(store, name), name);
+  for (const repair of repairs) await repair();
 });

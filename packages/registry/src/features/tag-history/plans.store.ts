@@ -3,9 +3,11 @@
 import type { Key, Range, Reader } from "@sampan/kv/txn";
 import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
 import { decodeTag } from "../../content/manifests/manifest-records.ts";
+import { findAnyTag } from "../../content/manifests/salvage.ts";
 import type { Cause } from "../../core/cause.ts";
 import { textSegment, u32Segment } from "../../meta/key-segments.ts";
 import { bytes, tagKey, under } from "../../meta/keys.ts";
+import { readable } from "../../meta/record-bytes.ts";
 import { findProject, type Project } from "../projects/projects.store.ts";
 import { pathOf } from "../trash/entries/keys.store.ts";
 import {
@@ -72,7 +74,8 @@ export async function listTagsAt(
   for (const [index, group] of groups.entries()) {
     const [first] = group;
     const value = values[index] ?? null;
-    const record = value === null ? null : decodeTag(value);
+    const name = { repository: nameOf(first), tag: first.tag };
+    const record = value && (readable(value, decodeTag) ?? (await findAnyTag(reader, name)));
     const changes = group === cut ? readChanges(reader, first) : group.toReversed();
     const found = await stateAt(timelineOf(record, changes), { atMs, horizonMs });
     const { digest = null, pushedMs = null } = found.type === "known" ? found.state : {};
@@ -81,7 +84,7 @@ export async function listTagsAt(
     if (past === current) continue;
     const newest = group === cut ? (await readChanges(reader, first).next()).value : group.at(-1);
     const changedMs = (newest ?? first).atMs;
-    items.push({ repository: nameOf(first), tag: first.tag, past, pushedMs, current, changedMs });
+    items.push({ ...name, past, pushedMs, current, changedMs });
   }
   return { items, next: cursorAfter(cut) };
 }

@@ -2,8 +2,8 @@
 // two of them cannot take the same turn, whichever process they run in.
 
 import type { Reader, Transaction } from "@sampan/kv/txn";
-import { decodeJson } from "../../meta/record-bytes.ts";
-import { findRecord, putRecord } from "../replication/records.store.ts";
+import { decodeJson, readable } from "../../meta/record-bytes.ts";
+import { putRecord } from "../replication/records.store.ts";
 import { rateLimitOf } from "./chat.core.ts";
 import { type Attempt, waitMsMax } from "./delivery.core.ts";
 import { paceKey, pacesRange } from "./keys.store.ts";
@@ -12,9 +12,11 @@ import type { Target } from "./policy.core.ts";
 
 const sweptTogether = 20;
 
+const decodePace = (value: Uint8Array): Pace => decodeJson(value, 1);
+
 export async function readPace(reader: Reader, target: Target): Promise<Pace> {
   if (rateLimitOf(target) === null) return noPace;
-  return (await findRecord<Pace>(reader, paceKey(target.address))) ?? noPace;
+  return readable(await reader.get(paceKey(target.address)), decodePace) ?? noPace;
 }
 
 /** Returns null if the target may send now, and otherwise the time at which to ask again. */
@@ -51,7 +53,7 @@ export async function recordResponse(
 async function sweep(transaction: Transaction, { address }: Target, nowMs: number): Promise<void> {
   const range = { start: paceKey(address), end: pacesRange().end };
   for (const { key, value } of await transaction.scan(range, { limit: sweptTogether })) {
-    const lastMs = decodeJson<Pace>(value, 1).sentMs.at(-1) ?? 0;
+    const lastMs = readable(value, decodePace)?.sentMs.at(-1) ?? 0;
     if (nowMs - lastMs > waitMsMax) transaction.delete(key);
   }
 }

@@ -10,7 +10,7 @@ import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
 import { isSequenceNumber, nextNumber } from "../../meta/settings.ts";
 import { takeId } from "../imported-ids/ids.store.ts";
 import { projectIdKey } from "../projects/project-keys.store.ts";
-import { findRecord, listRecords, putRecord } from "../replication/records.store.ts";
+import { deletePage, findRecord, listRecords, putRecord } from "../replication/records.store.ts";
 import { policiesRange, policyKey } from "./keys.store.ts";
 import {
   matchTargets,
@@ -42,9 +42,9 @@ export async function findPolicy(reader: Reader, policy: PolicyRef): Promise<Pol
   return isSequenceNumber(policy.id) ? await findRecord<Policy>(reader, policyKey(policy)) : null;
 }
 
-/** Lists the policies of one project, or of all if `projectId` is null. */
+/** Lists the policies of one project, or of all if `projectId` is null. It omits damaged ones. */
 export function listPolicies(reader: Reader, projectId: number | null): Promise<Policy[]> {
-  return listRecords<Policy>(reader, policiesRange(projectId));
+  return listRecords<Policy>(reader, policiesRange(projectId), { skipsDamaged: true });
 }
 
 export interface PolicyChange extends Pick<Policy, "project" | "projectId" | "origin"> {
@@ -143,6 +143,8 @@ export async function removeProjectWebhooks(
 ): Promise<void> {
   for (const policy of await listPolicies(transaction, project.id))
     await remove(transaction, policy);
+  // Only damaged records are left.
+  await deletePage(transaction, policiesRange(project.id));
 }
 
 async function remove(transaction: Transaction, policy: Policy): Promise<void> {

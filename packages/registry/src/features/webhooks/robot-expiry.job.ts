@@ -36,7 +36,8 @@ export async function announceExpiries(store: Store, nowMs: number): Promise<voi
 
 async function findExpiring(reader: Reader, nowMs: number) {
   const scopes = new Set<number>();
-  for await (const policy of scanRecords<Policy>(reader, policiesRange(null))) {
+  const policies = scanRecords<Policy>(reader, policiesRange(null), { skipsDamaged: true });
+  for await (const policy of policies) {
     if (policy.enabled && policy.eventTypes.includes("ROBOT_EXPIRING"))
       scopes.add(policy.projectId);
   }

@@ -116,7 +116,7 @@ async function readPushTimes(
   );
   return (await reader.getMany(keys)).map((value, index) => {
     const decode = isDigest(references[index] ?? "") ? decodeManifest : decodeTag;
-    return value === null ? null : decode(value).pushedMs;
+    return readable<{ readonly pushedMs: number }>(value, decode)?.pushedMs ?? null;
   });
 }
 

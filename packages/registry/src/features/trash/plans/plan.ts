@@ -1,6 +1,7 @@
 // Lists the steps of a selection, and sums up steps that are planned or done.
 
 import type { Reader, Snapshot } from "@sampan/kv/txn";
+import { ignoreUnreadable } from "../../../meta/record-bytes.ts";
 import {
   type ApiRestoreCounts,
   type ApiRestorePlan,
@@ -10,6 +11,7 @@ import {
 import { findProjectById, type Project } from "../../projects/projects.store.ts";
 import { findSource } from "../restore/entry-writes.store.ts";
 import { describeFailure } from "../restore/failure.ts";
+import type { Restoration } from "../restore/restoration.store.ts";
 import { replicationWarning, restoreWarnings, withdrawalWarning } from "../restore/warnings.ts";
 import { undoesWithdrawal } from "../restore/withdrawals.store.ts";
 import { executionSteps, repositorySteps } from "./deletions.store.ts";
@@ -47,11 +49,15 @@ async function* permittedSteps(
 ): AsyncGenerator<Step> {
   for await (const step of stepsOf(reader, selection, project)) {
     const what = mayDeleteFor(selection) ? null : restorationOf(step);
-    const source = what && (await findSource(reader, what));
-    const isDenied =
-      source !== null && what !== null && (await undoesWithdrawal(reader, what, source));
+    // The restore checks again, and reports an unreadable record.
+    const isDenied = what && (await isWithdrawn(reader, what).catch(ignoreUnreadable));
     yield isDenied ? { ...step, problem: { code: "withdrawn" } } : step;
   }
+}
+
+async function isWithdrawn(reader: Snapshot, what: Restoration): Promise<boolean> {
+  const source = await findSource(reader, what);
+  return source !== null && undoesWithdrawal(reader, what, source);
 }
 
 async function* stepsOf(

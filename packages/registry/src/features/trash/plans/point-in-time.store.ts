@@ -12,6 +12,7 @@ import { lastPushMs } from "../../../content/manifests/repeated-pushes.ts";
 import { listRepositoryNames } from "../../../content/repositories/repositories.ts";
 import { subjectOfTag } from "../../../content/tags/accessory-tags.ts";
 import { outlineKey } from "../../../meta/keys.ts";
+import { readable } from "../../../meta/record-bytes.ts";
 import { manifestName } from "../../gc/untagged.store.ts";
 import type { Project } from "../../projects/projects.store.ts";
 import { listCandidates } from "../../retention/candidates.store.ts";
@@ -99,9 +100,8 @@ async function* restoringSteps(
     if (!wasPresentAt(entry, atMs) || entry.deletedMs > askedMs) continue;
     const target = { project, repository: repositoryOf(project, entry), digest: entry.digest };
     if (kept.has(manifestName(target)) || (await isPresent(reader, target))) continue;
-    const outline = await reader.get(outlineKey(entry.digest));
-    const warnings =
-      outline !== null && decodeOutline(outline).isAccessory ? [accessoryWarning] : [];
+    const outline = readable(await reader.get(outlineKey(entry.digest)), decodeOutline);
+    const warnings = outline?.isAccessory ? [accessoryWarning] : [];
     yield keep({ ...stepOf("restore", target), warnings, how: { tags: [] } });
   }
 }

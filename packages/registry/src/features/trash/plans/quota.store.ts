@@ -7,6 +7,7 @@ import { locateBlobs } from "../../../content/manifests/batch-lookups.ts";
 import type { ManifestOf } from "../../../content/manifests/manifest-records.ts";
 import type { ProjectName } from "../../../core/project-name.ts";
 import { projectReferencesRange, readKey } from "../../../meta/keys.ts";
+import { ignoreUnreadable } from "../../../meta/record-bytes.ts";
 import { planDeletion } from "../../artifacts/deletion/dependants.store.ts";
 import { manifestName } from "../../gc/untagged.store.ts";
 import { unlimitedBytes } from "../../quotas/quota.core.ts";
@@ -28,15 +29,14 @@ export async function planQuota(
   const [quota] = await readQuotas(reader, [project]);
   if (quota === undefined || quota.hardBytes === unlimitedBytes) return null;
   const [restored, removed] = [new Footprint(), new Footprint()];
-  for await (const step of steps) {
-    if (step.problem !== undefined) continue;
+  const add = async (step: Step): Promise<void> => {
     const { repository } = step;
     const what = restorationOf(step);
     const source = what && (await findSource(reader, what));
     for await (const contents of source?.from ? contentsOf(reader, step, source) : []) {
       await restored.add(reader, repository, contents);
     }
-    if (step.action !== "delete" || restored.manifests.has(manifestName(step))) continue;
+    if (step.action !== "delete" || restored.manifests.has(manifestName(step))) return;
     const isChildKept = async (at: Reader, child: ManifestOf) =>
       restored.manifests.has(manifestName(child)) || (await step.isKept?.(at, child)) === true;
     const options = { gone: removed.manifests, keepSinceMs: null, isChildKept };
@@ -44,6 +44,12 @@ export async function planQuota(
       const contents = await readLiveContents(reader, manifest);
       if (contents !== null) await removed.add(reader, repository, contents);
     }
+  };
+  let isDamaged = false;
+  for await (const step of steps) {
+    if (step.problem !== undefined || (isDamaged && step.action === "delete")) continue;
+    // A restore that meets an unreadable record fails, and then nothing is deleted.
+    if ((await add(step).catch(ignoreUnreadable)) === null) isDamaged ||= step.action !== "delete";
   }
   let [addedBytes, freedBytes] = [0, 0];
   for (const named of restored.named.values()) {

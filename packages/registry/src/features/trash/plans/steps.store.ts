@@ -3,9 +3,10 @@
 
 import type { Reader } from "@sampan/kv/txn";
 import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
-import { decodeTag, type ManifestOf } from "../../../content/manifests/manifest-records.ts";
+import type { ManifestOf } from "../../../content/manifests/manifest-records.ts";
+import { findAnyTag } from "../../../content/manifests/salvage.ts";
 import type { Cause } from "../../../core/cause.ts";
-import { manifestKey, tagKey } from "../../../meta/keys.ts";
+import { manifestKey } from "../../../meta/keys.ts";
 import { type ApiRestoreStep, restoreItemsMax } from "../../../schema/restore.ts";
 import { readImmutableTags } from "../../immutability/immutable-tags.store.ts";
 import type { Project } from "../../projects/projects.store.ts";
@@ -87,9 +88,8 @@ export async function isPresent(
   return (await reader.get(manifestKey(repository, digest))) !== null;
 }
 
-export async function readTag(reader: Reader, repository: RepositoryName, tag: Tag) {
-  const value = await reader.get(tagKey(repository, tag));
-  return value === null ? null : decodeTag(value);
+export function readTag(reader: Reader, repository: RepositoryName, tag: Tag) {
+  return findAnyTag(reader, { repository, tag });
 }
 
 export async function immutability(

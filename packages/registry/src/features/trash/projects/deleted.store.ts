@@ -85,8 +85,7 @@ export async function keepProject(
     ...(await listGroupMembers(transaction, name)),
   ];
   if (members.length > 0) keep({ part: "members", value: members });
-  for (const value of (await listWebhooks(transaction, id).catch(ignoreUnreadable)) ?? [])
-    keep({ part: "webhook", value });
+  for (const value of await listWebhooks(transaction, id)) keep({ part: "webhook", value });
   for (const value of (await listPreheatPolicies(transaction, id).catch(ignoreUnreadable)) ?? [])
     keep({ part: "preheat", value });
   const retention = await findPolicy(transaction, Number(project.metadata["retention_id"])).catch(

@@ -10,6 +10,7 @@ import { addExecution, listExecutions, numbersSetting } from "../../../jobs/exec
 import { FinalJobError } from "../../../jobs/job-kind.ts";
 import type { Execution } from "../../../jobs/records.ts";
 import { type CommitFailure, runTransaction } from "../../../meta/outcome.ts";
+import { readable } from "../../../meta/record-bytes.ts";
 import { lineUpForNumber } from "../../../meta/settings.ts";
 import { withSnapshot } from "../../../meta/snapshot.ts";
 import { isReadOnly } from "../../configuration/configuration.store.ts";
@@ -86,15 +87,17 @@ export function restoreSettings(store: Store, id: number, by: Actor): Promise<Se
     for await (const { key, value } of rowsIn(reader, settingsRange(id))) {
       if (await isReadOnly(store))
         throw new FinalJobError("cannot restore: the registry is in read-only mode");
-      const setting = decodeRecord<Setting>(value);
+      const setting = readable(value, decodeRecord<Setting>);
+      if (setting === null)
+        refused.add(`cannot restore a setting of ${project.name}: its record is unreadable`);
       const check = (saved: Saved) => {
         if (saved.ok) return;
         const { code, message = code.replaceAll("-", " ") } = saved.error;
-        const text = `cannot restore a setting of ${project.name} (${setting.part}): ${message}`;
+        const text = `cannot restore a setting of ${project.name} (${setting?.part}): ${message}`;
         if (["contended", "undetermined", "project-unknown"].includes(code)) throw new Error(text);
         refused.add(text);
       };
-      for await (const saved of save(store, project, setting, by)) check(saved);
+      for await (const saved of setting ? save(store, project, setting, by) : []) check(saved);
       const removed = await runTransaction(store, async (transaction) => {
         if ((await findProjectById(transaction, id)) === null)
           return err({ code: "project-unknown" });

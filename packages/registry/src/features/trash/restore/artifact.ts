@@ -11,6 +11,7 @@ import {
 } from "../../../content/repositories/repository-removal.ts";
 import { repositoryKey } from "../../../meta/keys.ts";
 import { runTransaction } from "../../../meta/outcome.ts";
+import { isUnreadable } from "../../../meta/record-bytes.ts";
 import { withSnapshot } from "../../../meta/snapshot.ts";
 import { readConfiguration } from "../../configuration/configuration.store.ts";
 import { findProjectDeletion } from "../../projects/project-deletions.store.ts";
@@ -103,6 +104,7 @@ async function restoreInOrder(by: Restorer, all: readonly Restoration[], keysMax
     });
     return { done, failure: null };
   } catch (error) {
+    if (isUnreadable(error)) return { done, failure: { code: "content-unknown" } as const };
     if (!(error instanceof RestoreError)) throw error;
     return { done, failure: error.failure };
   }
