@@ -278,8 +278,9 @@ async function runPush(
   const charged = linked ? ok(null) : await chargePush(transaction, plan, seen);
   if (!charged.ok) return err({ code: "quota-exceeded", ...charged.error });
   rescueNamed(transaction, named);
-  const surplus = putContent(transaction, planned, seen.content[0] ?? null);
-  completeOutline(transaction, planned, seen.outline[0] ?? null);
+  const [content = null] = seen.content;
+  const surplus = putContent(transaction, planned, content);
+  if (content !== null) completeOutline(transaction, planned, seen.outline[0] ?? null);
   if (linked) {
     if (push.tags.length === 0) await recordRepush(transaction, push, push.nowMs);
     await trackOptionalBlobs(transaction, push, planned.outline.optionalBlobs ?? []);

@@ -23,6 +23,8 @@ import { addPulls, readPullCounts, readPullTimes } from "./pulls.store.ts";
 const app = repository("library/app");
 const one = testImage("one");
 const two = testImage("two");
+/** A write is due after 10 s, and the loop checks that every 2 s. */
+const untilWrittenMs = 13_000;
 
 async function counted({ read }: MetaWorld): Promise<readonly (number | null)[]> {
   assert.deepEqual(await read(brokenInvariants), []);
@@ -44,7 +46,7 @@ test("what was pulled is written now and then, and at the end", () =>
     pulls.note(repository("library/none"), one.digest, null);
     const firstMs = env.clock.now();
     assert.deepEqual(await counted(meta), [0, null, null]);
-    await env.clock.sleep(11_000);
+    await env.clock.sleep(untilWrittenMs);
     assert.deepEqual(await counted(meta), [2, firstMs, null]);
     pulls.note(app, two.digest, null);
     const lastMs = env.clock.now();
@@ -81,7 +83,7 @@ test("a pull by tag sets the pull time of that tag until it is moved", () =>
     const running = pulls.run(stop.signal);
     pulls.note(app, one.digest, { actor: null, tag: tag("a") });
     const pulledMs = env.clock.now();
-    await env.clock.sleep(11_000);
+    await env.clock.sleep(untilWrittenMs);
     const b = ["b", nowMs, null];
     assert.deepEqual(await pullTimes(), [["a", nowMs, pulledMs], b]);
     // This pull is written after the tag has moved.
