@@ -101,3 +101,21 @@ test("nothing is deleted without a bin, without Harbor's own answer, or beside a
   deepEqual(linesOf(await copy()), [`changed repository ${repository}`]);
   deepEqual(await api.read("/projects/shop/repositories"), []);
 });
+
+test("an immutable tag in a deleted repository is reported with its remedy", async (t) => {
+  const world = await start(t);
+  const { sides, copy, api, bodies, registry, tagged } = world;
+  await copy();
+  const selector = (decoration: string) => [{ kind: "doublestar", decoration, pattern: "**" }];
+  await api.send("POST", "/projects/shop/immutabletagrules", {
+    tag_selectors: selector("matches"),
+    scope_selectors: { repository: selector("repoMatches") },
+  });
+  deleteAll(world);
+  (bodies("/repositories?")[0] as object[]).length = 0;
+  await copy();
+  equal(await registry.resolve(repository, "v0"), tagged.digest);
+  const { deleted, findings } = await surveyContent(sides, options);
+  equal(deleted, 0);
+  match(findings[0]?.message ?? "", /a tag is immutable/);
+});

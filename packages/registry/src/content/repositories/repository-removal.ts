@@ -15,6 +15,8 @@ import type { Key, Range, Reader, Store, Transaction } from "@sampan/kv/txn";
 import { StoreError } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
 import { type ProjectName, projectOf } from "../../core/project-name.ts";
+import { areCopies } from "../../features/imported-content/import-keys.store.ts";
+import { projectKey } from "../../features/projects/project-keys.store.ts";
 import { quotaKey } from "../../features/quotas/quota-keys.store.ts";
 import { noteCount } from "../../features/quotas/usage-count.store.ts";
 import { hasTrash } from "../../features/trash/entries/capture.store.ts";
@@ -27,6 +29,7 @@ import {
 } from "../../meta/keys.ts";
 import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
 import { decodeJson, encodeJson, isUnreadable, unlessUnreadable } from "../../meta/record-bytes.ts";
+import { live } from "../../meta/record-state.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { condemnLinksPage } from "../blobs/blob-links.ts";
 import { repositoryDeletionKey, repositoryDeletionsRange } from "../gc/gc-keys.ts";
@@ -41,7 +44,7 @@ import {
 } from "../manifests/damaged-manifests.ts";
 import { type DeletionOrigin, deleteManifestIn } from "../manifests/manifest-removal.ts";
 import { hasSubject } from "../tags/accessory-tags.ts";
-import { decodeRepository } from "./repositories.ts";
+import { decodeRepository, encodeRepository } from "./repositories.ts";
 
 /**
  * A registry may assume for this long that no repository is being deleted, without reading the store.
@@ -56,6 +59,8 @@ const freedPerStep = 256;
 
 export interface RepositoryDeletion extends DeletionOrigin {
   readonly repository: RepositoryName;
+  /** The deletion ends at a manifest that no import has copied, and the repository is live again. */
+  readonly onlyCopies?: boolean | undefined;
 }
 
 /** One pass over the manifests. */
@@ -74,7 +79,7 @@ type Position =
   /** `from` is a key in hexadecimal, or null for the first link. */
   | { readonly phase: "links"; readonly from: string | null };
 
-interface DeletionRecord extends DeletionOrigin {
+interface DeletionRecord extends Omit<RepositoryDeletion, "repository"> {
   readonly position: Position;
   /**
    * Present after an unreadable record, and null once its leftovers are deleted. That happens between
@@ -88,9 +93,16 @@ const firstPosition: Pass = { phase: "manifests", after: null, hasSkipped: false
 /** Call it in a transaction that writes or locks the condemned repository's record. */
 export function queueDeletion(
   transaction: Transaction,
-  { repository, actor, nowMs, cause, isPermanent }: RepositoryDeletion,
+  { repository, actor, nowMs, cause, isPermanent, onlyCopies }: RepositoryDeletion,
 ): void {
-  const record: DeletionRecord = { actor, nowMs, cause, isPermanent, position: firstPosition };
+  const record: DeletionRecord = {
+    actor,
+    nowMs,
+    cause,
+    isPermanent,
+    onlyCopies,
+    position: firstPosition,
+  };
   transaction.put(repositoryDeletionKey(repository), encodeJson(recordVersion, record));
 }
 
@@ -232,6 +244,8 @@ async function advance(
 ): Promise<Partial<DeletionRecord> | null> {
   const { position, repository } = what;
   if (position.phase === "manifests") {
+    if (what.onlyCopies && (await reviveIfPushed(transaction, repository, { ...position, limit })))
+      return null;
     return { position: await deleteManifests(transaction, what, { ...position, limit }) };
   }
   if (what.leftovers != null) {
@@ -243,6 +257,22 @@ async function advance(
   }
   const next = await condemnLinks(transaction, what, position.from);
   return next === null ? null : { position: next };
+}
+
+/** Returns true if a user has pushed one of the page's manifests, and then revives the repository. */
+async function reviveIfPushed(
+  transaction: Transaction,
+  repository: RepositoryName,
+  { after, limit }: Pass & { readonly limit: number },
+): Promise<boolean> {
+  const page = await transaction.scan(manifestsRange(repository, after), { limit, keysOnly: true });
+  const digests = page.map(({ key }) => digestIn(key));
+  if (await areCopies(transaction, repository, digests)) return false;
+  const key = repositoryKey(repository);
+  const record = decodeRepository((await transaction.get(key)) as Uint8Array);
+  await transaction.lock([projectKey(projectOf(repository) as ProjectName)]);
+  transaction.put(key, encodeRepository({ ...record, state: live }));
+  return true;
 }
 
 async function dropNextManifest(transaction: Transaction, what: Deletion): Promise<void> {

@@ -8,6 +8,7 @@ import { isChild } from "../../content/manifests/artifact-visibility.ts";
 import { decodeTag, type ManifestOf } from "../../content/manifests/manifest-records.ts";
 import { deleteTagUnless } from "../../content/manifests/manifest-removal.ts";
 import { listManifests } from "../../content/manifests/manifests.ts";
+import { findRepository } from "../../content/repositories/repositories.ts";
 import { findSubject, subjectOfTag } from "../../content/tags/accessory-tags.ts";
 import { keyAfter, manifestKey, tagKey, tagsRange } from "../../meta/keys.ts";
 import type { CommitFailure } from "../../meta/outcome.ts";
@@ -15,7 +16,7 @@ import { withSnapshot } from "../../meta/snapshot.ts";
 import type { ApiImportedDeletion } from "../../schema/index.ts";
 import { deleteArtifact } from "../artifacts/deletion/artifact-removal.store.ts";
 import { planDeletion, tagsOf } from "../artifacts/deletion/dependants.store.ts";
-import { readImmutableTags } from "../immutability/immutable-tags.store.ts";
+import { findImmutable, readImmutableTags } from "../immutability/immutable-tags.store.ts";
 import { deleteRepository } from "../projects/repository-deletion.store.ts";
 import { hasTrash } from "../trash/entries/capture.store.ts";
 import { areCopies } from "./import-keys.store.ts";
@@ -64,12 +65,16 @@ export function deleteImportedTag(store: Store, what: ImportedDeletion, tag: Tag
 }
 
 /** Deletes it as a whole, so that it can be restored as a whole. */
-export function deleteImportedRepository(store: Store, what: ImportedDeletion): Outcome {
+export async function deleteImportedRepository(store: Store, what: ImportedDeletion): Outcome {
   const { repository, actor, nowMs } = what;
-  return deleteIfAllowed(store, what, {
+  const verdict = await deleteIfAllowed(store, what, {
     judge: (reader) => judgeRepository(reader, repository),
-    remove: () => deleteRepository(store, { repository, actor, nowMs }),
+    // A push does not conflict with this deletion, so each of its steps looks for one.
+    remove: () => deleteRepository(store, { repository, actor, nowMs, onlyCopies: true }),
   });
+  if (what.isDryRun || !verdict.ok || verdict.value.state !== "deleted") return verdict;
+  const revived = await withSnapshot(store, (reader) => findRepository(reader, repository));
+  return revived === null ? verdict : ok({ state: "local" });
 }
 
 interface Steps {
@@ -169,5 +174,8 @@ async function judgeRepository(
     if (last === undefined) break;
     range = { ...range, start: keyAfter(last.key) };
   }
+  const immutable = await readImmutableTags(reader, repository);
+  if (await findImmutable(reader, { repository, digest: null }, immutable))
+    return { state: "immutable" };
   return { state: (await hasTrash(reader, repository)) ? "deleted" : "no-bin" };
 }

@@ -5,6 +5,7 @@ import { type Api, check } from "../../management/testing/api-world.ts";
 import { app, pushContent } from "../../management/testing/content.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { nowMs, tag } from "../../meta/testing/meta-world.ts";
+import { deleteRepository } from "../projects/repository-deletion.store.ts";
 import { addPulls } from "../pulls/pulls.store.ts";
 
 const route = "/api/v2.0/system/imported-content";
@@ -99,4 +100,12 @@ check("an invalid request changes nothing", async (api) => {
   }
   equal((await put(api, { repository: "app" })).status, 400);
   equal(Date.parse((await api.call(`GET ${path}/artifacts/v1`)).json.push_time), nowMs);
+});
+
+check("an import's deletion of a repository ends at a push that it had not seen", async (api) => {
+  const { digest } = await pushContent(api, image, ["v1"]);
+  const deletion = { repository: app, actor: "admin", nowMs, onlyCopies: true };
+  equal((await deleteRepository(api.store, deletion)).ok, true);
+  equal((await api.call(`GET ${path}`)).status, 200);
+  equal((await api.call(`GET ${path}/artifacts/v1`)).json.digest, digest);
 });
