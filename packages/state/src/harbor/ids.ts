@@ -96,8 +96,9 @@ export async function checkIds(
   const { ledger, current } = sides;
   // Release 0.3.0 kept no IDs, so an import that it began goes on without them.
   const mode = ledger.get(modeKey) ?? (ledger.keys("").length > 0 ? "new" : "kept");
-  if (newIds || mode === "new") return ledger.write({ [modeKey]: "new" });
+  // This also refuses a Sampan that cannot reserve IDs.
   const pairs = differingIds(await reserveIds(sides, { dryRun: true }), current);
+  if (newIds || mode === "new") return ledger.write({ [modeKey]: "new" });
   const taken = pairs.filter((pair) => isTaken(ledger, pair));
   if (taken.length === 0) return ledger.write({ [modeKey]: "kept" });
   if (dryRun) return report("conflict", "IDs", `${taken.length} of Harbor's are taken; ${remedy}`);
@@ -161,7 +162,8 @@ async function sendReservations(sampan: Api, body: object): Promise<ApiImportedI
     throw new ApiError(`PUT ${sampan.url}/api/v2.0/imports/ids`, response);
   throw new IoError(
     "refused",
-    `cannot import: the Sampan at ${sampan.url} is older than this command; upgrade it`,
+    `cannot import: the Sampan at ${sampan.url} is older than this command; ` +
+      "upgrade all of its registries and import again, or use the sampan command of its release",
   );
 }
 

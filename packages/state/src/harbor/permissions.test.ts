@@ -1,4 +1,4 @@
-import { deepEqual } from "node:assert/strict";
+import { deepEqual, match } from "node:assert/strict";
 import { test } from "node:test";
 import { translatePermissions } from "./permissions.ts";
 
@@ -33,4 +33,14 @@ test("wildcards and denials become a list of what they allow", () => {
 test("a permission that cannot be kept is missing, and no other is given instead", () => {
   deepEqual(translated("a tag:list", "a robot:update"), ["a tag:list", "missing"]);
   deepEqual(translated("a repository:push", "a repository:pull deny"), ["missing", "missing"]);
+});
+
+test("a permission on every project itself denies all of its action, and what it allows is reported", () => {
+  deepEqual(translated("a tag:*", "* project:delete deny"), ["a tag:create", "a tag:list"]);
+  const access = [{ resource: "project", action: "delete" }];
+  const permissions = [{ kind: "project" as const, namespace: "*", access }];
+  const remarks: string[] = [];
+  const grants = translatePermissions({ permissions }, [], (_, text) => remarks.push(text));
+  deepEqual(grants, permissions);
+  match(remarks.join(), /also allows these.* repository:delete/);
 });

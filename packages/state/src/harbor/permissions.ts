@@ -26,6 +26,21 @@ function covers(kind: string, { resource, action }: Access, permission: string):
   );
 }
 
+/** In the grant for every project, Harbor lets `project:ACTION` match that action on any resource. */
+function isSpreading({ kind, namespace }: Grant, { resource }: Access): boolean {
+  return kind === "project" && namespace === "*" && resource === "project";
+}
+
+/** Returns what such permissions with that effect match inside the projects. */
+function spreadOf(grants: readonly Grant[], effect: string): string[] {
+  const access = grants
+    .flatMap((grant) => (grant.access ?? []).filter((each) => isSpreading(grant, each)))
+    .filter((each) => (each.effect || "allow") === effect);
+  return [...projectCatalogue].filter((name) =>
+    access.some((each) => covers("project", { ...each, resource: "*" }, name)),
+  );
+}
+
 /** `projects` names all of Harbor's. Returns no grants if the robot may do nothing. */
 export function translatePermissions(
   { permissions: given }: Pick<ApiRobot, "permissions">,
@@ -42,8 +57,10 @@ export function translatePermissions(
     return all.filter((name) => access.some((each) => covers(kind, each, name)));
   };
   const lost = new Set<string>();
+  const deniedEverywhere = spreadOf(grants, "deny");
   const allowed = (kind: string, namespace: string, from = namespace) => {
     const denied = named(kind, [namespace, "*"], "deny");
+    if (kind === "project") denied.push(...deniedEverywhere);
     return named(kind, [from], "allow").filter((name) => {
       if (denied.includes(name)) return false;
       // In Sampan, a robot that may push may also pull.
@@ -84,6 +101,16 @@ export function translatePermissions(
     .filter(({ names }) => names.length > 0)
     .map(({ names, ...place }) => ({ ...place, access: names.map(accessOf) }));
   remarkOnSpelling(grants, remark);
+  // Copying these would give what nobody chose, and Terraform would take them away again.
+  const listed = [...named("project", ["*"], "allow"), ...named("project", ["*"], "deny")];
+  const unlisted = spreadOf(grants, "allow").filter(
+    (name) => !listed.includes(name) && !deniedEverywhere.includes(name),
+  );
+  if (unlisted.length > 0) {
+    const start =
+      "in Harbor, project:ACTION for every project also allows these; add those that it needs";
+    remark("changed", `${start}: ${unlisted.join(", ")}`);
+  }
   if (lost.size > 0)
     remark("missing", `Sampan cannot give a robot these permissions: ${[...lost].join(", ")}`);
   if (translated.length === 0) remark("missing", "left out: it has no permission that applies");
