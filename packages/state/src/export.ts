@@ -10,6 +10,7 @@ import { byName, type Kind, type Rights } from "./kinds/kind.ts";
 import { label } from "./kinds/labels.ts";
 import { project } from "./kinds/projects.ts";
 import { labelsOf } from "./kinds/retention.ts";
+import { withImportMarks } from "./kinds/users.ts";
 import { withLiteralPatterns } from "./literal-patterns.ts";
 import { planChanges } from "./plan.ts";
 import type { Reading } from "./read.ts";
@@ -32,7 +33,11 @@ export function exportOf({ document: stored, notes, facts }: Reading): {
   const projects = whole.projects?.map((each) =>
     withMissingLabels(withoutDefaults(each, whole), labels),
   );
-  const document = { ...whole, projects };
+  const document = {
+    ...whole,
+    projects,
+    ...(whole.users && { users: withImportMarks(whole.users) }),
+  };
   return { document, notes: [...notes, ...findRefusals(document)] };
 }
 

@@ -427,7 +427,9 @@ function checkUniqueFields(draft: Draft, entries: readonly Entry[]): void {
     (entry.kind.unique ?? []).flatMap((name) => {
       const value = valueAt(entry.value, [name]);
       const isNew = value !== valueAt(draft.stored.get(entry.subject)?.value, [name]);
-      return value ? { entry, name, value, isNew } : [];
+      // The names of imported users may differ only in case.
+      const isExempt = name === "name" && valueAt(entry.value, ["imported"]) === true;
+      return value && !isExempt ? { entry, name, value, isNew } : [];
     }),
   );
   for (const { entry, name, value, isNew } of claims.sort((a, b) => +a.isNew - +b.isNew)) {

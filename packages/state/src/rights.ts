@@ -57,7 +57,7 @@ const needs = new Map<Kind, Needs>([
     user,
     ({ action, fields }) => [
       `/user:${action}`,
-      (fields.includes("admin") || fields.includes("enabled")) && administrator,
+      ["admin", "enabled", "imported"].some((name) => fields.includes(name)) && administrator,
     ],
   ],
   [group, byAction("/user-group")],

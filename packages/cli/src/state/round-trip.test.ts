@@ -57,3 +57,21 @@ projects:
     retention: {rules: [{always: true, repositories: "regex:shop/.*"}]}`);
   await checkRoundTrip(context, sampan, endpoint);
 });
+
+test("imported users and a group filter with a lookahead are rebuilt too", async (context) => {
+  const { sampan, url } = await start(context);
+  const server = createServerClient(url, { user: "admin", password });
+  for (const username of ["Bob", "bob", "Admin", "ci#1"]) {
+    const body = { origin: username, username, disabled: username === "bob" };
+    await server.demand("PUT", "/api/v2.0/imports/users", body);
+  }
+  await sampan("apply -f -", /applied/, {
+    input: `settings: {oidc_group_filter: "^(?!guests)"}
+users: [{name: b0b, imported: true, password: {env: SECRET}}]
+projects: [{name: shop, members: [{user: bob, role: guest}]}]`,
+    environment: { SECRET: "First-secret-1" },
+  });
+  const login = createServerClient(url, { user: "b0b", password: "First-secret-1" });
+  await login.demand("GET", "/api/v2.0/users/current");
+  await checkRoundTrip(context, sampan, "");
+});

@@ -58,6 +58,7 @@ check(
     deepEqual([await put(stored), await selected()], [200, ["a]"]]);
     deepEqual([await put("^[[:alpha:]]$"), await selected()], [200, ["A"]]);
     deepEqual([await put("(?i)^TEAM-"), await selected()], [200, ["team-a"]]);
-    equal(await put(stored), 400);
+    deepEqual([await put(stored), await selected()], [200, ["a]"]]);
+    equal(await put("(?i)(?!b)"), 400);
   },
 );

@@ -71,7 +71,11 @@ export { parseTarget as parseScannerTarget } from "../features/scanners/registra
 export { parseSignerRequest, signerRequestOf } from "../features/signing/signers-request.api.ts";
 export { whyWeaker } from "../features/system-policy/minimums.ts";
 export { skeletonsOf } from "../features/users/look-alike.core.ts";
-export { profileProblem, userNameProblem } from "../features/users/user-profile.core.ts";
+export {
+  importedNameProblem,
+  profileProblem,
+  userNameProblem,
+} from "../features/users/user-profile.core.ts";
 export { parsePolicy as parseWebhookPolicy } from "../features/webhooks/policy-request.api.ts";
 export { parseRule as parseWorkloadRule } from "../features/workload-identity/rule-request.api.ts";
 export { parseCron } from "../jobs/cron.ts";

@@ -88,6 +88,7 @@ const user = object(
     admin: flag("Is a system administrator"),
     enabled,
     password: about("Without it, a new user cannot log in until a password is set", secret),
+    imported: flag("Create it with the checks of an import, which allow more names and profiles"),
   },
   ["name"],
 );

@@ -3,10 +3,12 @@
 import { randomUUID } from "node:crypto";
 import {
   defaultConfiguration,
+  importedNameProblem,
   newPasswordWeakness,
   normalizeDn,
   parseGroup,
   profileProblem,
+  skeletonsOf,
   userNameProblem,
 } from "@sampan/registry/checks";
 import type { ApiGroup, ApiUser } from "@sampan/registry/schema";
@@ -33,6 +35,31 @@ async function updateUser({ api }: Scope, { id, after, fields }: Omit<Update<Use
   if (has("password")) await put("/password", { new_password: after.password?.value });
 }
 
+/** Marks the local users that a new registry would accept only from an import. */
+export function withImportMarks(users: readonly User[]): User[] {
+  const counts = new Map<string, number>();
+  for (const name of ["admin", ...users.map(byName)])
+    for (const skeleton of skeletonsOf(name)) counts.set(skeleton, (counts.get(skeleton) ?? 0) + 1);
+  return users.map((each) => {
+    if (each.source !== undefined) return each;
+    const { realname, ...profile } = profileOf(each);
+    const problem =
+      userNameProblem(each.name) ?? profileProblem({ ...profile, realName: realname });
+    const hasLookAlike = skeletonsOf(each.name).some((skeleton) => counts.get(skeleton) !== 1);
+    return problem !== null || hasLookAlike ? { ...each, imported: true } : each;
+  });
+}
+
+function createUser({ api }: Scope, value: User) {
+  const { name: username, source, imported, password } = value;
+  if (source === "ldap")
+    return call(api, "POST", "/ldap/users/import", { ldap_uid_list: [username] });
+  const body = { username, ...profileOf(value) };
+  return imported
+    ? call(api, "PUT", "/imports/users", { ...body, origin: "document" })
+    : call(api, "POST", "/users", { ...body, password: password?.value ?? `Aa1-${randomUUID()}` });
+}
+
 export const user: Kind<User> = {
   name: "user",
   at: ["users"],
@@ -41,10 +68,13 @@ export const user: Kind<User> = {
   initialSecret: "password",
   unique: ["name", "email"],
   cascades: true,
-  merge: (wanted) =>
-    wanted.real_name === wanted.name ? { ...wanted, real_name: undefined } : wanted,
+  merge: ({ imported, ...wanted }, { before }) => ({
+    ...wanted,
+    ...(wanted.real_name === wanted.name && { real_name: undefined }),
+    ...(imported && before === undefined && wanted.source === undefined && { imported }),
+  }),
   check(value, { before, facts, settings, settingsBefore }) {
-    const { name, source, password } = value;
+    const { name, source, password, imported } = value;
     if (before !== undefined && before.source !== source)
       return `source is ${before.source ?? "local"}, and cannot be changed`;
     if (
@@ -65,8 +95,8 @@ export const user: Kind<User> = {
     const isSameProfile =
       before !== undefined && before.email === value.email && before.real_name === value.real_name;
     return (
-      (before === undefined ? userNameProblem(name) : null) ??
-      (isSameProfile ? null : profileProblem({ ...profile, realName: realname })) ??
+      (before === undefined ? (imported ? importedNameProblem : userNameProblem)(name) : null) ??
+      (isSameProfile || imported ? null : profileProblem({ ...profile, realName: realname })) ??
       (password?.value === undefined ? null : newPasswordWeakness(password.value))
     );
   },
@@ -106,18 +136,11 @@ export const user: Kind<User> = {
   },
   async create(scope, after) {
     const { name, source } = after;
-    const password = after.password?.value ?? `Aa1-${randomUUID()}`;
-    const { headers } =
-      source === "ldap"
-        ? await call(scope.api, "POST", "/ldap/users/import", { ldap_uid_list: [name] })
-        : await call(scope.api, "POST", "/users", {
-            username: name,
-            password,
-            ...profileOf(after),
-          });
+    const { headers } = await createUser(scope, after);
     const fields = ["enabled", "admin", ...(source === "ldap" ? ["comment"] : [])].filter(
       (each) => each in after,
     );
+    if (after.imported && after.password) fields.push("password");
     if (fields.length === 0) return;
     // Looking the new user up would list all users again.
     const id = Number(headers.get("location")?.split("/").at(-1)) || (await scope.idOf(user, name));

@@ -1,5 +1,6 @@
 // The setting oidc_group_filter. As in Harbor, it is an RE2 expression that any part of a group's name
-// must match. A value that release 0.3 or an earlier one stored keeps JavaScript's syntax.
+// must match. A value that release 0.3 or an earlier one stored keeps JavaScript's syntax. So does one that
+// only JavaScript can read, because a script or an export may set it again.
 
 import { compileRegex } from "../../core/re2.ts";
 
@@ -7,26 +8,29 @@ export type GroupFilter = (group: string) => boolean;
 
 /** `asSent` is undefined for a value of an earlier release. */
 export function groupFilterOf(stored: string, asSent: string | undefined): GroupFilter {
-  if (asSent === undefined) {
-    const legacy = new RegExp(stored);
-    return (group) => legacy.test(group);
-  }
-  const regex = compileRegex(asSent);
-  return (group) => regex.ok && regex.value.finds(group);
+  const regex = asSent === undefined ? null : compileRegex(asSent);
+  if (regex?.ok) return regex.value.finds;
+  const legacy = new RegExp(stored);
+  return (group) => legacy.test(group);
 }
 
 /** Returns what is wrong with a new value, as the end of a sentence, or null. */
 export function groupFilterFault(text: string): string | null {
   const regex = compileRegex(text);
-  return regex.ok ? null : `must be a regular expression in Go's syntax: ${regex.error.message}`;
+  if (regex.ok || (regex.error.isSyntax && isJavaScript(text.trim()))) return null;
+  return `must be a regular expression in Go's syntax: ${regex.error.message}`;
 }
 
 /** Like `groupFilterFault`, for a value that a client may have read and sends back. */
 export function storedGroupFilterFault(text: string): string | null {
+  return isJavaScript(text) ? null : groupFilterFault(text);
+}
+
+function isJavaScript(text: string): boolean {
   try {
     new RegExp(text);
-    return null;
+    return true;
   } catch {
-    return groupFilterFault(text);
+    return false;
   }
 }
