@@ -42,7 +42,10 @@ const add = verb({
   async run(call, typed) {
     const name = withoutHost(typed, call.server.url);
     await call.server.demand("PUT", withQuery(path, { name }));
-    printDone(call, { text: `only this registry now answers for ${name}`, json: { name } });
+    const covered = name.includes("/")
+      ? name
+      : `the names under ${name}/ (Docker Hub's image ${name} is named library/${name})`;
+    printDone(call, { text: `only this registry now answers for ${covered}`, json: { name } });
   },
 });
 

@@ -212,7 +212,7 @@ const remove = verb<DeleteOptions>({
     const { server } = call;
     await rejectIfDeleted(call, api`/projects/${name}`, name);
     const { repo_count: count = 0, period } = await readProject(server, name);
-    const undo = undoWithin(call, period);
+    const undo = undoWithin(call, period, { needsAdministrator: true });
     const what = count === 1 ? "1 repository" : `${count} repositories`;
     if (call.options.permanent) {
       await confirm(

@@ -86,19 +86,25 @@ export async function prepareUndo(call: Call<DeleteOptions>, project: string): P
   return undoWithin(call, periodIn(await call.server.ask("GET", api`/projects/${project}`)));
 }
 
-export function undoWithin(call: Call<DeleteOptions>, period: string | undefined): Undo {
+export function undoWithin(
+  call: Call<DeleteOptions>,
+  period: string | undefined,
+  { needsAdministrator = false } = {},
+): Undo {
   const { terminal, options } = call;
+  const who = needsAdministrator ? "A system administrator" : "You";
+  const as = needsAdministrator ? " as a system administrator" : "";
   const final = (notice: string) => ({ notice, print: () => undefined });
   if (options.permanent) return final(" This cannot be undone.");
   if (period === undefined) return final("");
   if (period === "off") return final(" The recycle bin is off.");
   return {
-    notice: ` You can undo this for ${period}.`,
+    notice: ` ${who} can undo this for ${period}.`,
     print(words, stream = "err") {
       if (options.json || options.quiet) return;
       const url = options.url === undefined ? "" : ` --url ${call.server.url}`;
       const command = `${programName(terminal)} trash restore ${words}${url}`;
-      terminal[stream](`to undo this within ${period}, run: ${command}\n`);
+      terminal[stream](`to undo this within ${period}${as}, run: ${command}\n`);
     },
   };
 }

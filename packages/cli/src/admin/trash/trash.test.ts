@@ -24,7 +24,8 @@ test("each kind of deletion is undone by the command that it prints", async (con
     "project delete team",
   ]) {
     const { out, err } = await run([...line.split(" "), "--yes"], { environment });
-    const undo = /to undo this within 14d, run: sampan (.*)/.exec(out + err)?.[1];
+    const [, who, undo] = /to undo this within 14d(.*), run: sampan (.*)/.exec(out + err) ?? [];
+    deepEqual(who, line.startsWith("project") ? " as a system administrator" : "");
     await sampan(`${undo} --dry-run`, /would restore/);
     await sampan(`${undo} --yes`, /^restored /m);
     deepEqual(await tags(), ["a", "b", "c"], line);

@@ -95,7 +95,8 @@ export const { useText } = defineMessages(
     mirrorWarning: "A local image replaces the upstream's only if its name has an override.",
     overrides: "Overrides",
     overridesHint:
-      "No upstream answers for these names, in any mirror or virtual project. Everyone who may push to one decides what clients get for it.",
+      "No upstream answers for these names, in any mirror or virtual project. " +
+      "Everyone who may push to one decides what clients get for it.",
     overridesEmpty: "There are no overrides.",
     overrideName: "Project or repository",
     overrideCreator: "Declared by",
