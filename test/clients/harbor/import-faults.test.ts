@@ -157,7 +157,7 @@ test("nothing is replicated to another registry of the same name, or back to Har
 test("what only Harbor has is reported, and retention that lost a rule stays off", async (t) => {
   const { harbor, sampan, edit, run, read } = await startReplay(t);
   await run();
-  edit("/retentions/2", '"v*"', '"^v[0-9]+$"');
+  edit("/retentions/2", '"v*"', '"v[0-9"');
   edit("/registries", "docker-registry", "jfrog-artifactory");
   edit("/configurations", "{", '{"new\\u001b[2J":{"value":true},');
   edit(teamRobots, '"resource":"repository"', '"resource":"unheard-of"');
@@ -174,7 +174,7 @@ test("what only Harbor has is reported, and retention that lost a rule stays off
   ok(!stdout.includes("\u001b"));
   equal((await read()).team?.retention?.schedule, undefined);
 
-  edit("/retentions/2", "^v[0-9]+$", "v*");
+  edit("/retentions/2", "v[0-9", "v*");
   edit(`${team}/immutabletagrules`, "doublestar", "regexp");
   edit("/configurations", "db_auth", "uaa_auth");
   const failures = failuresOf(await run());

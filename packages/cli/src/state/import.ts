@@ -41,8 +41,8 @@ const harborVerb = verb<ImportFlags>({
   ],
   notes: `The options under "Server" are those of Sampan, the destination.
 
-The exit code is 1 if anything is missing, in conflict or denied, and 3 if a registry is
-unreachable. \`sampan docs harbor\` describes the cut-over.`,
+The exit code is 1 if anything is missing, in conflict or denied, and 3 if a
+registry is unreachable. \`sampan docs harbor\` describes the cut-over.`,
   examples: [
     "sampan import harbor https://harbor.example.com --password-file pw --dry-run",
     "sampan import harbor --harbor-yml harbor.yml",

@@ -37,7 +37,7 @@ const add = verb({
   name: "add",
   words,
   description: "Add an override, so that no upstream answers for a name.",
-  notes: "Everyone who may push to the name then decides what the mirrors' clients get for it.",
+  notes: "Everyone who may push to the name then decides what clients get for it.",
   examples: ["sampan project override add corp", "sampan project override add library/nginx"],
   async run(call, typed) {
     const name = withoutHost(typed, call.server.url);
