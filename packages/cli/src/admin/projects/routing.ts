@@ -72,7 +72,7 @@ export const releaseVerb = verb({
   description: "Let mirrors and virtual projects fetch a deleted name from an upstream.",
   notes:
     "Until then it is reserved, so that no public image replaces an internal one.\n" +
-      "This also removes its override.",
+    "This also removes its override.",
   examples: ["sampan project release library/alpine"],
   async run(call, typed) {
     const name = typed.replace(`${new URL(call.server.url).host}/`, "");
