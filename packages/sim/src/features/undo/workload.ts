@@ -72,8 +72,10 @@ export class UndoWorkload {
           problem(`${name} is tagged, but lacks ${missing}`);
         continue;
       }
-      const isPurged = [image.root, ...image.children].some(({ content }) =>
-        this.#purged.has(content.digest),
+      // A purge also removes the entries that hold its artifact as a platform or an accessory.
+      const platforms = image.children.map(({ content }) => content);
+      const isPurged = [image, ...platforms, ...signatures].some(({ digest }) =>
+        this.#purged.has(digest),
       );
       const mayHaveExpired = this.#env.clock.now() >= atMs + trashRetentionMs;
       if (isPurged || mayHaveExpired || (await isAt(image.digest))) continue;
