@@ -101,7 +101,7 @@ export function translatePermissions(
     .filter(({ names }) => names.length > 0)
     .map(({ names, ...place }) => ({ ...place, access: names.map(accessOf) }));
   remarkOnSpelling(grants, remark);
-  // Copying these would give what nobody chose, and Terraform would take them away again.
+  // Copying these would widen the robot's access, and Terraform would remove them again.
   const listed = [...named("project", ["*"], "allow"), ...named("project", ["*"], "deny")];
   const unlisted = spreadOf(grants, "allow").filter(
     (name) => !listed.includes(name) && !deniedEverywhere.includes(name),

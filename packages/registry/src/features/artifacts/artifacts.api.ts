@@ -109,7 +109,7 @@ async function list(
   return read(context, async (reader) => {
     const project = projectIn(request);
     const resolved = await resolveRepository(reader, request);
-    // As in Harbor, a repository that nobody has pushed to has an empty list.
+    // As in Harbor, an unknown repository has an empty list.
     if (!resolved.ok && storesNothing(project)) return resolved.error;
     if (!resolved.ok)
       return pageReply(context, { ...deps, reader }, { items: [], total: 0 }, request);
