@@ -133,7 +133,7 @@ export const areas: readonly Area[] = [
   },
   {
     path: "packages/p2p/src/core",
-    values: ["packages/oci/src/model"],
+    values: ["packages/oci/src/model", "packages/env/src/backoff.ts"],
     why: pureNote,
   },
   ...p2pFolders,
@@ -287,7 +287,13 @@ export const areas: readonly Area[] = [
   },
   {
     path: "packages/registry/src/core",
-    values: ["packages/oci/src/model", "packages/scanner/src/model.ts", "packages/env/src/parse"],
+    values: [
+      "packages/oci/src/model",
+      "packages/scanner/src/model.ts",
+      "packages/env/src/parse",
+      "packages/env/src/backoff.ts",
+      "packages/env/src/cache.ts",
+    ],
     types: ["packages/env", "packages/registry", "packages/scanner", "packages/trust"],
     why: pureNote,
   },
