@@ -6,10 +6,10 @@ import { createNodeEnv } from "@sampan/env/node";
 import type { RepositoryName, Tag } from "../model/index.ts";
 import { S3Objects } from "../s3/index.ts";
 import { checkFaults, content, hurried, withFaultyServer } from "../testing/index.ts";
+import { openConnection } from "./connections/open-connection.ts";
+import { bytesSource } from "./distribution/uploads.ts";
 import { createHttpClient, type HttpEnv, type HttpRequest } from "./http-client.ts";
-import { openConnection } from "./open-connection.ts";
 import { createRemote, type RemoteRepository } from "./remote.ts";
-import { bytesSource } from "./uploads.ts";
 
 const patient = createNodeEnv({ service: "test", log: { level: "error", format: "json" } });
 const env = hurried(patient);

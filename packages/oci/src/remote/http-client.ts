@@ -1,6 +1,6 @@
 // A general HTTP client on node:http and node:https, with keep-alive, streamed bodies in both
 // directions, and an idle timeout instead of a deadline. It honours HTTPS_PROXY, HTTP_PROXY and
-// NO_PROXY (proxy-settings.ts), and trusts the system's CAs (tls-settings.ts).
+// NO_PROXY, and trusts the system's CAs (see connections/).
 
 import { type LookupAddress, lookup as lookupName } from "node:dns";
 import { once } from "node:events";
@@ -9,18 +9,24 @@ import https from "node:https";
 import { isIP, type LookupFunction } from "node:net";
 import type { Clock, Timer } from "@sampan/env";
 import { assert, errorCode, errorMessage, IoError } from "@sampan/env";
-import { hostOf, mayUseProxy, type ProxyServer, proxyFor, refusalOf } from "./proxy-settings.ts";
-import type { Cancellable } from "./proxy-tunnel.ts";
-import { isInReadBuffer, reuseReadBuffers } from "./read-buffers.ts";
-import { repairableCodes, repairHead } from "./repair-head.ts";
-import { guardRequest } from "./socket-errors.ts";
+import {
+  hostOf,
+  mayUseProxy,
+  type ProxyServer,
+  proxyFor,
+  refusalOf,
+} from "./connections/proxy-settings.ts";
+import type { Cancellable } from "./connections/proxy-tunnel.ts";
+import { isInReadBuffer, reuseReadBuffers } from "./connections/read-buffers.ts";
+import { repairableCodes, repairHead } from "./connections/repair-head.ts";
+import { guardRequest } from "./connections/socket-errors.ts";
 import {
   createContextFor,
   systemContext,
   type TlsContext,
   type TlsOptions,
-} from "./tls-settings.ts";
-import { defaultUserAgent } from "./user-agent.ts";
+} from "./connections/tls-settings.ts";
+import { defaultUserAgent } from "./connections/user-agent.ts";
 
 export interface HttpRequest {
   readonly method: "GET" | "HEAD" | "POST" | "PUT" | "PATCH" | "DELETE" | "OPTIONS";
@@ -123,7 +129,7 @@ export function createHttpClient(env: HttpEnv, options: HttpClientOptions): Http
       const agent = proxy.url.protocol === "https:" ? secureProxy : plain;
       return { type: "forward", agent, proxy };
     }
-    const { TunnelAgent } = await import("./proxy-tunnel.ts");
+    const { TunnelAgent } = await import("./connections/proxy-tunnel.ts");
     const { connectionsMax } = options;
     const agent =
       tunnels.get(protocol) ?? new TunnelAgent(proxy, { protocol, connectionsMax, tls, lookup });

@@ -1,23 +1,45 @@
-// A client for any OCI registry.
+// A client for any OCI registry. From the bottom up: connections/ has TLS and proxies for
+// http-client.ts, requests/ adds authentication and retries, distribution/ has the endpoints of the
+// specification for remote.ts, and copy/ moves artifacts between two registries.
 
-export type { Authorization, Credentials } from "./authorization.ts";
-export { createAuthorization } from "./authorization.ts";
-export type { BandwidthLimiter } from "./bandwidth.ts";
-export { createBandwidthLimiter } from "./bandwidth.ts";
-export type { ClientCertificate } from "./certs-directory.ts";
-export { readHostDirectory, standardCertsDirs } from "./certs-directory.ts";
-export { parseChallenges } from "./challenge.ts";
-export type {
-  BlobOutcome,
-  CopyObserver,
-  CopyReport,
-  CopySource,
-  CopyTarget,
-} from "./copy.ts";
-export { copyArtifact } from "./copy.ts";
-export type { CopyFailure, FailureClass } from "./copy-failure.ts";
-export { classifyError, classifyFailure } from "./copy-failure.ts";
-export type { RemoteFailure } from "./failure.ts";
+import type { Env } from "@sampan/env";
+import { RateLimiter } from "@sampan/env/async";
+
+export type { ClientCertificate } from "./connections/certs-directory.ts";
+export { readHostDirectory, standardCertsDirs } from "./connections/certs-directory.ts";
+export { openConnection } from "./connections/open-connection.ts";
+export { createHttpsAgent, type SdkRequest, viaHttpProxy } from "./connections/sdk-transport.ts";
+export { createContextFor } from "./connections/tls-settings.ts";
+export { defaultUserAgent } from "./connections/user-agent.ts";
+export type { CopyReport } from "./copy/copy.ts";
+export { copyArtifact } from "./copy/copy.ts";
+export type { BlobOutcome, CopyObserver } from "./copy/copy-blobs.ts";
+export type { CopyFailure, FailureClass } from "./copy/copy-failure.ts";
+export { classifyError, classifyFailure } from "./copy/copy-failure.ts";
+export type { CopySource } from "./copy/copy-plan.ts";
+export type { CopyTarget } from "./copy/copy-target.ts";
+export type { MountCache, MountCandidates } from "./copy/mount-cache.ts";
+export { createMountCache } from "./copy/mount-cache.ts";
+export type { PlatformChoice } from "./copy/platform.ts";
+export {
+  choosePlatform,
+  formatPlatform,
+  parsePlatform,
+  platformOfConfig,
+  platformsOf,
+} from "./copy/platform.ts";
+export type { GetBlobOptions, RemoteBlob } from "./distribution/blobs.ts";
+export type { ListOptions } from "./distribution/lists.ts";
+export { validNames } from "./distribution/lists.ts";
+export { BoundedList } from "./distribution/lists-limit.ts";
+export type { ManifestContent, ManifestHead, RemoteManifest } from "./distribution/manifests.ts";
+export type { PushOptions, PushOutcome, UploadSessionStore } from "./distribution/push.ts";
+export { isDigestMismatch } from "./distribution/push.ts";
+export type { Referrers, ReferrersOptions } from "./distribution/referrers.ts";
+export { referrersTag } from "./distribution/referrers.ts";
+export { updateReferrersTag } from "./distribution/referrers-tag.ts";
+export type { BlobSource, ChunkedOptions } from "./distribution/uploads.ts";
+export { bytesSource } from "./distribution/uploads.ts";
 export type {
   HttpClient,
   HttpClientOptions,
@@ -27,19 +49,6 @@ export type {
 export { createHttpClient } from "./http-client.ts";
 export type { JsonApi } from "./json-api.ts";
 export { createJsonApi } from "./json-api.ts";
-export { validNames } from "./lists.ts";
-export { BoundedList } from "./lists-limit.ts";
-export type { MountCache, MountCandidates } from "./mount-cache.ts";
-export { createMountCache } from "./mount-cache.ts";
-export { openConnection } from "./open-connection.ts";
-export type { PlatformChoice } from "./platform.ts";
-export {
-  choosePlatform,
-  formatPlatform,
-  parsePlatform,
-  platformOfConfig,
-  platformsOf,
-} from "./platform.ts";
 export type { PullReportStore, ReportFailure, UnsentPull } from "./pull-reports.ts";
 export {
   intervalMsMax as pullReportIntervalMsMax,
@@ -47,31 +56,31 @@ export {
   pullOf,
   retryMs as pullReportRetryMs,
 } from "./pull-reports.ts";
-export type { PushOptions, PushOutcome, UploadSessionStore } from "./push.ts";
-export { isDigestMismatch } from "./push.ts";
-export { sendFollowing } from "./redirects.ts";
-export { referrersTag } from "./referrers.ts";
-export { updateReferrersTag } from "./referrers-tag.ts";
 export type {
-  GetBlobOptions,
-  ListOptions,
-  ManifestContent,
-  ManifestHead,
-  Referrers,
-  ReferrersOptions,
   Remote,
-  RemoteBlob,
   RemoteDeps,
-  RemoteManifest,
   RemoteOptions,
   RemoteRepository,
 } from "./remote.ts";
 export { createRemote } from "./remote.ts";
-export { backoffMs, isTransferFault, isTransientStatus, readRetryAfter } from "./retries.ts";
-export { createHttpsAgent, type SdkRequest, viaHttpProxy } from "./sdk-transport.ts";
+export type { Authorization, Credentials } from "./requests/authorization.ts";
+export { createAuthorization } from "./requests/authorization.ts";
+export { parseChallenges } from "./requests/challenge.ts";
+export type { RemoteFailure } from "./requests/failure.ts";
+export { sendFollowing } from "./requests/redirects.ts";
+export {
+  isTransferFault,
+  isTransientStatus,
+  readRetryAfter,
+  retryDelayMs as backoffMs,
+} from "./requests/retries.ts";
 export type { TagWriteOptions } from "./tag-versions.ts";
 export { isSuperseded } from "./tag-versions.ts";
-export { createContextFor } from "./tls-settings.ts";
-export type { BlobSource, ChunkedOptions } from "./uploads.ts";
-export { bytesSource } from "./uploads.ts";
-export { defaultUserAgent } from "./user-agent.ts";
+
+/** @deprecated Use `RateLimiter` from `@sampan/env/async`. */
+export type BandwidthLimiter = Pick<RateLimiter, "throttle">;
+
+/** @deprecated Use `RateLimiter` from `@sampan/env/async`. */
+export function createBandwidthLimiter(env: Env, bytesPerSecond: number): BandwidthLimiter {
+  return new RateLimiter(env.clock, bytesPerSecond);
+}

@@ -2,15 +2,15 @@
 // retries, redirects and error classes, and sends credentials to one origin only.
 
 import { type Env, ok, type Result } from "@sampan/env";
-import type { Authorization } from "./authorization.ts";
-import { parseNextLink } from "./challenge.ts";
-import { createExchange } from "./exchange.ts";
-import type { RemoteFailure } from "./failure.ts";
+import { nextUrl, parseJson } from "./distribution/lists.ts";
+import { BoundedList, pageBytesMax } from "./distribution/lists-limit.ts";
+import { bytesSource } from "./distribution/uploads.ts";
 import type { HttpClient, HttpRequest } from "./http-client.ts";
-import { nextUrl, parseJson } from "./lists.ts";
-import { BoundedList, pageBytesMax } from "./lists-limit.ts";
-import { retriesDefault } from "./retries.ts";
-import { bytesSource } from "./uploads.ts";
+import type { Authorization } from "./requests/authorization.ts";
+import { parseNextLink } from "./requests/challenge.ts";
+import { createExchange } from "./requests/exchange.ts";
+import type { RemoteFailure } from "./requests/failure.ts";
+import { retriesDefault } from "./requests/retries.ts";
 
 export interface JsonRequest {
   /** The path and the query. */

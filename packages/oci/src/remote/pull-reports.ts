@@ -11,19 +11,21 @@
 import { setMaxListeners } from "node:events";
 import { type Env, errorMessage, type Timer } from "@sampan/env";
 import { Semaphore } from "@sampan/env/async";
+import { backoffMs } from "@sampan/env/backoff";
+import { BoundedCache } from "@sampan/env/cache";
 import { pulledAgoHeader } from "../model/index.ts";
 import type { HttpResponse } from "./http-client.ts";
 
 /** A runtime's GET follows its HEAD within this time, and may make the report unnecessary. */
 const firstDelayMs = 1_000;
-const intervalMsMin = 5_000;
 export const intervalMsMax = 5 * 60_000;
+const intervalBackoff = { firstMs: 5_000, maxMs: intervalMsMax };
 export const retryMs = 10_000;
 /** A report that has failed for this long is dropped, and with it the client's credential. */
 const ageMsMax = 7 * 24 * 3_600_000;
 /** Pulls of further manifests are dropped with a warning. */
 const pendingMax = 50_000;
-/** The oldest interval is evicted first, and the next pull of its manifest is reported early. */
+/** If an interval is evicted, the next pull of its manifest is reported early. */
 const intervalsMax = 50_000;
 const concurrentMax = 8;
 /** A pull is saved after this delay, which grows with the number of reports to write. */
@@ -90,8 +92,10 @@ export class PullReports {
   readonly #env: Env;
   readonly #signal: AbortSignal;
   readonly #queues = new Map<string, Queue>();
-  /** When each manifest was last reported, and how long its next report waits. */
-  readonly #intervals = new Map<string, { readonly sentMs: number; readonly waitMs: number }>();
+  /** When each manifest was last reported, and how often its interval has doubled. */
+  readonly #intervals = new BoundedCache<string, { sentMs: number; doublings: number }>({
+    max: intervalsMax,
+  });
   readonly #slots = new Semaphore(concurrentMax);
   readonly #store: PullReportStore | undefined;
   #nextSave: { readonly dueMs: number; readonly timer: Timer } | null = null;
@@ -161,7 +165,8 @@ export class PullReports {
   #schedule(queue: Queue, digest: string): void {
     const nowMs = this.#env.clock.monotonic();
     const last = this.#intervals.get(`${queue.name}@${digest}`);
-    const dueMs = Math.max(nowMs + firstDelayMs, last ? last.sentMs + last.waitMs : 0);
+    const nextMs = last ? last.sentMs + backoffMs(intervalBackoff, last.doublings) : 0;
+    const dueMs = Math.max(nowMs + firstDelayMs, nextMs);
     if (dueMs >= queue.dueMs) return;
     queue.dueMs = dueMs;
     this.#sendAfter(queue, dueMs - nowMs);
@@ -255,12 +260,7 @@ export class PullReports {
     const sentMs = this.#env.clock.monotonic();
     const last = this.#intervals.get(key);
     const isBusy = last !== undefined && sentMs - last.sentMs < 2 * intervalMsMax;
-    const waitMs = isBusy ? Math.min(2 * last.waitMs, intervalMsMax) : intervalMsMin;
-    this.#intervals.delete(key);
-    this.#intervals.set(key, { sentMs, waitMs });
-    if (this.#intervals.size > intervalsMax) {
-      this.#intervals.delete(this.#intervals.keys().next().value ?? "");
-    }
+    this.#intervals.set(key, { sentMs, doublings: isBusy ? last.doublings + 1 : 0 });
   }
 
   #warn(repository: string, reason: string): void {

@@ -6,13 +6,13 @@ import test from "node:test";
 import { createSimulatedWorld } from "@sampan/env/simulated";
 import { computeDigest, errorBody } from "../model/index.ts";
 import { randomImage, seededRandom } from "../testing/index.ts";
+import { bytesSource } from "./distribution/uploads.ts";
 import type { Remote } from "./remote.ts";
 import { createRemote } from "./remote.ts";
 import { byDigest, json, readAll, stallMs, stillEnv, tag, withRemote } from "./testing/client.ts";
 import { tinyRegistry } from "./testing/registry.ts";
 import type { Answer, Handler } from "./testing/server.ts";
 import { startServer } from "./testing/server.ts";
-import { bytesSource } from "./uploads.ts";
 
 const image = randomImage(seededRandom(1), { layers: 1, layerBytes: 300_000 });
 const layer = image.layers[0] ?? image.config;

@@ -3,31 +3,33 @@
 // `stalled`, `interrupted`, `server-error`, `too-large`, `protocol` or `corrupt`.
 
 import type { Env, Result } from "@sampan/env";
-import type {
-  ByteRange,
-  Descriptor,
-  Digest,
-  Reference,
-  RepositoryName,
-  Tag,
-} from "../model/index.ts";
-import type { Credentials } from "./authorization.ts";
-import { createAuthorization } from "./authorization.ts";
-import { deleteBlob, getBlob, headBlob } from "./blobs.ts";
-import { inNamespace } from "./endpoint.ts";
-import { createExchange } from "./exchange.ts";
-import type { RemoteFailure } from "./failure.ts";
+import type { Digest, Reference, RepositoryName, Tag } from "../model/index.ts";
+import type { TlsOptions } from "./connections/tls-settings.ts";
+import type { GetBlobOptions, RemoteBlob } from "./distribution/blobs.ts";
+import { deleteBlob, getBlob, headBlob } from "./distribution/blobs.ts";
+import type { ListOptions } from "./distribution/lists.ts";
+import { listRepositories, listTags, ping } from "./distribution/lists.ts";
+import type { ManifestContent, ManifestHead, RemoteManifest } from "./distribution/manifests.ts";
+import {
+  deleteManifest,
+  getManifest,
+  headManifest,
+  putManifest,
+} from "./distribution/manifests.ts";
+import type { PushOptions, PushOutcome } from "./distribution/push.ts";
+import { pushBlob } from "./distribution/push.ts";
+import type { Referrers, ReferrersOptions } from "./distribution/referrers.ts";
+import { listReferrers } from "./distribution/referrers.ts";
+import type { BlobSource, ChunkedOptions } from "./distribution/uploads.ts";
+import { putBlob, putBlobChunked } from "./distribution/uploads.ts";
 import { createHttpClient, type HttpClient } from "./http-client.ts";
-import { listRepositories, listTags, ping } from "./lists.ts";
-import { deleteManifest, getManifest, headManifest, putManifest } from "./manifests.ts";
-import type { PushOptions, PushOutcome } from "./push.ts";
-import { pushBlob } from "./push.ts";
-import { listReferrers } from "./referrers.ts";
-import { retriesDefault } from "./retries.ts";
-import type { TagWriteOptions, WriteState } from "./tag-versions.ts";
-import type { TlsOptions } from "./tls-settings.ts";
-import type { BlobSource, ChunkedOptions } from "./uploads.ts";
-import { putBlob, putBlobChunked } from "./uploads.ts";
+import type { Credentials } from "./requests/authorization.ts";
+import { createAuthorization } from "./requests/authorization.ts";
+import { inNamespace } from "./requests/endpoint.ts";
+import { createExchange } from "./requests/exchange.ts";
+import type { RemoteFailure } from "./requests/failure.ts";
+import { retriesDefault } from "./requests/retries.ts";
+import type { TagWriteOptions } from "./tag-versions.ts";
 
 export interface RemoteOptions extends TlsOptions {
   /** Scheme, host and port: `https://registry.example`. */
@@ -127,64 +129,6 @@ export interface RemoteRepository {
   ): Promise<Result<Referrers, RemoteFailure>>;
   /** Fetches all pages. Invalid names are logged and skipped, here and in the catalog. */
   listTags(options?: ListOptions): Promise<Result<Tag[], RemoteFailure>>;
-}
-
-export interface ListOptions {
-  /** The requested page size. The registry may return fewer names. */
-  readonly pageSize?: number;
-  readonly signal?: AbortSignal;
-}
-
-export interface ReferrersOptions {
-  readonly artifactType?: string;
-  /** If true, a registry without the API gives an empty list, and its fallback tag is not read. */
-  readonly skipFallbackTag?: boolean;
-  readonly signal?: AbortSignal;
-}
-
-export interface Referrers {
-  readonly descriptors: readonly Descriptor[];
-  /** False if the registry has no referrers API, so clients must maintain the fallback tag. */
-  readonly api: boolean;
-}
-
-export interface GetBlobOptions {
-  readonly range?: ByteRange;
-  /**
-   * The blob's size according to its manifest. A different length throws `corrupt` before the
-   * download.
-   */
-  readonly size?: number;
-  /** If false, the content is not hashed, and the caller must have it verified. Default: true. */
-  readonly verify?: boolean;
-  /** The limit on consecutive attempts to resume the download without progress. Default: 5. */
-  readonly faultsMax?: number | undefined;
-  readonly signal?: AbortSignal;
-}
-
-export interface ManifestContent {
-  readonly mediaType: string;
-  readonly bytes: Uint8Array;
-}
-
-export interface RemoteManifest extends ManifestContent, WriteState {
-  readonly digest: Digest;
-}
-
-export interface ManifestHead extends WriteState {
-  readonly mediaType: string;
-  /** After a report, it is absent if only a GET makes the registry count the pull. */
-  readonly pull?: "counted" | "limited";
-  /** Null if the registry sent no Docker-Content-Digest header. */
-  readonly digest: Digest | null;
-  /** In bytes. Null if the registry sent no Content-Length header. */
-  readonly size: number | null;
-}
-
-export interface RemoteBlob {
-  /** The length of the stream. */
-  readonly bytes: number;
-  readonly stream: AsyncIterable<Uint8Array>;
 }
 
 export function createRemote(env: Env, deps: RemoteDeps, options: RemoteOptions): Remote {

@@ -42,7 +42,7 @@
 // event, so there is no loop.
 
 import { distributionErrors } from "../model/index.ts";
-import type { RemoteFailure } from "./failure.ts";
+import type { RemoteFailure } from "./requests/failure.ts";
 
 /** What a Sampan registry reports about a reference. */
 export interface WriteState {

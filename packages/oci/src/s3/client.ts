@@ -5,13 +5,13 @@
 import { Readable } from "node:stream";
 import { S3Client } from "@aws-sdk/client-s3";
 import type { Env } from "@sampan/env";
+import { createHttpAgent } from "../remote/connections/sdk-transport.ts";
 import {
   createHttpsAgent,
   defaultUserAgent,
   type SdkRequest,
   viaHttpProxy,
 } from "../remote/index.ts";
-import { createHttpAgent } from "../remote/sdk-transport.ts";
 import { createRetries, type RetryPauses } from "./retries.ts";
 
 const connectTimeoutMs = 5_000;

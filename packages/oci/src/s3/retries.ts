@@ -3,6 +3,7 @@
 
 import type { S3ClientConfig } from "@aws-sdk/client-s3";
 import { IoError, type Random } from "@sampan/env";
+import { backoffMs } from "@sampan/env/backoff";
 
 /**
  * The total number of attempts. With the backoff below, they bridge an outage of about 10 seconds.
@@ -20,7 +21,7 @@ export const retryPauses: RetryPauses = { failureMs: 100, throttleMs: 500 };
 
 /** `attempt` is the number of failed attempts, from 1. `fraction` is random, 0 ≤ f < 1. */
 export function retryPauseMs(firstMs: number, attempt: number, fraction: number): number {
-  return Math.floor(fraction * Math.min(firstMs * 2 ** (attempt - 1), pauseMsMax));
+  return Math.floor(backoffMs({ firstMs, maxMs: pauseMsMax, jitter: 1 }, attempt - 1, fraction));
 }
 
 type RetryStrategy = Extract<

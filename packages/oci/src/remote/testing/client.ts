@@ -3,9 +3,9 @@
 import type { Env } from "@sampan/env";
 import { createSimulatedWorld } from "@sampan/env/simulated";
 import type { Digest, Reference, RepositoryName, Tag } from "../../model/index.ts";
-import type { Credentials } from "../authorization.ts";
 import type { Remote, RemoteRepository } from "../remote.ts";
 import { createRemote } from "../remote.ts";
+import type { Credentials } from "../requests/authorization.ts";
 import type { Answer, Handler, TestServer } from "./server.ts";
 import { startServer } from "./server.ts";
 

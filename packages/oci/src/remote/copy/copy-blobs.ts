@@ -1,0 +1,168 @@
+// Transfers the blobs of a copy. A blob that the target has is skipped, one that another of its
+// repositories has is mounted, and any other is streamed from the source.
+
+import { setMaxListeners } from "node:events";
+import type { Result } from "@sampan/env";
+import { err, IoError, ok, withAnySignal } from "@sampan/env";
+import { forEachConcurrently } from "@sampan/env/async";
+import type { Descriptor } from "../../model/index.ts";
+import { isDigestMismatch, isResumable } from "../distribution/push.ts";
+import type { BlobSource } from "../distribution/uploads.ts";
+import type { RemoteFailure } from "../requests/failure.ts";
+import type { CopySource } from "./copy-plan.ts";
+import type { CopyTarget } from "./copy-target.ts";
+
+/** `present` means that the target already had the blob. */
+export type BlobOutcome = "copied" | "mounted" | "present";
+
+/** Receives progress updates. Must not throw. */
+export interface CopyObserver {
+  planned(blobs: readonly Descriptor[], manifests: number): void;
+  /** `bytes` is the blob's progress so far. It decreases if a retry resends data. */
+  moved(blob: Descriptor, bytes: number): void;
+  finished(blob: Descriptor, outcome: BlobOutcome): void;
+}
+
+interface Copying {
+  readonly source: CopySource;
+  readonly target: CopyTarget;
+  readonly observer: CopyObserver;
+}
+
+/** The number of blobs by outcome, and the total size of those that were copied. */
+export type BlobTally = Record<BlobOutcome | "bytes", number>;
+
+/** A larger blob is hashed only by the target, which must verify every upload anyway. */
+const verifiedBytesMax = 4 * 1024 * 1024;
+const listenersPerBlob = 8;
+
+/** Copies blobs concurrently, largest first, so that the last to finish is a small one. */
+export function copyBlobs(
+  copying: Copying,
+  blobs: readonly Descriptor[],
+): Promise<Result<BlobTally, RemoteFailure>> {
+  const failed = new AbortController();
+  const signals = [copying.source.signal, failed.signal].filter((each) => each !== undefined);
+  return withAnySignal(signals, (either) => copyUntilFailure(copying, blobs, failed, either));
+}
+
+/** The first failure aborts `failed`. `either` follows it and the caller's signal. */
+async function copyUntilFailure(
+  copying: Copying,
+  blobs: readonly Descriptor[],
+  failed: AbortController,
+  either: AbortSignal,
+): Promise<Result<BlobTally, RemoteFailure>> {
+  const queue = blobs.toSorted((a, b) => b.size - a.size);
+  // Each blob in flight has a request to both registries, and each request adds listeners.
+  setMaxListeners(copying.target.blobsAtOnce * listenersPerBlob, either);
+  const tally = { copied: 0, mounted: 0, present: 0, bytes: 0 };
+  let failure: RemoteFailure | null = null;
+  await forEachConcurrently(queue, copying.target.blobsAtOnce, async (blob) => {
+    if (failed.signal.aborted) return;
+    try {
+      const copied = await copyBlob(copying, blob, either);
+      if (!copied.ok) {
+        failure ??= copied.error;
+        failed.abort();
+        return;
+      }
+      tally[copied.value] += 1;
+      if (copied.value === "copied") tally.bytes += blob.size;
+      copying.observer.finished(blob, copied.value);
+    } catch (error) {
+      // Only the first error matters; the others are caused by the abort.
+      if (failed.signal.aborted) return;
+      failed.abort();
+      throw error;
+    }
+  });
+  return failure === null ? ok(tally) : err(failure);
+}
+
+async function copyBlob(
+  copying: Copying,
+  blob: Descriptor,
+  signal: AbortSignal,
+): Promise<Result<BlobOutcome, RemoteFailure>> {
+  const { target } = copying;
+  if (await isPresent(target, blob, signal)) return ok("present");
+  if (target.mounts === undefined) return await pushBlob(copying, blob, signal);
+  return await target.mounts.exclusively(blob.digest, signal, async (waited) => {
+    if (waited && (await isPresent(target, blob, signal))) return ok("present");
+    return await pushBlob(copying, blob, signal);
+  });
+}
+
+async function isPresent(
+  { repository, mounts, sessions, chunkBytes }: CopyTarget,
+  { digest, size }: Descriptor,
+  signal: AbortSignal,
+): Promise<boolean> {
+  // Some registries reject a HEAD on a repository that does not exist yet. The push reports any
+  // real error.
+  if (!(await repository.headBlob(digest, signal)).ok) return false;
+  mounts?.add(digest);
+  // A crash just after the end of an upload leaves its session behind.
+  if (sessions !== undefined && isResumable(size, chunkBytes)) {
+    if ((await sessions.load(digest)) !== null) await sessions.remove(digest);
+  }
+  return true;
+}
+
+async function pushBlob(
+  copying: Copying,
+  blob: Descriptor,
+  signal: AbortSignal,
+): Promise<Result<BlobOutcome, RemoteFailure>> {
+  const { repository, mountFrom, mounts, chunkBytes, sessions } = copying.target;
+  const pushed = await repository.pushBlob(blob.digest, blobSource(copying, blob, signal), {
+    mountFrom: mountFrom ?? mounts?.find(blob.digest) ?? undefined,
+    chunkBytes,
+    sessions,
+    signal,
+  });
+  if (pushed.ok) {
+    mounts?.add(blob.digest);
+    return ok(pushed.value === "mounted" ? "mounted" : "copied");
+  }
+  if (!isDigestMismatch(pushed.error)) return pushed;
+  const what = `digest mismatch: the content from the source is not ${blob.digest}`;
+  throw new IoError("corrupt", `${what}; ${pushed.error.message}`);
+}
+
+/** Streams the source's blob from whichever offset the upload needs. */
+function blobSource(
+  { source, target, observer }: Copying,
+  blob: Descriptor,
+  signal: AbortSignal,
+): BlobSource {
+  const { digest, size } = blob;
+  const options = {
+    size,
+    signal,
+    verify: size <= verifiedBytesMax,
+    // A caller with sessions retries later, so it should learn soon that the source is down.
+    faultsMax: target.sessions === undefined ? undefined : 1,
+  };
+  return {
+    bytes: size,
+    read: async function* (start, end) {
+      if (start === end) return;
+      const range = start === 0 && end === size ? {} : { range: { start, end } };
+      const part = await source.repository.getBlob(digest, { ...options, ...range });
+      if (!part.ok) throw new IoError("refused", part.error.message);
+      const { stream } = part.value;
+      let passed = start;
+      for await (const chunk of target.limiter?.throttle(stream, signal) ?? stream) {
+        yield chunk;
+        passed += chunk.length;
+        observer.moved(blob, passed);
+      }
+      // The target would wait for the rest of the body until it times out.
+      if (passed < end) {
+        throw new IoError("corrupt", `the source has only ${passed} of ${size} bytes of ${digest}`);
+      }
+    },
+  };
+}

@@ -1,0 +1,87 @@
+// Copies an image, index or artifact between repositories of any two registries. Blobs go first,
+// then manifests, and the root last, so its tag never points at an incomplete image.
+
+import type { Result } from "@sampan/env";
+import { err, ok } from "@sampan/env";
+import type { Digest } from "../../model/index.ts";
+import { type BlobOutcome, type CopyObserver, copyBlobs } from "./copy-blobs.ts";
+import { type CopyFailure, failedAt } from "./copy-failure.ts";
+import { findWrites, putManifests } from "./copy-manifests.ts";
+import { blobsOf, type CopySource, planCopy } from "./copy-plan.ts";
+import type { CopyTarget } from "./copy-target.ts";
+
+export interface CopyReport {
+  /**
+   * `present`: the target had everything. `kept`: its tag was left alone, because of `existing` or
+   * because the target has a newer version of the tag.
+   */
+  readonly outcome: "copied" | "present" | "kept";
+  readonly digest: Digest;
+  readonly mediaType: string;
+  /** The number of manifests that the target lacked, or all of them for `rewrite`. */
+  readonly manifests: number;
+  readonly blobs: Readonly<Record<BlobOutcome, number>>;
+  /** The total size of the blobs that were copied. */
+  readonly bytes: number;
+}
+
+/**
+ * Rejections are returned, and a broken registry or wrong bytes throw an IoError. `classifyFailure`
+ * and `classifyError` tell whether a retry can succeed.
+ */
+export async function copyArtifact(
+  source: CopySource,
+  target: CopyTarget,
+  observer: CopyObserver,
+): Promise<Result<CopyReport, CopyFailure>> {
+  const planned = await planCopy(source);
+  if (!planned.ok) return failedAt("source", planned.error);
+  const plan = planned.value;
+  const { root } = plan;
+  if (target.reference?.type === "digest" && target.reference.digest !== root.digest) {
+    const message = `the source is ${root.digest}, not ${target.reference.digest}`;
+    return err({ code: "digest-differs", message });
+  }
+  const found = await findWrites(target, plan, source.signal);
+  if (!found.ok) return failedAt("target", found.error);
+  const artifact = { digest: root.digest, mediaType: root.manifest.mediaType };
+  if (found.value === "kept") {
+    const blobs = { copied: 0, mounted: 0, present: 0 };
+    return ok({ outcome: "kept", ...artifact, manifests: 0, blobs, bytes: 0 });
+  }
+  const writes = found.value;
+  const needed = blobsOf(writes.filter((write) => !write.isPresent).map((write) => write.planned));
+  observer.planned(needed, writes.length);
+  const tally = await copyBlobs({ source, target, observer }, needed);
+  if (!tally.ok) return failedAt("target", tally.error);
+  if (source.verifyTag === true && writes.length > 0) {
+    const verified = await verifyTag(source, plan.requested);
+    if (!verified.ok) return failedAt("source", verified.error);
+  }
+  const put = await putManifests(target, { plan, writes }, source.signal);
+  if (!put.ok) return failedAt("target", put.error);
+  const { bytes, ...blobs } = tally.value;
+  const manifests = writes.filter((write) => !write.isPresent).length;
+  const outcome = manifests === 0 ? "present" : "copied";
+  return ok({
+    outcome: put.value === "superseded" ? "kept" : outcome,
+    ...artifact,
+    manifests,
+    blobs,
+    bytes,
+  });
+}
+
+/** Checks that the source's tag still has the digest that was copied. */
+async function verifyTag(
+  { repository, reference, signal }: CopySource,
+  digest: Digest,
+): Promise<Result<null, CopyFailure>> {
+  if (reference.type !== "tag") return ok(null);
+  const head = await repository.headManifest(reference, signal);
+  if (!head.ok && head.error.code !== "not-found") return head;
+  if (head.ok && (head.value.digest ?? digest) === digest) return ok(null);
+  const change = head.ok ? `moved from ${digest} to ${head.value.digest}` : "was deleted";
+  const message = `the tag ${reference.tag} ${change} at the source during the copy`;
+  return err({ code: "tag-moved", message });
+}

@@ -1,0 +1,197 @@
+// Manifests of a remote repository (OCI distribution-spec, end-3, end-7, end-9).
+
+import type { Result } from "@sampan/env";
+import { IoError, ok } from "@sampan/env";
+import type { Digest, Reference } from "../../model/index.ts";
+import {
+  bareMediaType,
+  causeHeader,
+  computeDigest,
+  digestAlgorithm,
+  formatReference,
+  manifestBytesMax,
+  manifestMediaTypes,
+  parseDigest,
+  parseTagVersion,
+  pulledAgoHeader,
+  pushTimeHeader,
+  tagOriginHeader,
+  tagVersionHeader,
+  verifyDigest,
+} from "../../model/index.ts";
+import type { HttpResponse } from "../http-client.ts";
+import { pullOf } from "../pull-reports.ts";
+import type { RepositoryEndpoint } from "../requests/endpoint.ts";
+import { repositoryScope, repositoryUrl } from "../requests/endpoint.ts";
+import type { RemoteFailure } from "../requests/failure.ts";
+import type { TagWriteOptions, WriteState } from "../tag-versions.ts";
+
+export interface ManifestContent {
+  readonly mediaType: string;
+  readonly bytes: Uint8Array;
+}
+
+export interface RemoteManifest extends ManifestContent, WriteState {
+  readonly digest: Digest;
+}
+
+export interface ManifestHead extends WriteState {
+  readonly mediaType: string;
+  /** After a report, it is absent if only a GET makes the registry count the pull. */
+  readonly pull?: "counted" | "limited";
+  /** Null if the registry sent no Docker-Content-Digest header. */
+  readonly digest: Digest | null;
+  /** In bytes. Null if the registry sent no Content-Length header. */
+  readonly size: number | null;
+}
+
+const accept = [...manifestMediaTypes, "*/*;q=0.5"].join(", ");
+
+export async function getManifest(
+  endpoint: RepositoryEndpoint,
+  reference: Reference,
+  signal: AbortSignal | undefined,
+): Promise<Result<RemoteManifest, RemoteFailure>> {
+  const answer = await readManifest(endpoint, { method: "GET", reference, signal });
+  if (!answer.ok) return answer;
+  const bytes = await answer.value.bytes(manifestBytesMax);
+  const given = reference.type === "digest" ? reference.digest : digestHeader(answer.value);
+  if (given !== null && !verifyDigest(given, bytes)) {
+    throw new IoError(
+      "corrupt",
+      `digest mismatch: manifest ${formatReference(reference)} is not ${given}`,
+    );
+  }
+  const digest = given ?? computeDigest(bytes);
+  return ok({
+    digest,
+    mediaType: mediaTypeHeader(answer.value),
+    bytes,
+    ...writeStateOf(answer.value),
+  });
+}
+
+export async function headManifest(
+  endpoint: RepositoryEndpoint,
+  reference: Reference,
+  read: Omit<ManifestRead, "method" | "reference">,
+): Promise<Result<ManifestHead, RemoteFailure>> {
+  const answer = await readManifest(endpoint, { ...read, method: "HEAD", reference });
+  if (!answer.ok) return answer;
+  answer.value.discard();
+  const digest = digestHeader(answer.value);
+  const length = answer.value.header("content-length");
+  return ok({
+    mediaType: mediaTypeHeader(answer.value),
+    digest,
+    size: length === null ? null : Number(length),
+    ...(read.pulledAgoMs === undefined ? {} : pullOf(answer.value, digest)),
+    ...writeStateOf(answer.value),
+  });
+}
+
+export async function putManifest(
+  endpoint: RepositoryEndpoint,
+  reference: Reference,
+  manifest: ManifestContent & TagWriteOptions & { readonly signal: AbortSignal | undefined },
+): Promise<Result<Digest, RemoteFailure>> {
+  const { bytes, mediaType, signal } = manifest;
+  const answer = await endpoint.exchange({
+    method: "PUT",
+    url: manifestUrl(endpoint, reference),
+    scope: repositoryScope(endpoint, "pull,push"),
+    headers: { "content-type": mediaType, ...versionHeaders(manifest) },
+    body: { bytes: bytes.length, open: () => once(bytes) },
+    repeatable: true,
+    signal,
+    expect: [201],
+  });
+  if (!answer.ok) return answer;
+  answer.value.discard();
+  const stored = digestHeader(answer.value);
+  if (stored !== null && !verifyDigest(stored, bytes)) {
+    throw new IoError("corrupt", `the registry stored ${stored}, which is not what was sent`);
+  }
+  const algorithm = reference.type === "digest" ? digestAlgorithm(reference.digest) : "sha256";
+  return ok(stored ?? computeDigest(bytes, algorithm));
+}
+
+export async function deleteManifest(
+  endpoint: RepositoryEndpoint,
+  reference: Reference,
+  signal: AbortSignal | undefined,
+  options: TagWriteOptions = {},
+): Promise<Result<null, RemoteFailure>> {
+  const answer = await endpoint.exchange({
+    method: "DELETE",
+    url: manifestUrl(endpoint, reference),
+    scope: repositoryScope(endpoint, "delete"),
+    headers: versionHeaders(options),
+    signal,
+    expect: [200, 202],
+  });
+  if (!answer.ok) return answer;
+  answer.value.discard();
+  return ok(null);
+}
+
+interface ManifestRead {
+  readonly method: "GET" | "HEAD";
+  readonly reference: Reference;
+  readonly signal: AbortSignal | undefined;
+  readonly pulledAgoMs?: number;
+}
+
+function readManifest(
+  endpoint: RepositoryEndpoint,
+  read: ManifestRead,
+): Promise<Result<HttpResponse, RemoteFailure>> {
+  const report = read.pulledAgoMs === undefined ? {} : { [pulledAgoHeader]: `${read.pulledAgoMs}` };
+  return endpoint.exchange({
+    method: read.method,
+    url: manifestUrl(endpoint, read.reference),
+    scope: repositoryScope(endpoint, "pull"),
+    headers: { accept, [tagVersionHeader]: "?", ...report },
+    signal: read.signal,
+    expect: [200],
+  });
+}
+
+function manifestUrl(endpoint: RepositoryEndpoint, reference: Reference): URL {
+  return repositoryUrl(endpoint, `manifests/${formatReference(reference)}`);
+}
+
+function digestHeader(response: HttpResponse): Digest | null {
+  const header = response.header("docker-content-digest");
+  if (header === null) return null;
+  const digest = parseDigest(header);
+  if (digest.ok) return digest.value;
+  throw new IoError("protocol", `the registry returned an invalid digest: ${header}`);
+}
+
+function versionHeaders({ tagVersion, pushedMs, cause }: TagWriteOptions): Record<string, string> {
+  return {
+    ...(tagVersion === undefined ? {} : { [tagVersionHeader]: String(tagVersion) }),
+    ...(pushedMs === undefined ? {} : { [pushTimeHeader]: String(pushedMs) }),
+    ...(cause === undefined ? {} : { [causeHeader]: cause }),
+  };
+}
+
+function writeStateOf(response: HttpResponse): WriteState {
+  const tagVersion = parseTagVersion(response.header(tagVersionHeader) ?? "");
+  const pushedMs = parseTagVersion(response.header(pushTimeHeader) ?? "");
+  const tagOrigin = response.header(tagOriginHeader);
+  return {
+    ...(tagVersion === null ? {} : { tagVersion }),
+    ...(pushedMs === null ? {} : { pushedMs }),
+    ...(tagOrigin === "local" || tagOrigin === "replicated" ? { tagOrigin } : {}),
+  };
+}
+
+function mediaTypeHeader(response: HttpResponse): string {
+  return bareMediaType(response.header("content-type") ?? "");
+}
+
+async function* once(bytes: Uint8Array): AsyncGenerator<Uint8Array> {
+  yield bytes;
+}
