@@ -6,6 +6,7 @@ import { createNodeEnv } from "@sampan/env/node";
 import { createSimulatedWorld } from "@sampan/env/simulated";
 import { S3Objects, type S3Target } from "@sampan/oci/s3";
 import type { BlobLocation, BlobStore } from "../blobs.ts";
+import { uploadConflict } from "../blobs.ts";
 import { blobStoreConformance } from "../conformance.ts";
 import {
   type S3Fault,
@@ -104,13 +105,39 @@ test("what a process sent and did not close is written again by the next", async
     // This writer crashes after uploading parts that its note does not list, with different
     // content.
     const dead = await blobs.open(first.location);
-    await dead?.append(noise(2 * partBytesMin));
+    assert.ok(dead !== null);
+    await dead.append(noise(2 * partBytesMin));
+    // Closing waits for the parts in flight, so none of them arrives after the crash.
+    s3.fault = ({ operation }) => (operation === "PutObject" ? forbidden : null);
+    await assert.rejects(dead.close());
+    s3.fault = () => null;
     const upload = await restart().open(first.location);
     assert.equal(upload?.bytes, acknowledged);
     await upload?.append(whole.subarray(acknowledged));
     await upload?.commit();
     assert.equal(hash(await read(restart(), first.location, 0, whole.byteLength)), hash(whole));
     assert.equal(s3.bucket.multiparts.size, 0);
+  });
+});
+
+test("a part that a stalled writer sends late fails the upload, and makes no blob", async () => {
+  await inBucket(async ({ s3, blobs, restart }) => {
+    const first = await blobs.create();
+    await first.append(noise(partBytesMin));
+    await first.close();
+    const [stalled, next] = [
+      await blobs.open(first.location),
+      await restart().open(first.location),
+    ];
+    assert.ok(stalled !== null && next !== null);
+    await next.append(noise(partBytesMin));
+    await next.close();
+    await stalled.append(Buffer.alloc(partBytesMin));
+    await assert.rejects(stalled.close(), { code: uploadConflict });
+    const last = await restart().open(first.location);
+    assert.ok(last !== null);
+    await assert.rejects(last.commit(), /InvalidPart/);
+    assert.equal(s3.bucket.multiparts.size, 1);
   });
 });
 
