@@ -1,7 +1,15 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { createSimulatedWorld } from "../simulated/index.ts";
-import { Channel, Mutex, runPeriodically, Semaphore } from "./index.ts";
+import {
+  Channel,
+  forEachConcurrently,
+  Mutex,
+  RateLimiter,
+  runPeriodically,
+  Semaphore,
+  SingleFlight,
+} from "./index.ts";
 
 function simulated() {
   const world = createSimulatedWorld(1);
@@ -85,4 +93,104 @@ test("an error of a periodic task ends the loop", async () => {
   const task = { intervalMs: 1, run: () => Promise.reject(new Error("broken")) };
   const loop = runPeriodically(clock, task, new AbortController().signal);
   await assert.rejects(world.drive(loop), /broken/);
+});
+
+test("a caller that waits for its key lets other keys pass", async () => {
+  const { world, clock, elapsed } = simulated();
+  const semaphore = new Semaphore(2, { perKeyMax: 1 });
+  const startOf = (key: string) => {
+    const task = async () => {
+      const startedAt = elapsed();
+      await clock.sleep(100);
+      return startedAt;
+    };
+    return semaphore.run(1, task, { key });
+  };
+  const starts = await world.drive(Promise.all(["a", "a", "b", "c", "a"].map(startOf)));
+  assert.deepEqual(starts, [0, 100, 0, 100, 200]);
+  assert.equal(semaphore.hasRoom(2, "a"), true);
+});
+
+test("a cancelled caller leaves a semaphore's queue, and those behind it start", async () => {
+  const semaphore = new Semaphore(2);
+  await semaphore.acquire();
+  const leaving = new AbortController();
+  const heavy = semaphore.acquire(2, { signal: leaving.signal });
+  const light = semaphore.acquire();
+  assert.equal(semaphore.waiting, 2);
+  leaving.abort(new Error("left"));
+  await assert.rejects(heavy, /left/);
+  await light;
+  await assert.rejects(semaphore.acquire(1, { signal: leaving.signal }), /left/);
+  assert.equal(semaphore.waiting, 0);
+});
+
+test("a semaphore with a full queue rejects a caller at once", async () => {
+  const semaphore = new Semaphore(1, { queue: { max: 1, error: () => new Error("full") } });
+  await semaphore.acquire();
+  const queued = semaphore.acquire();
+  await assert.rejects(semaphore.acquire(), /full/);
+  semaphore.release();
+  await queued;
+});
+
+test("a single flight is shared while it runs, and neither its result nor its failure is kept", async () => {
+  const flights = new SingleFlight<string, number>();
+  let starts = 0;
+  const start = async () => ++starts;
+  const keys = ["a", "a", "b"];
+  assert.deepEqual(await Promise.all(keys.map((key) => flights.run(key, start))), [1, 1, 2]);
+  const failing = flights.run("a", () => Promise.reject(new Error("failed")));
+  await assert.rejects(failing, /failed/);
+  assert.equal(await flights.run("a", start), 3);
+  assert.equal(flights.size, 0);
+});
+
+test("a single flight is aborted only when its last caller has left", async () => {
+  const flights = new SingleFlight<string, never>();
+  const signals: AbortSignal[] = [];
+  const join = () => {
+    const caller = new AbortController();
+    const result = flights.runUnlessAborted("a", caller.signal, (signal) => {
+      signals.push(signal);
+      return new Promise<never>(() => undefined);
+    });
+    return async () => {
+      caller.abort(new Error("left"));
+      await assert.rejects(result, /left/);
+      return signals.map((signal) => signal.aborted);
+    };
+  };
+  const [first, second] = [join(), join()];
+  assert.deepEqual(await first(), [false]);
+  assert.deepEqual(await second(), [true]);
+  assert.deepEqual(await join()(), [true, true]);
+});
+
+test("transfers share a rate limit, and idle time earns only a short burst", async () => {
+  const { world, clock, elapsed } = simulated();
+  const limiter = new RateLimiter(clock, 1_000);
+  async function* chunks() {
+    yield new Uint8Array(1_000);
+  }
+  const transfer = async () => {
+    let bytes = 0;
+    for await (const slice of limiter.throttle(chunks())) bytes += slice.length;
+    return bytes;
+  };
+  await world.drive(clock.sleep(10_000));
+  assert.deepEqual(await world.drive(Promise.all([transfer(), transfer()])), [1_000, 1_000]);
+  assert.ok(Math.abs(elapsed() - 11_900) <= 1, `${elapsed()}`);
+});
+
+test("after a failure, concurrent work starts no more and waits for the rest", async () => {
+  const { world, clock } = simulated();
+  const ended: number[] = [];
+  const work = forEachConcurrently([10, 50, 1], 2, async (ms) => {
+    await clock.sleep(ms);
+    ended.push(ms);
+    throw new Error(`failed after ${ms}`);
+  });
+  await world.drive(assert.rejects(work, /after 10$/));
+  assert.deepEqual(ended, [10, 50]);
 });
