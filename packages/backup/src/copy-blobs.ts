@@ -34,7 +34,7 @@ export async function copyBlobs(
   }
   const repaired: string[] = [];
   const lost = new Map<string, string>();
-  const inFlight = new Map<string, Promise<void>>();
+  const turns = new Semaphore(Number.POSITIVE_INFINITY, { perKeyMax: 1 });
   const weights = new Semaphore(weightInFlightMax);
 
   async function* read(blob: BlobItem, stopped: AbortSignal): AsyncGenerator<Uint8Array> {
@@ -83,10 +83,7 @@ export async function copyBlobs(
   }
 
   async function copyInTurn(blob: BlobItem, stopped: AbortSignal): Promise<void> {
-    while (inFlight.has(blob.digest)) await inFlight.get(blob.digest);
-    const copying = copy(blob, stopped).finally(() => inFlight.delete(blob.digest));
-    inFlight.set(blob.digest, copying);
-    await copying;
+    await turns.run(1, () => copy(blob, stopped), { key: blob.digest, signal: stopped });
     counts.doneBlobs += 1;
     counts.doneBytes += blob.bytes;
     meter.report("blobs");

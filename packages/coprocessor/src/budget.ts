@@ -1,7 +1,7 @@
 // Limits what one evaluation may hold and do. Every string, JSON document and vector that an expression
 // reads or produces passes through here, so a function needs no checks of its own.
 
-import type { Evaluate, Expression } from "./expressions/call.ts";
+import type { Evaluate, Expression } from "./expressions/expression.ts";
 import type { EvalType } from "./types/field-type.ts";
 import type { Json, Value, Values } from "./types/value.ts";
 

@@ -1,8 +1,8 @@
 // Leader election: campaigning, voting and counting votes (Raft, section 5.2; Ongaro's thesis,
 // section 9.6).
 
-import { noPeer, type PeerId } from "./entry.ts";
 import { sorted } from "./members/configuration.ts";
+import { noPeer, type PeerId } from "./members/peer-id.ts";
 import type { Message } from "./message.ts";
 import type { Raft } from "./raft.ts";
 import { sendAppendToAll } from "./replication.ts";

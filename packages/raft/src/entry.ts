@@ -2,15 +2,10 @@
 
 import type { ConfChange } from "./members/conf-change.ts";
 
-/** Starts at 1 and is never reused for another peer. */
-export type PeerId = number;
 /** The election term, starting at 1. */
 export type Term = number;
 /** A log index, starting at 1. */
 export type Index = number;
-
-/** The peer ID that means "none". */
-export const noPeer: PeerId = 0;
 
 /** Identifies an entry. Two logs that contain the same ID are identical up to that entry. */
 export interface EntryId {

@@ -2,11 +2,12 @@
 // are emitted synchronously and refer to live objects, so a listener must copy what it wants to
 // retain.
 
-import type { EntryId, Index, PeerId, Term } from "./entry.ts";
-import type { RaftLog } from "./log/raft-log.ts";
+import type { EntryId, Index, Term } from "./entry.ts";
+import type { LogEvent, LogPositions } from "./log/log-event.ts";
 import type { Snapshot } from "./log/storage.ts";
 import type { ConfChange } from "./members/conf-change.ts";
 import type { ChangeError, Configuration } from "./members/configuration.ts";
+import type { PeerId } from "./members/peer-id.ts";
 import type { Progress } from "./members/progress.ts";
 import type { Message, MessageType } from "./message.ts";
 
@@ -22,7 +23,7 @@ export type RaftEvent =
   | {
       readonly type: "started";
       readonly term: Term;
-      readonly log: RaftLog;
+      readonly log: LogPositions;
       readonly voters: readonly PeerId[];
     }
   | { readonly type: "configuration"; readonly configuration: Configuration }
@@ -127,7 +128,7 @@ type SnapshotEvent =
       readonly type: "snapshot-sent";
       readonly to: PeerId;
       readonly snapshot: Snapshot;
-      readonly log: RaftLog;
+      readonly log: LogPositions;
       readonly progress: Progress;
     }
   | {
@@ -145,22 +146,8 @@ type SnapshotEvent =
       readonly type: "snapshot-received";
       readonly step: "restored" | "answered" | "ignored" | "known" | "not-a-member";
       readonly snapshot: Snapshot;
-      readonly log: RaftLog;
+      readonly log: LogPositions;
     };
-
-type LogEvent =
-  | { readonly type: "log-restoring"; readonly log: RaftLog; readonly snapshot: Snapshot }
-  | {
-      readonly type: "conflict";
-      readonly index: Index;
-      readonly ours: Term;
-      readonly theirs: Term;
-    }
-  /** Entries that were not yet persisted are overwritten. */
-  | { readonly type: "tail-replaced" | "tail-cut"; readonly index: Index }
-  /** Storage acknowledged an entry that is no longer in the tail. */
-  | { readonly type: "stored-is-gone" | "stored-is-snapshot"; readonly index: Index }
-  | { readonly type: "stored-is-other"; readonly stored: EntryId; readonly ours: Term };
 
 /** The event with the given `type`. */
 export type EventOf<Type extends RaftEvent["type"]> = Having<RaftEvent, Type>;

@@ -1,8 +1,8 @@
 // How a follower handles messages from its leader (Raft, sections 5.3 and 7).
 
-import type { PeerId } from "./entry.ts";
 import type { EventOf } from "./event.ts";
 import type { Snapshot } from "./log/storage.ts";
+import type { PeerId } from "./members/peer-id.ts";
 import type { Message } from "./message.ts";
 import type { Raft } from "./raft.ts";
 

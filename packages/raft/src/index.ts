@@ -6,10 +6,6 @@ export {
   entriesBytes,
   type Index,
   limitEntries,
-  noPeer,
-  /** @deprecated Use `noPeer`. */
-  noPeer as nobody,
-  type PeerId,
   type Term,
 } from "./entry.ts";
 export type { EmitEvent, RaftEvent, Role } from "./event.ts";
@@ -17,6 +13,12 @@ export { MemoryStorage } from "./log/memory-storage.ts";
 export type { HardState, Snapshot, Storage } from "./log/storage.ts";
 export type { ConfChange, MemberChange } from "./members/conf-change.ts";
 export { type Configuration, type ConfState, isVoter } from "./members/configuration.ts";
+export {
+  noPeer,
+  /** @deprecated Use `noPeer`. */
+  noPeer as nobody,
+  type PeerId,
+} from "./members/peer-id.ts";
 export {
   appendThread,
   applyThread,

@@ -1,10 +1,11 @@
 // How a leader handles proposals, follower responses, reads and leader transfers (Raft, sections
 // 5.3 and 5.4; Ongaro's thesis, sections 3.10 and 6.4).
 
-import { emptyProposal, type Index, noPeer, type PeerId, type Proposal } from "./entry.ts";
+import { emptyProposal, type Index, type Proposal } from "./entry.ts";
 import type { EventOf } from "./event.ts";
 import type { ConfChange } from "./members/conf-change.ts";
 import { change, isJoint } from "./members/configuration.ts";
+import { noPeer, type PeerId } from "./members/peer-id.ts";
 import type { Progress } from "./members/progress.ts";
 import type { Message } from "./message.ts";
 import type { Raft } from "./raft.ts";

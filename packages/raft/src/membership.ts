@@ -1,10 +1,11 @@
 // Membership changes. Each peer switches configuration when it applies the change's entry.
 
 import { assert } from "@sampan/env";
-import { emptyProposal, noPeer } from "./entry.ts";
+import { emptyProposal } from "./entry.ts";
 import { propose } from "./leader.ts";
 import type { ConfChange } from "./members/conf-change.ts";
 import { type ConfState, change, confStateOf, isVoter } from "./members/configuration.ts";
+import { noPeer } from "./members/peer-id.ts";
 import type { Raft } from "./raft.ts";
 import { commit, sendAppendToAll } from "./replication.ts";
 

@@ -1,8 +1,9 @@
 // Messages between peers, and between a peer and its storage threads.
 
-import type { Entry, Index, PeerId, Term } from "./entry.ts";
-import { noPeer } from "./entry.ts";
+import type { Entry, Index, Term } from "./entry.ts";
 import type { Snapshot } from "./log/storage.ts";
+import type { PeerId } from "./members/peer-id.ts";
+import { noPeer } from "./members/peer-id.ts";
 
 export type MessageType =
   /** A follower forwards this and the next two types to its leader. */

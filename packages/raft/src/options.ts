@@ -1,11 +1,12 @@
 // Options of a Raft peer. The defaults follow TiKV.
 
 import { assert, type Random } from "@sampan/env";
-import type { Index, PeerId } from "./entry.ts";
-import { noPeer } from "./entry.ts";
+import type { Index } from "./entry.ts";
 import type { EmitEvent } from "./event.ts";
 import type { Storage } from "./log/storage.ts";
 import type { InflightLimits } from "./members/inflights.ts";
+import type { PeerId } from "./members/peer-id.ts";
+import { noPeer } from "./members/peer-id.ts";
 
 export interface RaftSettings {
   /** A follower campaigns after a random timeout of one to two times this many ticks. */

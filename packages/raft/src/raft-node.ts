@@ -3,11 +3,12 @@
 
 import { assert } from "@sampan/env";
 import { startElection, tickElection } from "./election.ts";
-import { type Entry, emptyProposal, type Index, noPeer, type PeerId, type Term } from "./entry.ts";
+import { type Entry, emptyProposal, type Index, type Term } from "./entry.ts";
 import { propose, read, reportSnapshot, reportUnreachable, tickLeader } from "./leader.ts";
 import type { HardState } from "./log/storage.ts";
 import type { ConfChange } from "./members/conf-change.ts";
 import type { Configuration, ConfState } from "./members/configuration.ts";
+import { noPeer, type PeerId } from "./members/peer-id.ts";
 import type { Progress } from "./members/progress.ts";
 import { applyChange } from "./membership.ts";
 import { isResponse, isStorageThread, type Message, newMessage } from "./message.ts";

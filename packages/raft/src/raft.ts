@@ -15,8 +15,6 @@ import {
   type Entry,
   emptyProposal,
   type Index,
-  noPeer,
-  type PeerId,
   type Proposal,
   payloadBytes,
   type Term,
@@ -26,6 +24,7 @@ import { RaftLog } from "./log/raft-log.ts";
 import type { HardState } from "./log/storage.ts";
 import { isVoter, sorted } from "./members/configuration.ts";
 import { Members } from "./members/members.ts";
+import { noPeer, type PeerId } from "./members/peer-id.ts";
 import {
   type Message,
   type MessageFields,

@@ -2,7 +2,8 @@
 // 6.4). Reads are numbered: a heartbeat carries the latest number, and its response confirms all up
 // to it.
 
-import type { Index, PeerId } from "./entry.ts";
+import type { Index } from "./entry.ts";
+import type { PeerId } from "./members/peer-id.ts";
 import { quorumIndex, type Voters } from "./members/quorum.ts";
 import type { Message } from "./message.ts";
 

@@ -2,9 +2,10 @@
 // `entries` and `snapshot` atomically, with fsync if `mustSync` is set. Then send `messages` and
 // apply `committedEntries`.
 
-import { type Entry, noPeer, type PeerId } from "./entry.ts";
+import type { Entry } from "./entry.ts";
 import type { Role } from "./event.ts";
 import type { HardState, Snapshot } from "./log/storage.ts";
+import { noPeer, type PeerId } from "./members/peer-id.ts";
 import type { Message } from "./message.ts";
 import { appendThread, applyThread, newMessage } from "./message.ts";
 import type { Raft, ReadState } from "./raft.ts";

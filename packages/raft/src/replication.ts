@@ -1,7 +1,8 @@
 // Log replication: the leader sends each peer its missing entries, or a snapshot if they were
 // compacted.
 
-import { entriesBytes, type PeerId } from "./entry.ts";
+import { entriesBytes } from "./entry.ts";
+import type { PeerId } from "./members/peer-id.ts";
 import type { Progress } from "./members/progress.ts";
 import type { Raft } from "./raft.ts";
 

@@ -5,8 +5,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { createSimulatedWorld } from "@sampan/env/simulated";
-import { noBytes, type PeerId } from "./entry.ts";
+import { noBytes } from "./entry.ts";
 import type { ConfChange, MemberChange } from "./members/conf-change.ts";
+import type { PeerId } from "./members/peer-id.ts";
 import { Cluster } from "./testing/cluster.ts";
 
 const seeds = 100;

@@ -8,9 +8,10 @@ import {
   isLeased,
   rejectVote,
 } from "./election.ts";
-import { entriesBytes, noPeer, payloadBytes } from "./entry.ts";
+import { entriesBytes, payloadBytes } from "./entry.ts";
 import { followLeader } from "./follower.ts";
 import { propose, stepLeader } from "./leader.ts";
+import { noPeer } from "./members/peer-id.ts";
 import { leaveWhenApplied } from "./membership.ts";
 import type { Message, MessageType } from "./message.ts";
 import type { Raft } from "./raft.ts";

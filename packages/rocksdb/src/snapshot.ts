@@ -1,6 +1,5 @@
 // The snapshots that `Database.snapshot` returns.
 
-import type { Database } from "./database.ts";
 import type { Native, SnapshotHandle } from "./native.ts";
 
 /**
@@ -9,12 +8,12 @@ import type { Native, SnapshotHandle } from "./native.ts";
  */
 export class Snapshot {
   /** @internal Used to reject reads with another database's snapshot. */
-  readonly database: Database;
+  readonly database: object;
   readonly #native: Native;
   #handle: SnapshotHandle | null;
 
   /** @internal Use `Database.snapshot`. */
-  constructor(database: Database, native: Native, handle: SnapshotHandle) {
+  constructor(database: object, native: Native, handle: SnapshotHandle) {
     this.database = database;
     this.#native = native;
     this.#handle = handle;

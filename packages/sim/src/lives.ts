@@ -5,11 +5,12 @@
 import type { Env } from "@sampan/env";
 import type { SimulatedWorld } from "@sampan/env/simulated";
 import type { MemoryEngine } from "@sampan/kv/engine/memory";
+import { Count } from "./count.ts";
 import { diskErrorLines } from "./faults/disk-errors.ts";
 import type { Faults } from "./faults/faults.ts";
 import { planFaults } from "./faults/plan.ts";
 import { Machine, type Running } from "./machine.ts";
-import { Count, type SimulationReport } from "./simulation.ts";
+import type { SimulationReport } from "./simulation.ts";
 import {
   type Client,
   type ClientsOptions,

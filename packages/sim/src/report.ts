@@ -1,7 +1,8 @@
 // Formats the results of a run, as text and as JSON.
 
+import type { Tally } from "./count.ts";
 import type { SeedResult } from "./run-seed.ts";
-import { sum, type Tally } from "./simulation.ts";
+import { sum } from "./simulation.ts";
 
 /** Returns the command that replays a seed. */
 export function repeatLine(

@@ -3,8 +3,9 @@
 import { setMaxListeners } from "node:events";
 import { errorMessage } from "@sampan/env";
 import { createSimulatedWorld, renderLine, type SimulatedWorld } from "@sampan/env/simulated";
+import type { Tally } from "./count.ts";
 import { Faults } from "./faults/faults.ts";
-import type { RunSimulation, SimulationReport, Tally } from "./simulation.ts";
+import type { RunSimulation, SimulationReport } from "./simulation.ts";
 
 export interface SeedResult {
   readonly simulation: string;

@@ -2,6 +2,7 @@
 // runs workloads and faults against them, and checks the result.
 
 import type { SimulatedWorld } from "@sampan/env/simulated";
+import type { Tally } from "./count.ts";
 import type { Faults } from "./faults/faults.ts";
 
 export interface Simulation {
@@ -25,27 +26,6 @@ export interface SimulationReport {
   readonly operations: Tally;
   /** The invariant violations. The run passes if there are none. */
   readonly problems: readonly string[];
-}
-
-/** Counts by name. */
-export type Tally = ReadonlyMap<string, number>;
-
-export class Count {
-  readonly #counts = new Map<string, number>();
-  #total = 0;
-
-  get total(): number {
-    return this.#total;
-  }
-
-  add(name: string): void {
-    this.#total += 1;
-    this.#counts.set(name, (this.#counts.get(name) ?? 0) + 1);
-  }
-
-  get tally(): Tally {
-    return new Map([...this.#counts].sort(([a], [b]) => (a < b ? -1 : 1)));
-  }
 }
 
 export function sum(tally: Tally): number {

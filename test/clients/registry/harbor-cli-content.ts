@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { expectRefusal, run } from "../../harness/command.ts";
 import type { Bench, Check } from "../client.ts";
 import { expectEqual } from "./comparison.ts";
-import type { Harbor } from "./harbor-cli.ts";
+import type { Harbor } from "./harbor-cli-runner.ts";
 
 interface Login {
   readonly username: string;

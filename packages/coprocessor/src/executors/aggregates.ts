@@ -1,7 +1,7 @@
 // The aggregate functions, in the partial form that TiDB merges.
 
-import type { Evaluate, Expression } from "../expressions/call.ts";
 import type { Expr } from "../expressions/expr.ts";
+import type { Evaluate, Expression } from "../expressions/expression.ts";
 import { hybridFormatter, storedTypeOf } from "../expressions/typed.ts";
 import { type Comparator, comparatorOf } from "../types/compare.ts";
 import { addDecimals, decimalFromInt } from "../types/decimal.ts";

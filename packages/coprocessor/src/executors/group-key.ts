@@ -1,7 +1,7 @@
 // The keys by which rows are grouped and partitioned. TiDB merges what the store sends, so a key may
 // keep equal values apart, but must not join values that one of TiDB's aggregations keeps apart.
 
-import type { Evaluate, Expression } from "../expressions/call.ts";
+import type { Evaluate, Expression } from "../expressions/expression.ts";
 import { storedTypeOf } from "../expressions/typed.ts";
 import { collationOf } from "../types/collation.ts";
 import { printedScaleOf } from "../types/decimal.ts";

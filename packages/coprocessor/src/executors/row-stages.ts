@@ -1,7 +1,7 @@
 // The executors that look at one row at a time: selection, projection and limit.
 
-import type { Evaluate } from "../expressions/call.ts";
 import type { Expr } from "../expressions/expr.ts";
+import type { Evaluate } from "../expressions/expression.ts";
 import { isHybrid, mapValue, storedTypeOf } from "../expressions/typed.ts";
 import type { Limit } from "../request.ts";
 import { signOfDecimal } from "../types/decimal.ts";

@@ -1,8 +1,8 @@
 // What the executors after a scan have in common. Each is a stage that rows are pushed through.
 
 import { type EvalContext, SqlError, unknownErrorCode } from "../context.ts";
-import type { Evaluate, Expression } from "../expressions/call.ts";
 import { columnOffsetOf, compileExpression, type Expr, exprTypes } from "../expressions/compile.ts";
+import type { Evaluate, Expression } from "../expressions/expression.ts";
 import { isHybrid, storedTypeOf } from "../expressions/typed.ts";
 import { type EvalType, type FieldType, mysqlTypes } from "../types/field-type.ts";
 import type { Row, Value } from "../types/value.ts";

@@ -1,7 +1,7 @@
 // Keeps the first rows in an order. It collects candidates, and from time to time sorts them and drops
 // those beyond the limit. Of equal rows, the one scanned first wins.
 
-import type { Evaluate, Expression } from "../expressions/call.ts";
+import type { Evaluate, Expression } from "../expressions/expression.ts";
 import { mapValue, storedTypeOf } from "../expressions/typed.ts";
 import type { TopN } from "../request.ts";
 import { comparatorOf } from "../types/compare.ts";

@@ -3,14 +3,8 @@
 import { type EvalType, hasFlag } from "../types/field-type.ts";
 import { wrapInt } from "../types/int.ts";
 import type { Int, Values } from "../types/value.ts";
-import {
-  type Call,
-  type Evaluate,
-  type Expression,
-  type FunctionTable,
-  returning,
-  type SqlFunction,
-} from "./call.ts";
+import { type Call, type FunctionTable, returning, type SqlFunction } from "./call.ts";
+import type { Evaluate, Expression } from "./expression.ts";
 import { mapValue } from "./typed.ts";
 
 /** How the names of signatures spell the types. */

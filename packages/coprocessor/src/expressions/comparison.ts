@@ -7,13 +7,8 @@ import type { EvalType } from "../types/field-type.ts";
 import { packTime } from "../types/time.ts";
 import type { Int, Values } from "../types/value.ts";
 import { forEveryType } from "./build.ts";
-import {
-  type Call,
-  type Evaluate,
-  type FunctionTable,
-  returning,
-  type SqlFunction,
-} from "./call.ts";
+import { type Call, type FunctionTable, returning, type SqlFunction } from "./call.ts";
+import type { Evaluate } from "./expression.ts";
 
 /** The results for an order that is less, equal and greater. */
 function comparison(type: EvalType, less: number, equal: number, greater: number): SqlFunction {

@@ -15,8 +15,8 @@ import { type EvalType, evalTypeOf, type FieldType } from "../types/field-type.t
 import { jsonInt } from "../types/json.ts";
 import { formatTime, packTime, zeroTime } from "../types/time.ts";
 import type { Value } from "../types/value.ts";
-import type { Expression } from "./call.ts";
 import { compileExpression, type Expr, expressionDepthMax, exprTypes } from "./compile.ts";
+import type { Expression } from "./expression.ts";
 import { sqlFunctions } from "./functions.ts";
 
 function literal(tp: keyof typeof exprTypes, hex: string, type: FieldType): Expr {

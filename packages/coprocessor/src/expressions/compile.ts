@@ -2,9 +2,10 @@
 
 import { type EvalContext, SqlError, unknownErrorCode } from "../context.ts";
 import { type FieldType, mysqlTypes } from "../types/field-type.ts";
-import type { Call, Expression } from "./call.ts";
+import type { Call } from "./call.ts";
 import { buildInOrder, isEvaluatedRowByRow, isRetriedRowByRow } from "./evaluation-order.ts";
 import { type Expr, exprTypes } from "./expr.ts";
+import type { Expression } from "./expression.ts";
 import { sqlFunctions } from "./functions.ts";
 import { compileLiteral, signedOf } from "./literal.ts";
 import { signatureNames } from "./signatures.ts";

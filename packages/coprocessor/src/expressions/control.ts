@@ -5,7 +5,8 @@ import type { EvalType } from "../types/field-type.ts";
 import { fspOf, withType } from "../types/time.ts";
 import type { Duration, Int, Time, Value } from "../types/value.ts";
 import { asResultOf, forEveryType } from "./build.ts";
-import type { Call, Evaluate, Expression, FunctionTable, SqlFunction } from "./call.ts";
+import type { Call, FunctionTable, SqlFunction } from "./call.ts";
+import type { Evaluate, Expression } from "./expression.ts";
 import { isPadded } from "./padding.ts";
 import { mapValue } from "./typed.ts";
 

@@ -3,8 +3,9 @@
 
 import type { EvalType } from "../types/field-type.ts";
 import type { Value, Values } from "../types/value.ts";
-import type { Call, Evaluate, Expression, SqlFunction } from "./call.ts";
+import type { Call, SqlFunction } from "./call.ts";
 import { type Expr, exprTypes } from "./expr.ts";
+import type { Evaluate, Expression } from "./expression.ts";
 import { signatureNames } from "./signatures.ts";
 
 const anyOf = (...patterns: string[]): RegExp => new RegExp(`^(?:${patterns.join("|")})$`);

@@ -14,8 +14,8 @@ import { fspOf, unpackTime } from "../types/time.ts";
 import { fromUtc, timeZoneOf } from "../types/time-zone.ts";
 import { type Bytes, type Int, toInt, type Value, type Values } from "../types/value.ts";
 import { decodeVector } from "../types/vector.ts";
-import type { Evaluate, Expression } from "./call.ts";
 import { type Expr, exprTypes } from "./expr.ts";
+import type { Evaluate, Expression } from "./expression.ts";
 import { malformed, typedExpression } from "./typed.ts";
 
 /** For clients that send a literal without a type. */

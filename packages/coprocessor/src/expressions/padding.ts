@@ -2,7 +2,7 @@
 // product, which then keeps fewer digits after the point.
 
 import { fitsInt } from "../types/int.ts";
-import type { Expression } from "./call.ts";
+import type { Expression } from "./expression.ts";
 
 const computedInWords =
   /^(?:(?:Plus|Minus|Multiply|CastIntAs)Decimal|RoundDec|(?:Ceil|Floor)\w+ToDec)$/;

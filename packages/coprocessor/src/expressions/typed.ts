@@ -3,7 +3,7 @@
 import { SqlError, unknownErrorCode } from "../context.ts";
 import { type EvalType, evalTypeOf, type FieldType, mysqlTypes } from "../types/field-type.ts";
 import type { Bytes, Int, Value, Values } from "../types/value.ts";
-import type { Evaluate, Expression } from "./call.ts";
+import type { Evaluate, Expression } from "./expression.ts";
 
 export function malformed(problem: string): SqlError {
   return new SqlError(unknownErrorCode, `malformed expression: ${problem}`);

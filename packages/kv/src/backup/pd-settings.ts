@@ -4,8 +4,8 @@
 
 import { type Env, errorMessage } from "@sampan/env";
 import { Backoffer } from "../client/routing/backoffer.ts";
+import type { Draft } from "../proto/codec.ts";
 import type { RangeRequest } from "../proto/etcdserverpb.ts";
-import type { Draft } from "../proto/message.ts";
 import type { ClusterAccess } from "./cluster-access.ts";
 import { haveTexts, type PdSettings, type RuleBundle } from "./records.ts";
 

@@ -10,6 +10,7 @@
 // timestamps/ for time, collector.ts for GC, and local-records.ts for formats.
 
 import type { Counter, Env, Histogram } from "@sampan/env";
+import { type BackoffPolicy, backoffMs } from "@sampan/env/backoff";
 import type { Timestamp } from "../core/index.ts";
 import type { Engine } from "../engine/engine.ts";
 import { openTimestampOracle, type TimestampOracle } from "../timestamps/timestamp-oracle.ts";
@@ -94,7 +95,7 @@ const defaults = {
 /** The limit on open transactions. Further ones return `contended`. */
 export const transactionsOpenMax = 10_000;
 /** The backoff before the first retry. It doubles with each attempt and has full jitter. */
-const backoffMsFirst = 1;
+const conflictBackoff: BackoffPolicy = { firstMs: 1, maxMs: 64, jitter: 1 };
 
 /**
  * Opens the store. The caller must close the engine after closing the store. Fails with an
@@ -195,7 +196,7 @@ class OpenStore implements EmbeddedStore {
         if (outcome.type !== "conflict" && outcome.type !== "busy") return this.#count(outcome);
         if (outcome.type === "conflict") this.#metrics.conflicts.add();
         if (tries === attemptsMax) return this.#count({ type: "contended" });
-        const pauseMs = this.#env.random.fraction() * backoffMsFirst * 2 ** (tries - 1);
+        const pauseMs = backoffMs(conflictBackoff, tries - 1, this.#env.random.fraction());
         await this.#env.clock.sleep(pauseMs);
       }
     } finally {

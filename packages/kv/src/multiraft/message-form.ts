@@ -2,7 +2,7 @@
 // the protocol and must never change.
 
 import type { ConfChange, Entry, Message, MessageType, Snapshot } from "@sampan/raft";
-import type { Draft } from "../proto/message.ts";
+import type { Draft } from "../proto/codec.ts";
 import type * as wire from "../proto/replicationpb.ts";
 import type { GroupId } from "./group-records.ts";
 

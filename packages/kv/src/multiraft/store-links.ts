@@ -5,7 +5,7 @@
 import { setMaxListeners } from "node:events";
 import { type Env, errorMessage, type Timer } from "@sampan/env";
 import { sleepUnlessAborted } from "@sampan/env/async";
-import type { Draft } from "../proto/message.ts";
+import type { Draft } from "../proto/codec.ts";
 import {
   type MessageFrame,
   Replication,

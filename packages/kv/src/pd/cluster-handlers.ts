@@ -1,7 +1,7 @@
 // PD calls for members, stores and timestamps (TSO), which every client makes first.
 
 import { logicalCount, logicalOf, physicalMs, type Timestamp } from "../core/index.ts";
-import type { Draft } from "../proto/message.ts";
+import type { Draft } from "../proto/codec.ts";
 import { ErrorType, type Timestamp as TimestampMessage } from "../proto/pdpb/header.ts";
 import { type PD, ServiceMode } from "../proto/pdpb.ts";
 import { CallRefused, type Handlers } from "../rpc/handlers.ts";

@@ -1,6 +1,6 @@
 // PD calls for safe points and GC barriers, in both the current and the legacy API.
 
-import type { Draft } from "../proto/message.ts";
+import type { Draft } from "../proto/codec.ts";
 import { ErrorType } from "../proto/pdpb/header.ts";
 import type { GCBarrierInfo, PD } from "../proto/pdpb.ts";
 import type { Handlers } from "../rpc/handlers.ts";

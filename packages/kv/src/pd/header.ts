@@ -1,6 +1,6 @@
 // The header of every PD response: the cluster ID and, on failure, the error.
 
-import type { Draft } from "../proto/message.ts";
+import type { Draft } from "../proto/codec.ts";
 import type { RequestHeader, ResponseHeader } from "../proto/pdpb/header.ts";
 import { CallRefused } from "../rpc/handlers.ts";
 

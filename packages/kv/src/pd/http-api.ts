@@ -1,7 +1,7 @@
 // PD's HTTP API under /pd/api/v1, as pd-ctl, dashboards and client test suites use it. Responses
 // follow PD's server/api.
 
-import type { Draft } from "../proto/message.ts";
+import type { Draft } from "../proto/codec.ts";
 import * as metapb from "../proto/metapb.ts";
 import type { Member } from "../proto/pdpb.ts";
 import { type EvictionRequest, evictLeader, parseEvictionRequest } from "./eviction-request.ts";

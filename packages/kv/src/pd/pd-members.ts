@@ -1,6 +1,6 @@
 // PD's members as reported to clients, which contact any member first and then use the leader.
 
-import type { Draft } from "../proto/message.ts";
+import type { Draft } from "../proto/codec.ts";
 import type { GetMembersResponse, Member } from "../proto/pdpb.ts";
 
 export type MemberMessage = Draft<Member> & { readonly name: string; readonly memberId: bigint };

@@ -23,7 +23,7 @@
 import { IoError } from "@sampan/env";
 import type { Engine, WriteBatch } from "../engine/engine.ts";
 import { createWriteBatch } from "../engine/write-batch.ts";
-import type { Draft, Message } from "../proto/message.ts";
+import type { Draft, Message } from "../proto/codec.ts";
 
 const numberBytes = 8;
 

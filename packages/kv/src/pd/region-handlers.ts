@@ -1,7 +1,7 @@
 // PD calls that look up and split regions. Clients send keys already encoded as region keys.
 
 import type { Region } from "../core/index.ts";
-import type { Draft } from "../proto/message.ts";
+import type { Draft } from "../proto/codec.ts";
 import { ErrorType } from "../proto/pdpb/header.ts";
 import { OperatorStatus } from "../proto/pdpb/region.ts";
 import type { PD, RegionResponse } from "../proto/pdpb.ts";

@@ -1,7 +1,7 @@
 // Converts regions between core's types and the metapb messages used on the wire and on disk.
 
 import type { Peer, PeerRole, Region } from "../core/index.ts";
-import type { Draft } from "../proto/message.ts";
+import type { Draft } from "../proto/codec.ts";
 import * as metapb from "../proto/metapb.ts";
 
 const roles = {

@@ -3,7 +3,7 @@
 
 import type { Env } from "@sampan/env";
 import type { Operator, Region, StoreId } from "../core/index.ts";
-import type { Draft } from "../proto/message.ts";
+import type { Draft } from "../proto/codec.ts";
 import { ErrorType } from "../proto/pdpb/header.ts";
 import {
   CheckPolicy,

@@ -3,7 +3,7 @@
 import { Mutex } from "@sampan/env/async";
 import type { StoreId } from "../core/index.ts";
 import type { Engine } from "../engine/engine.ts";
-import type { Draft } from "../proto/message.ts";
+import type { Draft } from "../proto/codec.ts";
 import * as metapb from "../proto/metapb.ts";
 import {
   evictionPrefix,

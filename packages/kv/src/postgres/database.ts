@@ -40,7 +40,9 @@ export class Database {
     this.timeoutMs = options.timeoutMs;
     this.#clock = env.clock;
     this.#settings = settings;
-    this.#slots = new Semaphore(options.connectionsMax);
+    this.#slots = new Semaphore(options.connectionsMax, {
+      queue: { max: waitingMax, error: () => this.unavailable("too many requests are waiting") },
+    });
   }
 
   get connectionsOpen(): number {
@@ -70,7 +72,6 @@ export class Database {
    * than a `NoReplyError`, they have no effect.
    */
   async runOnce<Row>(statements: readonly string[]): Promise<Row[]> {
-    if (this.#slots.waiting >= waitingMax) throw this.unavailable("too many requests are waiting");
     const queuedMs = this.#clock.monotonic();
     return this.#slots.run(1, async () => {
       if (this.#clock.monotonic() - queuedMs > this.timeoutMs) {

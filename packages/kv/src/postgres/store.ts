@@ -2,6 +2,7 @@
 
 import type { Env } from "@sampan/env";
 import { sleepUnlessAborted } from "@sampan/env/async";
+import { type BackoffPolicy, backoffMs } from "@sampan/env/backoff";
 import { KeyedMutex } from "../txn/keyed-mutex.ts";
 import { OpenSnapshot } from "../txn/open-snapshot.ts";
 import {
@@ -29,7 +30,7 @@ import { collected, createViews } from "./views.ts";
 /** The limit of open transactions. More return `contended`. */
 const transactionsOpenMax = 10_000;
 /** The first backoff. It doubles with each retry, and has full jitter. */
-const backoffMsFirst = 4;
+const conflictBackoff: BackoffPolicy = { firstMs: 4, maxMs: 256, jitter: 1 };
 
 export function createPostgresStore(
   env: Env,
@@ -62,7 +63,7 @@ export function createPostgresStore(
     let outcome = await attempt(deps, fn);
     for (let attempts = 1; outcome.type === "conflict"; attempts++) {
       if (attempts === attemptsMax) return { type: "contended" };
-      await clock.sleep(env.random.fraction() * backoffMsFirst * 2 ** (attempts - 1));
+      await clock.sleep(backoffMs(conflictBackoff, attempts - 1, env.random.fraction()));
       const unlock = outcome.key === null ? null : await retries.take(keyName(outcome.key));
       outcome = await attempt(deps, fn).finally(unlock);
     }

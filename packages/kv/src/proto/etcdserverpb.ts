@@ -1,5 +1,6 @@
 // The etcd v3 API that PD serves: keys, transactions, leases, watches and the member list.
 
+import type { Message } from "./codec.ts";
 import {
   bool,
   bytes,
@@ -12,7 +13,7 @@ import {
   uint64,
   type Values,
 } from "./field.ts";
-import { type Choice, choice, type Message, message } from "./message.ts";
+import { type Choice, choice, message } from "./message.ts";
 import { service, stream, unary } from "./service.ts";
 
 const responseHeader = {

@@ -3,7 +3,7 @@
 // Values follow proto3: an absent scalar reads as zero, an absent message as null. All 64-bit
 // numbers are bigint, since timestamps exceed 2^53. Enums are open, so they read as numbers.
 
-import type { Message } from "./message.ts";
+import type { Message } from "./codec.ts";
 
 export type Scalar =
   | "uint64"

@@ -1,5 +1,6 @@
 // The messages and services of TiKV's protocol, with one namespace per protobuf package.
 
+export type { DecodeError, Draft, Message } from "./codec.ts";
 export * as coprocessor from "./coprocessor.ts";
 export * as driverpb from "./driverpb.ts";
 export * as errorpb from "./errorpb.ts";
@@ -8,7 +9,7 @@ export * as health from "./health.ts";
 export * as importSstpb from "./import-sstpb.ts";
 export * as keyspacepb from "./keyspacepb.ts";
 export * as kvrpcpb from "./kvrpcpb.ts";
-export { type DecodeError, type Draft, elementsMax, type Message } from "./message.ts";
+export { elementsMax } from "./message.ts";
 export * as metaStoragepb from "./meta-storagepb.ts";
 export * as metapb from "./metapb.ts";
 export * as pdpb from "./pdpb.ts";

@@ -2,7 +2,8 @@
 // Builds protobuf codecs from field tables. Every RPC passes through here, often in frames of a
 // hundred or more requests.
 
-import { err, ok, type Result } from "@sampan/env";
+import { err, ok } from "@sampan/env";
+import type { Message } from "./codec.ts";
 import type { Field, Fields } from "./field.ts";
 import {
   checkFields,
@@ -24,33 +25,6 @@ export const elementsMax = 2 ** 20;
 
 /** The limit on how deeply a message may contain itself. It is the same as TiKV's. */
 export const depthMax = 1000;
-
-/** An encoder's input: the message with all fields optional, at any depth. */
-export type Draft<Value> = Value extends Uint8Array | string | number | bigint | boolean | null
-  ? Value
-  : Value extends readonly (infer Item)[]
-    ? readonly Draft<Item>[]
-    : Value extends { readonly type: infer Type extends string; readonly value: infer Chosen }
-      ? { readonly type: Type; readonly value: Draft<Chosen> }
-      : { readonly [Name in keyof Value]?: Draft<Value[Name]> | undefined };
-
-export interface DecodeError {
-  readonly code: "malformed-message";
-  /** The message's name, the problem and its byte offset. */
-  readonly text: string;
-}
-
-export interface Message<Value> {
-  /** The full protobuf name, including the package. */
-  readonly name: string;
-  /** Bytes fields of the result are views of `bytes`. Unknown fields are skipped. */
-  decode(bytes: Uint8Array): Result<Value, DecodeError>;
-  encode(value: Draft<Value>): Buffer;
-  /** Reads up to `end`. Used by messages that embed this one. */
-  read(reader: WireReader, end: number): Value;
-  /** Used by messages that embed this one. */
-  write(writer: WireWriter, value: Draft<Value>): void;
-}
 
 /** Defines a message. If an embedded message is sent twice, the last one wins. */
 export function message<Value extends object>(name: string, fields: Fields): Message<Value> {

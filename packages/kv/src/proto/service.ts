@@ -1,6 +1,6 @@
 // gRPC services as tables, from which the server builds its routes and the client its methods.
 
-import type { Message } from "./message.ts";
+import type { Message } from "./codec.ts";
 
 export interface Method<Request, Response, Streams extends boolean = boolean> {
   readonly request: Message<Request>;

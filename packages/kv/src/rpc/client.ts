@@ -9,7 +9,7 @@ import {
   Metadata,
   type ServiceError,
 } from "@grpc/grpc-js";
-import type { Draft, Message } from "../proto/message.ts";
+import type { Draft, Message } from "../proto/codec.ts";
 import type { Method, Service } from "../proto/service.ts";
 import { drained } from "./drained.ts";
 import { plainError } from "./lost-connection.ts";

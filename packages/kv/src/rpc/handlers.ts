@@ -1,6 +1,6 @@
 // Types for the handlers of a service, independent of the transport.
 
-import type { Draft } from "../proto/message.ts";
+import type { Draft } from "../proto/codec.ts";
 import type { Method } from "../proto/service.ts";
 
 export interface Call {

@@ -1,6 +1,6 @@
 // Combines a service's method table and its handlers into routes for any transport.
 
-import type { Message } from "../proto/message.ts";
+import type { Message } from "../proto/codec.ts";
 import type { Method, Service } from "../proto/service.ts";
 import type { Call, Handlers } from "./handlers.ts";
 

@@ -14,7 +14,7 @@ import {
   status,
 } from "@grpc/grpc-js";
 import type { Env } from "@sampan/env";
-import type { Message } from "../proto/message.ts";
+import type { Message } from "../proto/codec.ts";
 import { drained } from "./drained.ts";
 import { CallRefused, statusCodes } from "./handlers.ts";
 import { openPort, type PortAddress, type PortOptions, type ServerIdentity } from "./port.ts";

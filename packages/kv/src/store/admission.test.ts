@@ -3,8 +3,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Region } from "../core/index.ts";
+import type { Draft } from "../proto/codec.ts";
 import type { RawScanRequest } from "../proto/kvrpcpb.ts";
-import type { Draft } from "../proto/message.ts";
 import type { ApiVersion } from "./store.ts";
 import { call, contextOf, type StoreWorld, withStore } from "./testing/store-world.ts";
 

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { Draft } from "../proto/message.ts";
+import type { Draft } from "../proto/codec.ts";
 import {
   BatchCommandsRequest,
   BatchCommandsResponse,

@@ -3,8 +3,8 @@
 // Requests are handled independently, and all ready responses are sent together, in any order.
 // Backpressure: if the client does not read its responses, the store stops reading requests.
 
+import type { Draft } from "../proto/codec.ts";
 import type { HealthFeedback } from "../proto/kvrpcpb.ts";
-import type { Draft } from "../proto/message.ts";
 import type {
   BatchCommandsRequest,
   BatchCommandsResponse,

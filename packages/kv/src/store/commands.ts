@@ -1,7 +1,7 @@
 // Types for the store's commands. A command is the same whether it arrives as a unary call or in a
 // BatchCommands frame. The names are those of the frame's oneof fields.
 
-import type { Draft } from "../proto/message.ts";
+import type { Draft } from "../proto/codec.ts";
 import type { CommandRequest, CommandResponse } from "../proto/tikvpb.ts";
 import type { Call } from "../rpc/handlers.ts";
 

@@ -10,8 +10,8 @@
 import { earliest, latest, type Timestamp, transactionTooOldMessage } from "../core/index.ts";
 import type { Engine } from "../engine/engine.ts";
 import { createWriteBatch } from "../engine/write-batch.ts";
+import type { Draft } from "../proto/codec.ts";
 import type { KeyError } from "../proto/kvrpcpb.ts";
-import type { Draft } from "../proto/message.ts";
 import type { PlacementDriver } from "./placement.ts";
 import { shareRefresh } from "./shared-refresh.ts";
 import { deleteSafePoint, putSafePoint, readSafePoints } from "./store-records.ts";

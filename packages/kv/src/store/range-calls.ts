@@ -3,13 +3,13 @@
 import { encodeRegionKey } from "../core/index.ts";
 import { type Engine, families } from "../engine/engine.ts";
 import { createWriteBatch } from "../engine/write-batch.ts";
+import type { Draft } from "../proto/codec.ts";
 import type {
   SplitRegionRequest,
   SplitRegionResponse,
   UnsafeDestroyRangeRequest,
   UnsafeDestroyRangeResponse,
 } from "../proto/kvrpcpb.ts";
-import type { Draft } from "../proto/message.ts";
 import type { Tikv } from "../proto/tikvpb.ts";
 import type { Call, Handlers } from "../rpc/handlers.ts";
 import type { Admission } from "./admission.ts";

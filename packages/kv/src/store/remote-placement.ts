@@ -15,7 +15,7 @@ import {
   supportedFeatures,
   type Timestamp,
 } from "../core/index.ts";
-import type { Draft } from "../proto/message.ts";
+import type { Draft } from "../proto/codec.ts";
 import { ErrorType } from "../proto/pdpb/header.ts";
 import {
   type ChangePeer,

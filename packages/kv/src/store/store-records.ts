@@ -25,8 +25,9 @@ import {
 } from "../core/index.ts";
 import type { Engine, EngineSnapshot, WriteBatch } from "../engine/engine.ts";
 import { createWriteBatch } from "../engine/write-batch.ts";
+import type { Message } from "../proto/codec.ts";
 import { one, string, uint64, type Values } from "../proto/field.ts";
-import { type Message, message } from "../proto/message.ts";
+import { message } from "../proto/message.ts";
 import * as metapb from "../proto/metapb.ts";
 import type { KeyMode } from "./regions/region-guard.ts";
 import { regionFromWire, regionToWire } from "./regions/region-message.ts";

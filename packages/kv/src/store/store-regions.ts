@@ -17,9 +17,9 @@ import {
   type RequestKind,
   type StoreId,
 } from "../core/index.ts";
+import type { Draft } from "../proto/codec.ts";
 import type * as errorpb from "../proto/errorpb.ts";
 import type { Context } from "../proto/kvrpcpb.ts";
-import type { Draft } from "../proto/message.ts";
 import { regionIdOf } from "./regions/propose.ts";
 import { RegionGrowth } from "./regions/region-growth.ts";
 import type { KeyMode, KeyRange, RegionGuard } from "./regions/region-guard.ts";

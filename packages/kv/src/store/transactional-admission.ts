@@ -1,7 +1,7 @@
 // Wraps the transactional commands in the store's admission check.
 
+import type { Draft } from "../proto/codec.ts";
 import type { KeyError } from "../proto/kvrpcpb.ts";
-import type { Draft } from "../proto/message.ts";
 import type { Admission } from "./admission.ts";
 import type { Command, CommandName, Commands } from "./commands.ts";
 

@@ -2,8 +2,8 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import type { Draft } from "../proto/codec.ts";
 import { Op } from "../proto/kvrpcpb.ts";
-import type { Draft } from "../proto/message.ts";
 import {
   BatchCommandsRequest,
   BatchCommandsResponse,

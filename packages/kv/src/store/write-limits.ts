@@ -3,8 +3,8 @@
 // deletes, commits and rollbacks.
 
 import type { StoreId } from "../core/index.ts";
+import type { Draft } from "../proto/codec.ts";
 import type { RegionError } from "../proto/errorpb.ts";
-import type { Draft } from "../proto/message.ts";
 
 /** Matches TiKV's raft-entry-max-size. */
 export const writeBytesMaxDefault = 8 * 1024 * 1024;

@@ -7,20 +7,10 @@ import { isolationConformance } from "./conformance/isolation.ts";
 import { lifeConformance } from "./conformance/life.ts";
 import { limitConformance } from "./conformance/limits.ts";
 import { readConformance } from "./conformance/reads.ts";
-import type { Store } from "./txn.ts";
+import type { WithStore } from "./conformance/subject.ts";
 
 export { longSnapshotConformance } from "./conformance/long-snapshots.ts";
-
-export interface StoreSubject {
-  readonly store: Store;
-  /** Advances the store's clock by `ms`. */
-  pass(ms: number): Promise<void>;
-}
-
-/**
- * Creates an empty store, runs `body` to completion while advancing time as needed, and cleans up.
- */
-export type WithStore = (body: (subject: StoreSubject) => Promise<void>) => Promise<void>;
+export type { StoreSubject, WithStore } from "./conformance/subject.ts";
 
 export function storeConformance(name: string, create: WithStore): void {
   readConformance(`${name} reads`, create);

@@ -7,18 +7,18 @@
 
 import { assert } from "@sampan/env";
 import type { Entry, EntryId, Index, Term } from "../entry.ts";
-import type { EmitEvent } from "../event.ts";
+import type { EmitLogEvent } from "./log-event.ts";
 import type { Snapshot } from "./storage.ts";
 
 export class LogTail {
-  readonly #emit: EmitEvent;
+  readonly #emit: EmitLogEvent;
   #entries: readonly Entry[] = [];
   #start: Index;
   #unsent: Index;
   #snapshot: Snapshot | null = null;
   #isSnapshotSent = false;
 
-  constructor(start: Index, emit: EmitEvent) {
+  constructor(start: Index, emit: EmitLogEvent) {
     this.#start = start;
     this.#unsent = start;
     this.#emit = emit;

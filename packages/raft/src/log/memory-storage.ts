@@ -1,8 +1,9 @@
 // In-memory `Storage`, for tests and simulations.
 
 import { assert } from "@sampan/env";
-import { type Entry, type Index, limitEntries, noBytes, noPeer, type Term } from "../entry.ts";
+import { type Entry, type Index, limitEntries, noBytes, type Term } from "../entry.ts";
 import { confStateOf, emptyConfiguration } from "../members/configuration.ts";
+import { noPeer } from "../members/peer-id.ts";
 import type { HardState, Snapshot, Storage } from "./storage.ts";
 
 const emptySnapshot: Snapshot = {

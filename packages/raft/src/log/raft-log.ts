@@ -10,7 +10,7 @@ import {
   limitEntries,
   type Term,
 } from "../entry.ts";
-import type { EmitEvent } from "../event.ts";
+import type { EmitLogEvent } from "./log-event.ts";
 import { LogTail } from "./log-tail.ts";
 import type { Snapshot, Storage } from "./storage.ts";
 
@@ -23,7 +23,7 @@ export interface LogSlice {
 export class RaftLog {
   readonly tail: LogTail;
   readonly #storage: Storage;
-  readonly #emit: EmitEvent;
+  readonly #emit: EmitLogEvent;
   /** Limits the committed entries that are being applied. A single entry may exceed it. */
   readonly #applyingBytesMax: number;
   #committed: Index;
@@ -33,7 +33,7 @@ export class RaftLog {
   /** True if the next committed entry does not fit until earlier ones are applied. */
   #isApplyingFull = false;
 
-  constructor(storage: Storage, emit: EmitEvent, applyingBytesMax: number) {
+  constructor(storage: Storage, emit: EmitLogEvent, applyingBytesMax: number) {
     this.#storage = storage;
     this.#emit = emit;
     this.#applyingBytesMax = applyingBytesMax;

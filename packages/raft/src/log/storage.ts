@@ -1,8 +1,9 @@
 // A peer's read-only view of its persistent state, which survives a crash. The caller writes what
 // each `Ready` contains. memory-storage.ts is the in-memory implementation.
 
-import type { Entry, Index, PeerId, Term } from "../entry.ts";
+import type { Entry, Index, Term } from "../entry.ts";
 import type { ConfState } from "../members/configuration.ts";
+import type { PeerId } from "../members/peer-id.ts";
 
 /** State that must be persisted. Without it a peer could vote twice or revoke committed entries. */
 export interface HardState {

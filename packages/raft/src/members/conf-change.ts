@@ -1,6 +1,6 @@
 // Membership changes as they are written to the log (Ongaro's thesis, chapter 4).
 
-import type { PeerId } from "../entry.ts";
+import type { PeerId } from "./peer-id.ts";
 
 export interface MemberChange {
   /**

@@ -2,8 +2,8 @@
 // sections 4.1 and 4.3).
 
 import { assert, err, ok, type Result } from "@sampan/env";
-import { noPeer, type PeerId } from "../entry.ts";
 import { type ConfChange, jointTransition, leavesJoint, type MemberChange } from "./conf-change.ts";
+import { noPeer, type PeerId } from "./peer-id.ts";
 import type { Voters } from "./quorum.ts";
 
 export interface Configuration extends Voters {

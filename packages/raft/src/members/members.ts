@@ -1,6 +1,6 @@
 // One peer's view of the group: the configuration, each member's progress, and the votes received.
 
-import type { Index, PeerId } from "../entry.ts";
+import type { Index } from "../entry.ts";
 import {
   type Changed,
   type Configuration,
@@ -11,6 +11,7 @@ import {
   sorted,
 } from "./configuration.ts";
 import type { InflightLimits } from "./inflights.ts";
+import type { PeerId } from "./peer-id.ts";
 import { Progress } from "./progress.ts";
 import { quorumIndex, quorumVote, type VoteResult } from "./quorum.ts";
 

@@ -1,6 +1,7 @@
 // Quorum calculations (commit index, vote result) for simple and joint configurations.
 
-import type { Index, PeerId } from "../entry.ts";
+import type { Index } from "../entry.ts";
+import type { PeerId } from "./peer-id.ts";
 
 export type VoteResult = "pending" | "lost" | "won";
 

@@ -3,10 +3,11 @@
 // Raft's safety properties (figure 3 of the paper).
 
 import assert from "node:assert/strict";
-import { type Entry, type Index, noPeer, type PeerId, type Term } from "../entry.ts";
+import type { Entry, Index, Term } from "../entry.ts";
 import { MemoryStorage } from "../log/memory-storage.ts";
 import type { Snapshot } from "../log/storage.ts";
 import type { ConfState } from "../members/configuration.ts";
+import { noPeer, type PeerId } from "../members/peer-id.ts";
 import { isStorageThread, type Message } from "../message.ts";
 import type { RaftOptions, RaftSettings } from "../options.ts";
 import { createRaft, type RaftNode } from "../raft-node.ts";

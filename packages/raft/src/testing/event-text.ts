@@ -1,10 +1,10 @@
 // Formats events as the log lines of etcd/raft, which the scripts expect.
 
-import type { PeerId } from "../entry.ts";
 import type { EventOf, RaftEvent } from "../event.ts";
-import type { RaftLog } from "../log/raft-log.ts";
+import type { LogPositions } from "../log/log-event.ts";
 import type { Snapshot } from "../log/storage.ts";
 import type { ConfChange } from "../members/conf-change.ts";
+import type { PeerId } from "../members/peer-id.ts";
 import type { Message } from "../message.ts";
 import { configurationText, messageNames, progressText, roleNames } from "./words.ts";
 
@@ -242,7 +242,7 @@ export function lineOf(event: RaftEvent, peer: PeerId): Line {
   return text(event, hex(peer));
 }
 
-function logText({ applied, applying, committed, tail }: RaftLog): string {
+function logText({ applied, applying, committed, tail }: LogPositions): string {
   const places = `committed=${committed}, applied=${applied}, applying=${applying}`;
   const sent = `unstable.offsetInProgress=${tail.unsent}`;
   const count = `len(unstable.Entries)=${tail.count}`;

@@ -1,9 +1,10 @@
 // A scripted group: each write and each message is queued until the test processes it.
 
-import type { Entry, PeerId } from "../entry.ts";
+import type { Entry } from "../entry.ts";
 import { MemoryStorage } from "../log/memory-storage.ts";
 import type { HardState, Snapshot } from "../log/storage.ts";
 import type { ConfState } from "../members/configuration.ts";
+import type { PeerId } from "../members/peer-id.ts";
 import { isStorageThread, type Message, type MessageType } from "../message.ts";
 import type { RaftSettings } from "../options.ts";
 import { createRaft, type RaftNode } from "../raft-node.ts";

@@ -1,9 +1,10 @@
 // A single peer of a three-voter group with a given log. A test sends it messages and checks the
 // responses.
 
-import { type Entry, noBytes, type PeerId, type Term } from "../entry.ts";
+import { type Entry, noBytes, type Term } from "../entry.ts";
 import { MemoryStorage } from "../log/memory-storage.ts";
 import type { HardState } from "../log/storage.ts";
+import type { PeerId } from "../members/peer-id.ts";
 import { type Message, type MessageFields, type MessageType, newMessage } from "../message.ts";
 import type { RaftSettings } from "../options.ts";
 import { createRaft, type RaftNode } from "../raft-node.ts";

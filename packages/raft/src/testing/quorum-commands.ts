@@ -3,8 +3,9 @@
 //   committed cfg=(1,2) [cfgj=(2,3)] idx=(10,_,12)
 //   vote      cfg=(1,2) [cfgj=(2,3)] votes=(y,n,_)
 
-import type { Index, PeerId } from "../entry.ts";
+import type { Index } from "../entry.ts";
 import { sorted } from "../members/configuration.ts";
+import type { PeerId } from "../members/peer-id.ts";
 import { quorumIndex, quorumVote, type Voters } from "../members/quorum.ts";
 import type { Command, Run } from "./script.ts";
 

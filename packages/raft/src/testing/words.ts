@@ -1,11 +1,12 @@
 // Formats entries, messages and configurations as the scripts expect them.
 
-import { type Entry, noPeer, type PeerId } from "../entry.ts";
+import type { Entry } from "../entry.ts";
 import type { Role } from "../event.ts";
 import type { HardState, Snapshot } from "../log/storage.ts";
 import type { ConfChange, MemberChange } from "../members/conf-change.ts";
 import type { Configuration } from "../members/configuration.ts";
 import { sorted } from "../members/configuration.ts";
+import { noPeer, type PeerId } from "../members/peer-id.ts";
 import type { Progress } from "../members/progress.ts";
 import { appendThread, applyThread, type Message, type MessageType } from "../message.ts";
 import type { Ready } from "../ready.ts";

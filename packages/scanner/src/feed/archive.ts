@@ -6,7 +6,7 @@ import { constants, crc32, inflateRawSync } from "node:zlib";
 import { errorMessage } from "@sampan/env";
 import yauzl from "yauzl";
 import { ScanError } from "../model.ts";
-import { archiveName, isRecordFile } from "./source.ts";
+import { archiveName, isRecordFile } from "./file-names.ts";
 
 export interface RecordFile {
   readonly name: string;

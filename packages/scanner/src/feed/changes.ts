@@ -1,13 +1,14 @@
 // Finds the records that changed since a time, and downloads them one by one.
 
 import { Mutex } from "@sampan/env/async";
+import { listName } from "./file-names.ts";
 import { connectionsMax } from "./http-source.ts";
 import type { Input, Slice } from "./input.ts";
 import { recordBytesMax } from "./limits.ts";
 import { type Modified, readModifiedList } from "./modified-list.ts";
 import { hasOwnFile } from "./record-id.ts";
 import { addSkipped, noneSkipped, type Skipped } from "./skipped.ts";
-import { listName, type Source, StatusError, type Transfer } from "./source.ts";
+import { type Source, StatusError, type Transfer } from "./source.ts";
 
 export interface ChangesQuery {
   readonly afterMs: number;

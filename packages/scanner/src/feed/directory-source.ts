@@ -6,7 +6,8 @@ import { open, opendir, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { errorCode } from "@sampan/env";
 import { ScanError } from "../model.ts";
-import { archiveName, isRecordFile, type Source } from "./source.ts";
+import { archiveName, isRecordFile } from "./file-names.ts";
+import type { Source } from "./source.ts";
 
 export function createDirectorySource(directory: string): Source {
   return {

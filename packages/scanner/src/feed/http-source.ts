@@ -3,8 +3,9 @@
 import type { Env } from "@sampan/env";
 import { createHttpClient, type HttpResponse, sendFollowing } from "@sampan/oci/remote";
 import { ScanError } from "../model.ts";
+import { archiveName } from "./file-names.ts";
 import { downloadBytesMax } from "./limits.ts";
-import { archiveName, type Source, StatusError } from "./source.ts";
+import { type Source, StatusError } from "./source.ts";
 
 export const connectionsMax = 8;
 const stallMs = 30_000;

@@ -4,7 +4,7 @@ import { opendirSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { crc32 } from "node:zlib";
 import { openArchive, type RecordFile, type RecordFiles, readExactly } from "./archive.ts";
-import { isRecordFile } from "./source.ts";
+import { isRecordFile } from "./file-names.ts";
 
 export interface Slice {
   readonly name: string;

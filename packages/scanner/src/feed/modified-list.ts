@@ -1,10 +1,10 @@
 // Reads `modified_id.csv`, which has a line `time,id` for each record, newest first.
 
 import { ScanError } from "../model.ts";
+import { listName } from "./file-names.ts";
 import { listBytesMax } from "./limits.ts";
 import { isRecordId } from "./record-id.ts";
 import { addSkipped, type Skipped } from "./skipped.ts";
-import { listName } from "./source.ts";
 
 export interface Modified {
   readonly id: string;

@@ -3,6 +3,7 @@
 
 import { type Env, errorCode, errorMessage, IoError, withAnySignal } from "@sampan/env";
 import { sleepUnlessAborted } from "@sampan/env/async";
+import { backoffMs } from "@sampan/env/backoff";
 import type { Store } from "@sampan/kv/txn";
 import type { CronExpression } from "@sampan/registry/jobs";
 import { changeBackupSchedule, type BackupScheduleState as State } from "@sampan/registry/meta";
@@ -53,7 +54,7 @@ export function createBackupSchedule(
   const nextAttemptMs = (state: State): number => {
     const { failedMs, failures } = state;
     if (failedMs === null || failedMs < startedMs) return dueMs(state);
-    return failedMs + Math.min(retryMsMin * 2 ** (failures - 1), retryMsMax);
+    return failedMs + backoffMs({ firstMs: retryMsMin, maxMs: retryMsMax }, failures - 1);
   };
 
   async function update(change: (state: State, nowMs: number) => State): Promise<State> {

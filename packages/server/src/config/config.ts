@@ -6,6 +6,7 @@ import { isLoopback } from "@sampan/env/parse";
 import { type BucketLocation, formatBucketLocation } from "./blob-location.ts";
 import { type Address, formatAddress } from "./kind.ts";
 import type { Layer } from "./layer.ts";
+import type { ResolvedConfig } from "./resolved-config.ts";
 import { type SecretName, secretNames } from "./secret-file.ts";
 import { type Config, type SettingName, settingNames, settings } from "./settings.ts";
 import { type ClusterLocation, formatClusterLocation } from "./store-location.ts";
@@ -17,6 +18,7 @@ export { type BucketLocation, formatBucketLocation } from "./blob-location.ts";
 export { readFileLayer } from "./file.ts";
 export { type Address, formatAddress } from "./kind.ts";
 export { type Environment, type Layer, readEnvironment, readFlags } from "./layer.ts";
+export type { ResolvedConfig } from "./resolved-config.ts";
 export { readRegistrySecrets, readSecretFile } from "./secret-file.ts";
 export { type Config, type SettingName, settingNames, settings } from "./settings.ts";
 export {
@@ -36,12 +38,6 @@ export type ClusterPlace = ClusterLocation;
 export const formatBucketPlace = formatBucketLocation;
 /** @deprecated Use `formatClusterLocation`. */
 export const formatClusterPlace = formatClusterLocation;
-
-export interface ResolvedConfig {
-  readonly config: Config;
-  /** Lines for the log. */
-  readonly warnings: readonly string[];
-}
 
 /** `layers` are in order of rising precedence. The error has one line for each problem. */
 export function resolveConfig(layers: readonly Layer[]): Result<ResolvedConfig, readonly string[]> {

@@ -4,7 +4,7 @@ import { stat } from "node:fs/promises";
 import { assert, err, ok, type Result } from "@sampan/env";
 import { parseSecret } from "@sampan/env/parse";
 import { readTextFile } from "../text-file.ts";
-import type { ResolvedConfig } from "./config.ts";
+import type { ResolvedConfig } from "./resolved-config.ts";
 import { type Config, settings } from "./settings.ts";
 
 const secretFileBytesMax = 16 * 1024;

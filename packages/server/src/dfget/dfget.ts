@@ -14,9 +14,10 @@ import {
   type DownloadObserver,
   downloadFile,
 } from "@sampan/p2p/dfget";
-import type { FileSource, HubFile, HubRequest, OriginSource, S3Options } from "@sampan/p2p/files";
+import type { FileSource, HubFile, OriginSource } from "@sampan/p2p/files";
 import { Closers } from "../closers.ts";
 import { acquireLock } from "../data-directory/directory-lock.ts";
+import type { Listing } from "./listing.ts";
 import { openRoutes, type RouteOptions } from "./routes.ts";
 
 export {
@@ -28,22 +29,11 @@ export {
 } from "@sampan/p2p/dfget";
 export type { HubRequest } from "@sampan/p2p/files";
 export { parseIncludes } from "./includes.ts";
+export type { DirectoryOptions } from "./listing.ts";
 
-export interface Dfget extends Omit<Download, "observer">, RouteOptions {
-  readonly s3: S3Options;
-  /** Present for an `hf://` URL. */
-  readonly hub?: HubRequest | undefined;
+export interface Dfget extends Omit<Download, "observer">, RouteOptions, Listing {
   /** Skips certificate verification when this process reads the source. */
   readonly insecure?: boolean;
-  /** Null if the URL names one file. Otherwise the output is a directory. */
-  readonly directory: DirectoryOptions | null;
-}
-
-export interface DirectoryOptions {
-  readonly filesMax: number;
-  readonly concurrentFiles: number;
-  /** Selects files by their path below the URL. */
-  readonly include?: (path: string) => boolean;
 }
 
 export type Outcome =

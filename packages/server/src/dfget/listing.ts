@@ -3,9 +3,25 @@
 import { createReadStream } from "node:fs";
 import { stat } from "node:fs/promises";
 import { IoError } from "@sampan/env";
+import type { Download } from "@sampan/p2p/dfget";
 import { accepted, computeDigest, type FileDigest } from "@sampan/p2p/dfget";
+import type { HubRequest, S3Options } from "@sampan/p2p/files";
 import { type HubFile, listFiles, listHubFiles, type OriginSource } from "@sampan/p2p/files";
-import type { Dfget } from "./dfget.ts";
+
+export interface DirectoryOptions {
+  readonly filesMax: number;
+  readonly concurrentFiles: number;
+  /** Selects files by their path below the URL. */
+  readonly include?: (path: string) => boolean;
+}
+
+export interface Listing extends Pick<Download, "file"> {
+  readonly s3: S3Options;
+  /** Present for an `hf://` URL. */
+  readonly hub?: HubRequest | undefined;
+  /** Null if the URL names one file. Otherwise the output is a directory. */
+  readonly directory: DirectoryOptions | null;
+}
 
 export interface ListingDeps {
   readonly origin: OriginSource;
@@ -15,7 +31,7 @@ export interface ListingDeps {
 /** Throws an IoError if there is no file. */
 export async function listDownloads(
   { origin, notice }: ListingDeps,
-  { directory, file, hub, s3 }: Dfget,
+  { directory, file, hub, s3 }: Listing,
   signal: AbortSignal,
 ): Promise<readonly [HubFile, ...HubFile[]]> {
   let files: readonly HubFile[] = [];

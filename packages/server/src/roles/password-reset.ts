@@ -4,7 +4,7 @@ import { type Env, err, ok, type Result, unreachable } from "@sampan/env";
 import { resetPassword } from "@sampan/registry";
 import type { Config } from "../config/config.ts";
 import { recordedLocation } from "../storage/cluster-note.ts";
-import { openRecords } from "../storage/records.ts";
+import { openRecords } from "../storage/open-records.ts";
 import { explainUnfinishedRestore } from "../storage/unfinished-restore.ts";
 
 export interface PasswordReset {

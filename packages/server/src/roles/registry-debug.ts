@@ -5,9 +5,9 @@ import type { Upstream } from "@sampan/p2p/source";
 import type { Network } from "@sampan/registry";
 import type { DebugSection } from "../admin/debug-page.ts";
 import type { Health } from "../admin/health.ts";
+import type { Config } from "../config/config.ts";
 import {
   type Address,
-  type Config,
   formatAddress,
   formatBucketLocation,
   formatStoreLocation,
@@ -17,15 +17,14 @@ import {
 } from "../config/config.ts";
 import type { Records } from "../storage/records.ts";
 import { describeSupernode } from "../supernode/describe-supernode.ts";
-import type { RunningSupernode } from "../supernode/open-supernode.ts";
-import type { RegistryRole } from "./registry.ts";
+import type { RunningSupernode } from "../supernode/running-supernode.ts";
 
 export interface RegistryState {
   readonly supernode: RunningSupernode | null;
   readonly clock: Clock;
   readonly health: Health;
   readonly local: Records;
-  readonly role: RegistryRole;
+  readonly role: { readonly config: Config; readonly version: string };
 }
 
 export function describeRegistry(state: RegistryState): readonly DebugSection[] {
@@ -42,7 +41,7 @@ export function describeProcess({
   health,
   role,
 }: Pick<RegistryState, "clock" | "health"> & {
-  readonly role: Pick<RegistryRole, "version">;
+  readonly role: { readonly version: string };
 }): DebugSection {
   const memory = process.memoryUsage();
   const uptimeS = Math.round(process.uptime());

@@ -34,7 +34,8 @@ import { type CheckedBackup, checkBackup } from "../restore/check-backup.ts";
 import { checkSpace, markerToResume } from "../restore/check-target.ts";
 import { openBlobStore } from "../storage/blob-store.ts";
 import { holdsAnything } from "../storage/cluster-note.ts";
-import { openRecords, type Records } from "../storage/records.ts";
+import { openRecords } from "../storage/open-records.ts";
+import type { Records } from "../storage/records.ts";
 
 export interface RestoreRole {
   /** Locates the target's metadata store and blob store. */

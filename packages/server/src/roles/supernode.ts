@@ -13,7 +13,8 @@ import { type DataDirectoryOptions, openDataDirectory } from "../data-directory/
 import { listen } from "../http/listener.ts";
 import { listenAddress } from "../supernode/addresses.ts";
 import { describeSupernode } from "../supernode/describe-supernode.ts";
-import { openSupernode, type RunningSupernode } from "../supernode/open-supernode.ts";
+import { openSupernode } from "../supernode/open-supernode.ts";
+import type { RunningSupernode } from "../supernode/running-supernode.ts";
 import { createBackground, createLife, type Life, untilAborted } from "./life.ts";
 import { describeConfig, describeProcess } from "./registry-debug.ts";
 

@@ -1,12 +1,9 @@
 // A registry's metadata store, embedded or shared, together with its local data directory.
 
-import type { Env, Result } from "@sampan/env";
 import type { ClusterHealth } from "@sampan/kv/client";
 import type { PostgresStore } from "@sampan/kv/postgres";
 import type { LongSnapshots, Store } from "@sampan/kv/txn";
-import type { Config } from "../config/config.ts";
-import type { DataDirectory, DataDirectoryOptions } from "../data-directory/data-directory.ts";
-import { openLocalStore } from "./local-store.ts";
+import type { DataDirectory } from "../data-directory/data-directory.ts";
 
 export interface Records {
   readonly directory: DataDirectory;
@@ -45,23 +42,3 @@ export interface RecordStats {
 }
 
 export type RecordRows = readonly (readonly [name: string, value: string])[];
-
-/** The error is one line for the operator. */
-export async function openRecords(
-  env: Env,
-  options: {
-    readonly data: DataDirectoryOptions;
-    readonly config: Config;
-    readonly signal?: AbortSignal;
-  },
-): Promise<Result<Records, string>> {
-  const { data, config, signal } = options;
-  if (config.store === null) return openLocalStore(env, { data, cacheBytes: config.cacheSize });
-  // The clients are loaded on demand, to save memory and startup time with the other stores.
-  if ("url" in config.store) {
-    const { openPostgresRecords } = await import("./postgres-records.ts");
-    return openPostgresRecords(env, { data, config, location: config.store, signal });
-  }
-  const { openClusterRecords } = await import("./cluster-records.ts");
-  return openClusterRecords(env, { data, config, place: config.store, signal });
-}

@@ -10,9 +10,10 @@ import { Closers } from "../closers.ts";
 import { type Address, type Config, localUrl, schemeOf } from "../config/config.ts";
 import type { Records } from "../storage/records.ts";
 import { listenAddress } from "./addresses.ts";
-import { openSupernode, type RunningSupernode, type SupernodeStores } from "./open-supernode.ts";
+import { openSupernode, type SupernodeStores } from "./open-supernode.ts";
 import { createOwnPieces, createOwnSource } from "./own-blobs.ts";
 import { ownNames } from "./own-names.ts";
+import type { RunningSupernode } from "./running-supernode.ts";
 
 export interface ColocatedDeps {
   readonly config: Config;

@@ -2,7 +2,7 @@
 
 import type { SwarmStatus } from "@sampan/p2p/supernode";
 import type { DebugSection } from "../admin/debug-page.ts";
-import type { RunningSupernode } from "./open-supernode.ts";
+import type { RunningSupernode } from "./running-supernode.ts";
 
 /** The page lists this many swarms, the largest first. */
 const swarmsMax = 50;

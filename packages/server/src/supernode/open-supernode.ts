@@ -12,13 +12,7 @@ import {
   type Source,
   withPublicContent,
 } from "@sampan/p2p/source";
-import {
-  createSupernode,
-  type LinkedNode,
-  type Preheater,
-  type SupernodeActivity,
-  type SupernodeStatus,
-} from "@sampan/p2p/supernode";
+import { createSupernode } from "@sampan/p2p/supernode";
 import {
   createDialer,
   createLinkServer,
@@ -36,19 +30,7 @@ import { advertisedAddress } from "./addresses.ts";
 import { saveAdvertisedAddress } from "./advertised-address.ts";
 import { fileAddressGuard } from "./file-address-guard.ts";
 import { reportOf } from "./p2p-source.ts";
-
-export interface RunningSupernode {
-  /** The advertised address. */
-  readonly address: string;
-  readonly listen: string;
-  /** Creates a join token that expires after `lifeMs`. */
-  createToken(lifeMs: number): string;
-  status(): SupernodeStatus;
-  nodes(): readonly LinkedNode[];
-  activity(): SupernodeActivity;
-  readonly preheat: Preheater;
-  run(signal: AbortSignal): Promise<void>;
-}
+import type { RunningSupernode } from "./running-supernode.ts";
 
 export interface SupernodeDeps {
   readonly directory: Pick<DataDirectory, "path" | "cluster" | "pieces">;

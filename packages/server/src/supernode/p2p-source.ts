@@ -3,7 +3,7 @@
 import type { ReceivedBytes } from "@sampan/p2p/supernode";
 import type { P2pSource } from "@sampan/registry";
 import type { ApiP2pTraffic, ApiSupernode, ApiSupernodeReport } from "@sampan/registry/schema";
-import type { RunningSupernode } from "./open-supernode.ts";
+import type { RunningSupernode } from "./running-supernode.ts";
 
 /** `current` returns null while no supernode runs. It starts after the registry. */
 export function createP2pSource(current: () => RunningSupernode | null): P2pSource {

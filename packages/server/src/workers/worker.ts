@@ -11,7 +11,7 @@ import { createRegistryServer } from "../http/registry-server.ts";
 import { createBackground, createLife, untilAborted } from "../roles/life.ts";
 import { registryOptions } from "../roles/registry-options.ts";
 import { openBlobStore } from "../storage/blob-store.ts";
-import { openRecords } from "../storage/records.ts";
+import { openRecords } from "../storage/open-records.ts";
 import type { WorkerStart } from "./messages.ts";
 import { createRelay, isPull } from "./relay.ts";
 

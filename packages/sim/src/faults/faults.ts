@@ -2,7 +2,7 @@
 // find out which ones a failure needs; skipping one does not change the random draws of the plan.
 
 import type { Env } from "@sampan/env";
-import { Count, type Tally } from "../simulation.ts";
+import { Count, type Tally } from "../count.ts";
 
 export interface TimedFault {
   readonly type: string;

@@ -3,7 +3,7 @@
 
 import type { Clock, Random } from "@sampan/env";
 import type { Digest } from "@sampan/oci/model";
-import type { Count } from "../simulation.ts";
+import type { Count } from "../count.ts";
 import { pick } from "../workloads/artifacts/manifests.ts";
 import { Client, type Route } from "./client.ts";
 import type { Artifact, Image } from "./images.ts";

@@ -3,8 +3,8 @@
 
 import type { Reader } from "@sampan/kv/txn";
 import { readEvents } from "@sampan/registry/events";
+import type { Count } from "../count.ts";
 import type { Site } from "../replication/site.ts";
-import type { Count } from "../simulation.ts";
 
 /** More than a run creates. */
 const listedMax = 5_000;

@@ -2,7 +2,7 @@
 // their pushes have an order. Deployments each pull one image once a day, always by the same route.
 
 import type { Env } from "@sampan/env";
-import type { Count } from "../simulation.ts";
+import type { Count } from "../count.ts";
 import { pick } from "../workloads/artifacts/manifests.ts";
 import { Client, type Route } from "./client.ts";
 import type { Image, Images } from "./images.ts";

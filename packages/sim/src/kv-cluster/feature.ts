@@ -3,9 +3,9 @@
 
 import type { Random } from "@sampan/env";
 import type { SimulatedWorld } from "@sampan/env/simulated";
+import type { Count } from "../count.ts";
 import type { Faults } from "../faults/faults.ts";
 import type { NodeTarget } from "../kv-node/target.ts";
-import type { Count } from "../simulation.ts";
 import type { Client, Workload } from "../workloads/workload.ts";
 import type { ClusterWire } from "./cluster-wire.ts";
 import type { Network } from "./network.ts";

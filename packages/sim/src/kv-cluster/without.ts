@@ -5,7 +5,7 @@ import type { Env } from "@sampan/env";
 import type { Engine, WriteBatch } from "@sampan/kv/engine";
 import type { Envelope } from "@sampan/kv/store";
 import { changed, withoutSync } from "../kv-node/without.ts";
-import { withoutWriteOfMerges } from "./merges.ts";
+import { withoutWriteOfMerges } from "./without-merges.ts";
 
 export const checks = {
   votes: "a store forgets its vote on restart",

@@ -5,7 +5,7 @@ import type { Env } from "@sampan/env";
 import type { Reader } from "@sampan/kv/txn";
 import { computeDigest, type Digest, type RepositoryName, type Tag } from "@sampan/oci/model";
 import { findBlob, statManifest } from "@sampan/registry/meta";
-import { Count } from "../simulation.ts";
+import { Count } from "../count.ts";
 import { buildImage, buildIndex, type Manifest } from "../workloads/artifacts/manifests.ts";
 import { TagHistory, type TagValue } from "./history.ts";
 import type { Site } from "./site.ts";

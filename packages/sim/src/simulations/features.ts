@@ -10,6 +10,7 @@ import "@sampan/registry/preload";
 import { assert, type Env } from "@sampan/env";
 import type { SimulatedWorld } from "@sampan/env/simulated";
 import type { MemoryEngine } from "@sampan/kv/engine/memory";
+import { Count } from "../count.ts";
 import { diskErrorLines } from "../faults/disk-errors.ts";
 import { Checker } from "../features/checker.ts";
 import { Deletions } from "../features/deletions.ts";
@@ -26,7 +27,7 @@ import { QuotaWorkload } from "../features/undo/quota.ts";
 import { UndoWorkload } from "../features/undo/workload.ts";
 import { Workload } from "../features/workload.ts";
 import { installRegistry } from "../registry-life.ts";
-import { Count, type Simulation, type SimulationReport } from "../simulation.ts";
+import type { Simulation, SimulationReport } from "../simulation.ts";
 
 export const features: Simulation = {
   name: "features",

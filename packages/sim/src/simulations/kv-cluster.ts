@@ -6,6 +6,7 @@
 import { type Env, errorMessage } from "@sampan/env";
 import type { SimulatedWorld } from "@sampan/env/simulated";
 import type { Entry } from "@sampan/kv/txn";
+import { Count } from "../count.ts";
 import { diskErrorLines } from "../faults/disk-errors.ts";
 import type { Faults } from "../faults/faults.ts";
 import { planOutages } from "../faults/outages.ts";
@@ -31,7 +32,7 @@ import { withRealClient } from "../kv-node/real-client.ts";
 import { type NodeTarget, openTarget } from "../kv-node/target.ts";
 import { calm } from "../kv-node/wire.ts";
 import { createNodeWorkloads, on } from "../kv-node/workloads.ts";
-import { Count, type Simulation, type SimulationReport } from "../simulation.ts";
+import type { Simulation, SimulationReport } from "../simulation.ts";
 import { Cycle } from "../workloads/cycle.ts";
 import type { Client, Workload } from "../workloads/workload.ts";
 

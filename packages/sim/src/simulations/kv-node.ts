@@ -5,6 +5,7 @@
 import { type Env, errorMessage } from "@sampan/env";
 import type { SimulatedWorld } from "@sampan/env/simulated";
 import { createMemoryEngine, type MemoryEngine } from "@sampan/kv/engine/memory";
+import { Count } from "../count.ts";
 import { diskErrorLines } from "../faults/disk-errors.ts";
 import type { Faults } from "../faults/faults.ts";
 import { type PlannedFault, planFaults } from "../faults/plan.ts";
@@ -18,7 +19,7 @@ import { calm, Wire } from "../kv-node/wire.ts";
 import { type Check, checks } from "../kv-node/without.ts";
 import { createNodeWorkloads } from "../kv-node/workloads.ts";
 import { Machine } from "../machine.ts";
-import { Count, type Simulation, type SimulationReport } from "../simulation.ts";
+import type { Simulation, SimulationReport } from "../simulation.ts";
 import type { Client } from "../workloads/workload.ts";
 
 export const kvNode: Simulation = {

@@ -3,7 +3,7 @@
 
 import type { Env } from "@sampan/env";
 import type { SimulatedWorld } from "@sampan/env/simulated";
-import type { Count } from "../simulation.ts";
+import type { Count } from "../count.ts";
 
 export interface Client<Target> {
   /** The environment of the client's current process. */

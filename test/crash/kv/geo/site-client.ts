@@ -12,7 +12,6 @@ import {
   TransactionError,
   type Transport,
 } from "@sampan/kv/client";
-import type { Call, Reply, SiteOptions } from "./site.ts";
 
 export interface Audit {
   readonly readTs: bigint;
@@ -195,3 +194,21 @@ process.on("message", async ({ args, id, method }: Call) => {
     reply({ id, value: null, error: errorMessage(error) });
   }
 });
+
+export interface Call {
+  readonly id: number;
+  readonly method: keyof SiteClient;
+  readonly args: readonly unknown[];
+}
+
+export interface Reply {
+  readonly id: number;
+  readonly value: unknown;
+  readonly error: string | null;
+}
+
+export interface SiteOptions {
+  readonly site: string;
+  readonly address: string;
+  readonly endpoints: readonly string[];
+}

@@ -3,25 +3,7 @@
 import { fileURLToPath } from "node:url";
 import { type Child, launch } from "../../../harness/command.ts";
 import type { Host } from "../cluster.ts";
-import type { SiteClient } from "./site-client.ts";
-
-export interface SiteOptions {
-  readonly site: string;
-  readonly address: string;
-  readonly endpoints: readonly string[];
-}
-
-export interface Call {
-  readonly id: number;
-  readonly method: keyof SiteClient;
-  readonly args: readonly unknown[];
-}
-
-export interface Reply {
-  readonly id: number;
-  readonly value: unknown;
-  readonly error: string | null;
-}
+import type { Call, Reply, SiteClient, SiteOptions } from "./site-client.ts";
 
 export class Site {
   readonly name: string;

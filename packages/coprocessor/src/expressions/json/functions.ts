@@ -20,14 +20,8 @@ import {
 import { invalidJsonText, isQuoted, isValidJson, unquote } from "../../types/json-text.ts";
 import type { Json, Row } from "../../types/value.ts";
 import { binary, unary } from "../build.ts";
-import {
-  type Call,
-  type Evaluate,
-  type Expression,
-  type FunctionTable,
-  returning,
-  type SqlFunction,
-} from "../call.ts";
+import { type Call, type FunctionTable, returning, type SqlFunction } from "../call.ts";
+import type { Evaluate, Expression } from "../expression.ts";
 import { rememberLast } from "../string/arguments.ts";
 import { mapValue } from "../typed.ts";
 import {

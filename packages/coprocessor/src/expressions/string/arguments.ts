@@ -2,7 +2,8 @@
 
 import { wrapInt } from "../../types/int.ts";
 import type { Int } from "../../types/value.ts";
-import type { Call, Evaluate } from "../call.ts";
+import type { Call } from "../call.ts";
+import type { Evaluate } from "../expression.ts";
 import { mapValue } from "../typed.ts";
 
 /** TiDB reads the 64 bits of a position or a length as signed, even if its type is unsigned. */

@@ -12,7 +12,8 @@ import {
   toValidUtf8,
 } from "../../types/utf8.ts";
 import type { Bytes } from "../../types/value.ts";
-import { type Call, type Evaluate, type FunctionTable, returning } from "../call.ts";
+import { type Call, type FunctionTable, returning } from "../call.ts";
+import type { Evaluate } from "../expression.ts";
 import { countArgument, rememberLast } from "./arguments.ts";
 import { checkResultSize } from "./result-size.ts";
 

@@ -27,13 +27,8 @@ import {
 import { isDateOnly, parseTime, timeOfNumber, withMicrosecond } from "../../types/time-parse.ts";
 import { utc } from "../../types/time-zone.ts";
 import { type Bytes, type Decimal, type Int, type Time, toInt } from "../../types/value.ts";
-import {
-  type Call,
-  type Evaluate,
-  type FunctionTable,
-  returning,
-  type SqlFunction,
-} from "../call.ts";
+import { type Call, type FunctionTable, returning, type SqlFunction } from "../call.ts";
+import type { Evaluate } from "../expression.ts";
 import { mapValue } from "../typed.ts";
 import { todayAt } from "./casts.ts";
 import {

@@ -7,7 +7,8 @@ import { trimSpace } from "../../types/number-text.ts";
 import { formatReal } from "../../types/real.ts";
 import { type Invalid, incorrect, truncatedTime } from "../../types/time-check.ts";
 import type { Bytes, Decimal, Values } from "../../types/value.ts";
-import type { Call, Evaluate } from "../call.ts";
+import type { Call } from "../call.ts";
+import type { Evaluate } from "../expression.ts";
 import { malformed, mapValue } from "../typed.ts";
 
 export interface Interval {

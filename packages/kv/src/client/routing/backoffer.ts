@@ -1,6 +1,7 @@
 // Retry budget for one operation: exponential backoff with jitter, up to a deadline.
 
 import { type Env, errorMessage, IoError } from "@sampan/env";
+import { backoffMs } from "@sampan/env/backoff";
 import { TransactionError } from "../txn/transaction-error.ts";
 
 /**
@@ -86,9 +87,9 @@ export class Backoffer {
     const count = this.#counts.get(retryReason) ?? 0;
     this.#counts.set(retryReason, count + 1);
     const [firstMs, longestMs] = backoffRangesMs[retryReason];
-    const growingMs = Math.min(firstMs * 2 ** count, longestMs, why.atMostMs ?? longestMs);
-    const fullMs = why.forMs ?? growingMs;
-    const pauseMs = fullMs * (0.5 + random.fraction() / 2);
+    const maxMs = why.forMs ?? Math.min(longestMs, why.atMostMs ?? longestMs);
+    const policy = { firstMs: why.forMs ?? firstMs, maxMs, jitter: 0.5 };
+    const pauseMs = backoffMs(policy, count, random.fraction());
     if (clock.monotonic() + pauseMs > this.#untilMs) {
       const message =
         why.cause === undefined ? retryReason : `${retryReason}: ${errorMessage(why.cause)}`;

@@ -4,8 +4,8 @@
 //            ↑____ region error: switch leader, reload regions or back off ____|
 
 import { type Env, errorCode, IoError } from "@sampan/env";
+import type { Draft } from "../../proto/codec.ts";
 import type { RegionError } from "../../proto/errorpb.ts";
-import type { Draft } from "../../proto/message.ts";
 import type * as metapb from "../../proto/metapb.ts";
 import { type CommandRequest, Tikv } from "../../proto/tikvpb.ts";
 import { withTimeLimit } from "../../rpc/time-limit.ts";

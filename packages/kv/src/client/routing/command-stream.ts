@@ -2,7 +2,7 @@
 // The BatchCommands stream to one store. Requests that are ready at the same time share a frame.
 
 import { type Clock, IoError, type Timer } from "@sampan/env";
-import type { Draft } from "../../proto/message.ts";
+import type { Draft } from "../../proto/codec.ts";
 import {
   type BatchCommandsRequest,
   type CommandRequest,

@@ -1,6 +1,6 @@
 // The types of a store's key commands, by their names in BatchCommands.
 
-import type { Draft } from "../../proto/message.ts";
+import type { Draft } from "../../proto/codec.ts";
 import type { CommandRequest, CommandResponse } from "../../proto/tikvpb.ts";
 
 export type CommandName = CommandRequest["type"];

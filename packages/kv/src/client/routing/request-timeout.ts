@@ -1,6 +1,7 @@
 // How long the client waits for the response to one request. A store may respond to keepalives but
 // not to a request, for example if its disk has stalled or it is cut off from the other replicas.
 
+import { backoffMs } from "@sampan/env/backoff";
 import type { Backoffer } from "./backoffer.ts";
 import type { CommandName } from "./commands.ts";
 
@@ -22,7 +23,7 @@ const rangeCommands: ReadonlySet<CommandName> = new Set<CommandName>([
 export function requestTimeoutMs(command: CommandName | null, backoffer: Backoffer): number {
   const remainingMs = Math.max(backoffer.remainingMs, leastMs);
   if (command === null || rangeCommands.has(command)) return remainingMs;
-  return Math.min(firstMs * 2 ** backoffer.timeouts, remainingMs);
+  return backoffMs({ firstMs, maxMs: remainingMs }, backoffer.timeouts);
 }
 
 /** As after a lost connection, the store may have applied the request, or may do so later. */

@@ -2,8 +2,8 @@
 
 import type { Env } from "@sampan/env";
 import type { ApiVersion } from "../../core/index.ts";
+import type { Draft } from "../../proto/codec.ts";
 import { LockInfo } from "../../proto/kvrpcpb.ts";
-import type { Draft } from "../../proto/message.ts";
 import { KeySpace } from "../key-space.ts";
 import { Backoffer } from "../routing/backoffer.ts";
 import { Cluster } from "../routing/cluster.ts";

@@ -7,7 +7,7 @@
 import { setMaxListeners } from "node:events";
 import { type Env, errorCode, IoError } from "@sampan/env";
 import { collectedMessage, type Timestamp } from "../../core/index.ts";
-import type { Draft } from "../../proto/message.ts";
+import type { Draft } from "../../proto/codec.ts";
 import type { Peer } from "../../proto/metapb.ts";
 import type { CommandRequest } from "../../proto/tikvpb.ts";
 import { withTimeLimit } from "../../rpc/time-limit.ts";

@@ -2,7 +2,7 @@
 // a server stops or is replaced, its calls in flight fail, although it may have executed them.
 
 import { setMaxListeners } from "node:events";
-import type { Draft, Message } from "../../proto/message.ts";
+import type { Draft, Message } from "../../proto/codec.ts";
 import type { Service } from "../../proto/service.ts";
 import { methodsOf, type Route } from "../../rpc/routes.ts";
 import type { CallOptions, Client, Transport } from "../transport.ts";

@@ -2,6 +2,7 @@
 // runs here unchanged, concurrently with any number of other processes.
 
 import { type Env, IoError, unreachable } from "@sampan/env";
+import { type BackoffPolicy, backoffMs } from "@sampan/env/backoff";
 import { physicalMs } from "../../core/index.ts";
 import { KeyedMutex } from "../../txn/keyed-mutex.ts";
 import { withLists } from "../../txn/lists-by-scan.ts";
@@ -38,7 +39,7 @@ export interface ClusterStoreDeps extends TransactionDeps {
 /** The limit of open transactions. More return `contended`. */
 export const transactionsOpenMax = 10_000;
 /** The first backoff in milliseconds. It doubles with each retry, and has full jitter. */
-const backoffMsFirst = 4;
+const conflictBackoff: BackoffPolicy = { firstMs: 4, maxMs: 256, jitter: 1 };
 const outlivePollMs = 100;
 
 /** Counts for this process only. */
@@ -84,7 +85,7 @@ export class ClusterStore implements Store, LongSnapshots {
         if (outcome.type !== "lost") return outcome;
         if (tries === attemptsMax) return { type: "contended" };
         lostOn = outcome.on;
-        const pauseMs = this.#env.random.fraction() * backoffMsFirst * 2 ** (tries - 1);
+        const pauseMs = backoffMs(conflictBackoff, tries - 1, this.#env.random.fraction());
         await this.#env.clock.sleep(pauseMs);
       }
     } finally {

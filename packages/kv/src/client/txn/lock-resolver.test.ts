@@ -4,12 +4,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { encodeRegionKey, keyCoding, type Timestamp } from "../../core/index.ts";
+import type { Draft } from "../../proto/codec.ts";
 import {
   PrewriteRequestPessimisticAction as Action,
   type Context,
   Op,
 } from "../../proto/kvrpcpb.ts";
-import type { Draft } from "../../proto/message.ts";
 import { PD } from "../../proto/pdpb.ts";
 import { Tikv } from "../../proto/tikvpb.ts";
 import type { KvClient } from "../client.ts";

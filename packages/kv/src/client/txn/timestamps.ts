@@ -4,7 +4,7 @@
 import { type Env, IoError } from "@sampan/env";
 import { Channel } from "@sampan/env/async";
 import { composeTimestamp, type Timestamp } from "../../core/index.ts";
-import type { Draft } from "../../proto/message.ts";
+import type { Draft } from "../../proto/codec.ts";
 import type { TsoRequest, TsoResponse } from "../../proto/pdpb.ts";
 import { Backoffer } from "../routing/backoffer.ts";
 import type { Leader, Placement } from "../routing/placement.ts";

@@ -9,6 +9,7 @@ import { createHandlerTransport } from "../../client/testing/handler-transport.t
 import type { Engine } from "../../engine/engine.ts";
 import { createMemoryEngine } from "../../engine/memory.ts";
 import { withWrites } from "../../engine/with-writes.ts";
+import type { Draft } from "../../proto/codec.ts";
 import {
   KV,
   Lease,
@@ -17,7 +18,6 @@ import {
   Watch,
   type WatchRequest,
 } from "../../proto/etcdserverpb.ts";
-import type { Draft } from "../../proto/message.ts";
 import { ErrorType, MetaStorage } from "../../proto/meta-storagepb.ts";
 import { CallRefused } from "../../rpc/handlers.ts";
 import { routes } from "../../rpc/routes.ts";

@@ -1,13 +1,13 @@
 // The watches of one stream. A watch is only a position in the state's history, so a slow client
 // costs no buffer: it catches up later, or is cancelled once its position has been compacted.
 
+import type { Draft } from "../../proto/codec.ts";
 import {
   type Event,
   EventType,
   type WatchCreateRequest,
   type WatchResponse,
 } from "../../proto/etcdserverpb.ts";
-import type { Draft } from "../../proto/message.ts";
 import { contains, type KeyRange, rangeOf } from "./key-range.ts";
 import { type EtcdState, isDelete, sizeOf } from "./state.ts";
 

@@ -1,7 +1,7 @@
 // PD's resource manager service. Token buckets and consumption are in memory, per PD leader.
 
 import type { Clock } from "@sampan/env";
-import type { Draft } from "../../proto/message.ts";
+import type { Draft } from "../../proto/codec.ts";
 import type {
   ResourceGroup,
   ResourceManager,

@@ -1,5 +1,6 @@
 // Expressions and their types (tipb's expression.proto), and the columns of a table (schema.proto).
 
+import type { Message } from "../codec.ts";
 import {
   bool,
   bytes,
@@ -13,7 +14,7 @@ import {
   uint32,
   type Values,
 } from "../field.ts";
-import { type Message, message, recursive } from "../message.ts";
+import { message, recursive } from "../message.ts";
 
 const fieldType = {
   tp: int32(1),

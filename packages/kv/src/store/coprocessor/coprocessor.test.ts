@@ -1,9 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { createSimulatedRandom } from "@sampan/env/simulated";
+import type { Draft } from "../../proto/codec.ts";
 import { Request, RequestType } from "../../proto/coprocessor.ts";
 import { IsolationLevel, WriteConflictReason } from "../../proto/kvrpcpb.ts";
-import { type Draft, depthMax } from "../../proto/message.ts";
+import { depthMax } from "../../proto/message.ts";
 import * as tipb from "../../proto/tipb.ts";
 import { crc64 } from "../raw/crc64.ts";
 import { call, copied } from "../testing/store-world.ts";

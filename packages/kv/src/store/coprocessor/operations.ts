@@ -8,8 +8,8 @@ import {
   type Limits,
   startAnalysis,
 } from "@sampan/coprocessor";
+import type { Message } from "../../proto/codec.ts";
 import { RequestType } from "../../proto/coprocessor.ts";
-import type { Message } from "../../proto/message.ts";
 import * as tipb from "../../proto/tipb.ts";
 import { crc64 } from "../raw/crc64.ts";
 

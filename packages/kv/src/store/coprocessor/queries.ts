@@ -4,6 +4,7 @@
 
 import type { Env } from "@sampan/env";
 import { Semaphore } from "@sampan/env/async";
+import type { Draft } from "../../proto/codec.ts";
 import {
   type ExecDetailsV2,
   type KeyRange,
@@ -11,7 +12,6 @@ import {
   RequestType,
   type Response,
 } from "../../proto/coprocessor.ts";
-import type { Draft } from "../../proto/message.ts";
 import type { KeyRange as Range } from "../regions/region-guard.ts";
 import { lockInfo } from "../transactional/key-errors.ts";
 import { Evaluation, type Job, type Outcome } from "./evaluation.ts";

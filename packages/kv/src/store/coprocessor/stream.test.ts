@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
+import type { Draft } from "../../proto/codec.ts";
 import { Request, RequestType, Response } from "../../proto/coprocessor.ts";
-import type { Draft } from "../../proto/message.ts";
 import { DAGRequest, SelectResponse } from "../../proto/tipb.ts";
 import { copied } from "../testing/store-world.ts";
 import {

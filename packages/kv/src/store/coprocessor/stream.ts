@@ -3,13 +3,13 @@
 
 import { unknownErrorCode } from "@sampan/coprocessor";
 import { assert } from "@sampan/env";
+import type { Draft } from "../../proto/codec.ts";
 import {
   type KeyRange,
   type Request,
   RequestType,
   type Response,
 } from "../../proto/coprocessor.ts";
-import type { Draft } from "../../proto/message.ts";
 import { DAGRequest, SelectResponse } from "../../proto/tipb.ts";
 import type { Call } from "../../rpc/handlers.ts";
 import type { Command } from "../commands.ts";

@@ -1,8 +1,8 @@
 // Batched tasks: one coprocessor request that also names other regions of the store. Each task passes
 // the same checks as a request of its own.
 
+import type { Draft } from "../../proto/codec.ts";
 import type { StoreBatchTaskResponse } from "../../proto/coprocessor.ts";
-import type { Draft } from "../../proto/message.ts";
 import type { Command, Commands } from "../commands.ts";
 
 /**

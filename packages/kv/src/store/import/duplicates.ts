@@ -13,12 +13,12 @@ import {
   type Write,
 } from "../../core/index.ts";
 import type { EngineReader, EngineSnapshot } from "../../engine/engine.ts";
+import type { Draft } from "../../proto/codec.ts";
 import type {
   DuplicateDetectRequest,
   DuplicateDetectResponse,
   KvPair,
 } from "../../proto/import-sstpb.ts";
-import type { Draft } from "../../proto/message.ts";
 import type { RegionGuard } from "../regions/region-guard.ts";
 import { clipRange } from "../transactional/clip-range.ts";
 import { malformed } from "../transactional/read-view.ts";

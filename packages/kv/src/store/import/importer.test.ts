@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Region } from "../../core/index.ts";
 import type { Engine } from "../../engine/engine.ts";
+import type { Draft, Message } from "../../proto/codec.ts";
 import {
   DuplicateDetectRequest,
   MultiIngestRequest,
@@ -11,7 +12,6 @@ import {
   WriteResponse,
 } from "../../proto/import-sstpb.ts";
 import { Op } from "../../proto/kvrpcpb.ts";
-import type { Draft, Message } from "../../proto/message.ts";
 import { CallRefused } from "../../rpc/handlers.ts";
 import { damage, fuzz } from "../testing/fuzz.ts";
 import { call, contextOf, copied, type StoreWorld, withStore } from "../testing/store-world.ts";

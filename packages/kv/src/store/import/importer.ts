@@ -11,6 +11,7 @@ import { assert, type Env, errorMessage, IoError } from "@sampan/env";
 import { runPeriodically } from "@sampan/env/async";
 import { type Key, putCommitted, type Timestamp } from "../../core/index.ts";
 import type { Engine } from "../../engine/engine.ts";
+import type { Draft } from "../../proto/codec.ts";
 import type { RegionError } from "../../proto/errorpb.ts";
 import {
   type DuplicateDetectRequest,
@@ -24,7 +25,6 @@ import {
   type WriteResponse,
 } from "../../proto/import-sstpb.ts";
 import type { Context } from "../../proto/kvrpcpb.ts";
-import type { Draft } from "../../proto/message.ts";
 import { type Call, CallRefused, type Handlers } from "../../rpc/handlers.ts";
 import type { Admission, Rejected } from "../admission.ts";
 import type { PlacementDriver } from "../placement.ts";

@@ -2,6 +2,7 @@
 
 import type { ApiVersion } from "../../core/index.ts";
 import { createWriteBatch } from "../../engine/write-batch.ts";
+import type { Draft } from "../../proto/codec.ts";
 import {
   ChecksumAlgorithm,
   type RawCASRequest,
@@ -10,7 +11,6 @@ import {
   type RawChecksumResponse,
   type RawGetKeyTTLResponse,
 } from "../../proto/kvrpcpb.ts";
-import type { Draft } from "../../proto/message.ts";
 import type { Tikv } from "../../proto/tikvpb.ts";
 import type { Handlers } from "../../rpc/handlers.ts";
 import type { Rejected } from "../admission.ts";

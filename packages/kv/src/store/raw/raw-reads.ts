@@ -1,7 +1,7 @@
 // The raw read commands: get, batch get and the scans.
 
+import type { Draft } from "../../proto/codec.ts";
 import type { RawBatchGetResponse, RawGetResponse } from "../../proto/kvrpcpb.ts";
-import type { Draft } from "../../proto/message.ts";
 import type { Commands } from "../commands.ts";
 import type { ResponseLimits } from "../response-limits.ts";
 import type { RawRequests } from "./raw-requests.ts";

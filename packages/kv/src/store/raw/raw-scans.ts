@@ -1,7 +1,7 @@
 // The raw scan commands: a scan of one range, and a batch scan of several.
 
+import type { Draft } from "../../proto/codec.ts";
 import type { KvPair, RawScanRequest, RawScanResponse } from "../../proto/kvrpcpb.ts";
-import type { Draft } from "../../proto/message.ts";
 import type { Commands } from "../commands.ts";
 import type { KeyRange } from "../regions/region-guard.ts";
 import { type ResponseLimits, tooLargeReason } from "../response-limits.ts";

@@ -2,8 +2,8 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import type { Draft } from "../../proto/codec.ts";
 import type { RawCASRequest } from "../../proto/kvrpcpb.ts";
-import type { Draft } from "../../proto/message.ts";
 import type { ApiVersion } from "../store.ts";
 import { RawClient } from "../testing/raw-client.ts";
 import { type StoreWorld, withStore } from "../testing/store-world.ts";

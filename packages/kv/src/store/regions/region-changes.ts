@@ -13,8 +13,8 @@ import {
   splitRegion,
 } from "../../core/index.ts";
 import type { Engine } from "../../engine/engine.ts";
+import type { Draft } from "../../proto/codec.ts";
 import type * as errorpb from "../../proto/errorpb.ts";
-import type { Draft } from "../../proto/message.ts";
 import type { PlacementDriver } from "../placement.ts";
 import { deleteRegion, regionsBatch } from "../store-records.ts";
 import type { StoreRegions } from "../store-regions.ts";

@@ -1,9 +1,9 @@
 // Checks that a request matches its region and that the region contains its keys. Every command
 // checks before it reads and again before it writes, because the region may have split in between.
 
+import type { Draft } from "../../proto/codec.ts";
 import type { RegionError } from "../../proto/errorpb.ts";
 import type { Context } from "../../proto/kvrpcpb.ts";
-import type { Draft } from "../../proto/message.ts";
 import type { Growth } from "../write-limits.ts";
 
 /** The kind of key, which decides how region boundaries are encoded (core/region/region-key.ts). */

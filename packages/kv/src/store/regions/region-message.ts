@@ -2,9 +2,9 @@
 
 import { assert } from "@sampan/env";
 import type { PeerRole, Region, RegionError, RegionRequest } from "../../core/index.ts";
+import type { Draft } from "../../proto/codec.ts";
 import type * as errorpb from "../../proto/errorpb.ts";
 import type { Context } from "../../proto/kvrpcpb.ts";
-import type { Draft } from "../../proto/message.ts";
 import type * as metapb from "../../proto/metapb.ts";
 
 /** Indexed by metapb's PeerRole numbers. */

@@ -9,9 +9,9 @@
 import { IoError } from "@sampan/env";
 import { noPeer } from "@sampan/raft";
 import type { Region, RegionId } from "../../core/index.ts";
+import type { Draft } from "../../proto/codec.ts";
 import type { RegionError } from "../../proto/errorpb.ts";
 import type { Context } from "../../proto/kvrpcpb.ts";
-import type { Draft } from "../../proto/message.ts";
 import type { Call } from "../../rpc/handlers.ts";
 import { regionErrorToWire } from "../regions/region-message.ts";
 import type { FollowerRead } from "./follower-reads.ts";

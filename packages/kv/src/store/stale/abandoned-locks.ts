@@ -3,8 +3,8 @@
 
 import { type Env, errorMessage } from "@sampan/env";
 import { physicalMs, type Timestamp } from "../../core/index.ts";
+import type { Draft } from "../../proto/codec.ts";
 import type { LockInfo } from "../../proto/kvrpcpb.ts";
-import type { Draft } from "../../proto/message.ts";
 import { lockInfo } from "../transactional/key-errors.ts";
 import type { Round } from "./resolved-ts.ts";
 

@@ -14,8 +14,8 @@ import {
   type StoreId,
   type Timestamp,
 } from "../../core/index.ts";
+import type { Draft } from "../../proto/codec.ts";
 import { IsolationLevel, type KeyRange } from "../../proto/kvrpcpb.ts";
-import type { Draft } from "../../proto/message.ts";
 import type { Call } from "../../rpc/handlers.ts";
 import type { Command, Commands, RequestOf, ResponseOf } from "../commands.ts";
 import type { PlacementDriver } from "../placement.ts";

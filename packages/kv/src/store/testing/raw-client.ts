@@ -3,6 +3,7 @@
 
 import assert from "node:assert/strict";
 import { decodeRegionKey, encodeRegionKey, keyCoding, type Region } from "../../core/index.ts";
+import type { Draft } from "../../proto/codec.ts";
 import type { RegionError } from "../../proto/errorpb.ts";
 import type {
   Context,
@@ -10,7 +11,6 @@ import type {
   RawDeleteRangeResponse,
   RawScanRequest,
 } from "../../proto/kvrpcpb.ts";
-import type { Draft } from "../../proto/message.ts";
 import {
   call,
   contextOf,

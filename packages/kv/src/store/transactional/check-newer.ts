@@ -10,13 +10,13 @@ import {
   type Timestamp,
 } from "../../core/index.ts";
 import type { EngineReader, EngineSnapshot } from "../../engine/engine.ts";
+import type { Draft } from "../../proto/codec.ts";
 import {
   type Context,
   IsolationLevel,
   type KeyError,
   WriteConflictReason,
 } from "../../proto/kvrpcpb.ts";
-import type { Draft } from "../../proto/message.ts";
 import { malformed, walkLocks } from "./read-view.ts";
 import { walkRows } from "./row-walk.ts";
 

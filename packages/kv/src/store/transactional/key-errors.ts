@@ -14,8 +14,8 @@ import type {
   TxnStatusError,
   Wait,
 } from "../../core/index.ts";
+import type { Draft } from "../../proto/codec.ts";
 import { type KeyError, type LockInfo, Op, WriteConflictReason } from "../../proto/kvrpcpb.ts";
-import type { Draft } from "../../proto/message.ts";
 import { keyHash } from "./key-hash.ts";
 
 export type KeyRejection =

@@ -13,9 +13,9 @@ import {
 } from "../../core/index.ts";
 import type { EngineReader, WriteBatch } from "../../engine/engine.ts";
 import { createWriteBatch } from "../../engine/write-batch.ts";
+import type { Draft } from "../../proto/codec.ts";
 import type { RegionError } from "../../proto/errorpb.ts";
 import type { Context } from "../../proto/kvrpcpb.ts";
-import type { Draft } from "../../proto/message.ts";
 import { GcSafePoint } from "../gc-safe-point.ts";
 import { Latches } from "../latches.ts";
 import type { PlacementDriver } from "../placement.ts";

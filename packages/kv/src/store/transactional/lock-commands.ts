@@ -1,9 +1,9 @@
 // The ScanLock and ResolveLock commands, which find leftover locks and commit or roll them back.
 
 import { dataRange, type Key, resolveLock, type Timestamp } from "../../core/index.ts";
+import type { Draft } from "../../proto/codec.ts";
 import type { RegionError } from "../../proto/errorpb.ts";
 import type { Context, LockInfo } from "../../proto/kvrpcpb.ts";
-import type { Draft } from "../../proto/message.ts";
 import type { RequestOf, ResponseOf } from "../commands.ts";
 import { checkLeaderAfter } from "../leader-check.ts";
 import { clipRange } from "./clip-range.ts";

@@ -1,7 +1,7 @@
 // The GetLockWaitInfo call, which lists the transactions that wait for a lock on this store.
 
+import type { Draft } from "../../proto/codec.ts";
 import type { GetLockWaitInfoResponse } from "../../proto/kvrpcpb.ts";
-import type { Draft } from "../../proto/message.ts";
 import { keyHash } from "./key-hash.ts";
 import type { LockWaits } from "./lock-waits.ts";
 

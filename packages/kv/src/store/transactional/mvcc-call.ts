@@ -13,6 +13,7 @@ import {
   type Write,
 } from "../../core/index.ts";
 import type { EngineIterator, EngineReader, Family } from "../../engine/engine.ts";
+import type { Draft } from "../../proto/codec.ts";
 import {
   type MvccGetByKeyRequest,
   type MvccGetByKeyResponse,
@@ -21,7 +22,6 @@ import {
   type MvccWrite,
   Op,
 } from "../../proto/kvrpcpb.ts";
-import type { Draft } from "../../proto/message.ts";
 import type { Admission } from "../admission.ts";
 import type { RegionGuard } from "../regions/region-guard.ts";
 import { lockTypes } from "./key-errors.ts";

@@ -10,6 +10,7 @@ import {
   pessimisticRollback,
   type Wait,
 } from "../../core/index.ts";
+import type { Draft } from "../../proto/codec.ts";
 import {
   Assertion,
   type KeyError,
@@ -17,7 +18,6 @@ import {
   PessimisticLockKeyResultType as ResultType,
   PessimisticLockWakeUpMode as WakeUpMode,
 } from "../../proto/kvrpcpb.ts";
-import type { Draft } from "../../proto/message.ts";
 import type { Call } from "../../rpc/handlers.ts";
 import type { RequestOf, ResponseOf } from "../commands.ts";
 import { deadlockError, keyError } from "./key-errors.ts";

@@ -20,6 +20,7 @@ import {
   timestampMax,
   visiblePut,
 } from "../../core/index.ts";
+import type { Draft } from "../../proto/codec.ts";
 import {
   Assertion,
   AssertionLevel,
@@ -27,7 +28,6 @@ import {
   Op,
   PrewriteRequestPessimisticAction as PessimisticAction,
 } from "../../proto/kvrpcpb.ts";
-import type { Draft } from "../../proto/message.ts";
 import type { RequestOf } from "../commands.ts";
 import { type KeyRejection, keyError } from "./key-errors.ts";
 import type { Decision } from "./key-writer.ts";

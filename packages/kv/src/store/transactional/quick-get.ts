@@ -12,7 +12,7 @@
 
 import { dataKey, PointGet } from "../../core/index.ts";
 import type { EngineReader, EngineRow, Maybe } from "../../engine/engine.ts";
-import type { Draft } from "../../proto/message.ts";
+import type { Draft } from "../../proto/codec.ts";
 import type { RequestOf, ResponseOf } from "../commands.ts";
 import type { HeldLocks } from "./held-locks.ts";
 

@@ -2,7 +2,7 @@
 
 import { dataRange } from "../../core/index.ts";
 import { createWriteBatch } from "../../engine/write-batch.ts";
-import type { Draft } from "../../proto/message.ts";
+import type { Draft } from "../../proto/codec.ts";
 import type { RequestOf, ResponseOf } from "../commands.ts";
 import { regionIdOf } from "../regions/propose.ts";
 import { clipRange } from "./clip-range.ts";

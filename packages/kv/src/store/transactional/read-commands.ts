@@ -2,9 +2,9 @@
 
 import { type DataRange, dataRange, type Key, type Timestamp } from "../../core/index.ts";
 import type { Maybe } from "../../engine/engine.ts";
+import type { Draft } from "../../proto/codec.ts";
 import type { RegionError } from "../../proto/errorpb.ts";
 import type { Context, KeyError, KvPair } from "../../proto/kvrpcpb.ts";
-import type { Draft } from "../../proto/message.ts";
 import type { RequestOf, ResponseOf } from "../commands.ts";
 import { checkLeaderAfter } from "../leader-check.ts";
 import { type ResponseLimits, tooLargeReason } from "../response-limits.ts";

@@ -10,8 +10,8 @@ import {
   type TxnStatus,
   timestampMax,
 } from "../../core/index.ts";
+import type { Draft } from "../../proto/codec.ts";
 import { Action } from "../../proto/kvrpcpb.ts";
-import type { Draft } from "../../proto/message.ts";
 import type { RequestOf, ResponseOf } from "../commands.ts";
 import { keyError, lockInfo } from "./key-errors.ts";
 import type { KeyWriter } from "./key-writer.ts";

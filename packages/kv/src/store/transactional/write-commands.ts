@@ -1,8 +1,8 @@
 // The writes that a transaction's own client sends: prewrite, commit, rollback and heartbeat.
 
 import { commit, type Modify, rollback, txnHeartbeat } from "../../core/index.ts";
+import type { Draft } from "../../proto/codec.ts";
 import { type KeyError, Op } from "../../proto/kvrpcpb.ts";
-import type { Draft } from "../../proto/message.ts";
 import type { RequestOf, ResponseOf } from "../commands.ts";
 import { keySizeError } from "../key-size.ts";
 import { type KeyRejection, keyError } from "./key-errors.ts";

@@ -2,8 +2,8 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { WithStore } from "../conformance.ts";
 import type { CountOptions, Snapshot } from "../txn.ts";
+import type { WithStore } from "./subject.ts";
 import { commit, key, range, rejectsWith, text } from "./text.ts";
 
 const none = { skip: 0, limit: 0 };

@@ -2,7 +2,6 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { StoreSubject, WithStore } from "../conformance.ts";
 import {
   type Entry,
   keyBytesMax,
@@ -16,6 +15,7 @@ import {
   transactionBytesMax,
   transactionKeysMax,
 } from "../txn.ts";
+import type { StoreSubject, WithStore } from "./subject.ts";
 import {
   commit,
   committed,

@@ -2,8 +2,8 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { WithStore } from "../conformance.ts";
 import type { Transaction } from "../txn.ts";
+import type { WithStore } from "./subject.ts";
 import {
   commit,
   committed,

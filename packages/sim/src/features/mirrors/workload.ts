@@ -3,7 +3,7 @@
 // unless an administrator has overridden the name.
 
 import type { Env } from "@sampan/env";
-import type { Count } from "../../simulation.ts";
+import type { Count } from "../../count.ts";
 import { pick } from "../../workloads/artifacts/manifests.ts";
 import { Client, type Route } from "../client.ts";
 import type { Image, Images } from "../images.ts";

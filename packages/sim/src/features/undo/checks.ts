@@ -4,8 +4,8 @@
 import type { Env } from "@sampan/env";
 import { brokenInvariants } from "@sampan/registry/meta/invariants";
 import type { ApiRestored, ApiTrashEntry } from "@sampan/registry/schema";
+import type { Count } from "../../count.ts";
 import type { Site } from "../../replication/site.ts";
-import type { Count } from "../../simulation.ts";
 import { Client, type Route } from "../client.ts";
 import type { Artifact, Images, Signature } from "../images.ts";
 import { project, type SiteName } from "../rules.ts";

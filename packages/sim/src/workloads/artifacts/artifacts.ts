@@ -8,7 +8,7 @@
 
 import type { Clock, Random } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import { Count, type Tally } from "../../simulation.ts";
+import { Count, type Tally } from "../../count.ts";
 import type { RegistryClient } from "../push-pull/client.ts";
 import type { Distribution } from "../registry-client.ts";
 import type { StepResult, Workload } from "../workload.ts";

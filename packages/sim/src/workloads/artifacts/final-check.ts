@@ -3,7 +3,7 @@
 
 import type { Store } from "@sampan/kv/txn";
 import { brokenInvariants } from "@sampan/registry/meta/invariants";
-import type { Count } from "../../simulation.ts";
+import type { Count } from "../../count.ts";
 import type { RegistryClient } from "../push-pull/client.ts";
 import type { GarbageCollection } from "./garbage-collection.ts";
 import { type Artifact, graceMs, nameOf, type Repository } from "./model.ts";

@@ -4,8 +4,8 @@
 
 import type { Env } from "@sampan/env";
 import { composeTimestamp, latest, type Timestamp } from "../../../core/timestamp.ts";
+import type { Draft } from "../../../proto/codec.ts";
 import { type KeyError, type LockInfo, Op } from "../../../proto/kvrpcpb.ts";
-import type { Draft } from "../../../proto/message.ts";
 import type { CommandName, RequestOf, ResponseOf } from "../../commands.ts";
 import type { PlacementDriver } from "../../placement.ts";
 import type { Caller } from "./command-caller.ts";

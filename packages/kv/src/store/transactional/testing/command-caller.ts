@@ -1,6 +1,6 @@
 // Calls a store's commands as clients do, encoding and decoding every request and response.
 
-import type { Draft } from "../../../proto/message.ts";
+import type { Draft } from "../../../proto/codec.ts";
 import { CommandRequest, CommandResponse } from "../../../proto/tikvpb.ts";
 import type { CommandName, Commands, RequestOf, ResponseOf } from "../../commands.ts";
 

@@ -1,0 +1,20 @@
+// A compiled expression. It is compiled once per request, to a closure, so no text of a request becomes code.
+
+import type { EvalType, FieldType } from "../types/field-type.ts";
+import type { Row, Values } from "../types/value.ts";
+
+/** Throws `SqlError`, and adds warnings to the context that it was compiled with. */
+export type Evaluate<Result> = (row: Row) => Result | null;
+
+export interface Expression {
+  readonly type: FieldType;
+  /** True for a literal, which can be evaluated once, with an empty row. */
+  readonly isConstant: boolean;
+  /** Present for a call. */
+  readonly origin?: { readonly signature: string; readonly args: readonly Expression[] };
+  /**
+   * Returns the evaluator. A BIT, ENUM or SET can be read as an integer, a real or a string. Any other
+   * mismatch throws `SqlError`, because TiDB sends its casts explicitly.
+   */
+  as<Type extends EvalType>(type: Type): Evaluate<Values[Type]>;
+}

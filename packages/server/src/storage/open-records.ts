@@ -1,0 +1,27 @@
+// Opens the metadata store that a registry's settings name.
+
+import type { Env, Result } from "@sampan/env";
+import type { Config } from "../config/config.ts";
+import type { DataDirectoryOptions } from "../data-directory/data-directory.ts";
+import { openLocalStore } from "./local-store.ts";
+import type { Records } from "./records.ts";
+
+/** The error is one line for the operator. */
+export async function openRecords(
+  env: Env,
+  options: {
+    readonly data: DataDirectoryOptions;
+    readonly config: Config;
+    readonly signal?: AbortSignal;
+  },
+): Promise<Result<Records, string>> {
+  const { data, config, signal } = options;
+  if (config.store === null) return openLocalStore(env, { data, cacheBytes: config.cacheSize });
+  // The clients are loaded on demand, to save memory and startup time with the other stores.
+  if ("url" in config.store) {
+    const { openPostgresRecords } = await import("./postgres-records.ts");
+    return openPostgresRecords(env, { data, config, location: config.store, signal });
+  }
+  const { openClusterRecords } = await import("./cluster-records.ts");
+  return openClusterRecords(env, { data, config, place: config.store, signal });
+}

@@ -1,0 +1,21 @@
+// A supernode as the rest of its process sees it.
+
+import type {
+  LinkedNode,
+  Preheater,
+  SupernodeActivity,
+  SupernodeStatus,
+} from "@sampan/p2p/supernode";
+
+export interface RunningSupernode {
+  /** The advertised address. */
+  readonly address: string;
+  readonly listen: string;
+  /** Creates a join token that expires after `lifeMs`. */
+  createToken(lifeMs: number): string;
+  status(): SupernodeStatus;
+  nodes(): readonly LinkedNode[];
+  activity(): SupernodeActivity;
+  readonly preheat: Preheater;
+  run(signal: AbortSignal): Promise<void>;
+}
