@@ -42,7 +42,7 @@ const p2pFolders: readonly Area[] = [
     why: "the cache does not know where pieces come from",
   }),
   p2pFolder("source", {
-    values: ["wire/messages.ts", "exchange/token-bucket.ts"],
+    values: ["wire/messages.ts"],
     types: ["core", "pieces", "files/file-source.ts"],
     why: "a registry is read in the same way with or without a swarm",
   }),
@@ -53,7 +53,7 @@ const p2pFolders: readonly Area[] = [
   }),
   p2pFolder("transfer", {
     values: ["wire", "pieces/file-space.ts", "pieces/piece-mark.ts"],
-    types: ["core", "pieces", "exchange/token-bucket.ts"],
+    types: ["core", "pieces"],
     why: "it moves the bytes of pieces in any thread, and the exchange makes the decisions",
   }),
   p2pFolder("exchange", {
@@ -72,7 +72,7 @@ const p2pFolders: readonly Area[] = [
     why: "a supernode reaches an agent only over a link",
   }),
   p2pFolder("dfget", {
-    values: ["files", "exchange/token-bucket.ts"],
+    values: ["files"],
     types: ["source"],
     why: "the downloader must work with any file source",
   }),

@@ -2,6 +2,7 @@
 // authorized that same client. The supernode makes the check; if none responds, the agent does.
 
 import { type Env, IoError, ok, type Result } from "@sampan/env";
+import { SingleFlight } from "@sampan/env/async";
 import { verifyDigest } from "@sampan/oci/model";
 import type { PieceStore } from "../pieces/piece-store.ts";
 import { orDuringOutage } from "../source/outage.ts";
@@ -9,7 +10,6 @@ import type { PublicContent } from "../source/public-content.ts";
 import type { Refusal, Source } from "../source/source.ts";
 import type { BlobRequest } from "../wire/messages.ts";
 import { callerKey, type Permission, Permissions } from "./permissions.ts";
-import { createSingleFlight } from "./single-flight.ts";
 import type { Supernodes } from "./supernodes.ts";
 
 /** Methods throw the source's IoError if neither a supernode nor the source is reachable. */
@@ -30,7 +30,7 @@ export interface AccessDeps {
 export function createAccess(env: Env, deps: AccessDeps): Access {
   const { publicContent, store } = deps;
   const permissions = new Permissions(env);
-  const share = createSingleFlight<Result<Permission, Refusal>>();
+  const flights = new SingleFlight<string, Result<Permission, Refusal>>();
 
   const ask = async (
     wanted: BlobRequest,
@@ -57,7 +57,9 @@ export function createAccess(env: Env, deps: AccessDeps): Access {
     return orDuringOutage(ask(wanted, signal), () => recall(wanted));
   };
   const renew: Access["renew"] = (wanted, signal) => {
-    return share(callerKey(wanted), signal, (until) => askOrRecall(wanted, until));
+    return flights.runUnlessAborted(callerKey(wanted), signal, (until) =>
+      askOrRecall(wanted, until),
+    );
   };
   return {
     renew,

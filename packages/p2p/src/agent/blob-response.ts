@@ -2,6 +2,7 @@
 
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { type Env, IoError } from "@sampan/env";
+import { unlessAborted } from "@sampan/env/async";
 import {
   type ByteRange,
   computeDigest,
@@ -16,7 +17,6 @@ import type { Access } from "./access.ts";
 import { type BodyDeps, readBody } from "./body.ts";
 import { credentialOf } from "./logins.ts";
 import { sendFailure, sendRefusal } from "./replies.ts";
-import { orAborted } from "./signals.ts";
 import type { Upstream } from "./target.ts";
 
 export interface Visit {
@@ -92,7 +92,7 @@ async function sendBody(
   for await (const chunk of body) {
     if (!response.headersSent) writeHead();
     await sent;
-    sent = orAborted(write(response, chunk), signal);
+    sent = unlessAborted(write(response, chunk), signal);
     // Awaited later. This prevents an unhandled rejection if the body fails first.
     sent.catch(() => undefined);
   }

@@ -6,6 +6,7 @@
 // wrong content never completes.
 
 import { type Env, errorCode, IoError } from "@sampan/env";
+import { unlessAborted } from "@sampan/env/async";
 import { createDigester, type Digest, digestAlgorithm } from "@sampan/oci/model";
 import type { Membership } from "../exchange/exchange.ts";
 import type { PieceStore } from "../pieces/piece-store.ts";
@@ -15,7 +16,6 @@ import type { Downloads } from "./downloads.ts";
 import type { Permission } from "./permissions.ts";
 import { type RangeRead, verifyCached } from "./range-reads.ts";
 import type { Segments } from "./segments.ts";
-import { orAborted } from "./signals.ts";
 
 export interface BodyDeps {
   readonly downloads: Pick<Downloads, "open" | "close">;
@@ -159,7 +159,7 @@ async function* readStored(
       }
       start += chunk.length;
       if (start === range.end && isWhole(request)) {
-        await orAborted(requireVerified(download.membership), signal);
+        await unlessAborted(requireVerified(download.membership), signal);
       }
       yield chunk;
       [into, other] = [other, into];

@@ -3,6 +3,7 @@
 // needed.
 
 import { type Env, errorCode, IoError } from "@sampan/env";
+import { SingleFlight } from "@sampan/env/async";
 import { type Digest, pieceRange } from "@sampan/oci/model";
 import type { Exchange, ExchangeDeps, PieceOrigin, SwarmBlob } from "../exchange/exchange.ts";
 import { overdraftBytes, segmentBytesMin } from "../files/segments.ts";
@@ -35,7 +36,7 @@ export class Downloads {
   readonly #deps: DownloadsDeps;
   /** Least recently read first. */
   readonly #all = new Map<Digest, Download>();
-  readonly #opening = new Map<Digest, Promise<Download>>();
+  readonly #opening = new SingleFlight<Digest, Download>();
   readonly #denylist: SourceDenylist;
   /** Traffic of swarms that this node has left. */
   readonly #past: Record<PieceOrigin, number> = { peer: 0, source: 0, supernode: 0 };
@@ -129,10 +130,10 @@ export class Downloads {
 
   /** Starts seeding a complete cached blob. Does nothing if it is incomplete or already active. */
   async offer(digest: Digest): Promise<void> {
-    if (this.#all.has(digest) || this.#opening.has(digest)) return;
+    if (this.#all.has(digest) || this.#opening.get(digest) !== undefined) return;
     const held = await this.#deps.store.find(digest);
     if (held === null) return;
-    if (held.proved && !this.#all.has(digest) && !this.#opening.has(digest)) {
+    if (held.proved && !this.#all.has(digest) && this.#opening.get(digest) === undefined) {
       this.#enter({ held, ticket: null, shared: true }, null);
     } else held.release();
   }
@@ -171,7 +172,7 @@ export class Downloads {
   /** Leaves the blob's swarm. Returns false if it has readers. */
   release(digest: Digest): boolean {
     const download = this.#all.get(digest);
-    if (this.#opening.has(digest) || (download?.readers ?? 0) > 0) return false;
+    if (this.#opening.get(digest) !== undefined || (download?.readers ?? 0) > 0) return false;
     if (download !== undefined) this.leave(download);
     return true;
   }
@@ -211,16 +212,10 @@ export class Downloads {
   };
 
   #begin(wanted: BlobRequest, permission: Permission): Promise<Download> {
-    const { digest } = wanted;
-    const running = this.#opening.get(digest);
-    if (running !== undefined) return running;
-    const opening = this.#hold(digest, permission.bytes)
-      .then((held) => {
-        return this.#enter({ held, ticket: permission.ticket, shared: held.proved }, wanted);
-      })
-      .finally(() => this.#opening.delete(digest));
-    this.#opening.set(digest, opening);
-    return opening;
+    return this.#opening.run(wanted.digest, async () => {
+      const held = await this.#hold(wanted.digest, permission.bytes);
+      return this.#enter({ held, ticket: permission.ticket, shared: held.proved }, wanted);
+    });
   }
 
   /** Seeded blobs are in use and cannot be evicted, so this stops seeding until the blob fits. */

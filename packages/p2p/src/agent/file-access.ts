@@ -2,13 +2,14 @@
 // such a grant, because only a supernode can compute a file's ID.
 
 import { type Env, err, ok, type Result } from "@sampan/env";
+import { SingleFlight } from "@sampan/env/async";
+import { BoundedCache } from "@sampan/env/cache";
 import { createFileCaller, type FileCaller } from "../files/file-caller.ts";
 import { filterUrl, requestKey } from "../files/file-identity.ts";
 import { parseFileRequest, refusal } from "../files/file-request.ts";
 import type { FileRequest } from "../files/file-source.ts";
 import type { Refusal } from "../source/source.ts";
 import { fileListMax, versionCharsMax } from "../wire/file-messages.ts";
-import { createSingleFlight } from "./single-flight.ts";
 import type { Supernodes } from "./supernodes.ts";
 
 export interface FileGrant {
@@ -28,12 +29,15 @@ export interface FileAccess {
 }
 
 const grantMs = 5_000;
-/** The oldest grant is evicted first. */
 const grantsMax = 256;
 
 export function createFileAccess(env: Env, supernodes: Pick<Supernodes, "findFile">): FileAccess {
-  const share = createSingleFlight<Answer>();
-  const grants = new Map<string, { readonly grant: FileGrant; readonly until: number }>();
+  const flights = new SingleFlight<string, Answer>();
+  const grants = new BoundedCache<string, FileGrant>({
+    max: grantsMax,
+    clock: env.clock,
+    ttlMs: grantMs,
+  });
 
   const askSupernode = async (
     file: FileRequest,
@@ -71,17 +75,12 @@ export function createFileAccess(env: Env, supernodes: Pick<Supernodes, "findFil
     if (!url.ok) return url;
     const key = `${requestKey(file)} ${version}`;
     const known = mayReuse ? grants.get(key) : undefined;
-    if (known !== undefined && env.clock.monotonic() < known.until) return ok(known.grant);
-    const answer = await share(key, signal, (until) => askSupernode(file, version, until));
-    const now = env.clock.monotonic();
-    grants.delete(key);
-    for (const [oldest, { until }] of grants) {
-      if (until > now && grants.size < grantsMax) break;
-      grants.delete(oldest);
-    }
-    if (answer.ok && answer.value.caller.info.version === version) {
-      grants.set(key, { grant: answer.value, until: now + grantMs });
-    }
+    if (known !== undefined) return ok(known);
+    const answer = await flights.runUnlessAborted(key, signal, (until) =>
+      askSupernode(file, version, until),
+    );
+    if (answer.ok && answer.value.caller.info.version === version) grants.set(key, answer.value);
+    else grants.delete(key);
     return answer;
   };
 

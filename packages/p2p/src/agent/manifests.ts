@@ -3,12 +3,12 @@
 // pulls that it answers to the registry, and the agent reports the others.
 
 import { type Env, IoError, ok, type Result } from "@sampan/env";
+import { SingleFlight } from "@sampan/env/async";
 import { parseDigest, verifyDigest } from "@sampan/oci/model";
 import { recordedManifest } from "../source/outage.ts";
 import type { PublicContent } from "../source/public-content.ts";
 import { isCountedPull, PullReports, type UnsentPulls } from "../source/pull-reports.ts";
 import type { FoundManifest, ManifestRequest, Refusal, Source } from "../source/source.ts";
-import { createSingleFlight } from "./single-flight.ts";
 import type { Supernodes } from "./supernodes.ts";
 
 /** `find` throws the source's IoError if neither a supernode nor the source is reachable. */
@@ -27,13 +27,13 @@ export interface ManifestsDeps {
 export function createManifests(env: Env, deps: ManifestsDeps, stopped: AbortSignal): Manifests {
   const manifest: Source["manifest"] = (wanted, signal) => ask(deps, wanted, signal);
   const reports = new PullReports(env, { ...deps, source: { manifest } }, stopped);
-  const share = createSingleFlight<Result<FoundManifest, Refusal>>();
+  const flights = new SingleFlight<string, Result<FoundManifest, Refusal>>();
   return {
     find: (wanted, signal) => {
       // The key contains the credential, but stays in memory only while the request is in flight.
       const { accept, credential, head, isPreheat, reference, registry, repository } = wanted;
       const key = [registry, repository, reference, head, accept, credential, isPreheat];
-      return share(JSON.stringify(key), signal, async (until) => {
+      return flights.runUnlessAborted(JSON.stringify(key), signal, async (until) => {
         const request = isPreheat ? wanted : { ...wanted, pulledAgoMs: 0 };
         const found = await recordedManifest(deps.publicContent, wanted, manifest(request, until));
         if (found.ok && !isPreheat) reports.note(wanted, found.value, isCountedPull(found.value));

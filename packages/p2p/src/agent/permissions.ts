@@ -2,6 +2,7 @@
 
 import { createHash } from "node:crypto";
 import type { Env } from "@sampan/env";
+import { BoundedCache } from "@sampan/env/cache";
 import type { BlobRequest } from "../wire/messages.ts";
 
 export interface Permission {
@@ -16,53 +17,33 @@ export interface Permission {
 const rememberMs = 60_000;
 /** Lifetime of a grant from a supernode. It is short because the supernode caches it too. */
 const supernodeRememberMs = 5_000;
-/** The oldest entry is evicted first; its client is then authorized again. */
+/** The client of an evicted entry is authorized again. */
 const rememberedMax = 4_096;
 /** Limit on the total size of the small blobs cached with their grants. */
 const contentBytesMax = 8 * 1024 * 1024;
 
-interface Remembered {
-  readonly permission: Permission;
-  /** Monotonic expiry time. */
-  readonly until: number;
-}
-
 export class Permissions {
-  readonly #env: Env;
-  /** Keyed by client and blob, oldest first. */
-  readonly #remembered = new Map<string, Remembered>();
-  #contentBytes = 0;
+  /** Keyed by client and blob. */
+  readonly #remembered: BoundedCache<string, Permission>;
 
   constructor(env: Env) {
-    this.#env = env;
+    this.#remembered = new BoundedCache({
+      clock: env.clock,
+      max: contentBytesMax,
+      // The minimum size limits the number of entries.
+      sizeOf: ({ content }) => Math.max(content?.length ?? 0, contentBytesMax / rememberedMax),
+    });
   }
 
   add(wanted: BlobRequest, permission: Permission, from: "supernode" | "source"): void {
-    const key = callerKey(wanted);
-    this.#forget(key);
     const lifeMs = from === "source" ? rememberMs : supernodeRememberMs;
-    const until = this.#env.clock.monotonic() + lifeMs;
-    this.#remembered.set(key, { permission, until });
-    this.#contentBytes += permission.content?.length ?? 0;
-    for (const oldest of this.#remembered.keys()) {
-      if (this.#remembered.size <= rememberedMax && this.#contentBytes <= contentBytesMax) break;
-      this.#forget(oldest);
-    }
+    this.#remembered.set(callerKey(wanted), permission, lifeMs);
   }
 
   /** Returns null if the client must be authorized again. */
   find(wanted: BlobRequest): Permission | null {
-    const key = callerKey(wanted);
-    const found = this.#remembered.get(key);
-    if (found === undefined) return null;
-    if (this.#env.clock.monotonic() < found.until) return found.permission;
-    this.#forget(key);
-    return null;
-  }
-
-  #forget(key: string): void {
-    this.#contentBytes -= this.#remembered.get(key)?.permission.content?.length ?? 0;
-    this.#remembered.delete(key);
+    // Entries expire in about the order in which they were added, so a read keeps that order.
+    return this.#remembered.peek(callerKey(wanted)) ?? null;
   }
 }
 

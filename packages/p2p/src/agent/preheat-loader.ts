@@ -3,6 +3,7 @@
 
 import { endianness } from "node:os";
 import { type Env, errorCode, IoError } from "@sampan/env";
+import { unlessAborted } from "@sampan/env/async";
 import { pieceCount, pieceRange } from "@sampan/oci/model";
 import type { PlatformChoice } from "@sampan/oci/remote";
 import { granted, type Loader, loadStallMs } from "../preheat/task.ts";
@@ -13,7 +14,6 @@ import type { FileAccess } from "./file-access.ts";
 import type { Manifests } from "./manifests.ts";
 import type { Permission } from "./permissions.ts";
 import type { RuntimePulls } from "./runtime-pulls.ts";
-import { orAborted } from "./signals.ts";
 
 export interface AgentLoaderDeps {
   readonly access: Pick<Access, "find">;
@@ -59,7 +59,7 @@ export function createAgentLoader(env: Env, deps: AgentLoaderDeps): Loader {
       if (missing < last.missing) last = { missing, at: env.clock.monotonic() };
       report(Math.max(download.bytes - missing, 0));
     }
-    if (!(await orAborted(download.membership.complete, signal))) {
+    if (!(await unlessAborted(download.membership.complete, signal))) {
       throw new IoError("corrupt", `the content of ${request().digest} failed verification`);
     }
   };

@@ -2,6 +2,7 @@
 // otherwise wait for the supernode's timeout, while the origin's first response expires.
 
 import { type Clock, err, withAnySignal } from "@sampan/env";
+import { BoundedCache } from "@sampan/env/cache";
 import { requestKey } from "../files/file-identity.ts";
 import { refusal } from "../files/file-request.ts";
 import type { FileRequest, FileSource } from "../files/file-source.ts";
@@ -12,7 +13,6 @@ const slowMs = 15_000;
 /** Shorter than the time for which the origin's first response is kept. */
 const retryMs = 1_500;
 const rememberedMs = 60_000;
-/** The oldest file is forgotten first. */
 const filesMax = 256;
 const tooSlow = err(refusal(504, "the source responds too slowly for the supernode"));
 
@@ -22,11 +22,11 @@ export function watchSlowOrigins(
   access: FileAccess,
   origin: FileSource,
 ): { readonly access: FileAccess; readonly origin: FileSource } {
-  const slowUntil = new Map<string, number>();
+  const slowFiles = new BoundedCache<string, true>({ max: filesMax, clock, ttlMs: rememberedMs });
   const unlessSlow =
     (ask: FileAccess["ask"]): FileAccess["ask"] =>
     async (file, ...rest) =>
-      clock.monotonic() < (slowUntil.get(requestKey(file)) ?? 0) ? tooSlow : ask(file, ...rest);
+      slowFiles.has(requestKey(file)) ? tooSlow : ask(file, ...rest);
 
   /** An origin may be slow only until it has the file in its own cache. */
   const isSharedNow = (file: FileRequest, signal: AbortSignal): Promise<boolean> => {
@@ -43,10 +43,9 @@ export function watchSlowOrigins(
     const info = await origin.stat(file, signal);
     const key = requestKey(file);
     if (!info.ok || clock.monotonic() - start < slowMs || (await isSharedNow(file, signal))) {
-      slowUntil.delete(key);
+      slowFiles.delete(key);
     } else {
-      const [oldest = ""] = slowUntil.set(key, clock.monotonic() + rememberedMs).keys();
-      if (slowUntil.size > filesMax) slowUntil.delete(oldest);
+      slowFiles.set(key, true);
     }
     return info;
   };

@@ -3,12 +3,13 @@
 // request is marked silent until its next message.
 
 import { assert, type Env, errorCode, errorMessage } from "@sampan/env";
+import { unlessAborted } from "@sampan/env/async";
+import { backoffMs } from "@sampan/env/backoff";
 import { linkedTwice } from "../exchange/peers.ts";
 import { isEviction } from "../identity/evictions.ts";
 import { dialInTime } from "../wire/dial-in-time.ts";
 import type { Dialer, Link } from "../wire/link.ts";
 import type { Message, MessageOf, RequestNumber } from "../wire/messages.ts";
-import { orAborted } from "./signals.ts";
 
 /** A request before it is assigned a number. */
 export type SupernodeRequest =
@@ -33,8 +34,7 @@ export interface SupernodeConnectionDeps {
 const dialMs = 3_000;
 /** No request waits for a later dial, so it has time for a handshake between overloaded machines. */
 const laterDialMs = 10_000;
-const redialMsMin = 250;
-const redialMsMax = 5_000;
+const redialBackoff = { firstMs: 250, maxMs: 5_000 };
 /** Retry interval for an evicted node, which an operator may readmit. */
 const evictedMs = 60_000;
 /** A supernode that sends nothing for this long during a request is marked silent. */
@@ -96,7 +96,7 @@ export class SupernodeConnection {
 
   /** Maintains a link until the signal aborts, then closes it. */
   async run(signal: AbortSignal): Promise<void> {
-    let waitMs = redialMsMin;
+    let attempt = 0;
     while (!signal.aborted) {
       const link = await this.#dial(signal);
       if (link === null) this.#settleTried();
@@ -104,12 +104,13 @@ export class SupernodeConnection {
         const start = this.#env.clock.monotonic();
         await this.#serve(link, signal);
         // Only a lasting link resets the backoff: nodes that share a key displace each other.
-        if (this.#env.clock.monotonic() - start > redialMsMax) waitMs = redialMsMin;
+        if (this.#env.clock.monotonic() - start > redialBackoff.maxMs) attempt = 0;
       }
+      const waitMs = this.isEvicted ? evictedMs : backoffMs(redialBackoff, attempt);
       // Jitter keeps all agents from reconnecting at once after a supernode restarts.
-      const pauseMs = (this.isEvicted ? evictedMs : waitMs) * (0.5 + this.#env.random.fraction());
+      const pauseMs = waitMs * (0.5 + this.#env.random.fraction());
       await this.#env.clock.sleep(pauseMs, signal).catch(() => undefined);
-      waitMs = Math.min(waitMs * 2, redialMsMax);
+      attempt += 1;
     }
   }
 
@@ -126,7 +127,7 @@ export class SupernodeConnection {
     const timeout = this.#watch(link);
     link.send({ ...query, request });
     try {
-      return await orAborted(Promise.race([reply, timeout.over]), signal);
+      return await unlessAborted(Promise.race([reply, timeout.over]), signal);
     } finally {
       timeout.cancel();
       this.#waiting.delete(request);

@@ -2,12 +2,12 @@
 // to the next one that responds.
 
 import { type Env, err, ok, type Result } from "@sampan/env";
+import { unlessAborted } from "@sampan/env/async";
 import { rankByRendezvous } from "../core/index.ts";
 import type { ManifestRequest, Refusal } from "../source/source.ts";
 import type { Feature } from "../wire/features.ts";
 import type { Link } from "../wire/link.ts";
 import type { BlobRequest, Message, MessageOf } from "../wire/messages.ts";
-import { orAborted } from "./signals.ts";
 import type { SupernodeConnection, SupernodeRequest } from "./supernode-connection.ts";
 import { SupernodeConnections, type SupernodeConnectionsDeps } from "./supernode-connections.ts";
 import { SupernodeUpstreams, type UpstreamListStore } from "./supernode-upstreams.ts";
@@ -82,7 +82,7 @@ export function createSupernodes(
     about: Question<Type>,
     signal: AbortSignal,
   ): Promise<Answer<Type>> => {
-    await orAborted(opened, signal);
+    await unlessAborted(opened, signal);
     for (const connection of rankConnections(connections.all, subject)) {
       if (about.needs !== undefined && !connection.link?.supports(about.needs)) continue;
       const query = supportedBy(connection, about.query);

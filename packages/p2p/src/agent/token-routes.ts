@@ -8,6 +8,7 @@
 // They always do for a password, which podman sends without having seen a registry's challenge.
 
 import { type Env, err, type Result } from "@sampan/env";
+import { BoundedCache } from "@sampan/env/cache";
 import { type Upstream, upstreamHost } from "../source/registry-location.ts";
 import type { Refusal, Source } from "../source/source.ts";
 import type { BlobRequest } from "../wire/messages.ts";
@@ -31,7 +32,6 @@ interface Challenged {
   readonly at: number;
 }
 
-/** The registry with the oldest challenge is evicted first. */
 const registriesMax = 1_024;
 
 /** `upstreams` are those of `source`. */
@@ -44,9 +44,9 @@ export function guardTokens(
     const host = supernodes.tokenHost(registry);
     return host !== null && host !== upstreamHost(registry, upstreams);
   };
-  const challenges = new Map<string, Challenged>();
+  const challenges = new BoundedCache<string, Challenged>({ max: registriesMax });
   const current = (registry: string): Challenged | null => {
-    const known = challenges.get(registry);
+    const known = challenges.peek(registry);
     return known !== undefined && env.clock.monotonic() - known.at < tokenLifeMs ? known : null;
   };
 
@@ -56,9 +56,7 @@ export function guardTokens(
     const isSame = known?.issuer === issuer;
     if (known !== null && !isSame && !known.routes.has(route)) return false;
     const routes = (isSame ? known.routes : new Set<keyof Routes>()).add(route);
-    challenges.delete(registry);
     challenges.set(registry, { issuer, routes, at: env.clock.monotonic() });
-    if (challenges.size > registriesMax) challenges.delete(challenges.keys().next().value ?? "");
     return true;
   };
 

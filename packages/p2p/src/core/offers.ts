@@ -1,6 +1,7 @@
 // Upload scheduling: chooses which neighbour gets the next offer. Accepted pieces are sent
 // immediately and concurrently.
 
+import { backoffMs } from "@sampan/env/backoff";
 import { announce } from "./announcements.ts";
 import { hasUnmetDemand } from "./demand.ts";
 import { flowsFor, flowsFull } from "./fan-out.ts";
@@ -25,15 +26,13 @@ const candidatesMax = 4;
 const inFlightPerZone = 4;
 /** Maximum outstanding offers per neighbour. */
 const offersEachMax = 4;
-/** Initial backoff after a pass. It doubles with each further pass. */
-const backoffMs = 5;
-const backoffMsMax = 160;
+const passBackoff = { firstMs: 5, maxMs: 160 };
 /**
  * A neighbour that passes this often in a row without announcing pieces is probably complete (it
- * announces only to ticket holders). The backoff then grows up to `seederBackoffMsMax`.
+ * announces only to ticket holders). The backoff then continues with `seederBackoff`.
  */
 const passesMany = 16;
-const seederBackoffMsMax = 60_000;
+const seederBackoff = { firstMs: passBackoff.maxMs, maxMs: 60_000 };
 /** An offer without a response for this long frees its slot. */
 const offerTimeoutMs = 1_000;
 /** A transfer is aborted if it takes longer than this and is slower than 16 kB/s. */
@@ -168,14 +167,12 @@ export function onPass(state: NodeState, from: Neighbour): void {
   if (named === null) return;
   if (named !== noPiece) from.swarm.unseeded.unshift(named);
   // An on-demand neighbour may be waiting for a piece that this node is about to get.
-  const limitMs = from.isOnDemand ? backoffMsMax : seederBackoffMsMax;
-  from.backoffUntil = state.now + Math.min(backoffAfter(from.passes), limitMs);
+  const isSeeder = from.passes >= passesMany && !from.isOnDemand;
+  const waitMs = isSeeder
+    ? backoffMs(seederBackoff, from.passes - passesMany)
+    : backoffMs(passBackoff, from.passes);
+  from.backoffUntil = state.now + waitMs;
   from.passes += 1;
-}
-
-function backoffAfter(passes: number): Ms {
-  if (passes < passesMany) return Math.min(backoffMs * 2 ** passes, backoffMsMax);
-  return Math.min(backoffMsMax * 2 ** (passes - passesMany), seederBackoffMsMax);
 }
 
 /** Resets the backoff: a neighbour that announces new pieces is still downloading. */

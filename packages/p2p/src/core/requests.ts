@@ -1,6 +1,7 @@
 // Download scheduling: chooses the piece to request from an offer, and handles pieces that are late,
 // duplicated or never sent.
 
+import { backoffMs } from "@sampan/env/backoff";
 import { announce } from "./announcements.ts";
 import { flowsFor, flowsFull } from "./fan-out.ts";
 import type { Ms } from "./mesh.ts";
@@ -22,9 +23,8 @@ const newPeerSlotMs = 250;
 const giveUpFactor = 4;
 /** Minimum time before cancelling, to tolerate a busy node. */
 const giveUpMsMin = 2_000;
-/** Initial backoff for a peer that failed to send a piece. It doubles with each failure. */
-const snubMs = 1_000;
-const snubMsMax = 64_000;
+/** For a peer that failed to send a piece. */
+const snubBackoff = { firstMs: 1_000, maxMs: 64_000 };
 /** This many named pieces need no free slot, because the whole swarm is waiting for them. */
 const firstCopiesMin = 2;
 /** In endgame mode, a piece is requested again after this multiple of the average time. */
@@ -117,7 +117,7 @@ function isLate(from: Neighbour): boolean {
 /** Backs off from a peer. Lateness does not prove malice, so it is not banned. */
 export function snub(from: Neighbour, now: Ms): void {
   if (now < from.snubbedUntil) return;
-  from.snubbedUntil = now + Math.min(snubMs * 2 ** from.failures, snubMsMax);
+  from.snubbedUntil = now + backoffMs(snubBackoff, from.failures);
   from.failures += 1;
 }
 

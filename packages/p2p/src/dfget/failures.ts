@@ -1,11 +1,12 @@
 // Classifies the failures of a source, and paces the retries of those that may pass.
 
 import { type Clock, errorCode, IoError, type Result } from "@sampan/env";
+import { backoffMs } from "@sampan/env/backoff";
 import type { Refusal } from "../source/source.ts";
 
 /** The limit on consecutive attempts that receive nothing. */
 export const attemptsMax = 5;
-const backoffFirstMs = 250;
+const backoff = { firstMs: 250, maxMs: Number.POSITIVE_INFINITY };
 
 const transientStatuses = new Set([408, 429, 500, 502, 503, 504]);
 const networkCodes = new Set(["unreachable", "stalled", "interrupted"]);
@@ -27,7 +28,7 @@ export function isTransient(error: unknown): boolean {
 }
 
 export function backOff(clock: Clock, failures: number, signal: AbortSignal): Promise<void> {
-  return clock.sleep(backoffFirstMs * 2 ** (failures - 1), signal);
+  return clock.sleep(backoffMs(backoff, failures - 1), signal);
 }
 
 export async function withRetries<Value>(

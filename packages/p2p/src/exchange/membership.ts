@@ -2,7 +2,6 @@
 
 import { createHash } from "node:crypto";
 import { type Env, errorCode, errorMessage, IoError } from "@sampan/env";
-import { pieceRange } from "@sampan/oci/model";
 import type {
   MeshEvent,
   PeerNumber,
@@ -13,7 +12,6 @@ import type {
 } from "../core/index.ts";
 import type { HeldBlob } from "../pieces/piece-store.ts";
 import type { CompressedPieces } from "../transfer/compressed-pieces.ts";
-import type { ReceivedPiece } from "../transfer/receiver.ts";
 import type { Link } from "../wire/link.ts";
 import type { MessageOf, PeerAddress } from "../wire/messages.ts";
 import { Demands } from "./demands.ts";
@@ -110,7 +108,16 @@ export class Swarm implements Membership, TransferHost {
       signal: this.#leaving.signal,
     });
     this.#demands = new Demands({ swarm: number, verifier, sessions, dispatch: deps.dispatch });
-    this.writer = new PieceWriter(env.clock, held, verifier);
+    this.writer = new PieceWriter(env.clock, this, {
+      dispatch: deps.dispatch,
+      compressed: deps.compressed,
+      reenter: (session) => deps.reenter(this, [session]),
+      failed: (error) => this.#close(error),
+      stored: (piece, from) => {
+        this.#confirming.wake(piece);
+        this.#stored(piece, from);
+      },
+    });
   }
 
   // The owner's API.
@@ -300,26 +307,6 @@ export class Swarm implements Membership, TransferHost {
    */
   needsHash(from: Peer, piece: PieceIndex): boolean {
     return from.link.role !== "supernode" || this.isOnDemand || this.verifier.hasHash(piece);
-  }
-
-  async fromPeer(peer: Peer, piece: PieceIndex, received: ReceivedPiece): Promise<void> {
-    const about = { swarm: this.number, peer: peer.number, piece };
-    const written = this.writer.write(piece, received, () => {
-      this.#deps.dispatch({ type: "unproved", ...about });
-      this.hashes.ask([piece]);
-    });
-    const result = await this.keepOpen(written).catch((error: unknown) => this.#close(error));
-    if (result === "corrupt" || result === "abort") this.#deps.dispatch({ type: result, ...about });
-    // The piece was acknowledged, so its sender would not offer it again.
-    const session = result === "abort" ? this.sessions.get(peer.number) : undefined;
-    if (session !== undefined) this.#deps.reenter(this, [session]);
-    if (result !== "stored") return;
-    if (received.compressed !== null) this.#deps.compressed.add(this, piece, received.compressed);
-    this.verifier.release(piece);
-    this.#confirming.wake(piece);
-    const { start, end } = pieceRange(this.held.bytes, piece);
-    this.count(peer.link.role === "supernode" ? "supernode" : "peer", end - start);
-    this.#stored(piece, peer.number);
   }
 
   sendHash(session: PeerSession, piece: PieceIndex): boolean {

@@ -2,6 +2,7 @@
 // resulting actions. Scheduling rules belong in the core, so that the simulator runs them too.
 
 import { assert, type Env, type Timer } from "@sampan/env";
+import { RateLimiter } from "@sampan/env/async";
 import { type Digest, pieceBytes } from "@sampan/oci/model";
 import type { MeshAction, MeshEvent, SwarmNumber } from "../core/index.ts";
 import { BufferPool } from "../transfer/buffer-pool.ts";
@@ -14,7 +15,6 @@ import { Swarm } from "./membership.ts";
 import type { PeerSession } from "./peer-session.ts";
 import { Peers } from "./peers.ts";
 import { PieceRequests } from "./piece-requests.ts";
-import { TokenBucket } from "./token-bucket.ts";
 import { TrafficMetrics } from "./traffic-metrics.ts";
 import { Uploads } from "./uploads.ts";
 
@@ -52,7 +52,7 @@ class MeshExchange implements Exchange {
     this.#compressed = new CompressedPieces(clock);
     this.#requests = new PieceRequests(env, {
       buffers: this.#buffers,
-      limit: new TokenBucket(clock, options.downloadRate),
+      limit: new RateLimiter(clock, options.downloadRate),
       threads: options.threads,
       dispatch,
       ban: (peer, reason) => this.#peers.ban(peer, reason),
@@ -60,7 +60,7 @@ class MeshExchange implements Exchange {
     const sender = new Sender(env, {
       buffers: this.#buffers,
       compressed: this.#compressed,
-      limit: options.uploadRate === null ? null : new TokenBucket(clock, options.uploadRate),
+      limit: options.uploadRate === null ? null : new RateLimiter(clock, options.uploadRate),
     });
     this.#uploads = new Uploads(env.log, { sender, dispatch });
     this.#peers = new Peers(env, {

@@ -1,6 +1,9 @@
 // Dials neighbours with limited concurrency, one dial per node, and backoff after a failure.
 
 import { type Env, errorMessage } from "@sampan/env";
+import { Semaphore, SingleFlight } from "@sampan/env/async";
+import { backoffMs } from "@sampan/env/backoff";
+import { BoundedCache } from "@sampan/env/cache";
 import type { Dialer, Link } from "../wire/link.ts";
 import type { NodeId, PeerAddress } from "../wire/messages.ts";
 
@@ -8,14 +11,13 @@ const dialingMax = 8;
 /** Maximum queued addresses. Further ones are dropped; the mesh will seek neighbours again. */
 const queuedMax = 256;
 const dialMsMax = 5_000;
-const backoffMsMin = 1_000;
-const backoffMsMax = 60_000;
-/** Maximum nodes in the backoff table. The oldest is evicted first. */
+const backoff = { firstMs: 1_000, maxMs: 60_000 };
+/** Maximum nodes in the backoff table. */
 const failuresMax = 1_000;
 
 interface Failure {
   readonly untilMs: number;
-  readonly backoffMs: number;
+  readonly count: number;
 }
 
 export interface DialingDeps {
@@ -27,9 +29,10 @@ export interface DialingDeps {
 export class NeighbourDialing {
   readonly #env: Env;
   readonly #deps: DialingDeps;
-  readonly #queue = new Map<NodeId, PeerAddress>();
-  readonly #inFlight = new Set<NodeId>();
-  readonly #failures = new Map<NodeId, Failure>();
+  readonly #slots = new Semaphore(dialingMax);
+  /** The dials that are running or waiting for a slot. */
+  readonly #dials = new SingleFlight<NodeId, void>();
+  readonly #failures = new BoundedCache<NodeId, Failure>({ max: failuresMax });
   readonly #closing = new AbortController();
 
   constructor(env: Env, deps: DialingDeps) {
@@ -40,33 +43,20 @@ export class NeighbourDialing {
   /** Returns false if the node is backed off, the queue is full, or dialing has stopped. */
   dial(peer: PeerAddress): boolean {
     const { node } = peer;
-    if (this.#inFlight.has(node) || this.#queue.has(node)) return true;
+    if (this.#dials.get(node) !== undefined) return true;
     const failure = this.#failures.get(node);
     const rests = failure !== undefined && failure.untilMs > this.#env.clock.monotonic();
-    if (rests || this.#queue.size >= queuedMax || this.#closing.signal.aborted) return false;
-    this.#queue.set(node, peer);
-    this.#next();
+    if (rests || this.#slots.waiting >= queuedMax || this.#closing.signal.aborted) return false;
+    void this.#dials.run(node, () => this.#slots.run(1, () => this.#dial(peer)));
     return true;
   }
 
   close(): void {
-    this.#queue.clear();
     this.#closing.abort(new Error("the exchange is shutting down"));
   }
 
-  #next(): void {
-    for (const [node, peer] of this.#queue) {
-      if (this.#inFlight.size >= dialingMax) return;
-      this.#queue.delete(node);
-      this.#inFlight.add(node);
-      void this.#dial(peer).finally(() => {
-        this.#inFlight.delete(node);
-        this.#next();
-      });
-    }
-  }
-
   async #dial({ node, address }: PeerAddress): Promise<void> {
+    if (this.#closing.signal.aborted) return;
     const attempt = new AbortController();
     const stop = (): void => attempt.abort(this.#closing.signal.reason);
     this.#closing.signal.addEventListener("abort", stop, { once: true });
@@ -91,11 +81,8 @@ export class NeighbourDialing {
   }
 
   #failed(node: NodeId): void {
-    const before = this.#failures.get(node)?.backoffMs ?? 0;
-    const backoffMs = Math.min(Math.max(before * 2, backoffMsMin), backoffMsMax);
-    this.#failures.delete(node);
-    this.#failures.set(node, { untilMs: this.#env.clock.monotonic() + backoffMs, backoffMs });
-    const oldest = this.#failures.size > failuresMax ? this.#failures.keys().next() : null;
-    if (oldest?.done === false) this.#failures.delete(oldest.value);
+    const before = this.#failures.get(node)?.count ?? 0;
+    const untilMs = this.#env.clock.monotonic() + backoffMs(backoff, before);
+    this.#failures.set(node, { untilMs, count: before + 1 });
   }
 }

@@ -70,9 +70,11 @@ export interface TransferHost {
   readonly number: SwarmNumber;
   readonly held: Pick<HeldBlob, "digest" | "bytes" | "have" | "read">;
   readonly isOnDemand: boolean;
+  /** The swarm's `PieceWriter`. */
+  readonly writer: {
+    fromPeer(peer: Peer, piece: PieceIndex, received: ReceivedPiece): Promise<void>;
+  };
   needsHash(from: Peer, piece: PieceIndex): boolean;
-  /** Verifies and stores a piece, and reports the result to the mesh. Never rejects. */
-  fromPeer(peer: Peer, piece: PieceIndex, received: ReceivedPiece): Promise<void>;
   /** Sends the piece's signed hash, unless the peer has it. Returns false if there is none. */
   sendHash(session: PeerSession, piece: PieceIndex): boolean;
   count(to: PieceOrigin | "sent", bytes: number): void;

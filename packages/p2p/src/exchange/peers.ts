@@ -1,6 +1,7 @@
 // Manages the connected peers: their swarms, tickets and bans, and duplicate links.
 
 import { assert, type Env } from "@sampan/env";
+import { BoundedCache } from "@sampan/env/cache";
 import { type Digest, pieceCount } from "@sampan/oci/model";
 import { type MeshEvent, type PeerNumber, PieceSet } from "../core/index.ts";
 import { clockSkewMs } from "../identity/identity.ts";
@@ -46,9 +47,9 @@ export class Peers {
   /** Swarms to enter with a node once it is connected. */
   readonly #pendingSwarms = new Map<NodeId, Set<Swarm>>();
   /** Monotonic time at which each ban ends. */
-  readonly #banned = new Map<NodeId, number>();
+  readonly #banned = new BoundedCache<NodeId, number>({ max: bannedMax });
   /** Openings that this supernode revoked after a digest mismatch. */
-  readonly #revoked = new Set<number>();
+  readonly #revoked = new BoundedCache<number, true>({ max: revokedMax });
   #peersMade = 0;
   #isClosed = false;
 
@@ -156,9 +157,7 @@ export class Peers {
 
   /** Records a revoked opening on a supernode. See `SwarmDeps`. */
   revoke(opening: number): void {
-    this.#revoked.add(opening);
-    const [oldest] = this.#revoked;
-    if (this.#revoked.size > revokedMax && oldest !== undefined) this.#revoked.delete(oldest);
+    this.#revoked.set(opening, true);
   }
 
   onTicket(claim: Claim, ticket: Uint8Array): void {
@@ -208,10 +207,7 @@ export class Peers {
       }
       return;
     }
-    this.#banned.delete(node);
     this.#banned.set(node, this.#env.clock.monotonic() + banMs);
-    const oldest = this.#banned.size > bannedMax ? this.#banned.keys().next() : null;
-    if (oldest?.done === false) this.#banned.delete(oldest.value);
     this.#close(peer, reason);
   }
 
@@ -249,7 +245,7 @@ export class Peers {
   }
 
   #isBanned(node: NodeId): boolean {
-    return (this.#banned.get(node) ?? 0) > this.#env.clock.monotonic();
+    return (this.#banned.peek(node) ?? 0) > this.#env.clock.monotonic();
   }
 
   *#supernodes(): Generator<Peer> {

@@ -5,6 +5,7 @@
 // waiting to be stored, and an offer yields one piece. This covers the buffers of all threads.
 
 import { assert, type Clock, type Env, type Timer } from "@sampan/env";
+import type { RateLimiter } from "@sampan/env/async";
 import { pieceRange } from "@sampan/oci/model";
 import type { MeshEvent, PieceIndex } from "../core/index.ts";
 import type { BufferPool } from "../transfer/buffer-pool.ts";
@@ -19,7 +20,6 @@ import { codecs } from "../wire/features.ts";
 import { DataLinks } from "./data-links.ts";
 import type { ThreadOptions } from "./exchange.ts";
 import type { Peer, PeerSession } from "./peer-session.ts";
-import type { TokenBucket } from "./token-bucket.ts";
 
 export const arrivingBytesMax = 64 * 1024 * 1024;
 
@@ -32,7 +32,7 @@ const idleMs = 2_000;
 
 export interface PieceRequestsDeps {
   readonly buffers: BufferPool;
-  readonly limit: TokenBucket;
+  readonly limit: RateLimiter;
   readonly threads: ThreadOptions | undefined;
   readonly dispatch: (event: MeshEvent) => void;
   readonly ban: (peer: Peer, reason: string) => void;
@@ -129,7 +129,7 @@ export class PieceRequests {
     peer.link.send({ type: "got", channel: swarm.number, piece });
     this.#deps.limit.spend(bytes);
     this.#measure(request, received);
-    await swarm.fromPeer(peer, piece, received);
+    await swarm.writer.fromPeer(peer, piece, received);
     received.release();
     this.#free(request);
   }

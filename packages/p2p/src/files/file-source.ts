@@ -49,3 +49,8 @@ export interface FileSource {
     signal: AbortSignal,
   ): Promise<Result<AsyncIterable<Uint8Array>, Refusal>>;
 }
+
+export interface DirectoryEntry {
+  readonly name: string;
+  readonly isDirectory: boolean;
+}

@@ -7,10 +7,9 @@ import { type Clock, IoError, type Result } from "@sampan/env";
 import { FTPError } from "basic-ftp";
 import type { Refusal } from "../source/source.ts";
 import { changedError } from "./file-request.ts";
-import type { FileInfo, FileRange } from "./file-source.ts";
+import type { DirectoryEntry, FileInfo, FileRange } from "./file-source.ts";
 import { type FtpOptions, type FtpSession, ftpError, withFtp } from "./ftp-session.ts";
 import { settledMs } from "./http-headers.ts";
-import type { DirectoryEntry } from "./origin-source.ts";
 import { sliceStream } from "./slice.ts";
 
 export interface FtpSource {

@@ -5,6 +5,7 @@
 // presigned URL is valid only for GET.
 
 import { type Clock, errorCode, IoError, ok, type Result } from "@sampan/env";
+import { BoundedCache } from "@sampan/env/cache";
 import type { Refusal } from "../source/source.ts";
 import { contentKey, requestKey } from "./file-identity.ts";
 import { changedError, isDenial, redactUrl } from "./file-request.ts";
@@ -25,7 +26,6 @@ import { sliceStream } from "./slice.ts";
 /** Limits on the first responses that wait for their reader. The oldest is closed first. */
 export const keptMax = 8;
 const keptMs = 3_000;
-/** The least recently described file is forgotten first. */
 const knownMax = 10_000;
 /**
  * Servers behind one address may give the same file different validators. A version is gone if
@@ -57,7 +57,7 @@ export class HttpSource implements FileSource {
   readonly #clock: Clock;
   readonly #get: GetFile;
   readonly #hasOlderCache: boolean;
-  readonly #known = new Map<string, Known>();
+  readonly #known = new BoundedCache<string, Known>({ max: knownMax });
   /** First responses, oldest first, each with the key of its request and version. */
   readonly #kept = new Map<OpenResponse, string>();
 
@@ -76,9 +76,7 @@ export class HttpSource implements FileSource {
       ? this.#open(file, known, signal)
       : this.#revalidate(file, known, signal));
     if (!found.ok) return found;
-    this.#known.delete(key);
     this.#known.set(key, found.value);
-    if (this.#known.size > knownMax) this.#known.delete(this.#known.keys().next().value ?? "");
     return ok(found.value.info);
   }
 

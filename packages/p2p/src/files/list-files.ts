@@ -4,8 +4,8 @@
 import { err, IoError, ok, type Result } from "@sampan/env";
 import type { Refusal } from "../source/source.ts";
 import { decodeUrlPart, parseFileRequest, redactUrl, refusal } from "./file-request.ts";
-import type { FileRequest, FileSource } from "./file-source.ts";
-import type { DirectoryEntry, OriginSource } from "./origin-source.ts";
+import type { DirectoryEntry, FileRequest, FileSource } from "./file-source.ts";
+import type { OriginSource } from "./origin-source.ts";
 import { isS3Url, listS3, type S3Options } from "./s3.ts";
 
 /** The number of directories, or of pages of an S3 listing. */

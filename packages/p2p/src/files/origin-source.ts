@@ -5,7 +5,7 @@ import { createContextFor, createHttpClient } from "@sampan/oci/remote";
 import { isForbiddenAddress } from "../source/forbidden-addresses.ts";
 import type { Refusal } from "../source/source.ts";
 import { parseFileRequest } from "./file-request.ts";
-import type { FileRequest, FileSource } from "./file-source.ts";
+import type { DirectoryEntry, FileRequest, FileSource } from "./file-source.ts";
 import type { FtpSource } from "./ftp-source.ts";
 import { createGetFile, type GetFile } from "./http-requests.ts";
 import { HttpSource, keptMax } from "./http-source.ts";
@@ -30,11 +30,6 @@ export interface OriginSourceOptions {
   readonly insecure?: boolean;
   /** A directory in the `certs.d` layout with CAs and client certificates. */
   readonly certsDir?: string | null;
-}
-
-export interface DirectoryEntry {
-  readonly name: string;
-  readonly isDirectory: boolean;
 }
 
 export interface OriginSource extends FileSource {

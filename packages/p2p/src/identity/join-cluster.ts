@@ -9,6 +9,7 @@
 import { X509Certificate } from "node:crypto";
 import { hostname } from "node:os";
 import { type Env, errorMessage, IoError } from "@sampan/env";
+import { backoffMs } from "@sampan/env/backoff";
 import { dialInTime } from "../wire/dial-in-time.ts";
 import { requestToJoin } from "../wire/join-link.ts";
 import type { Link } from "../wire/link.ts";
@@ -49,9 +50,7 @@ export interface ClusterMember {
   run(supernodes: () => readonly string[], signal: AbortSignal): Promise<void>;
 }
 
-/** Initial backoff after a failed renewal. It doubles up to `retryMsMax`. */
-const retryMs = 10_000;
-const retryMsMax = 3_600_000;
+const renewalBackoff = { firstMs: 10_000, maxMs: 3_600_000 };
 const answerMs = 10_000;
 
 /**
@@ -190,19 +189,19 @@ class Member implements ClusterMember {
   }
 
   async run(supernodes: () => readonly string[], signal: AbortSignal): Promise<void> {
-    let waitMs = retryMs;
+    let failures = 0;
     while (!signal.aborted) {
       try {
         await this.#env.clock.sleep(Math.max(this.#renewalMs(), 0), signal);
         this.#identity = await this.#renewAtAny(supernodes(), signal);
-        waitMs = retryMs;
+        failures = 0;
       } catch (error) {
         if (signal.aborted) return;
         const expires = new Date(this.#identity.expiresMs).toISOString();
         const reason = errorMessage(error);
         this.#env.log.warn("cannot renew this node's certificate; will retry", { reason, expires });
+        const waitMs = backoffMs(renewalBackoff, failures++);
         await this.#env.clock.sleep(waitMs, signal).catch(() => undefined);
-        waitMs = Math.min(waitMs * 2, retryMsMax);
       }
     }
   }

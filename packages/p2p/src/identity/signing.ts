@@ -17,6 +17,7 @@ import {
   verify,
 } from "node:crypto";
 import { assert, err, ok } from "@sampan/env";
+import { BoundedCache } from "@sampan/env/cache";
 import { parseSwarmId } from "../wire/file-id.ts";
 import type { NodeId } from "../wire/messages.ts";
 import {
@@ -37,7 +38,7 @@ const nodeBytes = 16;
 const trustBytes = 4 + 1;
 const signatureBytes = 64;
 
-/** Size of the FIFO cache of valid signatures. Neighbours often send the same ones. */
+/** Size of the cache of valid signatures. Neighbours often send the same ones. */
 const rememberedMax = 4096;
 
 /** `key` is the Ed25519 private key as PEM. */
@@ -128,7 +129,7 @@ function withPrefix(prefix: string, ...parts: Uint8Array[]): Buffer {
 /** Caches valid signatures. A verification takes 0.1 ms, and a cache hit a hundredth of that. */
 class GoodSignatures {
   readonly #key: KeyObject;
-  readonly #remembered = new Set<string>();
+  readonly #remembered = new BoundedCache<string, true>({ max: rememberedMax });
 
   constructor(key: KeyObject) {
     this.#key = key;
@@ -139,11 +140,7 @@ class GoodSignatures {
     const name = createHash("sha256").update(signature).update(content).digest("base64");
     if (this.#remembered.has(name)) return true;
     if (!verify(null, content, this.#key, signature)) return false;
-    const [oldest] = this.#remembered;
-    if (this.#remembered.size === rememberedMax && oldest !== undefined) {
-      this.#remembered.delete(oldest);
-    }
-    this.#remembered.add(name);
+    this.#remembered.set(name, true);
     return true;
   }
 }

@@ -7,6 +7,7 @@
 // blob has changed, for example through a hard link.
 
 import { assert, IoError, type Log } from "@sampan/env";
+import { SingleFlight } from "@sampan/env/async";
 import { type Digest, pieceBytes, pieceCount, pieceIndexAt, pieceRange } from "@sampan/oci/model";
 import { type PieceIndex, type PieceRun, PieceSet } from "../core/index.ts";
 import { isFileId } from "../wire/file-id.ts";
@@ -32,7 +33,7 @@ export class StoredBlob {
   #exposed: Stamp | null = null;
   /** A spare buffer for those checks. */
   #buffer: WeakRef<Buffer> | null = null;
-  readonly #writes = new Map<PieceIndex, Promise<void>>();
+  readonly #writes = new SingleFlight<PieceIndex, void>();
   #digestCheck: DigestCheck | null;
   #working = 0;
   #closed = false;
@@ -160,9 +161,7 @@ export class StoredBlob {
   #store(piece: PieceIndex, mark: Uint8Array, write: () => Promise<void>): Promise<void> {
     const addsHash = isHash(mark) && this.hash(piece) === null;
     if (this.have.has(piece) && !addsHash) return Promise.resolve();
-    const inFlight = this.#writes.get(piece);
-    if (inFlight !== undefined) return inFlight;
-    const stored = this.#work(async () => {
+    const store = async (): Promise<void> => {
       if (!this.have.has(piece)) await write();
       await this.#space.recordPiece(piece, mark);
       // A verified blob only gains hashes, so it stays verified.
@@ -170,9 +169,8 @@ export class StoredBlob {
       this.#marks.set(mark, piece * markBytes);
       this.have.add(piece);
       if (this.have.isFull) this.#stamp ??= this.#space.stamp();
-    }).finally(() => this.#writes.delete(piece));
-    this.#writes.set(piece, stored);
-    return stored;
+    };
+    return this.#writes.run(piece, () => this.#work(store));
   }
 
   async #work<T>(body: () => Promise<T>): Promise<T> {

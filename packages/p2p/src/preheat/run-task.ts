@@ -1,10 +1,10 @@
 // Runs a preheat task on this node.
 
 import { errorMessage } from "@sampan/env";
-import { Semaphore } from "@sampan/env/async";
+import { Semaphore, unlessAborted } from "@sampan/env/async";
 import { type Digest, manifestMediaTypes } from "@sampan/oci/model";
 import { parsePlatform } from "@sampan/oci/remote";
-import { follow, orAborted } from "../agent/signals.ts";
+import { follow } from "../agent/signals.ts";
 import type { MessageOf } from "../wire/messages.ts";
 import { listImageBlobs } from "./image-blobs.ts";
 import {
@@ -35,11 +35,11 @@ export async function runTask(loader: Loader, task: Task, signal: AbortSignal): 
   try {
     const { message, progress } = task;
     if (message.type !== "preheat-file") {
-      return await orAborted(loadImage(loader, task, message, ended.signal), signal);
+      return await unlessAborted(loadImage(loader, task, message, ended.signal), signal);
     }
     const headers = message.headers.map(({ name, value }) => [name, value] as const);
     const file = { url: message.url, headers, filteredQueryParams: message.filteredQueryParams };
-    await orAborted(loader.file(file, progress, ended.signal), signal);
+    await unlessAborted(loader.file(file, progress, ended.signal), signal);
     return succeeded;
   } catch (error) {
     return { state: "failed", error: errorMessage(error) };

@@ -9,11 +9,11 @@ import {
 } from "node:crypto";
 import { createSecureContext, type SecureContext } from "node:tls";
 import { type Env, err, ok, type Result } from "@sampan/env";
+import { BoundedCache } from "@sampan/env/cache";
 
 const dayMs = 86_400_000;
 /** A certificate is valid for a day before and after its day of use, for clocks that differ. */
 const reissueMs = dayMs;
-/** The oldest certificate is evicted first. */
 const hostsMax = 256;
 
 export interface Interceptor {
@@ -50,7 +50,9 @@ export async function openInterceptor(
   const { writeHostCertificate } = await import("./host-certificate.ts");
   const { publicKey, privateKey } = generateKeyPairSync("ec", { namedCurve: "P-256" });
   const key = privateKey.export({ type: "pkcs8", format: "pem" });
-  const issued = new Map<string, { readonly context: SecureContext; readonly atMs: number }>();
+  const issued = new BoundedCache<string, { context: SecureContext; atMs: number }>({
+    max: hostsMax,
+  });
   return ok({
     contextFor: (host) => {
       const now = env.clock.now();
@@ -60,8 +62,6 @@ export async function openInterceptor(
       const options = { host, publicKey, authority, authorityKey, ...validity };
       const cert = writeHostCertificate(env.random, options) + authority.toString();
       const context = createSecureContext({ key, cert });
-      issued.delete(host);
-      if (issued.size >= hostsMax) issued.delete(issued.keys().next().value ?? "");
       issued.set(host, { context, atMs: now });
       return context;
     },

@@ -1,5 +1,6 @@
 // Decides which URLs go through the swarm: those that match a rule, and those that they redirect to.
 
+import { BoundedCache } from "@sampan/env/cache";
 import { urlCharsMax } from "../files/file-request.ts";
 import {
   type OriginRequest,
@@ -10,15 +11,14 @@ import {
 } from "./forward.ts";
 import { matchesRule, type ProxyRule } from "./rules.ts";
 
-/** The oldest target is forgotten first. */
 const targetsMax = 1_024;
 
 export class SharedUrls {
   readonly #rules: readonly ProxyRule[];
   /** The query is left out, because it may hold a signature. */
-  readonly #targets = new Set<string>();
+  readonly #targets = new BoundedCache<string, true>({ max: targetsMax });
   /** By client and exact target, until the client follows the redirect. */
-  readonly #referrers = new Map<string, OriginRequest>();
+  readonly #referrers = new BoundedCache<string, OriginRequest>({ max: targetsMax });
 
   constructor(rules: readonly ProxyRule[]) {
     this.#rules = rules;
@@ -48,14 +48,9 @@ export class SharedUrls {
     if (location === undefined || !URL.canParse(location, url.href) || !this.has(url)) return;
     const target = new URL(location, url);
     if (target.href.length > urlCharsMax) return;
-    this.#targets.delete(keyOf(target));
-    this.#targets.add(keyOf(target));
+    this.#targets.set(keyOf(target), true);
     const first = referrer ?? { url, headers: requestHeaders(request) };
     this.#referrers.set(visitOf(exchange, target), first);
-    for (const known of [this.#targets, this.#referrers]) {
-      const [oldest = ""] = known.keys();
-      if (known.size > targetsMax) known.delete(oldest);
-    }
   }
 }
 

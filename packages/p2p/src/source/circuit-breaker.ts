@@ -8,6 +8,8 @@
 // probe but a timeout closes the circuit, so the first request after the host returns succeeds.
 
 import { type Clock, errorCode, IoError } from "@sampan/env";
+import { SingleFlight } from "@sampan/env/async";
+import { BoundedCache } from "@sampan/env/cache";
 import type { HttpClient, HttpRequest } from "@sampan/oci/remote";
 
 /** How long a request waits for a probe, and the minimum time between probes of one host. */
@@ -16,7 +18,7 @@ const probeWaitMs = 750;
 const slowMs = 3_000;
 /** A timeout older than this says nothing about the host. */
 const openMs = 60_000;
-/** The oldest entry is evicted first, at the cost of one more timeout. */
+/** An evicted entry costs one more timeout. */
 const hostsMax = 1_024;
 
 /** Errors that take seconds to appear. A refused connection is fast and never opens the circuit. */
@@ -31,8 +33,12 @@ interface Outage {
 }
 
 export function withCircuitBreaker(clock: Clock, http: HttpClient): HttpClient {
-  const outages = new Map<string, Outage>();
-  const checks = new Map<string, Promise<boolean>>();
+  const outages = new BoundedCache<string, Outage>({
+    max: hostsMax,
+    onEvict: ({ over }) => over.abort(),
+  });
+  /** Slow requests to one host share a probe. */
+  const checks = new SingleFlight<string, boolean>();
   const closing = new AbortController();
 
   const closeCircuit = (origin: string): void => {
@@ -47,7 +53,6 @@ export function withCircuitBreaker(clock: Clock, http: HttpClient): HttpClient {
       known.failedAt = failedAt;
       return;
     }
-    if (outages.size >= hostsMax) closeCircuit(outages.keys().next().value ?? "");
     const probedAt = Number.NEGATIVE_INFINITY;
     outages.set(origin, { failedAt, probedAt, over: new AbortController() });
   };
@@ -69,14 +74,6 @@ export function withCircuitBreaker(clock: Clock, http: HttpClient): HttpClient {
     const { signal } = outage.over;
     if (!(await responds(origin, signal))) outage.failedAt = clock.monotonic();
     else if (!signal.aborted) closeCircuit(origin);
-  };
-
-  /** Slow requests to one host share a probe. */
-  const check = (origin: string): Promise<boolean> => {
-    const running =
-      checks.get(origin) ?? responds(origin, closing.signal).finally(() => checks.delete(origin));
-    checks.set(origin, running);
-    return running;
   };
 
   const requireReachable = async ({ signal, url: { origin } }: HttpRequest): Promise<void> => {
@@ -102,9 +99,11 @@ export function withCircuitBreaker(clock: Clock, http: HttpClient): HttpClient {
       await requireReachable(request);
       let isHostUp = false;
       const slow = clock.timer(slowMs, () => {
-        void check(origin).then((isUp) => {
-          isHostUp = isUp;
-        });
+        void checks
+          .run(origin, () => responds(origin, closing.signal))
+          .then((isUp) => {
+            isHostUp = isUp;
+          });
       });
       try {
         const response = await http.send(request);
@@ -119,7 +118,7 @@ export function withCircuitBreaker(clock: Clock, http: HttpClient): HttpClient {
     },
     close() {
       closing.abort();
-      for (const origin of outages.keys()) closeCircuit(origin);
+      for (const [origin] of outages.entries()) closeCircuit(origin);
       http.close();
     },
   };

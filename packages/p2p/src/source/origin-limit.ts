@@ -2,7 +2,7 @@
 // a node, so they share its budget.
 
 import { type Clock, ok, type Result } from "@sampan/env";
-import { TokenBucket } from "../exchange/token-bucket.ts";
+import { RateLimiter } from "@sampan/env/async";
 import type { FileSource } from "../files/file-source.ts";
 import type { Refusal, Source } from "./source.ts";
 
@@ -20,13 +20,13 @@ export function createOriginLimit(clock: Clock, rate: number | null): OriginLimi
   if (rate === null) {
     return { registries: (source) => source, files: (source) => source, isThrottled: () => false };
   }
-  const bucket = new TokenBucket(clock, rate);
+  const limiter = new RateLimiter(clock, rate);
   let delayedUntil = Number.NEGATIVE_INFINITY;
 
   async function* pace(chunks: AsyncIterable<Uint8Array>, signal: AbortSignal) {
     for await (const chunk of chunks) {
-      bucket.spend(chunk.length);
-      const waitMs = bucket.debtMs();
+      limiter.spend(chunk.length);
+      const waitMs = limiter.debtMs();
       if (waitMs > 0) {
         delayedUntil = clock.monotonic() + waitMs;
         await clock.sleep(waitMs, signal);

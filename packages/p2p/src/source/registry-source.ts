@@ -2,6 +2,7 @@
 // registry's response is passed on. Supernodes use it, as do agents when they go back to source.
 
 import { type Env, err, IoError, ok, type Result } from "@sampan/env";
+import { BoundedCache } from "@sampan/env/cache";
 import {
   computeDigest,
   createDigester,
@@ -73,7 +74,7 @@ const refusalBytesMax = 64 * 1024;
 const messageCharsMax = 1_000;
 /** Maximum size of a blob that is read only to measure it. */
 const measuredBytesMax = 16 * 1024 ** 3;
-/** Maximum cached sizes of measured blobs. The oldest is evicted first. */
+/** Maximum cached sizes of measured blobs. */
 const measuredMax = 10_000;
 const harborService = /\bservice="harbor-registry"/;
 
@@ -100,7 +101,7 @@ export function createRegistrySource(env: Env, options: RegistrySourceOptions): 
   });
   const http = options.at === undefined ? withCircuitBreaker(env.clock, client) : client;
   const retryAfter = new RetryAfter(env.clock);
-  const measured = new Map<string, number>();
+  const measured = new BoundedCache<string, number>({ max: measuredMax });
   /** True if Docker Hub's images are read from a Harbor, which has its own retention rules. */
   let isHubInHarbor = false;
   const tokens = createRegistryTokens(
@@ -222,7 +223,7 @@ function allAt(http: HttpClient, at: URL): HttpClient {
  */
 async function find(
   ask: Ask,
-  measured: Map<string, number>,
+  measured: BoundedCache<string, number>,
   wanted: BlobRequest,
   signal: AbortSignal,
 ): Promise<Result<FoundBlob, Refusal>> {
@@ -257,7 +258,7 @@ async function find(
  */
 async function findSize(
   ask: Ask,
-  measured: Map<string, number>,
+  measured: BoundedCache<string, number>,
   wanted: BlobRequest,
   signal: AbortSignal,
 ): Promise<Result<number, Refusal>> {
@@ -276,7 +277,6 @@ async function findSize(
   if (!whole.ok) return whole;
   if (whole.value.status !== 200) return err(await readRefusal(whole.value));
   const bytes = await measure(whole.value, wanted);
-  if (measured.size >= measuredMax) measured.delete(measured.keys().next().value ?? "");
   measured.set(key, bytes);
   return ok(bytes);
 }

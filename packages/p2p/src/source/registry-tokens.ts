@@ -5,6 +5,7 @@
 
 import { createHash } from "node:crypto";
 import type { Env } from "@sampan/env";
+import { BoundedCache } from "@sampan/env/cache";
 import {
   type Authorization,
   type Credentials,
@@ -31,17 +32,16 @@ export interface RegistryTokens {
   ): Promise<string | null>;
 }
 
-/** Maximum cached logins. The oldest is evicted first. */
+/** Maximum cached logins. */
 const loginsMax = 1_024;
 
 export function createRegistryTokens(env: Env, http: HttpClient): RegistryTokens {
-  const logins = new Map<string, Authorization>();
+  const logins = new BoundedCache<string, Authorization>({ max: loginsMax });
   const of = ({ login, registry }: TokenRequest): Authorization => {
     const key = `${registry.href} ${fingerprintOf(login)}`;
     const found = logins.get(key);
     if (found !== undefined) return found;
     const made = createAuthorization(env, { http, credentials: login, registry });
-    if (logins.size >= loginsMax) logins.delete(logins.keys().next().value ?? "");
     logins.set(key, made);
     return made;
   };

@@ -3,6 +3,7 @@
 
 import { createHash } from "node:crypto";
 import type { Clock } from "@sampan/env";
+import { BoundedCache } from "@sampan/env/cache";
 import { type HttpResponse, readRetryAfter } from "@sampan/oci/remote";
 
 /** A client is waiting, so only short delays are waited for, and only a few times. */
@@ -12,7 +13,7 @@ const retriesMax = 2;
 const delayMsMax = 300_000;
 /** The time that a retry has to deliver data before others may try. */
 const graceMs = 1_000;
-/** The oldest entry is evicted first, at the cost of one early request. */
+/** An evicted entry costs one early request. */
 const entriesMax = 10_000;
 
 export interface LimitedRequest {
@@ -31,7 +32,7 @@ interface Delay {
 
 export class RetryAfter {
   readonly #clock: Clock;
-  readonly #delays = new Map<string, Delay>();
+  readonly #delays = new BoundedCache<string, Delay>({ max: entriesMax });
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -72,9 +73,7 @@ export class RetryAfter {
   #record(key: string, status: number, delayMs: number): void {
     const until = this.#clock.monotonic() + Math.min(delayMs, delayMsMax);
     if (until <= (this.#delays.get(key)?.until ?? Number.NEGATIVE_INFINITY)) return;
-    this.#delays.delete(key);
     this.#delays.set(key, { status, until });
-    if (this.#delays.size > entriesMax) this.#delays.delete(this.#delays.keys().next().value ?? "");
   }
 }
 

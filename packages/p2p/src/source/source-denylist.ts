@@ -2,6 +2,7 @@
 // mismatch shows only after a full read, so this keeps the read from being repeated.
 
 import type { Clock } from "@sampan/env";
+import { BoundedCache } from "@sampan/env/cache";
 import type { Digest } from "@sampan/oci/model";
 
 const denyMs = 600_000;
@@ -13,7 +14,7 @@ const entriesMax = 10_000;
 export class SourceDenylist {
   readonly #clock: Pick<Clock, "monotonic">;
   /** Monotonic expiry time, keyed by `registry digest`. */
-  readonly #until = new Map<string, number>();
+  readonly #until = new BoundedCache<string, number>({ max: entriesMax });
 
   constructor(clock: Pick<Clock, "monotonic">) {
     this.#clock = clock;
@@ -22,19 +23,11 @@ export class SourceDenylist {
   /** Records that these registries supplied the whole blob and it did not match the digest. */
   add(registries: ReadonlySet<string>, digest: Digest): void {
     const until = this.#clock.monotonic() + (registries.size > 1 ? denySharedMs : denyMs);
-    for (const registry of registries) {
-      const key = keyOf(registry, digest);
-      this.#until.delete(key);
-      this.#until.set(key, until);
-    }
-    for (const oldest of this.#until.keys()) {
-      if (this.#until.size <= entriesMax) break;
-      this.#until.delete(oldest);
-    }
+    for (const registry of registries) this.#until.set(keyOf(registry, digest), until);
   }
 
   has(registry: string, digest: Digest): boolean {
-    return (this.#until.get(keyOf(registry, digest)) ?? 0) > this.#clock.monotonic();
+    return (this.#until.peek(keyOf(registry, digest)) ?? 0) > this.#clock.monotonic();
   }
 }
 

@@ -1,6 +1,7 @@
 // Records the agents that a supernode has seen since it started, and the bytes that they received.
 
 import type { Clock } from "@sampan/env";
+import { BoundedCache } from "@sampan/env/cache";
 import type { Link } from "../wire/link.ts";
 import type { NodeId } from "../wire/messages.ts";
 import { addBytes, type ByteCounts, noBytes } from "./statistics.ts";
@@ -21,7 +22,7 @@ export class Activity {
   readonly #startedMs: number;
   readonly #total = noBytes();
   readonly #connected = new Map<NodeId, ConnectedNode>();
-  readonly #disconnected = new Map<NodeId, NodeActivity>();
+  readonly #disconnected = new BoundedCache<NodeId, NodeActivity>({ max: disconnectedMax });
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -43,10 +44,6 @@ export class Activity {
     if (node.links.length > 0) return;
     this.#connected.delete(link.node);
     this.#disconnected.set(link.node, describe(link, node, false));
-    for (const oldest of this.#disconnected.keys()) {
-      if (this.#disconnected.size <= disconnectedMax) break;
-      this.#disconnected.delete(oldest);
-    }
   }
 
   received(link: Link, added: ReceivedBytes): void {
@@ -60,7 +57,10 @@ export class Activity {
     const connected = [...this.#connected.values()].flatMap((node) =>
       node.links.slice(0, 1).map((link) => describe(link, node, true)),
     );
-    const recent = [...this.#disconnected.values()].filter((node) => node.lastSeenMs > oldestMs);
+    const recent = this.#disconnected
+      .entries()
+      .map(([, node]) => node)
+      .filter((node) => node.lastSeenMs > oldestMs);
     return {
       startedMs: this.#startedMs,
       receivedBytes: { ...this.#total },

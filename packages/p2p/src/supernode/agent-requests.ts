@@ -76,7 +76,7 @@ export class AgentRequests {
     const lifeMs = (answer: Result<FoundBlob, Refusal>) => (answer.ok ? yesMs : noMs);
     this.#blobs = new ResponseCache(env, { entriesMax: blobsMax, lifeMs });
     this.#manifests = new Manifests(env, { ...deps, permissions: this.#permissions }, signal);
-    this.#small = new SharedContents(env, { bytesMax: smallBytesMax });
+    this.#small = new SharedContents({ bytesMax: smallBytesMax });
     this.#answered = env.metrics.counter("sampan_supernode_questions_total", {
       help: "Requests from agents, by request type and result (yes, or an HTTP error status).",
       labels: ["about", "answer"],

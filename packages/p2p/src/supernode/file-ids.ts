@@ -1,6 +1,7 @@
 // Gives all requests for one file the same ID. That is the ID which release 0.2.0 gives the first
 // of them, so its caches stay valid and its supernodes agree.
 
+import { BoundedCache } from "@sampan/env/cache";
 import type { Digest } from "@sampan/oci/model";
 import { contentKey, idKeys } from "../files/file-identity.ts";
 import type { FileInfo, FileRequest } from "../files/file-source.ts";
@@ -19,7 +20,7 @@ export interface FileIdsDeps {
 export type FileIdOf = (file: FileRequest, info: FileInfo, sample: string) => Digest;
 
 export function createFileIds({ pieces, signer }: FileIdsDeps): FileIdOf {
-  const chosen = new Map<string, Digest>();
+  const chosen = new BoundedCache<string, Digest>({ max: filesMax });
   // The ID appears in status pages, so it must not allow guessing the credentials offline.
   const idOf = (key: Uint8Array): Digest => formatFileId(signer.keyedHash(key));
 
@@ -34,9 +35,7 @@ export function createFileIds({ pieces, signer }: FileIdsDeps): FileIdOf {
   return (...request) => {
     const key = Buffer.from(contentKey(...request)).toString("base64");
     const id = chosen.get(key) ?? choose(...request);
-    chosen.delete(key);
-    const [oldest = ""] = chosen.set(key, id).keys();
-    if (chosen.size > filesMax) chosen.delete(oldest);
+    chosen.set(key, id);
     return id;
   };
 }

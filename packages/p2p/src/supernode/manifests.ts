@@ -38,7 +38,7 @@ export class Manifests {
     this.#signal = signal;
     const lifeMs = (head: Result<FoundManifest, Refusal>) => (head.ok ? yesMs : noMs);
     this.#heads = new ResponseCache(env, { entriesMax: headsMax, lifeMs });
-    this.#contents = new SharedContents(env, { bytesMax: contentBytesMax });
+    this.#contents = new SharedContents({ bytesMax: contentBytesMax });
     this.#reports = new PullReports(env, deps, signal);
   }
 

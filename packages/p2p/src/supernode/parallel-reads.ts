@@ -5,6 +5,7 @@
 // therefore stopped only once, and little data is lost in flight.
 
 import type { Clock } from "@sampan/env";
+import { backoffMs } from "@sampan/env/backoff";
 import type { PieceIndex } from "../core/index.ts";
 import type { Cursor, ReadCursors, Span } from "./read-cursors.ts";
 
@@ -12,8 +13,8 @@ import type { Cursor, ReadCursors, Span } from "./read-cursors.ts";
 const connectionsMax = 8;
 const gainMin = 1.3;
 const sampleMs = 500;
-/** The pause after an attempt without gain. It doubles each time. */
-const retryMsMin = 2_000;
+/** The pause after an attempt without gain. */
+const backoff = { firstMs: 2_000, maxMs: Number.POSITIVE_INFINITY };
 /** The intended duration of one range. */
 const rangeMs = 4_000;
 /** A read that will end sooner than this gets no more connections. */
@@ -57,7 +58,7 @@ export class ParallelReads {
   }
 
   async run(): Promise<void> {
-    let retryMs = retryMsMin;
+    let attempt = 0;
     let sample = await this.#sample();
     while (!this.#signal.aborted) {
       const before = { ...sample, target: this.#target };
@@ -70,8 +71,7 @@ export class ParallelReads {
       sample = await this.#sample();
       if (sample.rate >= gainMin * before.rate) continue;
       this.#target = Math.min(before.target, this.#limit);
-      await this.#sleep(retryMs);
-      retryMs *= 2;
+      await this.#sleep(backoffMs(backoff, attempt++));
       sample = await this.#sample();
     }
   }

@@ -4,6 +4,7 @@
 
 import { createHmac } from "node:crypto";
 import { type Env, errorMessage, type Result } from "@sampan/env";
+import { BoundedCache } from "@sampan/env/cache";
 import type { Refusal } from "../source/source.ts";
 import type { BlobRequest } from "../wire/messages.ts";
 import type { ResponseCache } from "./response-cache.ts";
@@ -27,7 +28,7 @@ export class Permissions {
   readonly #env: Env;
   readonly #salt: Uint8Array;
   /** Private repositories, with the monotonic time of the denial. */
-  readonly #closed = new Map<string, number>();
+  readonly #closed = new BoundedCache<string, number>({ max: closedMax });
 
   constructor(env: Env) {
     this.#env = env;
@@ -60,10 +61,7 @@ export class Permissions {
 
   #note<Found>(repositoryKey: string, answer: Result<Found, Refusal>): Result<Found, Refusal> {
     if (answer.ok || ![401, 403].includes(answer.error.status)) return answer;
-    this.#closed.delete(repositoryKey);
     this.#closed.set(repositoryKey, this.#env.clock.monotonic());
-    const oldest = this.#closed.size > closedMax ? this.#closed.keys().next() : null;
-    if (oldest?.done === false) this.#closed.delete(oldest.value);
     return answer;
   }
 

@@ -1,8 +1,7 @@
 // One preheat job: it sends a task to each node in its scope and collects their reports.
 
 import { type Env, errorMessage, IoError } from "@sampan/env";
-import { runPeriodically } from "@sampan/env/async";
-import { orAborted } from "../agent/signals.ts";
+import { runPeriodically, unlessAborted } from "@sampan/env/async";
 import { runTask, type Task } from "../preheat/run-task.ts";
 import { createWideController, type Loader, type TaskMessage } from "../preheat/task.ts";
 import type { Source } from "../source/source.ts";
@@ -78,7 +77,7 @@ export class PreheatJob {
     this.#content = null;
     this.#status = { ...this.#status, state: "running" };
     try {
-      await orAborted(this.#distribute(content), this.ended);
+      await unlessAborted(this.#distribute(content), this.ended);
     } catch (error) {
       this.end("failed", errorMessage(error));
     }

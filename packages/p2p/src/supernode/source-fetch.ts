@@ -5,6 +5,8 @@
 // request, and the main read skips them. A slow main read gets help from parallel-reads.ts.
 
 import { type Env, errorMessage, withAnySignal } from "@sampan/env";
+import { Semaphore } from "@sampan/env/async";
+import { backoffMs } from "@sampan/env/backoff";
 import { pieceBytes, pieceRange } from "@sampan/oci/model";
 import { type PieceIndex, type PieceRun, PieceSet } from "../core/index.ts";
 import type { Membership } from "../exchange/exchange.ts";
@@ -15,10 +17,12 @@ import type { BlobRequest } from "../wire/messages.ts";
 import type { Callers } from "./callers.ts";
 import { ParallelReads } from "./parallel-reads.ts";
 import { type Cursor, ReadCursors, type Span } from "./read-cursors.ts";
-import { Slots } from "./slots.ts";
 
-const retryMsMin = 250;
-const retryMsMax = 30_000;
+const backoff = { firstMs: 250, maxMs: 30_000, jitter: 0.5 };
+
+/** Limits on concurrent source reads. Each uses the memory of one piece. */
+const readsMax = 64;
+const readsPerRegistryMax = 8;
 
 /** Limit on bytes hashed but not yet sent, so that they are still in the CPU cache when sent. */
 const aheadBytesMax = 32 * 1024 * 1024;
@@ -34,7 +38,7 @@ const membersMax = 64;
 
 /** Limits on the wanted runs of one blob. Runs beyond `wantedMax` are left to the main read. */
 const wantedMax = 256;
-const wantedReads = { allMax: 4, eachMax: 4 } as const;
+const wantedReadsMax = 4;
 const wantedPollMs = 50;
 /** A wanted run of this size at the end of the blob is a resumed pull. */
 const resumedBytesMin = 1024 * 1024;
@@ -56,10 +60,21 @@ export interface OriginHooks {
   release(chunk: Uint8Array): void;
 }
 
+/** Limits reads in total and per registry, so a slow registry delays only its own blobs. */
+export interface ReadSlots {
+  readonly bulk: Semaphore;
+  /** For short, urgent reads, which must not queue behind long ones. */
+  readonly wanted: Semaphore;
+}
+
+export function createReadSlots(): ReadSlots {
+  const options = { perKeyMax: readsPerRegistryMax };
+  return { bulk: new Semaphore(readsMax, options), wanted: new Semaphore(readsMax, options) };
+}
+
 export interface SourceFetchDeps {
   readonly source: Source;
-  /** Limits concurrent reads, in total and per registry. */
-  readonly reads: Slots;
+  readonly reads: ReadSlots;
   readonly membership: Membership;
   readonly callers: Callers;
   readonly origin?: OriginHooks | undefined;
@@ -73,7 +88,7 @@ export class SourceFetch {
   readonly #cursors = new ReadCursors();
   /** Pieces that this supernode has read from the source itself. */
   readonly #readHere: PieceSet;
-  readonly #wantedReads = new Slots(wantedReads);
+  readonly #wantedReads = new Semaphore(wantedReadsMax);
   /** The wanted runs that are queued or being read, as `first+count`. */
   readonly #wanted = new Set<string>();
   /** Whether the source supports range requests. Null until a second read needs to know. */
@@ -130,12 +145,12 @@ export class SourceFetch {
     if (this.#wanted.has(key) || this.#wanted.size === wantedMax) return;
     this.#wanted.add(key);
     void this.#wantedReads
-      .use("", () => this.#readWanted({ first, count }, signal))
+      .run(1, () => this.#readWanted({ first, count }, signal))
       .then(() => this.#wanted.delete(key));
   }
 
   async #run(signal: AbortSignal): Promise<void> {
-    const { callers, membership, reads } = this.#deps;
+    const { callers, membership } = this.#deps;
     const { have } = membership.held;
     while (!have.isFull && !signal.aborted) {
       const caller = this.#caller;
@@ -152,14 +167,11 @@ export class SourceFetch {
         await this.#env.clock.sleep(aheadPauseMs, signal).catch(() => undefined);
       }
       const before = have.count;
-      const failed = await reads.use(caller.registry.toLowerCase(), () => {
-        return this.#read("main", this.#missingFrom(lacking), signal);
-      });
+      const failed = await this.#readInSlot("main", caller, lacking, signal);
       if (have.count > before) this.#failures = 0;
       if (!failed) continue;
       this.#failures += 1;
-      const backoffMs = Math.min(retryMsMin * 2 ** (this.#failures - 1), retryMsMax);
-      const waitMs = backoffMs * (0.5 + this.#env.random.fraction() / 2);
+      const waitMs = backoffMs(backoff, this.#failures - 1, this.#env.random.fraction());
       await this.#env.clock.sleep(waitMs, signal).catch(() => undefined);
     }
   }
@@ -199,8 +211,7 @@ export class SourceFetch {
    * a failure they are left to the main read.
    */
   async #readWanted({ first, count }: PieceRun, signal: AbortSignal): Promise<void> {
-    const { membership, reads } = this.#deps;
-    const { have } = membership.held;
+    const { have } = this.#deps.membership.held;
     const { clock } = this.#env;
     const end = first + count;
     for (let piece = have.firstMissing(first); piece < end; piece = have.firstMissing(piece)) {
@@ -212,11 +223,7 @@ export class SourceFetch {
         continue;
       }
       if (!(await this.#supportsRanges(caller, signal))) return;
-      const span = { first: piece, end };
-      const failed = await reads.express.use(caller.registry.toLowerCase(), () => {
-        return this.#read("wanted", this.#missingFrom(span), signal);
-      });
-      if (failed) return;
+      if (await this.#readInSlot("wanted", caller, { first: piece, end }, signal)) return;
     }
   }
 
@@ -246,6 +253,25 @@ export class SourceFetch {
 
   #isTaken(piece: PieceIndex): boolean {
     return this.#deps.membership.held.have.has(piece) || this.#cursors.isReading(piece);
+  }
+
+  /** If a slot is free, the read claims its pieces synchronously, so no other read chooses them. */
+  async #readInSlot(
+    kind: ReadKind,
+    caller: BlobRequest,
+    span: Span,
+    signal: AbortSignal,
+  ): Promise<boolean> {
+    const slots = kind === "wanted" ? this.#deps.reads.wanted : this.#deps.reads.bulk;
+    const key = caller.registry.toLowerCase();
+    const mustWait = !slots.hasRoom(1, key);
+    const acquired = slots.acquire(1, { key });
+    if (mustWait) await acquired;
+    try {
+      return await this.#read(kind, kind === "parallel" ? span : this.#missingFrom(span), signal);
+    } finally {
+      slots.release(1, key);
+    }
   }
 
   /** Reads one run of missing pieces. Returns true if the read was interrupted. */
@@ -299,9 +325,8 @@ export class SourceFetch {
       receivedBytes: () => this.#receivedBytes,
       isFree: (piece: PieceIndex) => this.#isLeftTo(main, piece),
       supportsRanges: () => this.#supportsRanges(caller, signal),
-      hasRoom: () => reads.hasRoom(registry) && !isBarred(),
-      read: async (span: Span) =>
-        !(await reads.use(registry, () => this.#read("parallel", span, signal))),
+      hasRoom: () => reads.bulk.hasRoom(1, registry) && !isBarred(),
+      read: async (span: Span) => !(await this.#readInSlot("parallel", caller, span, signal)),
     };
     return new ParallelReads(this.#env.clock, deps, ended);
   }

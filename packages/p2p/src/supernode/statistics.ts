@@ -1,6 +1,7 @@
 // Swarm statistics from the members' progress reports: totals, rates, and the download time
 // relative to the lower bound that bandwidth sets.
 
+import { BoundedCache } from "@sampan/env/cache";
 import type { MessageOf } from "../wire/messages.ts";
 import type { ReceivedBytes } from "./status.ts";
 
@@ -45,7 +46,7 @@ export class SwarmStatistics<Member> {
   readonly #bytes: number;
   readonly #members = new Map<Member, MemberStatistics>();
   /** The last reports of disconnected nodes, by node ID. */
-  readonly #departed = new Map<string, Progress>();
+  readonly #departed = new BoundedCache<string, Progress>({ max: departedMax });
   readonly totals: ByteCounts = noBytes();
   /** The highest download and upload rates of any member, in bytes per millisecond. */
   readonly #best = { down: 0, up: 0 };
@@ -92,8 +93,6 @@ export class SwarmStatistics<Member> {
     this.#members.delete(member);
     if (known === undefined) return;
     this.#departed.set(node, known.last);
-    const [oldest = ""] = this.#departed.keys();
-    if (this.#departed.size > departedMax) this.#departed.delete(oldest);
   }
 
   /** A seeder that reconnects repeats the counts of its finished download. */

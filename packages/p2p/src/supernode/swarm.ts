@@ -12,14 +12,14 @@ import type { BlobRequest } from "../wire/messages.ts";
 import { Callers } from "./callers.ts";
 import { Members } from "./members.ts";
 import { PossessionCheck } from "./possession-check.ts";
-import type { Slots } from "./slots.ts";
+import type { ReadSlots } from "./source-fetch.ts";
 import { type OriginHooks, SourceFetch } from "./source-fetch.ts";
 import { SwarmStatistics } from "./statistics.ts";
 import type { ReceivedBytes, SwarmStatus } from "./status.ts";
 
 export interface SwarmDeps {
   readonly source: Source;
-  readonly reads: Slots;
+  readonly reads: ReadSlots;
   readonly origin?: OriginHooks | undefined;
   readonly membership: Membership;
   /** Creates the supernode's own ticket, which lets it download pieces from members. */

@@ -12,7 +12,7 @@ import { isFileId } from "../wire/file-id.ts";
 import type { Link } from "../wire/link.ts";
 import type { BlobRequest } from "../wire/messages.ts";
 import { createFileReads } from "./file-reads.ts";
-import { Slots } from "./slots.ts";
+import { createReadSlots } from "./source-fetch.ts";
 import type { SwarmStatus } from "./status.ts";
 import { Swarm, type SwarmDeps } from "./swarm.ts";
 
@@ -26,8 +26,6 @@ const fileSwarmsMax = 1_024;
  */
 const idleMs = ticketLifeMs + clockSkewMs;
 const sweepMs = 2_000;
-/** Limits on concurrent source reads. Each uses the memory of one piece. */
-const readsMax = { allMax: 64, eachMax: 8 } as const;
 
 export interface SwarmsDeps extends Pick<SwarmDeps, "onReceived" | "origin"> {
   readonly source: Source;
@@ -50,7 +48,7 @@ export interface SegmentOptions {
 export class Swarms {
   readonly #env: Env;
   readonly #deps: SwarmsDeps;
-  readonly #reads = new Slots(readsMax);
+  readonly #reads = createReadSlots();
   readonly #opening = new Map<Digest, Promise<Swarm>>();
   readonly #open = new Map<Digest, Swarm>();
   readonly #segments = new WeakMap<Swarm, SegmentOptions>();
@@ -187,7 +185,7 @@ export class Swarms {
       onReceived,
       origin: this.#deps.origin,
       // A copy waits for the read of its source, so it must not take that read's slot.
-      reads: segment?.isCopy ? new Slots(readsMax) : this.#reads,
+      reads: segment?.isCopy ? createReadSlots() : this.#reads,
       createTicket: (trust) => createTicket(digest, trust),
     });
     this.#open.set(digest, swarm);

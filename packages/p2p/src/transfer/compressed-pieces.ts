@@ -2,7 +2,7 @@
 // normally only the first sender in a swarm compresses it.
 
 import type { Clock } from "@sampan/env";
-import { Semaphore } from "@sampan/env/async";
+import { Semaphore, SingleFlight } from "@sampan/env/async";
 import { pieceRange } from "@sampan/oci/model";
 import type { PieceIndex, SwarmNumber } from "../core/index.ts";
 import type { HeldBlob } from "../pieces/piece-store.ts";
@@ -31,7 +31,7 @@ interface Entry {
 export class CompressedPieces {
   readonly #clock: Clock;
   readonly #entries = new Map<string, Entry>();
-  readonly #jobs = new Map<string, Promise<Uint8Array | null>>();
+  readonly #jobs = new SingleFlight<string, Uint8Array | null>();
   readonly #slots = new Semaphore(jobsMax);
   #bytes = 0;
   #queuedBytes = 0;
@@ -56,10 +56,7 @@ export class CompressedPieces {
 
   /** Compresses and caches a stored piece. Returns null if it does not shrink. */
   compress(blob: SharedBlob, piece: PieceIndex, codec: Codec): Promise<Uint8Array | null> {
-    const key = keyOf(blob, piece, codec);
-    const job = this.#jobs.get(key) ?? this.#compress(blob, piece, codec);
-    this.#jobs.set(key, job);
-    return job;
+    return this.#jobs.run(keyOf(blob, piece, codec), () => this.#compress(blob, piece, codec));
   }
 
   evict(): void {
@@ -81,7 +78,6 @@ export class CompressedPieces {
       this.#set(key, content);
       return content;
     } finally {
-      this.#jobs.delete(key);
       this.#queuedBytes -= end - start;
       this.#slots.release();
     }

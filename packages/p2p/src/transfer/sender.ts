@@ -5,9 +5,9 @@
 // Each active link holds one block, and the mesh limits the number of pieces (`sendingMax`).
 
 import type { Clock, Counter, Env } from "@sampan/env";
+import type { RateLimiter } from "@sampan/env/async";
 import { pieceRange } from "@sampan/oci/model";
 import type { PieceIndex } from "../core/index.ts";
-import type { TokenBucket } from "../exchange/token-bucket.ts";
 import type { Codec } from "../wire/features.ts";
 import type { Link } from "../wire/link.ts";
 import { dataBytesMax, largeDataBytesMax } from "../wire/messages.ts";
@@ -41,7 +41,7 @@ export interface SenderDeps {
   readonly buffers: BufferPool;
   readonly compressed: CompressedPieces;
   /** Counts uncompressed bytes. Null for no limit. */
-  readonly limit: TokenBucket | null;
+  readonly limit: RateLimiter | null;
 }
 
 type Outcome = "compressed" | "incompressible" | "fast_link" | "busy";

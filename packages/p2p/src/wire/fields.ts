@@ -7,7 +7,9 @@
 
 import { assert } from "@sampan/env";
 import { type Digest, parseDigest } from "@sampan/oci/model";
-import type { NodeId } from "./messages.ts";
+
+/** The first 16 bytes of the SHA-256 of the node's public key, in lower-case hex. */
+export type NodeId = string & { readonly brand: "NodeId" };
 
 /** The peer sent a malformed frame. */
 export class FrameError extends Error {

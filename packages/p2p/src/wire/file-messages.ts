@@ -3,8 +3,7 @@
 import type { Digest } from "@sampan/oci/model";
 import { type Field, FrameError, flag, list, record, text, u32, u48 } from "./fields.ts";
 import { parseSwarmId } from "./file-id.ts";
-import { type Forms, form, headerBytesMax, request, ticket } from "./forms.ts";
-import type { RequestNumber } from "./messages.ts";
+import { type Forms, form, headerBytesMax, type RequestNumber, request, ticket } from "./forms.ts";
 
 export interface WireHeader {
   readonly name: string;

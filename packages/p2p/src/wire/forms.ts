@@ -1,10 +1,13 @@
 // The layout of a message, and the fields that several groups of messages share. A group in its own
-// file exports a union of messages for messages.ts and a `Forms` table for codec.ts. It must import
-// only types from those two files.
+// file exports a union of messages for messages.ts and a `Forms` table for codec.ts. It must not
+// import those two files.
 //
 // Type numbers: 1-63 links and blobs, 64-79 files, 80-95 preheat.
 
 import { bytes, type Field, type Fields, record, text, u32 } from "./fields.ts";
+
+/** Chosen by the requester and repeated in the response. */
+export type RequestNumber = number;
 
 export interface Form<OfMessage> {
   readonly number: number;

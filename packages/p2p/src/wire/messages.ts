@@ -8,8 +8,12 @@
 
 import type { Digest } from "@sampan/oci/model";
 import type { PieceIndex } from "../core/index.ts";
+import type { NodeId } from "./fields.ts";
 import type { FileMessage } from "./file-messages.ts";
+import type { RequestNumber } from "./forms.ts";
 import type { PreheatMessage } from "./preheat-messages.ts";
+
+export type { NodeId, RequestNumber };
 
 /** Sent in the hello. A node closes the link if the peer's version differs. See features.ts. */
 export const wireVersion = 1;
@@ -25,14 +29,8 @@ export const largeDataBytesMax = 1024 * 1024;
 /** Blobs up to this size are sent inline in the supernode's response. */
 export const inlineBytesMax = 256 * 1024;
 
-/** The first 16 bytes of the SHA-256 of the node's public key, in lower-case hex. */
-export type NodeId = string & { readonly brand: "NodeId" };
-
 /** Identifies a swarm on one connection. Each side chooses its own in `enter`. */
 export type Channel = number;
-
-/** Chosen by the requester and repeated in the response. */
-export type RequestNumber = number;
 
 /** A client's request for a blob. */
 export interface BlobRequest {

@@ -104,6 +104,7 @@ async function openSocket(
   if (resumed) env.log.mark("a session was resumed");
   const peer = resumed ? known.peer : peerOf(env, socket);
   socket.on("session", (session: Buffer) => {
+    // Transfer threads load this file, and BoundedCache would add a library to each of them.
     sessions.delete(address);
     const [oldest] = sessions.keys();
     if (sessions.size === sessionsMax && oldest !== undefined) sessions.delete(oldest);
