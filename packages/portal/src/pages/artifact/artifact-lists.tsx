@@ -15,7 +15,7 @@ import { Toolbar } from "../../components/toolbar.tsx";
 import { ShortDigest, Time, useFormats } from "../../components/values.tsx";
 import { useCommonText } from "../../i18n/shared-messages.ts";
 import { artifactLink } from "../../links.ts";
-import { ScanSummary } from "../security/scan-summary.tsx";
+import { ScanSummary } from "../security/findings/scan-summary.tsx";
 import { ActionDialog, ArtifactMenu, type OpenAction } from "./artifact-actions.tsx";
 import {
   ImmutableMark,

@@ -14,9 +14,9 @@ import { Loaded } from "../../components/states.tsx";
 import { TabLinks } from "../../components/tab-links.tsx";
 import { artifactLink, projectLink, repositoryLink } from "../../links.ts";
 import { NotFoundPage } from "../../shell/status-pages.tsx";
-import { ArtifactSbom } from "../security/artifact-sbom.tsx";
-import { ArtifactSignatures } from "../security/artifact-signatures.tsx";
-import { ArtifactVulnerabilities } from "../security/artifact-vulnerabilities.tsx";
+import { ArtifactVulnerabilities } from "../security/findings/artifact-vulnerabilities.tsx";
+import { ArtifactSbom } from "../security/sbom/artifact-sbom.tsx";
+import { ArtifactSignatures } from "../security/signing/artifact-signatures.tsx";
 import { AccessoriesTab } from "./accessories-tab.tsx";
 import {
   ActionDialog,

@@ -6,7 +6,7 @@ import { CopyButton } from "../../components/code.tsx";
 import { Section } from "../../components/page.tsx";
 import { Time, useFormats } from "../../components/values.tsx";
 import { useCommonText } from "../../i18n/shared-messages.ts";
-import { ScanSummary } from "../security/scan-summary.tsx";
+import { ScanSummary } from "../security/findings/scan-summary.tsx";
 import { SignedState, TagBadges } from "./artifact-badges.tsx";
 import { fieldsOf, platformsOf, textOf } from "./artifact-facts.ts";
 import type { ArtifactProps } from "./artifact-queries.ts";

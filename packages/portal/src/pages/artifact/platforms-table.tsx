@@ -12,7 +12,7 @@ import { EmptyState } from "../../components/states.tsx";
 import { ShortDigest, useFormats } from "../../components/values.tsx";
 import { useCommonText } from "../../i18n/shared-messages.ts";
 import { artifactLink } from "../../links.ts";
-import { ScanSummary } from "../security/scan-summary.tsx";
+import { ScanSummary } from "../security/findings/scan-summary.tsx";
 import { Muted } from "./artifact-badges.tsx";
 import { platformName } from "./artifact-facts.ts";
 import { type ArtifactProps, isBeingScanned, repositoryTarget } from "./artifact-queries.ts";

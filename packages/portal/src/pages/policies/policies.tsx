@@ -29,7 +29,7 @@ import { RuleSentence } from "../project/rule-sentence.tsx";
 import { text as retentionText } from "../retention/messages.ts";
 import { RuleDialog as RetentionDialog } from "../retention/rule-dialog.tsx";
 import { RuleSummary } from "../retention/rule-summary.tsx";
-import { PolicyForm } from "../security/policy-form.tsx";
+import { PolicyForm } from "../security/policy/policy-form.tsx";
 import { useText } from "./messages.ts";
 
 const pathOf = (name: SystemPolicyName): string => `/system/policies/${name}`;

@@ -5,31 +5,35 @@ import type { RouteObject } from "react-router";
 export const securityRoutes: RouteObject[] = [
   {
     path: "security",
-    lazy: async () => ({ Component: (await import("./admin-layout.tsx")).SecurityLayout }),
+    lazy: async () => ({ Component: (await import("./admin/admin-layout.tsx")).SecurityLayout }),
     children: [
       {
         index: true,
-        lazy: async () => ({ Component: (await import("./overview.tsx")).OverviewPage }),
+        lazy: async () => ({ Component: (await import("./admin/overview.tsx")).OverviewPage }),
       },
       {
         path: "vulnerabilities",
-        lazy: async () => ({ Component: (await import("./search.tsx")).SearchPage }),
+        lazy: async () => ({ Component: (await import("./admin/search.tsx")).SearchPage }),
       },
       {
         path: "scanning",
-        lazy: async () => ({ Component: (await import("./scan-all.tsx")).ScanAllPage }),
+        lazy: async () => ({ Component: (await import("./admin/scan-all.tsx")).ScanAllPage }),
       },
       {
         path: "scanners",
-        lazy: async () => ({ Component: (await import("./scanners.tsx")).ScannersPage }),
+        lazy: async () => ({ Component: (await import("./admin/scanners.tsx")).ScannersPage }),
       },
       {
         path: "allowlist",
-        lazy: async () => ({ Component: (await import("./allowlist.tsx")).SystemAllowlistPage }),
+        lazy: async () => ({
+          Component: (await import("./allowlist/allowlist.tsx")).SystemAllowlistPage,
+        }),
       },
       {
         path: "signers",
-        lazy: async () => ({ Component: (await import("./signers.tsx")).SystemSignersPage }),
+        lazy: async () => ({
+          Component: (await import("./signing/signers.tsx")).SystemSignersPage,
+        }),
       },
     ],
   },
@@ -38,10 +42,12 @@ export const securityRoutes: RouteObject[] = [
 export const securityTabs: RouteObject[] = [
   {
     path: "security",
-    lazy: async () => ({ Component: (await import("./project-security.tsx")).ProjectSecurityPage }),
+    lazy: async () => ({
+      Component: (await import("./policy/project-security.tsx")).ProjectSecurityPage,
+    }),
   },
   {
     path: "signers",
-    lazy: async () => ({ Component: (await import("./signers.tsx")).ProjectSignersPage }),
+    lazy: async () => ({ Component: (await import("./signing/signers.tsx")).ProjectSignersPage }),
   },
 ];

@@ -1,0 +1,134 @@
+// The trusted signers of a project or of the system.
+
+import { Badge, Button, Group, Text } from "@mantine/core";
+import type { ApiSigner } from "@sampan/registry/schema";
+import { Plus, Signature } from "lucide-react";
+import { type ReactNode, useState } from "react";
+import { path } from "../../../api/client.ts";
+import { usePage } from "../../../api/queries.ts";
+import { useProject } from "../../../api/session.ts";
+import { CopyButton } from "../../../components/code.tsx";
+import { type Column, DataTable } from "../../../components/data-table.tsx";
+import { useListState } from "../../../components/list-state.ts";
+import { Section } from "../../../components/page.tsx";
+import { EmptyState } from "../../../components/states.tsx";
+import { ShortDigest, Time } from "../../../components/values.tsx";
+import { useCommonText } from "../../../i18n/shared-messages.ts";
+import { usePolicyText } from "../policy-messages.ts";
+import { RemoveButton } from "../remove-button.tsx";
+import { SignerDialog } from "./signer-dialog.tsx";
+
+export function ProjectSignersPage(): ReactNode {
+  const { project, can } = useProject();
+  return (
+    <Signers
+      scope="project"
+      target={path`/projects/${project.name}/signers`}
+      canUpdate={can("project:update")}
+    />
+  );
+}
+
+export function SystemSignersPage(): ReactNode {
+  return <Signers scope="system" target="/system/signers" canUpdate />;
+}
+
+interface SignersProps {
+  readonly scope: ApiSigner["scope"];
+  readonly target: string;
+  readonly canUpdate: boolean;
+}
+
+function Signers({ scope, target, canUpdate }: SignersProps): ReactNode {
+  const t = usePolicyText();
+  const common = useCommonText();
+  const [isAdding, setAdding] = useState(false);
+  const list = useListState();
+  const signers = usePage<ApiSigner>(target, { query: list.query });
+  const isSystem = scope === "system";
+  const columns: (Column<ApiSigner> | false)[] = [
+    {
+      title: common("name"),
+      cell: (row) => (
+        <Group gap="xs">
+          <Text inherit fw={500}>
+            {row.name}
+          </Text>
+          {row.scope !== scope && <Badge color="gray">{t("system")}</Badge>}
+        </Group>
+      ),
+    },
+    { title: t("type"), visibleFrom: "sm", cell: (row) => t(row.type) },
+    { title: t("identity"), cell: (row) => <Identity signer={row} /> },
+    { title: t("addedBy"), visibleFrom: "md", cell: (row) => row.creator },
+    { title: t("added"), visibleFrom: "sm", cell: (row) => <Time value={row.creation_time} /> },
+    canUpdate && {
+      title: common("actions"),
+      align: "right",
+      cell: (row) =>
+        row.scope === scope && (
+          <RemoveButton
+            name={row.name}
+            title={t("removeSigner")}
+            target={target + path`/${row.name}`}
+          >
+            {t("removeSignerHint", { name: row.name })}
+            {signers.data?.total === 1 && (
+              <Text inherit mt="xs" fw={600}>
+                {t("lastSignerHint")}
+              </Text>
+            )}
+          </RemoveButton>
+        ),
+    },
+  ];
+  return (
+    <Section
+      bare
+      title={t("signers")}
+      description={t(isSystem ? "systemSignersHint" : "projectSignersHint")}
+      actions={
+        canUpdate && (
+          <Button leftSection={<Plus size={16} />} onClick={() => setAdding(true)}>
+            {t("addSigner")}
+          </Button>
+        )
+      }
+    >
+      <DataTable
+        label={t("signers")}
+        query={signers}
+        list={list}
+        columns={columns}
+        rowKey={(row) => `${row.scope} ${row.name}`}
+        empty={
+          <EmptyState
+            icon={Signature}
+            title={t("noSigners")}
+            hint={t(isSystem ? "noSystemSignersHint" : "noSignersHint")}
+          />
+        }
+      />
+      {isAdding && <SignerDialog target={target} onClose={() => setAdding(false)} />}
+    </Section>
+  );
+}
+
+function Identity({ signer }: { signer: ApiSigner }): ReactNode {
+  if (signer.type === "key") {
+    return (
+      <Group gap={4} wrap="nowrap">
+        <ShortDigest digest={signer.fingerprint ?? ""} />
+        <CopyButton text={signer.public_key ?? ""} />
+      </Group>
+    );
+  }
+  return (
+    <div className="wrap-anywhere">
+      {signer.identity ?? signer.identity_pattern ?? signer.subject}
+      <Text size="xs" c="dimmed">
+        {signer.issuer}
+      </Text>
+    </div>
+  );
+}
