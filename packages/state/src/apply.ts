@@ -1,10 +1,10 @@
 // Carries out the changes of a plan, one at a time.
 
 import { type Api, ApiError } from "./api.ts";
+import type { Change } from "./change.ts";
 import { createInventory, type Inventory } from "./inventory.ts";
 import { kinds } from "./kinds/index.ts";
 import { type Kind, Refusal } from "./kinds/kind.ts";
-import type { Change } from "./plan.ts";
 
 export interface Outcome {
   readonly change: Change;

@@ -2,12 +2,13 @@
 
 export { type Api, ApiError } from "./api.ts";
 export { applyChanges, type Outcome } from "./apply.ts";
+export type { Change } from "./change.ts";
 export { type Document, documentSchema } from "./document/document.ts";
 export { maskedText, Secret, secretsIn } from "./document/secret.ts";
 export type { Note } from "./entries.ts";
 export { exportOf } from "./export.ts";
 export { withStoredPatterns } from "./literal-patterns.ts";
-export { type Change, type Plan, planChanges } from "./plan.ts";
+export { type Plan, planChanges } from "./plan.ts";
 export { notesOnDefaults, withProjectDefaults } from "./project-defaults.ts";
 export { readDocument } from "./read.ts";
 export {

@@ -1,5 +1,6 @@
 // Computes the changes that give a server the configuration of a document. It is pure.
 
+import type { Change } from "./change.ts";
 import { differenceOf } from "./difference.ts";
 import { type Document, documentField, type Project, type Settings } from "./document/document.ts";
 import { isMapping, type Path, type Problem } from "./document/field.ts";
@@ -15,22 +16,6 @@ import { readOnlyMode, settings } from "./kinds/settings.ts";
 import { minimums } from "./kinds/system-policies.ts";
 import { user } from "./kinds/users.ts";
 import { isUnread, setMembersLast, whyDenied, whyPartlyRead } from "./rights.ts";
-
-export interface Change {
-  readonly action: "create" | "update" | "delete";
-  /** The kind and the name identify the object. */
-  readonly kind: string;
-  readonly name: string;
-  readonly keys: readonly string[];
-  readonly project?: string | undefined;
-  readonly fields: readonly string[];
-  readonly before?: unknown;
-  readonly after?: unknown;
-  /** How the change exposes images to deletion. */
-  readonly warning?: string | undefined;
-  /** Another effect of the change that its author may not expect. */
-  readonly notice?: string | undefined;
-}
 
 export interface Plan {
   /** In the order in which to apply them. */

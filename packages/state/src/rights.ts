@@ -10,6 +10,7 @@ import {
   type WantedGrant,
 } from "@sampan/registry/checks";
 import { builtInRoleIds, builtInRoleNamed } from "@sampan/registry/schema";
+import type { Change } from "./change.ts";
 import type { CustomRole, Member, Project, Robot } from "./document/document.ts";
 import { subjectOf } from "./entries.ts";
 import { projectAllowlist } from "./kinds/allowlists.ts";
@@ -30,7 +31,6 @@ import { schedules } from "./kinds/schedules.ts";
 import { projectSigner } from "./kinds/signers.ts";
 import { group, user } from "./kinds/users.ts";
 import { webhook } from "./kinds/webhooks.ts";
-import type { Change } from "./plan.ts";
 
 /** Returns permissions. Those of the system start with a slash, and the others are the project's. */
 type Needs = (

@@ -1,7 +1,8 @@
 // Imports a Harbor's configuration, accounts and content.
 
-export { openRows, type Row } from "./accounts/database.ts";
+export { openRows } from "./accounts/database.ts";
 export * from "./accounts/index.ts";
+export type { Row } from "./accounts/queries.ts";
 export { connectHarbor, connectSampan, type Side } from "./connections.ts";
 export { type ContentResult, compareContent, copyContent, surveyContent } from "./content/index.ts";
 export type { Finding } from "./finding.ts";

@@ -3,6 +3,7 @@
 import { IoError } from "@sampan/env";
 import type { ApiProject, ApiUser } from "@sampan/registry/schema";
 import { type Api, ApiError, get, list } from "../api.ts";
+import type { Change } from "../change.ts";
 import type { Document, Robot } from "../document/document.ts";
 import type { Note } from "../entries.ts";
 import type { StoredObject } from "../inventory.ts";
@@ -14,7 +15,6 @@ import { project } from "../kinds/projects.ts";
 import { replicationPolicy } from "../kinds/replication.ts";
 import { retentionPolicy } from "../kinds/retention.ts";
 import { robot } from "../kinds/robots.ts";
-import type { Change } from "../plan.ts";
 import {
   type Accounts,
   checkImporter,

@@ -7,7 +7,13 @@ import { type CredentialOptions, type Credentials, findCredentials } from "./cre
 import { lastServer } from "./known-server.ts";
 import { describeErrorResponse, unreachable } from "./server-errors.ts";
 import { createWarningPrinter, type WarningPrinter } from "./server-warnings.ts";
-import { type ApiRequest, createTransport, type Method, type Transport } from "./transport.ts";
+import {
+  type ApiRequest,
+  type ApiResponse,
+  createTransport,
+  type Method,
+  type Transport,
+} from "./transport.ts";
 
 export const defaultUrl = "http://127.0.0.1:8080";
 const requestTimeoutMs = 30_000;
@@ -22,15 +28,7 @@ export interface ServerOptions extends CredentialOptions {
   readonly json?: boolean;
 }
 
-export type { Method };
-
-export interface ApiResponse {
-  readonly status: number;
-  readonly headers: Pick<Headers, "get">;
-  /** The parsed body, or null if it is not JSON. */
-  readonly body: unknown;
-  readonly text: string;
-}
+export type { ApiResponse, Method };
 
 export interface RequestOptions {
   readonly headers?: Readonly<Record<string, string>>;

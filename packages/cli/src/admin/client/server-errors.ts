@@ -2,7 +2,7 @@
 
 import { errorCode, errorMessage } from "@sampan/env";
 import { printable } from "../../output.ts";
-import type { ApiResponse } from "./server-client.ts";
+import type { ApiResponse } from "./transport.ts";
 
 export function unreachable(url: string, error: unknown): string {
   const cause =

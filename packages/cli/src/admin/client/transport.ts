@@ -13,6 +13,14 @@ export interface ApiRequest {
   readonly signal: AbortSignal;
 }
 
+export interface ApiResponse {
+  readonly status: number;
+  readonly headers: Pick<Headers, "get">;
+  /** The parsed body, or null if it is not JSON. */
+  readonly body: unknown;
+  readonly text: string;
+}
+
 /** Does not follow redirects, which could send the password to another host. */
 export type Transport = (url: string, request: ApiRequest) => Promise<HttpResponse>;
 

@@ -4,7 +4,7 @@
 import { isUtf8 } from "node:buffer";
 import { createDecipheriv } from "node:crypto";
 import { IoError } from "@sampan/env";
-import type { Row } from "./database.ts";
+import type { Row } from "./queries.ts";
 
 const header = "<enc-v1>";
 const ivBytes = 16;

@@ -4,7 +4,7 @@
 import type { Document, PreheatInstance } from "../../document/document.ts";
 import { Secret } from "../../document/secret.ts";
 import type { Finding } from "../finding.ts";
-import type { Row } from "./database.ts";
+import type { Row } from "./queries.ts";
 import type { Accounts } from "./read.ts";
 import { lacksSecret } from "./write.ts";
 

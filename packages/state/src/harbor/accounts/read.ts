@@ -15,8 +15,9 @@ import { projectRobot, robot as robotKind } from "../../kinds/robots.ts";
 import { user as userKind } from "../../kinds/users.ts";
 import type { Finding } from "../finding.ts";
 import { createGaps, type Gaps } from "../gaps.ts";
-import type { HarborDatabase, Row } from "./database.ts";
+import type { HarborDatabase } from "./database.ts";
 import { hashOf } from "./encryption.ts";
+import type { Row } from "./queries.ts";
 
 export interface Accounts {
   /** The start of the `origin` of every user of this Harbor. It does not depend on Harbor's URL. */
