@@ -1,5 +1,7 @@
 // The management API of a Sampan or a Harbor, as this package calls it.
 
+import { forEachConcurrently } from "@sampan/env/async";
+
 export type Method = "DELETE" | "GET" | "HEAD" | "PATCH" | "POST" | "PUT";
 
 export interface ApiResponse {
@@ -104,12 +106,13 @@ export const isForbidden = (error: unknown) => error instanceof ApiError && erro
 const requestsAtOnce = 4;
 
 /** Like `map`, with a few calls in flight. */
-export async function mapInBatches<Item, Value>(
+export async function mapConcurrently<Item, Value>(
   all: readonly Item[],
   read: (item: Item) => Promise<Value>,
 ): Promise<Value[]> {
   const values: Value[] = [];
-  for (let start = 0; start < all.length; start += requestsAtOnce)
-    values.push(...(await Promise.all(all.slice(start, start + requestsAtOnce).map(read))));
+  await forEachConcurrently(all, requestsAtOnce, async (item, index) => {
+    values[index] = await read(item);
+  });
   return values;
 }

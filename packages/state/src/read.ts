@@ -1,7 +1,7 @@
 // Reads the configuration of a Sampan or a Harbor as a document.
 
 import type { ApiProject, ApiUser } from "@sampan/registry/schema";
-import { type Api, ApiError, get, isForbidden, list, mapInBatches } from "./api.ts";
+import { type Api, ApiError, get, isForbidden, list, mapConcurrently } from "./api.ts";
 import { type Document, documentField } from "./document/document.ts";
 import { isMapping } from "./document/field.ts";
 import { type Note, subjectOf } from "./entries.ts";
@@ -92,7 +92,7 @@ async function readChildren(
     const stored = await readIfAllowed(reader, kind, owner);
     if (stored === null) continue;
     const keys = [...stored.keys()].filter((key) => key !== kind.builtIn).sort();
-    const values = await mapInBatches(keys, async (key) => {
+    const values = await mapConcurrently(keys, async (key) => {
       const value = stored.get(key)?.value;
       return isMapping(value)
         ? { ...value, ...(await readChildren(reader, kind, [...owner, key])) }

@@ -7,6 +7,7 @@ import { decodeItems } from "@sampan/backup/items";
 import type { BackupSession, BackupSource, BlobItem, Item } from "@sampan/backup/source";
 import { type Clock, errorCode, errorMessage, IoError } from "@sampan/env";
 import { sleepUnlessAborted } from "@sampan/env/async";
+import { backoffMs } from "@sampan/env/backoff";
 import type { HttpResponse } from "@sampan/oci/remote";
 import {
   type ApiBackupHold,
@@ -22,9 +23,7 @@ import {
 
 /** A blob read fails after retrying for this long without receiving a new byte. */
 const retryForMs = 300_000;
-/** The delay between attempts doubles from the first value to the second. */
-const retryMsMin = 250;
-const retryMsMax = 10_000;
+const backoff = { firstMs: 250, maxMs: 10_000 };
 const releaseTimeoutMs = 5_000;
 
 export interface HttpSourceDeps {
@@ -106,7 +105,7 @@ async function renew(
   for (let waitMs = intervalMs; await sleepUnlessAborted(clock, waitMs, signal); ) {
     const answer = await server.ask("PUT", path).catch(() => null);
     if (answer?.status === 412) throw failureOf(server, answer);
-    waitMs = answer?.status === 200 ? intervalMs : Math.min(intervalMs, retryMsMax);
+    waitMs = answer?.status === 200 ? intervalMs : Math.min(intervalMs, backoff.maxMs);
   }
 }
 
@@ -144,7 +143,7 @@ async function* readBlob(
 ): AsyncGenerator<Uint8Array> {
   const query = new URLSearchParams({ location: blob.location, bytes: String(blob.bytes) });
   let yielded = 0;
-  let failing: { readonly sinceMs: number; delayMs: number } | null = null;
+  let failing: { readonly sinceMs: number; attempt: number } | null = null;
   for (;;) {
     try {
       const response = await get(server, `${path}/blobs/${blob.digest}?${query}`, signal);
@@ -164,11 +163,10 @@ async function* readBlob(
       if (code === null || code === "not-found" || code === "refused") throw error;
       const problem = `cannot read blob ${blob.digest}: ${errorMessage(error)}`;
       if (failing === null) warn(`${problem}; retrying for up to ${retryForMs / 60_000} minutes`);
-      failing ??= { sinceMs: clock.monotonic(), delayMs: retryMsMin };
+      failing ??= { sinceMs: clock.monotonic(), attempt: 0 };
       if (clock.monotonic() - failing.sinceMs >= retryForMs)
         throw new IoError(code, problem, error);
-      await clock.sleep(failing.delayMs, signal);
-      failing.delayMs = Math.min(failing.delayMs * 2, retryMsMax);
+      await clock.sleep(backoffMs(backoff, failing.attempt++), signal);
     }
   }
 }

@@ -1,9 +1,9 @@
 // The connections of an import: to Harbor, which is only read, and to Sampan.
 
 import { assert, type Env, IoError } from "@sampan/env";
+import { backoffMs } from "@sampan/env/backoff";
 import { causeHeader, uncountedHeaders } from "@sampan/oci/model";
 import {
-  backoffMs,
   bytesSource,
   type Credentials,
   createHttpClient,
@@ -39,6 +39,7 @@ const limits = {
   /** With the backoff, this outlasts a restart of about two minutes. */
   retriesMax: 24,
 };
+const backoff = { firstMs: 250, maxMs: 8_000, jitter: 0.5 };
 /** A 500 is usually permanent, and a timeout has already taken long. */
 const unlikelyRetriesMax = 3;
 const responseBytesMax = 64 * 1024 * 1024;
@@ -129,7 +130,7 @@ function withRetries(env: Env, api: Api): Api {
         if (attempt >= (error.code === "stalled" ? fewRetries : retries)) throw error;
         if (attempt === 0) env.log.warn(`${error.message}; retrying`);
       }
-      await env.clock.sleep(backoffMs(attempt, env.random.fraction()));
+      await env.clock.sleep(Math.round(backoffMs(backoff, attempt, env.random.fraction())));
     }
   };
   return { url: api.url, send };
