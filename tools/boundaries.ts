@@ -290,6 +290,7 @@ export const areas: readonly Area[] = [
     values: [
       "packages/oci/src/model",
       "packages/scanner/src/model.ts",
+      "packages/registry/src/schema/project-settings.ts",
       "packages/env/src/parse",
       "packages/env/src/backoff.ts",
       "packages/env/src/cache.ts",

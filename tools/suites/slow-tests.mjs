@@ -11,6 +11,7 @@ export const slowTests = [
   "packages/cli/src/admin/pasted-names.test.ts",
   "packages/cli/src/admin/preheat/policy.test.ts",
   "packages/cli/src/admin/projects/policy.test.ts",
+  "packages/cli/src/admin/projects/setting-options.test.ts",
   "packages/cli/src/admin/replication/replication.test.ts",
   "packages/cli/src/admin/retention/retention.test.ts",
   "packages/cli/src/admin/scanner.test.ts",

@@ -1,8 +1,8 @@
 // Asks the server what a caller who is not a system administrator may do.
 
 import { permissionsOfRole, publicPermissions } from "@sampan/registry/checks";
-import type { ApiPermission, ApiProject } from "@sampan/registry/schema";
-import { type Api, get, mapInBatches } from "./api.ts";
+import { type ApiPermission, type ApiProject, projectSetting } from "@sampan/registry/schema";
+import { type Api, get, mapConcurrently } from "./api.ts";
 import type { Document } from "./document/document.ts";
 import { subjectOf } from "./entries.ts";
 import type { Rights } from "./kinds/kind.ts";
@@ -22,12 +22,12 @@ export async function readRights(
 ): Promise<Rights & { readonly unread: Set<string> }> {
   const unread = new Set<string>();
   const foreign = new Set<string>();
-  const held = await mapInBatches(projects, async ({ project_id, name, metadata }) => {
+  const held = await mapConcurrently(projects, async ({ project_id, name, metadata }) => {
     const all = await permissionsIn(api, `/project/${project_id}`);
     const whole = new Set(all.filter((each) => !each.repositories).map(nameOf));
     // A caller with a repository limit gets a list that lacks the robots beyond that limit.
     if (!whole.has("robot:list")) unread.add(subjectOf(projectRobot, [name]));
-    const isPublic = metadata?.public === "true";
+    const isPublic = projectSetting(metadata, "public");
     if (
       isPublic &&
       all.every((each) => (publicPermissions as ReadonlySet<string>).has(nameOf(each)))
@@ -37,7 +37,7 @@ export async function readRights(
   });
   const byProject = new Map(held);
   const unseen = (wanted?.projects ?? []).filter(({ name }) => !byProject.has(name));
-  const hidden = await mapInBatches(unseen, async ({ name }) => {
+  const hidden = await mapConcurrently(unseen, async ({ name }) => {
     const { status } = await api.send("HEAD", `/projects?project_name=${name}`);
     return status === 404 ? [] : [name];
   });

@@ -11,6 +11,7 @@ import {
   allowlistItemsOf,
   allowlistLine,
   allowlistReasonCharsMax,
+  projectSetting,
 } from "@sampan/registry/schema";
 import { CommandFailure } from "../failure.ts";
 import { expectParsed, invalidValue } from "../input.ts";
@@ -201,8 +202,7 @@ async function readAllowlist({ server, options }: Call<ScopeOptions>): Promise<A
   }
   const { body } = await server.demand("GET", api`/projects/${options.project}`);
   const project = body as Partial<ApiProject>;
-  const metadata: Readonly<Record<string, string>> = project.metadata ?? {};
-  const isUnused = metadata["reuse_sys_cve_allowlist"] !== "false";
+  const isUnused = projectSetting(project.metadata, "reuse_sys_cve_allowlist");
   return { ...listOf(project.cve_allowlist), isUnused };
 }
 

@@ -4,6 +4,7 @@ import {
   type ApiArtifactSearch,
   type ApiFoundArtifact,
   type ApiSearch,
+  projectSetting,
   searchKinds,
 } from "@sampan/registry/schema";
 import { InvalidArgumentError } from "commander";
@@ -124,7 +125,7 @@ function rowsOf({ project, repository }: ApiSearch): string[][] {
     ...project.map(({ name, metadata }) => [
       name,
       "project",
-      access(metadata.public === "true"),
+      access(projectSetting(metadata, "public")),
       "-",
     ]),
     ...repository.map((each) => [

@@ -8,11 +8,13 @@ import { parseSchedule, whens } from "./client/recurring.ts";
 import { printObject } from "./client/results.ts";
 import { type Call, type Noun, type Verb, verb } from "./client/verb.ts";
 import {
+  changesVulnerabilityPolicy,
   flagsOf,
   metadataOf,
-  type PolicyOptions,
-  policyOptions,
-} from "./projects/policy-options.ts";
+  optionsOf,
+  type SettingOptions,
+  shownPolicyRows,
+} from "./projects/setting-options.ts";
 import { type RuleOptions, ruleOf, ruleOptions } from "./retention/options.ts";
 import { immutableRuleText, ruleText } from "./retention/policy.ts";
 import { immutableRuleOf, immutableRuleOptions } from "./tag.ts";
@@ -55,7 +57,7 @@ async function change(call: Call, name: SystemPolicyName, edit: (policy: Policy)
 async function warnOfEffects(call: Call, given: Readonly<Record<string, string>>): Promise<void> {
   const warn = (text: string) => call.terminal.err(`warning: ${text}\n`);
   const policy = await readPolicy(call, "minimums");
-  if (Object.keys(given).some((key) => /^(prevent_vul|severity)/.test(key))) {
+  if (changesVulnerabilityPolicy(given)) {
     if (isEnforced(policy, "prevent_vul")) {
       warn(
         "every project now denies pulls of unscanned images; to scan them, run: sampan scan all",
@@ -79,11 +81,11 @@ function updateVerb(name: SystemPolicyName): Verb {
     flags: "--retention-schedule <WHEN>",
     means: `${whens.join(", ")}, or cron in UTC`,
   };
-  return verb<PolicyOptions>({
+  return verb<SettingOptions>({
     name: "update",
     description:
       "Update the scan settings and pull policies. Settings that you omit stay as they are.",
-    options: name === "defaults" ? [...policyOptions, schedule] : policyOptions,
+    options: [...optionsOf(shownPolicyRows), ...(name === "defaults" ? [schedule] : [])],
     ...(name === "minimums" && {
       notes: `A pull must pass both the minimums and its project's policy. A project's VEX
 documents and its own allowlist lift a minimum only if you pass --vex and
@@ -91,7 +93,7 @@ documents and its own allowlist lift a minimum only if you pass --vex and
     }),
     examples: [`sampan policy ${name} update --auto-scan --block --severity critical`],
     async run(call) {
-      const given = metadataOf(call.options);
+      const given = metadataOf(shownPolicyRows, call.options);
       const when = call.options["retentionSchedule"] as string | undefined;
       if (when === undefined && Object.keys(given).length === 0) {
         throw new CommandFailure(`nothing to update; see: sampan policy ${name} update --help`, 2);

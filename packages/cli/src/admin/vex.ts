@@ -2,7 +2,7 @@
 
 import { createReadStream } from "node:fs";
 import { errorMessage } from "@sampan/env";
-import type { ApiProject, ApiVexDocument } from "@sampan/registry/schema";
+import { type ApiProject, type ApiVexDocument, projectSetting } from "@sampan/registry/schema";
 import { CommandFailure } from "../failure.ts";
 import { parseJsonObject, readAll } from "../input.ts";
 import { findIn, printList } from "./client/lists.ts";
@@ -34,8 +34,8 @@ const add = verb({
     // A robot may have permission to update the project but not to read it.
     const shown = await server.ask("GET", api`/projects/${project}`);
     if (shown.status !== 200) return;
-    const metadata: Readonly<Record<string, string>> = (shown.body as ApiProject).metadata;
-    if (metadata["prevent_vul_vex"] === "true") return;
+    const { metadata } = shown.body as ApiProject;
+    if (projectSetting(metadata, "prevent_vul_vex")) return;
     const remedy = `sampan project policy ${project} --vex`;
     terminal.err(`warning: the project does not apply VEX documents yet; run: ${remedy}\n`);
   },

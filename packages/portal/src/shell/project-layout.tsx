@@ -1,7 +1,7 @@
 // Loads the project in the URL with the user's permissions, and shows its header and tabs.
 
 import { Badge } from "@mantine/core";
-import type { ApiPermission, ApiProject } from "@sampan/registry/schema";
+import { type ApiPermission, type ApiProject, projectSetting } from "@sampan/registry/schema";
 import { lazy, type ReactNode, Suspense } from "react";
 import { Outlet, useLocation, useParams } from "react-router";
 import { ApiError, path } from "../api/client.ts";
@@ -103,7 +103,7 @@ export function ProjectTabs(): ReactNode {
 
 export function ProjectBadges({ project }: { project: ApiProject }): ReactNode {
   const t = useCommonText();
-  const isPublic = project.metadata["public"] === "true";
+  const isPublic = projectSetting(project.metadata, "public");
   return (
     <>
       <Badge color={isPublic ? "green" : "gray"}>{t(isPublic ? "public" : "private")}</Badge>

@@ -29,6 +29,7 @@ export * from "./overview.ts";
 export * from "./preheat.ts";
 export * from "./preheat-settings.ts";
 export * from "./project.ts";
+export * from "./project-settings.ts";
 export * from "./pull-secret.ts";
 export * from "./quota.ts";
 export * from "./registry.ts";

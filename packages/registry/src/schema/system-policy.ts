@@ -3,31 +3,11 @@
 
 import type { XStatic } from "typebox/schema";
 import { immutableRuleSchema } from "./immutable.ts";
+import { findProjectSetting } from "./project-settings.ts";
 import { retentionPolicySchema, retentionRulesMax } from "./retention.ts";
 
 export const systemPolicyNames = ["defaults", "minimums"] as const;
 export type SystemPolicyName = (typeof systemPolicyNames)[number];
-
-/** The metadata keys that a system policy can have, each with its value if it is not set. */
-export const initialPolicySettings = {
-  auto_scan: "false",
-  auto_sbom_generation: "false",
-  prevent_vul: "false",
-  severity: "none",
-  prevent_vul_unrated: "auto",
-  prevent_vul_grace_hours: "0",
-  prevent_vul_audit_only: "false",
-  prevent_vul_fixable_only: "false",
-  prevent_vul_kernel_headers: "false",
-  prevent_vul_vex: "false",
-  prevent_vul_allow_not_covered: "false",
-  prevent_vul_strict_coverage: "true",
-  reuse_sys_cve_allowlist: "true",
-  enable_content_trust_cosign: "false",
-  enable_content_trust: "false",
-  content_trust_audit_only: "false",
-} as const;
-export type PolicySetting = keyof typeof initialPolicySettings;
 
 /** In an update, a field that is present is replaced whole, and an absent one is unchanged. */
 export const systemPolicySchema = {
@@ -49,20 +29,13 @@ export type ApiSystemPolicy = Omit<XStatic<typeof systemPolicySchema>, "metadata
   metadata?: Readonly<Record<string, string>>;
 };
 
-/** The settings that a minimum can turn on, each with the one that makes it only log. */
-const auditSettings: Readonly<Record<string, string>> = {
-  auto_scan: "",
-  auto_sbom_generation: "",
-  prevent_vul: "prevent_vul_audit_only",
-  enable_content_trust_cosign: "content_trust_audit_only",
-  enable_content_trust: "content_trust_audit_only",
-};
-
 /** Returns true if the minimums turn the setting on for every project, and not just to log. */
 export function isEnforced(
   minimums: Pick<ApiSystemPolicy, "metadata"> | undefined,
   key: string,
 ): boolean {
-  const [metadata, audit] = [minimums?.metadata ?? {}, auditSettings[key]];
-  return audit !== undefined && metadata[key] === "true" && metadata[audit] !== "true";
+  const row = findProjectSetting(key);
+  if (row?.group !== "scanning" && row?.auditedBy === undefined) return false;
+  const isOn = (name = "") => minimums?.metadata?.[name] === "true";
+  return isOn(key) && !isOn(row.auditedBy);
 }

@@ -7,7 +7,15 @@ import {
   configurationItems,
   normalizeTrashSetting,
 } from "@sampan/registry/checks";
-import { initialPolicySettings, type PolicySetting } from "@sampan/registry/schema";
+import {
+  type PolicySetting,
+  type ProjectSetting,
+  type ProjectSettingKey,
+  type ProjectSettingValue,
+  policySettingRows,
+  projectSettingRows,
+  type projectSettings,
+} from "@sampan/registry/schema";
 import { about, type Field, object, scalar } from "./field.ts";
 import { choice, flag, integer, size, text } from "./scalars.ts";
 import { secret } from "./secret.ts";
@@ -40,60 +48,52 @@ export const settings = object({
   oidc_client_secret: about("Secret of oidc_client_id", secret),
 });
 
-const limit = integer(-1, 2 ** 31 - 1);
+function metadataField(row: ProjectSetting, means: string): Field<unknown> {
+  switch (row.type) {
+    case "boolean":
+      return flag(means, row.default);
+    case "choice":
+    case "text":
+      return about(means, row.choices ? choice(row.choices) : text(1024), row.default);
+    case "hours":
+      return about(means, integer(0, row.max), row.default);
+    case "count":
+    case "rate":
+    case "id":
+      return about(means, integer(-1, 2 ** 31 - 1), row.default);
+    case "size":
+      return about(means, size, "unlimited");
+    case "period":
+      return about(means, trashPeriod, row.default);
+  }
+}
 
-export const metadataFields = {
-  auto_scan: flag("Scan images when they are pushed"),
-  auto_sbom_generation: flag("Generate an SBOM for each pushed image"),
-  enable_content_trust_cosign: flag("Require a cosign signature for pulls"),
-  enable_content_trust: flag("Require a notation signature for pulls"),
-  content_trust_audit_only: flag("Only log the pulls that the signature policy would deny"),
-  prevent_vul: flag("Deny pulls of vulnerable images"),
-  severity: about(
-    "Lowest severity that denies a pull",
-    choice(["none", "low", "medium", "high", "critical"]),
-    "none",
-  ),
-  prevent_vul_fixable_only: flag("Count only vulnerabilities that have a fix"),
-  prevent_vul_kernel_headers: flag("Count the kernel's vulnerabilities in packages of its headers"),
-  prevent_vul_grace_hours: about(
-    "Grace period of the vulnerability policy",
-    integer(0, 365 * 24),
-    0,
-  ),
-  prevent_vul_audit_only: flag("Only log the pulls that the vulnerability policy would deny"),
-  prevent_vul_vex: flag("Apply the project's VEX documents"),
-  prevent_vul_allow_not_covered: flag("Allow images that the advisories do not cover"),
-  prevent_vul_strict_coverage: flag("Deny images that were only partly examined", true),
-  prevent_vul_unrated: about(
-    "Whether findings without a rating deny a pull",
-    choice(["auto", "block", "allow"]),
-    "auto",
-  ),
-  reuse_sys_cve_allowlist: flag("Use the system's CVE allowlist instead of the project's", true),
-  trash_retention: about(
-    "How long deletions stay in the recycle bin, such as 30d or off",
-    trashPeriod,
-    "default",
-  ),
-  proxy_speed_kb: about("Bandwidth limit of a proxy cache, in KiB/s", limit, -1),
-  max_upstream_conn: about("Connection limit of a proxy cache", limit, -1),
-  proxy_cache_local_on_not_found: flag("Serve cached images that the upstream has deleted"),
-  proxy_referrer_api: flag("Forward referrers requests to the upstream"),
-  proxy_cache_filter_pattern: about("Repositories that may be cached", text(1024), ""),
-  proxy_cache_filter_kind: about(
-    "Syntax of the filter",
-    choice(["doublestar", "regex"]),
-    "doublestar",
-  ),
-  proxy_cache_size_limit: about("Size above which a proxy cache evicts images", size, "unlimited"),
+/** Exports are kept in version control, so their fields stay in this order. Other settings follow. */
+const releasedOrder =
+  `auto_scan auto_sbom_generation enable_content_trust_cosign enable_content_trust
+  content_trust_audit_only prevent_vul severity prevent_vul_fixable_only prevent_vul_kernel_headers
+  prevent_vul_grace_hours prevent_vul_audit_only prevent_vul_vex prevent_vul_allow_not_covered
+  prevent_vul_strict_coverage prevent_vul_unrated reuse_sys_cve_allowlist trash_retention proxy_speed_kb
+  max_upstream_conn proxy_cache_local_on_not_found proxy_referrer_api proxy_cache_filter_pattern
+  proxy_cache_filter_kind proxy_cache_size_limit`.split(/\s+/);
+
+type Table = typeof projectSettings;
+type FieldsOf<Keys extends ProjectSettingKey> = {
+  [Key in Keys as Table[Key] extends { means: string } ? Key : never]: Field<
+    Table[Key]["type"] extends "size" ? string : ProjectSettingValue<Key>
+  >;
 };
 
+function fieldsOf<Keys extends ProjectSettingKey>(rows: readonly ProjectSetting[]) {
+  const placeOf = ({ key }: ProjectSetting) => [...releasedOrder, key].indexOf(key);
+  const entries = rows
+    .toSorted((a, b) => placeOf(a) - placeOf(b))
+    .flatMap((row) => (row.means ? [[row.key, metadataField(row, row.means)]] : []));
+  return Object.fromEntries(entries) as FieldsOf<Keys>;
+}
+
+export const metadataFields = fieldsOf(projectSettingRows);
 export const metadata = object(metadataFields);
 
 /** The metadata that can be set for all projects. */
-export const policyMetadata = object(
-  Object.fromEntries(
-    Object.entries(metadataFields).filter(([key]) => key in initialPolicySettings),
-  ) as Pick<typeof metadataFields, PolicySetting>,
-);
+export const policyMetadata = object(fieldsOf<PolicySetting>(policySettingRows));

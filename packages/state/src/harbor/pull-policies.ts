@@ -1,9 +1,10 @@
 // Harbor's signature and vulnerability policies also apply to an import, so an operator has to lift
 // them for a run. Sampan must get them before that, and keep them meanwhile.
 
+import { policySettingRows } from "@sampan/registry/schema";
 import { isMapping } from "../document/field.ts";
 
-const keys = ["enable_content_trust", "enable_content_trust_cosign", "prevent_vul"];
+const keys = policySettingRows.filter((row) => row.auditedBy).map(({ key }) => key);
 
 /** Takes a project's metadata, from the API or from a document. */
 export function hasPullPolicy(metadata: unknown): boolean {

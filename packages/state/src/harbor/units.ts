@@ -2,13 +2,14 @@
 // settings that make sense only together.
 
 import { createHash, scryptSync } from "node:crypto";
+import { findProjectSetting } from "@sampan/registry/schema";
+import type { Change } from "../change.ts";
 import { type Document, documentField } from "../document/document.ts";
 import { isMapping } from "../document/field.ts";
 import { maskedText, Secret, secretsIn } from "../document/secret.ts";
 import { entriesOf } from "../entries.ts";
 import { isInProject } from "../inventory.ts";
 import { kinds } from "../kinds/index.ts";
-import type { Change } from "../plan.ts";
 
 export interface Unit {
   readonly subject: string;
@@ -25,11 +26,14 @@ const groups: readonly (readonly [RegExp, string])[] = [
   [/^oidc_/, "oidc_*"],
   [/^(auth_mode|self_registration)$/, "auth_mode"],
   [/^skip_audit_log_database$/, "audit_log_forward_endpoint"],
-  [/^(prevent_vul|severity)/, "prevent_vul"],
   [/^proxy_cache_filter/, "proxy_cache_filter_*"],
 ];
 
-const groupOf = (field: string) => groups.find(([pattern]) => pattern.test(field))?.[1] ?? field;
+function groupOf(field: string): string {
+  if (findProjectSetting(field)?.group === "vulnerabilities") return "prevent_vul";
+  return groups.find(([pattern]) => pattern.test(field))?.[1] ?? field;
+}
+
 const groupsOf = (fields: readonly string[]) => [...new Set(fields.map(groupOf))];
 
 function pick(value: unknown, group: string): object {

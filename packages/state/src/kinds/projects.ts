@@ -1,8 +1,15 @@
 // Projects, with their metadata and quotas.
 
 import { isProxyKey, parseRepositoryFilter, whyWeaker } from "@sampan/registry/checks";
-import type { ApiMember, ApiProject, ApiProjectSummary, ApiQuota } from "@sampan/registry/schema";
-import { call, get, list, mapInBatches } from "../api.ts";
+import {
+  type ApiMember,
+  type ApiProject,
+  type ApiProjectSummary,
+  type ApiQuota,
+  findProjectSetting,
+  withLegacySettings,
+} from "@sampan/registry/schema";
+import { call, get, list, mapConcurrently } from "../api.ts";
 import type { Metadata, Project } from "../document/document.ts";
 import { bytesOf, sizeText } from "../document/scalars.ts";
 import { metadataFields } from "../document/settings.ts";
@@ -28,7 +35,7 @@ async function registryNames(
   const all = await allIfAllowed(scope, registry);
   if (all !== null) return new Map(all.map(({ id, value }) => [id, value.name]));
   const caches = projects.filter((each) => each.registry_id);
-  const names = await mapInBatches(caches, async ({ name, registry_id }) => {
+  const names = await mapConcurrently(caches, async ({ name, registry_id }) => {
     const { body } = await scope.api.send("GET", `/projects/${name}/summary`);
     return [registry_id, (body as ApiProjectSummary | null)?.registry?.name] as const;
   });
@@ -114,20 +121,19 @@ export const project: Kind<Project> = {
   remove: ({ api }, _id, name) => call(api, "DELETE", `/projects/${name}`),
 };
 
+const isSize = (key: string) => findProjectSetting(key)?.type === "size";
+
 /** Sends the defaults too, because the server keeps the keys that a request omits. */
 export function apiMetadata(value: Metadata, fields: readonly string[]): Record<string, string> {
   const entries = (fields as (keyof Metadata)[]).map((name) => {
     const text = String(value[name] ?? metadataFields[name]?.schema.default);
-    return [name, name === "proxy_cache_size_limit" ? String(bytesOf(text)) : text];
+    return [name, isSize(name) ? String(bytesOf(text)) : text];
   });
   return Object.fromEntries(entries);
 }
 
 const writeMetadata = (scope: Scope, value: Metadata, fields: readonly string[]) =>
   call(scope.api, "PUT", projectPath(scope), { metadata: apiMetadata(value, fields) });
-
-/** What a vulnerability policy does if it lacks Sampan's options, as Harbor's does. */
-const lenient = { prevent_vul_strict_coverage: "false", prevent_vul_unrated: "allow" };
 
 export const projectMetadata: Kind<Metadata> = {
   name: "project metadata",
@@ -151,16 +157,10 @@ export const projectMetadata: Kind<Metadata> = {
   },
   async read(scope) {
     const { registry_id } = await scope.cached<ApiProject>(projectPath(scope));
-    const { public: _, retention_id, harbor_project_id, ...stored } = await readMetadata(scope);
-    const entries = Object.entries({
-      ...(stored["prevent_vul"] === "true" ? lenient : {}),
-      ...stored,
-    })
+    const entries = Object.entries(withLegacySettings(await readMetadata(scope)))
+      .filter(([name]) => findProjectSetting(name)?.group !== "internal")
       .filter(([name, text]) => text !== "" && (registry_id || !isProxyKey(name)))
-      .map(([name, text]) => [
-        name,
-        name === "proxy_cache_size_limit" ? sizeText(Number(text)) : text,
-      ]);
+      .map(([name, text]) => [name, isSize(name) ? sizeText(Number(text)) : text]);
     return [{ id: 0, value: Object.fromEntries(entries) }];
   },
   create: (scope, value) => writeMetadata(scope, value, Object.keys(value)),

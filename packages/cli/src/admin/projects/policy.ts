@@ -1,27 +1,36 @@
 // `sampan project policy`: shows and changes a project's scan settings and pull policies.
 
-import { type ApiProject, isEnforced } from "@sampan/registry/schema";
+import {
+  type ApiProject,
+  isEnforced,
+  type ProjectSetting,
+  type ProjectSettingKey,
+  projectSetting,
+} from "@sampan/registry/schema";
 import { CommandFailure } from "../../failure.ts";
 import { api } from "../client/paths.ts";
 import { printObject } from "../client/results.ts";
 import { verb } from "../client/verb.ts";
 import { requiresSignatures, warnOfMissingSigners } from "../signing/warnings.ts";
 import {
+  changesVulnerabilityPolicy,
+  flagNameOf,
   flagsOf,
-  formatHours,
+  formatSetting,
+  isSwitch,
   metadataOf,
-  type PolicyOptions,
-  policyOptions,
-  switches,
-} from "./policy-options.ts";
+  optionsOf,
+  type SettingOptions,
+  shownPolicyRows,
+} from "./setting-options.ts";
 
-export const policyVerb = verb<PolicyOptions>({
+export const policyVerb = verb<SettingOptions>({
   name: "policy",
   words: { "<PROJECT>": "the project name" },
   description:
     "Show or change a project's scan settings and pull policies. The policies deny vulnerable or " +
     "unsigned images. Settings that you do not name stay as they are.",
-  options: policyOptions,
+  options: optionsOf(shownPolicyRows),
   notes: `A policy that is turned on for the first time gets --strict-coverage and
 --unrated auto. That blocks a finding without a rating only if its distribution
 rates none of its advisories, as SUSE does.
@@ -37,48 +46,46 @@ To choose whose signatures count, use: sampan trust add`,
   async run(call, name) {
     const { server, terminal } = call;
     const path = api`/projects/${name}`;
-    const change = metadataOf(call.options);
+    const change = metadataOf(shownPolicyRows, call.options);
     const isChange = Object.keys(change).length > 0;
     if (isChange) await server.demand("PUT", path, { metadata: change });
     const project = (await server.demand("GET", path)).body as Partial<ApiProject>;
-    const metadata: Readonly<Record<string, string | undefined>> = project.metadata ?? {};
+    const { metadata, minimums } = project;
     // A policy that is off shows what turning it on would give.
-    const isNew = metadata["prevent_vul"] !== "true";
-    const defaults: Readonly<Record<string, boolean>> = {
-      reuse_sys_cve_allowlist: true,
-      prevent_vul_strict_coverage: isNew,
-    };
-    const isOn = (key: string): boolean => (metadata[key] ?? String(defaults[key])) === "true";
-    const unrated = metadata["prevent_vul_unrated"] ?? (isNew ? "auto" : "allow");
-    const severity = metadata["severity"] ?? "none";
-    const hours = Number(metadata["prevent_vul_grace_hours"] ?? 0);
-    const { minimums } = project;
-    const stateOf = (key: string): string => {
+    const isOn = (key: ProjectSettingKey) => projectSetting(metadata, key) === true;
+    const unrated = projectSetting(metadata, "prevent_vul_unrated");
+    const severity = projectSetting(metadata, "severity");
+    const stateOf = (key: ProjectSettingKey): string => {
       if (isOn(key)) return "on";
       return isEnforced(minimums, key) ? "on, by the system's minimums" : "off";
+    };
+    const factOf = (row: ProjectSetting): string => {
+      if (isSwitch(row)) return stateOf(row.key);
+      const value = projectSetting(metadata, row.key);
+      return row.type === "hours" && value === 0 ? "none" : formatSetting(row, String(value));
     };
     printObject(call, {
       title: name,
       facts: {
-        ...Object.fromEntries(switches.map((row) => [row.name, stateOf(row.key)])),
+        ...Object.fromEntries(shownPolicyRows.map((row) => [flagNameOf(row), factOf(row)])),
         severity: severity === "none" ? "any finding" : `${severity} or higher`,
-        unrated,
-        grace: hours === 0 ? "none" : formatHours(hours),
         minimums: flagsOf(minimums?.metadata).replace(/.+/, "$& (for all projects, in addition)"),
       },
       json: {
-        ...Object.fromEntries(switches.map(({ key }) => [key, isOn(key)])),
-        severity,
-        prevent_vul_unrated: unrated,
-        prevent_vul_grace_hours: hours,
+        ...Object.fromEntries(
+          shownPolicyRows.map(({ key }) => [key, projectSetting(metadata, key)]),
+        ),
         ...(minimums && { minimums: minimums.metadata }),
       },
     });
     // The server accepts a setting that the project already had.
-    const fixed = switches.find(({ key }) => change[key] === "false" && isEnforced(minimums, key));
+    const fixed = shownPolicyRows.find(
+      ({ key }) => change[key] === "false" && isEnforced(minimums, key),
+    );
     if (fixed !== undefined) {
       throw new CommandFailure(
-        `cannot turn off --${fixed.name}: the system's minimums require it; see: sampan policy minimums show`,
+        `cannot turn off --${flagNameOf(fixed)}: the system's minimums require it; ` +
+          "see: sampan policy minimums show",
       );
     }
     const warn = (text: string) => terminal.err(`warning: ${text}\n`);
@@ -110,8 +117,8 @@ To choose whose signatures count, use: sampan trust add`,
           "their whole distribution is unrated; --unrated block blocks them all",
       );
     }
-    const setsRule = Object.keys(change).some((key) => /^(prevent_vul_|severity)/.test(key));
-    if (setsRule && !isOn("prevent_vul")) {
+    const { prevent_vul: _, ...rules } = change;
+    if (changesVulnerabilityPolicy(rules) && !isOn("prevent_vul")) {
       const state = isEnforced(minimums, "prevent_vul")
         ? "checked only by the minimums"
         : "not checked";

@@ -1,12 +1,14 @@
 // `sampan project`: creates, lists, shows, updates and deletes projects.
 
-import type {
-  ApiArtifact,
-  ApiImmutableRule,
-  ApiProject,
-  ApiProjectRequest,
-  ApiProjectSummary,
-  ApiRepository,
+import {
+  type ApiArtifact,
+  type ApiImmutableRule,
+  type ApiProject,
+  type ApiProjectRequest,
+  type ApiProjectSummary,
+  type ApiRepository,
+  projectSetting,
+  projectSettingRows,
 } from "@sampan/registry/schema";
 import { CommandFailure } from "../../failure.ts";
 import { pagesOf, printList } from "../client/lists.ts";
@@ -23,7 +25,6 @@ import {
   type DeleteOptions,
   deletionPath,
   periodIn,
-  periodOption,
   permanentOption,
   rejectIfDeleted,
   undoWithin,
@@ -31,7 +32,6 @@ import {
 } from "../trash/notices.ts";
 import { overrideNoun } from "./overrides.ts";
 import { policyVerb } from "./policy.ts";
-import { type ProxyOptions, proxyFacts, proxyMetadata, proxyOptions } from "./proxy.ts";
 import {
   describeRouting,
   type RoutingOptions,
@@ -39,10 +39,16 @@ import {
   routingOf,
   routingOptions,
 } from "./routing.ts";
+import { factsOf, metadataOf, optionsOf, type SettingOptions } from "./setting-options.ts";
 
 const projectWord = { "<PROJECT>": "the project name" } as const;
 
-type Settings = ProxyOptions & RoutingOptions & { readonly trashRetention?: string };
+const generalRows = projectSettingRows.filter(({ group }) => group === "general");
+/** The period of the recycle bin has lines of its own, which show the value in force. */
+const plainRows = generalRows.filter(({ key }) => key !== "trash_retention");
+const proxyRows = projectSettingRows.filter(({ group }) => group === "proxy");
+
+type Settings = SettingOptions & RoutingOptions & { readonly trashRetention?: string };
 
 const create = verb<{ public?: boolean; quota?: number; proxy?: string } & Settings>({
   name: "create",
@@ -51,9 +57,9 @@ const create = verb<{ public?: boolean; quota?: number; proxy?: string } & Setti
   options: [
     { flags: "--public", means: "allow anonymous pulls" },
     { flags: "--quota <SIZE>", means: "storage quota, such as 10GiB", parse: parseLimit },
-    periodOption,
+    ...optionsOf(generalRows),
     { flags: "--proxy <REGISTRY>", means: "cache this registry endpoint" },
-    ...proxyOptions,
+    ...optionsOf(proxyRows),
     ...routingOptions,
   ],
   quiet: "the name",
@@ -66,7 +72,7 @@ const create = verb<{ public?: boolean; quota?: number; proxy?: string } & Setti
   async run(call, name) {
     const { server, options } = call;
     const isPublic = options.public === true;
-    const settings = proxyMetadata(options);
+    const settings = metadataOf(proxyRows, options);
     if (options.proxy === undefined && Object.keys(settings).length > 0) {
       throw new CommandFailure("the --proxy-* options need --proxy REGISTRY", 2);
     }
@@ -77,7 +83,7 @@ const create = verb<{ public?: boolean; quota?: number; proxy?: string } & Setti
     const project: ApiProjectRequest = {
       project_name: name,
       ...routing,
-      metadata: { public: String(isPublic), ...settings, ...trashMetadata(options) },
+      metadata: { public: String(isPublic), ...settings, ...generalMetadata(options) },
       ...(upstream?.id === undefined ? {} : { registry_id: upstream.id }),
       ...(options.quota === undefined ? {} : { storage_limit: options.quota }),
     };
@@ -136,6 +142,7 @@ const show = verb({
         storage: used && `${limitSize(used.storage)}, limit: ${limitSize(hard?.storage)}`,
         members: membersOf(summary),
         trash: period,
+        ...factsOf(plainRows, project.metadata),
         "mirror of": project.mirror_host,
         serves: project.virtual_members && (project.virtual_members.join(", ") || "no project"),
         ...proxyFacts(project, summary),
@@ -154,8 +161,8 @@ const update = verb<{ public?: boolean; private?: boolean; yes?: boolean } & Set
   options: [
     { flags: "--public", means: "allow anonymous pulls" },
     { flags: "--private", means: "allow only members to pull" },
-    periodOption,
-    ...proxyOptions,
+    ...optionsOf(generalRows),
+    ...optionsOf(proxyRows),
     ...routingOptions,
     { flags: "--no-mirror", means: "answer only for names with the project's prefix" },
     yesOption,
@@ -170,8 +177,8 @@ To change the storage quota, use: sampan quota set`,
   ],
   async run(call, name) {
     const { server, options } = call;
-    const settings = { ...proxyMetadata(options), ...trashMetadata(options) };
-    const hasSettings = Object.keys(proxyMetadata(options)).length > 0;
+    const settings = { ...metadataOf(proxyRows, options), ...generalMetadata(options) };
+    const hasSettings = Object.keys(metadataOf(proxyRows, options)).length > 0;
     const routing = routingOf(options);
     const keepsAccess =
       Object.keys({ ...settings, ...routing }).length > 0 && !options.public && !options.private;
@@ -185,6 +192,7 @@ To change the storage quota, use: sampan quota set`,
     await server.demand("PUT", api`/projects/${name}`, { metadata, ...routing });
     const lines = [
       ...(isPublic === undefined ? [] : [`${name} is now ${isPublic ? "public" : "private"}`]),
+      ...(plainRows.some(({ key }) => key in settings) ? [`updated the settings of ${name}`] : []),
       ...(hasSettings ? [`updated the proxy cache settings of ${name}`] : []),
       ...(routing === null ? [] : [await describeRouting(server, name, routing)]),
     ];
@@ -289,9 +297,19 @@ async function readProject(server: ServerClient, name: string) {
   return { ...(answer.body as Partial<ApiProject>), period: periodIn(answer) };
 }
 
-function trashMetadata({ trashRetention }: Settings): Record<string, string> {
-  if (trashRetention?.trim() === "") throw new CommandFailure("--trash-retention is empty", 2);
-  return trashRetention === undefined ? {} : { trash_retention: trashRetention };
+function generalMetadata(options: Settings): Record<string, string> {
+  if (options.trashRetention?.trim() === "")
+    throw new CommandFailure("--trash-retention is empty", 2);
+  return metadataOf(generalRows, options);
+}
+
+function proxyFacts({ metadata }: Partial<ApiProject>, { registry }: ApiProjectSummary) {
+  if (!registry) return {};
+  const facts = factsOf(proxyRows, metadata);
+  return {
+    upstream: `${registry.name} (${registry.url}, ${registry.status})`,
+    ...(Object.keys(facts).length === 0 ? { proxy: "default settings" } : facts),
+  };
 }
 
 function helmCommand({ url, user }: ServerClient, project: Partial<ApiProject>): string {
@@ -301,7 +319,7 @@ function helmCommand({ url, user }: ServerClient, project: Partial<ApiProject>):
 }
 
 function accessOf({ metadata }: Partial<ApiProject>): string {
-  return metadata?.public === "true" ? "public" : "private";
+  return projectSetting(metadata, "public") ? "public" : "private";
 }
 
 function oneOf({

@@ -8,10 +8,11 @@ import { type ArtifactRef, artifactPath, parseImage } from "../client/names.ts";
 import { api, withQuery } from "../client/paths.ts";
 import { printDone } from "../client/results.ts";
 import { type Call, type Noun, type VerbOption, verb } from "../client/verb.ts";
+import { parseSetting } from "../projects/setting-options.ts";
 import { affectedVerb, exportVerb, summaryVerb } from "./hub.ts";
 import { imagesOf, nameOf, type ReportOptions, readScanned, showReports } from "./report.ts";
 import { allVerb, scheduleVerb, statusVerb } from "./scan-all.ts";
-import { isInProgress, parseSeverity, parseUnrated, scanOf } from "./severity.ts";
+import { isInProgress, parseSeverity, scanOf } from "./severity.ts";
 import { noWaitOption, timeoutOption, type WaitOptions, waitFor } from "./wait.ts";
 
 const imageHelp = "PROJECT/REPOSITORY[:TAG] or PROJECT/REPOSITORY@DIGEST";
@@ -32,7 +33,7 @@ const reportOptions: readonly VerbOption[] = [
   {
     flags: "--unrated <CHOICE>",
     means: "with --fail-on, what findings without a rating do: auto (default), block or allow",
-    parse: parseUnrated,
+    parse: (text) => parseSetting("prevent_vul_unrated", text),
   },
   {
     flags: "--severity <SEVERITY>",

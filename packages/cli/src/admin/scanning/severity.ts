@@ -30,18 +30,6 @@ export function parseSeverity(text: string): string {
   throw invalidValue(text, "is not a severity", `one of ${severities.slice(0, -1).join(", ")}`);
 }
 
-const unratedChoices = ["auto", "block", "allow"];
-
-export function parseUnrated(text: string): string {
-  const choice = text.trim().toLowerCase();
-  if (unratedChoices.includes(choice)) return choice;
-  throw invalidValue(
-    text,
-    "is not a choice for unrated findings",
-    `one of ${unratedChoices.join(", ")}`,
-  );
-}
-
 export function scanOf(artifact: Partial<ApiArtifact>): ApiScanSummary | undefined {
   return Object.values(artifact.scan_overview ?? {})[0] as ApiScanSummary | undefined;
 }

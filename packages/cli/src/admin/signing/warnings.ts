@@ -1,22 +1,19 @@
 // Warns if a project's signature settings and its trusted signers do not fit together.
 
-import type { ApiProject, ApiSigner } from "@sampan/registry/schema";
+import { type ApiProject, type ApiSigner, projectSetting } from "@sampan/registry/schema";
 import { api, withQuery } from "../client/paths.ts";
 import type { Call } from "../client/verb.ts";
-
-type Metadata = Readonly<Record<string, string | undefined>>;
 
 const formats = [
   { name: "cosign", key: "enable_content_trust_cosign", types: ["key", "keyless"] },
   { name: "notation", key: "enable_content_trust", types: ["certificate"] },
-];
+] as const;
 
-export function requiresSignatures({ metadata }: Partial<ApiProject>): boolean {
-  return requiredFormats(metadata ?? {}).length > 0;
-}
+const requiredFormats = ({ metadata }: Partial<ApiProject>) =>
+  formats.filter(({ key }) => projectSetting(metadata, key));
 
-function requiredFormats(metadata: Metadata): typeof formats {
-  return formats.filter(({ key }) => metadata[key] === "true");
+export function requiresSignatures(project: Partial<ApiProject>): boolean {
+  return requiredFormats(project).length > 0;
 }
 
 /** Prints nothing if the caller may not list the project's signers. */
@@ -39,8 +36,8 @@ export async function warnOfMissingSigners(
     return;
   }
   if (Number(headers.get("x-total-count")) > signers.length) return;
-  for (const format of requiredFormats(project.metadata ?? {})) {
-    if (signers.some(({ type }) => format.types.includes(type))) continue;
+  for (const format of requiredFormats(project)) {
+    if (signers.some(({ type }) => format.types.some((each) => each === type))) continue;
     terminal.err(
       `warning: ${name} requires ${format.name} signatures, but none of its trusted signers ` +
         `uses ${format.name}, so no image passes; ${remedy}\n`,

@@ -27,11 +27,6 @@ export const permanentOption: VerbOption = {
   means: "skip the recycle bin; needs a project administrator",
 };
 
-export const periodOption: VerbOption = {
-  flags: "--trash-retention <PERIOD>",
-  means: "how long deletions stay in the recycle bin, such as 30d; off; or default",
-};
-
 export const deletionPath = ({ options }: Call<DeleteOptions>, path: string): string =>
   withQuery(path, { permanent: options.permanent });
 

@@ -1,6 +1,7 @@
 // The commands that push to the current project, or that pull if the user cannot push to it.
 
 import { SegmentedControl, Stack, Text } from "@mantine/core";
+import { projectSetting } from "@sampan/registry/schema";
 import { type ReactNode, useState } from "react";
 import { useProject, useSession } from "../../api/session.ts";
 import { CopyLine } from "../../components/code.tsx";
@@ -33,7 +34,7 @@ export function Instructions(): ReactNode {
     docker: [[pull, `docker pull ${prefix}/REPOSITORY:TAG`]],
     helm: [[pull, `helm pull oci://${prefix}/REPOSITORY --version VERSION${flags}`]],
   } as const;
-  const isPublic = project.metadata["public"] === "true";
+  const isPublic = projectSetting(project.metadata, "public");
   const onlyPulls = isProxy || !can("repository:push");
   const origin = `${isPlainHttp ? "http" : "https"}://${registryHost}`;
   const needsLogin = user !== null && !(onlyPulls && isPublic);

@@ -2,7 +2,7 @@
 
 import { Badge, Button, Checkbox, NativeSelect, SimpleGrid, Stack, TextInput } from "@mantine/core";
 import { useForm } from "@mantine/form";
-import type { ApiMetadata, ApiProjectSummary } from "@sampan/registry/schema";
+import { type ApiMetadata, type ApiProjectSummary, projectSetting } from "@sampan/registry/schema";
 import type { ReactNode } from "react";
 import { path, request } from "../../api/client.ts";
 import { useAction } from "../../api/queries.ts";
@@ -27,16 +27,16 @@ interface ProxyValues {
 }
 
 function valuesOf(metadata: ApiMetadata): ProxyValues {
-  const limit = (key: string): number | string =>
-    Number(metadata[key]) > 0 ? Number(metadata[key]) : "";
+  const limit = (key: "proxy_speed_kb" | "max_upstream_conn" | "proxy_cache_size_limit") =>
+    Math.max(projectSetting(metadata, key), 0) || "";
   return {
-    filter: metadata["proxy_cache_filter_pattern"] ?? "",
-    filterKind: metadata["proxy_cache_filter_kind"] || "doublestar",
+    filter: projectSetting(metadata, "proxy_cache_filter_pattern"),
+    filterKind: projectSetting(metadata, "proxy_cache_filter_kind"),
     speed: limit("proxy_speed_kb"),
     connections: limit("max_upstream_conn"),
     sizeLimit: Number(limit("proxy_cache_size_limit")) || -1,
-    keepDeleted: metadata["proxy_cache_local_on_not_found"] === "true",
-    referrers: metadata["proxy_referrer_api"] === "true",
+    keepDeleted: projectSetting(metadata, "proxy_cache_local_on_not_found"),
+    referrers: projectSetting(metadata, "proxy_referrer_api"),
   };
 }
 

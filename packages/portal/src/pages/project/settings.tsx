@@ -1,7 +1,7 @@
 // A project's settings: visibility, quota, proxy cache and deletion.
 
 import { Button, Stack, Text } from "@mantine/core";
-import type { ApiProjectSummary } from "@sampan/registry/schema";
+import { type ApiProjectSummary, projectSetting } from "@sampan/registry/schema";
 import { type ReactNode, useState } from "react";
 import { path, request } from "../../api/client.ts";
 import { useJson } from "../../api/queries.ts";
@@ -48,7 +48,7 @@ function VisibilitySection(): ReactNode {
   const t = useText();
   const common = useCommonText();
   const { name, metadata } = useProject().project;
-  const isPublic = metadata["public"] === "true";
+  const isPublic = projectSetting(metadata, "public");
   const offered = isPublic ? "makePrivate" : "makePublic";
   // Fixed when the dialog opens, so that a reload of the project cannot reverse its meaning.
   const [change, setChange] = useState<typeof offered | null>(null);

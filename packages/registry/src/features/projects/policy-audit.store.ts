@@ -2,6 +2,7 @@
 
 import type { ProjectName } from "../../core/project-name.ts";
 import type { Outbox } from "../../events/outbox.ts";
+import { findProjectSetting, type ProjectSetting } from "../../schema/project-settings.ts";
 import { type CveAllowlist, describeAllowlistChange } from "./allowlist.core.ts";
 
 interface PolicySettings {
@@ -10,23 +11,21 @@ interface PolicySettings {
   readonly cveAllowlist: CveAllowlist;
 }
 
-const policyKey = /^(?:prevent_vul|severity$|reuse_sys_cve_allowlist$|(?:enable_)?content_trust)/;
-
 export function auditPolicyChange(
   outbox: Outbox,
   before: PolicySettings,
   after: PolicySettings,
 ): void {
   const project = after.name;
-  const settings = Object.keys({ ...before.metadata, ...after.metadata })
-    .filter((key) => policyKey.test(key) && before.metadata[key] !== after.metadata[key])
-    .map((key) => `${key}=${after.metadata[key] ?? "default"}`);
-  const [from, to] = [before, after].map(
-    ({ metadata }) => metadata["trash_retention"] ?? "default",
-  );
+  const changesIn = (...groups: readonly (ProjectSetting["group"] | undefined)[]) =>
+    Object.keys({ ...before.metadata, ...after.metadata })
+      .filter((key) => groups.includes(findProjectSetting(key)?.group))
+      .filter((key) => (before.metadata[key] ?? "default") !== (after.metadata[key] ?? "default"))
+      .map((key) => `${key}=${after.metadata[key] ?? "default"}`)
+      .join(" ");
   const changes = [
-    ["project", from === to ? "" : `trash_retention=${to}`],
-    ["pull-policy", settings.join(" ")],
+    ["project", changesIn("general")],
+    ["pull-policy", changesIn("vulnerabilities", "allowlist", "signatures")],
     ["cve-allowlist", describeAllowlistChange(before.cveAllowlist, after.cveAllowlist)],
   ] as const;
   for (const [resource, change] of changes) {

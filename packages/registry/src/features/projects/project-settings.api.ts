@@ -3,9 +3,10 @@
 
 import { err, ok, type Result } from "@sampan/env";
 import type { ApiProjectRequest, ApiProjectUpdate } from "../../schema/index.ts";
+import { findProjectSetting } from "../../schema/project-settings.ts";
 import { filterChangeProblem } from "../proxy-cache/repository-filter.ts";
 import { readAllowlist } from "./allowlist.api.ts";
-import { isMetadataKey, readMetadata } from "./project-metadata.api.ts";
+import { readMetadata } from "./project-metadata.api.ts";
 import type { CveAllowlist, ProjectMetadata } from "./projects.store.ts";
 
 /** Settings that the request omits are absent. */
@@ -23,12 +24,13 @@ export function readSettings(
 ): Result<ProjectSettings, string> {
   const metadata: Record<string, string> = {};
   for (const [key, value] of Object.entries(body.metadata ?? {})) {
-    // Go clients send an empty string for an unset value. An empty filter means no filter.
-    if (value === null || (value === "" && key !== "proxy_cache_filter_pattern")) continue;
+    const row = findProjectSetting(key);
+    // Go clients send an empty string for an unset value. Only a text can be empty.
+    if (value === null || (value === "" && row?.default !== "")) continue;
     // A client may send back the metadata that it has read.
     if (key === "retention_id" && value === retentionId) continue;
     // A newer client may send unknown keys, which are harmless unless they are enabled.
-    if (!isMetadataKey(key) && value !== "true") continue;
+    if (row === undefined && value !== "true") continue;
     const parsed = readMetadata(key, value, proxyMetadata !== null);
     if (!parsed.ok) return parsed;
     if (parsed.value !== null) metadata[key] = parsed.value;

@@ -12,6 +12,7 @@ import { getTags } from "../../distribution/endpoints/tags.ts";
 import { afterDeletion, type MissHandler } from "../../distribution/miss-handler.ts";
 import { failureReply, type Reply, tooBusyReply } from "../../distribution/reply.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
+import { projectSetting } from "../../schema/project-settings.ts";
 import { findProject, type Project } from "../projects/projects.store.ts";
 import type { Connect } from "../registries/connection.ts";
 import { findRemoteRegistry } from "../registries/remote-registries.store.ts";
@@ -112,7 +113,7 @@ export function createProxyCache(
       case getTags:
         return getMergedTags(tasks, request);
       case getReferrers:
-        if (repository.project.metadata["proxy_referrer_api"] !== "true") break;
+        if (!projectSetting(repository.project.metadata, "proxy_referrer_api")) break;
         return getMergedReferrers(tasks, request);
     }
     return route.handle(context, call);

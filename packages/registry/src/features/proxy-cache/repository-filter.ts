@@ -7,6 +7,7 @@ import { err, ok, type Result } from "@sampan/env";
 import { matchesPattern, parsePattern } from "../../core/doublestar.ts";
 import { doublestarProblem } from "../../core/pattern-check.ts";
 import { compileRegex } from "../../core/re2.ts";
+import { projectSetting } from "../../schema/project-settings.ts";
 import type { ProjectMetadata } from "../projects/projects.store.ts";
 
 export type RepositoryFilter = (name: string) => boolean;
@@ -28,8 +29,8 @@ export function parseRepositoryFilter(metadata: ProjectMetadata): Result<Reposit
 }
 
 function filterOf(metadata: ProjectMetadata): { readonly text: string; readonly kind: string } {
-  const text = (metadata["proxy_cache_filter_pattern"] ?? "").trim();
-  return { text, kind: metadata["proxy_cache_filter_kind"] || "doublestar" };
+  const text = projectSetting(metadata, "proxy_cache_filter_pattern").trim();
+  return { text, kind: projectSetting(metadata, "proxy_cache_filter_kind") };
 }
 
 /**

@@ -5,6 +5,7 @@ import type { Store } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
 import type { RemoteFailure, RemoteRepository } from "@sampan/oci/remote";
 import type { BlobStore } from "../../blobs/blobs.ts";
+import { projectSetting } from "../../schema/project-settings.ts";
 import type { Project } from "../projects/projects.store.ts";
 import type { QuotaExcess } from "../quotas/quota.core.ts";
 
@@ -131,7 +132,7 @@ export function singleFlight<Value>(
 
 /** Returns true if the project goes on serving what its upstream has deleted. */
 export function keepsDeleted({ metadata }: Project): boolean {
-  return metadata["proxy_cache_local_on_not_found"] === "true";
+  return projectSetting(metadata, "proxy_cache_local_on_not_found");
 }
 
 /** Returns a numeric setting of the project, or Infinity if it sets no limit. */
@@ -139,6 +140,6 @@ export function limitOf(
   { metadata }: Project,
   key: "proxy_speed_kb" | "max_upstream_conn" | "proxy_cache_size_limit",
 ): number {
-  const limit = Number(metadata[key] ?? 0);
+  const limit = projectSetting(metadata, key);
   return limit > 0 ? limit : Number.POSITIVE_INFINITY;
 }

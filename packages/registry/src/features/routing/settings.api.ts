@@ -9,6 +9,7 @@ import { parseProjectName } from "../../core/project-name.ts";
 import { failed } from "../../management/failure.ts";
 import type { ApiReply } from "../../management/route.ts";
 import type { ApiProjectUpdate } from "../../schema/index.ts";
+import { policySettingRows, projectSetting } from "../../schema/project-settings.ts";
 import { findProject, type Project, type Routing } from "../projects/projects.store.ts";
 import { addressOf } from "../registries/registry-type.core.ts";
 import { findRemoteRegistry } from "../registries/remote-registries.store.ts";
@@ -62,7 +63,7 @@ function virtualProblem(body: ApiProjectUpdate, project: Project | null): string
   return virtualPolicyProblem(body.metadata ?? {}, project);
 }
 
-const policySwitches = ["prevent_vul", "enable_content_trust", "enable_content_trust_cosign"];
+const policySwitches = policySettingRows.filter((row) => row.auditedBy).map(({ key }) => key);
 
 /** Refuses to turn on a pull policy, which would protect nothing in a virtual project. */
 export function virtualPolicyProblem(
@@ -70,7 +71,8 @@ export function virtualPolicyProblem(
   project: Project | null,
 ): string | null {
   const key = policySwitches.find(
-    (key) => /^(?:t|true|1)$/i.test(String(metadata[key])) && project?.metadata[key] !== "true",
+    (key) =>
+      /^(?:t|true|1)$/i.test(String(metadata[key])) && !projectSetting(project?.metadata, key),
   );
   return key === undefined
     ? null

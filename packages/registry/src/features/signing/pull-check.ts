@@ -11,6 +11,7 @@ import type { BlobStore } from "../../blobs/blobs.ts";
 import type { ManifestOf } from "../../content/manifests/manifest-records.ts";
 import { findListedManifest } from "../../content/manifests/manifests.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
+import { projectSetting } from "../../schema/project-settings.ts";
 import { createArtifactContent } from "../artifacts/artifact-content.store.ts";
 import type { Project } from "../projects/projects.store.ts";
 import { indexesOf } from "../vulnerability-policy/exemptions.store.ts";
@@ -44,8 +45,8 @@ const deployableType = /helm|flux|wasm/i;
 
 function requiredFormats({ metadata }: Project): SignatureFormat[] {
   const formats: SignatureFormat[] = [];
-  if (metadata["enable_content_trust_cosign"] === "true") formats.push("cosign");
-  if (metadata["enable_content_trust"] === "true") formats.push("notation");
+  if (projectSetting(metadata, "enable_content_trust_cosign")) formats.push("cosign");
+  if (projectSetting(metadata, "enable_content_trust")) formats.push("notation");
   return formats;
 }
 
@@ -120,7 +121,7 @@ export function createSignatureCheck(env: Env, deps: SignatureCheckDeps): PullCh
     name: "signature",
     modeOf(project) {
       if (requiredFormats(project).length === 0) return "off";
-      return project.metadata["content_trust_audit_only"] === "true" ? "audit" : "enforce";
+      return projectSetting(project.metadata, "content_trust_audit_only") ? "audit" : "enforce";
     },
     async check(pull) {
       const state = stateOf(pull.project);

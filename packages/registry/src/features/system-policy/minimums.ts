@@ -2,51 +2,49 @@
 // project can weaken a minimum. A change that tries to is refused, because it would have no effect.
 
 import {
-  initialPolicySettings,
-  isEnforced,
-  type PolicySetting,
-} from "../../schema/system-policy.ts";
+  type ProjectSetting,
+  policySettingRows,
+  projectSetting,
+  projectSettings,
+} from "../../schema/project-settings.ts";
+import { isEnforced } from "../../schema/system-policy.ts";
 
 type Metadata = Readonly<Record<string, string>>;
 
-const settingOf = (metadata: Metadata, key: PolicySetting) =>
-  metadata[key] ?? initialPolicySettings[key];
+const settingOf = (metadata: Metadata, row: ProjectSetting) =>
+  metadata[row.key] ?? String(row.default);
 
 /** A stricter value has a higher rank. */
-function rankOf(metadata: Metadata, key: PolicySetting): number {
-  const value = settingOf(metadata, key);
-  switch (key) {
-    case "severity":
-      return ["critical", "high", "medium", "low", "none"].indexOf(value);
-    case "prevent_vul_unrated":
-      return ["allow", "auto", "block"].indexOf(value);
-    case "prevent_vul_grace_hours":
-      return -Number(value);
-    case "prevent_vul_audit_only":
-    case "prevent_vul_fixable_only":
-    case "prevent_vul_vex":
-    case "prevent_vul_allow_not_covered":
-    case "content_trust_audit_only":
-      return Number(value !== "true");
-    default:
-      return Number(value === "true");
-  }
+function rankOf(metadata: Metadata, row: ProjectSetting): number {
+  const value = settingOf(metadata, row);
+  const rank =
+    row.type === "choice"
+      ? (row.weakestFirst ?? row.choices).indexOf(value)
+      : Number(row.type === "boolean" ? value === "true" : value);
+  return row.isLenient ? -rank : rank;
 }
 
 /** A project that checks more than the minimums may make exceptions to that part. */
-function isBound(minimums: Metadata, own: Metadata, key: PolicySetting): boolean {
+function isBound(
+  minimums: Metadata,
+  own: Metadata,
+  { key, group, auditedBy }: ProjectSetting,
+): boolean {
   const enforces = (each: string) => isEnforced({ metadata: minimums }, each);
-  if (key === "content_trust_audit_only") {
-    const formats = ["enable_content_trust_cosign", "enable_content_trust"];
+  if (group === "scanning" || auditedBy !== undefined) return enforces(key);
+  if (group === "signatures") {
+    const formats = ["enable_content_trust_cosign", "enable_content_trust"] as const;
     return (
-      formats.some(enforces) && formats.every((each) => enforces(each) || own[each] !== "true")
+      formats.some(enforces) &&
+      formats.every((each) => enforces(each) || !projectSetting(own, each))
     );
   }
-  if (!/^(?:prevent_vul_|severity|reuse_sys)/.test(key)) return enforces(key);
   if (!enforces("prevent_vul")) return false;
   // Harbor's clients send a severity even for a policy that is off.
-  if (own["prevent_vul"] !== "true") return key !== "severity";
-  return rankOf(own, "severity") <= rankOf(minimums, "severity");
+  if (!projectSetting(own, "prevent_vul")) return key !== "severity";
+  const levelOf = (metadata: Metadata) =>
+    projectSettings.severity.choices.indexOf(projectSetting(metadata, "severity"));
+  return levelOf(own) >= levelOf(minimums);
 }
 
 export const minimumsHint =
@@ -57,11 +55,12 @@ export function whyWeaker(
   minimums: Metadata,
   { before, after, allowsMore }: { before: Metadata; after: Metadata; allowsMore: boolean },
 ): string | null {
-  for (const key of Object.keys(initialPolicySettings) as PolicySetting[]) {
-    if (!isBound(minimums, after, key) || rankOf(after, key) >= rankOf(minimums, key)) continue;
-    const cause = `the system's minimums require ${key}=${settingOf(minimums, key)}; ${minimumsHint}`;
-    if (rankOf(after, key) < rankOf(before, key))
-      return `cannot set ${key} to ${settingOf(after, key)}: ${cause}`;
+  for (const row of policySettingRows) {
+    const { key } = row;
+    if (!isBound(minimums, after, row) || rankOf(after, row) >= rankOf(minimums, row)) continue;
+    const cause = `the system's minimums require ${key}=${settingOf(minimums, row)}; ${minimumsHint}`;
+    if (rankOf(after, row) < rankOf(before, row))
+      return `cannot set ${key} to ${settingOf(after, row)}: ${cause}`;
     if (allowsMore && key === "reuse_sys_cve_allowlist")
       return `cannot extend the project's CVE allowlist: ${cause}`;
   }

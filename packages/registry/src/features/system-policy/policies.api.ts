@@ -16,13 +16,12 @@ import { requestActor } from "../../management/system-job.ts";
 import {
   type ApiImmutableRule,
   type ApiSystemPolicy,
-  initialPolicySettings,
-  type PolicySetting,
   type SystemPolicyName,
   systemPolicyNames,
   systemPolicySchema,
   withStoredVersions,
 } from "../../schema/index.ts";
+import { initialPolicySettings, type PolicySetting } from "../../schema/project-settings.ts";
 import { type ImmutableRule, selectorsOf } from "../immutability/immutability.core.ts";
 import { apiRule as apiImmutableRule, ruleOf } from "../immutability/immutable.api.ts";
 import { readMetadata } from "../projects/project-metadata.api.ts";

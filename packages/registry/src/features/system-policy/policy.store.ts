@@ -6,7 +6,8 @@ import { createOutbox } from "../../events/outbox.ts";
 import { settingKey } from "../../meta/keys.ts";
 import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
 import { decodeSetting, findSetting, putSetting } from "../../meta/settings.ts";
-import { initialPolicySettings, type SystemPolicyName } from "../../schema/system-policy.ts";
+import { initialPolicySettings, projectSetting } from "../../schema/project-settings.ts";
+import { isEnforced, type SystemPolicyName } from "../../schema/system-policy.ts";
 import type { ImmutableRule } from "../immutability/immutability.core.ts";
 import type { Project, ProjectMetadata } from "../projects/projects.store.ts";
 import type { Rule } from "../retention/policy.core.ts";
@@ -59,7 +60,7 @@ export async function isOnFor(
   key: "auto_scan" | "auto_sbom_generation",
 ): Promise<boolean> {
   if (project === null) return false;
-  return project.metadata[key] === "true" || (await readMinimums(reader)).metadata[key] === "true";
+  return projectSetting(project.metadata, key) || isEnforced(await readMinimums(reader), key);
 }
 
 export function changeSystemPolicy(

@@ -4,8 +4,9 @@
 
 import type { ApiReply, ApiRequest } from "../../management/route.ts";
 import { withWarnings } from "../../management/unapplied.ts";
+import { findProjectSetting } from "../../schema/project-settings.ts";
 import { groupTypeIds } from "../groups/group.core.ts";
-import { isMetadataKey, isProxyKey } from "../projects/project-metadata.api.ts";
+import { isProxyKey } from "../projects/project-metadata.api.ts";
 
 type Fields = Readonly<Record<string, unknown>>;
 /** Returns a sentence for each field without effect, and false for the others. */
@@ -19,7 +20,7 @@ const fieldsOf = (value: unknown): Fields => (typeof value === "object" ? { ...v
 function metadataWarnings(metadata: Fields, isProxy: boolean): (string | false)[] {
   return Object.entries(metadata).map(([key, value]) => {
     if (!isOn(value)) return false;
-    if (!isMetadataKey(key)) return `metadata ${key} is unknown`;
+    if (!findProjectSetting(key)) return `metadata ${key} is unknown`;
     return !isProxy && isProxyKey(key) && `metadata ${key} applies only to proxy cache projects`;
   });
 }

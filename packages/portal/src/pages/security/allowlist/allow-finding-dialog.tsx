@@ -7,6 +7,7 @@ import {
   allowlistChangeOf,
   allowlistReasonCharsMax,
   isEnforced,
+  projectSetting,
 } from "@sampan/registry/schema";
 import { type ReactNode, useRef } from "react";
 import { request } from "../../../api/client.ts";
@@ -16,11 +17,11 @@ import { FormDialog } from "../../../components/dialogs.tsx";
 import { ErrorAlert } from "../../../components/states.tsx";
 import { useFormats } from "../../../components/values.tsx";
 import { useCommonText } from "../../../i18n/shared-messages.ts";
+import { useArtifactText } from "../artifact-messages.ts";
+import { usePolicyText } from "../policy-messages.ts";
 import { dayOf, endOfDay, entriesInForce, hasExpired } from "./allowlist-input.ts";
 import { useAllowlistText } from "./allowlist-messages.ts";
 import { changeProjectAllowlist, systemTarget, usesSystemAllowlist } from "./allowlist-requests.ts";
-import { useArtifactText } from "../artifact-messages.ts";
-import { usePolicyText } from "../policy-messages.ts";
 
 const defaultLifeS = 30 * 86_400;
 
@@ -42,7 +43,7 @@ export function AllowFindingDialog({
   const { minimums } = project;
   const needsSystem =
     isEnforced(minimums, "prevent_vul") &&
-    minimums?.metadata?.["reuse_sys_cve_allowlist"] !== "false";
+    projectSetting(minimums?.metadata, "reuse_sys_cve_allowlist");
   const system = useJson<ApiCveAllowlist>(systemTarget, { enabled: usesSystem || isAdmin });
   const dateInput = useRef<HTMLInputElement>(null);
   const form = useForm({

@@ -1,12 +1,12 @@
 // Changes the allowlist of the system or of a project.
 
-import type { ApiAllowlistChange, ApiProject } from "@sampan/registry/schema";
+import { type ApiAllowlistChange, type ApiProject, projectSetting } from "@sampan/registry/schema";
 import { path, request } from "../../../api/client.ts";
 
 export const systemTarget = "/system/CVEAllowlist";
 
 export function usesSystemAllowlist(project: ApiProject): boolean {
-  return project.metadata["reuse_sys_cve_allowlist"] !== "false";
+  return projectSetting(project.metadata, "reuse_sys_cve_allowlist");
 }
 
 /** The project then uses its own list, or the system's if `change` is null. */

@@ -17,7 +17,11 @@ import {
   type ApiSystemPolicy,
   initialPolicySettings,
   isEnforced,
+  type PolicySetting,
+  type ProjectSettingValue,
+  projectSettings,
   type SystemPolicyName,
+  withLegacySettings,
 } from "@sampan/registry/schema";
 import { TriangleAlert } from "lucide-react";
 import { type ReactNode, use, useState } from "react";
@@ -31,26 +35,12 @@ import { ExportButton } from "../findings/export-dialog.tsx";
 import { usePolicyText } from "../policy-messages.ts";
 import { ScannerChoice } from "./scanner-choice.tsx";
 
-type Flag =
-  | "auto_scan"
-  | "auto_sbom_generation"
-  | "prevent_vul"
-  | "prevent_vul_fixable_only"
-  | "prevent_vul_kernel_headers"
-  | "prevent_vul_vex"
-  | "reuse_sys_cve_allowlist"
-  | "prevent_vul_allow_not_covered"
-  | "prevent_vul_strict_coverage"
-  | "prevent_vul_audit_only"
-  | "enable_content_trust_cosign"
-  | "enable_content_trust"
-  | "content_trust_audit_only";
-/** All but `scanner` are keys of the project's metadata. */
-type Setting = Flag | "severity" | "prevent_vul_unrated" | "prevent_vul_grace_hours" | "scanner";
+type Flag = {
+  [Key in PolicySetting]: ProjectSettingValue<Key> extends boolean ? Key : never;
+}[PolicySetting];
+type Setting = PolicySetting | "scanner";
 
-/** What a policy that is on does if it lacks these settings. */
-const lenient = { prevent_vul_strict_coverage: "false", prevent_vul_unrated: "allow" };
-const graceHoursMax = 365 * 24;
+const graceHoursMax = projectSettings.prevent_vul_grace_hours.max;
 
 export interface PolicyFormProps {
   /** Outside a project, the form edits the system's defaults or minimums. */
@@ -66,8 +56,7 @@ export function PolicyForm({ system }: PolicyFormProps): ReactNode {
   const [changes, setChanges] = useState<Partial<Record<Setting, string>>>({});
   const saved: Partial<Record<string, string>> = {
     ...initialPolicySettings,
-    ...(project?.metadata["prevent_vul"] === "true" && lenient),
-    ...(project ?? system?.policy)?.metadata,
+    ...(project ? withLegacySettings(project.metadata) : system?.policy.metadata),
   };
   const stored = (name: Setting): string => saved[name] ?? "false";
   const get = (name: Setting): string => changes[name] ?? stored(name);

@@ -2,7 +2,7 @@
 
 import { Button, List, Text } from "@mantine/core";
 import { useForm } from "@mantine/form";
-import type { ApiVexDocument } from "@sampan/registry/schema";
+import { type ApiVexDocument, projectSetting } from "@sampan/registry/schema";
 import { FileCheck, Plus } from "lucide-react";
 import { type ReactNode, useState } from "react";
 import { path, request } from "../../../api/client.ts";
@@ -30,7 +30,7 @@ export function VexDocuments(): ReactNode {
   const target = path`/projects/${project.name}/vex`;
   const documents = usePage<ApiVexDocument>(target, { query: list.query });
   const isIgnored =
-    Boolean(documents.data?.total) && project.metadata["prevent_vul_vex"] !== "true";
+    Boolean(documents.data?.total) && !projectSetting(project.metadata, "prevent_vul_vex");
   const columns: (Column<ApiVexDocument> | false)[] = [
     {
       title: t("document"),
