@@ -15,7 +15,7 @@ import { findUserById, type User } from "../features/users/users.store.ts";
 import { withSnapshot } from "../meta/snapshot.ts";
 import { accountIdentity, type Identity } from "./identity.ts";
 import { isRightSecret, makeRobotSecret } from "./robot-secrets.ts";
-import type { SecretLogin } from "./verification.ts";
+import type { SecretLogin } from "./secret-login.ts";
 
 const grammar = /^sampan_pat_(\d{1,10})_(\d{1,10})_([A-Za-z0-9]{24})$/;
 

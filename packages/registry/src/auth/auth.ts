@@ -33,7 +33,7 @@ import {
   wrongPassword,
 } from "./failure.ts";
 import { createIdTokenLogin } from "./id-token-login.ts";
-import type { Identity } from "./identity.ts";
+import type { Identity, TokenAccess } from "./identity.ts";
 import { actorOf, anonymous, scannedRepositoryOf } from "./identity.ts";
 import type { Need } from "./need.ts";
 import type { PasswordChange, PasswordChangeFailure } from "./password-change.ts";
@@ -46,7 +46,7 @@ import { createRobotLogin } from "./robot-login.ts";
 import { createScannerLogin, scannedRepositoryIn } from "./scanner-credential.ts";
 import type { Sessions } from "./sessions.ts";
 import { createSessions } from "./sessions.ts";
-import type { IssuedToken, TokenAccess, Tokens } from "./tokens.ts";
+import type { IssuedToken, Tokens } from "./tokens.ts";
 import { createTokens } from "./tokens.ts";
 import type { Verification, Verified } from "./verification.ts";
 import { createVerification } from "./verification.ts";
@@ -54,13 +54,14 @@ import { createWorkloadLogin, type WorkloadLoginDeps } from "./workload-login.ts
 
 export type { RepositoryAction } from "../core/rbac.ts";
 export type { AuthFailure } from "./failure.ts";
+export type { TokenAccess } from "./identity.ts";
 export { actorOf, type Identity } from "./identity.ts";
 export type { Need } from "./need.ts";
 export type {
   PasswordChange,
   PasswordChangeFailure,
 } from "./password-change.ts";
-export type { IssuedToken, TokenAccess } from "./tokens.ts";
+export type { IssuedToken } from "./tokens.ts";
 
 export interface Presented {
   /** The value of the `Authorization` header, or null. */

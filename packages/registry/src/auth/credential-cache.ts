@@ -7,6 +7,9 @@ import type { Env } from "@sampan/env";
 import { LRUCache } from "lru-cache";
 import { atMost } from "../core/cache-limit.ts";
 
+/** A change made by another process takes effect here within this time. */
+export const revalidateMs = 2_000;
+
 /**
  * Beyond this size the least recently used entry is evicted, and is verified again on its next use.
  */

@@ -7,9 +7,8 @@ import { basicChallenge, bearerChallenge } from "./challenge.ts";
 import type { AccountRefused } from "./external-logins.ts";
 import type { Identity, UserDisabled } from "./identity.ts";
 import type { Need } from "./need.ts";
-import type { RobotEnded } from "./robot-login.ts";
+import type { RobotEnded, WorkloadFailure } from "./secret-login.ts";
 import type { VerifyFailure } from "./verification.ts";
-import type { WorkloadFailure } from "./workload-login.ts";
 
 export type AuthFailure =
   /** 401, with the header `WWW-Authenticate: <challenge>`. */

@@ -3,7 +3,6 @@
 import type { RepositoryName } from "@sampan/oci/model";
 import type { Limit, RepositoryAction, RobotGrant } from "../core/rbac.ts";
 import { isAdministrator, type User } from "../features/users/users.store.ts";
-import type { TokenAccess } from "./tokens.ts";
 
 export type Identity =
   | { readonly type: "anonymous" }
@@ -139,4 +138,11 @@ export function grants(
 ): boolean {
   const own = access.filter((entry) => entry.type === type && entry.name === need.name);
   return need.actions.every((action) => own.some((entry) => entry.actions.includes(action)));
+}
+
+/** What the bearer may do, as it was granted when the token was issued. */
+export interface TokenAccess {
+  readonly type: string;
+  readonly name: string;
+  readonly actions: readonly string[];
 }

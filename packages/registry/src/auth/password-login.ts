@@ -37,9 +37,10 @@ import type { Passwords } from "./passwords.ts";
 import { passwordCharsMax } from "./passwords.ts";
 import { rehashIfImported } from "./rehash.ts";
 import { userIdentity } from "./revalidation.ts";
-import { endedOf, findRobotAs, type RobotEnded, robotIdentity } from "./robot-login.ts";
+import { endedOf, findRobotAs, robotIdentity } from "./robot-login.ts";
 import { isMadeSecret, isRightSecret } from "./robot-secrets.ts";
 import { secretFingerprint } from "./secret-fingerprint.ts";
+import type { RobotEnded } from "./secret-login.ts";
 import type { TrustedPasswords } from "./trusted-passwords.ts";
 import { createTrustedPasswords } from "./trusted-passwords.ts";
 

@@ -19,9 +19,8 @@ import type { Scope } from "../core/scope.ts";
 import { findGrants, listRoles, withPermissions } from "../features/members/roles.store.ts";
 import { findProject } from "../features/projects/projects.store.ts";
 import { withSnapshot } from "../meta/snapshot.ts";
-import type { Identity } from "./identity.ts";
+import type { Identity, TokenAccess } from "./identity.ts";
 import { grants, onlyRepositoryOf } from "./identity.ts";
-import type { TokenAccess } from "./tokens.ts";
 
 export interface RepositoryUse {
   readonly repository: RepositoryName;

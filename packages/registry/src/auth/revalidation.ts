@@ -22,9 +22,6 @@ import { scannerIdentity } from "./scanner-credential.ts";
 import { secretFingerprint } from "./secret-fingerprint.ts";
 import { workloadIdentity } from "./workload-login.ts";
 
-/** A change made by another process takes effect here within this time. */
-export const revalidateMs = 2_000;
-
 /**
  * Returns the identity with its current permissions, or null if the credential is no longer valid.
  */

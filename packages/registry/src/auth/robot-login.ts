@@ -18,7 +18,7 @@ import type { CurrentConfiguration } from "./current-configuration.ts";
 import type { Identity } from "./identity.ts";
 import { isMadeSecret, isRightSecret } from "./robot-secrets.ts";
 import { secretFingerprint } from "./secret-fingerprint.ts";
-import type { SecretLogin } from "./verification.ts";
+import type { RobotEnded, SecretLogin } from "./secret-login.ts";
 
 export function createRobotLogin(
   env: Env,
@@ -57,14 +57,6 @@ export async function findRobotAs(reader: Reader, text: string): Promise<Robot |
 
 /** Harbor's grammar for robot names. */
 export const robotNameGrammar = /^(?=.{1,255}$)[a-z0-9]+(?:[._-][a-z0-9]+)*$/;
-
-/** Returned only for a correct secret. A wrong secret never reveals the robot's state. */
-export interface RobotEnded {
-  readonly code: "robot-ended";
-  /** The robot's full name without the prefix: `team+ci`. */
-  readonly robot: string;
-  readonly how: "disabled" | "expired";
-}
 
 /** Returns the failure if the robot is disabled or expired, and null otherwise. */
 export function endedOf(robot: Robot, nowMs: number): RobotEnded | null {

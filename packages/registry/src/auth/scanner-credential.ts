@@ -12,8 +12,8 @@ import { withSnapshot } from "../meta/snapshot.ts";
 import { parseAuthorization } from "./credentials.ts";
 import type { CredentialRef, Identity } from "./identity.ts";
 import { preheatUser } from "./preheat-credential.ts";
+import type { SecretLogin } from "./secret-login.ts";
 import { createTokens, type Tokens } from "./tokens.ts";
-import type { SecretLogin } from "./verification.ts";
 
 /** No user or robot can have this name, because of the parentheses. */
 export const scannerUser = "(scanner)";

@@ -12,7 +12,7 @@ import { errors, jwtVerify, SignJWT } from "jose";
 import type { CommitFailure } from "../meta/outcome.ts";
 import { runTransaction } from "../meta/outcome.ts";
 import { findSetting, putSetting } from "../meta/settings.ts";
-import type { CredentialRef } from "./identity.ts";
+import type { CredentialRef, TokenAccess } from "./identity.ts";
 
 export const tokenService = "harbor-registry";
 const tokenIssuer = "harbor-token-issuer";
@@ -20,13 +20,6 @@ const tokenAlgorithm = "ES256";
 
 /** Clocks of two registries may differ by this much. */
 const clockSkewS = 10;
-
-/** What the bearer may do, as it was granted when the token was issued. */
-export interface TokenAccess {
-  readonly type: string;
-  readonly name: string;
-  readonly actions: readonly string[];
-}
 
 export interface IssuedToken {
   readonly token: string;

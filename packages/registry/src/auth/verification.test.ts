@@ -1,7 +1,7 @@
 import { equal, ok } from "node:assert/strict";
 import { test } from "node:test";
 import { changeUser } from "../features/users/users.store.ts";
-import { revalidateMs } from "./revalidation.ts";
+import { revalidateMs } from "./credential-cache.ts";
 import { withAuth } from "./testing/auth-world.ts";
 
 for (const where of ["this", "another"]) {

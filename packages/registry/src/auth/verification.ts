@@ -8,8 +8,7 @@ import type { Store } from "@sampan/kv/txn";
 import type { LoginFailureReason } from "../events/event.ts";
 import type { CommitFailure } from "../meta/outcome.ts";
 import { withSnapshot } from "../meta/snapshot.ts";
-import { createCredentialCache, createCredentialKeys } from "./credential-cache.ts";
-import type { Credentials } from "./credentials.ts";
+import { createCredentialCache, createCredentialKeys, revalidateMs } from "./credential-cache.ts";
 import { parseAuthorization } from "./credentials.ts";
 import type { AccountRefused, ProviderUnavailable } from "./external-logins.ts";
 import type { Rechecks } from "./external-rechecks.ts";
@@ -17,10 +16,9 @@ import type { FailedLogins } from "./failed-logins.ts";
 import type { IdTokenLogin } from "./id-token-login.ts";
 import { externalRefOf, type Identity, type UserDisabled } from "./identity.ts";
 import type { PasswordLogin } from "./password-login.ts";
-import { identityNow, revalidateMs } from "./revalidation.ts";
-import type { RobotEnded } from "./robot-login.ts";
+import { identityNow } from "./revalidation.ts";
+import type { BasicCredentials, RobotEnded, SecretLogin, WorkloadFailure } from "./secret-login.ts";
 import type { Tokens } from "./tokens.ts";
-import type { WorkloadFailure } from "./workload-login.ts";
 
 export type VerifyFailure =
   /**
@@ -52,16 +50,6 @@ const rightCachedMs = 60 * 60_000;
  * A wrong password is cached only briefly, because a change in another process may make it correct.
  */
 const wrongCachedMs = 10_000;
-
-export type BasicCredentials = Credentials & { readonly type: "basic" };
-
-/**
- * Checks a generated secret that is sent in place of a password. It is too long to guess, so the
- * check costs one read and is not throttled. Returns null if the credentials are not of this kind.
- */
-export type SecretLogin = (
-  credentials: BasicCredentials,
-) => Promise<Identity | RobotEnded | UserDisabled | WorkloadFailure | "wrong" | null>;
 
 export interface VerificationDeps {
   readonly store: Store;

@@ -13,13 +13,7 @@ import { withSnapshot } from "../meta/snapshot.ts";
 import type { CurrentConfiguration } from "./current-configuration.ts";
 import type { Identity, WorkloadRef } from "./identity.ts";
 import { endedOf, findRobotAs, robotIdentity } from "./robot-login.ts";
-import type { SecretLogin } from "./verification.ts";
-
-/** The message says why, as far as the client may know. */
-export interface WorkloadFailure {
-  readonly code: "workload-refused" | "issuer-unavailable";
-  readonly message: string;
-}
+import type { SecretLogin, WorkloadFailure } from "./secret-login.ts";
 
 export interface RuleMatch {
   readonly rule: WorkloadRule;

@@ -1,16 +1,18 @@
-// The dependencies of the /v2/ handlers.
+// The dependencies of the /v2/ handlers, and the extension points among them.
 
 import type { Env } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
+import type { RepositoryName } from "@sampan/oci/model";
 import type { Auth } from "../auth/auth.ts";
 import type { BlobStore } from "../blobs/blobs.ts";
 import type { PullCounter } from "../features/pulls/pulls.job.ts";
 import type { BufferPool } from "./buffer-pool.ts";
 import type { ConcurrencyLimit, PerClientLimit } from "./concurrency-limit.ts";
 import type { DeletionGate } from "./deletion-gate.ts";
-import type { FindMissHandler } from "./miss-handler.ts";
-import type { CheckPush, ResolveName } from "./name-resolution.ts";
+import type { ProjectCache } from "./project-cache.ts";
 import type { PullPolicy } from "./pull-policy.ts";
+import type { Reply } from "./reply.ts";
+import type { Call, DistributionRequest } from "./request.ts";
 import type { HashPool } from "./uploads/hash-pool.ts";
 import type { UploadIntake } from "./uploads/intake.ts";
 import type { UploadSessions } from "./uploads/sessions.ts";
@@ -47,3 +49,43 @@ export interface DistributionContext {
   /** Limits the manifest bodies that are held in memory. */
   readonly manifestBodies: ConcurrencyLimit;
 }
+
+/** The permission required on the repository. `push` includes `pull`, as docker requests it. */
+export type RepositoryNeed = "pull" | "push" | "delete";
+
+export interface RouteBase {
+  readonly method: "GET" | "HEAD" | "POST" | "PUT" | "PATCH" | "DELETE";
+  /** `{name}` may contain slashes. Any other parameter is one component and comes last. */
+  readonly path: string;
+}
+
+export interface RepositoryRoute extends RouteBase {
+  readonly needs: RepositoryNeed;
+  readonly handle: (context: DistributionContext, call: Call) => Reply | Promise<Reply>;
+}
+
+/** Calls `route.handle` to serve what is stored, which also applies the pull policy. */
+export type MissHandler = (
+  context: DistributionContext,
+  route: RepositoryRoute,
+  call: Call,
+) => Reply | Promise<Reply>;
+
+/** Returns null for a project without a handler. */
+export type FindMissHandler = ProjectCache<MissHandler>;
+
+export interface Resolution {
+  /** True if the name has no permissions of its own, so that the caller is only authenticated. */
+  readonly isAlias: boolean;
+  /** Must authorize the caller for each repository that it passes to `dispatch`. */
+  readonly serve: MissHandler;
+}
+
+/** Runs before a pull is authorized. Returns null for a name that stands for itself. */
+export type ResolveName = (
+  name: RepositoryName,
+  request: DistributionRequest,
+) => Resolution | null | Promise<Resolution | null>;
+
+/** Runs before a manifest is stored. Returns a refusal if the push would take a name from a mirror. */
+export type CheckPush = (name: RepositoryName) => Promise<Reply | null>;

@@ -6,13 +6,17 @@ import { StoreError } from "@sampan/kv/txn";
 import { parseRepositoryName } from "@sampan/oci/model";
 import type { Identity, Need, RepositoryAction } from "../auth/auth.ts";
 import { authFailure, callerOf } from "./authorization.ts";
-import type { DistributionContext } from "./context.ts";
+import type {
+  DistributionContext,
+  RepositoryNeed,
+  RepositoryRoute,
+  Resolution,
+} from "./context.ts";
 import { createMatcher, type Match } from "./matcher.ts";
 import { dispatch } from "./miss-handler.ts";
-import type { Resolution } from "./name-resolution.ts";
 import { diskFullReply, failureReply, type Reply, tryAgainReply } from "./reply.ts";
 import type { DistributionRequest } from "./request.ts";
-import { type RegistryRoute, type RepositoryNeed, type RepositoryRoute, routes } from "./routes.ts";
+import { type RegistryRoute, routes } from "./routes.ts";
 
 export interface Distribution {
   match(method: string, path: string): Match;

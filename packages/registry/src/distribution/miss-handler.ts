@@ -4,22 +4,16 @@
 
 import { mediaTypes, type RepositoryName } from "@sampan/oci/model";
 import { projectOf } from "../core/project-name.ts";
-import type { DistributionAuth, DistributionContext } from "./context.ts";
+import type {
+  DistributionAuth,
+  DistributionContext,
+  FindMissHandler,
+  MissHandler,
+  RepositoryRoute,
+} from "./context.ts";
 import { getReferrers, indexOf } from "./endpoints/referrers.ts";
-import type { ProjectCache } from "./project-cache.ts";
 import { failureReply, jsonReply, type Reply, tryAgainReply } from "./reply.ts";
 import type { Call } from "./request.ts";
-import type { RepositoryRoute } from "./routes.ts";
-
-/** Calls `route.handle` to serve what is stored, which also applies the pull policy. */
-export type MissHandler = (
-  context: DistributionContext,
-  route: RepositoryRoute,
-  call: Call,
-) => Reply | Promise<Reply>;
-
-/** Returns null for a project without a handler. */
-export type FindMissHandler = ProjectCache<MissHandler>;
 
 export function dispatch(
   context: DistributionContext,

@@ -2,7 +2,7 @@
 // and the tests all use it.
 
 import type { Identity } from "../auth/auth.ts";
-import type { DistributionContext } from "./context.ts";
+import type { DistributionContext, RepositoryRoute, RouteBase } from "./context.ts";
 import { deleteBlob, getBlob } from "./endpoints/blobs.ts";
 import { getCatalog } from "./endpoints/catalog.ts";
 import { putManifest } from "./endpoints/manifest-push.ts";
@@ -18,21 +18,7 @@ import {
 } from "./endpoints/uploads.ts";
 import { getVersion } from "./endpoints/version.ts";
 import type { Reply } from "./reply.ts";
-import type { Call, DistributionRequest } from "./request.ts";
-
-/** The permission required on the repository. `push` includes `pull`, as docker requests it. */
-export type RepositoryNeed = "pull" | "push" | "delete";
-
-interface RouteBase {
-  readonly method: "GET" | "HEAD" | "POST" | "PUT" | "PATCH" | "DELETE";
-  /** `{name}` may contain slashes. Any other parameter is one component and comes last. */
-  readonly path: string;
-}
-
-export interface RepositoryRoute extends RouteBase {
-  readonly needs: RepositoryNeed;
-  readonly handle: (context: DistributionContext, call: Call) => Reply | Promise<Reply>;
-}
+import type { DistributionRequest } from "./request.ts";
 
 export interface RegistryRoute extends RouteBase {
   readonly needs: "version" | "catalog";

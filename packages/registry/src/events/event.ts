@@ -156,3 +156,9 @@ export type LogEvent = OutboxEvent & {
   /** The sequence number, consecutive from 1. */
   readonly seq: number;
 };
+
+/** A position in the hash chain, from which the next event's hash is computed. */
+export interface ChainLink {
+  readonly seq: number;
+  readonly hash: Uint8Array;
+}

@@ -7,7 +7,7 @@
 import type { Reader, Transaction } from "@sampan/kv/txn";
 import { eventGapKey, eventGapsRange, readKey } from "../meta/keys.ts";
 import { RecordReader, RecordWriter } from "../meta/record-bytes.ts";
-import type { ChainLink } from "./log.ts";
+import type { ChainLink } from "./event.ts";
 
 const gapVersion = 1;
 

@@ -1,8 +1,8 @@
 // The public API of the event log.
 
-export type { EventBody, LogEvent } from "./event.ts";
+export type { ChainLink, EventBody, LogEvent } from "./event.ts";
 export { projectOfEvent } from "./event-index.ts";
-export type { ChainCheck, ChainLink, EventPage } from "./log.ts";
+export type { ChainCheck, EventPage } from "./log.ts";
 export { chainStart, readEvents, readHead, verifyEvents } from "./log.ts";
 export { type EventSearch, type FoundEvents, searchEvents } from "./search.ts";
 export { createSequencer, type Sequencer, type SequencerOptions } from "./sequencer.ts";

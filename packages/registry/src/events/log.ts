@@ -9,19 +9,13 @@ import { IoError } from "@sampan/env";
 import type { Reader, Transaction } from "@sampan/kv/txn";
 import { eventHeadKey, eventKey, eventsRange, readKey } from "../meta/keys.ts";
 import { RecordReader, RecordWriter } from "../meta/record-bytes.ts";
-import type { LogEvent } from "./event.ts";
+import type { ChainLink, LogEvent } from "./event.ts";
 import { passGap } from "./gaps.ts";
 import { decodeEvent } from "./outbox.ts";
 
 const eventVersion = 1;
 const headVersion = 1;
 const hashBytes = 32;
-
-/** A position in the hash chain, from which the next event's hash is computed. */
-export interface ChainLink {
-  readonly seq: number;
-  readonly hash: Uint8Array;
-}
 
 export const chainStart: ChainLink = { seq: 0, hash: new Uint8Array(hashBytes) };
 

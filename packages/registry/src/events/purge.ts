@@ -6,10 +6,10 @@ import { ok } from "@sampan/env";
 import type { Entry, Store, Transaction } from "@sampan/kv/txn";
 import { eventsRange } from "../meta/keys.ts";
 import { runTransaction } from "../meta/outcome.ts";
-import type { LogEvent } from "./event.ts";
+import type { ChainLink, LogEvent } from "./event.ts";
 import { unindexEvent } from "./event-index.ts";
 import { type Gap, putGap } from "./gaps.ts";
-import { type ChainLink, decodeEntry, readEntry } from "./log.ts";
+import { decodeEntry, readEntry } from "./log.ts";
 
 export interface EventPurge {
   /** Only events before this wall-clock time (milliseconds since the epoch) are purged. */

@@ -24,6 +24,7 @@ export type { LocationOwner } from "../content/blobs/locations.ts";
 export { findLocations } from "../content/blobs/locations.ts";
 export type { WorkItem, WorkRow } from "../content/gc/work-queue.ts";
 export { listWork, listWorkKeys, readWork } from "../content/gc/work-queue.ts";
+export type { ManifestContent } from "../content/manifests/content-records.ts";
 export type {
   ManifestPush,
   ManifestPushFailure,
@@ -40,7 +41,6 @@ export { deleteManifest, deleteTag } from "../content/manifests/manifest-removal
 export type {
   FoundManifest,
   ListedManifest,
-  ManifestContent,
   ManifestPage,
   ManifestStat,
 } from "../content/manifests/manifests.ts";

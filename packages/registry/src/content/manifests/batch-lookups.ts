@@ -7,8 +7,7 @@ import type { BlobLocation } from "../../blobs/blobs.ts";
 import { blobKey, contentKey } from "../../meta/keys.ts";
 import { readable } from "../../meta/record-bytes.ts";
 import { decodeBlob } from "../blobs/blob-records.ts";
-import { decodeContent } from "./content-records.ts";
-import type { ManifestContent } from "./manifests.ts";
+import { decodeContent, type ManifestContent } from "./content-records.ts";
 
 /**
  * Returns the contents in the order of `digests`, with null for one that is deleted or unreadable.

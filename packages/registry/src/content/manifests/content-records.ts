@@ -11,13 +11,16 @@ import type { BlobLocation } from "../../blobs/blobs.ts";
 import { RecordReader, RecordWriter } from "../../meta/record-bytes.ts";
 import type { RecordState } from "../../meta/record-state.ts";
 import { readState, writeState } from "../../meta/record-state.ts";
-import type { ManifestContent } from "./manifests.ts";
 
 const contentVersion = 1;
 const outlineVersion = 1;
 
 const formInline = 0;
 const formLocation = 1;
+
+export type ManifestContent =
+  | { readonly type: "inline"; readonly bytes: Uint8Array }
+  | { readonly type: "location"; readonly location: BlobLocation };
 
 export interface ContentRecord {
   readonly state: RecordState;

@@ -63,7 +63,7 @@ import {
 import { immutableAmong, isPushSuperseded, moveTags, type TagChanges } from "../tags/push-tags.ts";
 import { type TagSuperseded, tombstoneKey } from "../tags/tag-versions.ts";
 import { isListed, unlistChildren } from "./artifact-visibility.ts";
-import type { Outline } from "./content-records.ts";
+import type { ManifestContent, Outline } from "./content-records.ts";
 import {
   decodeContent,
   decodeOutline,
@@ -72,7 +72,6 @@ import {
   outlineOf,
 } from "./content-records.ts";
 import { decodeManifest, encodeManifest } from "./manifest-records.ts";
-import type { ManifestContent } from "./manifests.ts";
 import { manifestInlineBytesMax } from "./manifests.ts";
 import { lowerPushTime, putPushTime } from "./push-times.ts";
 import type { SizeMismatch } from "./reference-checks.ts";

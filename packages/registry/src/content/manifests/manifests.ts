@@ -3,18 +3,13 @@
 import { IoError } from "@sampan/env";
 import type { Reader } from "@sampan/kv/txn";
 import type { Digest, Reference, RepositoryName } from "@sampan/oci/model";
-import type { BlobLocation } from "../../blobs/blobs.ts";
 import { contentKey, manifestKey, manifestsRange, readKey, tagKey } from "../../meta/keys.ts";
-import { decodeContent } from "./content-records.ts";
+import { decodeContent, type ManifestContent } from "./content-records.ts";
 import type { ManifestRecord } from "./manifest-records.ts";
 import { decodeManifest, decodeTag, describeManifest } from "./manifest-records.ts";
 
 /** Larger manifests are kept in the blob store, which bounds the size of a transaction. */
 export const manifestInlineBytesMax = 256 * 1024;
-
-export type ManifestContent =
-  | { readonly type: "inline"; readonly bytes: Uint8Array }
-  | { readonly type: "location"; readonly location: BlobLocation };
 
 /** The fields needed for the response headers. */
 export interface ManifestStat {

@@ -15,12 +15,13 @@ import {
   type Tag,
 } from "@sampan/oci/model";
 import { actorOf, type Need } from "../../auth/auth.ts";
+import type { ManifestContent } from "../../content/manifests/content-records.ts";
 import {
   type ManifestPush,
   pushTagsMax,
   putManifest as putManifestRecord,
 } from "../../content/manifests/manifest-push.ts";
-import { type ManifestContent, manifestInlineBytesMax } from "../../content/manifests/manifests.ts";
+import { manifestInlineBytesMax } from "../../content/manifests/manifests.ts";
 import { authFailure, callerOf } from "../authorization.ts";
 import type { DistributionContext } from "../context.ts";
 import { manifestUrl } from "../links.ts";

@@ -3,10 +3,10 @@
 import type { IncomingHttpHeaders } from "node:http";
 import type { RepositoryName } from "@sampan/oci/model";
 import type { Identity } from "../../auth/auth.ts";
-import type { DistributionContext } from "../context.ts";
+import type { DistributionContext, RepositoryRoute } from "../context.ts";
 import { dispatch } from "../miss-handler.ts";
 import type { Reply } from "../reply.ts";
-import { type RepositoryRoute, routes } from "../routes.ts";
+import { routes } from "../routes.ts";
 
 export type PullFor = (
   caller: { readonly identity: Identity; readonly clientAddress: string | null },

@@ -6,7 +6,7 @@ import { errorCode } from "@sampan/env";
 import { type Digest, digestAlgorithm } from "@sampan/oci/model";
 import type { BlobLocation } from "../../blobs/blobs.ts";
 import type { FoundBlob } from "../../content/blobs/blob-links.ts";
-import type { ManifestContent } from "../../content/manifests/manifests.ts";
+import type { ManifestContent } from "../../content/manifests/content-records.ts";
 import {
   isSameCopy,
   markDamage,

@@ -29,7 +29,6 @@ import { CollectionAgenda } from "./collection-agenda.core.ts";
 import { itemsTogetherMax } from "./collection-items.store.ts";
 import { deleteCondemned } from "./delete-phase.store.ts";
 import { Disposal } from "./disposal.job.ts";
-import { garbageCollection } from "./garbage-collection.job.ts";
 import { condemnUnneeded } from "./mark-phase.store.ts";
 
 export interface CollectorOptions {
@@ -55,6 +54,9 @@ export interface Freed {
   /** Total size of the blobs. */
   readonly bytes: number;
 }
+
+/** The kind of job whose queue also pauses the collector. */
+export const garbageCollection = "GARBAGE_COLLECTION";
 
 export const graceMsMin = 10_000;
 /**

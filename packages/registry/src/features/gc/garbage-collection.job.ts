@@ -10,11 +10,10 @@ import { withSnapshot } from "../../meta/snapshot.ts";
 import { isReadOnly } from "../configuration/configuration.store.ts";
 import { listOldestEntries } from "../trash/entries/search.store.ts";
 import type { Collector, Freed } from "./collect.job.ts";
+import { garbageCollection } from "./collect.job.ts";
 import { countWork, type StageStatus } from "./collection-status.store.ts";
 import { manifestName } from "./untagged.store.ts";
 import { deleteUntagged, estimateUntagged } from "./untagged.ts";
-
-export const garbageCollection = "GARBAGE_COLLECTION";
 
 /** The job waits for a grace period up to this long, so that one run frees what it found. */
 const graceWaitMsMax = 30_000;

@@ -3,7 +3,7 @@
 import { err, ok, type Result } from "@sampan/env";
 import type { Attributes } from "../../jobs/records.ts";
 import { systemJobRoutes } from "../../management/system-job.ts";
-import { garbageCollection } from "./garbage-collection.job.ts";
+import { garbageCollection } from "./collect.job.ts";
 
 export const gcRoutes = systemJobRoutes({
   kind: garbageCollection,

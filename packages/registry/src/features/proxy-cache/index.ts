@@ -2,7 +2,8 @@
 
 import { type Env, errorMessage } from "@sampan/env";
 import { sleepUnlessAborted } from "@sampan/env/async";
-import { type FindMissHandler, refuseChanges } from "../../distribution/miss-handler.ts";
+import type { FindMissHandler } from "../../distribution/context.ts";
+import { refuseChanges } from "../../distribution/miss-handler.ts";
 import { createProjectCache, type ProjectCacheDeps } from "../../distribution/project-cache.ts";
 import { createConnect } from "../registries/connection.ts";
 import { createEviction, type Eviction, type EvictionDeps } from "./eviction.job.ts";

@@ -11,11 +11,10 @@ import {
 } from "@sampan/oci/model";
 import { scannedRepositoryOf } from "../../auth/identity.ts";
 import type { PullCheck } from "../../auth/pull-check.ts";
-import type { DistributionContext } from "../../distribution/context.ts";
+import type { DistributionContext, RepositoryRoute } from "../../distribution/context.ts";
 import { manifestReply, pulledAgoMs, pullerOf } from "../../distribution/endpoints/manifests.ts";
 import { type Reply, tryAgainReply } from "../../distribution/reply.ts";
 import { type Call, headerOf } from "../../distribution/request.ts";
-import type { RepositoryRoute } from "../../distribution/routes.ts";
 import type { BlobDownloads } from "./blob-downloads.ts";
 import { fetchFailureReply } from "./failure.api.ts";
 import { createManifestFills, type Fill } from "./manifest-fills.ts";

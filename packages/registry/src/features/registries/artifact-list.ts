@@ -2,9 +2,27 @@
 // artifacts. A login that may only pull often cannot read that API, so the tags alone must be enough.
 
 import { IoError, ok } from "@sampan/env";
-import { parseDigest, type RepositoryName, type Tag } from "@sampan/oci/model";
-import type { ArtifactListOptions, ListedArtifact } from "./connection.ts";
+import { type Digest, parseDigest, type RepositoryName, type Tag } from "@sampan/oci/model";
 import { type Answer, type Provider, refusal, type Signal } from "./providers/provider.ts";
+
+export interface ArtifactListOptions {
+  /** If true, the list fails unless the provider's API can be read. */
+  readonly withLabels?: boolean;
+  /** Returns true for the tags that the caller wants. The empty tag stands for untagged artifacts. */
+  selects?(tag: string): boolean;
+  /** Called if the provider's API cannot be read, so that only the tags are listed. */
+  warn?(message: string): void;
+}
+
+export interface ListedArtifact {
+  /** A tag, or the digest of an untagged artifact. */
+  readonly reference: Tag | Digest;
+  /** These are null if the provider does not list them. */
+  readonly digest: Digest | null;
+  readonly pushedMs: number | null;
+  /** The names of its Harbor labels. Empty for other providers. */
+  readonly labels: readonly string[];
+}
 
 /** `tags` is null if /v2/ does not know the repository, which is also its answer if there is no tag. */
 export async function listArtifacts(

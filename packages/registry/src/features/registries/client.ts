@@ -1,8 +1,13 @@
 // Creates the client of a remote registry: the standard /v2/ client, with the differences of the
 // registry's type from providers/.
 
-import { type Env, ok } from "@sampan/env";
-import { parseRepositoryName, type RepositoryName, uncountedHeaders } from "@sampan/oci/model";
+import { type Env, ok, type Result } from "@sampan/env";
+import {
+  parseRepositoryName,
+  type RepositoryName,
+  type Tag,
+  uncountedHeaders,
+} from "@sampan/oci/model";
 import {
   type Credentials,
   createHttpClient,
@@ -10,11 +15,11 @@ import {
   type HttpClient,
   type HttpClientOptions,
   type Remote,
+  type RemoteFailure,
   type RemoteRepository,
   validNames,
 } from "@sampan/oci/remote";
-import { listArtifacts } from "./artifact-list.ts";
-import type { RegistryConnection } from "./connection.ts";
+import { type ArtifactListOptions, type ListedArtifact, listArtifacts } from "./artifact-list.ts";
 import { parseNameFilter } from "./name-filter.core.ts";
 import { createAzureProvider } from "./providers/azure.ts";
 import { deleteTagAnywhere } from "./providers/distribution.ts";
@@ -44,6 +49,48 @@ export interface RemoteTarget {
   readonly clientCertificate?: { readonly cert: string; readonly key: string };
   /** Null for anonymous access. */
   readonly credentials: Credentials | null;
+}
+
+/** Rejections are returned as values. An unreachable or broken registry causes an IoError. */
+export interface RegistryConnection {
+  readonly registry: {
+    readonly id: number;
+    readonly name: string;
+    readonly type: RegistryType;
+    readonly url: string;
+  };
+  /** On Docker Hub, `alpine` means `library/alpine`. `namespace` is as in `Remote`. */
+  repository(name: RepositoryName, namespace?: string): RemoteRepository;
+  /**
+   * Returns the sorted names that match a doublestar pattern; an empty pattern matches all. A
+   * pattern without wildcards needs no request, so its repositories may not exist.
+   */
+  listRepositories(
+    namePattern: string,
+    signal?: AbortSignal,
+  ): Promise<Result<RepositoryName[], RemoteFailure>>;
+  /**
+   * Returns the repository's tags and, if the provider lists them, its untagged artifacts. The list is
+   * empty if the repository does not exist.
+   */
+  listArtifacts(
+    name: RepositoryName,
+    signal?: AbortSignal,
+    options?: ArtifactListOptions,
+  ): Promise<Result<ListedArtifact[], RemoteFailure>>;
+  /** Creates what a push needs, if it is missing: a Harbor project or an ECR repository. */
+  prepareRepository(
+    name: RepositoryName,
+    signal?: AbortSignal,
+  ): Promise<Result<null, RemoteFailure>>;
+  /** Deletes one tag and no other. Succeeds if the tag does not exist. */
+  deleteTag(
+    name: RepositoryName,
+    tag: Tag,
+    signal?: AbortSignal,
+  ): Promise<Result<null, RemoteFailure>>;
+  /** Returns the connection to the pool. Call it after the last request or stream has ended. */
+  close(): void;
 }
 
 export interface RegistryClient extends Omit<RegistryConnection, "registry">, Pick<Remote, "ping"> {

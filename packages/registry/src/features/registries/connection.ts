@@ -3,11 +3,8 @@
 
 import { type Env, err, ok, type Result } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
-import type { RemoteFailure, RemoteRepository } from "@sampan/oci/remote";
 import { withSnapshot } from "../../meta/snapshot.ts";
-import { openClient, type RegistryClient } from "./client.ts";
-import type { RegistryType } from "./registry-type.core.ts";
+import { openClient, type RegistryClient, type RegistryConnection } from "./client.ts";
 import { findRemoteRegistry } from "./remote-registries.store.ts";
 import { targetOf } from "./target.ts";
 
@@ -17,67 +14,6 @@ export type Connect = (registryId: number) => Promise<Result<RegistryConnection,
 export interface ConnectFailure {
   readonly code: "registry-unknown" | "credentials-unreadable";
   readonly message: string;
-}
-
-/** Rejections are returned as values. An unreachable or broken registry causes an IoError. */
-export interface RegistryConnection {
-  readonly registry: {
-    readonly id: number;
-    readonly name: string;
-    readonly type: RegistryType;
-    readonly url: string;
-  };
-  /** On Docker Hub, `alpine` means `library/alpine`. `namespace` is as in `Remote`. */
-  repository(name: RepositoryName, namespace?: string): RemoteRepository;
-  /**
-   * Returns the sorted names that match a doublestar pattern; an empty pattern matches all. A
-   * pattern without wildcards needs no request, so its repositories may not exist.
-   */
-  listRepositories(
-    namePattern: string,
-    signal?: AbortSignal,
-  ): Promise<Result<RepositoryName[], RemoteFailure>>;
-  /**
-   * Returns the repository's tags and, if the provider lists them, its untagged artifacts. The list is
-   * empty if the repository does not exist.
-   */
-  listArtifacts(
-    name: RepositoryName,
-    signal?: AbortSignal,
-    options?: ArtifactListOptions,
-  ): Promise<Result<ListedArtifact[], RemoteFailure>>;
-  /** Creates what a push needs, if it is missing: a Harbor project or an ECR repository. */
-  prepareRepository(
-    name: RepositoryName,
-    signal?: AbortSignal,
-  ): Promise<Result<null, RemoteFailure>>;
-  /** Deletes one tag and no other. Succeeds if the tag does not exist. */
-  deleteTag(
-    name: RepositoryName,
-    tag: Tag,
-    signal?: AbortSignal,
-  ): Promise<Result<null, RemoteFailure>>;
-  /** Returns the connection to the pool. Call it after the last request or stream has ended. */
-  close(): void;
-}
-
-export interface ArtifactListOptions {
-  /** If true, the list fails unless the provider's API can be read. */
-  readonly withLabels?: boolean;
-  /** Returns true for the tags that the caller wants. The empty tag stands for untagged artifacts. */
-  selects?(tag: string): boolean;
-  /** Called if the provider's API cannot be read, so that only the tags are listed. */
-  warn?(message: string): void;
-}
-
-export interface ListedArtifact {
-  /** A tag, or the digest of an untagged artifact. */
-  readonly reference: Tag | Digest;
-  /** These are null if the provider does not list them. */
-  readonly digest: Digest | null;
-  readonly pushedMs: number | null;
-  /** The names of its Harbor labels. Empty for other providers. */
-  readonly labels: readonly string[];
 }
 
 interface Pooled {

@@ -12,15 +12,17 @@ import { statManifest } from "../../content/manifests/manifests.ts";
 import { findRepository } from "../../content/repositories/repositories.ts";
 import { projectOf } from "../../core/project-name.ts";
 import { authFailure } from "../../distribution/authorization.ts";
-import type { DistributionContext } from "../../distribution/context.ts";
+import type {
+  DistributionContext,
+  RepositoryRoute,
+  Resolution,
+} from "../../distribution/context.ts";
 import { getBlob } from "../../distribution/endpoints/blobs.ts";
 import { getReferrers } from "../../distribution/endpoints/referrers.ts";
 import { getTags } from "../../distribution/endpoints/tags.ts";
 import { dispatch } from "../../distribution/miss-handler.ts";
-import type { Resolution } from "../../distribution/name-resolution.ts";
 import { failureReply, type Reply } from "../../distribution/reply.ts";
 import { type Call, headerOf } from "../../distribution/request.ts";
-import type { RepositoryRoute } from "../../distribution/routes.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { isList, mergeLists } from "./lists.api.ts";
 import { findCandidates, type Member } from "./sources.store.ts";

@@ -5,7 +5,7 @@ import type { Env } from "@sampan/env";
 import type { Snapshot } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
 import { projectOf } from "../../core/project-name.ts";
-import type { CheckPush, Resolution, ResolveName } from "../../distribution/name-resolution.ts";
+import type { CheckPush, Resolution, ResolveName } from "../../distribution/context.ts";
 import { createProjectCache, type ProjectCacheDeps } from "../../distribution/project-cache.ts";
 import { failureReply, tryAgainReply } from "../../distribution/reply.ts";
 import { type DistributionRequest, queryOf } from "../../distribution/request.ts";

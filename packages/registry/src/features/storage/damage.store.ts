@@ -13,12 +13,12 @@ import type { Digest, Reference, RepositoryName } from "@sampan/oci/model";
 import type { BlobLocation } from "../../blobs/blobs.ts";
 import { type BlobRecord, decodeBlob, encodeBlob } from "../../content/blobs/blob-records.ts";
 import { encodeLocation } from "../../content/blobs/locations.ts";
-import { decodeContent, encodeContent } from "../../content/manifests/content-records.ts";
 import {
+  decodeContent,
+  encodeContent,
   type ManifestContent,
-  type ManifestStat,
-  statManifest,
-} from "../../content/manifests/manifests.ts";
+} from "../../content/manifests/content-records.ts";
+import { type ManifestStat, statManifest } from "../../content/manifests/manifests.ts";
 import {
   blobKey,
   bytes,

@@ -3,8 +3,7 @@
 import type { Entry, Key, Range, Reader } from "@sampan/kv/txn";
 import type { Digest } from "@sampan/oci/model";
 import { decodeBlob } from "../../content/blobs/blob-records.ts";
-import { decodeContent } from "../../content/manifests/content-records.ts";
-import type { ManifestContent } from "../../content/manifests/manifests.ts";
+import { decodeContent, type ManifestContent } from "../../content/manifests/content-records.ts";
 import {
   contentsRange,
   keyAfter,

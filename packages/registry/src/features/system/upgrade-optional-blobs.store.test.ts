@@ -5,8 +5,8 @@ import test from "node:test";
 import type { RepositoryName } from "@sampan/oci/model";
 import { createMemoryBlobs } from "../../blobs/memory.ts";
 import { findBlob } from "../../content/blobs/blob-links.ts";
+import type { ManifestContent } from "../../content/manifests/content-records.ts";
 import { putManifest } from "../../content/manifests/manifest-push.ts";
-import type { ManifestContent } from "../../content/manifests/manifests.ts";
 import { formatKey } from "../../meta/keys.ts";
 import {
   app,

@@ -28,7 +28,7 @@ import {
   readFeatureKey,
   readKey,
 } from "../../meta/keys.ts";
-import type { UpgradeStep, UpgradeStepDeps } from "./upgrade.store.ts";
+import type { UpgradeStep, UpgradeStepDeps } from "./upgrade-step.store.ts";
 
 /** Each may have 256 KiB to read and parse, within the time limit of one transaction. */
 const manifestsPage = 100;

@@ -33,29 +33,7 @@ import { usersRange } from "../users/user-keys.store.ts";
 import { decodeUser, putLookAlikeKeys, putUserNumber } from "../users/users.store.ts";
 import { formatVersion } from "./installation.store.ts";
 import { optionalBlobSteps } from "./upgrade-optional-blobs.store.ts";
-
-export interface UpgradeStep {
-  /** The format that lacks what the step writes. */
-  readonly from: number;
-  /** Shown in the log. */
-  readonly name: string;
-  /** The most keys that `upgrade` writes or locks for one row; this determines the page size. */
-  readonly rowKeysMax?: number;
-  /** Returns the range to scan, starting after the key `after`. */
-  range(after: Uint8Array | null): Range;
-  /** Runs in the transaction that read the row. */
-  upgrade(
-    transaction: Transaction,
-    key: Uint8Array,
-    value: Uint8Array,
-    deps: UpgradeStepDeps,
-  ): Promise<void> | void;
-}
-
-export interface UpgradeStepDeps {
-  /** Null if the caller has no blob store; the server always passes one. */
-  readonly blobs: BlobStore | null;
-}
+import type { UpgradeStep } from "./upgrade-step.store.ts";
 
 const steps: readonly UpgradeStep[] = [
   { from: 1, name: "index artifacts by push time", range: allManifestsRange, upgrade: addPushTime },

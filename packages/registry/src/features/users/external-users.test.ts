@@ -3,10 +3,10 @@
 import { deepEqual, equal, match, notEqual, ok } from "node:assert/strict";
 import { mock } from "node:test";
 import { setTimeout } from "node:timers/promises";
+import { revalidateMs } from "../../auth/credential-cache.ts";
 import { outageMsMax, recheckMsDefault } from "../../auth/external-rechecks.ts";
 import type { ExternalProfile } from "../../auth/login-provider.ts";
 import { clientGuessesMax } from "../../auth/login-throttle.ts";
-import { revalidateMs } from "../../auth/revalidation.ts";
 import { csrfTokenOf } from "../../auth/sessions.ts";
 import { basic } from "../../auth/testing/auth-world.ts";
 import { directoryPassword, useMemoryProvider } from "../../auth/testing/memory-provider.ts";

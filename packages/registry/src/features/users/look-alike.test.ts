@@ -5,7 +5,7 @@ import test from "node:test";
 import { check } from "../../management/testing/api-world.ts";
 import { formatKey } from "../../meta/keys.ts";
 import { failure, nowMs, overlapped, value, withMeta } from "../../meta/testing/meta-world.ts";
-import { garbageCollection } from "../gc/garbage-collection.job.ts";
+import { garbageCollection } from "../gc/collect.job.ts";
 import { upgrade } from "../system/upgrade.store.ts";
 import { lookAlikeKeys } from "./user-keys.store.ts";
 import { deleteUser } from "./user-removal.store.ts";

@@ -1,5 +1,5 @@
 import { deepEqual, equal, match, ok } from "node:assert/strict";
-import { revalidateMs } from "../../auth/revalidation.ts";
+import { revalidateMs } from "../../auth/credential-cache.ts";
 import { basic } from "../../auth/testing/auth-world.ts";
 import { type Api, check, codeOf } from "../../management/testing/api-world.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";

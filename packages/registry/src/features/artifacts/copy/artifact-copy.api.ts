@@ -8,10 +8,14 @@ import type { Reader, Store } from "@sampan/kv/txn";
 import type { Digest, Manifest, RepositoryName, Tag } from "@sampan/oci/model";
 import { type BlobMountFailure, findBlob, mountBlob } from "../../../content/blobs/blob-links.ts";
 import { readContents } from "../../../content/manifests/batch-lookups.ts";
-import { decodeOutline, outlineOf } from "../../../content/manifests/content-records.ts";
+import {
+  decodeOutline,
+  type ManifestContent,
+  outlineOf,
+} from "../../../content/manifests/content-records.ts";
 import type { ManifestPushFailure } from "../../../content/manifests/manifest-push.ts";
 import { pushTagsMax, putManifest } from "../../../content/manifests/manifest-push.ts";
-import type { ListedManifest, ManifestContent } from "../../../content/manifests/manifests.ts";
+import type { ListedManifest } from "../../../content/manifests/manifests.ts";
 import { findListedManifest, statManifest } from "../../../content/manifests/manifests.ts";
 import {
   finishDeletion,

@@ -4,7 +4,7 @@
 import { type Clock, ok } from "@sampan/env";
 import { type Digest, mediaTypes, requiredManifests, type Tag } from "@sampan/oci/model";
 import type { RemoteRepository } from "@sampan/oci/remote";
-import type { ListedArtifact } from "../../registries/connection.ts";
+import type { ListedArtifact } from "../../registries/artifact-list.ts";
 import { forEachAtOnce, Semaphores } from "../transfer/concurrency.ts";
 import { referenceOf } from "../transfer/item.core.ts";
 import { type Answer, lookUp, readManifest } from "../transfer/lookups.ts";

@@ -4,7 +4,7 @@
 import { err, ok } from "@sampan/env";
 import type { Digest } from "@sampan/oci/model";
 import { classifyError, type RemoteRepository } from "@sampan/oci/remote";
-import type { RegistryConnection } from "../../registries/connection.ts";
+import type { RegistryConnection } from "../../registries/client.ts";
 import type { DryRun, DryRunItem, Outcome } from "../replication.ts";
 import { forEachAtOnce } from "../transfer/concurrency.ts";
 import { type CopyItem, isDigest, referenceOf } from "../transfer/item.core.ts";

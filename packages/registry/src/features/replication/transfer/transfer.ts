@@ -13,7 +13,7 @@ import type {
 import { copyArtifact, createBandwidthLimiter, createMountCache } from "@sampan/oci/remote";
 import { lastPushMs } from "../../../content/manifests/repeated-pushes.ts";
 import { withSnapshot } from "../../../meta/snapshot.ts";
-import type { RegistryConnection } from "../../registries/connection.ts";
+import type { RegistryConnection } from "../../registries/client.ts";
 import { CopyRecords } from "../deletion/copy-records.ts";
 import { replicateDeletion } from "../deletion/deletion.ts";
 import type { Found } from "../deletion/ownership.core.ts";

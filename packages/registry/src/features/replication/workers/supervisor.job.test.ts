@@ -11,7 +11,7 @@ import {
   testImage,
   withMeta,
 } from "../../../meta/testing/meta-world.ts";
-import type { RegistryConnection } from "../../registries/connection.ts";
+import type { RegistryConnection } from "../../registries/client.ts";
 import { leaseKey } from "../keys.store.ts";
 import { putRecord } from "../records.store.ts";
 import { createMirrorPolicies } from "../testing/simulation.ts";

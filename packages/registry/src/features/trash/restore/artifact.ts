@@ -19,7 +19,7 @@ import { findProject } from "../../projects/projects.store.ts";
 import { quotaKey } from "../../quotas/quota-keys.store.ts";
 import { noteRefusal } from "../../quotas/quotas.store.ts";
 import { entryKey } from "../entries/keys.store.ts";
-import { entryWrites, findSource, type Source } from "./entry-writes.store.ts";
+import { entryWrites, findSource } from "./entry-writes.store.ts";
 import { sharedKeysMax, type Write } from "./member-writes.store.ts";
 import {
   type Restoration,
@@ -27,6 +27,7 @@ import {
   RestoreError,
   type RestoreFailure,
   type Restorer,
+  type Source,
 } from "./restoration.store.ts";
 import { findRestored } from "./restored.store.ts";
 

@@ -7,7 +7,7 @@ import { decodeOutline } from "../../../content/manifests/content-records.ts";
 import { decodeManifest, type ManifestOf } from "../../../content/manifests/manifest-records.ts";
 import { manifestKey, outlineKey } from "../../../meta/keys.ts";
 import { membersOf, type TrashMember } from "../entries/records.store.ts";
-import type { Source } from "./entry-writes.store.ts";
+import type { Source } from "./restoration.store.ts";
 
 export type Contents = Pick<TrashMember, "digest" | "bytes" | "blobs">;
 

@@ -31,19 +31,11 @@ import {
   type Restored,
   RestoreError,
   type Restorer,
+  type Source,
   type TagRestore,
 } from "./restoration.store.ts";
 import { findRestored, type RestoredRecord } from "./restored.store.ts";
 import { isWithdrawnSince, undoesWithdrawal } from "./withdrawals.store.ts";
-
-export interface Source {
-  /** The entry that has the tags, and that the restore removes. */
-  readonly entry: TrashEntry | null;
-  /** The entry that has the manifests. That of a deleted tag may have outdated signatures. */
-  readonly from: TrashEntry | null;
-  /** The artifact, if only its tags are restored. A signature that it has lost since stays deleted. */
-  readonly live: TrashMember | null;
-}
 
 /** Returns null if there is nothing to restore from. */
 export async function findSource(reader: Reader, what: Restoration): Promise<Source | null> {

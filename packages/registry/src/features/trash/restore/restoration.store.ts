@@ -9,6 +9,7 @@ import type { Cause } from "../../../core/cause.ts";
 import type { CommitFailure } from "../../../meta/outcome.ts";
 import type { ArtifactContent } from "../../artifacts/artifact-content.store.ts";
 import type { Project } from "../../projects/projects.store.ts";
+import type { TrashEntry, TrashMember } from "../entries/records.store.ts";
 
 export interface Restorer {
   readonly env: Env;
@@ -69,4 +70,13 @@ export class RestoreError extends Error {
     super(failure.code);
     this.failure = failure;
   }
+}
+
+export interface Source {
+  /** The entry that has the tags, and that the restore removes. */
+  readonly entry: TrashEntry | null;
+  /** The entry that has the manifests. That of a deleted tag may have outdated signatures. */
+  readonly from: TrashEntry | null;
+  /** The artifact, if only its tags are restored. A signature that it has lost since stays deleted. */
+  readonly live: TrashMember | null;
 }

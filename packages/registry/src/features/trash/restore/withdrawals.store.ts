@@ -11,8 +11,7 @@ import { isAttachment, subjectOfTag } from "../../../content/tags/accessory-tags
 import { outlineKey } from "../../../meta/keys.ts";
 import { entryTagsOf, type TrashEntry } from "../entries/records.store.ts";
 import { type EntryFilter, entriesOf } from "../entries/search.store.ts";
-import type { Source } from "./entry-writes.store.ts";
-import type { Restoration } from "./restoration.store.ts";
+import type { Restoration, Source } from "./restoration.store.ts";
 
 /** Returns true if the restore is that of an accessory which did not go with its whole repository. */
 export async function undoesWithdrawal(

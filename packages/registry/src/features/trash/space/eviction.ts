@@ -9,7 +9,7 @@ import { isPaused } from "../../../jobs/queues.ts";
 import { withSnapshot } from "../../../meta/snapshot.ts";
 import { listHolds } from "../../backup/holds.store.ts";
 import { readConfiguration } from "../../configuration/configuration.store.ts";
-import { garbageCollection } from "../../gc/garbage-collection.job.ts";
+import { garbageCollection } from "../../gc/collect.job.ts";
 import { findProjectById } from "../../projects/projects.store.ts";
 import type { EntryOf } from "../entries/keys.store.ts";
 import { auditPurge } from "../entries/purge.store.ts";

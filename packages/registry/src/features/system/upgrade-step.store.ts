@@ -1,0 +1,27 @@
+// One step of an upgrade of the stored format. upgrade.store.ts runs it on each row of a range.
+
+import type { Range, Transaction } from "@sampan/kv/txn";
+import type { BlobStore } from "../../blobs/blobs.ts";
+
+export interface UpgradeStep {
+  /** The format that lacks what the step writes. */
+  readonly from: number;
+  /** Shown in the log. */
+  readonly name: string;
+  /** The most keys that `upgrade` writes or locks for one row; this determines the page size. */
+  readonly rowKeysMax?: number;
+  /** Returns the range to scan, starting after the key `after`. */
+  range(after: Uint8Array | null): Range;
+  /** Runs in the transaction that read the row. */
+  upgrade(
+    transaction: Transaction,
+    key: Uint8Array,
+    value: Uint8Array,
+    deps: UpgradeStepDeps,
+  ): Promise<void> | void;
+}
+
+export interface UpgradeStepDeps {
+  /** Null if the caller has no blob store; the server always passes one. */
+  readonly blobs: BlobStore | null;
+}
