@@ -4,8 +4,10 @@
 
 import type { Key, Reader, Transaction } from "@sampan/kv/txn";
 import { textSegment } from "../meta/key-segments.ts";
-import { bytes, featurePrefix, keyAfter, under } from "../meta/keys.ts";
+import { bytes, featurePrefix, under } from "../meta/keys.ts";
 import { decodeJson, encodeJson } from "../meta/record-bytes.ts";
+import { scanPages } from "../meta/scan-pages.ts";
+import { oneSnapshot } from "../meta/snapshot.ts";
 import { readHead } from "./log.ts";
 
 const cursorVersion = 1;
@@ -28,13 +30,11 @@ function decodeCursor(value: Uint8Array): number {
 /** Returns the last event that every consumer has passed, or infinity if there are no consumers. */
 export async function lowestCursor(reader: Reader): Promise<number> {
   let lowest = Number.POSITIVE_INFINITY;
-  for (let range = under(featurePrefix("consumers", 1)); ; ) {
-    const entries = await reader.scan(range, { limit: pageCursors });
+  const range = under(featurePrefix("consumers", 1));
+  for await (const entries of scanPages(oneSnapshot(reader), range, { limit: pageCursors })) {
     lowest = Math.min(lowest, ...entries.map(({ value }) => decodeCursor(value)));
-    const last = entries[pageCursors - 1];
-    if (last === undefined) return lowest;
-    range = { ...range, start: keyAfter(last.key) };
   }
+  return lowest;
 }
 
 export function putCursor(transaction: Transaction, name: string, seq: number): void {

@@ -97,13 +97,14 @@ export async function* scanMatching<Item>(
     ({ field }) => listing.filteredByScan?.includes(field) !== true,
   );
   const isMatch = matcherOf(conditions);
-  for await (const items of listing.scan?.(request) ?? scanPages(listing, request.part)) {
+  for await (const items of listing.scan?.(request) ?? batchesOf(listing, request.part)) {
     const fields = conditions.length === 0 ? [] : await listing.filtered(items, conditions);
     yield items.filter((_, index) => isMatch(fields[index] ?? {}));
   }
 }
 
-export async function* scanPages<Item>(
+/** Yields the whole list by calling `page` with a growing offset. */
+export async function* batchesOf<Item>(
   listing: Listing<Item>,
   part: string | null,
 ): AsyncGenerator<readonly Item[]> {

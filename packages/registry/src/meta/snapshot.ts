@@ -1,6 +1,6 @@
 // Consistent reads outside a transaction.
 
-import type { Snapshot, Store } from "@sampan/kv/txn";
+import type { Reader, Snapshot, Store } from "@sampan/kv/txn";
 
 /** Runs `read` on a snapshot of the latest committed state, and releases the snapshot afterwards. */
 export async function withSnapshot<T>(
@@ -13,4 +13,17 @@ export async function withSnapshot<T>(
   } finally {
     snapshot.release();
   }
+}
+
+/** Runs each read on a reader of the caller's choice, so a long walk need not hold one snapshot. */
+export type Read = <T>(body: (reader: Reader) => Promise<T>) => Promise<T>;
+
+/** Takes a new snapshot for each read. */
+export function snapshotPerRead(store: Store): Read {
+  return (body) => withSnapshot(store, body);
+}
+
+/** Runs every read on the caller's snapshot or transaction. */
+export function oneSnapshot(reader: Reader): Read {
+  return (body) => body(reader);
 }

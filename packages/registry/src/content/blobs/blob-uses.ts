@@ -2,8 +2,10 @@
 
 import type { Reader } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
-import { keyAfter, readKey, referenceKinds, referencesRange } from "../../meta/keys.ts";
+import { readKey, referenceKinds, referencesRange } from "../../meta/keys.ts";
 import { readable } from "../../meta/record-bytes.ts";
+import { scanPages } from "../../meta/scan-pages.ts";
+import { oneSnapshot } from "../../meta/snapshot.ts";
 import { type BlobOf, isNamed } from "./blob-links.ts";
 import { decodeBlobLink } from "./blob-records.ts";
 
@@ -67,14 +69,11 @@ export async function isBlobNeeded(
   if (uses.isWhole) return false;
   const named = referencesRange(digest, "blob", null);
   if ((await reader.scan(named, { limit: 1, keysOnly: true })).length > 0) return true;
-  let links = referencesRange(digest, "link", null);
-  for (;;) {
-    const page = await reader.scan(links, { limit: linksPage });
+  const links = referencesRange(digest, "link", null);
+  for await (const page of scanPages(oneSnapshot(reader), links, { limit: linksPage })) {
     if (page.some(({ key, value }) => isLive(value) && !without.has(linkedBy(key)))) return true;
-    const last = page.at(-1);
-    if (last === undefined || page.length < linksPage) return false;
-    links = { ...links, start: keyAfter(last.key) };
   }
+  return false;
 }
 
 /** An unreadable link may be live, so it keeps its blob. */

@@ -10,15 +10,10 @@
 
 import type { Reader, Transaction } from "@sampan/kv/txn";
 import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
-import {
-  keyAfter,
-  manifestKey,
-  outlineKey,
-  readKey,
-  referencesRange,
-  tagKey,
-} from "../../meta/keys.ts";
+import { manifestKey, outlineKey, readKey, referencesRange, tagKey } from "../../meta/keys.ts";
 import { readable } from "../../meta/record-bytes.ts";
+import { scanPages } from "../../meta/scan-pages.ts";
+import { oneSnapshot } from "../../meta/snapshot.ts";
 import { listTagsOf } from "../tags/tags.ts";
 import { decodeOutline, type Outline } from "./content-records.ts";
 import { decodeManifest } from "./manifest-records.ts";
@@ -62,9 +57,8 @@ const parentsTogether = 16;
 
 async function isHidden(reader: Reader, { repository, digest }: ManifestOf): Promise<boolean> {
   const parents = referencesRange(digest, "child", repository);
-  for (let range = parents; ; ) {
-    const page = await reader.scan(range, { limit: parentsTogether, keysOnly: true });
-    if (page.length === 0) return false;
+  const options = { limit: parentsTogether, keysOnly: true };
+  for await (const page of scanPages(oneSnapshot(reader), parents, options)) {
     const outlines = await reader.getMany(
       page.map(({ key }) => outlineKey(manifestInReference(key))),
     );
@@ -76,10 +70,8 @@ async function isHidden(reader: Reader, { repository, digest }: ManifestOf): Pro
     ) {
       return true;
     }
-    const last = page.at(-1);
-    if (last === undefined || page.length < parentsTogether) return false;
-    range = { start: keyAfter(last.key), end: parents.end };
   }
+  return false;
 }
 
 function hidesChildren({ children }: Pick<Outline, "children">): boolean {

@@ -1,7 +1,7 @@
 // Recovers what an unreadable record of a manifest or tag said from the records around it, so that the
 // manifest or tag can be deleted or replaced. These functions scan the repository, and run only then.
 
-import type { Key, Range, Reader, Transaction } from "@sampan/kv/txn";
+import type { Range, Reader, Transaction } from "@sampan/kv/txn";
 import {
   type Digest,
   parseManifest,
@@ -13,7 +13,6 @@ import { KeyReader } from "../../meta/key-segments.ts";
 import {
   blobLinksRange,
   contentKey,
-  keyAfter,
   manifestKey,
   manifestsRange,
   manifestTagKey,
@@ -25,6 +24,8 @@ import {
   tagKey,
 } from "../../meta/keys.ts";
 import { readable } from "../../meta/record-bytes.ts";
+import { scanPages } from "../../meta/scan-pages.ts";
+import { oneSnapshot } from "../../meta/snapshot.ts";
 import { decodeTagTimes } from "../tags/tag-times.ts";
 import { decodeContent, decodeOutline, type Outline, outlineOf } from "./content-records.ts";
 import {
@@ -158,12 +159,11 @@ const rowsPage = 1_000;
 
 /** Yields the keys with a prefix, each ready to read the segment after that prefix. */
 async function* pagesOf(reader: Reader, all: Range): AsyncGenerator<KeyReader[]> {
-  for (let start: Key = all.start; ; ) {
-    const rows = await reader.scan({ ...all, start }, { limit: rowsPage, keysOnly: true });
-    if (rows.length > 0) yield rows.map(({ key }) => new KeyReader(key, all.start.length));
-    const last = rows[rowsPage - 1];
-    if (last === undefined) return;
-    start = keyAfter(last.key);
+  for await (const rows of scanPages(oneSnapshot(reader), all, {
+    limit: rowsPage,
+    keysOnly: true,
+  })) {
+    yield rows.map(({ key }) => new KeyReader(key, all.start.length));
   }
 }
 

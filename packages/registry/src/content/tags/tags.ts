@@ -3,7 +3,6 @@
 import type { Entry, JoinedKeys, Reader, Snapshot, Transaction } from "@sampan/kv/txn";
 import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
 import {
-  keyAfter,
   manifestTagKey,
   manifestTagsRange,
   readKey,
@@ -13,6 +12,8 @@ import {
   tagsRange,
 } from "../../meta/keys.ts";
 import { readable } from "../../meta/record-bytes.ts";
+import { scanPages } from "../../meta/scan-pages.ts";
+import { oneSnapshot } from "../../meta/snapshot.ts";
 import {
   decodeTag,
   encodeTag,
@@ -162,12 +163,9 @@ export async function* scanTimedTags(
   repository: RepositoryName,
   limit: number,
 ): AsyncGenerator<readonly TimedTag[]> {
-  for (let range = repositoryTagsRange(repository); ; ) {
-    const entries = await reader.scan(range, { limit });
+  const range = repositoryTagsRange(repository);
+  for await (const entries of scanPages(oneSnapshot(reader), range, { limit })) {
     yield await timedTags(reader, repository, entries);
-    const last = entries.at(-1);
-    if (last === undefined || entries.length < limit) return;
-    range = { start: keyAfter(last.key), end: range.end };
   }
 }
 

@@ -1,8 +1,10 @@
 // Reads the stored advisories. An ecosystem whose first load has not finished is invisible here.
 
-import type { Entry, Range, Reader } from "@sampan/kv/txn";
+import type { Entry, Reader } from "@sampan/kv/txn";
 import type { Advisory } from "@sampan/scanner/advisories";
-import { keyAfter, readFeatureKey } from "../../meta/keys.ts";
+import { readFeatureKey } from "../../meta/keys.ts";
+import { scanPages } from "../../meta/scan-pages.ts";
+import { oneSnapshot } from "../../meta/snapshot.ts";
 import {
   affectedKey,
   affectedRange,
@@ -25,6 +27,7 @@ type Affected = Pick<Advisory, "affected">;
 
 /** The entries of one read. */
 const pageEntries = 500;
+const paging = { limit: pageEntries };
 /** The lookup keys that are read concurrently. */
 const concurrentScans = 16;
 /** Above this many changed lookup keys, `readChangedKeys` returns "all". */
@@ -86,7 +89,7 @@ async function readOfKey(
   loaded: ReadonlySet<string>,
 ): Promise<Advisory[]> {
   const advisories: Advisory[] = [];
-  for await (const page of scanPages(reader, affectedRange(lookupKey))) {
+  for await (const page of scanPages(oneSnapshot(reader), affectedRange(lookupKey), paging)) {
     const rows = page.map(rowOf).filter(({ ecosystem }) => loaded.has(ecosystem));
     const heads = await reader.getMany(rows.map(({ ecosystem, id }) => headKey(ecosystem, id)));
     for (const [index, { value }] of rows.entries()) {
@@ -105,7 +108,7 @@ export async function findAdvisories(reader: Reader, name: string): Promise<Advi
   if (!isStorable(name)) return [];
   const { ecosystems } = await readCoverage(reader);
   const advisories: Advisory[] = [];
-  for await (const page of scanPages(reader, nameRange(name))) {
+  for await (const page of scanPages(oneSnapshot(reader), nameRange(name), paging)) {
     for (const { ecosystem, id } of page.map(rowOf)) {
       const advisory = ecosystems.has(ecosystem) ? await readWhole(reader, ecosystem, id) : null;
       if (advisory !== null) advisories.push(advisory);
@@ -136,7 +139,7 @@ export async function readChangedKeys(reader: Reader, since: number): Promise<Se
   const changed = new Set<string>();
   if (since === revision) return changed;
   const range = { start: changeKey(since + 1), end: changeKey(revision + 1) };
-  for await (const page of scanPages(reader, range, 50)) {
+  for await (const page of scanPages(oneSnapshot(reader), range, { limit: 50 })) {
     for (const { value } of page) {
       const { keys } = decode<Change>(value);
       if (keys === null || changed.size + keys.length > changedKeysMax) return "all";
@@ -156,20 +159,4 @@ function rowOf({ key, value }: Entry): { ecosystem: string; id: string; value: U
   const segments = readFeatureKey(key);
   segments.text();
   return { ecosystem: segments.text(), id: segments.text(), value };
-}
-
-async function* scanPages(
-  reader: Reader,
-  range: Range,
-  limit = pageEntries,
-): AsyncGenerator<Entry[]> {
-  let start = range.start;
-  for (;;) {
-    const page = await reader.scan({ start, end: range.end }, { limit });
-    const last = page.at(-1);
-    if (last === undefined) return;
-    yield page;
-    if (page.length < limit) return;
-    start = keyAfter(last.key);
-  }
 }

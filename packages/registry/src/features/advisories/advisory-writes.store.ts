@@ -7,8 +7,9 @@
 
 import type { Key, Store, Transaction } from "@sampan/kv/txn";
 import type { FeedPosition, FeedRecord, FeedUpdate, StoredRecord } from "@sampan/scanner/feed";
-import { keyAfter, readFeatureKey } from "../../meta/keys.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
+import { readFeatureKey } from "../../meta/keys.ts";
+import { scanPages } from "../../meta/scan-pages.ts";
+import { snapshotPerRead, withSnapshot } from "../../meta/snapshot.ts";
 import { readFeedRevision } from "./advisories.store.ts";
 import {
   affectedKey,
@@ -121,18 +122,14 @@ async function* listOutlines(
   ecosystem: string,
   except: Pick<FeedUpdate, "has">,
 ): AsyncGenerator<{ id: string; old: Outline }> {
-  let range = outlinesRange(ecosystem);
-  for (;;) {
-    const page = await withSnapshot(store, (reader) => reader.scan(range, { limit: pageRecords }));
+  const range = outlinesRange(ecosystem);
+  for await (const page of scanPages(snapshotPerRead(store), range, { limit: pageRecords })) {
     for (const { key, value } of page) {
       const segments = readFeatureKey(key);
       segments.text();
       const id = segments.text();
       if (!except.has(id)) yield { id, old: decode<Outline>(value) };
     }
-    const last = page.at(-1);
-    if (last === undefined) return;
-    range = { start: keyAfter(last.key), end: range.end };
   }
 }
 

@@ -1,20 +1,21 @@
 // Scans all artifacts of a repository or project in batches, ordered by repository and digest. Tags and
 // labels are stored in the same order, so those of a batch are one range each.
 
-import type { Entry, Range, Reader } from "@sampan/kv/txn";
+import type { Range, Reader } from "@sampan/kv/txn";
 import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
 import { describeManifest } from "../../content/manifests/manifest-records.ts";
 import type { Artifact } from "../../content/manifests/push-times.ts";
 import type { ProjectName } from "../../core/project-name.ts";
 import type { KeyReader } from "../../meta/key-segments.ts";
 import {
-  keyAfter,
   manifestsRange,
   manifestTagsRange,
   projectManifestsRange,
   pushTimeKey,
   readKey,
 } from "../../meta/keys.ts";
+import { scanPages } from "../../meta/scan-pages.ts";
+import { oneSnapshot } from "../../meta/snapshot.ts";
 import { manifestLabelsRange } from "../labels/label-keys.store.ts";
 
 export type ArtifactScope =
@@ -28,20 +29,6 @@ export interface ManifestOf {
 
 const batchEntries = 1_000;
 
-async function* scanBatches(
-  reader: Reader,
-  { start, end }: Range,
-  keysOnly: boolean,
-): AsyncGenerator<readonly Entry[]> {
-  for (let from = start; ; ) {
-    const entries = await reader.scan({ start: from, end }, { limit: batchEntries, keysOnly });
-    yield entries;
-    const last = entries.at(-1);
-    if (last === undefined || entries.length < batchEntries) return;
-    from = keyAfter(last.key);
-  }
-}
-
 /** Yields every manifest, including accessories and the children of indexes. */
 export async function* scanManifests(
   reader: Reader,
@@ -51,7 +38,7 @@ export async function* scanManifests(
     "repository" in scope
       ? manifestsRange(scope.repository, null)
       : projectManifestsRange(scope.project, null);
-  for await (const entries of scanBatches(reader, range, false)) {
+  for await (const entries of scanPages(oneSnapshot(reader), range, { limit: batchEntries })) {
     yield entries.map(({ key, value }) => ({
       ...manifestIn(readKey(key)),
       ...describeManifest(value),
@@ -105,7 +92,8 @@ async function visitRows(
   const last = batch.at(-1);
   if (first === undefined || last === undefined) return;
   const range = { start: rangeOf(first).start, end: rangeOf(last).end };
-  for await (const entries of scanBatches(reader, range, true)) {
+  const options = { limit: batchEntries, keysOnly: true };
+  for await (const entries of scanPages(oneSnapshot(reader), range, options)) {
     for (const { key } of entries) {
       const segments = readKey(key);
       visit(manifestIn(segments), segments);

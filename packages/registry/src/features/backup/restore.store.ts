@@ -9,11 +9,12 @@
 
 import { IoError, ok } from "@sampan/env";
 import type { Entry, Reader, Store, Transaction } from "@sampan/kv/txn";
-import { formatKey, keyAfter, under } from "../../meta/keys.ts";
+import { formatKey, under } from "../../meta/keys.ts";
 import { type Attempt, runTransaction } from "../../meta/outcome.ts";
 import { decodeJson, encodeJson } from "../../meta/record-bytes.ts";
+import { scanPages } from "../../meta/scan-pages.ts";
 import { findSetting, putSetting } from "../../meta/settings.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
+import { oneSnapshot, withSnapshot } from "../../meta/snapshot.ts";
 import { restoringFormat } from "../system/installation.store.ts";
 import { isBackedUp } from "./backup-keys.store.ts";
 
@@ -100,15 +101,12 @@ export function isSameRestore(one: RestoreMarker, other: RestoreMarker): boolean
 async function readTarget(reader: Reader): Promise<RestoreTarget> {
   const marker = await readMarker(reader);
   if (marker !== null) return { type: "restoring", marker };
-  for (let range = under("S"); ; ) {
-    const entries = await reader.scan(range, { limit: scanRows });
-    if (entries.some(isBackedUp)) break;
-    const last = entries.at(-1);
-    if (last === undefined) return { type: "empty" };
-    range = { ...range, start: keyAfter(last.key) };
+  for await (const entries of scanPages(oneSnapshot(reader), under("S"), { limit: scanRows })) {
+    if (!entries.some(isBackedUp)) continue;
+    const restored = await findSetting<{ readonly backup: string }>(reader, restoredSetting);
+    return { type: "occupied", restoredFrom: restored?.backup ?? null };
   }
-  const restored = await findSetting<{ readonly backup: string }>(reader, restoredSetting);
-  return { type: "occupied", restoredFrom: restored?.backup ?? null };
+  return { type: "empty" };
 }
 
 async function readMarker(reader: Reader): Promise<RestoreMarker | null> {

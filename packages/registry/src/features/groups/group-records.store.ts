@@ -2,7 +2,9 @@
 
 import type { Reader } from "@sampan/kv/txn";
 import { decodeJson } from "../../meta/record-bytes.ts";
+import { scanPages } from "../../meta/scan-pages.ts";
 import { isSequenceNumber } from "../../meta/settings.ts";
+import { oneSnapshot } from "../../meta/snapshot.ts";
 import type { GroupFields } from "./group.core.ts";
 import { groupIdentityKey, groupKey, groupsRange } from "./group-keys.store.ts";
 
@@ -39,11 +41,8 @@ export async function listGroups(
   matches: (group: Group) => boolean,
 ): Promise<Group[]> {
   const found: Group[] = [];
-  for (let firstId = 1; ; ) {
-    const entries = await reader.scan(groupsRange(firstId), { limit: pageSize });
-    const page = entries.map(({ value }) => decodeGroup(value));
-    found.push(...page.filter(matches));
-    if (page.length < pageSize) return found;
-    firstId = (page.at(-1)?.id ?? 0) + 1;
+  for await (const page of scanPages(oneSnapshot(reader), groupsRange(1), { limit: pageSize })) {
+    found.push(...page.map(({ value }) => decodeGroup(value)).filter(matches));
   }
+  return found;
 }

@@ -11,7 +11,8 @@ import { listSchedules } from "../../jobs/schedules.ts";
 import type { Context } from "../../management/route.ts";
 import { projectManifestsRange } from "../../meta/keys.ts";
 import { isStoreFailure } from "../../meta/outcome.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
+import { scanPages } from "../../meta/scan-pages.ts";
+import { snapshotPerRead, withSnapshot } from "../../meta/snapshot.ts";
 import { typeOf } from "../artifacts/artifact.api.ts";
 import { readConfiguration } from "../configuration/configuration.store.ts";
 import { listMembers } from "../members/members.store.ts";
@@ -166,16 +167,13 @@ const typesMax = 32;
 
 async function* artifactSamples(store: Store, project: Project): AsyncGenerator<Sample[]> {
   const types = new Set<string>();
-  for (let range = projectManifestsRange(project.name, null); ; ) {
-    const entries = await withSnapshot(store, (at) => at.scan(range, { limit }));
+  const range = projectManifestsRange(project.name, null);
+  for await (const entries of scanPages(snapshotPerRead(store), range, { limit })) {
     yield entries.map(({ value }) => {
       const type = typeOf(describeManifest(value).artifactType);
       if (types.size < typesMax) types.add(type);
       const labels = [project.name, String(project.public), types.has(type) ? type : "UNKNOWN"];
       return ["project_artifact_total", 1, ...labels];
     });
-    const last = entries[limit - 1];
-    if (last === undefined) return;
-    range = projectManifestsRange(project.name, last.key);
   }
 }

@@ -13,11 +13,13 @@ import { subjectOfTag } from "../../content/tags/accessory-tags.ts";
 import { type ProjectName, projectOf } from "../../core/project-name.ts";
 import { isMarked } from "../../core/selector.ts";
 import { createOutbox } from "../../events/outbox.ts";
-import { keyAfter, manifestTagsRange, readKey, tagsRange } from "../../meta/keys.ts";
+import { manifestTagsRange, readKey, tagsRange } from "../../meta/keys.ts";
 import type { Attempt, CommitFailure } from "../../meta/outcome.ts";
 import { runTransaction } from "../../meta/outcome.ts";
 import { decodeJson, encodeJson } from "../../meta/record-bytes.ts";
+import { scanPages } from "../../meta/scan-pages.ts";
 import { lineUpForNumber, nextNumber } from "../../meta/settings.ts";
+import { oneSnapshot } from "../../meta/snapshot.ts";
 import { idSequences, takeId } from "../imported-ids/ids.store.ts";
 import { projectKey } from "../projects/project-keys.store.ts";
 import { findProject } from "../projects/projects.store.ts";
@@ -98,19 +100,19 @@ export async function findImmutable(
   if (immutable.isEmpty) return null;
   const { repository, digest } = of;
   const all = digest === null ? tagsRange(repository, null) : manifestTagsRange(repository, digest);
-  for (let range = all; ; ) {
-    const entries = await reader.scan(range, { limit: tagsPage, keysOnly: true });
-    for (const { key } of entries) {
+  for await (const page of scanPages(oneSnapshot(reader), all, {
+    limit: tagsPage,
+    keysOnly: true,
+  })) {
+    for (const { key } of page) {
       const segments = readKey(key);
       segments.text();
       if (digest !== null) segments.digest();
       const tag = segments.text() as Tag;
       if (immutable.has(tag)) return { code: "tag-immutable", tag };
     }
-    const last = entries.at(-1);
-    if (last === undefined || entries.length < tagsPage) return null;
-    range = { start: keyAfter(last.key), end: all.end };
   }
+  return null;
 }
 
 interface By {

@@ -10,9 +10,10 @@ import { deleteTagUnless } from "../../content/manifests/manifest-removal.ts";
 import { listManifests } from "../../content/manifests/manifests.ts";
 import { findRepository } from "../../content/repositories/repositories.ts";
 import { findSubject, subjectOfTag } from "../../content/tags/accessory-tags.ts";
-import { keyAfter, manifestKey, tagKey, tagsRange } from "../../meta/keys.ts";
+import { manifestKey, tagKey, tagsRange } from "../../meta/keys.ts";
 import type { CommitFailure } from "../../meta/outcome.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
+import { scanPages } from "../../meta/scan-pages.ts";
+import { oneSnapshot, withSnapshot } from "../../meta/snapshot.ts";
 import type { ApiImportedDeletion } from "../../schema/index.ts";
 import { deleteArtifact } from "../artifacts/deletion/artifact-removal.store.ts";
 import { planDeletion, tagsOf } from "../artifacts/deletion/dependants.store.ts";
@@ -167,12 +168,9 @@ async function judgeRepository(
     after = digests[pageSize - 1] ?? null;
     if (after === null) break;
   }
-  for (let range = tagsRange(repository, null); ; ) {
-    const tags = await reader.scan(range, { limit: pageSize });
+  const range = tagsRange(repository, null);
+  for await (const tags of scanPages(oneSnapshot(reader), range, { limit: pageSize })) {
     if (tags.some(({ value }) => isLocalTag(value))) return { state: "local" };
-    const last = tags[pageSize - 1];
-    if (last === undefined) break;
-    range = { ...range, start: keyAfter(last.key) };
   }
   const immutable = await readImmutableTags(reader, repository);
   if (await findImmutable(reader, { repository, digest: null }, immutable))

@@ -15,7 +15,9 @@ import { keyAfter, readKey } from "../../meta/keys.ts";
 import type { CommitFailure } from "../../meta/outcome.ts";
 import { runTransaction } from "../../meta/outcome.ts";
 import { decodeJson, encodeJson, readable } from "../../meta/record-bytes.ts";
+import { scanPages } from "../../meta/scan-pages.ts";
 import { isSequenceNumber, lastNumber } from "../../meta/settings.ts";
+import { oneSnapshot } from "../../meta/snapshot.ts";
 import { reservedNameOf } from "../groups/group.core.ts";
 import { groupKey } from "../groups/group-keys.store.ts";
 import { findGroupById } from "../groups/group-records.store.ts";
@@ -196,15 +198,15 @@ export async function findProjectsWithRole(
   limit: number,
 ): Promise<string[]> {
   const projects = new Set<string>();
-  for (let range = allMembersRange(); ; ) {
-    const entries = await reader.scan(range, { limit: membersMax });
-    for (const { key, value } of entries) {
+  for await (const page of scanPages(oneSnapshot(reader), allMembersRange(), {
+    limit: membersMax,
+  })) {
+    for (const { key, value } of page) {
       if (decodeAssignment(value).role === role) projects.add(readKey(key).text());
     }
-    const last = entries[membersMax - 1];
-    if (last === undefined || projects.size >= limit) return [...projects].slice(0, limit);
-    range = { ...range, start: keyAfter(last.key) };
+    if (projects.size >= limit) break;
   }
+  return [...projects].slice(0, limit);
 }
 
 export interface MemberChange extends Assignment {

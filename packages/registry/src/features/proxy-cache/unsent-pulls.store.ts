@@ -8,10 +8,11 @@ import { Mutex } from "@sampan/env/async";
 import type { Key, Store } from "@sampan/kv/txn";
 import type { PullReportStore, UnsentPull } from "@sampan/oci/remote";
 import { textSegment } from "../../meta/key-segments.ts";
-import { bytes, featurePrefix, keyAfter, under } from "../../meta/keys.ts";
+import { bytes, featurePrefix, under } from "../../meta/keys.ts";
 import { runTransaction } from "../../meta/outcome.ts";
 import { decodeJson, encodeJson } from "../../meta/record-bytes.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
+import { scanPages } from "../../meta/scan-pages.ts";
+import { oneSnapshot, withSnapshot } from "../../meta/snapshot.ts";
 
 export interface UnsentPulls extends PullReportStore {
   /** Takes over stored pulls: a later `save` deletes those that it lacks. */
@@ -71,12 +72,9 @@ export function createUnsentPulls(store: Store): UnsentPulls {
 export function readUnsentPulls(store: Store): Promise<UnsentPull[]> {
   return withSnapshot(store, async (reader) => {
     const pulls: UnsentPull[] = [];
-    for (let range = under(prefix); pulls.length < loadedMax; ) {
-      const entries = await reader.scan(range, { limit: page });
+    for await (const entries of scanPages(oneSnapshot(reader), under(prefix), { limit: page })) {
       pulls.push(...entries.map(({ value }) => decodeJson<UnsentPull>(value, version)));
-      const last = entries[page - 1];
-      if (last === undefined) break;
-      range = { ...range, start: keyAfter(last.key) };
+      if (pulls.length >= loadedMax) break;
     }
     return pulls;
   });

@@ -5,7 +5,9 @@
 import type { Key, Reader, Transaction } from "@sampan/kv/txn";
 import type { ProjectName } from "../../core/project-name.ts";
 import { textSegment, u32Segment } from "../../meta/key-segments.ts";
-import { bytes, featurePrefix, keyAfter, readFeatureKey, under } from "../../meta/keys.ts";
+import { bytes, featurePrefix, readFeatureKey, under } from "../../meta/keys.ts";
+import { scanPages } from "../../meta/scan-pages.ts";
+import { oneSnapshot } from "../../meta/snapshot.ts";
 import { holdRemoteRegistry } from "../registries/remote-registries.store.ts";
 
 const linksPage = 1_000;
@@ -41,17 +43,15 @@ export function unlinkUpstream(
 export async function listProxyProjects(reader: Reader): Promise<ProjectName[]> {
   const names: ProjectName[] = [];
   const all = under(featurePrefix("proxyCache", 1));
-  for (let { start } = all; ; ) {
-    const links = await reader.scan({ start, end: all.end }, { limit: linksPage, keysOnly: true });
+  const options = { limit: linksPage, keysOnly: true };
+  for await (const links of scanPages(oneSnapshot(reader), all, options)) {
     for (const { key } of links) {
       const segments = readFeatureKey(key);
       segments.u32();
       names.push(segments.text() as ProjectName);
     }
-    const last = links[linksPage - 1];
-    if (last === undefined) return names;
-    start = keyAfter(last.key);
   }
+  return names;
 }
 
 /** Describes the first project that caches the registry, or returns null if none does. */

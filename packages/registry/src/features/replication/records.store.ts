@@ -2,8 +2,9 @@
 
 import { errorCode } from "@sampan/env";
 import type { Key, Range, Reader, Transaction } from "@sampan/kv/txn";
-import { keyAfter } from "../../meta/keys.ts";
 import { decodeJson, encodeJson } from "../../meta/record-bytes.ts";
+import { scanPages } from "../../meta/scan-pages.ts";
+import { oneSnapshot } from "../../meta/snapshot.ts";
 
 /** Only a policy that 0.2.0 would misread has version 2, so that 0.2.0 refuses to run it. */
 const recordVersion = 2;
@@ -38,8 +39,7 @@ export async function* scanRecords<Value extends object>(
   range: Range,
   { versionMax = recordVersion, skipsDamaged = false }: ScanOptions = {},
 ): AsyncGenerator<Value> {
-  for (let start = range.start; ; ) {
-    const entries = await reader.scan({ start, end: range.end }, { limit: pageRecords });
+  for await (const entries of scanPages(oneSnapshot(reader), range, { limit: pageRecords })) {
     for (const { value } of entries) {
       try {
         yield decodeJson<Value>(value, versionMax);
@@ -47,9 +47,6 @@ export async function* scanRecords<Value extends object>(
         if (!skipsDamaged || errorCode(error) !== "corrupt") throw error;
       }
     }
-    const last = entries[pageRecords - 1];
-    if (last === undefined) return;
-    start = keyAfter(last.key);
   }
 }
 

@@ -17,7 +17,6 @@ import { decodeRepush } from "../../content/manifests/repeated-pushes.ts";
 import { accessoryTagsOf, subjectOfTag } from "../../content/tags/accessory-tags.ts";
 import { timedTags } from "../../content/tags/tags.ts";
 import {
-  keyAfter,
   manifestKey,
   manifestTagsRange,
   outlineKey,
@@ -25,6 +24,8 @@ import {
   readFeatureKey,
 } from "../../meta/keys.ts";
 import { ignoreUnreadable, readable } from "../../meta/record-bytes.ts";
+import { scanPages } from "../../meta/scan-pages.ts";
+import { oneSnapshot } from "../../meta/snapshot.ts";
 import { readSparedUntil } from "../trash/restore/restored.store.ts";
 import type { Candidate } from "./evaluation.core.ts";
 import { type PushedManifest, readLastPulls } from "./pull-times.store.ts";
@@ -144,10 +145,10 @@ type TagTimes = Candidate["tags"][number] & {
 /** `digests` are consecutive manifests of the repository, in key order. */
 async function readTags(reader: Reader, repository: RepositoryName, digests: readonly Digest[]) {
   const tags = new Map<Digest, TagTimes[]>();
-  let { start } = manifestTagsRange(repository, digests[0] as Digest);
+  const { start } = manifestTagsRange(repository, digests[0] as Digest);
   const { end } = manifestTagsRange(repository, digests.at(-1) as Digest);
-  for (let count = 0; count < pageTagsMax; count += tagsPage) {
-    const entries = await reader.scan({ start, end }, { limit: tagsPage });
+  let count = 0;
+  for await (const entries of scanPages(oneSnapshot(reader), { start, end }, { limit: tagsPage })) {
     for (const { digest, tag, pushedMs, pulledMs, isDamaged } of await timedTags(
       reader,
       repository,
@@ -158,14 +159,15 @@ async function readTags(reader: Reader, repository: RepositoryName, digests: rea
       if (own === undefined) tags.set(digest, [times]);
       else own.push(times);
     }
-    const last = entries[tagsPage - 1];
-    if (last === undefined) return tags;
-    start = keyAfter(last.key);
+    count += entries.length;
+    if (count >= pageTagsMax) {
+      throw new Error(
+        `cannot evaluate ${repository}: ${digests.length} artifacts have ${pageTagsMax} tags or more; ` +
+          "delete some of their tags",
+      );
+    }
   }
-  throw new Error(
-    `cannot evaluate ${repository}: ${digests.length} artifacts have ${pageTagsMax} tags or more; ` +
-      "delete some of their tags",
-  );
+  return tags;
 }
 
 async function isAttached(

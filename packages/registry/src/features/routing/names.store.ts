@@ -9,7 +9,9 @@ import type { Key, Reader, Transaction } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
 import type { ProjectName } from "../../core/project-name.ts";
 import { textSegment } from "../../meta/key-segments.ts";
-import { bytes, featurePrefix, readFeatureKey, under, underAfter } from "../../meta/keys.ts";
+import { bytes, featurePrefix, readFeatureKey, under } from "../../meta/keys.ts";
+import { scanPages } from "../../meta/scan-pages.ts";
+import { oneSnapshot } from "../../meta/snapshot.ts";
 
 const mirrorsMax = 10_000;
 const reservedPageMax = 1_000;
@@ -71,11 +73,12 @@ export async function* reservedNames(
   reader: Reader,
   prefix: string,
 ): AsyncGenerator<RepositoryName> {
-  for (let range = under(reservedPrefix + prefix); ; ) {
-    const entries = await reader.scan(range, { limit: reservedPageMax, keysOnly: true });
-    const names = entries.map(({ key }) => readFeatureKey(key).text() as RepositoryName);
-    yield* names;
-    if (names.length < reservedPageMax) return;
-    range = { ...range, start: underAfter(reservedPrefix, names.at(-1) ?? null).start };
+  const options = { limit: reservedPageMax, keysOnly: true };
+  for await (const page of scanPages(
+    oneSnapshot(reader),
+    under(reservedPrefix + prefix),
+    options,
+  )) {
+    yield* page.map(({ key }) => readFeatureKey(key).text() as RepositoryName);
   }
 }

@@ -11,10 +11,11 @@ import { deflateRaw, inflateRaw } from "node:zlib";
 import { IoError, ok } from "@sampan/env";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
 import { textSegment, u32Segment } from "../../meta/key-segments.ts";
-import { bytes, featurePrefix, under, underAfter } from "../../meta/keys.ts";
+import { bytes, featurePrefix, under } from "../../meta/keys.ts";
 import { runTransaction } from "../../meta/outcome.ts";
 import { decodeJson, encodeJson } from "../../meta/record-bytes.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
+import { scanPages } from "../../meta/scan-pages.ts";
+import { snapshotPerRead, withSnapshot } from "../../meta/snapshot.ts";
 
 export interface ExportFile {
   readonly id: string;
@@ -71,15 +72,9 @@ export async function* readChunks(store: Store, id: string, count: number): Asyn
 }
 
 export async function* exportFiles(store: Store): AsyncGenerator<ExportFile> {
-  for (let after: string | null = null; ; ) {
-    const range = underAfter(filePrefix, after);
-    const entries = await withSnapshot(store, (reader) => reader.scan(range, { limit: batchSize }));
-    for (const { value } of entries) {
-      const file = decodeJson<ExportFile>(value, recordVersion);
-      after = file.id;
-      yield file;
-    }
-    if (entries.length < batchSize) return;
+  const range = under(filePrefix);
+  for await (const page of scanPages(snapshotPerRead(store), range, { limit: batchSize })) {
+    for (const { value } of page) yield decodeJson<ExportFile>(value, recordVersion);
   }
 }
 

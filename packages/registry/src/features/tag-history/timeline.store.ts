@@ -3,6 +3,8 @@
 import type { Range, Reader } from "@sampan/kv/txn";
 import type { Digest } from "@sampan/oci/model";
 import { under } from "../../meta/keys.ts";
+import { scanPages } from "../../meta/scan-pages.ts";
+import { oneSnapshot } from "../../meta/snapshot.ts";
 import type { TagHistoryEntry } from "../../schema/tag-history.ts";
 import {
   changesPrefix,
@@ -35,12 +37,9 @@ export async function* readChanges(
   reader: Reader,
   tag: ProjectTag,
 ): AsyncGenerator<StoredChange, undefined> {
-  for (let range = changesRange(tag); ; ) {
-    const entries = await reader.scan(range, { limit: changesPerScan, reverse: true });
-    yield* entries.map(decodeChange);
-    const last = entries[changesPerScan - 1];
-    if (last === undefined) return;
-    range = { ...range, end: last.key };
+  const options = { limit: changesPerScan, reverse: true };
+  for await (const page of scanPages(oneSnapshot(reader), changesRange(tag), options)) {
+    yield* page.map(decodeChange);
   }
 }
 

@@ -33,7 +33,6 @@ import { entryKey, holderOf, unlistedKey } from "../../features/trash/entries/ke
 import {
   blobKey,
   contentKey,
-  keyAfter,
   keyPrefixes,
   locationKey,
   manifestKey,
@@ -47,8 +46,11 @@ import {
   referrerKey,
   repositoryKey,
   tagKey,
+  under,
 } from "../keys.ts";
 import { decodeJson } from "../record-bytes.ts";
+import { scanPages } from "../scan-pages.ts";
+import { oneSnapshot } from "../snapshot.ts";
 
 /** Returns a sentence for each broken invariant. */
 export async function brokenInvariants(reader: Reader): Promise<string[]> {
@@ -382,14 +384,8 @@ const scanEntries = 1_000;
 /** Returns all entries with the key prefix. */
 export async function entriesOf(reader: Reader, prefix: string): Promise<Entry[]> {
   const all: Entry[] = [];
-  let start: Uint8Array = Buffer.from(prefix, "latin1");
-  for (;;) {
-    const end = Buffer.from(prefix, "latin1");
-    end[end.length - 1] = (end.at(-1) ?? 0) + 1;
-    const entries = await reader.scan({ start, end }, { limit: scanEntries });
-    all.push(...entries);
-    const last = entries.at(-1);
-    if (entries.length < scanEntries || last === undefined) return all;
-    start = keyAfter(last.key);
+  for await (const page of scanPages(oneSnapshot(reader), under(prefix), { limit: scanEntries })) {
+    all.push(...page);
   }
+  return all;
 }

@@ -25,9 +25,9 @@ import {
 import { accessoryTagsOf } from "../../../content/tags/accessory-tags.ts";
 import { outlineKey } from "../../../meta/keys.ts";
 import type { CommitFailure } from "../../../meta/outcome.ts";
-import { withSnapshot } from "../../../meta/snapshot.ts";
+import { snapshotPerRead, withSnapshot } from "../../../meta/snapshot.ts";
 import type { ArtifactContent } from "../artifact-content.store.ts";
-import { readerOf, referrersOf, tagsOf } from "../deletion/dependants.store.ts";
+import { referrersOf, tagsOf } from "../deletion/dependants.store.ts";
 
 export interface ArtifactCopy {
   readonly from: RepositoryName;
@@ -58,7 +58,7 @@ export async function copyArtifact(
   copy: ArtifactCopy,
 ): Promise<Result<null, CopyFailure>> {
   // An unfinished deletion of the target would remove the blob links that the copy creates.
-  if (await readerOf(deps.store)((reader) => isBeingDeleted(reader, copy.to))) {
+  if (await snapshotPerRead(deps.store)((reader) => isBeingDeleted(reader, copy.to))) {
     const emptied = await finishDeletion(deps.store, copy.to);
     if (!emptied.ok) return emptied;
   }
@@ -75,7 +75,7 @@ export async function copyArtifact(
 type CopyPlan = ReadonlyMap<Digest, readonly Tag[]>;
 
 async function planCopy(store: Store, { from, digest: root }: ArtifactCopy): Promise<CopyPlan> {
-  const read = readerOf(store);
+  const read = snapshotPerRead(store);
   const plan = new Map<Digest, Tag[]>();
   const add = (digest: Digest, tag?: Tag): void => {
     const tags = plan.get(digest) ?? [];

@@ -38,6 +38,7 @@ import { listTagsOf } from "../../../content/tags/tags.ts";
 import { collectionKey, manifestKey } from "../../../meta/keys.ts";
 import { type CommitFailure, isStoreFailure, runTransaction } from "../../../meta/outcome.ts";
 import { ignoreUnreadable } from "../../../meta/record-bytes.ts";
+import { snapshotPerRead } from "../../../meta/snapshot.ts";
 import { markNow } from "../../gc/mark-phase.store.ts";
 import { isManifestNeeded } from "../../gc/untagged.store.ts";
 import {
@@ -56,7 +57,6 @@ import {
   isDependantNeeded,
   nothingRemoved,
   planDeletion,
-  readerOf,
 } from "./dependants.store.ts";
 import {
   findPendingDeletion,
@@ -107,7 +107,7 @@ export async function deleteArtifact(
   const root = { repository, digest };
   const { isKept, isChildKept } = what;
   const gone = nothingRemoved.manifests;
-  const read = readerOf(store);
+  const read = snapshotPerRead(store);
   let salvaged: Salvaged | undefined;
   const blocked = await read(async (reader) => {
     salvaged = (await salvageManifest(reader, root)) ?? undefined;
@@ -141,7 +141,7 @@ export async function deleteArtifact(
   });
   if (!deleted.ok) return deleted;
   if (deleted.value) return drain(run);
-  const [index = null] = await readerOf(store)((reader) => listParents(reader, root, 1));
+  const [index = null] = await snapshotPerRead(store)((reader) => listParents(reader, root, 1));
   return err({ code: "manifest-in-use", index });
 }
 
@@ -235,7 +235,7 @@ async function deleteOne(
 }
 
 async function drain(run: Run): Promise<Result<null, CommitFailure>> {
-  const read = readerOf(run.store);
+  const read = snapshotPerRead(run.store);
   for (let next = run.queue.pop(); next !== undefined; next = run.queue.pop()) {
     const of = next;
     const pending = await read((reader) => findPendingDeletion(reader, of));
@@ -265,7 +265,7 @@ async function deleteAccessoryTags(
 ): Promise<Result<null, CommitFailure>> {
   const { store, origin } = run;
   const { repository } = subject;
-  const tags = await readerOf(store)((reader) => accessoryTagsOf(reader, subject));
+  const tags = await snapshotPerRead(store)((reader) => accessoryTagsOf(reader, subject));
   for (const { tag, digest, pushedMs } of tags) {
     if (run.isResumed && pushedMs > origin.nowMs) continue;
     const deletion = { repository, tag, digest, ...origin, isDependant: true };

@@ -1,7 +1,7 @@
 // Which manifests are deleted together with another one. These functions only read;
 // artifact-removal.store.ts applies the same rules again in the transaction of each deletion.
 
-import type { Range, Reader, Store } from "@sampan/kv/txn";
+import type { Range, Reader } from "@sampan/kv/txn";
 import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
 import { formerAccessoriesRange } from "../../../content/gc/gc-keys.ts";
 import { decodeOutline } from "../../../content/manifests/content-records.ts";
@@ -11,7 +11,6 @@ import { lastPushMs } from "../../../content/manifests/repeated-pushes.ts";
 import { salvageManifest } from "../../../content/manifests/salvage.ts";
 import { accessoryTagsOf } from "../../../content/tags/accessory-tags.ts";
 import {
-  keyAfter,
   manifestKey,
   manifestTagsRange,
   outlineKey,
@@ -20,7 +19,8 @@ import {
   referrersRange,
 } from "../../../meta/keys.ts";
 import { readable } from "../../../meta/record-bytes.ts";
-import { withSnapshot } from "../../../meta/snapshot.ts";
+import { scanPages } from "../../../meta/scan-pages.ts";
+import { oneSnapshot, type Read } from "../../../meta/snapshot.ts";
 import { hasParent, type ManifestSet, manifestName } from "../../gc/untagged.store.ts";
 
 /**
@@ -35,22 +35,9 @@ export interface Dependant extends ManifestOf {
 
 const keysPage = 256;
 
-/** Runs each read on a reader of the caller's choice, so a long walk need not hold one snapshot. */
-export type Read = <T>(body: (reader: Reader) => Promise<T>) => Promise<T>;
-
-/** Takes a new snapshot for each read. */
-export function readerOf(store: Store): Read {
-  return (body) => withSnapshot(store, body);
-}
-
 async function* keysIn(read: Read, all: Range): AsyncGenerator<Uint8Array> {
-  for (let start = all.start; ; ) {
-    const range = { start, end: all.end };
-    const page = await read((reader) => reader.scan(range, { limit: keysPage, keysOnly: true }));
+  for await (const page of scanPages(read, all, { limit: keysPage, keysOnly: true })) {
     for (const { key } of page) yield key;
-    const last = page.at(-1);
-    if (last === undefined || page.length < keysPage) return;
-    start = keyAfter(last.key);
   }
 }
 
@@ -141,7 +128,7 @@ export async function* tagsOf(
   reader: Reader,
   { repository, digest }: ManifestOf,
 ): AsyncGenerator<Tag> {
-  for await (const key of keysIn((body) => body(reader), manifestTagsRange(repository, digest))) {
+  for await (const key of keysIn(oneSnapshot(reader), manifestTagsRange(repository, digest))) {
     const segments = readKey(key);
     segments.text();
     segments.digest();

@@ -12,7 +12,7 @@ import {
   type Repository,
 } from "../../../content/repositories/repositories.ts";
 import { type ProjectName, projectOf } from "../../../core/project-name.ts";
-import { type Listing, scanPages } from "../../../management/listing.ts";
+import { batchesOf, type Listing } from "../../../management/listing.ts";
 import { numberOf } from "../../../management/number.ts";
 import { findProjects } from "../../projects/projects.store.ts";
 import { readPullCounts } from "../../pulls/pulls.store.ts";
@@ -80,7 +80,7 @@ export function repositoriesOf(
     },
     async *scan({ part, fields, conditions }) {
       const blob = conditions.find(({ field }) => field === "blob_digest");
-      const all = part === null ? scanAll(reader, projects) : scanPages(listing, part);
+      const all = part === null ? scanAll(reader, projects) : batchesOf(listing, part);
       const batches = blob?.type === "is" ? [await findHolders(reader, projects, blob.value)] : all;
       for await (const found of batches) {
         for (let start = 0; start < found.length; start += batchItems) {

@@ -1,7 +1,7 @@
 // Records what a push policy writes at its destination, so that it never deletes anything else.
 
 import { err, ok } from "@sampan/env";
-import type { Reader, Store, Transaction } from "@sampan/kv/txn";
+import type { Entry, Reader, Store, Transaction } from "@sampan/kv/txn";
 import {
   computeDigest,
   type Digest,
@@ -10,8 +10,9 @@ import {
   type Tag,
 } from "@sampan/oci/model";
 import type { RemoteFailure, RemoteRepository } from "@sampan/oci/remote";
-import { keyAfter, manifestKey, tagKey } from "../../../meta/keys.ts";
-import { withSnapshot } from "../../../meta/snapshot.ts";
+import { manifestKey, tagKey } from "../../../meta/keys.ts";
+import { scanPages } from "../../../meta/scan-pages.ts";
+import { snapshotPerRead, withSnapshot } from "../../../meta/snapshot.ts";
 import { copiesRange, copyKey } from "../keys.store.ts";
 import { destinationOf, subjectOfTag } from "../policies/filters.core.ts";
 import type { Policy } from "../policies/policy.core.ts";
@@ -180,24 +181,17 @@ export async function sweepCopies(
   { store, lease, policy }: Deps,
   signal: AbortSignal,
 ): Promise<void> {
-  const range = copiesRange(policy.id);
-  for (let { start } = range; ; ) {
-    signal.throwIfAborted();
-    const rest = { start, end: range.end };
-    const page = await withSnapshot(store, (at) =>
-      at.scan(rest, { limit: sweptAtOnce, keysOnly: true }),
-    );
-    const last = page.at(-1);
-    if (last === undefined) return;
+  const options = { limit: sweptAtOnce, keysOnly: true, signal };
+  for await (const page of scanPages(snapshotPerRead(store), copiesRange(policy.id), options)) {
     await lease.write(async (transaction) => {
-      const sweep = async ({ key }: typeof last) => {
+      const sweep = async ({ key }: Entry) => {
         const record = await findRecord<StoredRecord>(transaction, key);
         if (record !== null && !(await isAtSource(transaction, record))) transaction.delete(key);
       };
       await Promise.all(page.map(sweep));
     });
-    start = keyAfter(last.key);
   }
+  signal.throwIfAborted();
 }
 
 /** The tag that lists the referrers of a manifest may exist only at the destination. */

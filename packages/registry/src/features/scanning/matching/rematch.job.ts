@@ -11,7 +11,8 @@ import { ScanError } from "@sampan/scanner/model";
 import type { ManifestOf } from "../../../content/manifests/manifest-records.ts";
 import { isStoreFailure, runTransaction } from "../../../meta/outcome.ts";
 import { readable } from "../../../meta/record-bytes.ts";
-import { withSnapshot } from "../../../meta/snapshot.ts";
+import { scanPages } from "../../../meta/scan-pages.ts";
+import { snapshotPerRead, withSnapshot } from "../../../meta/snapshot.ts";
 import { readChangedKeys, readFeedRevision } from "../../advisories/advisories.store.ts";
 import { manifestOfScanKey, scanKey, scanRange } from "../records/scan-keys.store.ts";
 import {
@@ -75,15 +76,18 @@ export async function rematch(deps: RematchDeps, signal: AbortSignal): Promise<n
     return { matched: found, target: await readFeedRevision(transaction) };
   });
 
+  const pages = () =>
+    scanPages(snapshotPerRead(store), scanRange("record", null), { limit: pageRecords, signal });
   let images = 0;
   const changesAt = createChangeReader();
-  for await (const page of recordPages(store, signal)) {
-    const updates = await withSnapshot(store, (reader) => matchPage(deps, reader, page, changesAt));
+  for await (const page of pages()) {
+    const rows = page.flatMap(rowOf);
+    const updates = await withSnapshot(store, (reader) => matchPage(deps, reader, rows, changesAt));
     await storeUpdates(store, updates);
     images += updates.length;
   }
-  for await (const page of recordPages(store, signal)) {
-    const indexes = page.filter(({ record }) => record.type === "index");
+  for await (const page of pages()) {
+    const indexes = page.flatMap(rowOf).filter(({ record }) => record.type === "index");
     const manifests = indexes.map(({ manifest }) => manifest);
     await mergeIndexSummaries(store, deps.reports, manifests).catch((error: unknown) => {
       if (!isDamage(error)) throw error;
@@ -116,18 +120,9 @@ interface Row {
   readonly record: ScanRecord;
 }
 
-async function* recordPages(store: Store, signal: AbortSignal): AsyncGenerator<Row[]> {
-  for (let after: ManifestOf | null = null; !signal.aborted; ) {
-    const range = scanRange("record", after);
-    const entries = await withSnapshot(store, (it) => it.scan(range, { limit: pageRecords }));
-    const last: Entry | undefined = entries.at(-1);
-    if (last === undefined) return;
-    after = manifestOfScanKey(last.key);
-    yield entries.flatMap(({ key, value }) => {
-      const record = readable(value, decodeScanRecord);
-      return record === null ? [] : { manifest: manifestOfScanKey(key), record };
-    });
-  }
+function rowOf({ key, value }: Entry): Row | [] {
+  const record = readable(value, decodeScanRecord);
+  return record === null ? [] : { manifest: manifestOfScanKey(key), record };
 }
 
 /** The hashes of the lookup keys that changed. */

@@ -3,12 +3,13 @@
 
 import { type Env, errorMessage, ok } from "@sampan/env";
 import { runPeriodically } from "@sampan/env/async";
-import type { Key, Range, Store, Transaction } from "@sampan/kv/txn";
+import type { Entry, Key, Range, Store, Transaction } from "@sampan/kv/txn";
 import { listExecutions, sweepExecutions } from "../../../jobs/executions.ts";
 import { executionKey } from "../../../jobs/job-keys.ts";
-import { blobKey, keyAfter } from "../../../meta/keys.ts";
+import { blobKey } from "../../../meta/keys.ts";
 import { isStoreFailure, runTransaction } from "../../../meta/outcome.ts";
-import { withSnapshot } from "../../../meta/snapshot.ts";
+import { scanPages } from "../../../meta/scan-pages.ts";
+import { snapshotPerRead, withSnapshot } from "../../../meta/snapshot.ts";
 import { vendorOf } from "../scans/scan-queue.ts";
 import {
   executionOfScanAllKey,
@@ -41,26 +42,16 @@ export function createScanSweep(
 
 /** A commit that fails is left to the next sweep. */
 export async function sweepScans(store: Store, signal: AbortSignal): Promise<void> {
-  for await (const keys of keyPages(store, scanRange("deleted", null), signal)) {
-    for (const key of keys) if (!signal.aborted) await sweepJobs(store, key);
+  const pagesOf = (range: Range) =>
+    scanPages(snapshotPerRead(store), range, { limit: pageKeys, keysOnly: true, signal });
+  for await (const page of pagesOf(scanRange("deleted", null))) {
+    for (const { key } of page) if (!signal.aborted) await sweepJobs(store, key);
   }
-  for await (const keys of keyPages(store, layerIndexesRange(), signal)) {
-    await deleteOrphans(store, keys, (key) => blobKey(layerOfIndexKey(key)));
+  for await (const page of pagesOf(layerIndexesRange())) {
+    await deleteOrphans(store, page, (key) => blobKey(layerOfIndexKey(key)));
   }
-  for await (const keys of keyPages(store, scanAllRange(), signal)) {
-    await deleteOrphans(store, keys, (key) => executionKey(executionOfScanAllKey(key)));
-  }
-}
-
-async function* keyPages(store: Store, range: Range, signal: AbortSignal): AsyncGenerator<Key[]> {
-  for (let { start } = range; !signal.aborted; ) {
-    const entries = await withSnapshot(store, (reader) =>
-      reader.scan({ start, end: range.end }, { limit: pageKeys, keysOnly: true }),
-    );
-    const last = entries.at(-1);
-    if (last === undefined) return;
-    yield entries.map(({ key }) => key);
-    start = keyAfter(last.key);
+  for await (const page of pagesOf(scanAllRange())) {
+    await deleteOrphans(store, page, (key) => executionKey(executionOfScanAllKey(key)));
   }
 }
 
@@ -82,9 +73,10 @@ async function sweepJobs(store: Store, marker: Key): Promise<void> {
 /** Deletes the keys whose owner is gone. The lock conflicts with a push that brings it back. */
 async function deleteOrphans(
   store: Store,
-  keys: readonly Key[],
+  page: readonly Entry[],
   ownerOf: (key: Key) => Key,
 ): Promise<void> {
+  const keys = page.map(({ key }) => key);
   await runTransaction<null, never>(store, async (transaction: Transaction) => {
     const owners = await transaction.getMany(keys.map(ownerOf));
     const orphans = keys.filter((_, index) => owners[index] === null);

@@ -6,8 +6,10 @@ import type { Entry, Key, Range, Reader, Transaction } from "@sampan/kv/txn";
 import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
 import type { ManifestRecord } from "../../../content/manifests/manifest-records.ts";
 import { byUser, type Cause } from "../../../core/cause.ts";
-import { keyAfter, readFeatureKey } from "../../../meta/keys.ts";
+import { readFeatureKey } from "../../../meta/keys.ts";
 import { decodeJson, encodeJson, readable } from "../../../meta/record-bytes.ts";
+import { scanPages } from "../../../meta/scan-pages.ts";
+import { oneSnapshot } from "../../../meta/snapshot.ts";
 import type { SbomRecord } from "../../sbom/sbom.core.ts";
 import {
   ageKey,
@@ -173,11 +175,7 @@ export async function findDeletedDescription(reader: Reader, of: PathOf): Promis
 const rowsPage = 64;
 
 export async function* rowsIn(reader: Reader, all: Range, reverse = false): AsyncGenerator<Entry> {
-  for (let range = all; ; ) {
-    const page = await reader.scan(range, { limit: rowsPage, reverse });
+  for await (const page of scanPages(oneSnapshot(reader), all, { limit: rowsPage, reverse })) {
     yield* page;
-    const last = page[rowsPage - 1];
-    if (last === undefined) return;
-    range = reverse ? { ...all, end: last.key } : { ...all, start: keyAfter(last.key) };
   }
 }

@@ -6,6 +6,8 @@ import type { CauseType } from "../../../core/cause.ts";
 import type { RepositoryFilter } from "../../../core/repository-limit.ts";
 import { keyAfter, readFeatureKey, under } from "../../../meta/keys.ts";
 import { ignoreUnreadable } from "../../../meta/record-bytes.ts";
+import { scanPages } from "../../../meta/scan-pages.ts";
+import { oneSnapshot } from "../../../meta/snapshot.ts";
 import {
   ageKey,
   agesRange,
@@ -57,17 +59,14 @@ export async function* entriesOf(
   const { projectId } = filter;
   const prefix = indexFor(filter);
   const options = { limit: idsPage, reverse: !oldestFirst, keysOnly: true };
-  for (let last = after; ; ) {
-    const range = { ...under(prefix) };
-    if (last !== null && oldestFirst) range.start = keyAfter(indexKey(prefix, last));
-    if (last !== null && !oldestFirst) range.end = indexKey(prefix, last);
-    const ids = (await reader.scan(range, options)).map(({ key }) => idIn(key));
-    const keys = ids.map((id) => entryKey({ projectId, id }));
+  const range = { ...under(prefix) };
+  if (after !== null && oldestFirst) range.start = keyAfter(indexKey(prefix, after));
+  if (after !== null && !oldestFirst) range.end = indexKey(prefix, after);
+  for await (const page of scanPages(oneSnapshot(reader), range, options)) {
+    const keys = page.map(({ key }) => entryKey({ projectId, id: idIn(key) }));
     for (const entry of await readEntries(reader, keys)) {
       if (await matches(reader, entry, filter)) yield entry;
     }
-    last = ids[idsPage - 1] ?? null;
-    if (last === null) return;
   }
 }
 
