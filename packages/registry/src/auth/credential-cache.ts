@@ -4,8 +4,7 @@
 
 import { hash } from "node:crypto";
 import type { Env } from "@sampan/env";
-import { LRUCache } from "lru-cache";
-import { atMost } from "../core/cache-limit.ts";
+import { BoundedCache } from "@sampan/env/cache";
 
 /** A change made by another process takes effect here within this time. */
 export const revalidateMs = 2_000;
@@ -24,26 +23,6 @@ export function createCredentialKeys(env: Env): (credential: string) => string {
   return (credential) => hash("sha256", secret + credential, "base64");
 }
 
-export interface CredentialCache<Value extends object> {
-  get(key: string): Value | null;
-  put(key: string, value: Value, forMs: number): void;
-  delete(key: string): void;
-  clear(): void;
-}
-
-export function createCredentialCache<Value extends object>(env: Env): CredentialCache<Value> {
-  const entries = new LRUCache<string, { readonly value: Value; readonly untilMs: number }>(
-    atMost(cachedMax),
-  );
-  return {
-    get(key) {
-      const entry = entries.get(key);
-      if (entry === undefined || env.clock.monotonic() >= entry.untilMs) return null;
-      return entry.value;
-    },
-    put: (key, value, forMs) =>
-      void entries.set(key, { value, untilMs: env.clock.monotonic() + forMs }),
-    delete: (key) => void entries.delete(key),
-    clear: () => entries.clear(),
-  };
+export function createCredentialCache<Value>({ clock }: Env): BoundedCache<string, Value> {
+  return new BoundedCache({ max: cachedMax, clock });
 }

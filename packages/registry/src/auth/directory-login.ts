@@ -2,9 +2,8 @@
 // password-login.ts calls it from inside the throttle.
 
 import { type Env, err, ok, type Result } from "@sampan/env";
+import { BoundedCache } from "@sampan/env/cache";
 import type { Store } from "@sampan/kv/txn";
-import { LRUCache } from "lru-cache";
-import { atMost } from "../core/cache-limit.ts";
 import type { CommitFailure } from "../meta/outcome.ts";
 import { withSnapshot } from "../meta/snapshot.ts";
 import {
@@ -48,7 +47,9 @@ export function createDirectoryLogin(
   env: Env,
   { store, external }: { readonly store: Store; readonly external: ExternalLogins },
 ): DirectoryLogin {
-  const accepted = new LRUCache<string, { identity: Identity; atMs: number }>(atMost(usersMax));
+  const accepted = new BoundedCache<string, { identity: Identity; atMs: number }>({
+    max: usersMax,
+  });
   let running = 0;
 
   async function ask(

@@ -3,9 +3,9 @@
 // is used, so an idle user costs nothing, and its time is stored, so all processes share it.
 
 import { type Env, errorMessage, IoError } from "@sampan/env";
+import { SingleFlight } from "@sampan/env/async";
+import { BoundedCache } from "@sampan/env/cache";
 import { type Store, StoreError } from "@sampan/kv/txn";
-import { LRUCache } from "lru-cache";
-import { atMost } from "../core/cache-limit.ts";
 import { isOtherPerson, saveRecheck } from "../features/users/external-users.store.ts";
 import { type ExternalUser, findUserById, isExternal } from "../features/users/users.store.ts";
 import { withSnapshot } from "../meta/snapshot.ts";
@@ -54,8 +54,8 @@ interface Unconfirmed {
 }
 
 export function createRechecks(env: Env, deps: Deps, intervalMs: number): Rechecks {
-  const inFlight = new Map<number, Promise<Status>>();
-  const unconfirmed = new LRUCache<number, Unconfirmed>(atMost(usersMax));
+  const inFlight = new SingleFlight<number, Status>();
+  const unconfirmed = new BoundedCache<number, Unconfirmed>({ max: usersMax });
 
   async function statusOf(current: ActiveProvider, user: ExternalUser): Promise<Status> {
     const { confirmedMs } = user.external;
@@ -72,13 +72,6 @@ export function createRechecks(env: Env, deps: Deps, intervalMs: number): Rechec
     const retryAtMs = env.clock.monotonic() + Math.min(intervalMs, retryMsMax);
     unconfirmed.set(user.id, { status, confirmedMs, retryAtMs });
     return status;
-  }
-
-  function sharedStatusOf(current: ActiveProvider, user: ExternalUser): Promise<Status> {
-    const running =
-      inFlight.get(user.id) ?? statusOf(current, user).finally(() => inFlight.delete(user.id));
-    inFlight.set(user.id, running);
-    return running;
   }
 
   async function readUser(id: number): Promise<ExternalUser | null> {
@@ -105,7 +98,7 @@ export function createRechecks(env: Env, deps: Deps, intervalMs: number): Rechec
         // Another request may have stored a recheck since the caller read the permissions.
         return user.external.confirmedMs === confirmedMs ? "unchanged" : "changed";
       }
-      const status = await sharedStatusOf(current, user);
+      const status = await inFlight.run(user.id, () => statusOf(current, user));
       if (status === "removed") return { ...ended, cause: "removed" };
       // The provider can take seconds, in which a login or another process may store a newer answer.
       const latest = await readUser(userId);

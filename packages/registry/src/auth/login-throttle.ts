@@ -5,8 +5,8 @@
 
 import type { Env, Result } from "@sampan/env";
 import { err, ok } from "@sampan/env";
-import { LRUCache } from "lru-cache";
-import { atMost } from "../core/cache-limit.ts";
+import { backoffMs } from "@sampan/env/backoff";
+import { BoundedCache } from "@sampan/env/cache";
 
 /** A client's burst of wrong passwords. The budget refills by one every `guessRefillMs`. */
 export const clientGuessesMax = 20;
@@ -41,11 +41,11 @@ export interface LoginThrottle {
 
 export function createLoginThrottle(env: Env): LoginThrottle {
   // When the client's budget is full again, on the monotonic clock (a generic cell rate algorithm).
-  const fullAtMs = new LRUCache<string, number>(atMost(trackedMax));
-  const wrongOf = new LRUCache<string, number>(atMost(trackedMax));
+  const fullAtMs = new BoundedCache<string, number>({ max: trackedMax });
+  const wrongOf = new BoundedCache<string, number>({ max: trackedMax });
   let delayed = 0;
   const giveBack = (client: string) =>
-    void fullAtMs.set(client, (fullAtMs.get(client) ?? 0) - guessRefillMs);
+    fullAtMs.set(client, (fullAtMs.get(client) ?? 0) - guessRefillMs);
   return {
     enter(client, account) {
       const nowMs = env.clock.monotonic();
@@ -80,5 +80,5 @@ export function createLoginThrottle(env: Env): LoginThrottle {
 
 function delayOf(wrong: number): number {
   const over = wrong - accountGuessesFree - 1;
-  return over < 0 ? 0 : Math.min(delayMsFirst * 2 ** over, delayMsMax);
+  return over < 0 ? 0 : backoffMs({ firstMs: delayMsFirst, maxMs: delayMsMax }, over);
 }

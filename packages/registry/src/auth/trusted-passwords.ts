@@ -2,8 +2,7 @@
 // throttle. Only correct passwords are added, one per user, so an attacker cannot evict entries.
 
 import type { Env } from "@sampan/env";
-import { LRUCache } from "lru-cache";
-import { atMost } from "../core/cache-limit.ts";
+import { BoundedCache } from "@sampan/env/cache";
 import { createCredentialKeys } from "./credential-cache.ts";
 
 /** Beyond this many users, the least recently used entry is evicted. */
@@ -17,13 +16,13 @@ export interface TrustedPasswords {
 
 export function createTrustedPasswords(env: Env): TrustedPasswords {
   const keyOf = createCredentialKeys(env);
-  const keys = new LRUCache<string, string>(atMost(usersMax));
+  const keys = new BoundedCache<string, string>({ max: usersMax });
   return {
     has(user, password) {
       const key = keys.get(user);
       return key !== undefined && key === keyOf(password);
     },
-    add: (user, password) => void keys.set(user, keyOf(password)),
+    add: (user, password) => keys.set(user, keyOf(password)),
     forget: (user) => void keys.delete(user),
   };
 }

@@ -86,7 +86,7 @@ export function createVerification(env: Env, deps: VerificationDeps): Verificati
       const { signed, forMs } = verified.value;
       const confirmed = await confirm(verified.value.identity, signed);
       if (!confirmed.ok) return confirmed;
-      tokens.put(key, { identity: confirmed.value, verified: signed, ...asOf }, forMs);
+      tokens.set(key, { identity: confirmed.value, verified: signed, ...asOf }, forMs);
       return confirmed;
     }
     const login = await verifyBasic(deps, credentials, presented.clientAddress);
@@ -99,10 +99,10 @@ export function createVerification(env: Env, deps: VerificationDeps): Verificati
         identity.external !== undefined &&
         identity.credentialRef?.type === "password";
       const forMs = isDirectory ? deps.rechecks.intervalMs : rightCachedMs;
-      right.put(key, { identity, verified: identity, ...asOf }, forMs);
+      right.set(key, { identity, verified: identity, ...asOf }, forMs);
       return verified;
     }
-    if (isRefusal(verified.error)) wrong.put(key, verified.error, wrongCachedMs);
+    if (isRefusal(verified.error)) wrong.set(key, verified.error, wrongCachedMs);
     const reason = auditedReason(verified.error);
     const { clientAddress } = presented;
     if (reason !== null)
@@ -140,14 +140,14 @@ export function createVerification(env: Env, deps: VerificationDeps): Verificati
   function verify(authorization: string, clientAddress: string | null, hasWaited = false) {
     const key = keyOf(authorization);
     const known = tokens.get(key) ?? right.get(key);
-    if (known !== null && isFresh(known)) return ok(known.identity);
+    if (known !== undefined && isFresh(known)) return ok(known.identity);
     const failure = wrong.get(key);
-    if (failure !== null) return err(failure);
+    if (failure !== undefined) return err(failure);
     const same = inFlight.get(key);
     const presented = { authorization, clientAddress };
     // After one wait, any verification in flight began after this request did.
     if (same !== undefined) return join(same, presented, hasWaited || isFresh(same));
-    const verifying = known === null ? afresh(key, presented) : again(key, known, presented);
+    const verifying = known === undefined ? afresh(key, presented) : again(key, known, presented);
     const verified = verifying.finally(() => inFlight.delete(key));
     inFlight.set(key, { verified, clientAddress, ...freshness() });
     return verified;

@@ -4,6 +4,7 @@
 
 import { createRequire } from "node:module";
 import type { Result } from "@sampan/env";
+import { BoundedCache } from "@sampan/env/cache";
 import { matchesPattern, parsePattern, patternCharsMax, type Selector } from "./doublestar.ts";
 import { compileRegex } from "./re2.ts";
 
@@ -37,7 +38,7 @@ function semver(): Semver {
 const regexLimits = { programSizeMax: 300, groupCopiesMax: 100 };
 /** Immutability rules are parsed for every push. The oldest entry makes room. */
 const cachedMax = 256;
-const cache = new Map<string, Result<Matcher, string>>();
+const cache = new BoundedCache<string, Result<Matcher, string>>({ max: cachedMax });
 
 const ok = (value: Matcher) => ({ ok: true, value }) as const;
 const err = (error: string) => ({ ok: false, error }) as const;
@@ -62,7 +63,6 @@ export function parseSelector(pattern: string): Result<Matcher, string> {
   const parsed =
     cache.get(pattern) ?? (marked.mark === "regex" ? parseRegex : parseRange)(marked.body);
   cache.set(pattern, parsed);
-  if (cache.size > cachedMax) cache.delete(cache.keys().next().value as string);
   return parsed;
 }
 

@@ -2,8 +2,8 @@
 // through this process takes effect at once, and one through another within `revalidateMs`. Hot path.
 
 import type { Env } from "@sampan/env";
+import { BoundedCache } from "@sampan/env/cache";
 import type { Store } from "@sampan/kv/txn";
-import { LRUCache } from "lru-cache";
 import type { Auth } from "../auth/auth.ts";
 import { revalidateMs } from "../auth/credential-cache.ts";
 import type { ProjectName } from "../core/project-name.ts";
@@ -33,7 +33,7 @@ export function createProjectCache<Value>(
   { store, auth }: ProjectCacheDeps,
   derive: (project: Project) => ReturnType<ProjectCache<Value>>,
 ): ProjectCache<Value> {
-  const entries = new LRUCache<ProjectName, Entry<Value>>({ max: projectsMax });
+  const entries = new BoundedCache<ProjectName, Entry<Value>>({ max: projectsMax });
 
   async function read(name: ProjectName): Promise<Value | null> {
     const project = await withSnapshot(store, async (reader) => {

@@ -3,14 +3,13 @@
 // like credentials, so a pull from a project without a policy needs no read of its own. Hot path.
 
 import { type Env, errorMessage } from "@sampan/env";
+import { BoundedCache } from "@sampan/env/cache";
 import type { Snapshot, Store } from "@sampan/kv/txn";
-import { LRUCache } from "lru-cache";
 import { type Auth, actorOf } from "../auth/auth.ts";
 import type { Pull, PullCheck } from "../auth/pull-check.ts";
 import type { BlobStore } from "../blobs/blobs.ts";
 import { createManifestKinds } from "../content/manifests/manifest-kinds.ts";
 import type { ManifestStat } from "../content/manifests/manifests.ts";
-import { atMost } from "../core/cache-limit.ts";
 import { projectOf } from "../core/project-name.ts";
 import type { Project } from "../features/projects/projects.store.ts";
 import { createProjectCache } from "./project-cache.ts";
@@ -46,7 +45,7 @@ const logEveryMs = 60_000;
 export function createPullPolicy(env: Env, deps: PullPolicyDeps): PullPolicy {
   const { auth } = deps;
   const kinds = createManifestKinds(deps);
-  const loggedMs = new LRUCache<string, number>(atMost(loggedMax));
+  const loggedMs = new BoundedCache<string, number>({ max: loggedMax });
   const violations = env.metrics.counter("sampan_registry_pull_policy_violations_total", {
     help: "Manifest requests that violated a pull policy, by policy and action (denied or logged).",
     labels: ["policy", "action"],

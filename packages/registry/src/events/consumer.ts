@@ -5,6 +5,7 @@
 
 import type { Env } from "@sampan/env";
 import { errorMessage } from "@sampan/env";
+import { backoffMs } from "@sampan/env/backoff";
 import { type Reader, type Store, StoreError, type Transaction } from "@sampan/kv/txn";
 import { isStoreFailure } from "../meta/outcome.ts";
 import { withSnapshot } from "../meta/snapshot.ts";
@@ -70,8 +71,7 @@ const flushMs = 2_000;
 const flushedTogetherMax = 64;
 /** A cursor that was created while the log grew starts behind it, and is found within this time. */
 const recheckMs = 30_000;
-const retryMsMin = 250;
-const retryMsMax = 30_000;
+const backoff = { firstMs: 250, maxMs: 30_000 };
 
 /** What this process knows about one consumer. */
 interface Progress {
@@ -80,7 +80,7 @@ interface Progress {
   /** When `seq` must be stored, on the monotonic clock; null if it is stored already. */
   flushAtMs: number | null;
   batchEvents: number;
-  retryMs: number;
+  failures: number;
   retryAtMs: number;
 }
 
@@ -211,12 +211,12 @@ class ConsumerLoop implements EventConsumers {
       );
       if (outcome.type !== "committed") {
         // The stored cursor will show whether this or another process handled the events.
-        progress.retryAtMs = this.env.clock.monotonic() + retryMsMin;
+        progress.retryAtMs = this.env.clock.monotonic() + backoff.firstMs;
         return;
       }
       progress.seq = span.last;
       progress.flushAtMs = outcome.value === "unchanged" ? nowMs : null;
-      progress.retryMs = retryMsMin;
+      progress.failures = 0;
       progress.batchEvents = Math.min(batchEventsMax, progress.batchEvents * 2);
       if (outcome.value === "gap") {
         this.env.log.warn("events were purged before a consumer read them", {
@@ -239,8 +239,7 @@ class ConsumerLoop implements EventConsumers {
         error: errorMessage(error),
       });
       progress.batchEvents = Math.max(1, progress.batchEvents >> 1);
-      progress.retryAtMs = this.env.clock.monotonic() + progress.retryMs;
-      progress.retryMs = Math.min(retryMsMax, progress.retryMs * 2);
+      progress.retryAtMs = this.env.clock.monotonic() + backoffMs(backoff, progress.failures++);
     }
   }
 
@@ -257,7 +256,7 @@ class ConsumerLoop implements EventConsumers {
           if (stored !== null && stored < seq) putCursor(transaction, name, seq);
         }
       });
-      const flushAtMs = outcome.type === "committed" ? null : nowMs + retryMsMin;
+      const flushAtMs = outcome.type === "committed" ? null : nowMs + backoff.firstMs;
       for (const [, progress] of page) progress.flushAtMs = flushAtMs;
     }
   }
@@ -278,7 +277,7 @@ class ConsumerLoop implements EventConsumers {
 }
 
 function progressAt(seq: number): Progress {
-  return { seq, flushAtMs: null, batchEvents: batchEventsMax, retryMs: retryMsMin, retryAtMs: 0 };
+  return { seq, flushAtMs: null, batchEvents: batchEventsMax, failures: 0, retryAtMs: 0 };
 }
 
 async function readSpan(reader: Reader, after: number, head: number): Promise<Span> {

@@ -6,6 +6,7 @@
 
 import type { Counter, Env } from "@sampan/env";
 import { errorMessage } from "@sampan/env";
+import { backoffMs } from "@sampan/env/backoff";
 import type { Entry, Key, Store, Timestamp, Transaction } from "@sampan/kv/txn";
 import { StoreError } from "@sampan/kv/txn";
 import { outboxRange, sequencerLeaseKey } from "../meta/keys.ts";
@@ -43,7 +44,7 @@ export interface Sequencer {
 
 /** The interval at which the outbox is polled. */
 const pollMs = 250;
-const failedWaitMsMax = 30_000;
+const backoff = { firstMs: 2 * pollMs, maxMs: 30_000 };
 /** Rows per transaction. Each takes up to eight keys, including its index entries. */
 const rowsMax = 512;
 /** Bytes of rows per transaction, well below the transaction size limit. */
@@ -80,20 +81,19 @@ interface Memory {
 async function runSequencer(state: SequencerState, signal: AbortSignal): Promise<void> {
   const { env } = state;
   const memory: Memory = { watch: null, floor: bottom, fullScanAtMs: 0, rows: rowsMax };
-  let failedWaitMs = pollMs;
+  let failures = 0;
   while (!signal.aborted) {
     let waitMs = 0;
     try {
       waitMs = (await takeTurn(state, memory)) ? 0 : pollMs;
-      failedWaitMs = pollMs;
+      failures = 0;
     } catch (error) {
       if (!isStoreFailure(error)) throw error;
       memory.rows = Math.max(1, memory.rows >> 1);
       env.log.warn("cannot move events from the outbox to the event log", {
         error: errorMessage(error),
       });
-      failedWaitMs = Math.min(failedWaitMs * 2, failedWaitMsMax);
-      waitMs = failedWaitMs;
+      waitMs = backoffMs(backoff, failures++);
     }
     if (waitMs > 0) await pause(env, waitMs, signal);
   }

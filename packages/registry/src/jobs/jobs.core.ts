@@ -5,6 +5,8 @@
 // not agree. An owner that cannot renew aborts its task well before that, after `giveUpMs`. Only a
 // process that was suspended entirely can still be running a task that another has restarted.
 
+import { backoffMs } from "@sampan/env/backoff";
+
 export type JobStatus = "Pending" | "Running" | "Stopped" | "Success" | "Error";
 
 /** How many tasks of an execution are in which state. */
@@ -68,16 +70,14 @@ export function judgeLease(
  */
 export const lossesMax = 5;
 
-const retryMsMin = 10_000;
-const retryMsMax = 3_600_000;
+const backoff = { firstMs: 10_000, maxMs: 3_600_000, jitter: 0.5 };
 
 /**
  * Returns the exponential backoff after a task's `fails`-th failure. `fraction` (0 to 1) adds
  * jitter, so that tasks that failed together do not retry together.
  */
 export function retryWaitMs(fails: number, fraction: number): number {
-  const fullMs = Math.min(retryMsMax, retryMsMin * 2 ** Math.min(fails - 1, 30));
-  return Math.round(fullMs * (0.5 + fraction / 2));
+  return Math.round(backoffMs(backoff, fails - 1, fraction));
 }
 
 /**

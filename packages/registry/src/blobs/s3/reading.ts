@@ -2,11 +2,12 @@
 // with a range, so that a large pull does not restart.
 
 import { type Env, errorCode, errorMessage, IoError } from "@sampan/env";
+import { backoffMs } from "@sampan/env/backoff";
 import type { ObjectContent, S3Objects } from "@sampan/oci/s3";
 
 /** The limit on consecutive failures without a byte of progress. */
 const breaksMax = 5;
-const pauseMs = 100;
+const backoff = { firstMs: 100, maxMs: 1_600 };
 
 export interface ObjectRange {
   readonly key: string;
@@ -56,7 +57,7 @@ async function* read(env: Env, { objects, range, first }: Reading): AsyncGenerat
     if (at === end) return;
     if (breaks === breaksMax) throw broken(end - at, failure);
     env.log.debug("the S3 response was interrupted", { key, left: end - at });
-    await env.clock.sleep(pauseMs * 2 ** breaks);
+    await env.clock.sleep(backoffMs(backoff, breaks));
   }
 }
 

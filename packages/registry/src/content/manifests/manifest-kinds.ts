@@ -4,10 +4,10 @@
 // config or of all its layers show that no runtime could start it.
 
 import { IoError } from "@sampan/env";
+import { BoundedCache } from "@sampan/env/cache";
 import type { Reader } from "@sampan/kv/txn";
 import type { Descriptor, Digest, ImageManifest, Manifest } from "@sampan/oci/model";
 import { bareMediaType, mediaTypes, parseManifest } from "@sampan/oci/model";
-import { LRUCache } from "lru-cache";
 import type { BlobStore } from "../../blobs/blobs.ts";
 import { readBlobBody } from "../../blobs/whole-body.ts";
 import { blobKey } from "../../meta/keys.ts";
@@ -47,9 +47,9 @@ export function hasAccessoryLayers(manifest: Manifest): boolean {
 }
 
 export function createManifestKinds({ blobs }: { readonly blobs: BlobStore }): ManifestKinds {
-  const cache = new LRUCache<string, ManifestKind>({
-    maxSize: cachedDigestsMax,
-    sizeCalculation: (kind) => 1 + (kind.type === "index" ? kind.children.length : 0),
+  const cache = new BoundedCache<string, ManifestKind>({
+    max: cachedDigestsMax,
+    sizeOf: (kind) => 1 + (kind.type === "index" ? kind.children.length : 0),
   });
 
   async function readManifest(reader: Reader, stat: ManifestStat): Promise<Manifest | null> {

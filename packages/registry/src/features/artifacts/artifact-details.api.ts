@@ -3,10 +3,10 @@
 // times the memory of its source.
 
 import { Semaphore } from "@sampan/env/async";
+import { BoundedCache } from "@sampan/env/cache";
 import type { Reader } from "@sampan/kv/txn";
 import type { Descriptor, Manifest, Platform } from "@sampan/oci/model";
 import { mediaTypes } from "@sampan/oci/model";
-import { LRUCache } from "lru-cache";
 import type { Artifact } from "../../content/manifests/push-times.ts";
 import { numberOf } from "../../management/number.ts";
 import type { ApiArtifactReference } from "../../schema/index.ts";
@@ -37,10 +37,10 @@ interface Details {
 }
 
 export function createArtifactDetails(content: ArtifactContent): ArtifactDetailsReader {
-  const cache = new LRUCache<string, Details>({
-    maxSize: cacheBytesMax,
+  const cache = new BoundedCache<string, Details>({
+    max: cacheBytesMax,
     // A character takes up to two bytes.
-    sizeCalculation: ({ listed }, key) => cacheEntryBytes + 2 * (key.length + listed.length),
+    sizeOf: ({ listed }, key) => cacheEntryBytes + 2 * (key.length + listed.length),
   });
   const reading = new Semaphore(readingBytesMax);
   return {

@@ -4,6 +4,7 @@
 import { hostname } from "node:os";
 import { type Env, errorMessage } from "@sampan/env";
 import { sleepUnlessAborted } from "@sampan/env/async";
+import { backoffMs } from "@sampan/env/backoff";
 import type { Reader, Store } from "@sampan/kv/txn";
 import type { LogEvent } from "../../events/event.ts";
 import { readEvents, readHead } from "../../events/log.ts";
@@ -16,7 +17,7 @@ import { syslogLine } from "./syslog.core.ts";
 import { sendMsMax, sendToSyslog } from "./syslog-client.ts";
 
 const pollMs = 2_000;
-const retryMsMax = 30_000;
+const backoff = { firstMs: pollMs, maxMs: 30_000 };
 const batchEvents = 500;
 export const leaseMs = 3 * sendMsMax;
 
@@ -58,17 +59,21 @@ export function createAuditForwarder(env: Env, deps: AuditForwarderDeps): AuditF
   };
 
   async function run(signal: AbortSignal): Promise<void> {
-    let waitMs = pollMs;
-    for (;;) {
-      await sleepUnlessAborted(env.clock, waitMs, signal);
+    // The pause doubles with each failure. There is none while events are waiting.
+    for (let pauses = 1; ; ) {
+      await sleepUnlessAborted(
+        env.clock,
+        pauses === 0 ? 0 : backoffMs(backoff, pauses - 1),
+        signal,
+      );
       if (signal.aborted) return;
       const outcome = await step(signal).catch((error: unknown) => {
         if (!isStoreFailure(error)) throw error;
         env.log.warn("cannot read the audit log to forward it", { error: errorMessage(error) });
         return "failed";
       });
-      if (outcome === "failed") waitMs = Math.min(retryMsMax, Math.max(pollMs, waitMs * 2));
-      else waitMs = outcome === "more" ? 0 : pollMs;
+      if (outcome === "failed") pauses += 1;
+      else pauses = outcome === "more" ? 0 : 1;
     }
   }
 

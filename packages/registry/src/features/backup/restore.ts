@@ -4,6 +4,7 @@
 
 import type { BackupSession, BlobItem, Item, RecordItem } from "@sampan/backup/source";
 import { assert, type Env, errorCode, errorMessage, IoError } from "@sampan/env";
+import { forEachConcurrently } from "@sampan/env/async";
 import { type Store, transactionBytesMax, transactionKeysMax } from "@sampan/kv/txn";
 import type { BlobStore } from "../../blobs/blobs.ts";
 import { checkBlobLocation } from "../../blobs/location.ts";
@@ -92,7 +93,7 @@ export async function copyBackup(
   });
   const blobs = new Batch<BlobItem>(groupBlobsMax, groupBytesMax, async (group) => {
     const first = done.blobs;
-    await inParallel([...group.entries()], async ([index, blob]) => {
+    await forEachConcurrently(group, blobsAtOnce, async (blob, index) => {
       const wasCopied = first + index < marker.blobsDone;
       await copyBlob(deps, { blob, wasCopied }, signal).catch((error) => skip(blob, error));
       done.blobs += 1;
@@ -160,19 +161,6 @@ async function copyBlob(
     await blobs.delete(location).catch(() => undefined);
     throw error;
   }
-}
-
-/** After a failure it starts no more work, waits for the work in flight, and throws the failure. */
-async function inParallel<T>(items: readonly T[], work: (item: T) => Promise<void>): Promise<void> {
-  const failures: unknown[] = [];
-  const rest = items.values();
-  const lane = async (): Promise<void> => {
-    for (const item of rest) {
-      if (failures.length === 0) await work(item).catch((error: unknown) => failures.push(error));
-    }
-  };
-  await Promise.all(Array.from({ length: blobsAtOnce }, lane));
-  if (failures.length > 0) throw failures[0];
 }
 
 /** Collects items up to a count and a size. An item above the size is written alone. */

@@ -2,9 +2,9 @@
 
 import type { Env } from "@sampan/env";
 import { Semaphore } from "@sampan/env/async";
+import { BoundedCache } from "@sampan/env/cache";
 import type { Reader, Snapshot, Store } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
-import { LRUCache } from "lru-cache";
 import type { Identity } from "../../auth/auth.ts";
 import { allowedRepositories } from "../../auth/permissions.ts";
 import type { ReachableProject } from "../../auth/visible-projects.ts";
@@ -39,9 +39,9 @@ export function createChartIndex(
   const reads = new Semaphore(readsMax);
   const read = <T>(body: (reader: Snapshot) => Promise<T>) =>
     reads.run(1, () => withSnapshot(deps.store, body));
-  const byDigest = new LRUCache<string, Described>({
-    maxSize: cachedCharsMax,
-    sizeCalculation: ({ version, lines }, digest) => digest.length + version.length + lines.length,
+  const byDigest = new BoundedCache<string, Described>({
+    max: cachedCharsMax,
+    sizeOf: ({ version, lines }, digest) => digest.length + version.length + lines.length,
   });
 
   async function describe(reader: Reader, listed: ChartVersion): Promise<Described | null> {

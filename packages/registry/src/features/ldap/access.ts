@@ -21,8 +21,8 @@ export type UseDirectory = <T>(
 ) => Promise<Result<T, DirectoryError>>;
 
 export function createUseDirectory(env: Env, { store }: { readonly store: Store }): UseDirectory {
-  const connections = new Semaphore(connectionsMax);
   const busy = () => new DirectoryError("too many requests are waiting for the LDAP server");
+  const connections = new Semaphore(connectionsMax, { queue: { max: waitingMax, error: busy } });
   return async (configuration, body, searchPassword) => {
     const password =
       searchPassword ??
@@ -30,7 +30,6 @@ export function createUseDirectory(env: Env, { store }: { readonly store: Store 
     try {
       const settings = settingsOf(configuration, password);
       const { withDirectory } = await import("./directory.ts");
-      if (connections.waiting >= waitingMax) return err(busy());
       const latestStart = env.clock.monotonic() + settings.timeoutMs;
       return await connections.run(1, async () =>
         env.clock.monotonic() > latestStart

@@ -2,6 +2,7 @@
 // and verifies their tokens. This file imports `jose`, so load it with `await import`.
 
 import { type Env, err, errorMessage, IoError, ok, type Result } from "@sampan/env";
+import { BoundedCache } from "@sampan/env/cache";
 import { createHttpClient, type HttpClientOptions } from "@sampan/oci/remote";
 import { createLocalJWKSet, errors, type JWTPayload, type JWTVerifyGetKey, jwtVerify } from "jose";
 import { isSameIssuer, issuerName, unsafeUrlReason } from "./issuer-url.core.ts";
@@ -229,7 +230,7 @@ function createDocumentCache<T>(
   { clock }: Pick<Env, "clock">,
   load: (url: string) => Promise<T>,
 ): (url: string, freshness: Freshness) => Promise<Result<T, IssuerFailure>> {
-  const entries = new Map<string, Entry<T>>();
+  const entries = new BoundedCache<string, Entry<T>>({ max: issuerLimits.documents });
 
   async function reload(url: string, entry: Entry<T>): Promise<Result<T, IssuerFailure>> {
     entry.finishedMs = null;
@@ -247,8 +248,6 @@ function createDocumentCache<T>(
   return async (url, freshness) => {
     const entry = entries.get(url) ?? { loaded: null, request: null, finishedMs: null };
     entries.set(url, entry);
-    const [oldest = url] = entries.keys();
-    if (entries.size > issuerLimits.documents) entries.delete(oldest);
     const { loaded, finishedMs } = entry;
     const nowMs = clock.monotonic();
     const usable = (ageMs: number) =>

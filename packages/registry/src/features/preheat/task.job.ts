@@ -1,6 +1,7 @@
 // The P2P_PREHEAT job, which hands one image to a provider and waits for the result.
 
 import { err, IoError, ok, type Result } from "@sampan/env";
+import { backoffMs } from "@sampan/env/backoff";
 import type { Snapshot } from "@sampan/kv/txn";
 import { createPreheatCredentials } from "../../auth/preheat-credential.ts";
 import { FinalJobError, type JobContext, type JobKind } from "../../jobs/job-kind.ts";
@@ -28,7 +29,7 @@ export type TaskParameters = {
 export const executionsKept = 50;
 /** The time limit of one attempt. The provider's credential expires with it. */
 const preheatMsMax = 30 * 60_000;
-const pollMs = { first: 50, max: 5_000 } as const;
+const pollBackoff = { firstMs: 50, maxMs: 5_000 };
 /** Consecutive failed polls that are retried, so that a task survives a restart of the provider. */
 const pollRetriesMax = 8;
 const detailsMax = 1_000;
@@ -102,7 +103,7 @@ async function waitFor(
 ): Promise<PreheatProgress> {
   const endMs = env.clock.monotonic() + preheatMsMax;
   let failures = 0;
-  for (let waitMs: number = pollMs.first; env.clock.monotonic() < endMs; ) {
+  for (let polls = 0; env.clock.monotonic() < endMs; polls += 1) {
     try {
       const progress = await job.progress(signal);
       if (progress.state !== "running") return progress;
@@ -111,8 +112,7 @@ async function waitFor(
       failures += 1;
       if (!(error instanceof IoError) || failures > pollRetriesMax) throw error;
     }
-    await env.clock.sleep(waitMs, signal);
-    waitMs = Math.min(2 * waitMs, pollMs.max);
+    await env.clock.sleep(backoffMs(pollBackoff, polls), signal);
     const current = await withSnapshot(store, (reader) => findPolicy(reader, policy));
     if (current === null) throw new FinalJobError(policyDeleted);
   }

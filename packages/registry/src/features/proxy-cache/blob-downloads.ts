@@ -4,9 +4,8 @@
 
 import { type Env, err, ok } from "@sampan/env";
 import { sleepUnlessAborted } from "@sampan/env/async";
+import { BoundedCache } from "@sampan/env/cache";
 import type { ByteRange, Digest } from "@sampan/oci/model";
-import { LRUCache } from "lru-cache";
-import { atMost } from "../../core/cache-limit.ts";
 import { createBlobTransfers, newState, type Wanted } from "./blob-transfers.ts";
 import type { Spool } from "./spool.ts";
 import type { CacheDeps, CachedRepository, Fetched } from "./upstream.ts";
@@ -50,7 +49,7 @@ export function createBlobDownloads(env: Env, deps: CacheDeps): BlobDownloads {
   const { tasks } = deps;
   const transfers = createBlobTransfers(env, deps);
   const downloads = new Map<string, Download>();
-  const failures = new LRUCache<string, true>(atMost(failuresMax));
+  const failures = new BoundedCache<string, true>({ max: failuresMax });
 
   function start(key: string, wanted: Wanted): Download {
     const { repository, digest } = wanted;

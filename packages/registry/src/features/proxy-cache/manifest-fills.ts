@@ -4,11 +4,12 @@
 // it first waits for the platforms that the tag had.
 
 import { type Env, err, ok } from "@sampan/env";
+import { forEachConcurrently, SingleFlight } from "@sampan/env/async";
+import { BoundedCache } from "@sampan/env/cache";
 import type { Store } from "@sampan/kv/txn";
 import type { Descriptor, Digest, Manifest, Reference, Tag } from "@sampan/oci/model";
 import { formatReference, parseManifest, requiredBlobs } from "@sampan/oci/model";
 import type { RemoteManifest } from "@sampan/oci/remote";
-import { LRUCache } from "lru-cache";
 import type { BlobStore } from "../../blobs/blobs.ts";
 import { locateBlob } from "../../content/blobs/blob-links.ts";
 import type { ManifestContent } from "../../content/manifests/content-records.ts";
@@ -22,7 +23,7 @@ import type { BlobDownloads } from "./blob-downloads.ts";
 import { neededChildren } from "./cached-platforms.ts";
 import { proxyCacheActor } from "./names.core.ts";
 import type { CacheDeps, CachedRepository, Fetched } from "./upstream.ts";
-import { fetchFailed, singleFlight, storageThrew, storeFailed } from "./upstream.ts";
+import { fetchFailed, storageThrew, storeFailed } from "./upstream.ts";
 
 /** A manifest that was fetched and is being stored. */
 export interface Fill {
@@ -77,18 +78,16 @@ function worstOf(outcomes: readonly Fetched<null>[]): Fetched<null> {
 async function storeBlobs(
   downloads: BlobDownloads,
   { repository, parts }: Pending,
-  queue: Descriptor[],
+  blobs: readonly Descriptor[],
 ): Promise<Fetched<null>> {
   let outcome: Fetched<null> = ok(null);
-  const work = async (): Promise<void> => {
-    for (let blob = queue.shift(); blob !== undefined && outcome.ok; blob = queue.shift()) {
-      const download = downloads.fetch(repository, blob.digest, blob.size);
-      parts.push(download);
-      const stored = await download.stored;
-      outcome = worstOf([outcome, stored]);
-    }
-  };
-  await Promise.all(Array.from({ length: blobsTogether }, work));
+  await forEachConcurrently(blobs, blobsTogether, async (blob) => {
+    if (!outcome.ok) return;
+    const download = downloads.fetch(repository, blob.digest, blob.size);
+    parts.push(download);
+    const stored = await download.stored;
+    outcome = worstOf([outcome, stored]);
+  });
   return outcome;
 }
 
@@ -98,11 +97,11 @@ export function createManifestFills(
 ): ManifestFills {
   const { store, blobs, tasks, downloads } = deps;
   const fills = new Map<string, Fill>();
-  const fetches = new Map<string, Promise<Fetched<Fill>>>();
+  const fetches = new SingleFlight<string, Fetched<Fill>>();
   /** Another attempt therefore needs no GET, which Docker Hub would count as a pull. */
-  const unstored = new LRUCache<string, RemoteManifest>({
-    maxSize: unstoredBytesMax,
-    sizeCalculation: ({ bytes }) => bytes.length,
+  const unstored = new BoundedCache<string, RemoteManifest>({
+    max: unstoredBytesMax,
+    sizeOf: ({ bytes }) => bytes.length,
   });
   let pendingBytes = 0;
 
@@ -220,7 +219,7 @@ export function createManifestFills(
 
   function fetch(repository: CachedRepository, reference: Reference, digest: Digest | null = null) {
     const known = reference.type === "digest" ? reference.digest : digest;
-    return singleFlight(fetches, keyOf(repository, formatReference(reference)), () =>
+    return fetches.run(keyOf(repository, formatReference(reference)), () =>
       tasks.run(manifestTimeoutMs, (signal) => fetchManifest(repository, reference, known, signal)),
     );
   }

@@ -6,16 +6,17 @@
 // if its download is making progress and has not failed before.
 
 import { type Env, ok } from "@sampan/env";
+import { SingleFlight } from "@sampan/env/async";
+import { backoffMs } from "@sampan/env/backoff";
+import { BoundedCache } from "@sampan/env/cache";
 import type { Digest, Reference, Tag } from "@sampan/oci/model";
-import { LRUCache } from "lru-cache";
 import { statManifest } from "../../content/manifests/manifests.ts";
-import { atMost } from "../../core/cache-limit.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { isReadOnly } from "../configuration/configuration.store.ts";
 import { readImmutableTags } from "../immutability/immutable-tags.store.ts";
 import { type Fill, keyOf, type ManifestFills } from "./manifest-fills.ts";
 import type { CacheDeps, CachedRepository, Fetched } from "./upstream.ts";
-import { fetchFailed, keepsDeleted, singleFlight, waitAtMost } from "./upstream.ts";
+import { fetchFailed, keepsDeleted, waitAtMost } from "./upstream.ts";
 
 export interface Resolved {
   /** `stale`: the cached copy is served although the upstream has not confirmed it. */
@@ -31,7 +32,8 @@ export interface Resolved {
 interface FailedMove {
   /** Null if the upstream did not name it. */
   readonly digest: Digest | null;
-  readonly pauseMs: number;
+  /** The first is number 0. */
+  readonly attempt: number;
   /** The monotonic time of the next attempt. */
   readonly retryMs: number;
 }
@@ -59,8 +61,8 @@ const headTimeoutMs = 10_000;
 /** After a 429, cached tags are not revalidated for the time in `Retry-After`, within these limits. */
 const pauseMsDefault = 10_000;
 const pauseMsMax = 300_000;
-/** The pause between the attempts to cache a moved tag doubles from this value. */
-const movePauseMsMin = 1_000;
+/** The pause between the attempts to cache a moved tag. */
+const moveBackoff = { firstMs: 1_000, maxMs: pauseMsMax };
 /** Beyond this many failed moves the least recently used is forgotten. */
 const failedMovesMax = 10_000;
 /** A download counts as stalled after this share of the wait without any bytes. */
@@ -72,10 +74,10 @@ export function createRevalidation(
   { revalidationWaitMs = healthyWaitMs }: RevalidationOptions,
 ): Revalidation {
   const { store, tasks, fills } = deps;
-  const flights = new Map<string, Promise<Fetched<Resolved>>>();
+  const flights = new SingleFlight<string, Fetched<Resolved>>();
   /** For each project whose upstream is failing, the time until which it is not contacted. */
   const failing = new Map<number, number>();
-  const failedMoves = new LRUCache<string, FailedMove>(atMost(failedMovesMax));
+  const failedMoves = new BoundedCache<string, FailedMove>({ max: failedMovesMax });
 
   function waitMs({ project }: CachedRepository): number {
     return failing.has(project.id) ? revalidationWaitMs * failingWaitShare : revalidationWaitMs;
@@ -139,8 +141,9 @@ export function createRevalidation(
     const before = failedMoves.get(key);
     failedMoves.delete(key);
     if (isDone) return;
-    const pauseMs = before ? Math.min(2 * before.pauseMs, pauseMsMax) : movePauseMsMin;
-    failedMoves.set(key, { digest, pauseMs, retryMs: env.clock.monotonic() + pauseMs });
+    const attempt = before ? before.attempt + 1 : 0;
+    const retryMs = env.clock.monotonic() + backoffMs(moveBackoff, attempt);
+    failedMoves.set(key, { digest, attempt, retryMs });
   }
 
   /** Chooses between the tag's stored image and the one that is being fetched. */
@@ -201,7 +204,7 @@ export function createRevalidation(
       if (env.clock.monotonic() < (failing.get(id) ?? 0) || (await isReadOnly(store))) {
         return serveStale(repository, reference, cached);
       }
-      const flight = singleFlight(flights, keyOf(repository, reference.tag), async () => {
+      const flight = flights.run(keyOf(repository, reference.tag), async () => {
         const outcome = await tasks.run(headTimeoutMs, (signal) =>
           revalidate(repository, reference.tag, cached, signal),
         );

@@ -2,20 +2,20 @@
 // referrers and cosign's `.sig` tag. A signature that the upstream has deleted is deleted here too.
 
 import { type Env, ok } from "@sampan/env";
+import { SingleFlight } from "@sampan/env/async";
+import { BoundedCache } from "@sampan/env/cache";
 import type { Digest, Reference } from "@sampan/oci/model";
-import { LRUCache } from "lru-cache";
 import { listParents } from "../../content/manifests/artifact-visibility.ts";
 import { deleteManifest } from "../../content/manifests/manifest-removal.ts";
 import { statManifest } from "../../content/manifests/manifests.ts";
 import { listReferrers } from "../../content/manifests/referrers.ts";
-import { atMost } from "../../core/cache-limit.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { signatureTag } from "../artifacts/accessories/accessories.store.ts";
 import { isReadOnly } from "../configuration/configuration.store.ts";
 import { keyOf, manifestTimeoutMs } from "./manifest-fills.ts";
 import { proxyCacheActor } from "./names.core.ts";
 import type { Revalidation } from "./revalidation.ts";
-import { type CacheDeps, type CachedRepository, keepsDeleted, singleFlight } from "./upstream.ts";
+import { type CacheDeps, type CachedRepository, keepsDeleted } from "./upstream.ts";
 
 export interface Signatures {
   /** Resolves when the signatures are stored or could not be fetched. The gate then decides. */
@@ -44,8 +44,8 @@ export function createSignatures(
   env: Env,
   { store, tasks, revalidation }: CacheDeps & { readonly revalidation: Revalidation },
 ): Signatures {
-  const refreshedMs = new LRUCache<string, number>(atMost(subjectsMax));
-  const flights = new Map<string, Promise<unknown>>();
+  const refreshedMs = new BoundedCache<string, number>({ max: subjectsMax });
+  const flights = new SingleFlight<string, unknown>();
 
   async function copy(repository: CachedRepository, reference: Reference) {
     const resolved = await revalidation.resolve(repository, reference);
@@ -103,7 +103,7 @@ export function createSignatures(
     const key = keyOf(repository, digest);
     const lastMs = refreshedMs.get(key) ?? Number.NEGATIVE_INFINITY;
     if (env.clock.monotonic() - lastMs < refreshEveryMs) return;
-    return singleFlight(flights, key, async () => {
+    return flights.run(key, async () => {
       await Promise.all([
         tasks.run(null, () => copyTagged(repository, digest)),
         tasks.run(manifestTimeoutMs, (signal) => copyReferrers(repository, digest, signal)),

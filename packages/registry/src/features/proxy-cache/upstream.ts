@@ -119,17 +119,6 @@ export function waitAtMost<Value>(
   });
 }
 
-/** Returns the running call for the key, or starts one. */
-export function singleFlight<Value>(
-  flights: Map<string, Promise<Value>>,
-  key: string,
-  start: () => Promise<Value>,
-): Promise<Value> {
-  const flight = flights.get(key) ?? start().finally(() => flights.delete(key));
-  flights.set(key, flight);
-  return flight;
-}
-
 /** Returns true if the project goes on serving what its upstream has deleted. */
 export function keepsDeleted({ metadata }: Project): boolean {
   return projectSetting(metadata, "proxy_cache_local_on_not_found");

@@ -3,10 +3,9 @@
 // image a thousand times with one account, it is logged once per interval.
 
 import type { Env } from "@sampan/env";
+import { BoundedCache } from "@sampan/env/cache";
 import type { Store } from "@sampan/kv/txn";
 import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
-import { LRUCache } from "lru-cache";
-import { atMost } from "../../core/cache-limit.ts";
 import { logPulls, type PullEvent } from "./pulls.store.ts";
 
 export interface PullLog {
@@ -32,7 +31,7 @@ export const gatheredMax = 500;
 
 export function createPullLog(env: Env, { store }: { readonly store: Store }): PullLog {
   /** When each pull was last logged, on the monotonic clock. */
-  const told = new LRUCache<string, number>(atMost(toldMax));
+  const told = new BoundedCache<string, number>({ max: toldMax });
   let gathered: PullEvent[] = [];
   let missing = 0;
   return {

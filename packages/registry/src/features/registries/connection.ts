@@ -2,6 +2,7 @@
 // pooled client, so that sockets and tokens are reused. It is replaced when the endpoint changes.
 
 import { type Env, err, ok, type Result } from "@sampan/env";
+import { BoundedCache } from "@sampan/env/cache";
 import type { Store } from "@sampan/kv/txn";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { openClient, type RegistryClient, type RegistryConnection } from "./client.ts";
@@ -33,7 +34,7 @@ export function createConnect(
   { store }: { readonly store: Store },
   options: { readonly retriesMax?: number; readonly isReplication?: boolean } = {},
 ): Connect & { close(): void } {
-  const pool = new Map<number, Pooled>();
+  const pool = new BoundedCache<number, Pooled>({ max: pooledMax, onEvict: release });
 
   function release(pooled: Pooled): void {
     pooled.references -= 1;
@@ -47,7 +48,6 @@ export function createConnect(
   }
 
   function lease(registry: RegistryConnection["registry"], pooled: Pooled): RegistryConnection {
-    pool.delete(registry.id);
     pool.set(registry.id, pooled);
     pooled.references += 1;
     let isClosed = false;
@@ -78,14 +78,12 @@ export function createConnect(
       pooled = pool.get(id);
       if (pooled?.changeTs === changeTs) return ok(lease(registry, pooled));
       evict(id);
-      const [oldest] = pool.keys();
-      if (pool.size >= pooledMax && oldest !== undefined) evict(oldest);
       const client = openClient(env, target, { ...clientOptions, ...options });
       return ok(lease(registry, { changeTs, client, references: 1 }));
     });
 
   const close = () => {
-    for (const id of [...pool.keys()]) evict(id);
+    for (const [id] of pool.entries()) evict(id);
   };
   return Object.assign(connect, { close });
 }

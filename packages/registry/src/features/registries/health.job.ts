@@ -2,7 +2,7 @@
 // checks, and writes a result only if it has changed.
 
 import { type Env, errorMessage } from "@sampan/env";
-import { runPeriodically } from "@sampan/env/async";
+import { forEachConcurrently, runPeriodically } from "@sampan/env/async";
 import type { Store } from "@sampan/kv/txn";
 import { isStoreFailure } from "../../meta/outcome.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
@@ -44,17 +44,13 @@ export function createRemoteHealth(env: Env, { store }: { readonly store: Store 
 /** Checks every registry once. */
 export async function askAll(env: Env, store: Store, signal: AbortSignal): Promise<void> {
   const registries = await withSnapshot(store, (snapshot) => listRemoteRegistries(snapshot));
-  const waiting = registries.values();
-  const worker = async () => {
-    for (const registry of waiting) {
-      if (signal.aborted) return;
-      await askOne(env, { store, registry }, signal);
-    }
-  };
-  const workers = Array.from({ length: askedTogetherMax }, worker);
-  // Wait for all workers, so that none is still running after a failed round.
-  const failed = (await Promise.allSettled(workers)).find(({ status }) => status === "rejected");
-  if (failed?.status === "rejected") throw failed.reason;
+  // A failure for one registry must not keep the others from being checked.
+  const failures: unknown[] = [];
+  await forEachConcurrently(registries, askedTogetherMax, async (registry) => {
+    if (signal.aborted) return;
+    await askOne(env, { store, registry }, signal).catch((error: unknown) => failures.push(error));
+  });
+  if (failures.length > 0) throw failures[0];
 }
 
 async function askOne(

@@ -3,6 +3,7 @@
 // error document, because an administrator can point the client at any address.
 
 import { type Env, IoError } from "@sampan/env";
+import { backoffMs } from "@sampan/env/backoff";
 import { createHttpClient, type HttpClient, type HttpResponse } from "@sampan/oci/remote";
 import { ScanError } from "@sampan/scanner/model";
 import type { ApiScannerMetadata } from "../../schema/index.ts";
@@ -18,6 +19,7 @@ export const metadataMsMax = 10_000;
 const refreshMs = { min: 100, max: 60_000, default: 5_000 } as const;
 /** Consecutive failed polls that are retried, so that a scan survives a restart of the adapter. */
 const pollRetriesMax = 5;
+const pollBackoff = { firstMs: 1_000, maxMs: 16_000 };
 
 const mediaType = (name: string) => `application/vnd.scanner.adapter.${name}+json; version=1.0`;
 
@@ -91,8 +93,7 @@ export class AdapterClient {
       } catch (error) {
         const isTransient = error instanceof ScanError && error.cause === transient;
         if (!isTransient || failures === pollRetriesMax) throw error;
-        waitMs = 1_000 * 2 ** failures;
-        failures += 1;
+        waitMs = backoffMs(pollBackoff, failures++);
       }
       await this.#env.clock.sleep(waitMs, signal);
     }

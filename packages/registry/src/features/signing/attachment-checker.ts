@@ -3,11 +3,11 @@
 
 import { createHash } from "node:crypto";
 import type { Env } from "@sampan/env";
+import { BoundedCache } from "@sampan/env/cache";
 import type { Reader } from "@sampan/kv/txn";
 import type { Descriptor, ImageManifest, Manifest } from "@sampan/oci/model";
 import type { Verdict } from "@sampan/trust/model";
 import { isBundleType, signatureFormatOf, verifySignatureManifest } from "@sampan/trust/verify";
-import { LRUCache } from "lru-cache";
 import type { ManifestOf } from "../../content/manifests/manifest-records.ts";
 import { findListedManifest } from "../../content/manifests/manifests.ts";
 import type { ArtifactContent } from "../artifacts/artifact-content.store.ts";
@@ -56,9 +56,9 @@ const never = Number.POSITIVE_INFINITY;
 
 export function createAttachmentChecker(env: Env, content: ArtifactContent): AttachmentChecker {
   const { clock } = env;
-  const cache = new LRUCache<string, AttachmentResult>({
-    maxSize: cachedMax,
-    sizeCalculation: ({ signatures }) => 1 + signatures.length,
+  const cache = new BoundedCache<string, AttachmentResult>({
+    max: cachedMax,
+    sizeOf: ({ signatures }) => 1 + signatures.length,
   });
   const verifications = env.metrics.counter("sampan_registry_signature_verifications_total", {
     help: "Signatures that were verified, by result (valid or the reason for the rejection).",

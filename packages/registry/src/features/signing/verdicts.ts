@@ -2,6 +2,7 @@
 // attachments that it was computed from, so an outdated one is detected and never relied on.
 
 import { type Env, errorMessage, ok } from "@sampan/env";
+import { SingleFlight } from "@sampan/env/async";
 import type { Store, Transaction } from "@sampan/kv/txn";
 import type { BlobStore } from "../../blobs/blobs.ts";
 import { isStoreFailure, runTransaction } from "../../meta/outcome.ts";
@@ -40,7 +41,7 @@ export function createVerdicts(
   deps: { readonly store: Store; readonly blobs: BlobStore },
 ): Verdicts {
   const checker = createAttachmentChecker(env, createArtifactContent(env, deps));
-  const running = new Map<string, Promise<ImageVerdict>>();
+  const running = new SingleFlight<string, ImageVerdict>();
 
   async function readInputs({ reader, image }: CheckRequest): Promise<Inputs> {
     const [stored, { attachments, more }] = await Promise.all([
@@ -125,10 +126,7 @@ export function createVerdicts(
       // The key includes the attachments, so a request never joins a run that misses a signature.
       const { image, trust } = request;
       const key = `${image.repository}@${image.digest} ${trust.revision} ${inputs.hash}`;
-      const run =
-        running.get(key) ?? computeAndStore(request, inputs).finally(() => running.delete(key));
-      running.set(key, run);
-      return run;
+      return running.run(key, () => computeAndStore(request, inputs));
     },
 
     async update(transaction, options, pushed) {

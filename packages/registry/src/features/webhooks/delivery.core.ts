@@ -1,5 +1,6 @@
 // Deliveries, and the rules that decide whether one is retried or given up.
 
+import { backoffMs } from "@sampan/env/backoff";
 import type { WebhookEventType } from "../../schema/webhook.ts";
 import type { Format } from "./policy.core.ts";
 
@@ -15,8 +16,7 @@ export const rejectionsMax = 5;
 /** For a whole attempt. It is well below the time after which another process takes over. */
 export const attemptMsMax = 10_000;
 
-const retryMsMin = 1_000;
-const retryMsMax = 300_000;
+const backoff = { firstMs: 1_000, maxMs: 300_000, jitter: 0.5 };
 const retryAfterMsMax = 3_600_000;
 const logLinesMax = 10;
 
@@ -104,8 +104,8 @@ export function afterAttempt(
     const done = delivery.position;
     return { delivery: after, progress: { ...noProgress, done, error, isRejecting: isGivenUp } };
   }
-  const backoffMs = Math.min(retryMsMax, retryMsMin * 2 ** Math.min(progress.failures, 30));
-  const waitMs = Math.max(backoffMs * (0.5 + jitter / 2), Math.min(retryAfterMs, retryAfterMsMax));
+  const pauseMs = backoffMs(backoff, progress.failures, jitter);
+  const waitMs = Math.max(pauseMs, Math.min(retryAfterMs, retryAfterMsMax));
   const dueMs = nowMs + Math.round(waitMs);
   const failures = progress.failures + 1;
   return { delivery: after, progress: { ...progress, dueMs, failures, error, claim: null } };

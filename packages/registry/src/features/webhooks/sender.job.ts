@@ -7,13 +7,13 @@
 import { AssertionError, type Counter, type Env, errorMessage, type Gauge } from "@sampan/env";
 import type { Reader, Store } from "@sampan/kv/txn";
 import type { IsWithin } from "../../http/networks.ts";
+import { Alarm } from "../../jobs/alarm.ts";
 import { judgeLease, type LeaseWatch } from "../../jobs/jobs.core.ts";
 import { isStoreFailure } from "../../meta/outcome.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { readConfiguration } from "../configuration/configuration.store.ts";
 import { openSecret } from "../registries/sealed-secrets.ts";
 import { listRecords } from "../replication/records.store.ts";
-import { Alarm } from "../replication/transfer/concurrency.ts";
 import type { Attempt } from "./delivery.core.ts";
 import { bodyOf, contentTypeOf } from "./formats.core.ts";
 import { activeRange } from "./keys.store.ts";

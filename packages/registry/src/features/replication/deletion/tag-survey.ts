@@ -2,10 +2,10 @@
 // break their indexes. The deletions of one run share a survey, so each tag costs one HEAD for all of them.
 
 import { type Clock, ok } from "@sampan/env";
+import { forEachConcurrently, Semaphore } from "@sampan/env/async";
 import { type Digest, mediaTypes, requiredManifests, type Tag } from "@sampan/oci/model";
 import type { RemoteRepository } from "@sampan/oci/remote";
 import type { ListedArtifact } from "../../registries/artifact-list.ts";
-import { forEachAtOnce, Semaphores } from "../transfer/concurrency.ts";
 import { referenceOf } from "../transfer/item.core.ts";
 import { type Answer, lookUp, readManifest } from "../transfer/lookups.ts";
 
@@ -24,7 +24,7 @@ export interface Surveyed {
 
 export class TagSurvey {
   readonly #clock: Clock;
-  readonly #lock = new Semaphores(1);
+  readonly #lock = new Semaphore(1);
   /** The manifests that each tag needs. */
   #needs = new Map<Tag, ReadonlySet<Digest>>();
   #untilMs = Number.NEGATIVE_INFINITY;
@@ -39,7 +39,7 @@ export class TagSurvey {
     { digest, ignored }: { readonly digest: Digest; readonly ignored: Tag | null },
     signal: AbortSignal,
   ): Answer<Tag | null> {
-    return this.#lock.hold("", signal, async () => {
+    const survey = async (): Answer<Tag | null> => {
       const tags = await target.listTags({ signal });
       if (!tags.ok) return tags.error.code === "not-found" ? ok(null) : tags;
       const isOld = this.#clock.monotonic() >= this.#untilMs;
@@ -47,7 +47,7 @@ export class TagSurvey {
       const failures: Awaited<Answer<never>>[] = [];
       const unknown = tags.value.filter((tag) => !this.#needs.has(tag));
       let listed: Answer<ReadonlyMap<string, Digest | null>> | undefined;
-      await forEachAtOnce(unknown, requestsAtOnce, async (tag) => {
+      await forEachConcurrently(unknown, requestsAtOnce, async (tag) => {
         if (failures.length > 0) return;
         let needs = await readNeeds(target, tag, signal);
         if (!needs.ok && needs.error.status === 412 && listArtifacts !== null) {
@@ -68,7 +68,8 @@ export class TagSurvey {
         return needs !== undefined && (needs.has(digest) || needs.size > manifestsMax);
       });
       return failures[0] ?? ok(holder ?? null);
-    });
+    };
+    return this.#lock.run(1, survey, { signal });
   }
 }
 

@@ -1,5 +1,7 @@
 // Replicates the queued changes of an event-based policy, and fills the queue in a full comparison.
 
+import { forEachConcurrently } from "@sampan/env/async";
+import { backoffMs } from "@sampan/env/backoff";
 import type { Reader } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
 import type { FailureClass } from "@sampan/oci/remote";
@@ -8,7 +10,6 @@ import type { ProjectName } from "../../../core/project-name.ts";
 import { withSnapshot } from "../../../meta/snapshot.ts";
 import { listProjects } from "../../projects/projects.store.ts";
 import { comparisonKey } from "../keys.store.ts";
-import { forEachAtOnce } from "../transfer/concurrency.ts";
 import { byPushTime, type Item, nameOf } from "../transfer/item.core.ts";
 import { createSharingCheck, selectChange } from "../transfer/local-source.store.ts";
 import { transfersAtOnce } from "../transfer/transfer.ts";
@@ -59,7 +60,7 @@ export async function retryBatch(
   const recovered = new Map<Item, ItemResult>();
   const ordered = [...work].sort(([a], [b]) => byPushTime(a, b));
   const release = context.transfers.announce(ordered.map(([item]) => item));
-  await forEachAtOnce(ordered, transfersAtOnce / 4, async ([item, change]) => {
+  await forEachConcurrently(ordered, transfersAtOnce / 4, async ([item, change]) => {
     const result = await runItem(context, item, { signal: hooks.signal, startedMs: null });
     if (result.ok) recovered.set(item, result);
     await settle(context, { change, item, result }, hooks);
@@ -168,8 +169,8 @@ async function settle(
 function failureOf(change: Change, cause: FailureClass, nowMs: number): ChangeFailure {
   const attempts = (change.failure?.attempts ?? 0) + 1;
   const waitMs = cause.retryable
-    ? Math.min(1_000 * 2 ** attempts, attempts <= 20 ? 30_000 : 300_000)
-    : Math.min(15_000 * 2 ** attempts, 3_600_000);
+    ? backoffMs({ firstMs: 1_000, maxMs: attempts <= 20 ? 30_000 : 300_000 }, attempts)
+    : backoffMs({ firstMs: 15_000, maxMs: 3_600_000 }, attempts);
   return { message: cause.message.slice(0, 1_000), attempts, retryAtMs: nowMs + waitMs };
 }
 

@@ -1,9 +1,9 @@
 // A manual or scheduled execution: lists the source and copies everything that the policy selects.
 // After a restart it lists the source again and continues with the tasks that had not ended.
 
+import { forEachConcurrently } from "@sampan/env/async";
 import type { RepositoryName } from "@sampan/oci/model";
 import { withSnapshot } from "../../../meta/snapshot.ts";
-import { forEachAtOnce } from "../transfer/concurrency.ts";
 import type { Item } from "../transfer/item.core.ts";
 import { hasEnded } from "./execution.core.ts";
 import { endExecution, listTasks, readLogPieces, saveTask } from "./executions.store.ts";
@@ -72,7 +72,7 @@ async function plan(
   let total = 0;
   const selected = new Set(listed.value);
   const repositories = [...new Set([...selected, ...earlier.keys()])];
-  await forEachAtOnce(repositories, listingsAtOnce, async (repository) => {
+  await forEachConcurrently(repositories, listingsAtOnce, async (repository) => {
     const before = earlier.get(repository);
     if (total > itemsMax || (before !== undefined && hasEnded(before.status))) return;
     const warnings = new Set<string>();

@@ -1,12 +1,12 @@
 // Runs the tasks of one execution, and stores their states and logs.
 
 import type { Counter, Env, Result } from "@sampan/env";
+import { forEachConcurrently } from "@sampan/env/async";
 import type { RepositoryName } from "@sampan/oci/model";
 import type { FailureClass } from "@sampan/oci/remote";
 import { JobLog } from "../../../jobs/job-log.ts";
 import { logKey } from "../keys.store.ts";
 import { destinationOf } from "../policies/filters.core.ts";
-import { forEachAtOnce } from "../transfer/concurrency.ts";
 import { byPushTime, type Item, isDigest, nameOf } from "../transfer/item.core.ts";
 import type { Retries } from "../transfer/retries.ts";
 import type { ReplicationDeps, Sides } from "../transfer/sides.ts";
@@ -192,7 +192,7 @@ export async function runTasks(
   const settling: Promise<void>[] = [];
   try {
     for (const phase of [work.filter((each) => !isLast(each)), work.filter(isLast)]) {
-      await forEachAtOnce(phase, transfersAtOnce, async ({ task, item }) => {
+      await forEachConcurrently(phase, transfersAtOnce, async ({ task, item }) => {
         options.signal.throwIfAborted();
         task.begin();
         const onRetry = (message: string) =>

@@ -2,11 +2,11 @@
 // that is missing from an image that the destination already has.
 
 import { err, ok } from "@sampan/env";
+import { forEachConcurrently } from "@sampan/env/async";
 import type { Digest } from "@sampan/oci/model";
 import { classifyError, type RemoteRepository } from "@sampan/oci/remote";
 import type { RegistryConnection } from "../../registries/client.ts";
 import type { DryRun, DryRunItem, Outcome } from "../replication.ts";
-import { forEachAtOnce } from "../transfer/concurrency.ts";
 import { type CopyItem, isDigest, referenceOf } from "../transfer/item.core.ts";
 import { choose } from "../transfer/platform-choice.ts";
 import type { Attempted, Sides } from "../transfer/sides.ts";
@@ -42,7 +42,7 @@ async function compareAll(
   }
   const compared = selected.slice(0, referencesMax);
   const results = new Map<CopyItem, DryRunItem | null>();
-  await forEachAtOnce(compared, requestsAtOnce, async (item) => {
+  await forEachConcurrently(compared, requestsAtOnce, async (item) => {
     if (!(await isSelected(item, { sides, remote, signal }))) return;
     const result = await compare(item, { sides, remote, signal });
     if (result !== "skipped") results.set(item, result);

@@ -4,7 +4,6 @@
 // Every run starts its items in the order that is used here, so the oldest unfinished item of the policy
 // never waits, and runs cannot deadlock.
 
-import { waitIn } from "./concurrency.ts";
 import { byPushTime, type Item } from "./item.core.ts";
 
 interface Line {
@@ -62,4 +61,18 @@ export class PushOrder {
     const line = this.#unfinished.get(item);
     if (line !== undefined) await waitIn(line.waiting, signal);
   }
+}
+
+/** Waits until the function that it adds to `waiting` is called. */
+function waitIn(waiting: Set<() => void>, signal: AbortSignal): Promise<void> {
+  return new Promise((resolve, reject) => {
+    const leave = () => {
+      waiting.delete(leave);
+      signal.removeEventListener("abort", leave);
+      if (signal.aborted) reject(signal.reason);
+      else resolve();
+    };
+    waiting.add(leave);
+    signal.addEventListener("abort", leave);
+  });
 }

@@ -2,9 +2,10 @@
 // waits and one probe at a time tests the registry. Any other failure concerns only its artifact.
 
 import { type Env, err, ok, type Result, withAnySignal } from "@sampan/env";
+import { Semaphore } from "@sampan/env/async";
+import { backoffMs } from "@sampan/env/backoff";
 import { computeDigest, type RepositoryName } from "@sampan/oci/model";
 import { classifyError, classifyFailure, type FailureClass } from "@sampan/oci/remote";
-import { Semaphores } from "./concurrency.ts";
 import type { Attempted, Sides } from "./sides.ts";
 
 export interface RetryOptions {
@@ -18,9 +19,8 @@ export interface RetryOptions {
 
 const triesMax = 3;
 const retryMs = 200;
-const backoffMsMin = 500;
-/** With the probe's timeout, this bounds the delay until catch-up begins. */
-const backoffMsMax = 15_000;
+/** With the probe's timeout, `maxMs` bounds the delay until catch-up begins. */
+const backoff = { firstMs: 500, maxMs: 15_000, jitter: 0.5 };
 const probeMsMax = 10_000;
 const retryAfterMsMax = 600_000;
 /** A manual or scheduled execution fails once an outage has lasted this long. */
@@ -33,11 +33,11 @@ export class Retries {
   readonly #env: Env;
   readonly #sides: Sides;
   readonly #onChange: (error: string) => void;
-  readonly #probing = new Semaphores(1);
+  readonly #probing = new Semaphore(1);
   #outage: { readonly message: string; readonly untilMs: number } | null = null;
   /** These are reset by a success. Times are monotonic. */
   #failingSinceMs: number | null = null;
-  #backoffMs = backoffMsMin;
+  #failures = 0;
   #refusals = 0;
   #waiting = 0;
 
@@ -68,7 +68,7 @@ export class Retries {
         const result = await attempt();
         if (result.ok) {
           this.#failingSinceMs = null;
-          this.#backoffMs = backoffMsMin;
+          this.#failures = 0;
           this.#refusals = 0;
           return result;
         }
@@ -120,7 +120,7 @@ export class Retries {
   /** Starts, extends or ends the outage. Any answer below status 500 shows that the registry is up. */
   #probe({ repository, signal }: RetryOptions): Promise<void> {
     const seen = this.#outage;
-    return this.#probing.hold("", signal, async () => {
+    const probe = async (): Promise<void> => {
       if (this.#outage !== seen) return;
       const timeout = new AbortController();
       const timer = this.#env.clock.timer(probeMsMax, () =>
@@ -143,17 +143,17 @@ export class Retries {
       } finally {
         timer.cancel();
       }
-    });
+    };
+    return this.#probing.run(1, probe, { signal });
   }
 
   #backOff({ message, retryAfterMs }: FailureClass): void {
     const nowMs = this.#env.clock.monotonic();
     if (this.#outage !== null && nowMs < this.#outage.untilMs) return;
-    const backoffMs = this.#backoffMs * (0.5 + this.#env.random.fraction() / 2);
-    const waitMs = Math.max(backoffMs, Math.min(retryAfterMs ?? 0, retryAfterMsMax));
+    const pauseMs = backoffMs(backoff, this.#failures++, this.#env.random.fraction());
+    const waitMs = Math.max(pauseMs, Math.min(retryAfterMs ?? 0, retryAfterMsMax));
     if (this.#outage?.message !== message) this.#onChange(message);
     this.#outage = { message, untilMs: nowMs + waitMs };
     this.#failingSinceMs ??= nowMs;
-    this.#backoffMs = Math.min(backoffMsMax, this.#backoffMs * 2);
   }
 }

@@ -2,6 +2,8 @@
 // tag versions are in @sampan/oci, remote/tag-versions.ts.
 
 import { type Env, err, ok } from "@sampan/env";
+import { Semaphore } from "@sampan/env/async";
+import { BoundedCache } from "@sampan/env/cache";
 import type { Store } from "@sampan/kv/txn";
 import { type Digest, formatReference, type RepositoryName, verifyDigest } from "@sampan/oci/model";
 import type {
@@ -23,7 +25,6 @@ import { destinationOf } from "../policies/filters.core.ts";
 import { findRecord, putRecord } from "../records.store.ts";
 import type { PolicyLease } from "../workers/lease.ts";
 import { isQueuePaused } from "../workers/queue.ts";
-import { Semaphores } from "./concurrency.ts";
 import {
   type CopyItem,
   type DeletionItem,
@@ -99,11 +100,11 @@ export class Transfers {
   readonly #deps: TransferDeps;
   readonly #limiter: BandwidthLimiter | null;
   readonly #mounts = createMountCache();
-  readonly #locks = new Semaphores(1);
-  readonly #slots = new Semaphores(transfersAtOnce);
-  readonly #prepared = new Set<RepositoryName>();
+  readonly #locks = new Semaphore(Number.POSITIVE_INFINITY, { perKeyMax: 1 });
+  readonly #slots = new Semaphore(transfersAtOnce);
+  readonly #prepared = new BoundedCache<RepositoryName, true>({ max: preparedMax });
   readonly #order = new PushOrder();
-  readonly #manifestReads = new Semaphores(1);
+  readonly #manifestReads = new Semaphore(1);
   readonly #withoutReferrersApi = new WeakSet<ReadonlySet<string>>();
   /** By the signal of a run, and then by repository. */
   readonly #surveys = new WeakMap<AbortSignal, Map<RepositoryName, TagSurvey>>();
@@ -152,9 +153,12 @@ export class Transfers {
       for (const release of held.splice(0).reverse()) release();
     };
     const lock = async () => {
-      held.push(await this.#locks.acquire(name, signal));
-      held.push(await this.#locks.acquire(`${destination} ${root}`, signal));
-      held.push(await this.#slots.acquire("", signal));
+      for (const key of [name, `${destination} ${root}`]) {
+        await this.#locks.acquire(1, { key, signal });
+        held.push(() => this.#locks.release(1, key));
+      }
+      await this.#slots.acquire(1, { signal });
+      held.push(() => this.#slots.release());
     };
     const wait: Transfer["wait"] = async (isReady) => {
       for (let hasWaited = false; ; hasWaited = true) {
@@ -185,8 +189,7 @@ export class Transfers {
     if (!this.#prepared.has(destination)) {
       const prepared = await sides.prepare(remote, destination, signal);
       if (!prepared.ok) return prepared;
-      if (this.#prepared.size >= preparedMax) this.#prepared.clear();
-      this.#prepared.add(destination);
+      this.#prepared.set(destination, true);
     }
     const copied = await (sides.policy.direction === "push"
       ? this.#push(item, transfer)
@@ -240,7 +243,8 @@ export class Transfers {
     const onPlanned = () => releases.pop()?.();
     const beforeGet = async () => {
       if (releases.length > 0 || remote.registry.type === "harbor") return;
-      releases.push(await this.#manifestReads.acquire("", signal));
+      await this.#manifestReads.acquire(1, { signal });
+      releases.push(() => this.#manifestReads.release());
     };
     let source = preferringLocal(remote.repository(item.repository), local, beforeGet);
     if (item.accessoryTags !== null) {

@@ -2,6 +2,7 @@
 // this loop. While no policy has work, it reads one empty range per poll and writes nothing.
 
 import { AssertionError, type Env, errorMessage, withAnySignal } from "@sampan/env";
+import { Alarm } from "../../../jobs/alarm.ts";
 import { judgeLease, type LeaseWatch } from "../../../jobs/jobs.core.ts";
 import { isStoreFailure } from "../../../meta/outcome.ts";
 import { withSnapshot } from "../../../meta/snapshot.ts";
@@ -11,7 +12,6 @@ import { activitiesRange, activityKey } from "../keys.store.ts";
 import { findPolicy } from "../policies/policies.store.ts";
 import type { Policy } from "../policies/policy.core.ts";
 import { listRecords } from "../records.store.ts";
-import { Alarm } from "../transfer/concurrency.ts";
 import { Retries } from "../transfer/retries.ts";
 import { type ReplicationDeps, Sides } from "../transfer/sides.ts";
 import { Transfers } from "../transfer/transfer.ts";

@@ -3,6 +3,7 @@
 
 import { setMaxListeners } from "node:events";
 import type { Reader, Transaction } from "@sampan/kv/txn";
+import type { Alarm } from "../../../jobs/alarm.ts";
 import { withSnapshot } from "../../../meta/snapshot.ts";
 import { sweepCopies } from "../deletion/copy-records.ts";
 import { retryBatch, runBatch, runComparison } from "../executions/event-run.ts";
@@ -16,7 +17,6 @@ import { findPolicy } from "../policies/policies.store.ts";
 import { followsEvents, replicatesDeletions } from "../policies/policy.core.ts";
 import { hasUnreadEvents } from "../policies/status.job.ts";
 import { findRecord, listRecords, scanRecords } from "../records.store.ts";
-import type { Alarm } from "../transfer/concurrency.ts";
 import { isDigest, nameOf } from "../transfer/item.core.ts";
 import type { Activity, Change, Comparison } from "./changes.store.ts";
 import { findComparison, settleChange, signalWork } from "./changes.store.ts";

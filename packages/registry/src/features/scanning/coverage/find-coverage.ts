@@ -1,10 +1,9 @@
 // Reads what the scanner must know about the stored advisories to assess an image's coverage.
 
+import { BoundedCache } from "@sampan/env/cache";
 import type { Reader } from "@sampan/kv/txn";
 import type { Coverage } from "@sampan/scanner/coverage";
 import type { Inventory } from "@sampan/scanner/model";
-import { LRUCache } from "lru-cache";
-import { atMost } from "../../../core/cache-limit.ts";
 import type { Advisories } from "../../advisories/advisories.job.ts";
 import { type FeedCoverage, readAdvisories } from "../../advisories/advisories.store.ts";
 
@@ -23,7 +22,7 @@ const keysPerRead = 16;
 const cachedKeysMax = 4_000;
 
 /** Whether a lookup key has advisories, at each revision that is in use. */
-const caches = new WeakMap<FeedCoverage, LRUCache<string, boolean>>();
+const caches = new WeakMap<FeedCoverage, BoundedCache<string, boolean>>();
 
 export async function findCoverage(feed: Feed, inventory: Inventory): Promise<Coverage> {
   const { assessCoverage, keysInQuestion } = await import("@sampan/scanner/coverage");
@@ -41,7 +40,7 @@ async function lookUp(
   { reader, coverage }: Feed,
   keys: readonly string[],
 ): Promise<Map<string, boolean | undefined>> {
-  const cache = caches.get(coverage) ?? new LRUCache<string, boolean>(atMost(cachedKeysMax));
+  const cache = caches.get(coverage) ?? new BoundedCache<string, boolean>({ max: cachedKeysMax });
   caches.set(coverage, cache);
   const answers = new Map(keys.map((key) => [key, cache.get(key)]));
   const unknown = keys.filter((key) => answers.get(key) === undefined);

@@ -3,12 +3,12 @@
 
 import { createReadStream } from "node:fs";
 import { type Env, errorCode, IoError, ok } from "@sampan/env";
-import { unlessAborted } from "@sampan/env/async";
+import { SingleFlight, unlessAborted } from "@sampan/env/async";
+import { BoundedCache } from "@sampan/env/cache";
 import type { Reader, Store } from "@sampan/kv/txn";
 import type { Digest } from "@sampan/oci/model";
 import type { LayerIndex, LayerIndexer } from "@sampan/scanner/layers";
 import { type Inventory, ScanError } from "@sampan/scanner/model";
-import { LRUCache } from "lru-cache";
 import type { BlobBody, BlobStore } from "../../../blobs/blobs.ts";
 import { heldBlobs } from "../../../content/blobs/manifest-blobs.ts";
 import { locateBlobs } from "../../../content/manifests/batch-lookups.ts";
@@ -51,12 +51,12 @@ export function createInventories(
   deps: { readonly store: Store; readonly blobs: BlobStore; readonly content: ArtifactContent },
 ): Inventories {
   const { store, blobs, content } = deps;
-  const cache = new LRUCache<Digest, Loaded>({
-    maxSize: cacheBytesMax,
-    sizeCalculation: ({ jsonBytes }) => jsonBytes + 200,
+  const cache = new BoundedCache<Digest, Loaded>({
+    max: cacheBytesMax,
+    sizeOf: ({ jsonBytes }) => jsonBytes + 200,
   });
-  /** The layers that this process is indexing. These promises never reject. */
-  const inFlight = new Map<Digest, Promise<unknown>>();
+  /** The layers that this process is indexing. */
+  const inFlight = new SingleFlight<Digest, boolean>();
   let library: Promise<typeof import("@sampan/scanner/layers")> | undefined;
   let indexer: LayerIndexer | undefined;
 
@@ -113,16 +113,11 @@ export function createInventories(
   /** Waits for another scan that is indexing the layer, and takes over if that one fails. */
   async function indexOnce(digest: Digest, signal: AbortSignal): Promise<boolean> {
     for (let other = inFlight.get(digest); other !== undefined; other = inFlight.get(digest)) {
-      await unlessAborted(other, signal);
+      await unlessAborted(Promise.allSettled([other]), signal);
     }
     signal.throwIfAborted();
-    const indexing = indexLayer(digest, signal).finally(() => inFlight.delete(digest));
-    inFlight.set(
-      digest,
-      indexing.catch(() => undefined),
-    );
     try {
-      return await indexing;
+      return await inFlight.run(digest, () => indexLayer(digest, signal));
     } catch (error) {
       const isMissing = errorCode(error) === "not-found" || errorCode(error) === "ENOENT";
       if (!isMissing && !(error instanceof ScanError)) throw error;

@@ -1,6 +1,7 @@
 // Matches inventories against the stored advisories. Images share most of their packages, so the
 // findings of each package version are cached until the feed's revision changes.
 
+import { BoundedCache } from "@sampan/env/cache";
 import type { Reader } from "@sampan/kv/txn";
 import type { Advisory } from "@sampan/scanner/advisories";
 import {
@@ -9,7 +10,6 @@ import {
   type Inventory,
   ScanError,
 } from "@sampan/scanner/model";
-import { LRUCache } from "lru-cache";
 import type { Advisories } from "../../advisories/advisories.job.ts";
 import {
   type FeedCoverage,
@@ -56,7 +56,7 @@ interface PackageResult {
 interface Generation {
   readonly revision: number;
   readonly coverage: FeedCoverage;
-  readonly results: LRUCache<string, PackageResult>;
+  readonly results: BoundedCache<string, PackageResult>;
 }
 
 type Explainer = Pick<Advisories, "whyNotLoaded"> | null;
@@ -77,9 +77,9 @@ export function createMatcher(advisories: Explainer): Matcher {
 }
 
 async function generationOf(reader: Reader, revision: number): Promise<Generation> {
-  const results = new LRUCache<string, PackageResult>({
-    maxSize: cachedItemsMax,
-    sizeCalculation: ({ findings }) => findings.length + 1,
+  const results = new BoundedCache<string, PackageResult>({
+    max: cachedItemsMax,
+    sizeOf: ({ findings }) => findings.length + 1,
   });
   return { revision, coverage: await readCoverage(reader), results };
 }

@@ -2,8 +2,8 @@
 // the current advisories on each request; only those of an external scanner are stored.
 
 import type { Clock } from "@sampan/env";
+import { BoundedCache } from "@sampan/env/cache";
 import type { Reader } from "@sampan/kv/txn";
-import { LRUCache } from "lru-cache";
 import type { ManifestOf } from "../../../content/manifests/manifest-records.ts";
 import { readable } from "../../../meta/record-bytes.ts";
 import { readFeedRevision } from "../../advisories/advisories.store.ts";
@@ -34,9 +34,9 @@ const cachedItemsMax = 100_000;
 const externalFindingItems = 5;
 
 export function createReports({ content, inventories, matcher }: ReportsDeps): Reports {
-  const cache = new LRUCache<string, Report>({
-    maxSize: cachedItemsMax,
-    sizeCalculation: ({ findings, inventory }) =>
+  const cache = new BoundedCache<string, Report>({
+    max: cachedItemsMax,
+    sizeOf: ({ findings, inventory }) =>
       5 +
       (inventory === null
         ? findings.length * externalFindingItems

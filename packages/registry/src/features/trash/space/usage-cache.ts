@@ -3,6 +3,7 @@
 
 import { type Env, errorMessage } from "@sampan/env";
 import { Mutex, sleepUnlessAborted } from "@sampan/env/async";
+import { BoundedCache } from "@sampan/env/cache";
 import type { Store } from "@sampan/kv/txn";
 import { readHead } from "../../../events/log.ts";
 import { withSnapshot } from "../../../meta/snapshot.ts";
@@ -30,7 +31,7 @@ const binsMax = 1_000;
 const unchangedMsMax = 60 * 60_000;
 
 export function createUsageCache(env: Env, store: Store, closed: AbortSignal): ReadUsage {
-  const bins = new Map<number | null, Cached>();
+  const bins = new BoundedCache<number | "all", Cached>({ max: binsMax });
   const measuring = new Mutex();
 
   /** Any event, even a pull, counts as a change. Expiry lowers the number of entries. */
@@ -64,19 +65,19 @@ export function createUsageCache(env: Env, store: Store, closed: AbortSignal): R
   return async (projectId) => {
     const page = { limit: smallEntriesMax + 1, keysOnly: true };
     const keys = await withSnapshot(store, (reader) => reader.scan(entriesRange(projectId), page));
-    const cached: Cached = bins.get(projectId) ?? {
+    const bin = projectId ?? "all";
+    const cached: Cached = bins.get(bin) ?? {
       usage: noUsage(),
       isComplete: false,
       freshUntilMs: 0,
     };
-    bins.delete(projectId);
+    bins.delete(bin);
     if (keys.length <= smallEntriesMax) {
       let total = noUsage();
       for await (const usage of measure(store, projectId)) total = usage;
       return { ...total, isComplete: true };
     }
-    if (bins.size === binsMax) bins.delete(bins.keys().next().value ?? null);
-    bins.set(projectId, cached);
+    bins.set(bin, cached);
     if (env.clock.monotonic() >= cached.freshUntilMs) {
       cached.freshUntilMs = Number.POSITIVE_INFINITY;
       const done = new AbortController();
