@@ -3,4 +3,4 @@
 
 "use strict";
 
-require("../../packages/registry/dist/auth/scrypt-costs.js").useCheapHashesForTests();
+require("../../packages/registry/dist/auth/passwords/scrypt-costs.js").useCheapHashesForTests();

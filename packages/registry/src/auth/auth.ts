@@ -10,13 +10,11 @@ import type { Configuration } from "../features/configuration/configuration.core
 import { adminId, adminName } from "../features/system/installation.store.ts";
 import type { NoteUser } from "../http/access-log.ts";
 import { clientOf } from "../http/client-address.ts";
-import { createAccessTokenLogin } from "./access-token-login.ts";
-import type { Lane } from "./check-queue.ts";
 import type { CurrentConfiguration } from "./current-configuration.ts";
 import { createCurrentConfiguration } from "./current-configuration.ts";
-import { createExternalLogins, type ExternalLogins } from "./external-logins.ts";
-import { createRechecks, recheckMsDefault } from "./external-rechecks.ts";
-import { createFailedLogins, type FailedLogins } from "./failed-logins.ts";
+import { createExternalLogins, type ExternalLogins } from "./external/external-logins.ts";
+import { createRechecks, recheckMsDefault } from "./external/external-rechecks.ts";
+import { createIdTokenLogin } from "./external/id-token-login.ts";
 import type { AuthFailure } from "./failure.ts";
 import {
   accountRefused,
@@ -32,36 +30,38 @@ import {
   workloadFailed,
   wrongPassword,
 } from "./failure.ts";
-import { createIdTokenLogin } from "./id-token-login.ts";
 import type { Identity, TokenAccess } from "./identity.ts";
 import { actorOf, anonymous, scannedRepositoryOf } from "./identity.ts";
-import type { Need } from "./need.ts";
-import type { PasswordChange, PasswordChangeFailure } from "./password-change.ts";
-import { changePassword } from "./password-change.ts";
-import { busyRetryAfterS, createPasswordLogin } from "./password-login.ts";
-import { createPasswords } from "./passwords.ts";
-import { grantedOf, mayList, mayUse } from "./permissions.ts";
-import { personOf } from "./revalidation.ts";
-import { createRobotLogin } from "./robot-login.ts";
-import { createScannerLogin, scannedRepositoryIn } from "./scanner-credential.ts";
+import type { Lane } from "./passwords/check-queue.ts";
+import type { PasswordChange, PasswordChangeFailure } from "./passwords/password-change.ts";
+import { changePassword } from "./passwords/password-change.ts";
+import { busyRetryAfterS, createPasswordLogin } from "./passwords/password-login.ts";
+import { createPasswords } from "./passwords/passwords.ts";
+import type { Need } from "./permissions/need.ts";
+import { grantedOf, mayList, mayUse } from "./permissions/permissions.ts";
+import { createRobotLogin } from "./robots/robot-login.ts";
+import { createWorkloadLogin, type WorkloadLoginDeps } from "./robots/workload-login.ts";
 import type { Sessions } from "./sessions.ts";
 import { createSessions } from "./sessions.ts";
-import type { IssuedToken, Tokens } from "./tokens.ts";
-import { createTokens } from "./tokens.ts";
-import type { Verification, Verified } from "./verification.ts";
-import { createVerification } from "./verification.ts";
-import { createWorkloadLogin, type WorkloadLoginDeps } from "./workload-login.ts";
+import { createAccessTokenLogin } from "./tokens/access-token-login.ts";
+import { createScannerLogin, scannedRepositoryIn } from "./tokens/scanner-credential.ts";
+import type { IssuedToken, Tokens } from "./tokens/tokens.ts";
+import { createTokens } from "./tokens/tokens.ts";
+import { createFailedLogins, type FailedLogins } from "./verification/failed-logins.ts";
+import { personOf } from "./verification/revalidation.ts";
+import type { Verification, Verified } from "./verification/verification.ts";
+import { createVerification } from "./verification/verification.ts";
 
 export type { RepositoryAction } from "../core/rbac.ts";
 export type { AuthFailure } from "./failure.ts";
 export type { TokenAccess } from "./identity.ts";
 export { actorOf, type Identity } from "./identity.ts";
-export type { Need } from "./need.ts";
 export type {
   PasswordChange,
   PasswordChangeFailure,
-} from "./password-change.ts";
-export type { IssuedToken } from "./tokens.ts";
+} from "./passwords/password-change.ts";
+export type { Need } from "./permissions/need.ts";
+export type { IssuedToken } from "./tokens/tokens.ts";
 
 export interface Presented {
   /** The value of the `Authorization` header, or null. */

@@ -1,7 +1,7 @@
 // Builds `WWW-Authenticate` challenges. Bearer names the token service and the scope to request
 // (distribution's token authentication); Basic requests a password.
 
-import { tokenService } from "./tokens.ts";
+import { tokenService } from "./tokens/tokens.ts";
 
 export type BearerError = "invalid_token" | "insufficient_scope";
 

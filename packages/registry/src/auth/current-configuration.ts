@@ -6,7 +6,7 @@ import type { Store } from "@sampan/kv/txn";
 import type { Configuration } from "../features/configuration/configuration.core.ts";
 import { readConfiguration } from "../features/configuration/configuration.store.ts";
 import { withSnapshot } from "../meta/snapshot.ts";
-import { revalidateMs } from "./credential-cache.ts";
+import { revalidateMs } from "./verification/credential-cache.ts";
 
 export interface CurrentConfiguration {
   /** Returns a configuration that is at most `revalidateMs` old. Hot path. */

@@ -5,7 +5,7 @@ import test from "node:test";
 import type { RepositoryName } from "@sampan/oci/model";
 import { challengeFor, denied, verifyFailure } from "./failure.ts";
 import type { Identity } from "./identity.ts";
-import type { Need } from "./need.ts";
+import type { Need } from "./permissions/need.ts";
 
 const origin = "https://registry.test";
 

@@ -4,11 +4,11 @@ import type { RepositoryName } from "@sampan/oci/model";
 import { projectOf } from "../core/project-name.ts";
 import type { BearerError } from "./challenge.ts";
 import { basicChallenge, bearerChallenge } from "./challenge.ts";
-import type { AccountRefused } from "./external-logins.ts";
+import type { AccountRefused } from "./external/external-logins.ts";
 import type { Identity, UserDisabled } from "./identity.ts";
-import type { Need } from "./need.ts";
-import type { RobotEnded, WorkloadFailure } from "./secret-login.ts";
-import type { VerifyFailure } from "./verification.ts";
+import type { Need } from "./permissions/need.ts";
+import type { RobotEnded, WorkloadFailure } from "./verification/secret-login.ts";
+import type { VerifyFailure } from "./verification/verification.ts";
 
 export type AuthFailure =
   /** 401, with the header `WWW-Authenticate: <challenge>`. */

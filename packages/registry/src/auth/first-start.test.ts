@@ -11,8 +11,8 @@ import { saveExternalUser } from "../features/users/external-users.store.ts";
 import { changeUser, createUser } from "../features/users/users.store.ts";
 import { createAuth } from "./auth.ts";
 import { initialise, resetPassword } from "./first-start.ts";
-import { createPasswords, generatePassword } from "./passwords.ts";
-import { productionCosts } from "./scrypt-costs.ts";
+import { createPasswords, generatePassword } from "./passwords/passwords.ts";
+import { productionCosts } from "./passwords/scrypt-costs.ts";
 import { basic } from "./testing/auth-world.ts";
 
 async function withStore(body: (env: Env, store: Store) => Promise<void>): Promise<void> {

@@ -13,7 +13,7 @@ import { saveTrashSettings, type TrashSettings } from "../features/trash/period/
 import { findUser, setPasswordHash } from "../features/users/users.store.ts";
 import type { CommitFailure } from "../meta/outcome.ts";
 import { withSnapshot } from "../meta/snapshot.ts";
-import { createPasswords, generatePassword, passwordWeakness } from "./passwords.ts";
+import { createPasswords, generatePassword, passwordWeakness } from "./passwords/passwords.ts";
 
 export interface Initialised {
   /** True if this start created the registry, false if it already existed. */

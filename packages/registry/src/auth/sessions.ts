@@ -18,12 +18,12 @@ import {
 import { findUserById } from "../features/users/users.store.ts";
 import type { CommitFailure } from "../meta/outcome.ts";
 import { withSnapshot } from "../meta/snapshot.ts";
-import { unnoted } from "./access-token-login.ts";
 import type { CurrentConfiguration } from "./current-configuration.ts";
-import type { Rechecks } from "./external-rechecks.ts";
+import type { Rechecks } from "./external/external-rechecks.ts";
 import { externalRefOf, type Identity } from "./identity.ts";
-import { userIdentity } from "./revalidation.ts";
-import { secretFingerprint } from "./secret-fingerprint.ts";
+import { unnoted } from "./tokens/access-token-login.ts";
+import { userIdentity } from "./verification/revalidation.ts";
+import { secretFingerprint } from "./verification/secret-fingerprint.ts";
 
 export interface Sessions {
   /** Starts a session for a user who logged in with a password, and returns its secret. */

@@ -5,7 +5,7 @@ import assert from "node:assert/strict";
 import { computeDigest, distributionErrors } from "@sampan/oci/model";
 import { type RandomSource, seededRandom } from "@sampan/oci/testing";
 import { fuzz, mutateText, pick, randomText } from "@sampan/oci/testing/fuzz";
-import { parseAuthorization } from "../auth/credentials.ts";
+import { parseAuthorization } from "../auth/verification/credentials.ts";
 import { parseScopes, scopesMax } from "../core/scope.ts";
 import { isKnownToClient, isRangeWanted } from "./endpoints/conditions.ts";
 import { nextLink } from "./links.ts";

@@ -5,7 +5,7 @@ import type { Env } from "@sampan/env";
 import { BoundedCache } from "@sampan/env/cache";
 import type { Store } from "@sampan/kv/txn";
 import type { Auth } from "../auth/auth.ts";
-import { revalidateMs } from "../auth/credential-cache.ts";
+import { revalidateMs } from "../auth/verification/credential-cache.ts";
 import type { ProjectName } from "../core/project-name.ts";
 import { findProject, type Project } from "../features/projects/projects.store.ts";
 import { effectiveProject } from "../features/system-policy/policy.store.ts";

@@ -6,7 +6,7 @@ import { type Env, errorMessage } from "@sampan/env";
 import { BoundedCache } from "@sampan/env/cache";
 import type { Snapshot, Store } from "@sampan/kv/txn";
 import { type Auth, actorOf } from "../auth/auth.ts";
-import type { Pull, PullCheck } from "../auth/pull-check.ts";
+import type { Pull, PullCheck } from "../auth/permissions/pull-check.ts";
 import type { BlobStore } from "../blobs/blobs.ts";
 import { createManifestKinds } from "../content/manifests/manifest-kinds.ts";
 import type { ManifestStat } from "../content/manifests/manifests.ts";

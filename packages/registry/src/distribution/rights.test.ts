@@ -7,7 +7,7 @@ import { computeDigest } from "@sampan/oci/model";
 import { seededRandom } from "@sampan/oci/testing";
 import { mutateText } from "@sampan/oci/testing/fuzz";
 import { type Auth, createAuth, type Identity } from "../auth/auth.ts";
-import { userIdentity } from "../auth/revalidation.ts";
+import { userIdentity } from "../auth/verification/revalidation.ts";
 import type { ProjectName } from "../core/project-name.ts";
 import { parseScopes } from "../core/scope.ts";
 import { addMember } from "../features/members/members.store.ts";

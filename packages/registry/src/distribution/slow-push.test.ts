@@ -5,7 +5,7 @@ import { mock } from "node:test";
 import type { Env } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
 import { type Auth, createAuth } from "../auth/auth.ts";
-import { userIdentity } from "../auth/revalidation.ts";
+import { userIdentity } from "../auth/verification/revalidation.ts";
 import type { ProjectName } from "../core/project-name.ts";
 import { parseScopes } from "../core/scope.ts";
 import { changeConfiguration } from "../features/configuration/configuration.store.ts";

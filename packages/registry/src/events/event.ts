@@ -94,7 +94,7 @@ export type EventBody =
   | { readonly type: "user.password-changed"; readonly user: string }
   /** Browser sessions only; other clients authenticate with every request. */
   | { readonly type: "user.logged-in" | "user.logged-out"; readonly user: string }
-  /** One or more failed logins under the actor's name (auth/failed-logins.ts). */
+  /** One or more failed logins under the actor's name (auth/verification/failed-logins.ts). */
   | {
       readonly type: "user.login-failed";
       /** An IPv4 address or an IPv6 network; empty if it is unknown. */

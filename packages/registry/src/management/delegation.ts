@@ -6,7 +6,7 @@
 import type { Reader } from "@sampan/kv/txn";
 import { actorOf, type Identity } from "../auth/auth.ts";
 import { usesOidcToken } from "../auth/identity.ts";
-import { isAdmin, subjectIn } from "../auth/permissions.ts";
+import { isAdmin, subjectIn } from "../auth/permissions/permissions.ts";
 import type { AskedProject, RoleGrant } from "../core/rbac.ts";
 import { mayPublish, missingForRole } from "../core/robot-permissions.ts";
 import type { Assignment } from "../features/members/members.store.ts";

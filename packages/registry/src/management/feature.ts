@@ -1,7 +1,7 @@
 // What a folder in features/ gives to the registry. Its index.ts returns this, and registry.ts runs it.
 
-import type { LoginProvider } from "../auth/login-provider.ts";
-import type { PullCheck } from "../auth/pull-check.ts";
+import type { LoginProvider } from "../auth/external/login-provider.ts";
+import type { PullCheck } from "../auth/permissions/pull-check.ts";
 import type { EventConsumer, EventConsumerGroup } from "../events/consumer.ts";
 import type { JobKind } from "../jobs/job-kind.ts";
 import type { Route } from "./route.ts";

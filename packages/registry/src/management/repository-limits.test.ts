@@ -2,8 +2,8 @@
 
 import assert from "node:assert/strict";
 import test from "node:test";
-import { revalidateMs } from "../auth/credential-cache.ts";
 import { basic } from "../auth/testing/auth-world.ts";
+import { revalidateMs } from "../auth/verification/credential-cache.ts";
 import { finishProjectDeletions } from "../content/repositories/repository-removal.ts";
 import type { ProjectName } from "../core/project-name.ts";
 import { projectCatalogue } from "../core/robot-permissions.ts";

@@ -6,7 +6,7 @@ import type { Readable } from "node:stream";
 import { assert, type Env } from "@sampan/env";
 import type { Snapshot, Store } from "@sampan/kv/txn";
 import type { Auth, Identity } from "../auth/auth.ts";
-import type { ReachableProject } from "../auth/visible-projects.ts";
+import type { ReachableProject } from "../auth/permissions/visible-projects.ts";
 import type { ProjectPermission, SystemPermission } from "../core/permission.ts";
 import type { RepositoryFilter } from "../core/repository-limit.ts";
 import type { Project } from "../features/projects/projects.store.ts";

@@ -1,9 +1,9 @@
 // The registry's checks of a request that need no stored data, so that a client can run them first.
 
 export { parseRepositoryName } from "@sampan/oci/model";
-export { newPasswordWeakness } from "../auth/passwords.ts";
-export { robotNameGrammar } from "../auth/robot-login.ts";
-export { robotSecretWeakness } from "../auth/robot-secrets.ts";
+export { newPasswordWeakness } from "../auth/passwords/passwords.ts";
+export { robotNameGrammar } from "../auth/robots/robot-login.ts";
+export { robotSecretWeakness } from "../auth/robots/robot-secrets.ts";
 export { normalizeDn } from "../core/distinguished-name.ts";
 export {
   doublestarProblem,

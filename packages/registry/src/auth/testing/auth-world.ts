@@ -14,7 +14,7 @@ import { install } from "../../features/system/installation.store.ts";
 import { createUser } from "../../features/users/users.store.ts";
 import { createLazyRuleMatcher } from "../../features/workload-identity/index.ts";
 import { type Auth, createAuth } from "../auth.ts";
-import { createPasswords } from "../passwords.ts";
+import { createPasswords } from "../passwords/passwords.ts";
 
 export const adminPassword = "correct horse";
 

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import type { ExternalUser } from "../../features/users/users.store.ts";
 import type { Api } from "../../management/testing/api-world.ts";
-import type { ExternalProfile, LoginProvider, ProviderName } from "../login-provider.ts";
+import type { ExternalProfile, LoginProvider, ProviderName } from "../external/login-provider.ts";
 
 export interface MemoryProvider {
   /** By subject. */

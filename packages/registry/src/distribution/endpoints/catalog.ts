@@ -5,8 +5,8 @@
 import type { Snapshot } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
 import type { Identity } from "../../auth/auth.ts";
-import { isAdmin } from "../../auth/permissions.ts";
-import { reachableProjects } from "../../auth/visible-projects.ts";
+import { isAdmin } from "../../auth/permissions/permissions.ts";
+import { reachableProjects } from "../../auth/permissions/visible-projects.ts";
 import {
   type FilteredProject,
   filteredNames,

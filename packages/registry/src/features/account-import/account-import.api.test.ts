@@ -1,10 +1,10 @@
 import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { pbkdf2Sync } from "node:crypto";
 import type { AddressInfo } from "node:net";
-import { createPasswords } from "../../auth/passwords.ts";
-import { rehashIfImported } from "../../auth/rehash.ts";
-import { userIdentity } from "../../auth/revalidation.ts";
+import { createPasswords } from "../../auth/passwords/passwords.ts";
+import { rehashIfImported } from "../../auth/passwords/rehash.ts";
 import { basic } from "../../auth/testing/auth-world.ts";
+import { userIdentity } from "../../auth/verification/revalidation.ts";
 import { type Api, admin, check } from "../../management/testing/api-world.ts";
 import { auditEntries } from "../../management/testing/audit-entries.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";

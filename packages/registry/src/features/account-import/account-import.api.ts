@@ -3,8 +3,8 @@
 
 import { err, ok, type Result } from "@sampan/env";
 import { actorOf } from "../../auth/auth.ts";
-import { newNameProblem } from "../../auth/external-logins.ts";
-import { iterationsMax, parseImportedHash } from "../../auth/imported-hashes.ts";
+import { newNameProblem } from "../../auth/external/external-logins.ts";
+import { iterationsMax, parseImportedHash } from "../../auth/passwords/imported-hashes.ts";
 import { denyIfExpiring } from "../../management/delegation.ts";
 import { commitFailed, failed } from "../../management/failure.ts";
 import type { ApiReply, ApiRequest, Context, Route } from "../../management/route.ts";

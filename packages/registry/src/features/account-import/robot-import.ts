@@ -3,8 +3,8 @@
 import { isDeepStrictEqual } from "node:util";
 import { err, ok, type Result } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import { findRobotAs } from "../../auth/robot-login.ts";
-import { secretFingerprint } from "../../auth/secret-fingerprint.ts";
+import { findRobotAs } from "../../auth/robots/robot-login.ts";
+import { secretFingerprint } from "../../auth/verification/secret-fingerprint.ts";
 import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
 import type { ApiImportedAccount, ApiRobotImport } from "../../schema/index.ts";
 import { updateRobot } from "../robots/robots.store.ts";

@@ -1,7 +1,7 @@
 // Tells which pull policies an artifact violates. It runs the checks of a real pull, but counts no
 // pull and logs no violation.
 
-import type { PullCheck } from "../../auth/pull-check.ts";
+import type { PullCheck } from "../../auth/permissions/pull-check.ts";
 import type { BlobStore } from "../../blobs/blobs.ts";
 import { createManifestKinds, type ManifestKinds } from "../../content/manifests/manifest-kinds.ts";
 import type { Feature } from "../../management/feature.ts";

@@ -4,7 +4,7 @@
 import { Readable } from "node:stream";
 import type { Env } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import { revalidateMs } from "../../auth/credential-cache.ts";
+import { revalidateMs } from "../../auth/verification/credential-cache.ts";
 import type { LogEvent } from "../../events/event.ts";
 import { createEventFollower } from "../../events/follow.ts";
 import { apiEvent } from "./event.api.ts";

@@ -3,14 +3,14 @@
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { IoError } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
+import { basic } from "../../auth/testing/auth-world.ts";
 import {
   createFailedLogins,
   eventBurstMax,
   mergeIntervalMs,
   namesPerClientMax,
   summaryIntervalMs,
-} from "../../auth/failed-logins.ts";
-import { basic } from "../../auth/testing/auth-world.ts";
+} from "../../auth/verification/failed-logins.ts";
 import { type Api, check } from "../../management/testing/api-world.ts";
 import { auditEntries } from "../../management/testing/audit-entries.ts";
 

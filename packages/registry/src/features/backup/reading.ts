@@ -5,7 +5,7 @@ import { type Env, IoError } from "@sampan/env";
 import { sleepUnlessAborted } from "@sampan/env/async";
 import type { Entry, LongSnapshots, Reader, Store } from "@sampan/kv/txn";
 import { parseDigest } from "@sampan/oci/model";
-import { revalidateMs } from "../../auth/credential-cache.ts";
+import { revalidateMs } from "../../auth/verification/credential-cache.ts";
 import type { BlobStore } from "../../blobs/blobs.ts";
 import { streamBlobBody } from "../../blobs/body-stream.ts";
 import { parseBlobLocation } from "../../blobs/location.ts";

@@ -1,7 +1,7 @@
 // Groups over HTTP: their management, and the effect of their roles on a directory's users.
 
 import { deepEqual, equal, match } from "node:assert/strict";
-import type { ExternalProfile, LoginProvider } from "../../auth/login-provider.ts";
+import type { ExternalProfile, LoginProvider } from "../../auth/external/login-provider.ts";
 import { basic } from "../../auth/testing/auth-world.ts";
 import { isSameDn } from "../../core/distinguished-name.ts";
 import { type Answer, type Api, check, codeOf } from "../../management/testing/api-world.ts";

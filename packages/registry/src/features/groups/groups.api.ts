@@ -2,7 +2,7 @@
 
 import type { XStatic } from "typebox/schema";
 import { actorOf } from "../../auth/auth.ts";
-import { isAdmin } from "../../auth/permissions.ts";
+import { isAdmin } from "../../auth/permissions/permissions.ts";
 import { dnCharsMax, isSameDn } from "../../core/distinguished-name.ts";
 import { administers, denyIfExpiring } from "../../management/delegation.ts";
 import { failed } from "../../management/failure.ts";

@@ -1,6 +1,10 @@
 // The login provider of `auth_mode` ldap_auth.
 
-import type { ExternalProfile, LoginProvider, Unavailable } from "../../auth/login-provider.ts";
+import type {
+  ExternalProfile,
+  LoginProvider,
+  Unavailable,
+} from "../../auth/external/login-provider.ts";
 import type { UseDirectory } from "./access.ts";
 import type { Directory, Member } from "./directory.ts";
 import type { DirectoryError } from "./settings.core.ts";

@@ -4,8 +4,8 @@
 import { deepEqual, doesNotMatch, equal, match } from "node:assert/strict";
 import { IoError } from "@sampan/env";
 import { type Auth, createAuth } from "../../auth/auth.ts";
-import { revalidateMs } from "../../auth/credential-cache.ts";
 import { basic } from "../../auth/testing/auth-world.ts";
+import { revalidateMs } from "../../auth/verification/credential-cache.ts";
 import type { RepositoryAction } from "../../core/rbac.ts";
 import { type Api, check, codeOf, type Given } from "../../management/testing/api-world.ts";
 import { repository } from "../../meta/testing/meta-world.ts";

@@ -3,8 +3,8 @@
 
 import { err, ok, type Result } from "@sampan/env";
 import type { XStatic } from "typebox/schema";
-import { makeAccessToken } from "../../auth/access-token-login.ts";
 import { actorOf } from "../../auth/auth.ts";
+import { makeAccessToken } from "../../auth/tokens/access-token-login.ts";
 import { parseProjectName } from "../../core/project-name.ts";
 import type { Limit } from "../../core/rbac.ts";
 import { denyIfExpiring } from "../../management/delegation.ts";

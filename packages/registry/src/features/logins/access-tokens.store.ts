@@ -25,7 +25,7 @@ export interface AccessToken {
   readonly description: string;
   /** Null if the token has all of its user's permissions. */
   readonly limit: Limit | null;
-  /** In the format of auth/robot-secrets.ts. Never logged. */
+  /** In the format of auth/robots/robot-secrets.ts. Never logged. */
   readonly secretHash: string;
   /** Wall clock, milliseconds since the epoch. */
   readonly createdMs: number;

@@ -1,7 +1,7 @@
 // Browser login and logout under /c/, the paths that Harbor's portal uses. Sessions and their CSRF
 // protection are in auth/sessions.ts.
 
-import { isAdmin } from "../../auth/permissions.ts";
+import { isAdmin } from "../../auth/permissions/permissions.ts";
 import { csrfTokenOf, sessionCookie, sessionIn } from "../../auth/sessions.ts";
 import {
   authFailed,

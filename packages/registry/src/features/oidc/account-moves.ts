@@ -3,7 +3,7 @@
 
 import { type Env, ok, type Result } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import type { ExternalProfile } from "../../auth/login-provider.ts";
+import type { ExternalProfile } from "../../auth/external/login-provider.ts";
 import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import type { ApiOidcMoveResult } from "../../schema/index.ts";

@@ -5,7 +5,11 @@ import { type Env, err, ok, type Result } from "@sampan/env";
 import { Semaphore } from "@sampan/env/async";
 import type { Store } from "@sampan/kv/txn";
 import { decodeJwt } from "jose";
-import type { BearerVerdict, ExternalProfile, RecheckVerdict } from "../../auth/login-provider.ts";
+import type {
+  BearerVerdict,
+  ExternalProfile,
+  RecheckVerdict,
+} from "../../auth/external/login-provider.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import type { Configuration } from "../configuration/configuration.core.ts";
 import { readGroupFilter } from "../configuration/configuration.store.ts";

@@ -2,7 +2,7 @@
 // sign-in is in an encrypted cookie, so a visitor stores nothing and any registry can continue it.
 
 import { ok, type Result } from "@sampan/env";
-import type { ActiveProvider } from "../../auth/external-logins.ts";
+import type { ActiveProvider } from "../../auth/external/external-logins.ts";
 import type { Identity } from "../../auth/identity.ts";
 import { csrfTokenOf, sessionCookie, sessionIn } from "../../auth/sessions.ts";
 import { commitFailed, csrfHeader, failed } from "../../management/failure.ts";

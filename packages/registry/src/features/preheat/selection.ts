@@ -2,8 +2,8 @@
 
 import type { Reader, Snapshot } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
-import { preheatUser } from "../../auth/preheat-credential.ts";
-import type { PullCheck } from "../../auth/pull-check.ts";
+import type { PullCheck } from "../../auth/permissions/pull-check.ts";
+import { preheatUser } from "../../auth/tokens/preheat-credential.ts";
 import type { ManifestKinds } from "../../content/manifests/manifest-kinds.ts";
 import type { ManifestOf } from "../../content/manifests/manifest-records.ts";
 import { listManifests, statManifest } from "../../content/manifests/manifests.ts";

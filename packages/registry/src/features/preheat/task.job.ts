@@ -3,7 +3,7 @@
 import { err, IoError, ok, type Result } from "@sampan/env";
 import { backoffMs } from "@sampan/env/backoff";
 import type { Snapshot } from "@sampan/kv/txn";
-import { createPreheatCredentials } from "../../auth/preheat-credential.ts";
+import { createPreheatCredentials } from "../../auth/tokens/preheat-credential.ts";
 import { FinalJobError, type JobContext, type JobKind } from "../../jobs/job-kind.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { findProjectById } from "../projects/projects.store.ts";

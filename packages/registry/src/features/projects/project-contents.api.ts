@@ -4,7 +4,7 @@ import type { Snapshot } from "@sampan/kv/txn";
 import type { Digest } from "@sampan/oci/model";
 import type { XStatic } from "typebox/schema";
 import { actorOf } from "../../auth/identity.ts";
-import { allowedRepositories } from "../../auth/permissions.ts";
+import { allowedRepositories } from "../../auth/permissions/permissions.ts";
 import { filteredNames } from "../../content/repositories/repositories.ts";
 import { commitFailed, failed } from "../../management/failure.ts";
 import {

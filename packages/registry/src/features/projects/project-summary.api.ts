@@ -2,8 +2,8 @@
 
 import type { Snapshot } from "@sampan/kv/txn";
 import type { Identity } from "../../auth/auth.ts";
-import { subjectIn } from "../../auth/permissions.ts";
-import { seenRepositories } from "../../auth/visible-projects.ts";
+import { subjectIn } from "../../auth/permissions/permissions.ts";
+import { seenRepositories } from "../../auth/permissions/visible-projects.ts";
 import { mayInProject, type Role } from "../../core/rbac.ts";
 import type { ApiReply, ApiRequest, Context, Route } from "../../management/route.ts";
 import { projectIn, projectParams, read, reply } from "../../management/route.ts";

@@ -2,8 +2,8 @@
 
 import type { Snapshot } from "@sampan/kv/txn";
 import type { Identity } from "../../auth/auth.ts";
-import { subjectIn } from "../../auth/permissions.ts";
-import { seenRepositories } from "../../auth/visible-projects.ts";
+import { subjectIn } from "../../auth/permissions/permissions.ts";
+import { seenRepositories } from "../../auth/permissions/visible-projects.ts";
 import { pageRepositories } from "../../content/repositories/repositories.ts";
 import { idOfRole, type RoleGrant } from "../../core/rbac.ts";
 import type { RepositoryFilter } from "../../core/repository-limit.ts";

@@ -3,12 +3,12 @@
 import type { Reader, Snapshot } from "@sampan/kv/txn";
 import type { XStatic } from "typebox/schema";
 import { actorOf, type Identity } from "../../auth/auth.ts";
-import { administersProjects, isAdmin, subjectsIn } from "../../auth/permissions.ts";
+import { administersProjects, isAdmin, subjectsIn } from "../../auth/permissions/permissions.ts";
 import {
   type ReachableProject,
   reachableProjects,
   seenRepositories,
-} from "../../auth/visible-projects.ts";
+} from "../../auth/permissions/visible-projects.ts";
 import { parseProjectName } from "../../core/project-name.ts";
 import { formatTrashPeriod } from "../../core/trash-period.ts";
 import { denyPublishing } from "../../management/delegation.ts";

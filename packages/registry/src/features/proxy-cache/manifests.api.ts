@@ -10,7 +10,7 @@ import {
   uncountedHeader,
 } from "@sampan/oci/model";
 import { scannedRepositoryOf } from "../../auth/identity.ts";
-import type { PullCheck } from "../../auth/pull-check.ts";
+import type { PullCheck } from "../../auth/permissions/pull-check.ts";
 import type { DistributionContext, RepositoryRoute } from "../../distribution/context.ts";
 import { manifestReply, pulledAgoMs, pullerOf } from "../../distribution/endpoints/manifests.ts";
 import { type Reply, tryAgainReply } from "../../distribution/reply.ts";

@@ -3,7 +3,7 @@
 import { type Env, IoError } from "@sampan/env";
 import { parseDigest } from "@sampan/oci/model";
 import type { PullReportStore, UnsentPull } from "@sampan/oci/remote";
-import type { PullCheck } from "../../auth/pull-check.ts";
+import type { PullCheck } from "../../auth/permissions/pull-check.ts";
 import type { ProjectName } from "../../core/project-name.ts";
 import type { MissHandler } from "../../distribution/context.ts";
 import { blobReply, getBlob } from "../../distribution/endpoints/blobs.ts";

@@ -2,7 +2,7 @@ import { deepEqual, equal, ok } from "node:assert/strict";
 import { once } from "node:events";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
-import { createScannerCredentials } from "../../auth/scanner-credential.ts";
+import { createScannerCredentials } from "../../auth/tokens/scanner-credential.ts";
 import { createDistributionServices } from "../../distribution/create.ts";
 import { admin, check } from "../../management/testing/api-world.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";

@@ -1,7 +1,7 @@
 // GET /api/v2.0/permissions lists the permissions that a robot can be given.
 
 import type { Identity } from "../../auth/auth.ts";
-import { isAdmin } from "../../auth/permissions.ts";
+import { isAdmin } from "../../auth/permissions/permissions.ts";
 import { projectCatalogue, systemCatalogue } from "../../core/robot-permissions.ts";
 import { failed } from "../../management/failure.ts";
 import type { ApiReply, ApiRequest, Context, Route } from "../../management/route.ts";

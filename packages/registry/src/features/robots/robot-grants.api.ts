@@ -3,7 +3,7 @@
 import { err, ok, type Result } from "@sampan/env";
 import type { Reader } from "@sampan/kv/txn";
 import { actorOf, type Identity } from "../../auth/auth.ts";
-import { isAdmin, subjectIn } from "../../auth/permissions.ts";
+import { isAdmin, subjectIn } from "../../auth/permissions/permissions.ts";
 import type { ProjectPermission, SystemPermission } from "../../core/permission.ts";
 import { parseProjectName } from "../../core/project-name.ts";
 import type { RobotGrant } from "../../core/rbac.ts";

@@ -4,8 +4,12 @@
 import { err, ok, type Result } from "@sampan/env";
 import type { XStatic } from "typebox/schema";
 import { actorOf } from "../../auth/auth.ts";
-import { robotNameGrammar } from "../../auth/robot-login.ts";
-import { type MadeSecret, makeRobotSecret, robotSecretWeakness } from "../../auth/robot-secrets.ts";
+import { robotNameGrammar } from "../../auth/robots/robot-login.ts";
+import {
+  type MadeSecret,
+  makeRobotSecret,
+  robotSecretWeakness,
+} from "../../auth/robots/robot-secrets.ts";
 import type { Action } from "../../core/permission.ts";
 import { allRepositories, type RepositoryFilter } from "../../core/repository-limit.ts";
 import { addsPermissions, isWithinLimit } from "../../core/robot-permissions.ts";

@@ -36,7 +36,7 @@ export interface Robot {
   readonly durationDays: number;
   readonly disabled: boolean;
   readonly grants: readonly RobotGrant[];
-  /** In the format of auth/robot-secrets.ts. Never logged. */
+  /** In the format of auth/robots/robot-secrets.ts. Never logged. */
   readonly secretHash: string;
   readonly creator: { readonly type: "user" | "robot"; readonly id: number };
   /** Wall clock, milliseconds since the epoch. */

@@ -2,8 +2,8 @@
 
 import { deepEqual, equal, match, notEqual } from "node:assert/strict";
 import test from "node:test";
-import { revalidateMs } from "../../auth/credential-cache.ts";
 import { basic } from "../../auth/testing/auth-world.ts";
+import { revalidateMs } from "../../auth/verification/credential-cache.ts";
 import { type Api, admin, check } from "../../management/testing/api-world.ts";
 import { auditEntries } from "../../management/testing/audit-entries.ts";
 import { makeCustomMember, withRegistry } from "../../management/testing/matrix-world.ts";

@@ -3,7 +3,7 @@
 import type { Reader, Snapshot } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
 import type { Identity } from "../../auth/auth.ts";
-import { administersProjects } from "../../auth/permissions.ts";
+import { administersProjects } from "../../auth/permissions/permissions.ts";
 import type { ProjectName } from "../../core/project-name.ts";
 import { failed } from "../../management/failure.ts";
 import { type ApiReply, type Context, read } from "../../management/route.ts";

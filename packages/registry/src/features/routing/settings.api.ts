@@ -4,7 +4,7 @@ import { isDeepStrictEqual } from "node:util";
 import { err, ok, type Result } from "@sampan/env";
 import type { Reader } from "@sampan/kv/txn";
 import type { Identity } from "../../auth/auth.ts";
-import { administersProjects, allowedRepositories } from "../../auth/permissions.ts";
+import { administersProjects, allowedRepositories } from "../../auth/permissions/permissions.ts";
 import { parseProjectName } from "../../core/project-name.ts";
 import { failed } from "../../management/failure.ts";
 import type { ApiReply } from "../../management/route.ts";

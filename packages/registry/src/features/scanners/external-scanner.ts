@@ -3,7 +3,7 @@
 import { type Env, err, ok } from "@sampan/env";
 import type { Reader, Store } from "@sampan/kv/txn";
 import { ScanError } from "@sampan/scanner/model";
-import { createScannerCredentials } from "../../auth/scanner-credential.ts";
+import { createScannerCredentials } from "../../auth/tokens/scanner-credential.ts";
 import { openSecret } from "../registries/sealed-secrets.ts";
 import type { ExternalScanner, SelectScanner } from "../scanning/scan-services.ts";
 import { AdapterClient, withDeadline } from "./adapter-client.ts";

@@ -6,7 +6,7 @@ import { assert, err, ok, type Result } from "@sampan/env";
 import type { Reader, Snapshot } from "@sampan/kv/txn";
 import type { XStatic } from "typebox/schema";
 import type { Identity } from "../../auth/auth.ts";
-import { subjectIn } from "../../auth/permissions.ts";
+import { subjectIn } from "../../auth/permissions/permissions.ts";
 import { findRuleProblem } from "../../content/tags/rule-matches.ts";
 import { patternProblem } from "../../core/pattern-check.ts";
 import { repositoriesFor } from "../../core/rbac.ts";

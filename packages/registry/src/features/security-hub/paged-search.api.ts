@@ -7,7 +7,10 @@
 import { err, ok, type Result } from "@sampan/env";
 import { parseDigest, parseRepositoryName } from "@sampan/oci/model";
 import type { Identity } from "../../auth/auth.ts";
-import { type ReachableProject, reachableProjects } from "../../auth/visible-projects.ts";
+import {
+  type ReachableProject,
+  reachableProjects,
+} from "../../auth/permissions/visible-projects.ts";
 import type { ManifestOf } from "../../content/manifests/manifest-records.ts";
 import { projectOf } from "../../core/project-name.ts";
 import { authorize } from "../../management/authorization.ts";

@@ -8,7 +8,7 @@ import { buildImage, buildIndex, content, descriptorOf } from "@sampan/oci/testi
 import { npmLayer } from "@sampan/scanner/testing";
 import type { TestKey, TestSignature, TestSignatureOptions } from "@sampan/trust/testing";
 import { buildCosignSignature, buildNotationSignature, createTestKey } from "@sampan/trust/testing";
-import { revalidateMs } from "../../auth/credential-cache.ts";
+import { revalidateMs } from "../../auth/verification/credential-cache.ts";
 import { runTransaction } from "../../meta/outcome.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { waitFor } from "../scanning/testing/scan-world.ts";

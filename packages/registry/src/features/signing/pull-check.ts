@@ -6,7 +6,7 @@ import type { Env } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
 import type { Digest } from "@sampan/oci/model";
 import type { SignatureFormat } from "@sampan/trust/model";
-import type { Pull, PullCheck } from "../../auth/pull-check.ts";
+import type { Pull, PullCheck } from "../../auth/permissions/pull-check.ts";
 import type { BlobStore } from "../../blobs/blobs.ts";
 import type { ManifestOf } from "../../content/manifests/manifest-records.ts";
 import { findListedManifest } from "../../content/manifests/manifests.ts";

@@ -3,8 +3,8 @@
 import type { XStatic } from "typebox/schema";
 import { actorOf } from "../../auth/auth.ts";
 import { tooMany } from "../../auth/failure.ts";
-import { newPasswordWeakness } from "../../auth/passwords.ts";
-import { subjectIn } from "../../auth/permissions.ts";
+import { newPasswordWeakness } from "../../auth/passwords/passwords.ts";
+import { subjectIn } from "../../auth/permissions/permissions.ts";
 import { mayInSystem, permissionsOfRole, repositoriesFor } from "../../core/rbac.ts";
 import { systemCatalogue } from "../../core/robot-permissions.ts";
 import { findAsked } from "../../management/authorization.ts";

@@ -3,8 +3,8 @@
 
 import type { Result } from "@sampan/env";
 import { actorOf, type Identity } from "../../auth/auth.ts";
-import { isAdmin } from "../../auth/permissions.ts";
-import { makeRobotSecret, robotSecretWeakness } from "../../auth/robot-secrets.ts";
+import { isAdmin } from "../../auth/permissions/permissions.ts";
+import { makeRobotSecret, robotSecretWeakness } from "../../auth/robots/robot-secrets.ts";
 import { denyIfExpiring } from "../../management/delegation.ts";
 import { authFailed, commitFailed, failed } from "../../management/failure.ts";
 import type { ApiReply, ApiRequest, Context, Route } from "../../management/route.ts";

@@ -2,8 +2,8 @@
 
 import { deepEqual, equal, match } from "node:assert/strict";
 import { createAuth } from "../../auth/auth.ts";
-import { revalidateMs } from "../../auth/credential-cache.ts";
 import { basic } from "../../auth/testing/auth-world.ts";
+import { revalidateMs } from "../../auth/verification/credential-cache.ts";
 import { type Api, check, type Given } from "../../management/testing/api-world.ts";
 import { auditEntries } from "../../management/testing/audit-entries.ts";
 import { deleteUser } from "./user-removal.store.ts";

@@ -3,13 +3,13 @@
 import { deepEqual, equal, match, notEqual, ok } from "node:assert/strict";
 import { mock } from "node:test";
 import { setTimeout } from "node:timers/promises";
-import { revalidateMs } from "../../auth/credential-cache.ts";
-import { outageMsMax, recheckMsDefault } from "../../auth/external-rechecks.ts";
-import type { ExternalProfile } from "../../auth/login-provider.ts";
-import { clientGuessesMax } from "../../auth/login-throttle.ts";
+import { outageMsMax, recheckMsDefault } from "../../auth/external/external-rechecks.ts";
+import type { ExternalProfile } from "../../auth/external/login-provider.ts";
+import { clientGuessesMax } from "../../auth/passwords/login-throttle.ts";
 import { csrfTokenOf } from "../../auth/sessions.ts";
 import { basic } from "../../auth/testing/auth-world.ts";
 import { directoryPassword, useMemoryProvider } from "../../auth/testing/memory-provider.ts";
+import { revalidateMs } from "../../auth/verification/credential-cache.ts";
 import { type Api, check, type Given } from "../../management/testing/api-world.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { saveRecheck } from "./external-users.store.ts";

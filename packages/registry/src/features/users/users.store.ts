@@ -43,7 +43,7 @@ export interface User {
   readonly admin: boolean;
   /** A disabled user cannot log in with any credential. */
   readonly disabled: boolean;
-  /** The algorithm, parameters, salt and hash, in the format of auth/passwords.ts. Never logged. */
+  /** The algorithm, parameters, salt and hash, in the format of auth/passwords/passwords.ts. Never logged. */
   readonly passwordHash: string;
   /** Wall clock, milliseconds since the epoch. */
   readonly createdMs: number;

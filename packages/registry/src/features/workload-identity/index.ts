@@ -1,8 +1,8 @@
 // Workload identity: rules by which a CI job or a pod logs in as a robot with its own OIDC token.
-// The login itself is in auth/workload-login.ts.
+// The login itself is in auth/robots/workload-login.ts.
 
 import type { Env } from "@sampan/env";
-import type { RuleMatcher } from "../../auth/workload-login.ts";
+import type { RuleMatcher } from "../../auth/robots/workload-login.ts";
 import type { Feature } from "../../management/feature.ts";
 import { workloadRuleRoutes } from "./rules.api.ts";
 

@@ -1,6 +1,6 @@
 import { deepEqual, equal, match, ok } from "node:assert/strict";
-import { revalidateMs } from "../../auth/credential-cache.ts";
 import { basic } from "../../auth/testing/auth-world.ts";
+import { revalidateMs } from "../../auth/verification/credential-cache.ts";
 import { type Api, check, codeOf } from "../../management/testing/api-world.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { repository } from "../../meta/testing/meta-world.ts";

@@ -3,7 +3,7 @@
 
 import type { XStatic } from "typebox/schema";
 import { actorOf } from "../../auth/auth.ts";
-import { isAdmin } from "../../auth/permissions.ts";
+import { isAdmin } from "../../auth/permissions/permissions.ts";
 import { denyIfOutlived } from "../../management/delegation.ts";
 import { commitFailed, failed } from "../../management/failure.ts";
 import type { ApiReply, ApiRequest, Context, Route } from "../../management/route.ts";

@@ -5,7 +5,7 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { Agent, createServer, request } from "node:http";
 import type { AddressInfo } from "node:net";
-import { makeRobotSecret } from "../../auth/robot-secrets.ts";
+import { makeRobotSecret } from "../../auth/robots/robot-secrets.ts";
 import { type AuthWorld, basic, withAuth } from "../../auth/testing/auth-world.ts";
 import { createMemoryBlobs } from "../../blobs/memory.ts";
 import type { ProjectPermission, SystemPermission } from "../../core/permission.ts";

@@ -3,8 +3,8 @@
 import type { Snapshot } from "@sampan/kv/txn";
 import type { XStatic } from "typebox/schema";
 import { actorOf, type Identity } from "../../../auth/auth.ts";
-import { isAdmin } from "../../../auth/permissions.ts";
-import type { ReachableProject } from "../../../auth/visible-projects.ts";
+import { isAdmin } from "../../../auth/permissions/permissions.ts";
+import type { ReachableProject } from "../../../auth/permissions/visible-projects.ts";
 import type { Repository } from "../../../content/repositories/repositories.ts";
 import { commitFailed, failed, tagImmutable } from "../../../management/failure.ts";
 import { jsonList, jsonTexts } from "../../../management/json-list.ts";

@@ -2,7 +2,7 @@
 
 import { parseDigest } from "@sampan/oci/model";
 import type { XStatic } from "typebox/schema";
-import { allowedRepositories } from "../../../auth/permissions.ts";
+import { allowedRepositories } from "../../../auth/permissions/permissions.ts";
 import { failed } from "../../../management/failure.ts";
 import {
   type ApiReply,

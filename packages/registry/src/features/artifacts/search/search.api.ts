@@ -2,8 +2,8 @@
 
 import { Semaphore } from "@sampan/env/async";
 import type { XStatic } from "typebox/schema";
-import { isAdmin } from "../../../auth/permissions.ts";
-import { reachableProjects } from "../../../auth/visible-projects.ts";
+import { isAdmin } from "../../../auth/permissions/permissions.ts";
+import { reachableProjects } from "../../../auth/permissions/visible-projects.ts";
 import { describeManifest } from "../../../content/manifests/manifest-records.ts";
 import { listTagsOf } from "../../../content/tags/tags.ts";
 import { failed } from "../../../management/failure.ts";

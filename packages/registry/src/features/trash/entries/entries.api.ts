@@ -4,7 +4,7 @@ import { err, ok, type Result } from "@sampan/env";
 import type { Reader, Snapshot } from "@sampan/kv/txn";
 import { parseDigest, parseRepositoryName, parseTag } from "@sampan/oci/model";
 import type { XStatic } from "typebox/schema";
-import type { ReachableProject } from "../../../auth/visible-projects.ts";
+import type { ReachableProject } from "../../../auth/permissions/visible-projects.ts";
 import { failed } from "../../../management/failure.ts";
 import { listedMax, type PageQuery, pagedReply, pageQuery } from "../../../management/paging.ts";
 import {

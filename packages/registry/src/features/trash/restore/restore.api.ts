@@ -9,8 +9,8 @@ import {
   type Tag,
 } from "@sampan/oci/model";
 import { actorOf, type Identity } from "../../../auth/auth.ts";
-import { subjectIn } from "../../../auth/permissions.ts";
-import type { ReachableProject } from "../../../auth/visible-projects.ts";
+import { subjectIn } from "../../../auth/permissions/permissions.ts";
+import type { ReachableProject } from "../../../auth/permissions/visible-projects.ts";
 import { finishProjectDeletions } from "../../../content/repositories/repository-removal.ts";
 import { readTagState } from "../../../content/tags/tag-versions.ts";
 import { projectOf } from "../../../core/project-name.ts";

@@ -7,40 +7,40 @@
 import type { Counter, Env, Result } from "@sampan/env";
 import { err, ok } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import { readConfiguration } from "../features/configuration/configuration.store.ts";
+import { readConfiguration } from "../../features/configuration/configuration.store.ts";
 import {
   findLogin,
   isExternal,
   type User,
   userNameCharsMax,
-} from "../features/users/users.store.ts";
-import { clientOf, shownAddress } from "../http/client-address.ts";
-import type { CommitFailure } from "../meta/outcome.ts";
-import { withSnapshot } from "../meta/snapshot.ts";
-import type { Lane } from "./check-queue.ts";
+} from "../../features/users/users.store.ts";
+import { clientOf, shownAddress } from "../../http/client-address.ts";
+import type { CommitFailure } from "../../meta/outcome.ts";
+import { withSnapshot } from "../../meta/snapshot.ts";
 import {
   createDirectoryLogin,
   type DirectoryFailure,
   type DirectoryLogin,
-} from "./directory-login.ts";
+} from "../external/directory-login.ts";
 import type {
   AccountRefused,
   ActiveProvider,
   ExternalLogins,
   ProviderUnavailable,
-} from "./external-logins.ts";
-import { accountIdentity, actorOf, type Identity, type UserDisabled } from "./identity.ts";
-import { redactLoginName } from "./login-name.ts";
+} from "../external/external-logins.ts";
+import { accountIdentity, actorOf, type Identity, type UserDisabled } from "../identity.ts";
+import { endedOf, findRobotAs, robotIdentity } from "../robots/robot-login.ts";
+import { isMadeSecret, isRightSecret } from "../robots/robot-secrets.ts";
+import { redactLoginName } from "../verification/login-name.ts";
+import { userIdentity } from "../verification/revalidation.ts";
+import { secretFingerprint } from "../verification/secret-fingerprint.ts";
+import type { RobotEnded } from "../verification/secret-login.ts";
+import type { Lane } from "./check-queue.ts";
 import type { LoginThrottle } from "./login-throttle.ts";
 import { createLoginThrottle } from "./login-throttle.ts";
 import type { Passwords } from "./passwords.ts";
 import { passwordCharsMax } from "./passwords.ts";
 import { rehashIfImported } from "./rehash.ts";
-import { userIdentity } from "./revalidation.ts";
-import { endedOf, findRobotAs, robotIdentity } from "./robot-login.ts";
-import { isMadeSecret, isRightSecret } from "./robot-secrets.ts";
-import { secretFingerprint } from "./secret-fingerprint.ts";
-import type { RobotEnded } from "./secret-login.ts";
 import type { TrustedPasswords } from "./trusted-passwords.ts";
 import { createTrustedPasswords } from "./trusted-passwords.ts";
 

@@ -6,7 +6,7 @@
 
 import { createHash, timingSafeEqual } from "node:crypto";
 import type { Env } from "@sampan/env";
-import { generatePassword } from "./passwords.ts";
+import { generatePassword } from "../passwords/passwords.ts";
 
 const saltBytes = 16;
 const scheme = "$sha256$";

@@ -3,24 +3,24 @@
 // seconds. This needs no scrypt and no signature check.
 
 import type { Reader, Store } from "@sampan/kv/txn";
-import { readConfiguration } from "../features/configuration/configuration.store.ts";
-import { findAccessToken, hasEnded } from "../features/logins/access-tokens.store.ts";
-import { findRobot } from "../features/robots/robots.store.ts";
-import { findUserById, type User } from "../features/users/users.store.ts";
-import { withSnapshot } from "../meta/snapshot.ts";
-import { tokenIdentity } from "./access-token-login.ts";
+import { readConfiguration } from "../../features/configuration/configuration.store.ts";
+import { findAccessToken, hasEnded } from "../../features/logins/access-tokens.store.ts";
+import { findRobot } from "../../features/robots/robots.store.ts";
+import { findUserById, type User } from "../../features/users/users.store.ts";
+import { withSnapshot } from "../../meta/snapshot.ts";
 import {
   accountIdentity,
   anonymous,
   type CredentialRef,
   externalRefOf,
   type Identity,
-} from "./identity.ts";
-import { withinPermissions } from "./permissions.ts";
-import { endedOf, robotIdentity } from "./robot-login.ts";
-import { scannerIdentity } from "./scanner-credential.ts";
+} from "../identity.ts";
+import { withinPermissions } from "../permissions/permissions.ts";
+import { endedOf, robotIdentity } from "../robots/robot-login.ts";
+import { workloadIdentity } from "../robots/workload-login.ts";
+import { tokenIdentity } from "../tokens/access-token-login.ts";
+import { scannerIdentity } from "../tokens/scanner-credential.ts";
 import { secretFingerprint } from "./secret-fingerprint.ts";
-import { workloadIdentity } from "./workload-login.ts";
 
 /**
  * Returns the identity with its current permissions, or null if the credential is no longer valid.

@@ -5,14 +5,14 @@
 import { type Env, ok, type Result } from "@sampan/env";
 import type { Reader, Store } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
-import { projectOf } from "../core/project-name.ts";
-import { findProject } from "../features/projects/projects.store.ts";
-import type { CommitFailure } from "../meta/outcome.ts";
-import { withSnapshot } from "../meta/snapshot.ts";
-import { parseAuthorization } from "./credentials.ts";
-import type { CredentialRef, Identity } from "./identity.ts";
+import { projectOf } from "../../core/project-name.ts";
+import { findProject } from "../../features/projects/projects.store.ts";
+import type { CommitFailure } from "../../meta/outcome.ts";
+import { withSnapshot } from "../../meta/snapshot.ts";
+import type { CredentialRef, Identity } from "../identity.ts";
+import { parseAuthorization } from "../verification/credentials.ts";
+import type { SecretLogin } from "../verification/secret-login.ts";
 import { preheatUser } from "./preheat-credential.ts";
-import type { SecretLogin } from "./secret-login.ts";
 import { createTokens, type Tokens } from "./tokens.ts";
 
 /** No user or robot can have this name, because of the parentheses. */

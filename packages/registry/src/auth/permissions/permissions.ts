@@ -3,24 +3,24 @@
 
 import type { Reader, Store } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
-import type { ProjectPermission } from "../core/permission.ts";
-import type { ProjectName } from "../core/project-name.ts";
-import { projectOf } from "../core/project-name.ts";
-import type { RepositoryAction, Subject } from "../core/rbac.ts";
+import type { ProjectPermission } from "../../core/permission.ts";
+import type { ProjectName } from "../../core/project-name.ts";
+import { projectOf } from "../../core/project-name.ts";
+import type { RepositoryAction, Subject } from "../../core/rbac.ts";
 import {
   type AskedProject,
   mayInSystem,
   mayUseRepository,
   type RoleGrant,
   repositoriesFor,
-} from "../core/rbac.ts";
-import type { RepositoryFilter } from "../core/repository-limit.ts";
-import type { Scope } from "../core/scope.ts";
-import { findGrants, listRoles, withPermissions } from "../features/members/roles.store.ts";
-import { findProject } from "../features/projects/projects.store.ts";
-import { withSnapshot } from "../meta/snapshot.ts";
-import type { Identity, TokenAccess } from "./identity.ts";
-import { grants, onlyRepositoryOf } from "./identity.ts";
+} from "../../core/rbac.ts";
+import type { RepositoryFilter } from "../../core/repository-limit.ts";
+import type { Scope } from "../../core/scope.ts";
+import { findGrants, listRoles, withPermissions } from "../../features/members/roles.store.ts";
+import { findProject } from "../../features/projects/projects.store.ts";
+import { withSnapshot } from "../../meta/snapshot.ts";
+import type { Identity, TokenAccess } from "../identity.ts";
+import { grants, onlyRepositoryOf } from "../identity.ts";
 
 export interface RepositoryUse {
   readonly repository: RepositoryName;

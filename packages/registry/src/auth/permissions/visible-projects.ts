@@ -2,19 +2,19 @@
 // and those with a role or grant for the caller are read.
 
 import type { Reader } from "@sampan/kv/txn";
-import type { ProjectPermission } from "../core/permission.ts";
-import type { ProjectName } from "../core/project-name.ts";
-import { ofPublic, repositoriesFor, type Subject } from "../core/rbac.ts";
-import { anyOf, type RepositoryFilter } from "../core/repository-limit.ts";
-import { listRoles } from "../features/members/roles.store.ts";
+import type { ProjectPermission } from "../../core/permission.ts";
+import type { ProjectName } from "../../core/project-name.ts";
+import { ofPublic, repositoriesFor, type Subject } from "../../core/rbac.ts";
+import { anyOf, type RepositoryFilter } from "../../core/repository-limit.ts";
+import { listRoles } from "../../features/members/roles.store.ts";
 import {
   findProjectNames,
   findProjects,
   listProjects,
   listPublicProjects,
   type Project,
-} from "../features/projects/projects.store.ts";
-import type { Identity } from "./identity.ts";
+} from "../../features/projects/projects.store.ts";
+import type { Identity } from "../identity.ts";
 import { subjectsIn } from "./permissions.ts";
 
 const projectsTogether = 1_000;

@@ -9,10 +9,10 @@ import { ok } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
 import type { JWK } from "jose";
 import { errors, jwtVerify, SignJWT } from "jose";
-import type { CommitFailure } from "../meta/outcome.ts";
-import { runTransaction } from "../meta/outcome.ts";
-import { findSetting, putSetting } from "../meta/settings.ts";
-import type { CredentialRef, TokenAccess } from "./identity.ts";
+import type { CommitFailure } from "../../meta/outcome.ts";
+import { runTransaction } from "../../meta/outcome.ts";
+import { findSetting, putSetting } from "../../meta/settings.ts";
+import type { CredentialRef, TokenAccess } from "../identity.ts";
 
 export const tokenService = "harbor-registry";
 const tokenIssuer = "harbor-token-issuer";

@@ -4,21 +4,21 @@
 
 import type { Env } from "@sampan/env";
 import type { Reader, Store } from "@sampan/kv/txn";
-import { parseProjectName } from "../core/project-name.ts";
-import { findProject } from "../features/projects/projects.store.ts";
+import { parseProjectName } from "../../core/project-name.ts";
+import { findProject } from "../../features/projects/projects.store.ts";
 import {
   expiryOf,
   findRobotByName,
   nameInSystem,
   type Robot,
-} from "../features/robots/robots.store.ts";
-import { findLogin } from "../features/users/users.store.ts";
-import { withSnapshot } from "../meta/snapshot.ts";
-import type { CurrentConfiguration } from "./current-configuration.ts";
-import type { Identity } from "./identity.ts";
+} from "../../features/robots/robots.store.ts";
+import { findLogin } from "../../features/users/users.store.ts";
+import { withSnapshot } from "../../meta/snapshot.ts";
+import type { CurrentConfiguration } from "../current-configuration.ts";
+import type { Identity } from "../identity.ts";
+import { secretFingerprint } from "../verification/secret-fingerprint.ts";
+import type { RobotEnded, SecretLogin } from "../verification/secret-login.ts";
 import { isMadeSecret, isRightSecret } from "./robot-secrets.ts";
-import { secretFingerprint } from "./secret-fingerprint.ts";
-import type { RobotEnded, SecretLogin } from "./secret-login.ts";
 
 export function createRobotLogin(
   env: Env,

@@ -3,24 +3,24 @@
 
 import { type Env, err, ok, type Result } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import type { Configuration } from "../features/configuration/configuration.core.ts";
-import { ensureGroups } from "../features/groups/groups.store.ts";
+import type { Configuration } from "../../features/configuration/configuration.core.ts";
+import { ensureGroups } from "../../features/groups/groups.store.ts";
 import {
   type Confirmation,
   type ExternalSaveFailure,
   findAccount,
   findExternalUser,
   saveExternalUser,
-} from "../features/users/external-users.store.ts";
-import { usableProfile, userNameProblem } from "../features/users/user-profile.core.ts";
-import type { ExternalUser } from "../features/users/users.store.ts";
-import type { CommitFailure } from "../meta/outcome.ts";
-import { withSnapshot } from "../meta/snapshot.ts";
-import type { CurrentConfiguration } from "./current-configuration.ts";
-import type { Identity, UserDisabled } from "./identity.ts";
+} from "../../features/users/external-users.store.ts";
+import { usableProfile, userNameProblem } from "../../features/users/user-profile.core.ts";
+import type { ExternalUser } from "../../features/users/users.store.ts";
+import type { CommitFailure } from "../../meta/outcome.ts";
+import { withSnapshot } from "../../meta/snapshot.ts";
+import type { CurrentConfiguration } from "../current-configuration.ts";
+import type { Identity, UserDisabled } from "../identity.ts";
+import type { Passwords } from "../passwords/passwords.ts";
+import { userIdentity } from "../verification/revalidation.ts";
 import type { ExternalProfile, LoginProvider, ProviderName } from "./login-provider.ts";
-import type { Passwords } from "./passwords.ts";
-import { userIdentity } from "./revalidation.ts";
 
 /** No account can be created for the profile. `message` is for the person who tried. */
 export interface AccountRefused {

@@ -4,8 +4,10 @@
 import { type Env, err, ok, type Result } from "@sampan/env";
 import { BoundedCache } from "@sampan/env/cache";
 import type { Store } from "@sampan/kv/txn";
-import type { CommitFailure } from "../meta/outcome.ts";
-import { withSnapshot } from "../meta/snapshot.ts";
+import type { CommitFailure } from "../../meta/outcome.ts";
+import { withSnapshot } from "../../meta/snapshot.ts";
+import type { Identity, UserDisabled } from "../identity.ts";
+import { identityNow } from "../verification/revalidation.ts";
 import {
   type AccountRefused,
   type ActiveProvider,
@@ -14,9 +16,7 @@ import {
   sourceOf,
 } from "./external-logins.ts";
 import { outageMsMax } from "./external-rechecks.ts";
-import type { Identity, UserDisabled } from "./identity.ts";
 import type { PasswordVerdict } from "./login-provider.ts";
-import { identityNow } from "./revalidation.ts";
 
 /** Further checks fail at once, so a directory that hangs cannot use up sockets. */
 const checksAtOnceMax = 64;

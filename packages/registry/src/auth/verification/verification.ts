@@ -5,20 +5,20 @@
 import type { Env, Result } from "@sampan/env";
 import { err, ok } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import type { LoginFailureReason } from "../events/event.ts";
-import type { CommitFailure } from "../meta/outcome.ts";
-import { withSnapshot } from "../meta/snapshot.ts";
+import type { LoginFailureReason } from "../../events/event.ts";
+import type { CommitFailure } from "../../meta/outcome.ts";
+import { withSnapshot } from "../../meta/snapshot.ts";
+import type { AccountRefused, ProviderUnavailable } from "../external/external-logins.ts";
+import type { Rechecks } from "../external/external-rechecks.ts";
+import type { IdTokenLogin } from "../external/id-token-login.ts";
+import { externalRefOf, type Identity, type UserDisabled } from "../identity.ts";
+import type { PasswordLogin } from "../passwords/password-login.ts";
+import type { Tokens } from "../tokens/tokens.ts";
 import { createCredentialCache, createCredentialKeys, revalidateMs } from "./credential-cache.ts";
 import { parseAuthorization } from "./credentials.ts";
-import type { AccountRefused, ProviderUnavailable } from "./external-logins.ts";
-import type { Rechecks } from "./external-rechecks.ts";
 import type { FailedLogins } from "./failed-logins.ts";
-import type { IdTokenLogin } from "./id-token-login.ts";
-import { externalRefOf, type Identity, type UserDisabled } from "./identity.ts";
-import type { PasswordLogin } from "./password-login.ts";
 import { identityNow } from "./revalidation.ts";
 import type { BasicCredentials, RobotEnded, SecretLogin, WorkloadFailure } from "./secret-login.ts";
-import type { Tokens } from "./tokens.ts";
 
 export type VerifyFailure =
   /**

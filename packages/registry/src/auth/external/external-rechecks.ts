@@ -6,9 +6,11 @@ import { type Env, errorMessage, IoError } from "@sampan/env";
 import { SingleFlight } from "@sampan/env/async";
 import { BoundedCache } from "@sampan/env/cache";
 import { type Store, StoreError } from "@sampan/kv/txn";
-import { isOtherPerson, saveRecheck } from "../features/users/external-users.store.ts";
-import { type ExternalUser, findUserById, isExternal } from "../features/users/users.store.ts";
-import { withSnapshot } from "../meta/snapshot.ts";
+import { isOtherPerson, saveRecheck } from "../../features/users/external-users.store.ts";
+import { type ExternalUser, findUserById, isExternal } from "../../features/users/users.store.ts";
+import { withSnapshot } from "../../meta/snapshot.ts";
+import type { ExternalRef, UserDisabled } from "../identity.ts";
+import type { Passwords } from "../passwords/passwords.ts";
 import {
   type ActiveProvider,
   confirmationOf,
@@ -16,9 +18,7 @@ import {
   isFrom,
   type ProviderUnavailable,
 } from "./external-logins.ts";
-import type { ExternalRef, UserDisabled } from "./identity.ts";
 import type { ExternalProfile, RecheckVerdict } from "./login-provider.ts";
-import type { Passwords } from "./passwords.ts";
 
 export const recheckMsDefault = 5 * 60_000;
 /** While the provider is unavailable, access lasts this long after its last confirmation. */

@@ -5,14 +5,14 @@
 import { type Env, errorMessage, IoError, ok } from "@sampan/env";
 import { sleepUnlessAborted } from "@sampan/env/async";
 import { type Reader, type Store, StoreError } from "@sampan/kv/txn";
-import type { LoginFailureReason, OutboxEvent } from "../events/event.ts";
-import { addEvents } from "../events/outbox.ts";
-import { readConfiguration } from "../features/configuration/configuration.store.ts";
-import { findLogin, userNameCharsMax } from "../features/users/users.store.ts";
-import { clientOf } from "../http/client-address.ts";
-import { runTransaction } from "../meta/outcome.ts";
+import type { LoginFailureReason, OutboxEvent } from "../../events/event.ts";
+import { addEvents } from "../../events/outbox.ts";
+import { readConfiguration } from "../../features/configuration/configuration.store.ts";
+import { findLogin, userNameCharsMax } from "../../features/users/users.store.ts";
+import { clientOf } from "../../http/client-address.ts";
+import { runTransaction } from "../../meta/outcome.ts";
+import { findRobotAs } from "../robots/robot-login.ts";
 import { redactLoginName } from "./login-name.ts";
-import { findRobotAs } from "./robot-login.ts";
 
 export interface FailedLogin {
   /** The name that the client sent. It is untrusted, and may be a password in the wrong field. */

@@ -3,7 +3,7 @@
 
 import type { Env } from "@sampan/env";
 import { BoundedCache } from "@sampan/env/cache";
-import { createCredentialKeys } from "./credential-cache.ts";
+import { createCredentialKeys } from "../verification/credential-cache.ts";
 
 /** Beyond this many users, the least recently used entry is evicted. */
 const usersMax = 10_000;

@@ -2,10 +2,10 @@
 // counts as a confirmation by the provider, because it may have been issued before a removal.
 
 import type { Env } from "@sampan/env";
+import { accountIdentity, type Identity } from "../identity.ts";
+import { tokenService } from "../tokens/tokens.ts";
+import { secretFingerprint } from "../verification/secret-fingerprint.ts";
 import { type ExternalLogins, sourceOf } from "./external-logins.ts";
-import { accountIdentity, type Identity } from "./identity.ts";
-import { secretFingerprint } from "./secret-fingerprint.ts";
-import { tokenService } from "./tokens.ts";
 
 /** Returns null unless the token is a valid ID token of an enabled user. */
 export type IdTokenLogin = (

@@ -1,7 +1,7 @@
 // The interface of a login with a generated secret, and the ways in which it can fail.
 
+import type { Identity, UserDisabled } from "../identity.ts";
 import type { Credentials } from "./credentials.ts";
-import type { Identity, UserDisabled } from "./identity.ts";
 
 export type BasicCredentials = Credentials & { readonly type: "basic" };
 

@@ -1,8 +1,8 @@
 import { equal, ok } from "node:assert/strict";
 import { test } from "node:test";
-import { changeUser } from "../features/users/users.store.ts";
+import { changeUser } from "../../features/users/users.store.ts";
+import { withAuth } from "../testing/auth-world.ts";
 import { revalidateMs } from "./credential-cache.ts";
-import { withAuth } from "./testing/auth-world.ts";
 
 for (const where of ["this", "another"]) {
   test(`a user disabled by ${where} process cannot share an older verification`, (context) =>

@@ -2,10 +2,10 @@
 
 import type { Snapshot } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
-import type { ManifestKinds } from "../content/manifests/manifest-kinds.ts";
-import type { ManifestStat } from "../content/manifests/manifests.ts";
-import type { Project } from "../features/projects/projects.store.ts";
-import type { Identity } from "./identity.ts";
+import type { ManifestKinds } from "../../content/manifests/manifest-kinds.ts";
+import type { ManifestStat } from "../../content/manifests/manifests.ts";
+import type { Project } from "../../features/projects/projects.store.ts";
+import type { Identity } from "../identity.ts";
 
 export interface PullCheck {
   /** Identifies the check in logs, metrics and error details. */
