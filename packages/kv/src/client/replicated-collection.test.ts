@@ -90,7 +90,10 @@ for (const isFromSnapshot of [false, true]) {
           await pd.UpdateGCSafePoint({ header: { clusterId: client.clusterId }, safePoint });
         }
         await clock.sleep(15_000);
-        await leader.running?.store.place?.(first, { type: "hand-over", peer: 10 + heir.id });
+        await leader.running?.store.applyOperator?.(first, {
+          type: "hand-over",
+          peer: 10 + heir.id,
+        });
         await clock.sleep(1_000);
 
         const { tikv, context } = send(heir);

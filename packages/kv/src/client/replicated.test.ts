@@ -51,7 +51,7 @@ test("replicated stores: a removed peer does not serve reads that waited for a w
     const next = (await cluster.leader()) ?? assert.fail();
     assert.notEqual(next.id, old.id);
     const peer = first.peers.find(({ storeId }) => storeId === old.id)?.id ?? 0;
-    await next.running?.store.place?.(first, { type: "remove", peer });
+    await next.running?.store.applyOperator?.(first, { type: "remove", peer });
     await writing;
     assert.equal(String(await seen), String(await reader.get("k")));
     for (const each of [client, writer]) await each.close();
@@ -111,7 +111,7 @@ test("replicated stores: a leader transfer does not return busy, which client-ru
     const { id, running } = (await cluster.leader()) ?? assert.fail();
     // The transferee receives no messages, so the transfer stays in progress.
     cluster.deaf = (id % 3) + 1;
-    await running?.store.place?.(first, { type: "hand-over", peer: 10 + cluster.deaf });
+    await running?.store.applyOperator?.(first, { type: "hand-over", peer: 10 + cluster.deaf });
     const store = createHandlerTransport(() => running?.routes ?? null).connect("leader");
     const peer = { id: BigInt(10 + id), storeId: BigInt(id) };
     const context = { regionId: BigInt(first.id), regionEpoch: { confVer: 1n, version: 1n }, peer };

@@ -10,6 +10,8 @@ export function withWrites(engine: Engine, write: Engine["write"]): Engine {
     first: (family, bounds, snapshot) => engine.first(family, bounds, snapshot),
     snapshot: () => engine.snapshot(),
     iterate: (family, options) => engine.iterate(family, options),
+    ...(engine.iterateVisible && { iterateVisible: engine.iterateVisible.bind(engine) }),
+    ...(engine.bulkReader && { bulkReader: engine.bulkReader.bind(engine) }),
     checkpoint: (directory) => engine.checkpoint(directory),
     close: () => engine.close(),
     write,

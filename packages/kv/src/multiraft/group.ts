@@ -67,11 +67,11 @@ export class Group {
   /** The monotonic time of the last append or heartbeat from a leader. */
   heardMs = 0;
   /** The peers that have responded to a heartbeat since the last Ready. */
-  readonly answered = new Set<number>();
+  readonly responded = new Set<number>();
   /** True from accepting a snapshot until the log has been reset to start after it. */
   isRestoring = false;
   /** The index of the last entry that is visible to readers of the data engine. */
-  shown: Index;
+  visibleIndex: Index;
   /** The number of pending storage operations, and how many of them are log appends. */
   works = 0;
   appends = 0;
@@ -96,7 +96,7 @@ export class Group {
     this.node = node;
     this.proposals = new Proposals(node, onAccepted);
     this.reads = new Reads({ id, clock, node, leaseMs, onAccepted });
-    this.shown = deps.applied.index;
+    this.visibleIndex = deps.applied.index;
     this.#applied = deps.applied;
     this.#clock = clock;
     this.#snapshots = deps.snapshots;
@@ -118,8 +118,8 @@ export class Group {
     const found = { applied, group: id };
     let group: Group | null = null;
     const take = () => {
-      const { shown = applied.index, storage: log = null } = group ?? {};
-      return snapshots.take({ applied: shown, start: (log?.firstIndex ?? 1) - 1 });
+      const { visibleIndex = applied.index, storage: log = null } = group ?? {};
+      return snapshots.take({ applied: visibleIndex, start: (log?.firstIndex ?? 1) - 1 });
     };
     const storage = await LogStorage.open(engines.logs, found, take);
     const node = createRaft({
@@ -187,7 +187,7 @@ export class Group {
   }
 
   /** Called when applied entries are visible in the engine. Completes their proposals. */
-  show(applied: readonly Applied[]): void {
+  complete(applied: readonly Applied[]): void {
     // A snapshot that was created in the meantime has the old membership.
     if (applied.some(({ entry }) => entry.change !== null)) this.#snapshots.forget();
     this.proposals.settle(applied);

@@ -162,14 +162,14 @@ export class Groups {
       );
       return;
     }
-    const isAskedToVote = message.type === "vote" || message.type === "pre-vote";
-    if (isAskedToVote && this.#env.clock.monotonic() < this.#mayVoteMs) return;
+    const isVoteRequest = message.type === "vote" || message.type === "pre-vote";
+    if (isVoteRequest && this.#env.clock.monotonic() < this.#mayVoteMs) return;
     // Only a leader's messages count: peers that were removed together send each other votes
     // forever.
     if (message.type === "append" || message.type === "heartbeat")
       group.heardMs = this.#env.clock.monotonic();
     // The response to the last heartbeat before hibernation must not wake the group.
-    if (message.type === "heartbeat-response") group.answered.add(message.from);
+    if (message.type === "heartbeat-response") group.responded.add(message.from);
     else group.wake();
     group.node.step(message);
     if (rests) group.hibernateWith(message);
@@ -199,8 +199,8 @@ export class Groups {
 
   /** See `Proposals.propose`. */
   propose(group: Group, change: Uint8Array): Promise<void> {
-    const refusal = this.#refusal;
-    if (refusal !== null) return Promise.reject(refusal);
+    const rejection = this.#rejection;
+    if (rejection !== null) return Promise.reject(rejection);
     const proposed = group.proposals.propose(change);
     this.wake(group);
     return proposed;
@@ -208,8 +208,8 @@ export class Groups {
 
   /** Like `propose`, for a membership change. */
   proposeChange(group: Group, change: ConfChange): Promise<void> {
-    const refusal = this.#refusal;
-    if (refusal !== null) return Promise.reject(refusal);
+    const rejection = this.#rejection;
+    if (rejection !== null) return Promise.reject(rejection);
     const proposed = group.proposals.proposeChange(change);
     this.wake(group);
     return proposed;
@@ -217,14 +217,14 @@ export class Groups {
 
   /** See `Reads.read`. */
   read(group: Group, index: number | null = null): Promise<void> {
-    const refusal = this.#refusal;
-    if (refusal !== null) return Promise.reject(refusal);
+    const rejection = this.#rejection;
+    if (rejection !== null) return Promise.reject(rejection);
     const read = group.reads.read(index);
     this.wake(group);
     return read;
   }
 
-  get #refusal(): IoError | null {
+  get #rejection(): IoError | null {
     if (this.#engines.failure !== null) return this.#engines.failure;
     return this.#isOver ? new IoError("closed", "this node is shutting down") : null;
   }

@@ -38,11 +38,11 @@ export function longLogs(groups: readonly Group[], limits: LogLimits): readonly 
   if (long.length === 0) return [];
   const allBytes = groups.reduce((sum, { storage }) => sum + storage.bytes, 0);
   return long.flatMap((group) => {
-    const { shown, storage } = group;
-    if (isIdle(group)) return [{ group, end: shown }];
-    const retained = Math.max(shown - limits.entriesKept, storage.retainFrom(bytesMax / 2));
+    const { visibleIndex, storage } = group;
+    if (isIdle(group)) return [{ group, end: visibleIndex }];
+    const retained = Math.max(visibleIndex - limits.entriesKept, storage.retainFrom(bytesMax / 2));
     const hasRoom = allBytes <= allBytesMax && storage.bytes <= laggingBytesMax;
-    const end = Math.min(shown, retained, hasRoom ? group.compactableUpTo : shown);
+    const end = Math.min(visibleIndex, retained, hasRoom ? group.compactableUpTo : visibleIndex);
     // Skip small gains: a compaction costs a write to each engine and an fsync.
     return storage.bytesUpTo(end) < bytesMax / 4 ? [] : [{ group, end }];
   });

@@ -20,7 +20,7 @@ export interface Applied {
   /**
    * For each proposal in the entry: why the state machine rejected it, or null if it was applied.
    */
-  readonly refusals: readonly (IoError | null)[];
+  readonly rejections: readonly (IoError | null)[];
 }
 
 interface Waiting {
@@ -77,8 +77,8 @@ export class Proposals {
    * - any error that the state machine returns for the write.
    */
   propose(data: Uint8Array): Promise<void> {
-    const refusal = this.#refusal();
-    if (refusal !== null) return Promise.reject(refusal);
+    const rejection = this.#rejection();
+    if (rejection !== null) return Promise.reject(rejection);
     this.#onAccepted();
     const { term } = this.#node.status;
     return new Promise((resolve, reject) => {
@@ -90,8 +90,8 @@ export class Proposals {
   /** Like `propose`, for a membership change. Rejects with `busy` if another one is in progress. */
   proposeChange(change: ConfChange): Promise<void> {
     this.#giveQueued();
-    const refusal = this.#refusal() ?? this.#give(() => this.#node.proposeChange(change));
-    if (refusal !== null) return Promise.reject(refusal);
+    const rejection = this.#rejection() ?? this.#give(() => this.#node.proposeChange(change));
+    if (rejection !== null) return Promise.reject(rejection);
     this.#onAccepted();
     const { lastIndex: index, term } = this.#node.status;
     return new Promise((resolve, reject) => {
@@ -115,16 +115,16 @@ export class Proposals {
   /** Called when applied entries are visible in the engine. Completes their proposals. */
   settle(applied: readonly Applied[]): void {
     const newest = applied.at(-1)?.entry.term ?? 0;
-    for (const { entry, refusals } of applied) {
+    for (const { entry, rejections } of applied) {
       const { change, index, term } = entry;
-      const proposed = this.#answered(index);
+      const proposed = this.#take(index);
       if (proposed === null) continue;
       const isOther = proposed.term !== term;
       const isVoid = proposed.isChange && change === null;
       for (const [at, { reject, resolve }] of proposed.waiting.entries()) {
-        const refusal = isOther ? superseded() : isVoid ? notNow() : (refusals[at] ?? null);
-        if (refusal === null) resolve();
-        else reject(refusal);
+        const rejection = isOther ? superseded() : isVoid ? notNow() : (rejections[at] ?? null);
+        if (rejection === null) resolve();
+        else reject(rejection);
       }
     }
     // An entry of a newer term was applied, so pending proposals of older terms can never commit,
@@ -163,14 +163,14 @@ export class Proposals {
     this.#queuedBytes = 0;
     if (queued.length === 0) return;
     const entries = inEntries(queued);
-    const refusal = this.#give(() => {
+    const rejection = this.#give(() => {
       return this.#node.proposeAll(entries.map((entry) => joinProposals(entry.map(dataOf))));
     });
     const { lastIndex } = this.#node.status;
     for (const [at, waiting] of entries.entries()) {
       const index = lastIndex - entries.length + 1 + at;
-      if (refusal === null) this.#await(index, { term, isChange: false, waiting });
-      else for (const { reject } of waiting) reject(refusal);
+      if (rejection === null) this.#await(index, { term, isChange: false, waiting });
+      else for (const { reject } of waiting) reject(rejection);
     }
   }
 
@@ -182,7 +182,7 @@ export class Proposals {
   }
 
   /** Removes and returns the callers that wait for an entry. They must be resolved or rejected. */
-  #answered(index: Index): WaitingEntry | null {
+  #take(index: Index): WaitingEntry | null {
     const entry = this.#proposed.get(index);
     if (entry === undefined) return null;
     this.#proposed.delete(index);
@@ -191,10 +191,10 @@ export class Proposals {
   }
 
   #rejectEntry(index: Index, error: IoError): void {
-    for (const { reject } of this.#answered(index)?.waiting ?? []) reject(error);
+    for (const { reject } of this.#take(index)?.waiting ?? []) reject(error);
   }
 
-  #refusal(): IoError | null {
+  #rejection(): IoError | null {
     const waiting = this.#proposedCount + this.#queued.length;
     if (waiting >= waitingMax) return new IoError("busy", "too many pending writes");
     return this.#node.status.role === "leader" ? null : notLeading();

@@ -102,12 +102,12 @@ export class Reads {
     }
   }
 
-  /** Completes the reads whose index is visible, which all entries up to `shown` are. */
-  answer(shown: Index): void {
+  /** Completes the reads whose index is visible, which all entries up to `visibleIndex` are. */
+  complete(visibleIndex: Index): void {
     if (this.#reads.size === 0) return;
     const { role, term } = this.#node.status;
     for (const [context, { askedMs, index, leaderTerm, resolve }] of this.#reads) {
-      if (index === null || index > shown) continue;
+      if (index === null || index > visibleIndex) continue;
       this.#reads.delete(context);
       // Renew the lease only now: an unapplied split may have given keys to another leader.
       if (role === "leader" && term === leaderTerm) {

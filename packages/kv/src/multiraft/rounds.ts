@@ -34,7 +34,9 @@ export class Rounds {
 
   constructor(deps: RoundsDeps) {
     this.#deps = deps;
-    this.storage = new StorageWork(deps.engines, (group, message) => this.#answer(group, message));
+    this.storage = new StorageWork(deps.engines, (group, message) =>
+      this.#deliverResponses(group, message),
+    );
   }
 
   /** Adds the group to the next round, unless it is closed. */
@@ -61,9 +63,9 @@ export class Rounds {
         const { messages, readStates } = group.node.ready();
         group.reads.confirm(readStates);
         for (const message of messages) this.#dispatch(group, message);
-        if (group.answered.size > 0) group.answered.clear();
+        if (group.responded.size > 0) group.responded.clear();
       }
-      group.reads.answer(group.shown);
+      group.reads.complete(group.visibleIndex);
     }
   }
 
@@ -73,11 +75,11 @@ export class Rounds {
     else if (type === "storage-apply") this.storage.apply(group, message);
     else if (!carriesOnlyCommit(group, message)) {
       this.#deps.send(group.id, message);
-      if (snapshot !== null) this.#askAfterSnapshot(group, to);
+      if (snapshot !== null) this.#probeAfterSnapshot(group, to);
     }
   }
 
-  #askAfterSnapshot(group: Group, peer: number): void {
+  #probeAfterSnapshot(group: Group, peer: number): void {
     const { clock, snapshotBudget } = this.#deps;
     // Snapshots are sent one at a time, so allow for those ahead of this one.
     clock.timer(snapshotMsMin + snapshotBudget.bytes / snapshotBytesPerMs, () => {
@@ -87,10 +89,10 @@ export class Rounds {
   }
 
   /** Delivers the responses of a storage operation, locally and to other peers. */
-  #answer(group: Group, message: Message): void {
-    for (const answer of message.responses) {
-      if (answer.to === group.node.status.id) group.node.step(answer);
-      else this.#deps.send(group.id, answer);
+  #deliverResponses(group: Group, message: Message): void {
+    for (const response of message.responses) {
+      if (response.to === group.node.status.id) group.node.step(response);
+      else this.#deps.send(group.id, response);
     }
     this.schedule(group);
   }
@@ -104,10 +106,10 @@ export class Rounds {
  * message.
  */
 function carriesOnlyCommit(
-  { answered, applied, node, storage }: Group,
+  { responded, applied, node, storage }: Group,
   { commit, entries, to, type }: Message,
 ): boolean {
-  if (type !== "append" || entries.length > 0 || answered.has(to)) return false;
+  if (type !== "append" || entries.length > 0 || responded.has(to)) return false;
   if (storage.mayChangeMembers(applied.index + 1, commit)) return false;
   const { lastIndex, progress } = node.status;
   const follower = progress.get(to);

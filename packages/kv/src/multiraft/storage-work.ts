@@ -24,16 +24,14 @@ interface Work {
 export class StorageWork {
   readonly #engines: GroupEngines;
   readonly #onDone: (group: Group, message: Message) => void;
-  readonly #appends: Queue;
-  readonly #applies: Queue;
+  readonly #appends: Queue = { waiting: [], isBusy: false };
+  readonly #applies: Queue = { waiting: [], isBusy: false };
   readonly #ingests = { begun: 0, ended: 0 };
 
   /** `onDone` must deliver the responses that the completed operation's message carries. */
   constructor(engines: GroupEngines, onDone: (group: Group, message: Message) => void) {
     this.#engines = engines;
     this.#onDone = onDone;
-    this.#appends = new Queue((works) => engines.guard(() => this.#append(works)));
-    this.#applies = new Queue((works) => engines.guard(() => this.#apply(works)));
   }
 
   /** The number of snapshots applied to the data, or null while one is being applied. */
@@ -50,13 +48,26 @@ export class StorageWork {
     restored?.catch(() => undefined);
     group.works += 1;
     group.appends += 1;
-    this.#appends.add({ group, message, restored });
+    this.#appends.waiting.push({ group, message, restored });
+    if (!this.#appends.isBusy) void this.#drain(this.#appends, (works) => this.#append(works));
   }
 
   /** Queues a `storage-apply` message. */
   apply(group: Group, message: Message): void {
     group.works += 1;
-    this.#applies.add({ group, message, restored: null });
+    this.#applies.waiting.push({ group, message, restored: null });
+    if (!this.#applies.isBusy) void this.#drain(this.#applies, (works) => this.#apply(works));
+  }
+
+  async #drain(queue: Queue, run: (works: readonly Work[]) => Promise<void>): Promise<void> {
+    queue.isBusy = true;
+    // Let the rest of the current round join the batch.
+    await Promise.resolve();
+    while (queue.waiting.length > 0) {
+      const works = queue.waiting.splice(0);
+      await this.#engines.guard(() => run(works));
+    }
+    queue.isBusy = false;
   }
 
   #complete({ group, message }: Work): void {
@@ -116,7 +127,7 @@ export class StorageWork {
     await this.#engines.writeLog(batch, true);
     group.storage.startWritten(start);
     group.isRestoring = false;
-    group.shown = Math.max(group.shown, index);
+    group.visibleIndex = Math.max(group.visibleIndex, index);
     group.machine.applied();
     group.proposals.restored(start);
   }
@@ -128,9 +139,9 @@ export class StorageWork {
     if (batch.count > 0) await this.#engines.writeData(batch, sync);
     for (const [at, work] of works.entries()) {
       const done = applied[at] ?? [];
-      work.group.shown = Math.max(work.group.shown, done.at(-1)?.entry.index ?? 0);
+      work.group.visibleIndex = Math.max(work.group.visibleIndex, done.at(-1)?.entry.index ?? 0);
       work.group.machine.applied();
-      work.group.show(done);
+      work.group.complete(done);
       this.#complete(work);
     }
   }
@@ -141,15 +152,15 @@ export class StorageWork {
     const applied = entries.map((entry): Applied => {
       const { change, data } = entry;
       if (change === null) {
-        const refusals = splitProposals(data).map((each) => group.machine.apply(batch, each));
+        const rejections = splitProposals(data).map((each) => group.machine.apply(batch, each));
         group.take(entry, null);
-        return { entry, refusals };
+        return { entry, rejections };
       }
       // Raft's automatic exit from a joint configuration has no context for the state machine.
       const isAutoLeave = change.changes.length === 0 && change.context.length === 0;
-      const refusal = isAutoLeave ? null : group.machine.applyChange(batch, change.context);
-      group.take(entry, refusal === null ? group.node.applyChange(change) : null);
-      return { entry, refusals: [refusal] };
+      const rejection = isAutoLeave ? null : group.machine.applyChange(batch, change.context);
+      group.take(entry, rejection === null ? group.node.applyChange(change) : null);
+      return { entry, rejections: [rejection] };
     });
     if (entries.length > 0) {
       batch.put("raft", appliedKey(group.id), encodeApplied(group.applied));
@@ -158,28 +169,10 @@ export class StorageWork {
   }
 }
 
-/** A batching queue: work that arrives while a batch runs forms the next batch. */
-class Queue {
-  readonly #work: (works: readonly Work[]) => Promise<void>;
-  #waiting: Work[] = [];
-  #isBusy = false;
-
-  constructor(work: (works: readonly Work[]) => Promise<void>) {
-    this.#work = work;
-  }
-
-  add(work: Work): void {
-    this.#waiting.push(work);
-    if (!this.#isBusy) void this.#run();
-  }
-
-  async #run(): Promise<void> {
-    this.#isBusy = true;
-    // Let the other work of this round join the batch.
-    await Promise.resolve();
-    while (this.#waiting.length > 0) await this.#work(this.#waiting.splice(0));
-    this.#isBusy = false;
-  }
+/** Work that arrives while a batch runs forms the next batch. */
+interface Queue {
+  readonly waiting: Work[];
+  isBusy: boolean;
 }
 
 function hardStateOf({ commit, term, vote }: Message) {

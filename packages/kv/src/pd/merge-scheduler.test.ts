@@ -37,7 +37,7 @@ async function mergesOf(
       }),
     );
     pd.attach(1, {
-      place: null,
+      applyOperator: null,
       split: async () => undefined,
       merge: (source, target) => {
         asked.push(`${source.id} into ${target.id}`);

@@ -219,8 +219,11 @@ export class MergeScheduler {
     if (step === "merge") sent = commands?.merge?.(region, target);
     else if (step?.type === "add") {
       const [id = 0] = await this.#deps.ids.allocate(1);
-      sent = commands?.place?.(region, { type: "add", peer: { id, storeId: step.storeId } });
-    } else if (step !== null) sent = commands?.place?.(region, step);
+      sent = commands?.applyOperator?.(region, {
+        type: "add",
+        peer: { id, storeId: step.storeId },
+      });
+    } else if (step !== null) sent = commands?.applyOperator?.(region, step);
     sent?.catch((error: unknown) => {
       if (!(error instanceof IoError)) throw error;
       const what = { region: region.id, error: errorMessage(error) };

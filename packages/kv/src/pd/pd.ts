@@ -184,7 +184,7 @@ export async function createPlacementDriver(
   const split = splitAtLeader(env, regions, commands);
   const attach = (storeId: StoreId, given: StoreCommands): void =>
     void commands.set(storeId, given);
-  const isStandalone = () => [...commands.values()].some(({ place }) => place === null);
+  const isStandalone = () => [...commands.values()].some((store) => store.applyOperator === null);
   const options = { ...defaultPlacement, ...placement };
   const rules = await openRules(engine, options.replicas);
   const nowMs = () => oracle.wallMs();

@@ -164,7 +164,7 @@ test("stores split regions at the requested keys, and a rejection is reported", 
     await world.pd.report([whole], 1);
     const asked: string[][] = [];
     world.pd.attach(1, {
-      place: null,
+      applyOperator: null,
       split: async (region, keys) => {
         asked.push([`${region.id}`, ...keys.map((key) => Buffer.from(key).toString())]);
         if (asked.length === 1) await world.pd.report(parts, 1);
@@ -189,7 +189,7 @@ test("a split waits for a new region's election, even if that is repeated", asyn
     await world.pd.report([whole], 1);
     const splitting = world.ask(SplitRegions, { splitKeys: [Buffer.from("f")] });
     await world.simulated.env.clock.sleep(4_500);
-    world.pd.attach(1, { place: null, split: () => world.pd.report(parts, 1) });
+    world.pd.attach(1, { applyOperator: null, split: () => world.pd.report(parts, 1) });
     assert.equal((await splitting).finishedPercentage, 100n);
   });
 });

@@ -53,7 +53,7 @@ class SlowReports {
     await this.#pd.report([one.region], one.leader, { term: one.term, pending });
   }
 
-  readonly place = async (asked: Region, order: Operator): Promise<void> => {
+  readonly applyOperator = async (asked: Region, order: Operator): Promise<void> => {
     const one = this.#regions.get(asked.id);
     if (one?.region.epoch.confVersion !== asked.epoch.confVersion) return;
     this.moves += 1;
@@ -73,7 +73,7 @@ async function startPd(env: Env, engine: Engine, delayMs: number) {
   const reports = new SlowReports(pd, (tell) => env.clock.timer(delayMs, tell));
   for (const id of stores) {
     await pd.register({ id, address: `store-${id}`, statusAddress: "", labels: {} });
-    pd.attach(id, { split: async () => undefined, place: reports.place });
+    pd.attach(id, { split: async () => undefined, applyOperator: reports.applyOperator });
   }
   await pd.report(reports.all, 1, { term: 1, pending: [] });
   for (const { id } of reports.all) await reports.tell(id);
@@ -169,7 +169,8 @@ test("a scatter spreads its own peers and leaders evenly, and waits for peers th
     reports.isCatchingUp = true;
     for (const region of own) {
       const peer = region.peers.find(({ storeId }) => storeId === 1);
-      if (peer !== undefined) await reports.place(region, { type: "hand-over", peer: peer.id });
+      if (peer !== undefined)
+        await reports.applyOperator(region, { type: "hand-over", peer: peer.id });
       await reports.tell(region.id);
     }
     await scatter();

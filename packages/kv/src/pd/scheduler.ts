@@ -31,7 +31,7 @@ export interface StoreCommands {
   /** Starts to merge a region that the store leads into its right neighbour. */
   merge?(source: Region, target: Region): Promise<void>;
   /** Applies an operator to a region that the store leads. Null for a standalone store. */
-  readonly place: ((region: Region, operator: Operator) => Promise<void>) | null;
+  readonly applyOperator: ((region: Region, operator: Operator) => Promise<void>) | null;
 }
 
 export interface SchedulerDeps {
@@ -182,7 +182,7 @@ export class Scheduler {
       if (rules.current !== ruleSet) return;
       const { leader, region } = one;
       const store = commands.get(leader);
-      if (store?.place == null || !this.#isDue(one) || isReserved?.(region.id)) continue;
+      if (store?.applyOperator == null || !this.#isDue(one) || isReserved?.(region.id)) continue;
       if (this.#splitAtRules(one, store)) continue;
       const scatter = this.scatters.of(region.id);
       if (scatter?.isRunning) continue;
@@ -194,7 +194,7 @@ export class Scheduler {
       if (needed === null) mayBalance = false;
       if (plan.type === "add") adding += 1;
       if (plan.type === "hand-over") stores = afterLeaderTransfer(stores, one, plan.peer);
-      this.#send(one, plan, store.place(region, await this.#operatorFor(plan)));
+      this.#send(one, plan, store.applyOperator(region, await this.#operatorFor(plan)));
     }
   }
 
@@ -221,7 +221,7 @@ export class Scheduler {
       if (at % scatterFitsPerYield === scatterFitsPerYield - 1) await this.#env.clock.sleep(0);
       const { leader, region } = one;
       const store = commands.get(leader);
-      if (store?.place == null || !this.#isDue(one) || isReserved?.(region.id)) continue;
+      if (store?.applyOperator == null || !this.#isDue(one) || isReserved?.(region.id)) continue;
       // The shared planner caches results for the load of the whole cluster.
       const planner = new Planner(rules);
       const mayBalance = isQuiet && added === 0;
@@ -232,7 +232,7 @@ export class Scheduler {
       if (plan.type === "add" && (added > 0 || !mayAdd)) continue;
       if (plan.type === "add") added += 1;
       if (plan.type === "hand-over") stores = afterLeaderTransfer(stores, one, plan.peer);
-      this.#send(one, plan, store.place(region, await this.#operatorFor(plan)));
+      this.#send(one, plan, store.applyOperator(region, await this.#operatorFor(plan)));
     }
     if (isDone && scatter.regions.size === size) scatter.isRunning = false;
     return added;

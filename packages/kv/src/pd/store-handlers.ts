@@ -122,7 +122,7 @@ async function* heartbeats(
     operators.push({ ...headOf(headers, region), ...operator });
     wake();
   };
-  const place = async (region: Region, operator: Operator) =>
+  const applyOperator = async (region: Region, operator: Operator) =>
     give(region, encodeOperator(operator));
   const merge = async (source: Region, target: Region) =>
     give(source, { merge: { target: toRegionMessage(target) } });
@@ -137,7 +137,7 @@ async function* heartbeats(
     if (region === null) return {};
     // Attach before reporting: a client that finds the region may request a split immediately.
     const storeId = Number(leader?.storeId ?? region.peers[0]?.storeId ?? 0);
-    attach(storeId, { split, place, merge });
+    attach(storeId, { split, applyOperator, merge });
     const pending = pendingPeers.map(({ id }) => Number(id));
     const mebibytes = Number(beat.approximateSize);
     const size = mebibytes === 0 ? undefined : { mebibytes, keys: Number(beat.approximateKeys) };

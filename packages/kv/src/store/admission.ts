@@ -9,21 +9,14 @@ import { createWriteBatch } from "../engine/write-batch.ts";
 import type { Draft } from "../proto/codec.ts";
 import type { RegionError } from "../proto/errorpb.ts";
 import { APIVersion, type Context } from "../proto/kvrpcpb.ts";
+import type { Rejected } from "./commands.ts";
 import { Latches } from "./latches.ts";
 import type { RegionChanges } from "./regions/region-changes.ts";
 import type { KeyMode } from "./regions/region-guard.ts";
 import { putStoreRecord, type StoreRecord } from "./store-records.ts";
 import type { StoreRegions } from "./store-regions.ts";
 
-/** The error field that every command response has. */
-export interface Rejected {
-  readonly regionError: Draft<RegionError>;
-}
-
-interface Asked {
-  readonly mode: KeyMode;
-  readonly context: Pick<Context, "apiVersion"> | null;
-}
+type VersionedContext = Pick<Context, "apiVersion"> | null;
 
 export interface AdmissionDeps {
   /** The local engine; its writes are not replicated. */
@@ -79,18 +72,19 @@ export class Admission {
   }
 
   /**
-   * Runs the request, or returns `refuse(reason)` if the store does not serve it. An engine failure
+   * Runs the request, or returns `reject(reason)` if the store does not serve it. An engine failure
    * becomes a region error, because clients must not need a gRPC status to decide what to do.
    */
   admit<Reply>(
-    asked: Asked,
-    refuse: (reason: string) => Reply,
+    mode: KeyMode,
+    context: VersionedContext,
+    reject: (reason: string) => Reply,
     run: () => Maybe<Reply>,
   ): Maybe<Reply | Rejected> {
-    const reason = versionRefusal(this.#record.apiVersion, asked);
-    if (reason !== null) return refuse(reason);
-    if (this.#isOf(asked.mode)) return this.#run(run);
-    return this.#claimAndRun(asked.mode, refuse, run).catch((error) => this.#fault(error));
+    const reason = versionError(this.#record.apiVersion, mode, context);
+    if (reason !== null) return reject(reason);
+    if (this.#isOf(mode)) return this.#run(run);
+    return this.#claimAndRun(mode, reject, run).catch((error) => this.#fault(error));
   }
 
   #isOf(mode: KeyMode): boolean {
@@ -102,10 +96,10 @@ export class Admission {
     this.#open += 1;
     let isWaiting = false;
     try {
-      const answer = run();
-      if (!(answer instanceof Promise)) return answer;
+      const response = run();
+      if (!(response instanceof Promise)) return response;
       isWaiting = true;
-      return answer.then(
+      return response.then(
         (later) => {
           this.#open -= 1;
           return later;
@@ -130,11 +124,11 @@ export class Admission {
 
   async #claimAndRun<Reply>(
     mode: KeyMode,
-    refuse: (reason: string) => Reply,
+    reject: (reason: string) => Reply,
     run: () => Maybe<Reply>,
   ): Promise<Reply | Rejected> {
     while (!this.#isOf(mode)) {
-      if (!(await this.#claim(mode))) return refuse(mixedRefusal(mode));
+      if (!(await this.#claim(mode))) return reject(mixedModeError(mode));
     }
     // Run in the same tick as the last mode check, because an empty store may switch modes again.
     return this.#run(run);
@@ -193,19 +187,23 @@ export class Admission {
 }
 
 /** Follows TiKV's check_api_version (src/storage/mod.rs), but a V2 store rejects TiDB's keys. */
-function versionRefusal(apiVersion: ApiVersion, asked: Asked): string | null {
-  const requested = asked.context?.apiVersion ?? APIVersion.v1;
+function versionError(
+  apiVersion: ApiVersion,
+  mode: KeyMode,
+  context: VersionedContext,
+): string | null {
+  const requested = context?.apiVersion ?? APIVersion.v1;
   const served = apiVersion === "v2" ? APIVersion.v2 : APIVersion.v1;
   if (requested !== served) {
     return `the request has API version ${requested}, but this cluster serves ${served}`;
   }
-  if (apiVersion === "v1ttl" && asked.mode === "transactional") {
+  if (apiVersion === "v1ttl" && mode === "transactional") {
     return "this cluster runs API V1TTL, which has raw keys only";
   }
   return null;
 }
 
-function mixedRefusal(mode: KeyMode): string {
+function mixedModeError(mode: KeyMode): string {
   const other = mode === "raw" ? "transactional" : "raw";
   return `this cluster keeps ${other} data: ${mode} keys need a cluster of their own, or API V2`;
 }

@@ -12,13 +12,14 @@ import type {
   CommandResponse,
 } from "../proto/tikvpb.ts";
 import type { Call } from "../rpc/handlers.ts";
-import type { Command, CommandName, Commands } from "./commands.ts";
-import { mayBeLarge, responseBytes } from "./response-size.ts";
+import { commandTable } from "./commands.ts";
+import type { Dispatcher } from "./dispatch.ts";
+import { responseBytes } from "./response-size.ts";
 
 /** Limit per stream on requests in flight plus unsent responses. At the limit, reading pauses. */
 const openMax = 16_384;
 /** Reading also pauses at this many bytes of unsent responses (see `response-size.ts`). */
-const answerBytesMax = 32 * 1024 * 1024;
+const unsentBytesMax = 32 * 1024 * 1024;
 /**
  * Limit on in-flight requests whose responses may be large and come on top of that byte limit. Each
  * blocks the event loop for a millisecond or more, and a timestamp request to the same process
@@ -28,19 +29,18 @@ const largeOpenMax = 16;
 /** A frame ends with the response that reaches this size, because clients limit a message's size. */
 const frameBytesMax = 2 * 1024 * 1024;
 
-export function createBatchCommands(commands: Commands) {
-  return (
-    frames: AsyncIterable<BatchCommandsRequest>,
-    call: Call,
-  ): AsyncIterable<Draft<BatchCommandsResponse>> => {
-    const stream = new BatchStream(commands, call);
-    void stream.read(frames);
-    return stream.answers();
-  };
+export function batchCommands(
+  dispatcher: Pick<Dispatcher, "dispatch">,
+  frames: AsyncIterable<BatchCommandsRequest>,
+  call: Call,
+): AsyncIterable<Draft<BatchCommandsResponse>> {
+  const stream = new BatchStream(dispatcher, call);
+  void stream.read(frames);
+  return stream.frames();
 }
 
 class BatchStream {
-  readonly #commands: Commands;
+  readonly #dispatcher: Pick<Dispatcher, "dispatch">;
   readonly #call: Call;
   #responses: Draft<CommandResponse | null>[] = [];
   #requestIds: bigint[] = [];
@@ -49,14 +49,14 @@ class BatchStream {
   #open = 0;
   #largeOpen = 0;
   /** The size of `#responses` plus the frame that is being sent. */
-  #answerBytes = 0;
+  #unsentBytes = 0;
   #isReading = true;
   #failure: { readonly cause: unknown } | null = null;
   /** Wakes the reader and the sender. It is null if neither is waiting. */
-  #change: { readonly happened: Promise<void>; readonly tell: () => void } | null = null;
+  #change: { readonly happened: Promise<void>; readonly notify: () => void } | null = null;
 
-  constructor(commands: Commands, call: Call) {
-    this.#commands = commands;
+  constructor(dispatcher: Pick<Dispatcher, "dispatch">, call: Call) {
+    this.#dispatcher = dispatcher;
     this.#call = call;
   }
 
@@ -72,10 +72,10 @@ class BatchStream {
       this.#failure ??= { cause };
     }
     this.#isReading = false;
-    this.#tellChange();
+    this.#notifyChange();
   }
 
-  async *answers(): AsyncGenerator<Draft<BatchCommandsResponse>> {
+  async *frames(): AsyncGenerator<Draft<BatchCommandsResponse>> {
     for (;;) {
       if (this.#failure !== null) throw this.#failure.cause;
       if (this.#responses.length > 0) {
@@ -83,8 +83,8 @@ class BatchStream {
         // The consumer resumes the generator only once the frame is sent and the client can take
         // more.
         yield this.#take(count);
-        this.#answerBytes -= bytes;
-        this.#tellChange();
+        this.#unsentBytes -= bytes;
+        this.#notifyChange();
       } else if (this.#isReading || this.#open > 0) await this.#changed();
       else return;
     }
@@ -93,7 +93,7 @@ class BatchStream {
   #isFull(): boolean {
     return (
       this.#open + this.#responses.length >= openMax ||
-      this.#answerBytes >= answerBytesMax ||
+      this.#unsentBytes >= unsentBytesMax ||
       this.#largeOpen >= largeOpenMax
     );
   }
@@ -102,31 +102,26 @@ class BatchStream {
   #handle(id: bigint, request: CommandRequest | null): void {
     this.#open += 1;
     try {
-      const command = request === null ? undefined : this.#commandOf(request);
       // Like TiKV, send an empty response to an unknown command, or the client would hang.
-      if (request === null || command === undefined) {
+      if (request === null) {
         this.#end(id, null);
         return;
       }
-      const { type, value } = request;
-      const isLarge = mayBeLarge(type);
+      const { type } = request;
+      const isLarge = commandTable[type].mayBeLarge;
       if (isLarge) this.#largeOpen += 1;
       const end = (response: object) => {
         if (isLarge) this.#largeOpen -= 1;
-        this.#answerBytes += responseBytes(response);
+        this.#unsentBytes += responseBytes(response);
         this.#end(id, { type, value: response } as Draft<CommandResponse>);
       };
-      const response = command(value as never, this.#call);
+      const response = this.#dispatcher.dispatch(request, this.#call);
       if (response instanceof Promise) {
         response.then(end, (cause: unknown) => this.#fail(cause));
       } else end(response);
     } catch (cause) {
       this.#fail(cause);
     }
-  }
-
-  #commandOf({ type }: CommandRequest): Command<CommandName> | undefined {
-    return this.#commands[type] as Command<CommandName> | undefined;
   }
 
   #end(id: bigint, response: Draft<CommandResponse> | null): void {
@@ -136,18 +131,18 @@ class BatchStream {
     this.#responses.push(response);
     this.#requestIds.push(id);
     this.#open -= 1;
-    this.#tellChange();
+    this.#notifyChange();
   }
 
   #fail(cause: unknown): void {
     this.#failure ??= { cause };
     this.#open -= 1;
-    this.#tellChange();
+    this.#notifyChange();
   }
 
   #nextFrame(): { readonly count: number; readonly bytes: number } {
-    if (this.#answerBytes <= frameBytesMax) {
-      return { count: this.#responses.length, bytes: this.#answerBytes };
+    if (this.#unsentBytes <= frameBytesMax) {
+      return { count: this.#responses.length, bytes: this.#unsentBytes };
     }
     let count = 0;
     let bytes = 0;
@@ -163,23 +158,23 @@ class BatchStream {
     this.#healthFeedback = null;
     this.#responses = frame.responses.splice(count);
     this.#requestIds = frame.requestIds.splice(count);
-    this.#tellChange();
+    this.#notifyChange();
     return frame;
   }
 
   #changed(): Promise<void> {
     if (this.#change === null) {
-      let tell = (): void => undefined;
+      let notify = (): void => undefined;
       const happened = new Promise<void>((resolve) => {
-        tell = resolve;
+        notify = resolve;
       });
-      this.#change = { happened, tell };
+      this.#change = { happened, notify };
     }
     return this.#change.happened;
   }
 
-  #tellChange(): void {
-    this.#change?.tell();
+  #notifyChange(): void {
+    this.#change?.notify();
     this.#change = null;
   }
 }

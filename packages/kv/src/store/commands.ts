@@ -1,8 +1,10 @@
-// Types for the store's commands. A command is the same whether it arrives as a unary call or in a
-// BatchCommands frame. The names are those of the frame's oneof fields.
+// The store's commands, and the table of the checks that dispatch.ts runs for each. A command is the
+// same whether it arrives as a unary call or in a BatchCommands frame. The names are those of the
+// frame's oneof fields.
 
 import type { Draft } from "../proto/codec.ts";
-import type { CommandRequest, CommandResponse } from "../proto/tikvpb.ts";
+import type { RegionError } from "../proto/errorpb.ts";
+import type { CommandRequest, CommandResponse, Tikv } from "../proto/tikvpb.ts";
 import type { Call } from "../rpc/handlers.ts";
 
 export type CommandName = CommandRequest["type"];
@@ -18,3 +20,109 @@ export type Command<Name extends CommandName> = (
 ) => Draft<ResponseOf<Name>> | Promise<Draft<ResponseOf<Name>>>;
 
 export type Commands = { readonly [Name in CommandName]?: Command<Name> };
+
+/** The error field that every command response has. */
+export interface Rejected {
+  readonly regionError: Draft<RegionError>;
+}
+
+export interface Checks {
+  /** The command's unary gRPC method. */
+  readonly method: keyof (typeof Tikv)["methods"] | null;
+  /**
+   * Builds the response to a transactional request that the store does not admit. If it is null, the
+   * handler checks admission itself, as raw commands do once they have validated the request.
+   */
+  readonly reject: ((reason: string) => object) | null;
+  /** It neither returns nor adds data. Some of these resolve the locks of an interrupted restore. */
+  readonly isServedInRestore: boolean;
+  /** A restore writes with it, or notifies each store. */
+  readonly isSentByRestore: boolean;
+  /**
+   * It may commit a transaction. Clients that do not support `undeterminedResult` read any region
+   * error as "nothing happened", so an unknown outcome must fail the RPC.
+   */
+  readonly mayCommit: boolean;
+  /**
+   * The request decides how many rows the response has. The coprocessor is not marked: it has its own
+   * queue, so that long queries do not hold up the other requests of their stream.
+   */
+  readonly mayBeLarge: boolean;
+}
+
+/** Every row starts from this one, so that all have the same shape. */
+export const defaultChecks: Checks = {
+  method: null,
+  reject: null,
+  isServedInRestore: false,
+  isSentByRestore: false,
+  mayCommit: false,
+  mayBeLarge: false,
+};
+
+/** Returns the checks of a transactional request that has no special treatment. */
+export function txnChecks(reject: Checks["reject"]): Checks {
+  return { ...defaultChecks, reject };
+}
+
+// Clients treat `abort` as final and do not retry.
+const txn = txnChecks((abort) => ({ error: { abort } }));
+const abortInList = (abort: string) => ({ errors: [{ abort }] });
+const multiKey = txnChecks(abortInList);
+const resolving: Checks = { ...txn, isServedInRestore: true };
+const raw = defaultChecks;
+const unsupported = defaultChecks;
+
+const transactionalCommands = {
+  get: { ...txn, method: "KvGet" },
+  batchGet: { ...txn, method: "KvBatchGet", mayBeLarge: true },
+  scan: { ...txn, method: "KvScan", mayBeLarge: true },
+  prewrite: { ...multiKey, method: "KvPrewrite", mayCommit: true, isSentByRestore: true },
+  commit: { ...resolving, method: "KvCommit", mayCommit: true },
+  batchRollback: { ...resolving, method: "KvBatchRollback" },
+  txnHeartBeat: { ...txn, method: "KvTxnHeartBeat" },
+  pessimisticLock: { ...multiKey, method: "KvPessimisticLock" },
+  pessimisticRollback: { ...resolving, method: "KVPessimisticRollback", reject: abortInList },
+  checkTxnStatus: { ...resolving, method: "KvCheckTxnStatus" },
+  checkSecondaryLocks: { ...resolving, method: "KvCheckSecondaryLocks" },
+  cleanup: { ...resolving, method: "KvCleanup" },
+  scanLock: { ...resolving, method: "KvScanLock", mayBeLarge: true },
+  resolveLock: { ...resolving, method: "KvResolveLock" },
+  gc: { ...txn, method: "KvGC" },
+  deleteRange: { ...txn, method: "KvDeleteRange", reject: (error) => ({ error }) },
+} satisfies { readonly [Name in CommandName]?: Checks };
+
+export type TransactionalCommand = Extract<
+  CommandRequest,
+  { type: keyof typeof transactionalCommands }
+>;
+
+export const commandTable: { readonly [Name in CommandName]: Checks } = {
+  ...transactionalCommands,
+  coprocessor: { ...txn, method: "Coprocessor", reject: (otherError) => ({ otherError }) },
+
+  rawGet: { ...raw, method: "RawGet" },
+  rawBatchGet: { ...raw, method: "RawBatchGet", mayBeLarge: true },
+  rawScan: { ...raw, method: "RawScan", mayBeLarge: true },
+  rawBatchScan: { ...raw, method: "RawBatchScan", mayBeLarge: true },
+  rawPut: { ...raw, method: "RawPut", isSentByRestore: true },
+  rawBatchPut: { ...raw, method: "RawBatchPut", isSentByRestore: true },
+  rawDelete: { ...raw, method: "RawDelete" },
+  rawBatchDelete: { ...raw, method: "RawBatchDelete" },
+  rawDeleteRange: { ...raw, method: "RawDeleteRange" },
+
+  getHealthFeedback: {
+    ...defaultChecks,
+    method: "GetHealthFeedback",
+    isServedInRestore: true,
+    isSentByRestore: true,
+  },
+  empty: { ...defaultChecks, isServedInRestore: true },
+
+  flush: { ...unsupported, method: "KvFlush" },
+  bufferBatchGet: { ...unsupported, method: "KvBufferBatchGet", mayBeLarge: true },
+  broadcastTxnStatus: { ...unsupported, method: "BroadcastTxnStatus" },
+  rawCoprocessor: { ...unsupported, method: "RawCoprocessor" },
+  prepareFlashbackToVersion: { ...unsupported, method: "KvPrepareFlashbackToVersion" },
+  flashbackToVersion: { ...unsupported, method: "KvFlashbackToVersion" },
+};

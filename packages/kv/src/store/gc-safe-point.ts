@@ -62,7 +62,7 @@ export class GcSafePoint {
    * reading the records that the decision depends on. The error is an `abort`, because clients
    * retry a lock's write conflict with the same start timestamp.
    */
-  refusal(startTs: Timestamp): Draft<KeyError> | null {
+  check(startTs: Timestamp): Draft<KeyError> | null {
     if (startTs >= this.#value) return null;
     const times = `${startTs} is before ${this.#value}`;
     return { abort: `${transactionTooOldMessage}: ${times}; run it again as a new transaction` };

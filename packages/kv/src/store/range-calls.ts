@@ -11,8 +11,10 @@ import type {
   UnsafeDestroyRangeResponse,
 } from "../proto/kvrpcpb.ts";
 import type { Tikv } from "../proto/tikvpb.ts";
-import type { Call, Handlers } from "../rpc/handlers.ts";
+import type { Handlers } from "../rpc/handlers.ts";
 import type { Admission } from "./admission.ts";
+import { type Checks, defaultChecks } from "./commands.ts";
+import type { Dispatcher } from "./dispatch.ts";
 import type { RegionChanges } from "./regions/region-changes.ts";
 import { regionToWire } from "./regions/region-message.ts";
 import type { StoreRegions } from "./store-regions.ts";
@@ -22,12 +24,15 @@ export interface RangeCallDeps {
   readonly regions: StoreRegions;
   readonly changes: RegionChanges;
   readonly admission: Admission;
-  /** Lets handlers run only on the region's leader, and not during a restore. */
-  readonly serve: <Served extends object>(handlers: Served) => Served;
+  readonly dispatcher: Dispatcher;
 }
 
+type Destroyed = Draft<UnsafeDestroyRangeResponse>;
+
+const splitChecks: Checks = { ...defaultChecks, isServedInRestore: true };
+
 export function createRangeCalls(deps: RangeCallDeps) {
-  const { engine, regions, changes, admission } = deps;
+  const { engine, regions, changes, admission, dispatcher } = deps;
 
   async function split(request: SplitRegionRequest): Promise<Draft<SplitRegionResponse>> {
     const coding = regions.coding(request.isRawKv ? "raw" : "transactional");
@@ -38,9 +43,7 @@ export function createRangeCalls(deps: RangeCallDeps) {
   }
 
   /** Deletes all versions and locks in the range, in any region. Both bounds are required. */
-  async function destroy(
-    request: UnsafeDestroyRangeRequest,
-  ): Promise<Draft<UnsafeDestroyRangeResponse>> {
+  async function destroy(request: UnsafeDestroyRangeRequest): Promise<Destroyed> {
     const { startKey, endKey } = request;
     if (startKey.length === 0 || endKey.length === 0) {
       return { error: "a range to destroy needs a start and an end" };
@@ -57,30 +60,20 @@ export function createRangeCalls(deps: RangeCallDeps) {
     return {};
   }
 
-  const served = deps.serve({
-    SplitRegion: (request: SplitRegionRequest) => {
-      const { context, isRawKv } = request;
-      return admission.admit<Draft<SplitRegionResponse>>(
-        { context, mode: isRawKv ? "raw" : "transactional" },
-        (message) => ({ regionError: { message } }),
-        () => split(request),
-      );
-    },
-    UnsafeDestroyRange: (request: UnsafeDestroyRangeRequest, _call: Call) =>
-      admission.admit<Draft<UnsafeDestroyRangeResponse>>(
-        { context: request.context, mode: admission.mode },
-        (error) => ({ error }),
-        () => destroy(request),
-      ),
-  });
-
   return {
-    ...served,
-    async UnsafeDestroyRange(request, call) {
-      const response: Draft<UnsafeDestroyRangeResponse> = await served.UnsafeDestroyRange(
-        request,
-        call,
-      );
+    SplitRegion(request) {
+      const mode = request.isRawKv ? "raw" : "transactional";
+      const reject = (message: string): Draft<SplitRegionResponse> => ({
+        regionError: { message },
+      });
+      const run = () => admission.admit(mode, request.context, reject, () => split(request));
+      return dispatcher.serve(splitChecks, request, run);
+    },
+    async UnsafeDestroyRange(request) {
+      const reject = (error: string): Destroyed => ({ error });
+      const run = () =>
+        admission.admit(admission.mode, request.context, reject, () => destroy(request));
+      const response: Destroyed = await dispatcher.serve(defaultChecks, request, run);
       // TiDB reads only `error`. After a region error alone, it would consider the range deleted.
       return { ...response, error: response.error ?? response.regionError?.message };
     },

@@ -45,12 +45,12 @@ test("an operator applies only to the membership that PD based it on", async () 
   const play = async () => {
     const placement = await connectPlacement(env, calls, over.signal);
     await placement.report([region], 1, { term: 6, pending: [] });
-    const place = async (_: Region, operator: Operator) => {
+    const applyOperator = async (_: Region, operator: Operator) => {
       if (operator.type === "hand-over") return;
       region = changePeers(region, operator) ?? region;
       await placement.report([region], 1, { term: 6, pending: [] });
     };
-    const running = placement.run({ split: async () => undefined, place }, over.signal);
+    const running = placement.run({ split: async () => undefined, applyOperator }, over.signal);
     await env.clock.sleep(4_000);
     over.abort();
     await running;

@@ -26,9 +26,9 @@ import {
   type RegionHeartbeatResponse,
 } from "../proto/pdpb.ts";
 import type { Client } from "../rpc/client.ts";
-import { News } from "./news.ts";
 import type { ClusterPlacement } from "./placement.ts";
 import { regionFromWire, regionToWire } from "./regions/region-message.ts";
+import { Subscription } from "./subscription.ts";
 
 export interface StoreRegistration {
   readonly id: number;
@@ -44,12 +44,12 @@ export interface PlacementCommands {
   /** Starts to merge a region into its right neighbour. */
   merge?(source: Region, target: Region): Promise<void>;
   /** Applies a membership change or a leader transfer. It is null in a standalone store. */
-  readonly place: ((region: Region, operator: Operator) => Promise<void>) | null;
+  readonly applyOperator: ((region: Region, operator: Operator) => Promise<void>) | null;
 }
 
 export interface RemotePlacement extends ClusterPlacement {
   /** Registers the store with PD, so that clients can find it. */
-  register(place: StoreRegistration): Promise<void>;
+  register(store: StoreRegistration): Promise<void>;
   /**
    * Sends region heartbeats and passes PD's operators to `commands`, until the signal is aborted.
    */
@@ -89,11 +89,11 @@ export async function connectPlacement<Leader extends PdLeaderConnection>(
 ): Promise<RemotePlacement> {
   const { header } = await firstAnswer(env, () => calls.leader(), signal);
   const known = new Map<RegionId, LeaderRegion>();
-  const news = new News<LeaderRegion>();
+  const subscription = new Subscription<LeaderRegion>();
 
   async function* beats(): AsyncGenerator<Draft<RegionHeartbeatRequest>> {
     // Listen first, so that a region that changes while the known ones are sent is sent again.
-    const changes = news.listen();
+    const changes = subscription.listen();
     for (const region of [...known.values()]) yield beatOf(region);
     for await (const region of changes) yield beatOf(region);
   }
@@ -122,7 +122,7 @@ export async function connectPlacement<Leader extends PdLeaderConnection>(
       for (const region of regions) {
         const led = { region, leader, leading };
         known.set(region.id, led);
-        news.push(led);
+        subscription.push(led);
       }
     },
     forget: (id) => void known.delete(id),
@@ -177,11 +177,11 @@ async function runOperator(
   const change = changePeerV2 === null ? changeOf(changePeer, region) : jointChangeOf(changePeerV2);
   const decoded: Operator | null =
     heir === null ? change : { type: "hand-over", peer: Number(heir.id) };
-  if (decoded === null || commands.place === null) return;
+  if (decoded === null || commands.applyOperator === null) return;
   // Drop an operator that PD based on stale membership: it could leave too few peers.
   if (Number(operator.regionEpoch?.confVer ?? 0n) !== region.epoch.confVersion) return;
   // Not awaited: it may be slow and would block later operators. PD sees the result in a heartbeat.
-  commands.place(region, decoded).catch(logFailure);
+  commands.applyOperator(region, decoded).catch(logFailure);
 }
 
 function changeOf(change: ChangePeer | null, { peers }: Region): Operator | null {

@@ -10,43 +10,16 @@ import { type Env, errorMessage, IoError } from "@sampan/env";
 import { runPeriodically } from "@sampan/env/async";
 import { apiVersionProbeKey, restoreSource, unfinishedRestoreMessage } from "../core/index.ts";
 import { APIVersion, type Context } from "../proto/kvrpcpb.ts";
-import type { Call } from "../rpc/handlers.ts";
-import type { Rejected } from "./admission.ts";
-import type { CommandName } from "./commands.ts";
+import type { Checks, Rejected } from "./commands.ts";
 import type { PlacementDriver } from "./placement.ts";
 import { shareRefresh } from "./shared-refresh.ts";
 
 const intervalMs = 10_000;
 
-/** These neither return nor add data. Some are needed to resolve an interrupted restore's locks. */
-const alwaysServed: ReadonlySet<string> = new Set<CommandName | "SplitRegion">([
-  "batchRollback",
-  "checkSecondaryLocks",
-  "checkTxnStatus",
-  "cleanup",
-  "commit",
-  "empty",
-  "getHealthFeedback",
-  "pessimisticRollback",
-  "resolveLock",
-  "scanLock",
-  "SplitRegion",
-]);
-
-/** A restore's writes, and the request with which it notifies each store. */
-const signsOfRestore: ReadonlySet<string> = new Set<CommandName>([
-  "getHealthFeedback",
-  "prewrite",
-  "rawBatchPut",
-  "rawPut",
-]);
-
-interface Request {
-  readonly context?: Context | null;
+export interface GatedRequest {
+  readonly context?: (Pick<Context, "apiVersion"> & { readonly requestSource?: string }) | null;
   readonly key?: Uint8Array;
 }
-
-type Handler = (request: Request, call: Call) => unknown;
 
 export class RestoreGate {
   readonly #env: Env;
@@ -73,24 +46,13 @@ export class RestoreGate {
     return runPeriodically(this.#env.clock, { intervalMs, delayMs: intervalMs, run }, signal);
   }
 
-  /** Wraps handlers whose responses have a region error. */
-  guard<Handlers extends object>(handlers: Handlers): Handlers {
-    const guarded = Object.entries(handlers).map(([name, handle]) => {
-      const run = handle as Handler;
-      const isGated = !alwaysServed.has(name);
-      const isSign = signsOfRestore.has(name);
-      const guard: Handler = (request, call) => {
-        const isOfRestore = request.context?.requestSource === restoreSource;
-        if (this.#backupId === null) {
-          if (!isOfRestore || !isSign) return run(request, call);
-          return this.#tryRefresh().then((failure) => failure ?? run(request, call));
-        }
-        if (isOfRestore || !isGated || isProbe(name, request)) return run(request, call);
-        return this.#tryRefresh().then(() => this.#refusal() ?? run(request, call));
-      };
-      return [name, guard];
-    });
-    return Object.fromEntries(guarded);
+  /** Returns null if the request may pass. Otherwise it asks PD, and resolves with any rejection. */
+  check(checks: Checks, request: GatedRequest): Promise<Rejected | null> | null {
+    const isOfRestore = request.context?.requestSource === restoreSource;
+    if (this.#backupId === null)
+      return isOfRestore && checks.isSentByRestore ? this.#tryRefresh() : null;
+    if (isOfRestore || checks.isServedInRestore || isProbe(checks, request)) return null;
+    return this.#tryRefresh().then(() => this.#rejection());
   }
 
   /** Returns a retryable error if PD does not respond, and null otherwise. */
@@ -106,7 +68,7 @@ export class RestoreGate {
   }
 
   /** TiKV's clients back off and retry after RecoveryInProgress. */
-  #refusal(): Rejected | null {
+  #rejection(): Rejected | null {
     if (this.#backupId === null) return null;
     const remedy = `sampan kv restore SOURCE --backup ${this.#backupId}`;
     const message =
@@ -117,7 +79,8 @@ export class RestoreGate {
 }
 
 /** A restore and `sampan kv status` send this request before any other. */
-function isProbe(name: string, { context, key }: Request): boolean {
-  if (name !== "rawGet" || key === undefined || context?.apiVersion !== APIVersion.v2) return false;
+function isProbe({ method }: Checks, { context, key }: GatedRequest): boolean {
+  if (method !== "RawGet" || key === undefined || context?.apiVersion !== APIVersion.v2)
+    return false;
   return apiVersionProbeKey.equals(key);
 }

@@ -95,9 +95,9 @@ export class StoreRegions implements RegionGuard {
 
   grow(context: Context | null, growth: Growth): Draft<errorpb.RegionError> | null {
     const regionId = context?.regionId ?? 0n;
-    const refusal = checkWriteLimits(this.#options, regionId, growth);
-    if (refusal === null) this.growth.add(Number(regionId), growth.rows, growth.bytes);
-    return refusal;
+    const error = checkWriteLimits(this.#options, regionId, growth);
+    if (error === null) this.growth.add(Number(regionId), growth.rows, growth.bytes);
+    return error;
   }
 
   /** Returns whether all region boundaries decode in this mode. Raw boundaries may be any bytes. */

@@ -1,18 +1,9 @@
 // A TiKV-compatible store: the `tikvpb.Tikv` and gRPC health services over one engine.
 //
-//   unary or batched request → restore-gate.ts → admission.ts → raw/ or transactional/
-//   → region guard → `backend.propose` → response
+//   tikv-service.ts → dispatch.ts → raw/ or transactional/ → regions/propose.ts → Raft → apply.ts
 
 import { type Env, IoError } from "@sampan/env";
-import type {
-  ApiVersion,
-  HeldRegions,
-  Operator,
-  Region,
-  SplitLimits,
-  StoreId,
-  Wait,
-} from "../core/index.ts";
+import type { ApiVersion, Operator, Region, SplitLimits, StoreId, Wait } from "../core/index.ts";
 import type { Engine } from "../engine/engine.ts";
 import type { Envelope } from "../multiraft/message-form.ts";
 import { type Health, ServingStatus } from "../proto/health.ts";
@@ -20,20 +11,16 @@ import type { ImportSST } from "../proto/import-sstpb.ts";
 import type { Tikv } from "../proto/tikvpb.ts";
 import type { Handlers } from "../rpc/handlers.ts";
 import { Admission } from "./admission.ts";
-import { createBatchCommands } from "./batch-commands.ts";
-import { countCommands } from "./command-counts.ts";
-import type { Commands } from "./commands.ts";
+import { Applier } from "./apply.ts";
 import { createCoprocessorCommand } from "./coprocessor/command.ts";
-import { createCoprocessorStream } from "./coprocessor/stream-call.ts";
-import { withBatchedTasks } from "./coprocessor/tasks.ts";
+import { Dispatcher } from "./dispatch.ts";
 import { collectGarbage } from "./garbage.ts";
 import { createHealthFeedback } from "./health-feedback.ts";
 import { Importer } from "./import/importer.ts";
 import { Latches } from "./latches.ts";
 import { measureRegions } from "./merge/measure-regions.ts";
 import type { ClusterPlacement, PlacementDriver } from "./placement.ts";
-import { createRangeCalls } from "./range-calls.ts";
-import { ExpiredRows } from "./raw/expired-rows.ts";
+import type { RangeCallDeps } from "./range-calls.ts";
 import { createRawCalls } from "./raw/raw-calls.ts";
 import { createRawReads } from "./raw/raw-reads.ts";
 import { RawRequests } from "./raw/raw-requests.ts";
@@ -55,14 +42,8 @@ import type { ResolveLocks } from "./stale/abandoned-locks.ts";
 import { StaleReads } from "./stale/stale-reads.ts";
 import { claimCluster, firstBatch, readStoreRecord, type StoreRecord } from "./store-records.ts";
 import { StoreRegions } from "./store-regions.ts";
-import { KeyWriter } from "./transactional/key-writer.ts";
-import { KnownRecords } from "./transactional/known-records.ts";
-import { lockWaitInfo } from "./transactional/lock-wait-info.ts";
-import { createMvccCall } from "./transactional/mvcc-call.ts";
-import { createTransactionalCommands } from "./transactional/transactional.ts";
-import { admitTransactional } from "./transactional-admission.ts";
-import { unaryCalls } from "./unary-calls.ts";
-import { unsupportedCommands } from "./unsupported-commands.ts";
+import { createTikvService } from "./tikv-service.ts";
+import { TxnScheduler } from "./transactional/txn-scheduler.ts";
 import { writeBytesMaxDefault } from "./write-limits.ts";
 
 export type { ApiVersion, SplitLimits } from "../core/index.ts";
@@ -127,7 +108,9 @@ export interface Store {
   /** Starts to merge a region into its right neighbour, for PD. A stale request is ignored. */
   merge(source: Region, target: Region): Promise<void>;
   /** Applies a PD operator to a region that this store leads. It is null in a standalone store. */
-  readonly place: ((region: Region, operator: Operator) => Promise<void>) | null;
+  readonly applyOperator: ((region: Region, operator: Operator) => Promise<void>) | null;
+  /** @deprecated Use `applyOperator`. */
+  readonly place: Store["applyOperator"];
   /** Handles a message from another store. A standalone store ignores it. */
   receive(envelope: Envelope): void;
   /** Reports that a message could not be sent. */
@@ -136,7 +119,7 @@ export interface Store {
    * Serves as the deadlock detector, on the leader of the first region. Returns the cycle that
    * another store's wait closes, or null.
    */
-  answerWait(question: WaitRequest): readonly Wait[] | null;
+  answerWait(request: WaitRequest): readonly Wait[] | null;
   readonly tikv: Handlers<(typeof Tikv)["methods"]>;
   readonly importSst: Handlers<(typeof ImportSST)["methods"]>;
   readonly health: Handlers<(typeof Health)["methods"]>;
@@ -155,13 +138,12 @@ export async function createStore(
   const { placement } = parts;
   const { apiVersion, splitLimits: limits, responseLimits = responseLimitsDefault } = options;
   const record = await openRecord(parts, apiVersion);
-  const expiry = new ExpiredRows(env.clock, parts.engine, apiVersion);
-  const known = new KnownRecords(expiry.engine);
-  await known.open();
-  const { engine } = known;
+  const applier = new Applier(env.clock, parts.engine, apiVersion);
+  await applier.open();
+  const { engine } = applier;
   const { isDiskFull = () => false } = options;
   const fullDisks = new FullDisks(env.clock, isDiskFull);
-  const backend = await openBackend(env, { ...parts, engine, fullDisks }, record.id);
+  const backend = await openBackend(env, { ...parts, applier, fullDisks }, record.id);
   const { held, isReplicated } = backend;
   const regions = new StoreRegions(backend, {
     storeId: record.id,
@@ -175,62 +157,61 @@ export async function createStore(
   const kind = () => ({ apiVersion, mode: admission.mode });
   const rows = new RawRows(env.clock, engine, apiVersion);
   const requests = new RawRequests({ admission, regions }, apiVersion);
-  const raw = { propose: backend.propose, rows, requests, latches: new Latches() };
-  const writer = new KeyWriter(env, { ...backend, engine, known, placement, regions });
+  const raw = { proposer: backend.proposer, rows, requests, latches: new Latches() };
+  const scheduler = new TxnScheduler(env, {
+    ...backend,
+    applier,
+    limits: responseLimits,
+    placement,
+    regions,
+  });
   const gate = new RestoreGate(env, placement);
-  await Promise.all([writer.safePoint.refresh(), gate.refresh()]);
+  await Promise.all([scheduler.safePoint.refresh(), gate.refresh()]);
   // A new leader's data may come from a snapshot that was collected, or from a restore.
   const syncMaxTs = async () => {
-    await Promise.all([writer.resyncMaxTs(), writer.safePoint.refresh(), gate.refresh()]);
+    await Promise.all([scheduler.resyncMaxTs(), scheduler.safePoint.refresh(), gate.refresh()]);
   };
-  const leaderOnly = backend.lead({ syncMaxTs, times: writer.times });
-  const stale = new StaleReads(env, { storeId: record.id, backend, placement, writer });
+  const leader = backend.lead({ syncMaxTs, times: scheduler.times });
+  const stale = new StaleReads(env, { storeId: record.id, backend, placement, scheduler });
   const stop = new AbortController();
-  // The wrapped engines lack the native scan, and differ only in their writes.
-  const coprocessor = createCoprocessorCommand(
-    env,
-    { engine: parts.engine, writer },
-    {
+  const dispatcher = new Dispatcher(env, {
+    leader,
+    stale,
+    gate,
+    admission,
+    scheduler,
+    raw: { ...createRawReads(rows, requests, responseLimits), ...createRawWrites(raw, apiVersion) },
+    coprocessor: createCoprocessorCommand(env, scheduler, {
       responseBytesMax: responseLimits.bytesMax,
       threads: options.queryThreads ?? 0,
       stopped: stop.signal,
-    },
-  );
-  const transactional = admitTransactional(
-    { ...createTransactionalCommands(writer, responseLimits), coprocessor },
-    admission,
-  );
-  // The gate comes second, because the leader check of a new term is what closes it.
-  const serve = <Handlers extends object>(handlers: Handlers) => leaderOnly(gate.guard(handlers));
-  const commands = serve<Commands>({
-    ...unsupportedCommands,
-    ...transactional,
-    ...createRawReads(rows, requests, responseLimits),
-    ...createRawWrites(raw, apiVersion),
-    getHealthFeedback: createHealthFeedback(env.clock, record.id),
-    empty: ({ testId }) => ({ testId }),
+    }),
+    healthFeedback: createHealthFeedback(env.clock, record.id),
   });
-  const staleReads = stale.serve(commands, gate.guard(transactional));
-  const counted = countCommands(env, withBatchedTasks({ ...commands, ...staleReads }));
   const importer = new Importer(env, {
     engine,
     backend,
-    admission,
-    writer,
+    dispatcher,
+    scheduler,
     placement,
     isDiskFull,
-    serve,
   });
-  const gauges = stateGauges(env, { regions, writer });
+  const service = { dispatcher, engine, regions, changes, admission, scheduler, stale };
+  const regionCount = env.metrics.gauge("sampan_kv_regions", {
+    help: "Number of regions on this store.",
+  });
+  const lockWaits = env.metrics.gauge("sampan_kv_lock_waits", {
+    help: "Number of transactions waiting for a lock.",
+  });
   return {
     id: record.id,
     run: async (signal, resolveLocks, lockGraceMs) => {
       const mode = () => admission.mode;
       const garbage = {
-        ...writer.local,
+        ...scheduler.local,
         placement: { safePoint: () => stale.gcSafePoint() },
-        versions: known.versions,
-        expiry,
+        versions: applier.versions,
+        expiry: applier.expiry,
         apiVersion,
         mode,
         waitsForLocks: resolveLocks != null,
@@ -250,33 +231,24 @@ export async function createStore(
         measureRegions(env, measured, signal),
       ]).finally(() => stop.abort());
     },
-    place: backend.place,
+    applyOperator: backend.applyOperator,
+    place: backend.applyOperator,
     merge: backend.merge ?? ((source, target) => changes.merge(source, target)),
-    split: (region, keys) => splitAt(env, { changes, held, admission }, { region, keys }),
+    split: (region, keys) => splitAt(env, service, region, keys),
     hasFailed: () => admission.hasFailed || backend.hasFailed(),
     untilCaughtUp: (signal) => backend.untilCaughtUp(signal),
     refreshMetrics: () => {
-      counted.refresh();
-      gauges.refresh();
+      dispatcher.counts.refresh();
+      regionCount.set(held.size);
+      lockWaits.set(scheduler.waits.count);
     },
     receive: (envelope) => {
       fullDisks.receive(envelope);
       backend.receive(envelope);
     },
     lost: (envelope) => backend.lost(envelope),
-    answerWait: (question) => backend.waits?.answer(question) ?? null,
-    tikv: {
-      ...unaryCalls(counted.commands),
-      BatchCommands: createBatchCommands(counted.commands),
-      CoprocessorStream: createCoprocessorStream(counted.commands),
-      ...serve(createRawCalls(raw, apiVersion)),
-      ...createRangeCalls({ engine, regions, changes, admission, serve }),
-      ...gate.guard({
-        MvccGetByKey: createMvccCall({ engine, clock: env.clock, regions, admission }),
-      }),
-      GetLockWaitInfo: () => lockWaitInfo(writer.waits),
-      GetStoreSafeTS: async ({ keyRange }) => ({ safeTs: await stale.storeSafeTs(keyRange) }),
-    },
+    answerWait: (request) => backend.waits?.answer(request) ?? null,
+    tikv: createTikvService({ ...service, raw: createRawCalls(raw, apiVersion) }),
     importSst: importer.handlers,
     health: { Check: () => ({ status: ServingStatus.serving }) },
   };
@@ -284,52 +256,30 @@ export async function createStore(
 
 function openBackend(
   env: Env,
-  parts: StoreDeps & { readonly fullDisks: FullDisks },
+  parts: StoreDeps & { readonly applier: Applier; readonly fullDisks: FullDisks },
   storeId: StoreId,
 ): Promise<RegionBackend> {
   if (parts.replication === undefined)
-    return openStandaloneBackend(parts.engine, { ...parts, storeId });
+    return openStandaloneBackend(parts.applier, { ...parts, storeId });
   const { fullDisks, replication } = parts;
   const send = (to: StoreId, envelope: Envelope) => replication.send(to, fullDisks.stamp(envelope));
   return openReplicatedBackend(env, { ...parts, ...replication, send }, storeId);
 }
 
-interface SplitDeps {
-  readonly changes: RegionChanges;
-  readonly held: HeldRegions;
-  readonly admission: Admission;
-}
-
 async function splitAt(
   env: Env,
-  { changes, held, admission }: SplitDeps,
-  asked: { readonly region: Region; readonly keys: readonly Uint8Array[] },
+  { changes, regions, admission }: RangeCallDeps,
+  { id }: Region,
+  requested: readonly Uint8Array[],
 ): Promise<void> {
-  const { id } = asked.region;
   // Any PD client can request a split at arbitrary bytes.
-  const keys = asked.keys.filter((key) => admission.isBoundary(key));
-  if (keys.length < asked.keys.length) {
+  const keys = requested.filter((key) => admission.isBoundary(key));
+  if (keys.length < requested.length) {
     env.log.warn("skipped a split point that falls inside a key", { region: id });
   }
-  const locate = () => held.byId(id) ?? { code: "region-not-found" as const, regionId: id };
+  const locate = () => regions.held.byId(id) ?? { code: "region-not-found" as const, regionId: id };
   const divided = await changes.split(locate, keys);
   if (!divided.ok) env.log.warn("region split failed", { region: id, ...divided.error });
-}
-
-function stateGauges(
-  { metrics }: Env,
-  { regions, writer }: { readonly regions: StoreRegions; readonly writer: KeyWriter },
-) {
-  const count = metrics.gauge("sampan_kv_regions", { help: "Number of regions on this store." });
-  const waiting = metrics.gauge("sampan_kv_lock_waits", {
-    help: "Number of transactions waiting for a lock.",
-  });
-  return {
-    refresh() {
-      count.set(regions.held.size);
-      waiting.set(writer.waits.count);
-    },
-  };
 }
 
 async function openRecord(parts: StoreDeps, apiVersion: ApiVersion): Promise<StoreRecord> {

@@ -249,7 +249,7 @@ async function openPd(
         await pd.register({ id: store.id, address, statusAddress, labels });
         pd.attach(store.id, store);
         background.start(placing, (until) => pd.run(until));
-        if (store.place === null) {
+        if (store.applyOperator === null) {
           // A standalone store sends no heartbeats of its own.
           const run = () => pd.beat(store.id, parts.diskSpace.usage());
           background.start("disk usage report", (until) =>

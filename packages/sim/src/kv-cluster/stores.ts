@@ -252,16 +252,16 @@ export class Stores {
   }
 
   /** Counts PD's operators as faults, so that the report shows them. */
-  #counted({ merge, place, split }: Store) {
+  #counted({ merge, applyOperator, split }: Store) {
     return {
       split,
       merge: (...pair: Parameters<typeof merge>) => {
         this.#parts.faults.add("merge");
         return merge(...pair);
       },
-      place: async (...[region, order]: Parameters<NonNullable<typeof place>>) => {
+      applyOperator: async (...[region, order]: Parameters<NonNullable<typeof applyOperator>>) => {
         this.#parts.faults.add(order.type === "hand-over" ? "hand-over" : "peer-change");
-        await place?.(region, order);
+        await applyOperator?.(region, order);
       },
     };
   }

@@ -126,7 +126,10 @@ check("a peer that is removed during a read does not answer it", async (scene) =
   const version = await client.timestamp();
   const reading = follower.tikv.KvGet({ context: follower.context, key, version });
   await clock.sleep(500);
-  await leader.store.running?.store.place?.(first, { type: "remove", peer: follower.peerId });
+  await leader.store.running?.store.applyOperator?.(first, {
+    type: "remove",
+    peer: follower.peerId,
+  });
   assert.ok((await reading).regionError);
 });
 

@@ -136,7 +136,7 @@ simulated("a region whose store refuses the split is still repaired", async (env
   const done = new AbortController();
   pd.attach(1, {
     split: async (_, keys) => void sent.push(`split ${keys.join()}`),
-    place: async (_, { type }) => {
+    applyOperator: async (_, { type }) => {
       sent.push(type);
       done.abort();
     },

@@ -5,14 +5,12 @@
 
 import type { Env } from "@sampan/env";
 import { collectedMessage, dataRange, type Key } from "../../core/index.ts";
-import type { Engine } from "../../engine/engine.ts";
 import type { Request } from "../../proto/coprocessor.ts";
 import type { Command } from "../commands.ts";
-import { checkLeaderAfter } from "../leader-check.ts";
-import type { KeyRange } from "../regions/region-guard.ts";
+import { checkLeaderAfter, type KeyRange } from "../regions/region-guard.ts";
 import { checksNewer, findNewer } from "../transactional/check-newer.ts";
-import type { KeyWriter } from "../transactional/key-writer.ts";
 import { ReadView } from "../transactional/read-view.ts";
+import type { TxnScheduler } from "../transactional/txn-scheduler.ts";
 import type { Queries, QueryOptions } from "./queries.ts";
 
 /** If the store has no more locks than this, a query looks them up instead of scanning for them. */
@@ -21,10 +19,10 @@ const noKey = Buffer.alloc(0);
 
 export function createCoprocessorCommand(
   env: Env,
-  { engine, writer }: { readonly engine: Engine; readonly writer: KeyWriter },
+  scheduler: TxnScheduler,
   options: QueryOptions,
 ): Command<"coprocessor"> {
-  const { locks, regions, safePoint, times } = writer;
+  const { engine, locks, regions, safePoint, times } = scheduler;
   let queries: Promise<Queries> | null = null;
 
   return async (request, { signal }) => {

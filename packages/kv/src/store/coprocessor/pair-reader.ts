@@ -12,7 +12,7 @@ import {
 } from "../../core/index.ts";
 import type { Engine, RowPage, VisibleIterator } from "../../engine/engine.ts";
 import type { KeyRange } from "../regions/region-guard.ts";
-import { malformed, type ReadView, type Sight } from "../transactional/read-view.ts";
+import { malformed, type ReadResult, type ReadView } from "../transactional/read-view.ts";
 import { BatchReader, BatchWriter } from "./batch.ts";
 
 export interface PairSource {
@@ -25,7 +25,7 @@ export interface PairSource {
   readonly lockedKeys: readonly Buffer[] | null;
 }
 
-export type Blocked = Extract<Sight, { type: "locked" }>;
+export type Blocked = Extract<ReadResult, { type: "locked" }>;
 
 export interface Batch {
   readonly bytes: Buffer;
@@ -103,7 +103,7 @@ export class PairReader {
     return "end";
   }
 
-  async #firstLock(range: KeyRange): Promise<Sight | null> {
+  async #firstLock(range: KeyRange): Promise<ReadResult | null> {
     const keys = this.#source.lockedKeys;
     if (keys?.length === 0 || isEmpty(range)) return null;
     const { view } = this.#source;
@@ -113,8 +113,8 @@ export class PairReader {
     for (const locked of this.#isDescending ? inside.reverse() : inside) {
       const key = decodeDataKey(locked);
       if (!key.ok) throw malformed(locked);
-      const sight = await view.lockOf(key.value);
-      if (sight !== null) return sight;
+      const result = await view.lockOf(key.value);
+      if (result !== null) return result;
     }
     return null;
   }

@@ -19,8 +19,7 @@ import type {
   DuplicateDetectResponse,
   KvPair,
 } from "../../proto/import-sstpb.ts";
-import type { RegionGuard } from "../regions/region-guard.ts";
-import { clipRange } from "../transactional/clip-range.ts";
+import { clipRange, type RegionGuard } from "../regions/region-guard.ts";
 import { malformed } from "../transactional/read-view.ts";
 import { walkRows } from "../transactional/row-walk.ts";
 

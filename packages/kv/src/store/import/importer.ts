@@ -14,7 +14,6 @@ import type { Engine } from "../../engine/engine.ts";
 import type { Draft } from "../../proto/codec.ts";
 import type { RegionError } from "../../proto/errorpb.ts";
 import {
-  type DuplicateDetectRequest,
   type ImportSST,
   type IngestResponse,
   type MultiIngestRequest,
@@ -26,10 +25,11 @@ import {
 } from "../../proto/import-sstpb.ts";
 import type { Context } from "../../proto/kvrpcpb.ts";
 import { type Call, CallRefused, type Handlers } from "../../rpc/handlers.ts";
-import type { Admission, Rejected } from "../admission.ts";
+import { txnChecks } from "../commands.ts";
+import type { Dispatcher } from "../dispatch.ts";
 import type { PlacementDriver } from "../placement.ts";
 import type { RegionBackend } from "../regions/region-backend.ts";
-import type { KeyWriter } from "../transactional/key-writer.ts";
+import type { TxnScheduler } from "../transactional/txn-scheduler.ts";
 import { type DuplicatesPage, findDuplicates } from "./duplicates.ts";
 import { rowTimestamp } from "./row-timestamp.ts";
 import { invalid, type StagedRows, stageRows } from "./stage-rows.ts";
@@ -39,12 +39,10 @@ export interface ImporterDeps {
   /** The local engine; its writes are not replicated. */
   readonly engine: Engine;
   readonly backend: Pick<RegionBackend, "held" | "leads">;
-  readonly admission: Admission;
-  readonly writer: KeyWriter;
+  readonly dispatcher: Dispatcher;
+  readonly scheduler: TxnScheduler;
   readonly placement: Pick<PlacementDriver, "timestamp">;
   readonly isDiskFull: () => boolean;
-  /** Lets handlers run only on the region's leader, and not during a restore. */
-  readonly serve: <Served extends object>(handlers: Served) => Served;
 }
 
 /** A file that was written completely. */
@@ -55,6 +53,12 @@ interface Upload extends StagedRows {
 
 const uuidBytes = 16;
 const expiryIntervalMs = 60_000;
+
+const ingestChecks = txnChecks((message) => ({ regionError: { message } }));
+const duplicatesChecks = txnChecks((message) => ({ keyError: { message } }));
+const writeChecks = txnChecks((reason) => {
+  throw new CallRefused("failed-precondition", `cannot import: ${reason}`);
+});
 
 export class Importer {
   readonly handlers: Handlers<typeof ImportSST.methods>;
@@ -68,68 +72,28 @@ export class Importer {
     this.#env = env;
     this.#deps = deps;
     this.#files = new StagedFiles(env.clock, deps.engine, stagingLimitsDefault);
-    const reader = { engine: deps.engine, clock: env.clock, regions: deps.writer.regions };
-    const { admitWrite, duplicates, ingest } = deps.serve({
-      // The request has no context, so there is no leader check: followers receive writes too.
-      admitWrite: ({ apiVersion }: SSTMeta, _call: Call) =>
-        deps.admission.admit<Partial<Rejected>>(
-          { mode: "transactional", context: { apiVersion } },
-          (reason) => {
-            throw new CallRefused("failed-precondition", `cannot import: ${reason}`);
-          },
-          () => ({}),
-        ),
-      duplicates: (request: DuplicateDetectRequest, _call: Call) =>
-        deps.admission.admit<DuplicatesPage>(
-          { mode: "transactional", context: request.context },
-          (message) => ({ keyError: { message } }),
-          () => findDuplicates(reader, request),
-        ),
-      ingest: (request: MultiIngestRequest, call: Call) =>
-        deps.admission.admit<Partial<Rejected>>(
-          { mode: "transactional", context: request.context },
-          (message) => ({ regionError: { message } }),
-          async () => {
-            const regionError = await this.#ingest(request, call);
-            return regionError === null ? {} : { regionError };
-          },
-        ),
-    });
-    const multiIngest = async (
-      request: MultiIngestRequest,
-      call: Call,
-    ): Promise<Draft<IngestResponse>> => {
-      // Importers probe for the call with an empty request.
-      if (request.ssts.length === 0) return {};
-      const { regionError: error } = await ingest(request, call);
-      // After any other error, the importer writes its files again.
-      if (error?.serverIsBusy == null) await this.#discard(request.ssts);
-      return { error };
-    };
-    const write = (requests: AsyncIterable<WriteRequest>, call: Call) =>
-      this.#write(requests, async (meta) => {
-        const { regionError } = await admitWrite(meta, call);
-        if (regionError === undefined) return;
-        throw new CallRefused("unavailable", `cannot import: ${regionError.message}`);
-      });
+    const reader = { engine: deps.engine, clock: env.clock, regions: deps.scheduler.regions };
+    const { dispatcher } = deps;
+    const write = (requests: AsyncIterable<WriteRequest>) => this.#write(requests);
     this.handlers = {
-      async *Write(requests, call) {
-        yield await write(requests, call);
+      async *Write(requests) {
+        yield await write(requests);
       },
       async *DuplicateDetect(requests, call) {
         for await (const request of requests) {
           for (let startKey: Key | undefined = request.startKey; startKey !== undefined; ) {
-            const { next, ...page }: DuplicatesPage = await duplicates(
-              { ...request, startKey },
-              call,
-            );
+            const rest: typeof request = { ...request, startKey };
+            const find = (): Promise<DuplicatesPage> => findDuplicates(reader, rest);
+            const served: DuplicatesPage = await dispatcher.serve(duplicatesChecks, rest, find);
+            const { next, ...page } = served;
             yield page;
             startKey = call.signal.aborted ? undefined : next;
           }
         }
       },
-      MultiIngest: multiIngest,
-      Ingest: ({ context, sst }, call) => multiIngest({ context, ssts: sst ? [sst] : [] }, call),
+      MultiIngest: (request, call) => this.#serveIngest(request, call),
+      Ingest: ({ context, sst }, call) =>
+        this.#serveIngest({ context, ssts: sst ? [sst] : [] }, call),
     };
   }
 
@@ -150,17 +114,29 @@ export class Importer {
     return runPeriodically(this.#env.clock, { ...times, run }, signal);
   }
 
-  async #write(
-    requests: AsyncIterable<WriteRequest>,
-    admit: (meta: SSTMeta) => Promise<void>,
-  ): Promise<Draft<WriteResponse>> {
+  async #serveIngest(request: MultiIngestRequest, call: Call): Promise<Draft<IngestResponse>> {
+    // Importers probe for the call with an empty request.
+    if (request.ssts.length === 0) return {};
+    const ingest = async () => ({ regionError: (await this.#ingest(request, call)) ?? undefined });
+    const { regionError: error } = await this.#deps.dispatcher.serve(ingestChecks, request, ingest);
+    // After any other error, the importer writes its files again.
+    if (error?.serverIsBusy == null) await this.#discard(request.ssts);
+    return { error };
+  }
+
+  async #write(requests: AsyncIterable<WriteRequest>): Promise<Draft<WriteResponse>> {
     const iterator = requests[Symbol.asyncIterator]();
     const opening = await iterator.next();
     const meta = opening.done === true ? null : opening.value.meta;
     if (meta?.uuid.length !== uuidBytes || meta.regionEpoch === null) {
       throw invalid("the first message must give the file's UUID, region and epoch");
     }
-    await admit(meta);
+    // There is no leader check, because followers receive writes too.
+    const request = { context: { apiVersion: meta.apiVersion } };
+    const rejected = await this.#deps.dispatcher.serveLocally(writeChecks, request, () => null);
+    if (rejected !== null) {
+      throw new CallRefused("unavailable", `cannot import: ${rejected.regionError.message}`);
+    }
     const batches = { [Symbol.asyncIterator]: () => iterator };
     const { held, leads } = this.#deps.backend;
     const region = held.byId(Number(meta.regionId));
@@ -199,26 +175,26 @@ export class Importer {
     { context, ssts }: MultiIngestRequest,
     { signal }: Call,
   ): Promise<Draft<RegionError> | null> {
-    const { placement, writer } = this.#deps;
+    const { placement, scheduler } = this.#deps;
     const uploads: Upload[] = [];
     for (const sst of ssts) {
       const upload = this.#uploads.get(nameOf(sst));
       if (upload === undefined || !this.#files.has(upload.file)) {
         return { message: "this store does not have the imported file; write it again" };
       }
-      const refusal =
-        writer.regions.check(context, "transactional", [upload.first, upload.last]) ??
-        epochRefusal(upload, context) ??
-        (await writer.refuseFuture([upload.newestTs]));
-      if (refusal !== null) return refusal;
+      const error =
+        scheduler.regions.check(context, "transactional", [upload.first, upload.last]) ??
+        epochError(upload, context) ??
+        (await scheduler.checkNotFuture([upload.newestTs]));
+      if (error !== null) return error;
       uploads.push(upload);
     }
     for (const { file } of uploads) {
       const now = await placement.timestamp();
       for await (const chunk of this.#files.read(file)) {
         if (signal.aborted) return { message: "the ingest was cancelled" };
-        const refusal = await this.#writeChunk(context, chunk, now);
-        if (refusal !== null) return refusal;
+        const error = await this.#writeChunk(context, chunk, now);
+        if (error !== null) return error;
       }
     }
     return null;
@@ -232,10 +208,10 @@ export class Importer {
     const batch = WriteBatch.decode(chunk);
     assert(batch.ok, "a staged chunk is a write batch");
     const { commitTs, pairs } = batch.value;
-    const { writer } = this.#deps;
+    const { scheduler } = this.#deps;
     const keys = pairs.map(({ key }) => key);
-    const written = await writer.write({ context, keys, hasValues: true }, (reader) => {
-      const times = { commitTs, safePoint: writer.safePoint.value, now };
+    const written = await scheduler.write({ context, keys, hasValues: true }, (reader) => {
+      const times = { commitTs, safePoint: scheduler.safePoint.value, now };
       if (now <= times.safePoint) return { modifies: [], isOvertaken: true };
       const modifies = pairs.flatMap(({ key, op, value }) => {
         const at = rowTimestamp(reader, key, times);
@@ -263,7 +239,7 @@ function nameOf({ uuid }: SSTMeta): string {
   return Buffer.from(uuid).toString("hex");
 }
 
-function epochRefusal({ meta }: Upload, context: Context | null): Draft<RegionError> | null {
+function epochError({ meta }: Upload, context: Context | null): Draft<RegionError> | null {
   const { regionEpoch, regionId } = meta;
   if (regionId === context?.regionId && regionEpoch?.version === context.regionEpoch?.version) {
     return null;

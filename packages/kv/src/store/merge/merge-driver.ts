@@ -107,7 +107,7 @@ export class MergeDriver {
     if (replicas.hasFailed || group === null || source.mergingInto === undefined) return null;
     if (replicas.isMergeAborted(source)) return aborted;
     const isRestoring = group.isRestoring || replicas.group(source.mergingInto.id)?.isRestoring;
-    const isDurable = !isRestoring && group.shown >= group.applied.index;
+    const isDurable = !isRestoring && group.visibleIndex >= group.applied.index;
     return isDurable && this.#targetOf(source) !== null ? ready : null;
   }
 

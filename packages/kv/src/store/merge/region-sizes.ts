@@ -3,6 +3,7 @@
 
 import { type Env, errorMessage, IoError } from "@sampan/env";
 import { runPeriodically } from "@sampan/env/async";
+import { type BackoffPolicy, backoffMs } from "@sampan/env/backoff";
 import type { HeldRegions, Region, RegionId, SmallSize, SplitLimits } from "../../core/index.ts";
 import type { Engine } from "../../engine/engine.ts";
 import { type CountedKeys, countRegion } from "../regions/region-count.ts";
@@ -14,8 +15,7 @@ const smallMax: RegionSize = { bytes: 20 * mebibyte, rows: 200_000 };
 /** A region is small up to this share of the split limits, so a merged one is far from a split. */
 const splitShare = 1 / 4;
 const intervalMs = 200;
-const pauseMsMin = 2_000;
-const pauseMsMax = 10 * 60_000;
+const pauses: BackoffPolicy = { firstMs: 2_000, maxMs: 10 * 60_000 };
 /** A scan delays the region's next one by this much, which bounds the CPU time spent on scans. */
 const pauseMsPerRow = 5;
 const pauseMsPerMebibyte = 30_000;
@@ -35,7 +35,8 @@ export interface MeasureDeps {
 interface Measured {
   readonly version: number;
   readonly size: SmallSize | undefined;
-  readonly pauseMs: number;
+  /** How many measurements in a row have found no change. */
+  readonly repeats: number;
   readonly dueMs: number;
 }
 
@@ -97,10 +98,10 @@ export class RegionSizes {
       before?.version === version &&
       before.size?.mebibytes === size?.mebibytes &&
       before.size?.keys === size?.keys;
-    const pauseMs = isSame ? Math.min(2 * before.pauseMs, pauseMsMax) : pauseMsMin;
+    const repeats = isSame ? before.repeats + 1 : 0;
     const costMs = Math.max(rows * pauseMsPerRow, (bytes / mebibyte) * pauseMsPerMebibyte);
-    const dueMs = clock.monotonic() + Math.max(pauseMs, costMs);
-    this.#byId.set(region.id, { version, size, pauseMs, dueMs });
+    const dueMs = clock.monotonic() + Math.max(backoffMs(pauses, repeats), costMs);
+    this.#byId.set(region.id, { version, size, repeats, dueMs });
     if (!isSame) await changed(region);
   }
 }

@@ -8,7 +8,6 @@
 import type { Clock } from "@sampan/env";
 import type { ApiVersion, DataRange } from "../../core/index.ts";
 import type { Engine, Family, WriteBatch } from "../../engine/engine.ts";
-import { withWrites } from "../../engine/with-writes.ts";
 import { createWriteBatch, decodeWriteBatch } from "../../engine/write-batch.ts";
 import { awaitEarlierWrites, GarbageIndex, never, type Swept } from "../garbage-index.ts";
 import { walkRows } from "../transactional/row-walk.ts";
@@ -20,8 +19,6 @@ const pauseMs = 40;
 const rawStart = "r".charCodeAt(0);
 
 export class ExpiredRows {
-  /** The given engine, wrapped so that expiries are recorded. Every write must go through it. */
-  readonly engine: Engine;
   readonly #clock: Clock;
   readonly #version: ApiVersion;
   /** By expiry in seconds, for each column family in which values can expire. */
@@ -29,7 +26,7 @@ export class ExpiredRows {
   /** The keys that were put in a column family since the sweep of a segment began. */
   #puts: { readonly family: Family; readonly keys: Set<string> } | null = null;
 
-  constructor(clock: Clock, disk: Engine, version: ApiVersion) {
+  constructor(clock: Clock, version: ApiVersion) {
     this.#clock = clock;
     this.#version = version;
     if (version === "v2") this.#indexes.set("default", new GarbageIndex("zr", "zs"));
@@ -38,14 +35,9 @@ export class ExpiredRows {
         this.#indexes.set(family, new GarbageIndex());
       }
     }
-    const write: Engine["write"] = (batch, options) => {
-      this.#note(batch);
-      return disk.write(batch, options);
-    };
-    this.engine = version === "v1" ? disk : withWrites(disk, write);
   }
 
-  /** Returns the number of values removed. `engine` must write through `this.engine`. */
+  /** Returns the number of values removed. All writes to `engine` must reach `note`. */
   async remove(engine: Engine, signal: AbortSignal): Promise<number> {
     const now = BigInt(Math.floor(this.#clock.now() / 1000));
     let total = 0;
@@ -60,8 +52,10 @@ export class ExpiredRows {
     return total;
   }
 
+  /** Records the expiries in a batch. Call it in the tick in which the batch is submitted. */
   // hot path
-  #note(batch: WriteBatch): void {
+  note(batch: WriteBatch): void {
+    if (this.#indexes.size === 0) return;
     for (const change of decodeWriteBatch(batch.encoded())) {
       if (change.type !== "put") continue;
       const { family, key, value } = change;

@@ -1,6 +1,7 @@
 // Raw requests that exist only as unary calls, never in a BatchCommands frame.
 
 import type { ApiVersion } from "../../core/index.ts";
+import type { Maybe } from "../../engine/engine.ts";
 import { createWriteBatch } from "../../engine/write-batch.ts";
 import type { Draft } from "../../proto/codec.ts";
 import {
@@ -9,13 +10,11 @@ import {
   type RawCASResponse,
   type RawChecksumRequest,
   type RawChecksumResponse,
+  type RawGetKeyTTLRequest,
   type RawGetKeyTTLResponse,
 } from "../../proto/kvrpcpb.ts";
-import type { Tikv } from "../../proto/tikvpb.ts";
-import type { Handlers } from "../../rpc/handlers.ts";
-import type { Rejected } from "../admission.ts";
+import type { Rejected } from "../commands.ts";
 import { keySizeError } from "../key-size.ts";
-import { regionIdOf } from "../regions/propose.ts";
 import { crc64 } from "./crc64.ts";
 import type { RawValue } from "./raw-value.ts";
 import { type RawWriteDeps, ttlError } from "./raw-writes.ts";
@@ -23,7 +22,7 @@ import { type RawWriteDeps, ttlError } from "./raw-writes.ts";
 const refuse = (error: string): { readonly error: string } => ({ error });
 
 export function createRawCalls(deps: RawWriteDeps, version: ApiVersion) {
-  const { propose, rows, requests, latches } = deps;
+  const { proposer, rows, requests, latches } = deps;
 
   /** Holds the key's latch from the read to the write, so `forCas` writers of the key wait. */
   async function compareAndSwap(request: RawCASRequest): Promise<Draft<RawCASResponse>> {
@@ -45,7 +44,7 @@ export function createRawCalls(deps: RawWriteDeps, version: ApiVersion) {
           else rows.put(batch, family, { key, value, ttlSeconds: ttl });
           const full = request.delete ? null : requests.grow(request, batch);
           if (full !== null) return full;
-          await propose(regionIdOf(request.context), batch);
+          await proposer.propose(request.context, batch);
         }
         return found === null
           ? { succeed, previousNotExist: true }
@@ -81,22 +80,20 @@ export function createRawCalls(deps: RawWriteDeps, version: ApiVersion) {
     return sum;
   }
 
-  return {
-    RawGetKeyTTL: (request) =>
-      requests.onKeys<Draft<RawGetKeyTTLResponse>>(
-        request,
-        [request.key],
-        refuse,
-        async (family) => {
-          if (version === "v1")
-            return refuse("this cluster runs API V1, which does not support TTL");
-          const row = await rows.get(family, request.key);
-          return row === null ? { notFound: true } : { ttl: BigInt(rows.ttlSeconds(row)) };
-        },
-      ),
-    RawCompareAndSwap: compareAndSwap,
-    RawChecksum: checksum,
-  } satisfies Handlers<(typeof Tikv)["methods"]>;
+  function keyTtl(request: RawGetKeyTTLRequest): Maybe<Draft<RawGetKeyTTLResponse>> {
+    return requests.onKeys<Draft<RawGetKeyTTLResponse>>(
+      request,
+      [request.key],
+      refuse,
+      async (family) => {
+        if (version === "v1") return refuse("this cluster runs API V1, which does not support TTL");
+        const row = await rows.get(family, request.key);
+        return row === null ? { notFound: true } : { ttl: BigInt(rows.ttlSeconds(row)) };
+      },
+    );
+  }
+
+  return { keyTtl, compareAndSwap, checksum };
 }
 
 function isExpected(request: RawCASRequest, found: RawValue | null): boolean {

@@ -4,7 +4,8 @@
 import type { ApiVersion } from "../../core/index.ts";
 import type { Family, Maybe, WriteBatch } from "../../engine/engine.ts";
 import type { Context } from "../../proto/kvrpcpb.ts";
-import type { Admission, Rejected } from "../admission.ts";
+import type { Admission } from "../admission.ts";
+import type { Rejected } from "../commands.ts";
 import type { KeyRange, RegionGuard } from "../regions/region-guard.ts";
 
 /** In API V2, clients prefix every raw key with `r`, which separates it from transactional keys. */
@@ -86,8 +87,7 @@ export class RawRequests {
     run: (family: Family) => Maybe<Reply | Rejected>,
   ): Maybe<Reply | Rejected> {
     const family = familyOf(this.#version, cf);
-    const asked = { mode: "raw", context } as const;
-    return this.#admission.admit<Reply | Rejected>(asked, refuse, () => {
+    return this.#admission.admit<Reply | Rejected>("raw", context, refuse, () => {
       return family === null ? refuse(`unknown column family ${cf}`) : run(family);
     });
   }

@@ -7,12 +7,12 @@ import type { RawBatchPutRequest } from "../../proto/kvrpcpb.ts";
 import type { Commands } from "../commands.ts";
 import { keySizeError } from "../key-size.ts";
 import type { Latches } from "../latches.ts";
-import { type Propose, regionIdOf } from "../regions/propose.ts";
+import type { Proposer } from "../regions/propose.ts";
 import type { RawRequest, RawRequests } from "./raw-requests.ts";
 import type { RawRows } from "./raw-rows.ts";
 
 export interface RawWriteDeps {
-  readonly propose: Propose;
+  readonly proposer: Proposer;
   readonly rows: RawRows;
   readonly requests: RawRequests;
   /** Serializes a `forCas` write with any compare-and-swap of the same key. */
@@ -35,7 +35,7 @@ interface RawPair {
 const refuse = (error: string): { readonly error: string } => ({ error });
 
 export function createRawWrites(deps: RawWriteDeps, version: ApiVersion) {
-  const { propose, rows, requests, latches } = deps;
+  const { proposer, rows, requests, latches } = deps;
 
   function put(
     request: RawWriteRequest,
@@ -75,7 +75,7 @@ export function createRawWrites(deps: RawWriteDeps, version: ApiVersion) {
         fill(batch, family);
         const full = isPut ? requests.grow(request, batch) : null;
         if (full !== null) return full;
-        await propose(regionIdOf(request.context), batch);
+        await proposer.propose(request.context, batch);
         return {};
       };
       if (!request.forCas) return writeNow();
@@ -97,7 +97,7 @@ export function createRawWrites(deps: RawWriteDeps, version: ApiVersion) {
       return requests.onRange<object>(request, asked, refuse, async (family, range) => {
         const batch = createWriteBatch();
         rows.deleteRange(batch, family, range);
-        await propose(regionIdOf(request.context), batch);
+        await proposer.propose(request.context, batch);
         return {};
       });
     },

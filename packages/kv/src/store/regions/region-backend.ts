@@ -17,6 +17,7 @@ import { type LogLimits, logLimitsDefault } from "../../multiraft/long-logs.ts";
 import type { Envelope } from "../../multiraft/message-form.ts";
 import type { Draft } from "../../proto/codec.ts";
 import type { RegionError } from "../../proto/errorpb.ts";
+import type { Applier } from "../apply.ts";
 import { isMergeNotice, MergeDriver } from "../merge/merge-driver.ts";
 import { RegionSizes } from "../merge/region-sizes.ts";
 import type { ClusterPlacement, PlacementDriver } from "../placement.ts";
@@ -24,8 +25,7 @@ import { beginCluster, beginGroups, hasGroups } from "../replicas/beginning.ts";
 import { untilCaughtUp } from "../replicas/catch-up.ts";
 import { ClusterWaits, type SendWaitRequest } from "../replicas/cluster-waits.ts";
 import { openGeneration } from "../replicas/disk-generation.ts";
-import { type FollowerRead, readAsFollower } from "../replicas/follower-reads.ts";
-import { Leadership, leadFirst } from "../replicas/leadership.ts";
+import { Leadership } from "../replicas/leadership.ts";
 import { leaveRemoved } from "../replicas/leave-removed.ts";
 import { type LeaderTimes, ReadIndex } from "../replicas/read-index.ts";
 import { putFirstRegion, Replicas } from "../replicas/replicas.ts";
@@ -42,7 +42,7 @@ import {
   type StoreRecord,
 } from "../store-records.ts";
 import type { LocalRows } from "../transactional/collect-versions.ts";
-import type { Propose } from "./propose.ts";
+import { Proposer } from "./propose.ts";
 
 export interface RegionBackend extends Pick<LocalRows, "ingested"> {
   /** Cluster-wide deadlock detection. It is null in a standalone store, which has all the locks. */
@@ -51,7 +51,7 @@ export interface RegionBackend extends Pick<LocalRows, "ingested"> {
   readonly held: HeldRegions;
   /** Like `RegionGuard.watch`, by region ID. */
   watch(id: RegionId): () => Draft<RegionError> | null;
-  readonly propose: Propose;
+  readonly proposer: Proposer;
   readonly safeTsPeers: SafeTsPeers;
   /** Splits a region into `parts`, from core's `splitRegion`. Resolves once requests use them. */
   divide(region: Region, parts: readonly Region[]): Promise<void>;
@@ -62,12 +62,9 @@ export interface RegionBackend extends Pick<LocalRows, "ingested"> {
   /** Returns whether this store leads the region, as far as it knows. */
   leads(region: Region): boolean;
   /** Applies a PD operator to a region that the store leads. It is null in a standalone store. */
-  readonly place: ((region: Region, operator: Operator) => Promise<void>) | null;
-  /**
-   * Returns a wrapper that lets handlers run only on the region's leader, or as follower reads.
-   * Must be called only once.
-   */
-  lead(times: LeaderTimes): <Handlers extends object>(handlers: Handlers) => Handlers;
+  readonly applyOperator: ((region: Region, operator: Operator) => Promise<void>) | null;
+  /** Returns null in a standalone store, which serves all its regions. Must be called only once. */
+  lead(times: LeaderTimes): LeaderChecks | null;
   /** See `ClusterPlacement.isEnabled`. A standalone store has every feature. */
   isEnabled(feature: Feature): boolean;
   hasFailed(): boolean;
@@ -81,13 +78,22 @@ export interface RegionBackend extends Pick<LocalRows, "ingested"> {
   lost(envelope: Envelope): void;
 }
 
+/** What a replicated store needs to decide whether it may serve a region (dispatch.ts). */
+export interface LeaderChecks extends Pick<LeaderTimes, "syncMaxTs"> {
+  readonly leadership: Leadership;
+  readonly readIndex: ReadIndex;
+  readonly replicas: Replicas;
+  readonly stranded: StrandedRequests;
+}
+
 const neverInterrupted = () => null;
 
 /** Loads the regions, which must cover the whole key space, and reports them to PD. */
 export async function openStandaloneBackend(
-  engine: Engine,
+  applier: Applier,
   { placement, storeId }: { readonly placement: PlacementDriver; readonly storeId: StoreId },
 ): Promise<RegionBackend> {
+  const { engine } = applier;
   const regions = await readRegions(engine);
   if (regions.length === 0) throw new IoError("corrupt", "the store has lost its regions");
   const held = new HeldRegions();
@@ -104,7 +110,7 @@ export async function openStandaloneBackend(
   return {
     isReplicated: false,
     held,
-    propose: (_, batch) => engine.write(batch, { sync: true }),
+    proposer: new Proposer(applier, null),
     divide: async (_, parts) => {
       await engine.write(regionsBatch(parts), { sync: true });
       held.put(parts);
@@ -112,11 +118,11 @@ export async function openStandaloneBackend(
     merge: null,
     sizes: new RegionSizes(),
     leads: () => true,
-    place: null,
+    applyOperator: null,
     waits: null,
     safeTsPeers: createStandalonePeers(held),
     watch: () => neverInterrupted,
-    lead: () => (handlers) => handlers,
+    lead: () => null,
     isEnabled: () => true,
     hasFailed: () => false,
     untilCaughtUp: async () => undefined,
@@ -144,7 +150,7 @@ export async function initReplicatedStore(
 }
 
 export interface ReplicatedDeps {
-  readonly engine: Engine;
+  readonly applier: Applier;
   /** A separate engine for the Raft logs. */
   readonly logs: Engine;
   /** The thresholds for compacting a region's Raft log. The default is 8 MiB. */
@@ -160,9 +166,10 @@ const settings = { tickMs: 100, hibernateAfterMs: 3_000 };
 
 export async function openReplicatedBackend(
   env: Env,
-  { ask, engine, logLimits = logLimitsDefault, logs, placement, send }: ReplicatedDeps,
+  { applier, ask, logLimits = logLimitsDefault, logs, placement, send }: ReplicatedDeps,
   storeId: StoreId,
 ): Promise<RegionBackend> {
+  const { engine } = applier;
   const generation = await openGeneration(env, { logs, placement, storeId });
   await beginCluster(engine, placement, storeId);
   await beginGroups(engine);
@@ -186,25 +193,19 @@ export async function openReplicatedBackend(
     safeTsPeers: checkLeader,
     ingested: () => replicas.ingested,
     held: replicas.held,
-    propose: (id, batch) => {
-      const region = replicas.held.byId(id);
-      if (region !== null) return replicas.write(region, batch);
-      return Promise.reject(new IoError("not-leader", "the region is no longer on this store"));
-    },
+    proposer: new Proposer(applier, replicas),
     divide: (region, divided) => replicas.split(region, divided),
     merge: (source, target) => merges.begin(source, target),
     sizes,
     leads: ({ id }) => replicas.group(id)?.node.status.role === "leader",
-    place: async (region, operator) => {
+    applyOperator: async (region, operator) => {
       if (operator.type === "hand-over") replicas.handOver(region.id, operator.peer);
       else await replicas.changePeers(region, operator);
     },
     watch: (id) => leadership.watch(id),
     lead: ({ syncMaxTs, times }) => {
-      const readIndex = new ReadIndex(env, { leadership, syncMaxTs, replicas, send, times });
-      reads = readIndex;
-      const follow = (read: FollowerRead) => readAsFollower({ readIndex, replicas }, read);
-      return (handlers) => leadFirst(stranded.watch(handlers), { follow, leadership, syncMaxTs });
+      reads = new ReadIndex(env, { leadership, syncMaxTs, replicas, send, times });
+      return { leadership, readIndex: reads, replicas, stranded, syncMaxTs };
     },
     isEnabled: (feature) => placement.isEnabled(feature),
     hasFailed: () => replicas.hasFailed,

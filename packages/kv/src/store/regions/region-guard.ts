@@ -1,6 +1,7 @@
 // Checks that a request matches its region and that the region contains its keys. Every command
 // checks before it reads and again before it writes, because the region may have split in between.
 
+import type { Key } from "../../core/index.ts";
 import type { Draft } from "../../proto/codec.ts";
 import type { RegionError } from "../../proto/errorpb.ts";
 import type { Context } from "../../proto/kvrpcpb.ts";
@@ -41,4 +42,26 @@ export interface RegionGuard {
 export interface KeyRange {
   readonly start: Uint8Array;
   readonly end: Uint8Array | null;
+}
+
+/**
+ * Awaits `ready`, and returns null if the store led the region throughout. Otherwise its data may be
+ * stale, and it returns a region error.
+ */
+export async function checkLeaderAfter(
+  regions: RegionGuard,
+  context: Context | null,
+  ready: Promise<unknown>,
+): Promise<Draft<RegionError> | null> {
+  const othersLead = regions.watch(context);
+  await ready;
+  return othersLead() ?? regions.check(context, "transactional", []);
+}
+
+/** Clips a client's range to a region, or returns null. An empty bound is unbounded. */
+export function clipRange(region: KeyRange, [from, to]: readonly [Key, Key]): KeyRange | null {
+  const start = Buffer.compare(from, region.start) > 0 ? from : region.start;
+  const isNearer = region.end === null || Buffer.compare(to, region.end) < 0;
+  const end = to.length > 0 && isNearer ? to : region.end;
+  return end !== null && Buffer.compare(start, end) >= 0 ? null : { start, end };
 }

@@ -4,41 +4,43 @@
 
 import { IoError } from "@sampan/env";
 import { type Key, type RegionId, type Timestamp, timestampMax } from "../../core/index.ts";
+import type { Maybe } from "../../engine/engine.ts";
 import type { ReadScope } from "../../proto/replicationpb.ts";
-import type { CommandName, RequestOf } from "../commands.ts";
+import type { Checks, RequestOf } from "../commands.ts";
 import { noScope, type ReadIndex } from "./read-index.ts";
 import type { Replicas } from "./replicas.ts";
 
 /**
  * The commands that followers serve, each with the timestamp and key range that the leader needs.
  */
-const scopes: { readonly [Name in CommandName]?: (request: RequestOf<Name>) => ReadScope } = {
-  rawGet: () => noScope,
-  rawBatchGet: () => noScope,
-  rawScan: () => noScope,
-  get: ({ key, version }) => scopeOfKeys(version, [key]),
-  batchGet: ({ keys, version }) => scopeOfKeys(version, keys),
-  scan: ({ endKey, reverse, startKey, version: readTs }) => {
-    const [firstKey, lastKey] = reverse ? [endKey, startKey] : [startKey, endKey];
-    return { readTs, firstKey, lastKey };
-  },
-  coprocessor: ({ startTs }) => ({ ...noScope, readTs: startTs }),
-};
+const scopes: { readonly [Name in NonNullable<Checks["method"]>]?: (request: never) => ReadScope } =
+  {
+    RawGet: () => noScope,
+    RawBatchGet: () => noScope,
+    RawScan: () => noScope,
+    KvGet: ({ key, version }: RequestOf<"get">) => scopeOfKeys(version, [key]),
+    KvBatchGet: ({ keys, version }: RequestOf<"batchGet">) => scopeOfKeys(version, keys),
+    KvScan: ({ endKey, reverse, startKey, version: readTs }: RequestOf<"scan">) => {
+      const [firstKey, lastKey] = reverse ? [endKey, startKey] : [startKey, endKey];
+      return { readTs, firstKey, lastKey };
+    },
+    Coprocessor: ({ startTs }: RequestOf<"coprocessor">) => ({ ...noScope, readTs: startTs }),
+  };
 
-export interface FollowerRead {
+interface FollowerRead<Response> {
   readonly regionId: RegionId;
-  readonly command: string;
+  readonly method: Checks["method"];
   readonly request: object;
   /** The command's handler, which checks the request's epoch and keys. */
-  readonly run: () => unknown;
+  readonly run: () => Maybe<Response>;
 }
 
 /** Returns the response, or null if the client must retry on the leader. */
-export async function readAsFollower(
+export async function readAsFollower<Response>(
   { readIndex, replicas }: { readonly readIndex: ReadIndex; readonly replicas: Replicas },
-  { command, regionId, request, run }: FollowerRead,
-): Promise<unknown> {
-  const scope = scopes[command as CommandName]?.(request as never);
+  { method, regionId, request, run }: FollowerRead<Response>,
+): Promise<Response | null> {
+  const scope = method === null ? undefined : scopes[method]?.(request as never);
   const group = replicas.group(regionId);
   if (scope === undefined || group === null) return null;
   const index = await readIndex.request(group, scope);

@@ -12,9 +12,7 @@ import type { Region, RegionId } from "../../core/index.ts";
 import type { Draft } from "../../proto/codec.ts";
 import type { RegionError } from "../../proto/errorpb.ts";
 import type { Context } from "../../proto/kvrpcpb.ts";
-import type { Call } from "../../rpc/handlers.ts";
 import { regionErrorToWire } from "../regions/region-message.ts";
-import type { FollowerRead } from "./follower-reads.ts";
 import type { Replicas } from "./replicas.ts";
 
 type SyncMaxTs = () => Promise<void>;
@@ -25,7 +23,7 @@ export class Leadership {
   /** Per region, the term in which the store has confirmed its leadership and synced max_ts. */
   readonly #ready = new Map<RegionId, number>();
   /** Requests that arrive in the same tick share one ReadIndex round. */
-  readonly #asking = new Map<RegionId, Promise<Rejection | null>>();
+  readonly #rounds = new Map<RegionId, Promise<Rejection | null>>();
 
   constructor(replicas: Replicas) {
     this.#replicas = replicas;
@@ -60,9 +58,9 @@ export class Leadership {
     if (term !== null && this.#ready.get(id) === term) return null;
     const { leader, role } = group.node.status;
     if (role !== "leader") return leaderOf(region, leader);
-    const asked = this.#asking.get(id) ?? this.#ask(region, syncMaxTs);
-    this.#asking.set(id, asked);
-    return asked;
+    const round = this.#rounds.get(id) ?? this.#runRound(region, syncMaxTs);
+    this.#rounds.set(id, round);
+    return round;
   }
 
   /**
@@ -85,12 +83,12 @@ export class Leadership {
     return status?.role === "leader" && this.#ready.get(id) === status.term ? status.term : null;
   }
 
-  async #ask(region: Region, syncMaxTs: SyncMaxTs): Promise<Rejection | null> {
+  async #runRound(region: Region, syncMaxTs: SyncMaxTs): Promise<Rejection | null> {
     const { id } = region;
     const replicas = this.#replicas;
     // Requests from this tick join the round. Later ones need a new round.
     await Promise.resolve();
-    this.#asking.delete(id);
+    this.#rounds.delete(id);
     const term = replicas.group(id)?.node.status.term ?? 0;
     try {
       await replicas.read(region);
@@ -123,45 +121,9 @@ function leaderOf({ id, peers }: Region, leader: number | null): Rejection {
     leader === null || leader === noPeer
       ? `region ${id} has no quorum: ${cause}`
       : `this store is not the leader of region ${id}`;
-  const place = { id: BigInt(peer?.id ?? 0), storeId: BigInt(peer?.storeId ?? 0) };
+  const leaderPeer = { id: BigInt(peer?.id ?? 0), storeId: BigInt(peer?.storeId ?? 0) };
   return {
     message,
-    notLeader: { regionId: BigInt(id), leader: peer === undefined ? null : place },
+    notLeader: { regionId: BigInt(id), leader: peer === undefined ? null : leaderPeer },
   };
-}
-
-type Handler = (request: { readonly context: Context | null }, call: Call) => unknown;
-
-interface LeadDeps {
-  readonly leadership: Leadership;
-  readonly syncMaxTs: SyncMaxTs;
-  /** See `readAsFollower`. */
-  readonly follow: (read: FollowerRead) => Promise<unknown>;
-}
-
-/**
- * Wraps each handler so that it runs only on the leader, or as a follower read. A request without a
- * context addresses no region and is not checked.
- */
-export function leadFirst<Handlers extends object>(
-  handlers: Handlers,
-  { follow, leadership, syncMaxTs }: LeadDeps,
-): Handlers {
-  const guarded = Object.entries(handlers).map(([name, handle]) => {
-    const run = handle as Handler;
-    const lead: Handler = (request, call) => {
-      const { context } = request;
-      const refusal = context == null ? null : leadership.check(context, syncMaxTs);
-      if (refusal === null) return run(request, call);
-      if (refusal instanceof Promise) {
-        return refusal.then((late) => (late === null ? run(request, call) : { regionError: late }));
-      }
-      if (context?.replicaRead !== true) return { regionError: refusal };
-      const regionId = Number(context.regionId);
-      const read = follow({ regionId, command: name, request, run: () => run(request, call) });
-      return read.then((response) => response ?? { regionError: refusal });
-    };
-    return [name, lead];
-  });
-  return Object.fromEntries(guarded);
 }

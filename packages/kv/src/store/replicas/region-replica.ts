@@ -30,7 +30,7 @@ export interface ReplicaDeps {
   /** Called with the new state of changed regions. A split passes all its parts. */
   readonly changed: (regions: readonly Region[]) => void;
   /** Called once the engine has the regions split off `parent`, so their groups can be opened. */
-  readonly born: (parent: RegionId, regions: readonly Region[]) => void;
+  readonly splitRegions: (parent: RegionId, regions: readonly Region[]) => void;
   /** Called once the region's freeze is durable. */
   readonly frozen: (region: Region) => void;
   /** Destroys the local peer of a merge's source in the batch, and keeps its rows. */
@@ -43,7 +43,7 @@ export class RegionReplica implements StateMachine {
   readonly id: RegionId;
   readonly #parts: ReplicaDeps;
   #region: Region | null;
-  #born: Region[] = [];
+  #splitRegions: Region[] = [];
   /** True from applying a freeze until it is written. */
   #isFreezing = false;
   /** True once another region has taken the range. The remaining entries must change nothing. */
@@ -93,11 +93,12 @@ export class RegionReplica implements StateMachine {
 
   get beginsGroups(): boolean {
     // A freeze is synced too: the target may take the rows as soon as this store says it is ready.
-    return this.#born.length > 0 || this.#isFreezing;
+    return this.#splitRegions.length > 0 || this.#isFreezing;
   }
 
   applied(): void {
-    if (this.#born.length > 0) this.#parts.born(this.id, this.#born.splice(0));
+    if (this.#splitRegions.length > 0)
+      this.#parts.splitRegions(this.id, this.#splitRegions.splice(0));
     if (!this.#isFreezing) return;
     this.#isFreezing = false;
     if (this.#region !== null) this.#parts.frozen(this.#region);
@@ -150,7 +151,7 @@ export class RegionReplica implements StateMachine {
       if (part !== own) putNewGroup(batch, part.id, membersOf(part));
     }
     this.#region = own;
-    this.#born.push(...parts.filter((part) => part !== own));
+    this.#splitRegions.push(...parts.filter((part) => part !== own));
     this.#parts.changed(parts);
     return null;
   }

@@ -494,7 +494,7 @@ export class Replicas {
     }
   }
 
-  #born(parent: RegionId, regions: readonly Region[]): void {
+  #openSplitRegions(parent: RegionId, regions: readonly Region[]): void {
     const leads = this.group(parent)?.node.status.role === "leader";
     for (const { id } of regions) {
       this.#later(async () => {
@@ -542,7 +542,7 @@ export class Replicas {
             if (peerOnStore(each, this.storeId) === null) this.leave(each);
           }
         },
-        born: (parent, regions) => this.#born(parent, regions),
+        splitRegions: (parent, regions) => this.#openSplitRegions(parent, regions),
         frozen: (source) => this.onFrozen(source),
         absorb: (batch, source) => this.#absorb(batch, source, id),
         makeRoom: (batch, next) => this.#makeRoom(batch, next),

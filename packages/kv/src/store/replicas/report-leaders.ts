@@ -31,9 +31,9 @@ export async function reportLeaders(
         told.delete(id);
         placement.forget?.(id);
       }
-      const news = newLeaderships(replicas, sizes, told);
-      if (news.length === 0) return;
-      for (const { leading, name, region } of await confirmed(replicas, news)) {
+      const reports = newLeaderships(replicas, sizes, told);
+      if (reports.length === 0) return;
+      for (const { leading, name, region } of await confirmed(replicas, reports)) {
         await placement.report([region], replicas.storeId, leading);
         told.set(region.id, name);
       }
@@ -60,7 +60,7 @@ function newLeaderships(
   sizes: RegionSizes,
   told: ReadonlyMap<RegionId, string>,
 ): readonly LeaderRegion[] {
-  const news: LeaderRegion[] = [];
+  const reports: LeaderRegion[] = [];
   for (const region of replicas.held.all) {
     const group = replicas.group(region.id);
     if (group === null) continue;
@@ -74,21 +74,22 @@ function newLeaderships(
       .map(({ id }) => id)
       .filter((peer) => !replicas.isCurrent(region.id, peer));
     const name = `${prefix}${confVersion} ${version} ${pending.join(" ")}`;
-    if (told.get(region.id) !== name) news.push({ region, leading: { term, pending, size }, name });
+    if (told.get(region.id) !== name)
+      reports.push({ region, leading: { term, pending, size }, name });
   }
-  return news;
+  return reports;
 }
 
 /** Filters by ReadIndex, because a partitioned store may still consider itself the leader. */
 async function confirmed(
   replicas: Replicas,
-  news: readonly LeaderRegion[],
+  reports: readonly LeaderRegion[],
 ): Promise<readonly LeaderRegion[]> {
-  const asked = news.map(async ({ leading, region }) => {
+  const asked = reports.map(async ({ leading, region }) => {
     await replicas.read(region);
     const now = replicas.group(region.id)?.node.status;
     return now?.role === "leader" && now.term === leading.term;
   });
   const leads = await Promise.all(asked.map((answer) => answer.catch(() => false)));
-  return news.filter((_, at) => leads[at]);
+  return reports.filter((_, at) => leads[at]);
 }

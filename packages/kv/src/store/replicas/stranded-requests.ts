@@ -8,24 +8,15 @@ import { AssertionError, type Clock } from "@sampan/env";
 import { runPeriodically } from "@sampan/env/async";
 import { noPeer } from "@sampan/raft";
 import type { RegionId } from "../../core/index.ts";
-import type { Context } from "../../proto/kvrpcpb.ts";
-import { type Call, CallRefused } from "../../rpc/handlers.ts";
-import type { Rejected } from "../admission.ts";
+import { CallRefused } from "../../rpc/handlers.ts";
+import type { Rejected } from "../commands.ts";
 import type { Replicas } from "./replicas.ts";
-
-type Handler = (request: { readonly context: Context | null }, call: Call) => unknown;
 
 interface OpenRequest {
   readonly region: RegionId;
-  readonly resolve: (answer: unknown) => void;
+  readonly resolve: (response: Rejected) => void;
   leaderlessChecks: number;
 }
-
-/**
- * These commands may commit a transaction. Clients that do not support `undeterminedResult` read
- * any region error as "nothing happened", and only a failed RPC as an unknown outcome.
- */
-const committing: ReadonlySet<string> = new Set(["prewrite", "commit"]);
 
 const intervalMs = 500;
 /**
@@ -40,19 +31,6 @@ export class StrandedRequests {
 
   constructor(replicas: Replicas) {
     this.#replicas = replicas;
-  }
-
-  watch<Handlers extends object>(handlers: Handlers): Handlers {
-    const watched = Object.entries(handlers).map(([name, handle]) => {
-      const mayCommit = committing.has(name);
-      const run: Handler = (request, call) => {
-        const answer = (handle as Handler)(request, call);
-        if (request.context == null || !(answer instanceof Promise)) return answer;
-        return this.#await(Number(request.context.regionId), answer, mayCommit);
-      };
-      return [name, run];
-    });
-    return Object.fromEntries(watched);
   }
 
   /** Checks for stranded requests until the signal is aborted. */
@@ -73,9 +51,14 @@ export class StrandedRequests {
     await runPeriodically(clock, { intervalMs, delayMs: intervalMs, run }, signal);
   }
 
-  #await(region: RegionId, answer: Promise<unknown>, mayCommit: boolean): Promise<unknown> {
+  /** Returns the response, unless the region loses its quorum first. See `Checks.mayCommit`. */
+  watch<Response>(
+    region: RegionId,
+    pending: Promise<Response | Rejected>,
+    mayCommit: boolean,
+  ): Promise<Response | Rejected> {
     return new Promise((respond, reject) => {
-      const resolve = (response: unknown) => {
+      const resolve = (response: Response | Rejected) => {
         const unknown = (response as Partial<Rejected>).regionError?.undeterminedResult;
         if (mayCommit && unknown != null)
           reject(new CallRefused("unavailable", unknown.message ?? ""));
@@ -83,7 +66,7 @@ export class StrandedRequests {
       };
       const open = { region, resolve, leaderlessChecks: 0 };
       this.#open.add(open);
-      answer.then(
+      pending.then(
         (value) => {
           this.#open.delete(open);
           resolve(value);

@@ -65,7 +65,7 @@ export class CheckLeader implements SafeTsPeers {
         this.#starts.set(group, start);
       }
       // The engine must show the locks of earlier leaders, and of all the keys that the region has.
-      if (group.shown < start.index) continue;
+      if (group.visibleIndex < start.index) continue;
       // The commit index includes a split that another store may have applied and acted on already.
       led.push({ region, term, index: commit });
     }

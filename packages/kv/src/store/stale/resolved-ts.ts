@@ -15,14 +15,14 @@ import {
   type Timestamp,
 } from "../../core/index.ts";
 import type { PlacementDriver } from "../placement.ts";
-import type { KeyWriter } from "../transactional/key-writer.ts";
 import type { KeyLock } from "../transactional/read-times.ts";
 import { malformed, walkLocks } from "../transactional/read-view.ts";
 import { readLock } from "../transactional/record-reader.ts";
+import type { TxnScheduler } from "../transactional/txn-scheduler.ts";
 import type { SafeTsPeers } from "./safe-ts-peers.ts";
 
 export interface ResolveDeps {
-  readonly writer: KeyWriter;
+  readonly scheduler: TxnScheduler;
   readonly peers: SafeTsPeers;
   readonly placement: Pick<PlacementDriver, "timestamp">;
 }
@@ -44,13 +44,17 @@ const lookupsMax = 4_096;
 const reportedLocksMax = 1_024;
 
 /** Runs one round. Fails with an `IoError` if PD or the engine does. */
-export async function resolveTimestamps({ peers, placement, writer }: ResolveDeps): Promise<Round> {
-  const { clock } = writer.env;
+export async function resolveTimestamps({
+  peers,
+  placement,
+  scheduler,
+}: ResolveDeps): Promise<Round> {
+  const { clock } = scheduler.env;
   const timestamp = await placement.timestamp();
   const startMs = clock.monotonic();
   // Everything up to the engine snapshot happens in one tick, so no lock can move between the
   // in-memory locks and the engine unseen.
-  writer.times.raise(timestamp);
+  scheduler.times.raise(timestamp);
   const led = peers.led();
   const lowered = new Map<RegionId, Timestamp>();
   let regions: HeldRegions | null = null;
@@ -67,8 +71,8 @@ export async function resolveTimestamps({ peers, placement, writer }: ResolveDep
   };
   const locks: KeyLock[] = [];
   if (led.length > 0) {
-    for (const lock of writer.times.inFlight()) lower(lock);
-    await eachStoredLock(writer, (lock) => {
+    for (const lock of scheduler.times.inFlight()) lower(lock);
+    await eachStoredLock(scheduler, (lock) => {
       if (lower(lock) && locks.length < reportedLocksMax) locks.push(lock);
     });
     peers.publish(timestamp, led, (id) => lowered.get(id) ?? timestamp);
@@ -78,7 +82,7 @@ export async function resolveTimestamps({ peers, placement, writer }: ResolveDep
 
 /** Visits the locks that the engine shows in the caller's tick. */
 async function eachStoredLock(
-  { engine, env, locks }: KeyWriter,
+  { engine, env, locks }: TxnScheduler,
   visit: (lock: KeyLock) => void,
 ): Promise<void> {
   if (locks.areNone) return;

@@ -16,7 +16,7 @@ export interface SafeTsPeers {
    * Returns the region's local replica, with the last index that readers see. Returns null if its
    * data is absent or being replaced.
    */
-  readable(id: RegionId): { readonly shown: number } | null;
+  readable(id: RegionId): { readonly visibleIndex: number } | null;
   /** Returns the regions that this store leads and whose locks its engine shows now. */
   led(): readonly LedRegion[];
   /** Passes each region's resolved timestamp to its replicas once the leadership is confirmed. */
@@ -27,7 +27,7 @@ export interface SafeTsPeers {
   ): void;
 }
 
-const onlyReplica = { shown: 0 };
+const onlyReplica = { visibleIndex: 0 };
 
 export function createStandalonePeers(held: HeldRegions): SafeTsPeers {
   const peers: SafeTsPeers = {

@@ -3,7 +3,7 @@
 // read and the other replicas return DataIsNotReady.
 
 import { type Env, errorMessage, IoError } from "@sampan/env";
-import { runPeriodically } from "@sampan/env/async";
+import { runPeriodically, SingleFlight } from "@sampan/env/async";
 import {
   collectedMessage,
   earliest,
@@ -14,14 +14,15 @@ import {
   type StoreId,
   type Timestamp,
 } from "../../core/index.ts";
+import type { Maybe } from "../../engine/engine.ts";
 import type { Draft } from "../../proto/codec.ts";
-import { IsolationLevel, type KeyRange } from "../../proto/kvrpcpb.ts";
-import type { Call } from "../../rpc/handlers.ts";
-import type { Command, Commands, RequestOf, ResponseOf } from "../commands.ts";
+import { type Context, IsolationLevel, type KeyRange } from "../../proto/kvrpcpb.ts";
+import type { CommandRequest } from "../../proto/tikvpb.ts";
+import type { RequestOf, ResponseOf } from "../commands.ts";
 import type { PlacementDriver } from "../placement.ts";
 import type { RegionBackend } from "../regions/region-backend.ts";
 import { regionErrorToWire } from "../regions/region-message.ts";
-import type { KeyWriter } from "../transactional/key-writer.ts";
+import type { TxnScheduler } from "../transactional/txn-scheduler.ts";
 import { AbandonedLocks, type ResolveLocks } from "./abandoned-locks.ts";
 import { type Round, resolveTimestamps } from "./resolved-ts.ts";
 
@@ -29,13 +30,26 @@ export interface StaleReadsDeps {
   readonly storeId: StoreId;
   readonly backend: RegionBackend;
   readonly placement: PlacementDriver;
-  readonly writer: KeyWriter;
+  readonly scheduler: TxnScheduler;
 }
 
-const readNames = ["get", "batchGet", "scan", "coprocessor"] as const;
-type ReadName = (typeof readNames)[number];
-type Read = Command<ReadName>;
+type ReadName = "get" | "batchGet" | "scan" | "coprocessor";
 type Response = Draft<ResponseOf<ReadName>>;
+
+/** The two ways to run a read. */
+interface ReadRunners {
+  readonly onLeader: () => Maybe<Response>;
+  /** Runs the request with this context, and without the leader check. */
+  readonly locally: (context: Context) => Maybe<Response>;
+}
+
+export function isStaleRead(
+  command: CommandRequest,
+): command is Extract<CommandRequest, { type: ReadName }> {
+  const { type } = command;
+  const isRead = type === "get" || type === "batchGet" || type === "scan" || type === "coprocessor";
+  return isRead && command.value.context?.staleRead === true;
+}
 
 const intervalMs = 1_000;
 /** A standalone store also runs a round on request, so its periodic ones only inform PD. */
@@ -57,14 +71,14 @@ export class StaleReads {
    * serves stale reads only after a request that started later.
    */
   readonly #gcRequests = { started: 0, answered: 0 };
-  #round: Promise<Round> | null = null;
+  readonly #rounds = new SingleFlight<null, Round>();
 
   constructor(env: Env, deps: StaleReadsDeps) {
     this.#env = env;
     this.#deps = deps;
     const { safeTsPeers: peers } = deps.backend;
     peers.onResolved = (resolved) => {
-      this.#current.add(resolved, peers.readable(resolved.regionId)?.shown ?? -1);
+      this.#current.add(resolved, peers.readable(resolved.regionId)?.visibleIndex ?? -1);
     };
   }
 
@@ -73,22 +87,9 @@ export class StaleReads {
     this.#followRegions();
     this.#gcRequests.started += 1;
     const request = this.#gcRequests.started;
-    const safePoint = await this.#deps.writer.safePoint.refresh();
+    const safePoint = await this.#deps.scheduler.safePoint.refresh();
     this.#gcRequests.answered = Math.max(this.#gcRequests.answered, request);
     return safePoint;
-  }
-
-  /** Returns the commands of `onLeader` that stale reads change. `local` has no leader check. */
-  serve(onLeader: Commands, local: Commands): Commands {
-    const reads = readNames.map((name) => {
-      const handlers = { onLeader: onLeader[name] as Read, local: local[name] as Read };
-      const read: Read = (request, call) => {
-        if (request.context?.staleRead !== true) return handlers.onLeader(request, call);
-        return this.#read(handlers, request, call);
-      };
-      return [name, read];
-    });
-    return Object.fromEntries(reads);
   }
 
   /**
@@ -148,22 +149,15 @@ export class StaleReads {
 
   /** Runs a round, or joins the one in progress. */
   #advance(): Promise<Round> {
-    const { backend, placement, writer } = this.#deps;
+    const { backend, placement, scheduler } = this.#deps;
     const advance = async (): Promise<Round> => {
       if (backend.held.all.some(({ id }) => !this.#knowsGc(id))) await this.gcSafePoint();
-      return resolveTimestamps({ peers: backend.safeTsPeers, placement, writer });
+      return resolveTimestamps({ peers: backend.safeTsPeers, placement, scheduler });
     };
-    this.#round ??= advance().finally(() => {
-      this.#round = null;
-    });
-    return this.#round;
+    return this.#rounds.run(null, advance);
   }
 
-  async #read(
-    handlers: { readonly onLeader: Read; readonly local: Read },
-    request: RequestOf<ReadName>,
-    call: Call,
-  ): Promise<Response> {
+  async read(request: RequestOf<ReadName>, run: ReadRunners): Promise<Response> {
     const { context } = request;
     const readTs = "version" in request ? request.version : request.startTs;
     const { held, safeTsPeers: peers } = this.#deps.backend;
@@ -178,12 +172,12 @@ export class StaleReads {
       const region = held.byId(id);
       // Whatever is locked commits above the safe timestamp, so the read ignores locks.
       const unlocked = { ...context, isolationLevel: IsolationLevel.rc };
-      response = await handlers.local({ ...request, context: unlocked }, call);
+      response = await run.locally(unlocked);
       // Removal of the peer, or a snapshot, may have deleted rows during the read.
       const isSameRange = held.byId(id)?.epoch.version === region?.epoch.version;
       if (peers.readable(id) !== replica || !isSameRange || !this.#knowsGc(id)) return notReady;
     } else {
-      response = await handlers.onLeader(request, call);
+      response = await run.onLeader();
       if (response.regionError?.notLeader != null) return notReady;
       if (response.regionError?.regionNotFound != null) return this.#redirect(request) ?? response;
       if (response.regionError != null) return response;
@@ -192,7 +186,7 @@ export class StaleReads {
       if (!this.#knowsGc(id)) return notReady;
     }
     // This is checked last, because garbage collection may have started during the read.
-    const collected = this.#deps.writer.safePoint.value;
+    const collected = this.#deps.scheduler.safePoint.value;
     if (response.regionError != null || readTs >= collected) return response;
     const error = { abort: `${collectedMessage}: ${readTs} is before ${collected}` };
     if ("ranges" in request) return { otherError: error.abort };
@@ -218,7 +212,7 @@ export class StaleReads {
   /** Returns 0 if the replica cannot serve stale reads. */
   #safeTs(id: RegionId): Timestamp {
     const replica = this.#deps.backend.safeTsPeers.readable(id);
-    return replica === null || !this.#knowsGc(id) ? 0n : this.#current.of(id, replica.shown);
+    return replica === null || !this.#knowsGc(id) ? 0n : this.#current.of(id, replica.visibleIndex);
   }
 
   #knowsGc(id: RegionId): boolean {

@@ -9,8 +9,7 @@ import { createMemoryEngine, type MemoryEngine } from "../../engine/memory.ts";
 import type { PlacementDriver } from "../placement.ts";
 import { BankClient, createOracle, Died } from "./testing/bank-client.ts";
 import { type Caller, createCaller } from "./testing/command-caller.ts";
-import { beginCommits, createWriter, wholeRange } from "./testing/command-world.ts";
-import { createTransactionalCommands } from "./transactional.ts";
+import { beginCommits, createScheduler, wholeRange } from "./testing/command-world.ts";
 
 const accounts = ["a", "b", "c", "d", "e"].map((name) => Buffer.from(name));
 const clientsMax = 6;
@@ -50,7 +49,7 @@ class MortalStore {
 
   #start() {
     const parts = { engine: this.#engine, placement: this.#placement, regions: wholeRange };
-    const call = createCaller(createTransactionalCommands(createWriter(this.#env, parts)));
+    const call = createCaller(createScheduler(this.#env, parts));
     let die = (): void => undefined;
     const death = new Promise<never>((_, reject) => {
       die = () => reject(new Died());

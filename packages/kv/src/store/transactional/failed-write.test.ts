@@ -5,8 +5,7 @@ import { test } from "node:test";
 import { createSimulatedWorld } from "@sampan/env/simulated";
 import { createMemoryEngine, type MemoryEngine } from "../../engine/memory.ts";
 import { type Caller, createCaller } from "./testing/command-caller.ts";
-import { createClockwork, createWriter, wholeRange } from "./testing/command-world.ts";
-import { createTransactionalCommands } from "./transactional.ts";
+import { createClockwork, createScheduler, wholeRange } from "./testing/command-world.ts";
 
 const key = Buffer.from("k");
 
@@ -18,7 +17,7 @@ async function withCommands(
   const parts = { engine, placement: createClockwork(10n), regions: wholeRange };
   await world.drive(
     body({
-      call: createCaller(createTransactionalCommands(createWriter(world.env, parts))),
+      call: createCaller(createScheduler(world.env, parts)),
       engine,
     }),
   );

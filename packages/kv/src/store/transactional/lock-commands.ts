@@ -4,13 +4,11 @@ import { dataRange, type Key, resolveLock, type Timestamp } from "../../core/ind
 import type { Draft } from "../../proto/codec.ts";
 import type { RegionError } from "../../proto/errorpb.ts";
 import type { Context, LockInfo } from "../../proto/kvrpcpb.ts";
-import type { RequestOf, ResponseOf } from "../commands.ts";
-import { checkLeaderAfter } from "../leader-check.ts";
-import { clipRange } from "./clip-range.ts";
+import { checkLeaderAfter, clipRange } from "../regions/region-guard.ts";
 import { lockInfo } from "./key-errors.ts";
-import type { KeyWriter } from "./key-writer.ts";
 import type { KeyLock } from "./read-times.ts";
 import { walkLocks } from "./read-view.ts";
+import type { TxnCommand, TxnScheduler } from "./txn-scheduler.ts";
 import { decideAll } from "./write-commands.ts";
 
 /** The number of locks that are resolved in one batch. */
@@ -20,66 +18,62 @@ const locksMax = 65_536;
 
 const noKey = Buffer.alloc(0);
 
-export function createLockCommands(store: KeyWriter) {
-  const { times, regions } = store;
-
-  async function resolve(
-    request: RequestOf<"resolveLock">,
-  ): Promise<Draft<ResponseOf<"resolveLock">>> {
-    const { context, startVersion, commitVersion, txnInfos } = request;
-    const fates = new Map<Timestamp, Timestamp>(txnInfos.map(({ txn, status }) => [txn, status]));
-    if (fates.size === 0) fates.set(startVersion, commitVersion);
-    for (const startTs of fates.keys()) times.raise(startTs);
-    const settle = async (locks: readonly { readonly key: Key; readonly startTs: Timestamp }[]) => {
-      const keys = locks.map(({ key }) => key);
-      const written = await store.write({ context, keys }, (reader) =>
-        decideAll(locks, ({ key, startTs }) =>
-          resolveLock(reader, key, { startTs, commitTs: fates.get(startTs) ?? 0n }),
-        ),
-      );
-      if (!written.ok) return { regionError: written.error };
-      return written.value.error === null ? null : { error: written.value.error };
-    };
-    if (request.keys.length > 0) {
-      return (await settle(request.keys.map((key) => ({ key, startTs: startVersion })))) ?? {};
-    }
-    const isOne = ({ lock }: KeyLock) => fates.has(lock.startTs);
-    const settleFound = (found: readonly KeyLock[]) =>
-      settle(found.map(({ key, lock: { startTs } }) => ({ key, startTs })));
-    return (await resolveRegionLocks(store, { context, isOne }, settleFound)) ?? {};
+export const resolveLocks: TxnCommand<"resolveLock"> = async (scheduler, request) => {
+  const { context, startVersion, commitVersion, txnInfos } = request;
+  const fates = new Map<Timestamp, Timestamp>(txnInfos.map(({ txn, status }) => [txn, status]));
+  if (fates.size === 0) fates.set(startVersion, commitVersion);
+  for (const startTs of fates.keys()) scheduler.times.raise(startTs);
+  const settle = async (locks: readonly { readonly key: Key; readonly startTs: Timestamp }[]) => {
+    const keys = locks.map(({ key }) => key);
+    const written = await scheduler.write({ context, keys }, (reader) =>
+      decideAll(locks, ({ key, startTs }) =>
+        resolveLock(reader, key, { startTs, commitTs: fates.get(startTs) ?? 0n }),
+      ),
+    );
+    if (!written.ok) return { regionError: written.error };
+    return written.value.error === null ? null : { error: written.value.error };
+  };
+  if (request.keys.length > 0) {
+    return (await settle(request.keys.map((key) => ({ key, startTs: startVersion })))) ?? {};
   }
+  const isOne = ({ lock }: KeyLock) => fates.has(lock.startTs);
+  const settleFound = (found: readonly KeyLock[]) =>
+    settle(found.map(({ key, lock: { startTs } }) => ({ key, startTs })));
+  return (await resolveRegionLocks(scheduler, { context, isOne }, settleFound)) ?? {};
+};
 
-  async function scanLock(request: RequestOf<"scanLock">): Promise<Draft<ResponseOf<"scanLock">>> {
-    const { context, startKey, endKey, maxVersion, limit } = request;
-    const region = regions.range(context, "transactional", startKey);
-    if (!("start" in region)) return { regionError: region };
-    const range = clipRange(region, [startKey, endKey]);
-    if (range === null) return {};
-    const ready = times.begin(maxVersion, () => true);
-    const regionError = ready === null ? null : await checkLeaderAfter(regions, context, ready);
-    if (regionError !== null) return { regionError };
-    const isOne = ({ lock }: KeyLock) => lock.startTs <= maxVersion;
-    const isBounded = limit > 0 && limit <= locksMax;
-    const found = await nextLocks(store, range, { limit: isBounded ? limit : locksMax + 1, isOne });
-    if (found.length > locksMax)
-      return { error: { abort: `the lock scan found more than ${locksMax} locks; set a limit` } };
-    return { locks: found.map(({ key, lock }): Draft<LockInfo> => lockInfo(key, lock)) };
-  }
-
-  return { resolveLock: resolve, scanLock };
-}
+export const scanLock: TxnCommand<"scanLock"> = async (scheduler, request) => {
+  const { context, startKey, endKey, maxVersion, limit } = request;
+  const region = scheduler.regions.range(context, "transactional", startKey);
+  if (!("start" in region)) return { regionError: region };
+  const range = clipRange(region, [startKey, endKey]);
+  if (range === null) return {};
+  const ready = scheduler.times.begin(maxVersion, () => true);
+  const regionError =
+    ready === null ? null : await checkLeaderAfter(scheduler.regions, context, ready);
+  if (regionError !== null) return { regionError };
+  const isOne = ({ lock }: KeyLock) => lock.startTs <= maxVersion;
+  const isBounded = limit > 0 && limit <= locksMax;
+  const found = await nextLocks(scheduler, range, {
+    limit: isBounded ? limit : locksMax + 1,
+    isOne,
+  });
+  if (found.length > locksMax)
+    return { error: { abort: `the lock scan found more than ${locksMax} locks; set a limit` } };
+  return { locks: found.map(({ key, lock }): Draft<LockInfo> => lockInfo(key, lock)) };
+};
 
 /** Passes the region's matching locks to `settle` in batches, and stops at the first failure. */
 export async function resolveRegionLocks<Failure>(
-  store: KeyWriter,
+  scheduler: TxnScheduler,
   wanted: { readonly context: Context | null; readonly isOne: (found: KeyLock) => boolean },
   settle: (found: readonly KeyLock[]) => Promise<Failure | null>,
 ): Promise<Failure | { readonly regionError: Draft<RegionError> } | null> {
-  const region = store.regions.range(wanted.context, "transactional", noKey);
+  const region = scheduler.regions.range(wanted.context, "transactional", noKey);
   if (!("start" in region)) return { regionError: region };
   const { isOne } = wanted;
   for (let { start } = region; ; ) {
-    const found = await nextLocks(store, { ...region, start }, { limit: locksPerBatch, isOne });
+    const found = await nextLocks(scheduler, { ...region, start }, { limit: locksPerBatch, isOne });
     const failure = found.length === 0 ? null : await settle(found);
     if (failure !== null) return failure;
     const last = found.at(-1);
@@ -90,7 +84,7 @@ export async function resolveRegionLocks<Failure>(
 
 /** Returns up to `limit` matching locks from the start of the range. */
 async function nextLocks(
-  { engine, env }: KeyWriter,
+  { engine, env }: TxnScheduler,
   region: { readonly start: Key; readonly end: Key | null },
   wanted: { readonly limit: number; readonly isOne: (found: KeyLock) => boolean },
 ): Promise<KeyLock[]> {

@@ -10,8 +10,7 @@ import { keyHash } from "./key-hash.ts";
 import { lockWaitInfo } from "./lock-wait-info.ts";
 import { LockWaits } from "./lock-waits.ts";
 import { type Caller, createCaller } from "./testing/command-caller.ts";
-import { createClockwork, createWriter, wholeRange } from "./testing/command-world.ts";
-import { createTransactionalCommands } from "./transactional.ts";
+import { createClockwork, createScheduler, wholeRange } from "./testing/command-world.ts";
 
 const { wakeUpModeForceLock, wakeUpModeNormal } = PessimisticLockWakeUpMode;
 
@@ -29,7 +28,7 @@ async function withLockers(body: (lockers: Lockers) => Promise<void>): Promise<v
   const world = createSimulatedWorld(1);
   const engine = createMemoryEngine(world.env, { delayMsMax: 4, readsPerWait: 3 });
   const parts = { engine, placement: createClockwork(), regions: wholeRange };
-  const call = createCaller(createTransactionalCommands(createWriter(world.env, parts)));
+  const call = createCaller(createScheduler(world.env, parts));
   const lock = (startVersion: bigint, key: string, wakeUpMode: number = wakeUpModeForceLock) =>
     call("pessimisticLock", {
       mutations: [{ op: Op.pessimisticLock, key: Buffer.from(key) }],

@@ -1,6 +1,5 @@
 // The MvccGetByKey call, which returns a key's lock, write records and long values for debugging.
 
-import type { Clock } from "@sampan/env";
 import {
   dataKey,
   decodeVersionKey,
@@ -12,7 +11,7 @@ import {
   versionRange,
   type Write,
 } from "../../core/index.ts";
-import type { EngineIterator, EngineReader, Family } from "../../engine/engine.ts";
+import type { EngineIterator, Family } from "../../engine/engine.ts";
 import type { Draft } from "../../proto/codec.ts";
 import {
   type MvccGetByKeyRequest,
@@ -22,47 +21,34 @@ import {
   type MvccWrite,
   Op,
 } from "../../proto/kvrpcpb.ts";
-import type { Admission } from "../admission.ts";
-import type { RegionGuard } from "../regions/region-guard.ts";
 import { lockTypes } from "./key-errors.ts";
 import { malformed } from "./read-view.ts";
 import { readLock } from "./record-reader.ts";
 import { walkRows } from "./row-walk.ts";
+import type { TxnScheduler } from "./txn-scheduler.ts";
 
 /** Limit per response. Versions are returned newest first, and older ones are omitted. */
 const versionsMax = 10_000;
 
-export interface MvccCallDeps {
-  readonly engine: EngineReader;
-  readonly clock: Clock;
-  readonly regions: RegionGuard;
-  readonly admission: Admission;
-}
-
 const writeTypes = { put: Op.put, delete: Op.del, lock: Op.lock, rollback: Op.rollback } as const;
 
-export function createMvccCall(deps: MvccCallDeps) {
-  const { regions, admission } = deps;
-  return ({ context, key }: MvccGetByKeyRequest) =>
-    admission.admit<Draft<MvccGetByKeyResponse>>(
-      { mode: "transactional", context },
-      (error) => ({ error }),
-      async () => {
-        const regionError = regions.check(context, "transactional", [key]);
-        return regionError === null ? { info: await infoOf(deps, key) } : { regionError };
-      },
-    );
+export async function mvccGetByKey(
+  scheduler: TxnScheduler,
+  { context, key }: MvccGetByKeyRequest,
+): Promise<Draft<MvccGetByKeyResponse>> {
+  const regionError = scheduler.regions.check(context, "transactional", [key]);
+  return regionError === null ? { info: await infoOf(scheduler, key) } : { regionError };
 }
 
-async function infoOf(deps: MvccCallDeps, key: Key): Promise<Draft<MvccInfo>> {
-  const snapshot = deps.engine.snapshot();
+async function infoOf({ engine, env }: TxnScheduler, key: Key): Promise<Draft<MvccInfo>> {
+  const snapshot = engine.snapshot();
   const versions = async <Row>(
     family: Family,
     read: (timestamp: Timestamp, value: Buffer) => Row,
   ): Promise<Row[]> => {
     const rows: Row[] = [];
     const range = { ...versionRange(key, timestampMax), family, reverse: false, snapshot };
-    await walkRows(deps, range, (row: EngineIterator) => {
+    await walkRows({ engine, clock: env.clock }, range, (row: EngineIterator) => {
       const version = decodeVersionKey(row.key);
       if (!version.ok) throw malformed(row.key);
       rows.push(read(version.value.timestamp, Buffer.from(row.value)));
@@ -71,7 +57,7 @@ async function infoOf(deps: MvccCallDeps, key: Key): Promise<Draft<MvccInfo>> {
     return rows;
   };
   try {
-    const lock = readLock(await deps.engine.get("lock", dataKey(key), snapshot));
+    const lock = readLock(await engine.get("lock", dataKey(key), snapshot));
     return {
       lock: lock === null ? null : shownLock(lock),
       writes: await versions("write", (commitTs, value) => {

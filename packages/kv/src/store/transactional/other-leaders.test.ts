@@ -6,8 +6,7 @@ import { test } from "node:test";
 import { createSimulatedWorld } from "@sampan/env/simulated";
 import { createMemoryEngine } from "../../engine/memory.ts";
 import { createCaller } from "./testing/command-caller.ts";
-import { createClockwork, createWriter, wholeRange } from "./testing/command-world.ts";
-import { createTransactionalCommands } from "./transactional.ts";
+import { createClockwork, createScheduler, wholeRange } from "./testing/command-world.ts";
 
 test("a write is rejected if another store has led since its reads", async () => {
   const world = createSimulatedWorld(1);
@@ -19,8 +18,8 @@ test("a write is rejected if another store has led since its reads", async () =>
   };
   const regions = { ...wholeRange, watch };
   const parts = { engine, placement: createClockwork(10n), regions };
-  const writer = createWriter(world.env, parts);
-  const call = createCaller(createTransactionalCommands(writer));
+  const scheduler = createScheduler(world.env, parts);
+  const call = createCaller(scheduler);
   const key = Buffer.from("k");
   const prewrite = (startVersion: bigint, at = key) => {
     const mutations = [{ key: at, value: Buffer.from("v") }];

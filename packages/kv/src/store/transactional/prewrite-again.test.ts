@@ -7,8 +7,7 @@ import { test } from "node:test";
 import { createSimulatedWorld } from "@sampan/env/simulated";
 import { createMemoryEngine } from "../../engine/memory.ts";
 import { type Caller, createCaller } from "./testing/command-caller.ts";
-import { createClockwork, createWriter, wholeRange } from "./testing/command-world.ts";
-import { createTransactionalCommands } from "./transactional.ts";
+import { createClockwork, createScheduler, wholeRange } from "./testing/command-world.ts";
 
 const key = Buffer.from("k");
 const put = {
@@ -22,7 +21,7 @@ async function commitThen(body: (call: Caller) => Promise<void>): Promise<void> 
   const world = createSimulatedWorld(1);
   const engine = createMemoryEngine(world.env, {});
   const parts = { engine, placement: createClockwork(10n), regions: wholeRange };
-  const call = createCaller(createTransactionalCommands(createWriter(world.env, parts)));
+  const call = createCaller(createScheduler(world.env, parts));
   await world.drive(
     (async () => {
       assert.notEqual((await call("prewrite", { ...put, tryOnePc: true })).onePcCommitTs, 0n);

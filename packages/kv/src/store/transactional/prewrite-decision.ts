@@ -30,9 +30,9 @@ import {
 } from "../../proto/kvrpcpb.ts";
 import type { RequestOf } from "../commands.ts";
 import { type KeyRejection, keyError } from "./key-errors.ts";
-import type { Decision } from "./key-writer.ts";
 import type { NewestWrites } from "./newest-writes.ts";
 import type { KeyLock } from "./read-times.ts";
+import type { Decision } from "./txn-scheduler.ts";
 
 type Request = RequestOf<"prewrite">;
 type RequestMutation = Request["mutations"][number];
@@ -68,7 +68,7 @@ export function decidePrewrite(
   // A retry that finds its own locks or its commit gets its first response again. After an error,
   // the client would report a committed transaction as failed.
   const hasWrites = request.mutations.some(({ op }) => op !== Op.checkNotExists);
-  return hasWrites && decision.modifies.length === 0 ? decision : refused([known.tooOld]);
+  return hasWrites && decision.modifies.length === 0 ? decision : rejected([known.tooOld]);
 }
 
 function decideByRecords(
@@ -141,13 +141,13 @@ function prewriteAll(reader: MvccReader, request: Request, maxTs: Timestamp | nu
   let minCommitTs: Timestamp = 0n;
   for (const [index, each] of request.mutations.entries()) {
     const mutation = mutationOf(each);
-    if (mutation === null) return refused([{ abort: `mutation ${each.op} is not supported` }]);
+    if (mutation === null) return rejected([{ abort: `mutation ${each.op} is not supported` }]);
     const result = prewriteOne(reader, { request, index, mutation, maxTs });
     if (!result.ok) {
       const error = keyError(result.error, request.primaryLock);
       if (result.error.code === "assertion-failed") falseAssertion ??= error;
       else if (result.error.code === "locked") locked.push(error);
-      else return refused([error]);
+      else return rejected([error]);
       continue;
     }
     if (each.op === Op.checkNotExists) continue;
@@ -161,8 +161,8 @@ function prewriteAll(reader: MvccReader, request: Request, maxTs: Timestamp | nu
       if (status.minCommitTs > minCommitTs) minCommitTs = status.minCommitTs;
     }
   }
-  if (falseAssertion !== null) return refused([falseAssertion]);
-  if (locked.length > 0) return refused(locked);
+  if (falseAssertion !== null) return rejected([falseAssertion]);
+  if (locked.length > 0) return rejected(locked);
   const bound = isComputed ? minCommitTs : 0n;
   return { modifies, computed, errors: [], minCommitTs: bound, onePcCommitTs: 0n, isNew };
 }
@@ -303,7 +303,7 @@ function boundLock(request: Request, mutation: Mutation, minCommitTs: Timestamp)
   });
 }
 
-function refused(errors: readonly Draft<KeyError>[]): Prewritten {
+function rejected(errors: readonly Draft<KeyError>[]): Prewritten {
   return { modifies: [], errors, minCommitTs: 0n, onePcCommitTs: 0n, isNew: false };
 }
 

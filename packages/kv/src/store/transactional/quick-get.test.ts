@@ -5,8 +5,7 @@ import { createSimulatedWorld } from "@sampan/env/simulated";
 import type { Engine } from "../../engine/engine.ts";
 import { createMemoryEngine } from "../../engine/memory.ts";
 import { createCaller } from "./testing/command-caller.ts";
-import { createClockwork, createWriter, wholeRange } from "./testing/command-world.ts";
-import { createTransactionalCommands } from "./transactional.ts";
+import { createClockwork, createScheduler, wholeRange } from "./testing/command-world.ts";
 
 test("a get takes the record that the disk brings, where memory never has one", async () => {
   const world = createSimulatedWorld(1);
@@ -27,7 +26,7 @@ test("a get takes the record that the disk brings, where memory never has one", 
     close: () => memory.close(),
   };
   const parts = { engine, placement: createClockwork(), regions: wholeRange };
-  const call = createCaller(createTransactionalCommands(createWriter(world.env, parts)));
+  const call = createCaller(createScheduler(world.env, parts));
   const answer = await world.drive(
     Promise.resolve(call("get", { key: Buffer.from("k"), version: 5n })),
   );

@@ -23,7 +23,7 @@ import type { KeyLock } from "./read-times.ts";
 import { readLock } from "./record-reader.ts";
 import { walkRows } from "./row-walk.ts";
 
-export type Sight =
+export type ReadResult =
   | { readonly type: "row"; readonly row: VisibleRow; readonly commitTs: Timestamp }
   | { readonly type: "locked"; readonly key: Key; readonly lock: Lock }
   /** The key has no value, or a lock that the client lists as committed deletes it. */
@@ -62,11 +62,11 @@ export class ReadView {
     this.#snapshot.release();
   }
 
-  async get(key: Key): Promise<Sight> {
+  async get(key: Key): Promise<ReadResult> {
     const locked = this.#hasLocks ? await this.lockOf(key) : null;
     if (locked !== null) return locked;
     const read = new PointGet(key, this.#readTs, {});
-    let sight: Sight = { type: "none", key };
+    let result: ReadResult = { type: "none", key };
     const { lower, upper } = read.range;
     const snapshot = this.#snapshot;
     const rows = { family: "write", lower, upper, reverse: false, snapshot } as const;
@@ -75,32 +75,32 @@ export class ReadView {
       if (step === "malformed") throw malformed(iterator.key);
       const version = decodeVersionKey(iterator.key);
       if (step === "row" && read.row !== null && version.ok) {
-        sight = { type: "row", row: read.row, commitTs: version.value.timestamp };
+        result = { type: "row", row: read.row, commitTs: version.value.timestamp };
       }
       if (step === "next" && read.target !== null) iterator.seek(read.target);
       return step === "next";
     });
-    return sight;
+    return result;
   }
 
   /** Returns what the read sees because of the key's lock, or null if no lock affects it. */
-  async lockOf(key: Key): Promise<Sight | null> {
+  async lockOf(key: Key): Promise<ReadResult | null> {
     const lock = readLock(await this.#parts.engine.get("lock", dataKey(key), this.#snapshot));
     return lock === null ? null : this.#through(key, lock);
   }
 
   /** Like `lockOf`, for the first lock in scan order that affects the read. */
-  async firstLock(range: DataRange & { readonly reverse: boolean }): Promise<Sight | null> {
-    let sight: Sight | null = null;
+  async firstLock(range: DataRange & { readonly reverse: boolean }): Promise<ReadResult | null> {
+    let result: ReadResult | null = null;
     await walkLocks(this.#parts, { ...range, snapshot: this.#snapshot }, ({ key, lock }) => {
-      sight = this.#through(key, lock);
-      return sight === null;
+      result = this.#through(key, lock);
+      return result === null;
     });
-    return sight;
+    return result;
   }
 
   /** Returns the results in scan order. A key with a blocking lock counts as one result. */
-  async scan(scan: ViewScan): Promise<Sight[]> {
+  async scan(scan: ViewScan): Promise<ReadResult[]> {
     // A lock may delete a row and leave too few results. The scan then repeats with twice the
     // limit.
     for (let rowsWanted = scan.limit; ; ) {
@@ -133,7 +133,7 @@ export class ReadView {
   }
 
   /** Returns what the read sees because of the lock, or null if it ignores the lock. */
-  #through(key: Key, lock: Lock): Sight | null {
+  #through(key: Key, lock: Lock): ReadResult | null {
     if (this.#context?.isolationLevel === IsolationLevel.rc) return null;
     if (!blocksRead(lock, key, this.#readTs)) return null;
     if (this.#context?.resolvedLocks.includes(lock.startTs) === true) return null;
@@ -170,15 +170,15 @@ export class ReadView {
     return rows;
   }
 
-  async #scanLocks(scan: ViewScan): Promise<Sight[]> {
-    const found: Sight[] = [];
+  async #scanLocks(scan: ViewScan): Promise<ReadResult[]> {
+    const found: ReadResult[] = [];
     if (!this.#hasLocks) return found;
     let answers = 0;
     const range = { snapshot: this.#snapshot, ...scan };
     await walkLocks(this.#parts, range, ({ key, lock }) => {
-      const sight = this.#through(key, lock);
-      if (sight !== null) found.push(sight);
-      if (sight !== null && sight.type !== "none") answers += 1;
+      const result = this.#through(key, lock);
+      if (result !== null) found.push(result);
+      if (result !== null && result.type !== "none") answers += 1;
       return answers < scan.limit;
     });
     return found;
@@ -225,18 +225,22 @@ function upTo(scan: ViewScan, last: VisibleRow | undefined): ViewScan {
 const zero = Buffer.of(0);
 
 /** Merges two sorted lists. The result from a key's lock replaces its row. */
-function merge(rows: readonly VisibleRow[], locked: readonly Sight[], reverse: boolean): Sight[] {
-  const merged: Sight[] = [];
+function merge(
+  rows: readonly VisibleRow[],
+  locked: readonly ReadResult[],
+  reverse: boolean,
+): ReadResult[] {
+  const merged: ReadResult[] = [];
   let next = 0;
-  for (const sight of locked) {
-    const key = sight.type === "row" ? sight.row.key : sight.key;
+  for (const result of locked) {
+    const key = result.type === "row" ? result.row.key : result.key;
     for (let row = rows[next]; row !== undefined; row = rows[next]) {
       const order = reverse ? Buffer.compare(key, row.key) : Buffer.compare(row.key, key);
       if (order > 0) break;
       if (order < 0) merged.push({ type: "row", row, commitTs: 0n });
       next += 1;
     }
-    if (sight.type !== "none") merged.push(sight);
+    if (result.type !== "none") merged.push(result);
   }
   for (const row of rows.slice(next)) merged.push({ type: "row", row, commitTs: 0n });
   return merged;

@@ -1,26 +1,54 @@
 // The store's transactional commands (TiKV's storage/txn/commands), built on core's actions.
 
-import type { Commands } from "../commands.ts";
-import { type ResponseLimits, responseLimitsDefault } from "../response-limits.ts";
-import type { KeyWriter } from "./key-writer.ts";
-import { createLockCommands } from "./lock-commands.ts";
-import { createPessimisticCommands } from "./pessimistic-commands.ts";
-import { createRangeCommands } from "./range-commands.ts";
-import { createReadCommands } from "./read-commands.ts";
-import { createResolveCommands } from "./resolve-commands.ts";
-import { createWriteCommands } from "./write-commands.ts";
+import type { Maybe } from "../../engine/engine.ts";
+import type { Call } from "../../rpc/handlers.ts";
+import type { TransactionalCommand } from "../commands.ts";
+import { resolveLocks, scanLock } from "./lock-commands.ts";
+import { pessimisticLock, rollbackLocks } from "./pessimistic-commands.ts";
+import { deleteRange, gc } from "./range-commands.ts";
+import { batchGet, get, scan } from "./read-commands.ts";
+import { checkSecondaries, checkStatus, cleanup } from "./resolve-commands.ts";
+import type { TxnScheduler } from "./txn-scheduler.ts";
+import { batchRollback, commitKeys, prewrite, txnHeartBeat } from "./write-commands.ts";
 
-/** All transactional requests of a store must go through the same `KeyWriter`. */
-export function createTransactionalCommands(
-  store: KeyWriter,
-  limits: ResponseLimits = responseLimitsDefault,
-): Commands {
-  return {
-    ...createReadCommands(store, limits),
-    ...createWriteCommands(store),
-    ...createPessimisticCommands(store),
-    ...createResolveCommands(store),
-    ...createLockCommands(store),
-    ...createRangeCommands(store),
-  };
+/** All commands of a store must use the same scheduler. */
+export function runTransactional(
+  scheduler: TxnScheduler,
+  { type, value }: TransactionalCommand,
+  call: Call,
+): Maybe<object> {
+  switch (type) {
+    case "get":
+      return get(scheduler, value, call);
+    case "prewrite":
+      return prewrite(scheduler, value, call);
+    case "commit":
+      return commitKeys(scheduler, value, call);
+    case "batchGet":
+      return batchGet(scheduler, value, call);
+    case "scan":
+      return scan(scheduler, value, call);
+    case "pessimisticLock":
+      return pessimisticLock(scheduler, value, call);
+    case "pessimisticRollback":
+      return rollbackLocks(scheduler, value, call);
+    case "batchRollback":
+      return batchRollback(scheduler, value, call);
+    case "txnHeartBeat":
+      return txnHeartBeat(scheduler, value, call);
+    case "checkTxnStatus":
+      return checkStatus(scheduler, value, call);
+    case "checkSecondaryLocks":
+      return checkSecondaries(scheduler, value, call);
+    case "cleanup":
+      return cleanup(scheduler, value, call);
+    case "scanLock":
+      return scanLock(scheduler, value, call);
+    case "resolveLock":
+      return resolveLocks(scheduler, value, call);
+    case "gc":
+      return gc(scheduler, value, call);
+    case "deleteRange":
+      return deleteRange(scheduler, value, call);
+  }
 }

@@ -2,23 +2,29 @@
 
 import type { Draft } from "../../../proto/codec.ts";
 import { CommandRequest, CommandResponse } from "../../../proto/tikvpb.ts";
-import type { CommandName, Commands, RequestOf, ResponseOf } from "../../commands.ts";
+import type { CommandName, RequestOf, ResponseOf, TransactionalCommand } from "../../commands.ts";
+import { runTransactional } from "../transactional.ts";
+import type { TxnScheduler } from "../txn-scheduler.ts";
 
 export type Caller = <Name extends CommandName>(
   name: Name,
   request: Draft<RequestOf<Name>>,
 ) => Promise<ResponseOf<Name>>;
 
-export function createCaller(commands: Commands): Caller {
+export function createCaller(scheduler: TxnScheduler): Caller {
+  let opened: Promise<void> | null = null;
+  let isOpen = false;
   return async (type, draft) => {
+    // A test may prepare the engine until its first command. Later commands start in the caller's tick.
+    opened ??= scheduler.applier.open();
+    if (!isOpen) await opened;
+    isOpen = true;
     const request = CommandRequest.decode(encode(CommandRequest, type, draft));
-    const command = commands[type];
-    if (!request.ok || request.value === null || command === undefined) {
-      throw new Error(`there is no command ${type}`);
-    }
+    if (!request.ok || request.value === null) throw new Error(`there is no command ${type}`);
     const { signal } = new AbortController();
-    const run = command as (request: unknown, call: unknown) => unknown;
-    const answer = await run(request.value.value, { signal });
+    const answer = await runTransactional(scheduler, request.value as TransactionalCommand, {
+      signal,
+    });
     const response = CommandResponse.decode(encode(CommandResponse, type, answer));
     if (!response.ok || response.value === null) throw new Error(`${type}: malformed response`);
     return response.value.value as ResponseOf<typeof type>;

@@ -17,13 +17,13 @@ import { createMemoryEngine, type MemoryEngine } from "../../../engine/memory.ts
 import { createWriteBatch } from "../../../engine/write-batch.ts";
 import { Assertion, Op } from "../../../proto/kvrpcpb.ts";
 import { CommandRequest } from "../../../proto/tikvpb.ts";
+import { Applier } from "../../apply.ts";
 import type { CommandName } from "../../commands.ts";
 import type { PlacementDriver } from "../../placement.ts";
+import { Proposer } from "../../regions/propose.ts";
 import type { RegionGuard } from "../../regions/region-guard.ts";
 import { putCommitBound } from "../../store-records.ts";
-import { KeyWriter, type TransactionalDeps } from "../key-writer.ts";
-import { KnownRecords } from "../known-records.ts";
-import { createTransactionalCommands } from "../transactional.ts";
+import { TxnScheduler, type TxnSchedulerDeps } from "../txn-scheduler.ts";
 import { type Caller, createCaller } from "./command-caller.ts";
 
 /** A guard for a single region that covers all keys. */
@@ -41,18 +41,13 @@ export async function beginCommits(engine: Engine): Promise<void> {
   await engine.write(batch, { sync: true });
 }
 
-/** The writer must be the only one that writes to the engine. */
-export function createWriter(
+/** The scheduler must be the only one that writes to the engine. */
+export function createScheduler(
   env: Env,
-  parts: Omit<TransactionalDeps, "known" | "propose"> & { readonly engine: Engine },
-): KeyWriter {
-  const known = new KnownRecords(parts.engine);
-  return new KeyWriter(env, {
-    ...parts,
-    known,
-    engine: known.engine,
-    propose: (_, batch) => known.engine.write(batch, { sync: true }),
-  });
+  parts: Omit<TxnSchedulerDeps, "applier" | "proposer"> & { readonly engine: Engine },
+): TxnScheduler {
+  const applier = new Applier(env.clock, parts.engine, "v1");
+  return new TxnScheduler(env, { ...parts, applier, proposer: new Proposer(applier, null) });
 }
 
 /** A stand-in for PD that issues consecutive timestamps after `last`. */
@@ -76,7 +71,7 @@ export function createCommandWorld(): (command: Command) => Promise<string[]> {
   const engine = createMemoryEngine(world.env, { delayMsMax: 4, readsPerWait: 3 });
   const start = (now: bigint): Caller => {
     const parts = { engine, placement: createClockwork(now), regions: wholeRange };
-    return createCaller(createTransactionalCommands(createWriter(world.env, parts)));
+    return createCaller(createScheduler(world.env, parts));
   };
   let call = start(0n);
   let last: Command | null = null;

@@ -2,16 +2,16 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { News } from "./news.ts";
+import { Subscription } from "./subscription.ts";
 
 test("a replaced listener takes no items from its successor", async () => {
-  const news = new News<string>();
-  const old = news.listen()[Symbol.asyncIterator]();
-  news.push("first");
+  const subscription = new Subscription<string>();
+  const old = subscription.listen()[Symbol.asyncIterator]();
+  subscription.push("first");
   assert.equal((await old.next()).value, "first");
-  const heard = news.listen()[Symbol.asyncIterator]().next();
+  const heard = subscription.listen()[Symbol.asyncIterator]().next();
   const ended = old.next();
-  news.push("second");
+  subscription.push("second");
   assert.equal((await ended).done, true);
   assert.equal((await heard).value, "second");
 });

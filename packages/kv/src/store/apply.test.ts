@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { createSimulatedWorld } from "@sampan/env/simulated";
-import { dataKey, versionKey } from "../../core/index.ts";
-import type { WriteBatch } from "../../engine/engine.ts";
-import { createMemoryEngine, type MemoryEngine } from "../../engine/memory.ts";
-import { createWriteBatch } from "../../engine/write-batch.ts";
-import { KnownRecords } from "./known-records.ts";
-import { beginCommits } from "./testing/command-world.ts";
+import { dataKey, versionKey } from "../core/index.ts";
+import type { VisibleIterator, WriteBatch } from "../engine/engine.ts";
+import { createMemoryEngine, type MemoryEngine } from "../engine/memory.ts";
+import { createWriteBatch } from "../engine/write-batch.ts";
+import { Applier } from "./apply.ts";
+import { beginCommits } from "./transactional/testing/command-world.ts";
 
 const key = Buffer.from("k");
 const name = dataKey(key);
@@ -18,52 +18,52 @@ async function withEngine(body: (engine: MemoryEngine) => Promise<void>): Promis
   await world.drive(beginCommits(engine).then(() => body(engine)));
 }
 
-async function openRecords(engine: MemoryEngine) {
-  const known = new KnownRecords(engine);
-  await known.open();
+async function openApplier(engine: MemoryEngine) {
+  const applier = new Applier(createSimulatedWorld(1).env.clock, engine, "v1");
+  await applier.open();
   const write = (fill: (batch: WriteBatch) => void): Promise<void> => {
     const batch = createWriteBatch();
     fill(batch);
-    const written = known.engine.write(batch, { sync: true });
+    const written = applier.engine.write(batch, { sync: true });
     // Reuse the batch at once, as the store's next command does.
     batch.clear();
     batch.put("raft", Buffer.from("something else"), value);
     return written;
   };
-  return { known, write };
+  return { applier, write };
 }
 
 test("a lock is tracked from its write until its deletion is on disk", () =>
   withEngine(async (engine) => {
-    const { known, write } = await openRecords(engine);
+    const { applier, write } = await openApplier(engine);
     const locked = write((batch) => batch.put("lock", name, value));
-    assert.equal(known.locks.mayHave(name), true);
+    assert.equal(applier.locks.mayHave(name), true);
     await locked;
     const unlocked = write((batch) => batch.delete("lock", name));
-    assert.equal(known.locks.mayHave(name), true);
+    assert.equal(applier.locks.mayHave(name), true);
     await unlocked;
-    assert.equal(known.locks.areNone, true);
+    assert.equal(applier.locks.areNone, true);
   }));
 
 test("of a lock that goes and one that comes in the same batch the last one counts", () =>
   withEngine(async (engine) => {
-    const { known, write } = await openRecords(engine);
+    const { applier, write } = await openApplier(engine);
     await write((batch) => batch.put("lock", name, value));
     await write((batch) => {
       batch.delete("lock", name);
       batch.put("lock", name, value);
     });
-    assert.equal(known.locks.mayHave(name), true);
+    assert.equal(applier.locks.mayHave(name), true);
     await write((batch) => {
       batch.put("lock", name, value);
       batch.delete("lock", name);
     });
-    assert.equal(known.locks.areNone, true);
+    assert.equal(applier.locks.areNone, true);
   }));
 
 test("raw keys of any length may share the write CF", () =>
   withEngine(async (engine) => {
-    const { write } = await openRecords(engine);
+    const { write } = await openApplier(engine);
     for (let bytes = 1; bytes < 40; bytes += 1) {
       const rawKey = Buffer.alloc(bytes, "z");
       await write((batch) => batch.put("write", rawKey, value));
@@ -73,14 +73,31 @@ test("raw keys of any length may share the write CF", () =>
 
 test("a key is as new as its last write, before and after a restart", () =>
   withEngine(async (engine) => {
-    const { known, write } = await openRecords(engine);
-    assert.equal(known.newest.areBefore(key, 50n), true);
+    const { applier, write } = await openApplier(engine);
+    assert.equal(applier.newest.areBefore(key, 50n), true);
     await write((batch) => {
       batch.deleteRange("write", Buffer.from("a"), Buffer.from("b"));
       batch.put("write", versionKey(key, 40n), value);
     });
-    assert.equal(known.newest.areBefore(key, 40n), false);
-    assert.equal(known.newest.areBefore(key, 41n), true);
-    const again = await openRecords(engine);
-    assert.equal(again.known.newest.areBefore(key, 41n), false);
+    assert.equal(applier.newest.areBefore(key, 40n), false);
+    assert.equal(applier.newest.areBefore(key, 41n), true);
+    const again = await openApplier(engine);
+    assert.equal(again.applier.newest.areBefore(key, 41n), false);
   }));
+
+test("the store's engine has the native scan if, and only if, the disk has it", () => {
+  const { env } = createSimulatedWorld(1);
+  const plain = createMemoryEngine(env, {});
+  assert.equal(new Applier(env.clock, plain, "v2").engine.iterateVisible, undefined);
+  const iterator = {} as VisibleIterator;
+  const native = Object.assign(createMemoryEngine(env, {}), { iterateVisible: () => iterator });
+  const { engine } = new Applier(env.clock, native, "v2");
+  const options = {
+    lower: key,
+    upper: key,
+    readTs: Buffer.alloc(8),
+    keysOnly: true,
+    rowsWanted: 1,
+  };
+  assert.equal(engine.iterateVisible?.(options), iterator);
+});

@@ -7,25 +7,25 @@ import {
   type Key,
   latest,
   type Modify,
-  type RegionId,
   type Timestamp,
   timestampMax,
 } from "../../core/index.ts";
-import type { EngineReader, WriteBatch } from "../../engine/engine.ts";
+import type { Engine, EngineReader, WriteBatch } from "../../engine/engine.ts";
 import { createWriteBatch } from "../../engine/write-batch.ts";
 import type { Draft } from "../../proto/codec.ts";
 import type { RegionError } from "../../proto/errorpb.ts";
 import type { Context } from "../../proto/kvrpcpb.ts";
+import type { Applier } from "../apply.ts";
+import type { Command, CommandName } from "../commands.ts";
 import { GcSafePoint } from "../gc-safe-point.ts";
 import { Latches } from "../latches.ts";
 import type { PlacementDriver } from "../placement.ts";
-import { type Propose, regionIdOf } from "../regions/propose.ts";
+import type { Proposer } from "../regions/propose.ts";
 import type { RegionGuard } from "../regions/region-guard.ts";
+import { type ResponseLimits, responseLimitsDefault } from "../response-limits.ts";
 import type { LocalRows } from "./collect-versions.ts";
 import type { HeldLocks } from "./held-locks.ts";
-import type { KnownRecords } from "./known-records.ts";
 import { LockWaits, type WaitWatcher } from "./lock-waits.ts";
-import type { NewestWrites } from "./newest-writes.ts";
 import { type KeyLock, ReadTimes } from "./read-times.ts";
 import { RecordReader } from "./record-reader.ts";
 
@@ -40,11 +40,11 @@ const batchBytesRetained = 64 * 1024;
  */
 const aheadMax = composeTimestamp(60_000, 0);
 
-export interface TransactionalDeps extends Pick<LocalRows, "ingested"> {
-  readonly engine: EngineReader;
-  /** Every write, direct or through Raft, must end up passing through `known`. */
-  readonly propose: Propose;
-  readonly known: KnownRecords;
+export interface TxnSchedulerDeps extends Pick<LocalRows, "ingested"> {
+  readonly proposer: Proposer;
+  /** It must be open before the first command. */
+  readonly applier: Applier;
+  readonly limits?: ResponseLimits;
   readonly placement: PlacementDriver;
   readonly regions: RegionGuard;
   /** Cluster-wide deadlock detection. If null or absent, only this store's waits are considered. */
@@ -66,14 +66,21 @@ export interface KeysToWrite {
   readonly hasValues?: boolean;
 }
 
-export class KeyWriter {
+/** The handler of a transactional command. */
+export type TxnCommand<Name extends CommandName> = (
+  scheduler: TxnScheduler,
+  ...args: Parameters<Command<Name>>
+) => ReturnType<Command<Name>>;
+
+export class TxnScheduler {
   readonly env: Env;
-  readonly engine: EngineReader;
-  readonly propose: Propose;
+  readonly engine: EngineReader & Pick<Engine, "iterateVisible">;
+  readonly proposer: Proposer;
   readonly regions: RegionGuard;
   readonly local: LocalRows;
   readonly times = new ReadTimes();
-  readonly newest: NewestWrites;
+  readonly applier: Applier;
+  readonly limits: ResponseLimits;
   readonly locks: HeldLocks;
   readonly waits: LockWaits;
   readonly safePoint: GcSafePoint;
@@ -81,30 +88,23 @@ export class KeyWriter {
   readonly #latches = new Latches();
   #batch = createWriteBatch();
   #commands = 0;
-  readonly #known: KnownRecords;
-  #isOpen = false;
   /** The last timestamp from PD, or null if none was fetched since the start. */
   #knownTime: Timestamp | null = null;
   /** Set after a failed write. The engine rejects all later writes, so they are not attempted. */
-  #refusal: IoError | null = null;
+  #failure: IoError | null = null;
 
-  constructor(env: Env, deps: TransactionalDeps) {
+  constructor(env: Env, deps: TxnSchedulerDeps) {
     this.env = env;
-    this.engine = deps.engine;
-    this.propose = deps.propose;
-    this.local = { engine: deps.known.engine, ingested: deps.ingested };
+    this.engine = deps.applier.engine;
+    this.proposer = deps.proposer;
+    this.local = { engine: deps.applier.engine, ingested: deps.ingested };
     this.regions = deps.regions;
     this.#placement = deps.placement;
     this.waits = new LockWaits(env.clock, deps.waits ?? null);
-    this.safePoint = new GcSafePoint(deps.known.engine, deps.placement);
-    this.#known = deps.known;
-    this.newest = deps.known.newest;
-    this.locks = deps.known.locks;
-  }
-
-  async #open(): Promise<void> {
-    await this.#known.open();
-    this.#isOpen = true;
+    this.safePoint = new GcSafePoint(deps.applier.engine, deps.placement);
+    this.applier = deps.applier;
+    this.limits = deps.limits ?? responseLimitsDefault;
+    this.locks = deps.applier.locks;
   }
 
   /**
@@ -112,15 +112,15 @@ export class KeyWriter {
    * read can be later than PD's current time.
    */
   async syncMaxTs(): Promise<void> {
-    if (this.newestRead === null) await this.#askTime();
+    if (this.newestRead === null) await this.#fetchTime();
   }
 
   /** Like `syncMaxTs`, for a new leader: the previous leader may have served later reads. */
   async resyncMaxTs(): Promise<void> {
-    this.times.raise(await this.#askTime());
+    this.times.raise(await this.#fetchTime());
   }
 
-  async #askTime(): Promise<Timestamp> {
+  async #fetchTime(): Promise<Timestamp> {
     const now = await this.#placement.timestamp();
     if (this.#knownTime === null) this.times.raise(now);
     this.#knownTime = now;
@@ -132,13 +132,13 @@ export class KeyWriter {
    * a timestamp could prevent live transactions from committing. The largest timestamp only means
    * "latest" and is ignored. Clients match on the message to know that a retry is useless.
    */
-  async refuseFuture(times: readonly Timestamp[]): Promise<Draft<RegionError> | null> {
-    const asked = latest(0n, ...times.filter((time) => time !== timestampMax));
-    if (this.#knownTime !== null && asked <= this.#knownTime + aheadMax) return null;
-    const now = await this.#askTime();
-    if (asked <= now + aheadMax) return null;
+  async checkNotFuture(times: readonly Timestamp[]): Promise<Draft<RegionError> | null> {
+    const requested = latest(0n, ...times.filter((time) => time !== timestampMax));
+    if (this.#knownTime !== null && requested <= this.#knownTime + aheadMax) return null;
+    const now = await this.#fetchTime();
+    if (requested <= now + aheadMax) return null;
     return {
-      message: `invalid max_ts update: ${asked} is far ahead of the cluster's time, ${now}`,
+      message: `invalid max_ts update: ${requested} is far ahead of the cluster's time, ${now}`,
     };
   }
 
@@ -168,22 +168,21 @@ export class KeyWriter {
       const reader = new RecordReader(this.engine, this.locks);
       const othersWrote = this.regions.watch(context);
       for (;;) {
-        const refusal = this.regions.check(context, "transactional", keys) ?? othersWrote();
-        if (refusal !== null) return err(refusal);
+        const rejection = this.regions.check(context, "transactional", keys) ?? othersWrote();
+        if (rejection !== null) return err(rejection);
         const decided = decide(reader);
         const fetches = reader.takeFetches();
         if (fetches === null) {
           const full = this.#grow(context, decided.modifies, hasValues);
           if (full !== null) return err(full);
           onDecided(decided);
-          await this.#apply(regionIdOf(context), decided);
+          await this.#propose(context, decided);
           return ok(decided);
         }
         await fetches;
       }
     };
     try {
-      if (!this.#isOpen) await this.#open();
       return await this.#latches.hold(keys, run);
     } finally {
       this.#commands -= 1;
@@ -209,15 +208,15 @@ export class KeyWriter {
   /**
    * Submits the write in the caller's tick. Afterwards it wakes the waiters of the deleted locks.
    */
-  async #apply(region: RegionId, { modifies, computed = [] }: Decision): Promise<void> {
+  async #propose(context: Context | null, { modifies, computed = [] }: Decision): Promise<void> {
     if (modifies.length === 0) return;
-    if (this.#refusal !== null) throw this.#refusal;
+    if (this.#failure !== null) throw this.#failure;
     const batch = this.#emptyBatch();
     for (const modify of modifies) {
       if (modify.type === "put") batch.put(modify.family, modify.key, modify.value);
       else batch.delete(modify.family, modify.key);
     }
-    const written = this.propose(region, batch);
+    const written = this.proposer.propose(context, batch);
     this.times.announce(computed, written);
     try {
       await written;
@@ -238,6 +237,6 @@ export class KeyWriter {
   #rejectLaterWrites(error: unknown): void {
     if (!["disk-full", "io"].includes(errorCode(error) ?? "")) return;
     const why = `writes are rejected until the store is restarted: ${errorMessage(error)}`;
-    this.#refusal ??= new IoError("busy", why, error);
+    this.#failure ??= new IoError("busy", why, error);
   }
 }

@@ -1,7 +1,7 @@
 // A queue for one listener at a time. Items pushed before a listener starts are dropped, and a new
 // listener replaces the previous one.
 
-export class News<Item> {
+export class Subscription<Item> {
   #items: Item[] = [];
   #wake = (): void => undefined;
   #listener = 0;

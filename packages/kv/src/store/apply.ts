@@ -1,0 +1,69 @@
+// The last step of every write to the store's data, whether it comes from a command, a Raft group or
+// garbage collection: it updates the in-memory summaries that save reads, and writes the batch.
+
+import type { Clock } from "@sampan/env";
+import type { ApiVersion, Timestamp } from "../core/index.ts";
+import type { Engine, WriteBatch } from "../engine/engine.ts";
+import { withWrites } from "../engine/with-writes.ts";
+import { eachKey, type KeyChange } from "../engine/write-batch.ts";
+import { GarbageIndex } from "./garbage-index.ts";
+import { ExpiredRows } from "./raw/expired-rows.ts";
+import { CommitBound } from "./transactional/commit-bound.ts";
+import { HeldLocks } from "./transactional/held-locks.ts";
+import { NewestWrites } from "./transactional/newest-writes.ts";
+
+export class Applier {
+  /** The engine that the rest of the store uses. It reads from the disk, and writes through `write`. */
+  readonly engine: Engine;
+  /** Which keys may be locked. */
+  readonly locks = new HeldLocks();
+  /** When keys were last written. */
+  readonly newest = new NewestWrites();
+  /** Where the write CF has versions that GC has yet to examine, by commit timestamp. */
+  readonly versions = new GarbageIndex();
+  /** Where raw values will expire. */
+  readonly expiry: ExpiredRows;
+  readonly #disk: Engine;
+  readonly #bound = new CommitBound();
+
+  constructor(clock: Clock, disk: Engine, apiVersion: ApiVersion) {
+    this.#disk = disk;
+    this.expiry = new ExpiredRows(clock, apiVersion);
+    this.engine = withWrites(disk, (batch, options) => this.write(batch, options));
+  }
+
+  /** Loads the state from disk. Must be awaited once, before the first write. */
+  async open(): Promise<void> {
+    const bound = await this.#bound.read(this.#disk);
+    await this.locks.read(this.#disk);
+    this.newest.begin(bound);
+  }
+
+  // hot path
+  async write(batch: WriteBatch, options: { readonly sync: boolean }): Promise<void> {
+    const { locks, newest } = this;
+    const lockChanges: KeyChange[] = [];
+    let last: Timestamp = 0n;
+    eachKey(batch.encoded(), (change) => {
+      const { family, key, type } = change;
+      if (family === "lock") {
+        if (type === "put") locks.add(key);
+        // Copy the key, because the batch may be reused before the write completes.
+        lockChanges.push({ ...change, key: Buffer.from(key) });
+      } else if (family === "write" && type === "put") {
+        const timestamp = newest.note(key);
+        this.versions.note(key, timestamp);
+        if (timestamp > last) last = timestamp;
+      }
+    });
+    this.expiry.note(batch);
+    const bound = this.#bound.raise(batch, last);
+    await this.#disk.write(batch, options);
+    if (bound !== null) this.#bound.keep(bound);
+    // Apply in order: one batch may delete a key's lock and then put another.
+    for (const { key, type } of lockChanges) {
+      if (type === "put") locks.add(key);
+      else locks.delete(key);
+    }
+  }
+}

@@ -1,0 +1,181 @@
+// hot path
+// The path of every request to its handler. The methods follow it from top to bottom, and the table in
+// commands.ts says how each check treats a command:
+//
+//   count → stale read? → leader check or follower read → restore gate → admission → handler
+//
+// A request that is served from memory passes without a promise.
+
+import type { Env } from "@sampan/env";
+import type { Maybe } from "../engine/engine.ts";
+import type { Draft } from "../proto/codec.ts";
+import type { Context } from "../proto/kvrpcpb.ts";
+import type { CommandRequest } from "../proto/tikvpb.ts";
+import type { Call } from "../rpc/handlers.ts";
+import type { Admission } from "./admission.ts";
+import { CommandCounts } from "./command-counts.ts";
+import {
+  type Checks,
+  type Command,
+  commandTable,
+  type Rejected,
+  type ResponseOf,
+} from "./commands.ts";
+import { runWithTasks } from "./coprocessor/tasks.ts";
+import type { createRawReads } from "./raw/raw-reads.ts";
+import type { createRawWrites } from "./raw/raw-writes.ts";
+import { regionIdOf } from "./regions/propose.ts";
+import type { LeaderChecks } from "./regions/region-backend.ts";
+import { readAsFollower } from "./replicas/follower-reads.ts";
+import type { GatedRequest, RestoreGate } from "./restore-gate.ts";
+import { isStaleRead, type StaleReads } from "./stale/stale-reads.ts";
+import { runTransactional } from "./transactional/transactional.ts";
+import type { TxnScheduler } from "./transactional/txn-scheduler.ts";
+
+export interface DispatcherDeps {
+  /** It is null in a standalone store. */
+  readonly leader: LeaderChecks | null;
+  readonly stale: StaleReads;
+  readonly gate: RestoreGate;
+  readonly admission: Admission;
+  readonly scheduler: TxnScheduler;
+  readonly raw: ReturnType<typeof createRawReads> & ReturnType<typeof createRawWrites>;
+  readonly coprocessor: Command<"coprocessor">;
+  readonly healthFeedback: Command<"getHealthFeedback">;
+}
+
+/** A request without a context addresses no region. */
+type Request = { readonly context?: Context | null };
+type Handler<Reply> = () => Maybe<Reply>;
+type Served<Reply> = Maybe<Reply | Rejected>;
+
+const noPipelining = "Sampan does not support pipelined transactions: use an ordinary transaction";
+const noCoprocessor = "Sampan does not support the raw coprocessor: use gets and scans";
+const noFlashback = "Sampan does not support flashback: restore a backup";
+
+export class Dispatcher {
+  readonly counts: CommandCounts;
+  readonly #deps: DispatcherDeps;
+
+  constructor(env: Env, deps: DispatcherDeps) {
+    this.counts = new CommandCounts(env);
+    this.#deps = deps;
+  }
+
+  /** Serves a command, from a unary call or a BatchCommands frame. */
+  dispatch<Sent extends CommandRequest>(
+    command: Sent,
+    call: Call,
+  ): Maybe<Draft<ResponseOf<Sent["type"]>>>;
+  dispatch(command: CommandRequest, call: Call): Maybe<object> {
+    const end = this.counts.begin(command.type);
+    const response =
+      command.type === "coprocessor"
+        ? runWithTasks(command.value, call, (value) => this.#route({ ...command, value }, call))
+        : this.#route(command, call);
+    if (end === null) return response;
+    if (response instanceof Promise) response.then(end, end);
+    else end();
+    return response;
+  }
+
+  /** A stale read may skip the leader check. */
+  #route(command: CommandRequest, call: Call): Maybe<object> {
+    const checks = commandTable[command.type];
+    const request = command.value as Request;
+    const run = () => this.#execute(command, call);
+    if (!isStaleRead(command)) return this.serve(checks, request, run);
+    return this.#deps.stale.read(command.value, {
+      onLeader: () => this.serve(checks, request, run),
+      locally: (context) => {
+        const value = { ...command.value, context };
+        const local = { ...command, value } as CommandRequest;
+        return this.serveLocally(checks, value, () => this.#execute(local, call));
+      },
+    });
+  }
+
+  /**
+   * Runs the handler on the region's leader, or as a follower read. The gRPC methods that are not
+   * commands enter here.
+   */
+  serve<Reply>(checks: Checks, request: Request, run: Handler<Reply>): Served<Reply> {
+    const { leader } = this.#deps;
+    const { context } = request;
+    if (leader === null || context == null) return this.serveLocally(checks, request, run);
+    const regionId = regionIdOf(context);
+    // The gate comes second, because the leader check of a new term is what closes it.
+    const proceed = (): Served<Reply> => {
+      const response = this.serveLocally(checks, request, run);
+      if (!(response instanceof Promise)) return response;
+      return leader.stranded.watch(regionId, response, checks.mayCommit);
+    };
+    const regionError = leader.leadership.check(context, leader.syncMaxTs);
+    if (regionError === null) return proceed();
+    if (regionError instanceof Promise) {
+      return regionError.then((late) => (late === null ? proceed() : { regionError: late }));
+    }
+    if (!context.replicaRead) return { regionError };
+    const read = readAsFollower(leader, { regionId, method: checks.method, request, run: proceed });
+    return read.then((response) => response ?? { regionError });
+  }
+
+  /** Runs the handler on any replica, unless a restore is unfinished. */
+  serveLocally<Reply>(checks: Checks, request: GatedRequest, run: Handler<Reply>): Served<Reply> {
+    const gated = this.#deps.gate.check(checks, request);
+    if (gated === null) return this.#admit(checks, request, run);
+    return gated.then((rejected) => rejected ?? this.#admit(checks, request, run));
+  }
+
+  #admit<Reply>({ reject }: Checks, request: GatedRequest, run: Handler<Reply>): Served<Reply> {
+    if (reject === null) return run();
+    const { context = null } = request;
+    return this.#deps.admission.admit("transactional", context, reject as () => Reply, run);
+  }
+
+  #execute(command: CommandRequest, call: Call): Maybe<object> {
+    const { raw, coprocessor, healthFeedback } = this.#deps;
+    switch (command.type) {
+      case "rawGet":
+        return raw.rawGet(command.value);
+      case "rawBatchGet":
+        return raw.rawBatchGet(command.value);
+      case "rawScan":
+        return raw.rawScan(command.value);
+      case "rawBatchScan":
+        return raw.rawBatchScan(command.value);
+      case "rawPut":
+        return raw.rawPut(command.value);
+      case "rawBatchPut":
+        return raw.rawBatchPut(command.value);
+      case "rawDelete":
+        return raw.rawDelete(command.value);
+      case "rawBatchDelete":
+        return raw.rawBatchDelete(command.value);
+      case "rawDeleteRange":
+        return raw.rawDeleteRange(command.value);
+      case "coprocessor":
+        return coprocessor(command.value, call);
+      case "getHealthFeedback":
+        return healthFeedback(command.value, call);
+      case "empty":
+        return { testId: command.value.testId };
+      // An unsupported command returns an error that clients treat as final. They take an empty
+      // response or the status UNIMPLEMENTED for a broken connection, and retry until they time out.
+      case "flush":
+        return { errors: [{ abort: noPipelining }] };
+      case "bufferBatchGet":
+        return { error: { abort: noPipelining } };
+      case "rawCoprocessor":
+        return { error: noCoprocessor };
+      case "prepareFlashbackToVersion":
+      case "flashbackToVersion":
+        return { error: noFlashback };
+      // This only fills a cache of the status of pipelined transactions, and has no error field.
+      case "broadcastTxnStatus":
+        return {};
+      default:
+        return runTransactional(this.#deps.scheduler, command, call);
+    }
+  }
+}

@@ -1,0 +1,51 @@
+// The handlers of the `tikvpb.Tikv` gRPC service.
+
+import type { CommandRequest, Tikv } from "../proto/tikvpb.ts";
+import type { Call, Handlers } from "../rpc/handlers.ts";
+import { batchCommands } from "./batch-commands.ts";
+import { type Command, commandTable, defaultChecks, txnChecks } from "./commands.ts";
+import { createRangeCalls, type RangeCallDeps } from "./range-calls.ts";
+import type { createRawCalls } from "./raw/raw-calls.ts";
+import type { StaleReads } from "./stale/stale-reads.ts";
+import { lockWaitInfo } from "./transactional/lock-wait-info.ts";
+import { mvccGetByKey } from "./transactional/mvcc-call.ts";
+import type { TxnScheduler } from "./transactional/txn-scheduler.ts";
+
+export interface TikvServiceDeps extends RangeCallDeps {
+  readonly raw: ReturnType<typeof createRawCalls>;
+  readonly scheduler: TxnScheduler;
+  readonly stale: StaleReads;
+}
+
+const mvccChecks = txnChecks((error) => ({ error }));
+
+export function createTikvService(deps: TikvServiceDeps): Handlers<(typeof Tikv)["methods"]> {
+  const { dispatcher, raw, scheduler, stale } = deps;
+  const unaryCommands = Object.entries(commandTable).flatMap(([type, { method }]) => {
+    const handle = (value: unknown, call: Call) =>
+      dispatcher.dispatch({ type, value } as CommandRequest, call);
+    return method === null ? [] : [[method, handle]];
+  });
+  const coprocessor: Command<"coprocessor"> = (value, call) =>
+    dispatcher.dispatch({ type: "coprocessor", value }, call);
+  return {
+    ...(Object.fromEntries(unaryCommands) as object),
+    BatchCommands: (frames, call) => batchCommands(dispatcher, frames, call),
+    async *CoprocessorStream(requests, call) {
+      for await (const request of requests) {
+        // This loads TiDB's messages, which most stores never need.
+        const { streamPages } = await import("./coprocessor/stream.ts");
+        return yield* streamPages(coprocessor, request, call);
+      }
+    },
+    RawGetKeyTTL: (request) => dispatcher.serve(defaultChecks, request, () => raw.keyTtl(request)),
+    RawCompareAndSwap: (request) =>
+      dispatcher.serve(defaultChecks, request, () => raw.compareAndSwap(request)),
+    RawChecksum: (request) => dispatcher.serve(defaultChecks, request, () => raw.checksum(request)),
+    ...createRangeCalls(deps),
+    MvccGetByKey: (request) =>
+      dispatcher.serveLocally(mvccChecks, request, () => mvccGetByKey(scheduler, request)),
+    GetLockWaitInfo: () => lockWaitInfo(scheduler.waits),
+    GetStoreSafeTS: async ({ keyRange }) => ({ safeTs: await stale.storeSafeTs(keyRange) }),
+  };
+}
