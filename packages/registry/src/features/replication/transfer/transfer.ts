@@ -2,17 +2,16 @@
 // tag versions are in @sampan/oci, remote/tag-versions.ts.
 
 import { type Env, err, ok } from "@sampan/env";
-import { Semaphore } from "@sampan/env/async";
+import { RateLimiter, Semaphore } from "@sampan/env/async";
 import { BoundedCache } from "@sampan/env/cache";
 import type { Store } from "@sampan/kv/txn";
 import { type Digest, formatReference, type RepositoryName, verifyDigest } from "@sampan/oci/model";
 import type {
-  BandwidthLimiter,
   CopyReport,
   RemoteRepository,
   UploadSessionStore,
 } from "@sampan/oci/remote";
-import { copyArtifact, createBandwidthLimiter, createMountCache } from "@sampan/oci/remote";
+import { copyArtifact, createMountCache } from "@sampan/oci/remote";
 import { lastPushMs } from "../../../content/manifests/repeated-pushes.ts";
 import { withSnapshot } from "../../../meta/snapshot.ts";
 import type { RegistryConnection } from "../../registries/client.ts";
@@ -98,7 +97,7 @@ const done = (summary: string) => ok<Transferred>({ summary, digest: null, bytes
 export class Transfers {
   readonly #env: Env;
   readonly #deps: TransferDeps;
-  readonly #limiter: BandwidthLimiter | null;
+  readonly #limiter: RateLimiter | null;
   readonly #mounts = createMountCache();
   readonly #locks = new Semaphore(Number.POSITIVE_INFINITY, { perKeyMax: 1 });
   readonly #slots = new Semaphore(transfersAtOnce);
@@ -114,7 +113,7 @@ export class Transfers {
     this.#env = env;
     this.#deps = deps;
     const { speed } = deps.sides.policy;
-    this.#limiter = speed > 0 ? createBandwidthLimiter(env, speed * 1024) : null;
+    this.#limiter = speed > 0 ? new RateLimiter(env.clock, speed * 1024) : null;
   }
 
   /**
