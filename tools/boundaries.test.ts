@@ -114,17 +114,16 @@ test("core imports nothing from Node but the synchronous hash", () => {
   assert.deepEqual(broken, []);
 });
 
-test("no file reaches itself through its imports", () => {
-  assert.deepEqual(cyclesOf(sources, { withTypes: false }), []);
+test("no file reaches itself through its imports, not even those of types", () => {
+  assert.deepEqual(cyclesOf(new Map(sources.map((file) => [file, targetsOf(file)]))), []);
 });
 
-test("the piece exchange has no cycle of types either", () => {
-  const exchange = sources.filter((file) => file.startsWith("packages/p2p/src/exchange/"));
-  assert.deepEqual(cyclesOf(exchange, { withTypes: true }), []);
+test("a cycle is reported with its files", () => {
+  const edges = new Map(Object.entries({ a: ["b", "d"], b: ["c", "d"], c: ["b"] }));
+  assert.deepEqual(cyclesOf(edges), ["b → c → b"]);
 });
 
-function cyclesOf(among: readonly string[], { withTypes }: { withTypes: boolean }): string[] {
-  const edges = new Map(among.map((file) => [file, targetsOf(file, withTypes)]));
+function cyclesOf(edges: ReadonlyMap<string, readonly string[]>): string[] {
   const done = new Set<string>();
   const cycles: string[] = [];
   const visit = (file: string, path: string[]) => {
@@ -134,13 +133,12 @@ function cyclesOf(among: readonly string[], { withTypes }: { withTypes: boolean 
     for (const next of edges.get(file) ?? []) visit(next, [...path, file]);
     done.add(file);
   };
-  for (const file of among) visit(file, []);
+  for (const file of edges.keys()) visit(file, []);
   return cycles;
 }
 
-function targetsOf(file: string, withTypes: boolean): string[] {
+function targetsOf(file: string): string[] {
   return importsOf(readTree(file))
-    .filter((entry) => withTypes || !entry.typesOnly)
     .map((entry) => resolveImport(file, entry.specifier, entryPoints))
     .filter((target) => target !== null);
 }
