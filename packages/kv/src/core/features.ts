@@ -8,6 +8,7 @@ export const supportedFeatures = [
   "rule-groups",
   "stale-read",
   "etcd",
+  "schedule-settings",
 ] as const;
 
 export type Feature = (typeof supportedFeatures)[number];

@@ -154,6 +154,8 @@ export type {
   StorePlacement as PlacedStore,
 } from "./region/next-operator.ts";
 export {
+  type Balances,
+  balancesAll,
   type Leading,
   nextOperator,
   /** @deprecated Use `nextOperator`. */

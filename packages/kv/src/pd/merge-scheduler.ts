@@ -18,6 +18,7 @@ import type { Ids } from "./ids.ts";
 import type { Regions } from "./regions.ts";
 import type { Rules } from "./rules/rules.ts";
 import type { StoreCommands } from "./scheduler.ts";
+import type { Settings } from "./settings/settings.ts";
 
 export interface MergeOptions {
   /** Two regions merge if neither is larger. 0 turns merging off. */
@@ -28,6 +29,7 @@ export interface MergeOptions {
 }
 
 export interface MergeDeps {
+  readonly settings: Pick<Settings, "get">;
   readonly ids: Ids;
   readonly regions: Regions;
   readonly commands: ReadonlyMap<StoreId, StoreCommands>;
@@ -57,6 +59,9 @@ interface Merge {
 interface Wait {
   /** The region as last seen. */
   readonly region: Region;
+  /** When the region was split off, or first seen. */
+  readonly splitAtMs: number;
+  /** The end of the pause after an aborted merge. */
   readonly untilMs: number;
   /** The last pause after an aborted merge, or 0. */
   readonly pauseMs: number;
@@ -65,8 +70,7 @@ interface Wait {
 const intervalMs = 200;
 /** While nothing merges, all regions are checked only this often. */
 const idleIntervalMs = 1_000;
-/** The limit of merges at once, and of those among them that move peers. */
-const mergesMax = 16;
+/** The limit of merges at once that move peers. */
 const movesMax = 8;
 /** A merge that has not ended after this long is dropped. The scheduler then repairs its source. */
 const mergeMsMax = 30_000;
@@ -74,21 +78,17 @@ const resendMs = 1_000;
 /** Every attempt makes the source unavailable, so the pause after an aborted one doubles. */
 const abortPauseMsMin = 3_000;
 const abortPauseMsMax = 10 * 60_000;
-const mebibyte = 1024 * 1024;
 
 export class MergeScheduler {
   readonly #env: Env;
   readonly #deps: MergeDeps;
-  readonly #options: MergeOptions | undefined;
   readonly #merges = new Set<Merge>();
   readonly #reserved = new Set<RegionId>();
   #waits = new Map<RegionId, Wait>();
 
-  /** Without options, nothing is merged. */
-  constructor(env: Env, deps: MergeDeps, options: MergeOptions | undefined) {
+  constructor(env: Env, deps: MergeDeps) {
     this.#env = env;
     this.#deps = deps;
-    this.#options = options;
   }
 
   /** Returns whether the region is part of a merge, so that no other operator may move it. */
@@ -97,8 +97,6 @@ export class MergeScheduler {
   }
 
   async run(signal: AbortSignal): Promise<void> {
-    const options = this.#options;
-    if (options === undefined || options.regionBytesMax === 0) return;
     const { clock } = this.#env;
     let dueMs = 0;
     const run = async (): Promise<void> => {
@@ -111,16 +109,17 @@ export class MergeScheduler {
         this.#reserved.delete(merge.source);
         this.#reserved.delete(merge.target);
       }
-      this.#pickPairs(options);
+      if (this.#deps.settings.get("max-merge-region-size") > 0) this.#pickPairs();
       for (const merge of this.#merges) await this.#advance(merge);
     };
     await runPeriodically(clock, { intervalMs, delayMs: intervalMs, run }, signal);
   }
 
-  #pickPairs(options: MergeOptions): void {
+  #pickPairs(): void {
+    const mergesMax = this.#deps.settings.get("merge-schedule-limit");
     const all = this.#deps.regions.scan(Buffer.alloc(0), null, null);
-    this.#updateWaits(all, options);
-    const candidates = all.map((region) => (this.#isCandidate(region, options) ? region : null));
+    this.#updateWaits(all);
+    const candidates = all.map((region) => (this.#isCandidate(region) ? region : null));
     let moves = [...this.#merges].filter(({ needsMove }) => needsMove).length;
     // Pairs that are already on the same stores come first.
     for (const needsMove of [false, true]) {
@@ -144,30 +143,32 @@ export class MergeScheduler {
     }
   }
 
-  #updateWaits(all: readonly Region[], { splitIntervalMs }: MergeOptions): void {
+  #updateWaits(all: readonly Region[]): void {
     const now = this.#env.clock.monotonic();
     const waitOf = (region: Region, known: Wait | undefined): Wait => {
       if (known === undefined || Buffer.compare(region.startKey, known.region.startKey) > 0) {
-        return { region, untilMs: now + splitIntervalMs, pauseMs: 0 };
+        return { region, splitAtMs: now, untilMs: 0, pauseMs: 0 };
       }
       const hasMerged = Buffer.compare(region.startKey, known.region.startKey) < 0;
       if (hasMerged) return { ...known, region, pauseMs: 0 };
       if (region.epoch.version === known.region.epoch.version) return known;
       // Only a freeze, an abort or a rollback raises the version and leaves the range as it is.
       const pauseMs = Math.min(Math.max(2 * known.pauseMs, abortPauseMsMin), abortPauseMsMax);
-      return { region, untilMs: Math.max(known.untilMs, now + pauseMs), pauseMs };
+      return { ...known, region, untilMs: Math.max(known.untilMs, now + pauseMs), pauseMs };
     };
     const before = this.#waits;
     this.#waits = new Map(all.map((region) => [region.id, waitOf(region, before.get(region.id))]));
   }
 
-  #isCandidate(region: Region, options: MergeOptions): boolean {
-    const { regions } = this.#deps;
+  #isCandidate(region: Region): boolean {
+    const { regions, settings } = this.#deps;
     const now = this.#env.clock.monotonic();
-    if (now < (this.#waits.get(region.id)?.untilMs ?? Infinity)) return false;
+    const wait = this.#waits.get(region.id);
+    if (wait === undefined || now < wait.untilMs) return false;
+    if (now < wait.splitAtMs + settings.get("split-merge-interval")) return false;
     const size = regions.smallSizeOf(region);
-    if (size === undefined || size.keys > options.regionKeysMax) return false;
-    if (size.mebibytes > Math.ceil(options.regionBytesMax / mebibyte)) return false;
+    if (size === undefined || size.keys > settings.get("max-merge-region-keys")) return false;
+    if (size.mebibytes > settings.get("max-merge-region-size")) return false;
     const isCaughtUp = regions.reportedRegion(region)?.pending.length === 0;
     return isCaughtUp && !isJoint(region.peers) && this.#hasUsableStores(region);
   }

@@ -33,8 +33,6 @@ import { openIds } from "./ids.ts";
 import { handleKeyspaceApi } from "./keyspace-api.ts";
 import { keyspaceHandlers } from "./keyspace-handlers.ts";
 import { openKeyspaces } from "./keyspaces.ts";
-import { openRegionLabels, type RegionLabels } from "./labels/region-labels.ts";
-import { type MergeOptions, MergeScheduler } from "./merge-scheduler.ts";
 import { MinResolvedTs } from "./min-resolved-ts.ts";
 import { type PdMembers, standaloneMembers } from "./pd-members.ts";
 import { readNumber, timeBoundKey, writeNumber } from "./records.ts";
@@ -43,9 +41,9 @@ import { openRegions, type Regions } from "./regions.ts";
 import { handleResetTimestamp } from "./reset-timestamp.ts";
 import { ResourceGroups } from "./resource-groups/resource-groups.ts";
 import { resourceHandlers } from "./resource-groups/resource-handlers.ts";
-import { openRules, type Rules } from "./rules/rules.ts";
 import { openSafePoints } from "./safe-points.ts";
-import { Scheduler, type SchedulerOptions, type StoreCommands, silentMs } from "./scheduler.ts";
+import type { StoreCommands } from "./scheduler.ts";
+import { openScheduling, type PlacementOptions } from "./scheduling.ts";
 import { storeHandlers } from "./store-handlers.ts";
 import { type DiskUsage, openStores, type StoreAddress, type StoreMessage } from "./stores.ts";
 
@@ -54,6 +52,7 @@ export type { HttpApiRequest, HttpApiResponse } from "./http-api.ts";
 export type { MergeOptions } from "./merge-scheduler.ts";
 export type { RuleStatus } from "./rules/rule-status.ts";
 export type { StoreCommands } from "./scheduler.ts";
+export type { PlacementOptions } from "./scheduling.ts";
 export type { SiteStatus } from "./sites.ts";
 export type { StoreAddress } from "./stores.ts";
 
@@ -72,13 +71,6 @@ export interface PlacementDriverOptions {
    */
   readonly persistFeatures?: boolean;
 }
-
-export interface PlacementOptions extends Partial<SchedulerOptions> {
-  /** If absent, regions are never merged. */
-  readonly merge?: MergeOptions;
-}
-
-const defaultPlacement: SchedulerOptions = { replicas: 1, storeDownMs: 30 * 60 * 1_000 };
 
 /** A PD in this process. For a local store it implements the interface of `store/placement.ts`. */
 export interface LocalPlacementDriver {
@@ -125,14 +117,6 @@ const attachPollMs = 20;
 function backupBeingRestored(barriers: readonly { readonly id: string }[]): string | null {
   const [mark] = restoreMarksOf(barriers.map(({ id }) => id));
   return mark?.backupId ?? null;
-}
-
-/** Two regions may merge only if the placement rules and the labels of both allow it. */
-function mergeRules(rules: Pick<Rules, "mayMerge">, labels: RegionLabels): Pick<Rules, "mayMerge"> {
-  return {
-    mayMerge: (left, right) =>
-      rules.mayMerge(left, right) && labels.mayMerge(left) && labels.mayMerge(right),
-  };
 }
 
 /** Passes a split to the store that leads the region. */
@@ -184,61 +168,20 @@ export async function createPlacementDriver(
   const split = splitAtLeader(env, regions, commands);
   const attach = (storeId: StoreId, given: StoreCommands): void =>
     void commands.set(storeId, given);
-  const isStandalone = () => [...commands.values()].some((store) => store.applyOperator === null);
-  const options = { ...defaultPlacement, ...placement };
-  const rules = await openRules(engine, options.replicas);
   const nowMs = () => oracle.wallMs();
-  const labels = await openRegionLabels(engine, nowMs);
-  const scheduler = new Scheduler(
-    env,
-    {
-      rules,
-      ids,
-      regions,
-      stores,
-      commands,
-      isReserved: (id: RegionId): boolean => merges.isReserved(id),
-      isMovable: (region) => labels.mayBalance(region),
-    },
-    options,
-  );
-  const merges = new MergeScheduler(
-    env,
-    {
-      rules: mergeRules(rules, labels),
-      ids,
-      regions,
-      commands,
-      isEnabled: () => features.isEnabled("merge"),
-      isUsable: (id) =>
-        isStandalone() || (scheduler.silenceMs(id) < silentMs && !stores.isLeaving(id)),
-      isSettled: (region) => isStandalone() || scheduler.isSettled(region),
-    },
-    options.merge,
-  );
+  const parts = { commands, engine, features, ids, nowMs, regions, stores };
+  const scheduling = await openScheduling(env, parts, placement);
+  const { isStandalone, replicas, scheduler } = scheduling;
   const heardAtMs = ({ id }: Pick<StoreMessage, "id">) => {
     // Clients compare this with a timestamp, which may be ahead of the clock after a restore.
     const latestMs = Math.max(nowMs(), physicalMs(oracle.last));
-    return options.replicas === 1 ? null : latestMs - scheduler.silenceMs(Number(id));
+    return replicas === 1 ? null : latestMs - scheduler.silenceMs(Number(id));
   };
   const headers = new Headers(clusterId);
   const refusal = () => features.refusal("etcd");
   const etcd = await openEtcd(env, { clusterId, members, engine, refusal, safePoints, nowMs });
   const resolved = new MinResolvedTs(env.clock, stores);
-  const pages = {
-    clusterId,
-    members,
-    resolved,
-    rules,
-    labels,
-    features,
-    isStandalone,
-    stores,
-    regions,
-    scheduler,
-    nowMs,
-    ...options,
-  };
+  const pages = { ...parts, ...scheduling, clusterId, members, resolved };
   return {
     clusterId,
     timestamp: async () => {
@@ -263,7 +206,7 @@ export async function createPlacementDriver(
     isEnabled: (feature) => features.isEnabled(feature),
     raiseGeneration: (storeId, generation) => stores.raiseGeneration(BigInt(storeId), generation),
     run: async (signal) => {
-      await Promise.all([scheduler.run(signal), merges.run(signal), etcd.run(signal)]);
+      await Promise.all([scheduling.run(signal), etcd.run(signal)]);
     },
     register: async (store) => {
       await features.admit(BigInt(store.id), supportedFeatures, () => stores.register(store));

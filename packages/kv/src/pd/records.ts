@@ -2,6 +2,7 @@
 // start with 01 01 to 01 03, 01 63 and 01 65. All numbers are big-endian u64. Keys:
 //
 //   01 70 45             the keys and leases of the etcd API; see etcd/records.ts
+//   01 70 53             the scheduling settings, as JSON; see settings/settings.ts
 //   01 70 62 barrier id  timestamp, then expiry in Unix milliseconds (all ones: never)
 //   01 70 63             cluster ID, created once
 //   01 70 64 store id    the highest disk generation that the store has reported
@@ -28,6 +29,7 @@ import type { Draft, Message } from "../proto/codec.ts";
 const numberBytes = 8;
 
 export const etcdPrefix = localKey(0x45);
+export const settingsKey = localKey(0x53);
 export const barrierPrefix = localKey(0x62);
 export const clusterIdKey = localKey(0x63);
 export const generationPrefix = localKey(0x64);

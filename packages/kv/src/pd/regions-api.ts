@@ -1,38 +1,64 @@
 // The region endpoints of PD's HTTP API (PD's server/api/region.go and stats.go). Keys are region keys.
 
-import type { Region, StoreId } from "../core/index.ts";
+import { type Peer, peerCount, type Region, type StoreId } from "../core/index.ts";
 import type { Regions } from "./regions.ts";
 import type { Reply, RouteTable } from "./route-table.ts";
-import type { Scheduler } from "./scheduler.ts";
+import type { Rules } from "./rules/rules.ts";
+import { type Scheduler, silentMs } from "./scheduler.ts";
+import type { Stores } from "./stores.ts";
 
 export interface RegionsApiDeps {
   readonly regions: Regions;
-  readonly scheduler: Pick<Scheduler, "survey">;
+  readonly scheduler: Pick<Scheduler, "silenceMs" | "survey">;
+  readonly rules: Rules;
+  readonly stores: Stores;
+  readonly isStandalone: () => boolean;
 }
 
 const noKey = Buffer.alloc(0);
 /** As in PD, for `regions/key` without a limit. */
 const limitDefault = 16;
 
+/** The states that `regions/check` lists. */
+const checks: Readonly<Record<string, (deps: RegionsApiDeps, region: Region) => boolean>> = {
+  "miss-peer": (deps, region) => region.peers.length < wantedPeers(deps, region),
+  "extra-peer": (deps, region) => region.peers.length > wantedPeers(deps, region),
+  "down-peer": (deps, region) => downPeers(deps, region).length > 0,
+  "pending-peer": (deps, region) => pendingPeers(deps, region).length > 0,
+  "learner-peer": (_, { peers }) => peers.some(({ role }) => role === "learner"),
+  "offline-peer": ({ stores }, { peers }) => peers.some(({ storeId }) => stores.isLeaving(storeId)),
+  "empty-region": ({ regions }, region) => regions.smallSizeOf(region)?.keys === 0,
+  "undersized-region": ({ regions }, region) => regions.smallSizeOf(region) !== undefined,
+};
+
 export const regionRoutes: RouteTable<RegionsApiDeps> = {
-  "GET region/id/{}": ({ regions }, { parameters: [id] }) => {
-    const region = regions.byId(Number(id));
-    return region === null ? [404, `region ${id} not found`] : [200, regionPage(regions, region)];
+  "GET region/id/{}": (deps, { parameters: [id] }) => {
+    const region = deps.regions.byId(Number(id));
+    return region === null ? [404, `region ${id} not found`] : [200, regionPage(deps, region)];
   },
-  "GET region/key/{}": ({ regions }, { keys: [key = noKey] }) =>
-    regions.isBootstrapped
-      ? [200, regionPage(regions, regions.byKey(key))]
+  "GET region/key/{}": (deps, { keys: [key = noKey] }) =>
+    deps.regions.isBootstrapped
+      ? [200, regionPage(deps, deps.regions.byKey(key))]
       : [404, "the cluster has no regions yet"],
-  "GET regions": ({ regions }) => listed(regions, scan(regions)),
-  "GET regions/key": ({ regions }, { query }) => {
+  "GET regions": (deps) => listed(deps, scan(deps.regions)),
+  "GET regions/check/{}": (deps, { parameters: [name = ""] }) => {
+    const check = Object.hasOwn(checks, name) ? checks[name] : undefined;
+    if (check === undefined) return [404, `the checks are ${Object.keys(checks).join(", ")}`];
+    return listed(
+      deps,
+      scan(deps.regions).filter((region) => check(deps, region)),
+    );
+  },
+  "GET regions/count": ({ regions }) => [200, { count: scan(regions).length }],
+  "GET regions/key": (deps, { query }) => {
     const limit = Number(query.get("limit")?.toString() || limitDefault);
     if (!Number.isSafeInteger(limit)) return [400, '"limit" must be a whole number'];
-    const found = scan(regions, query.get("key"), query.get("end_key"));
-    return listed(regions, limit > 0 ? found.slice(0, limit) : found);
+    const found = scan(deps.regions, query.get("key"), query.get("end_key"));
+    return listed(deps, limit > 0 ? found.slice(0, limit) : found);
   },
-  "GET regions/store/{}": ({ regions }, { parameters: [id] }) => {
+  "GET regions/store/{}": (deps, { parameters: [id] }) => {
     const isOnStore = ({ peers }: Region) => peers.some(({ storeId }) => `${storeId}` === id);
-    return listed(regions, scan(regions).filter(isOnStore));
+    return listed(deps, scan(deps.regions).filter(isOnStore));
   },
   "GET regions/replicated": async ({ regions, scheduler }, { query }) => {
     const bounds = ["startKey", "endKey"].map((name) => query.get(name)?.toString() ?? "");
@@ -56,8 +82,8 @@ function scan(regions: Regions, start: Buffer = noKey, end: Buffer = noKey): rea
   return regions.isBootstrapped ? regions.scan(start, end.length === 0 ? null : end, null) : [];
 }
 
-function listed(regions: Regions, found: readonly Region[]): Reply {
-  return [200, { count: found.length, regions: found.map((each) => regionPage(regions, each)) }];
+function listed(deps: RegionsApiDeps, found: readonly Region[]): Reply {
+  return [200, { count: found.length, regions: found.map((each) => regionPage(deps, each)) }];
 }
 
 function statistics(regions: Regions, found: readonly Region[]): object {
@@ -87,20 +113,46 @@ const roleNames = {
   "demoting-voter": "DemotingVoter",
 } as const;
 
-function regionPage(regions: Regions, region: Region): object {
+function wantedPeers({ rules }: RegionsApiDeps, { startKey }: Region): number {
+  return peerCount(rules.current.rulesAt(startKey));
+}
+
+function downPeers(
+  { isStandalone, scheduler }: RegionsApiDeps,
+  { peers }: Region,
+): readonly Peer[] {
+  return peers.filter(({ storeId }) => scheduler.silenceMs(storeId) >= silentMs && !isStandalone());
+}
+
+function pendingPeers({ regions }: RegionsApiDeps, region: Region): readonly Peer[] {
+  const pending = regions.reportedRegion(region)?.pending ?? [];
+  return region.peers.filter(({ id }) => pending.includes(id));
+}
+
+function peerPage({ id, role, storeId }: Peer): object {
+  const page = { id, store_id: storeId, role_name: roleNames[role] };
+  return role === "learner" ? { ...page, is_learner: true } : page;
+}
+
+function regionPage(deps: RegionsApiDeps, region: Region): object {
+  const { regions } = deps;
   const { id, startKey, endKey, epoch, peers } = region;
-  const pages = peers.map((peer) => {
-    return { id: peer.id, store_id: peer.storeId, role_name: roleNames[peer.role] };
-  });
   const leader = regions.leaderOf(region);
   const size = regions.smallSizeOf(region);
+  const pending = pendingPeers(deps, region).map(peerPage);
+  const down = downPeers(deps, region).map((peer) => {
+    const seconds = Math.floor(deps.scheduler.silenceMs(peer.storeId) / 1_000);
+    return { peer: peerPage(peer), down_seconds: seconds };
+  });
   return {
     id,
     start_key: hex(startKey),
     end_key: hex(endKey ?? noKey),
     epoch: { conf_ver: epoch.confVersion, version: epoch.version },
-    peers: pages,
-    leader: pages.find((page) => page.id === leader?.id) ?? {},
+    peers: peers.map(peerPage),
+    leader: leader === null ? {} : peerPage(leader),
+    ...(down.length > 0 && { down_peers: down }),
+    ...(pending.length > 0 && { pending_peers: pending }),
     ...(size !== undefined && { approximate_size: size.mebibytes, approximate_keys: size.keys }),
   };
 }

@@ -22,6 +22,7 @@ import { Planner } from "./rules/planner.ts";
 import type { Survey } from "./rules/rule-status.ts";
 import type { Rules } from "./rules/rules.ts";
 import { type Scatter, Scatters } from "./scatters.ts";
+import { evictLeader, type Settings } from "./settings/settings.ts";
 import type { Stores } from "./stores.ts";
 
 /** The commands that PD can send to a store. */
@@ -35,6 +36,7 @@ export interface StoreCommands {
 }
 
 export interface SchedulerDeps {
+  readonly settings: Settings;
   readonly ids: Ids;
   readonly regions: Regions;
   readonly stores: Stores;
@@ -75,8 +77,6 @@ export const silentMs = 7_000;
 /** An operator that has had no effect is resent after this long. */
 const operatorRetryMs = 3_000;
 const splitRetryMsMax = 60_000;
-/** The limit of peers being added at once. Each needs a snapshot of its region. */
-const addingMax = 8;
 /** After planning this many regions of a scatter, PD serves its requests. */
 const scatterFitsPerYield = 16;
 
@@ -156,7 +156,7 @@ export class Scheduler {
   }
 
   async #schedule(): Promise<void> {
-    const { commands, isMovable, isReserved, regions, rules } = this.#deps;
+    const { commands, isMovable, isReserved, regions, rules, settings } = this.#deps;
     const all = regions.scan(Buffer.alloc(0), null, null);
     const reported = all.flatMap((region) => regions.reportedRegion(region) ?? []);
     let stores = this.#storeStates(reported);
@@ -169,6 +169,14 @@ export class Scheduler {
     // Balance one operator at a time. Otherwise all would move to the same store, and then back.
     let mayBalance = reported.every((one) => this.#isDue(one));
     let adding = all.filter((region) => this.#isAdding(region, stores)).length;
+    // Each peer that is being added needs a snapshot of its region.
+    const addingMax = settings.get("max-snapshot-count");
+    const repairsMax = Math.min(addingMax, settings.get("replica-schedule-limit"));
+    const movesMax = Math.min(addingMax, settings.limitOf("balance-region-scheduler"));
+    const balances = {
+      peers: movesMax > 0,
+      leaders: settings.limitOf("balance-leader-scheduler") > 0,
+    };
     const isQuiet = adding === 0 && !this.#wasRepairing;
     this.#wasRepairing = false;
     for (const scatter of this.scatters.running((id) => regions.byId(id) !== null)) {
@@ -176,7 +184,7 @@ export class Scheduler {
     }
     const planner = this.#planner;
     const ruleSet = rules.current;
-    planner.begin(stores);
+    planner.begin(stores, balances);
     for (const one of reported) {
       if (planner.shouldYield()) await this.#env.clock.sleep(0);
       if (rules.current !== ruleSet) return;
@@ -190,7 +198,9 @@ export class Scheduler {
       if (needed !== null) this.#wasRepairing = true;
       const mayMove = mayBalance && scatter === null && isMovable?.(region) !== false;
       const plan = needed ?? (mayMove ? planner.balance(one, stores, isQuiet) : null);
-      if (plan === null || (plan.type === "add" && adding >= addingMax)) continue;
+      if (plan === null) continue;
+      if (plan.type === "add" && adding >= (needed === null ? movesMax : repairsMax)) continue;
+      if (repairsMax === 0 && removesVoter(region, plan)) continue;
       if (needed === null) mayBalance = false;
       if (plan.type === "add") adding += 1;
       if (plan.type === "hand-over") stores = afterLeaderTransfer(stores, one, plan.peer);
@@ -274,7 +284,7 @@ export class Scheduler {
     return this.#deps.rules.current.splitKeys(region);
   }
 
-  /** Returns whether the region counts towards `addingMax`. */
+  /** Returns whether the region counts towards `max-snapshot-count`. */
   #isAdding(region: Region, stores: readonly LabeledStore[]): boolean {
     const { regions, rules } = this.#deps;
     const learners = region.peers.filter(({ role }) => role === "learner");
@@ -319,7 +329,8 @@ export class Scheduler {
       for (const { storeId } of region.peers) peers.set(storeId, (peers.get(storeId) ?? 0) + 1);
     }
     const present = this.#deps.stores.all().filter(({ id }) => !this.#deps.stores.hasLeft(id));
-    const evicted = this.#deps.stores.evicted();
+    const { settings } = this.#deps;
+    const evicted = settings.pauseOf(evictLeader) === null ? this.#deps.stores.evicted() : [];
     return present.map((store) => {
       const id = Number(store.id);
       const labels = new Map(store.labels?.map(({ key = "", value = "" }) => [key, value]));
@@ -329,13 +340,20 @@ export class Scheduler {
         peers: peers.get(id) ?? 0,
         leaders: leaders.get(id) ?? 0,
         isUp: silence < silentMs,
-        isLeaving: this.#deps.stores.isLeaving(id) || silence >= this.#options.storeDownMs,
+        isLeaving:
+          this.#deps.stores.isLeaving(id) || silence >= settings.get("max-store-down-time"),
         isEvicted: evicted.includes(store.id),
         place: defaultLocationLabels.flatMap((name) => labels.get(name) ?? []),
         labels,
       };
     });
   }
+}
+
+function removesVoter({ peers }: Region, plan: OperatorPlan): boolean {
+  return (
+    plan.type === "remove" && peers.some(({ id, role }) => id === plan.peer && role === "voter")
+  );
 }
 
 /**

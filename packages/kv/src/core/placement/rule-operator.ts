@@ -11,6 +11,8 @@
 
 import { isJoint, staysVoter } from "../region/change-peers.ts";
 import {
+  type Balances,
+  balancesAll,
   closeness,
   isReady,
   least,
@@ -77,13 +79,17 @@ export function nextRuleOperator(fit: RegionFit): OperatorPlan | null {
 }
 
 /** Returns an operator that evens out the stores' peers or leaders without breaking a rule. */
-export function nextBalanceOperator(fit: RegionFit): OperatorPlan | null {
+export function nextBalanceOperator(
+  fit: RegionFit,
+  balances: Balances = balancesAll,
+): OperatorPlan | null {
   const { layout, replicas, reported } = fit;
   const isStable = replicas.every((each) => each.rule !== undefined && ready(fit, each));
-  const move = isStable && layout.size === replicas.length ? balancingStore(fit) : null;
+  const mayMove = balances.peers && isStable && layout.size === replicas.length;
+  const move = mayMove ? balancingStore(fit) : null;
   if (move !== null) return { type: "add", storeId: move.id };
   const leader = replicas.find(({ store }) => store.id === reported.leader);
-  if (leader === undefined) return null;
+  if (leader === undefined || !balances.leaders) return null;
   const equals = voters(fit).filter((each) => leaderRank(fit, each) === leaderRank(fit, leader));
   return shareLeaders(reported, equals);
 }

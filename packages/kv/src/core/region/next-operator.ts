@@ -69,7 +69,16 @@ export interface PlacementRules {
   readonly replicas: number;
   /** Whether regions may move to balance the stores. */
   readonly mayBalance: boolean;
+  readonly balances?: Balances;
 }
+
+/** What may move to balance the stores. */
+export interface Balances {
+  readonly peers: boolean;
+  readonly leaders: boolean;
+}
+
+export const balancesAll: Balances = { peers: true, leaders: true };
 
 /** The number of location labels that `closeness` weighs exactly. */
 const levelsMax = 4;
@@ -83,7 +92,7 @@ interface PeerWithStore {
 export function nextOperator(
   reported: ReportedRegion,
   stores: readonly StorePlacement[],
-  { mayBalance, replicas }: PlacementRules,
+  { balances = balancesAll, mayBalance, replicas }: PlacementRules,
 ): OperatorPlan | null {
   const { pending, region } = reported;
   const storeOf = (peer: Peer) => stores.find(({ id }) => id === peer.storeId);
@@ -111,8 +120,10 @@ export function nextOperator(
     return remove(reported, (worstPlaced(silent) ?? worst).peer, placed);
   }
   if (!mayBalance) return null;
-  if (target !== null && displacedBy(target, staying) !== null) return addTo(target);
-  return shareLeaders(reported, staying);
+  if (balances.peers && target !== null && displacedBy(target, staying) !== null) {
+    return addTo(target);
+  }
+  return balances.leaders ? shareLeaders(reported, staying) : null;
 }
 
 const mayLead = ({ store }: PeerWithStore): boolean => store.isEvicted !== true;

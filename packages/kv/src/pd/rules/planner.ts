@@ -3,6 +3,8 @@
 // cached, and shared by all regions that have the same rules, stores and leader.
 
 import {
+  type Balances,
+  balancesAll,
   fitRegion,
   isSatisfied,
   type LabeledStore,
@@ -28,6 +30,7 @@ export class Planner {
   readonly #settled = new Map<string, boolean>();
   readonly #balanced = new Set<string>();
   #cachedFor: { rules: RuleSet; states: string; loads: string } | null = null;
+  #balances = balancesAll;
   #balanceFits = 0;
   #fitsSinceYield = 0;
 
@@ -36,11 +39,12 @@ export class Planner {
   }
 
   /** Starts a round, and drops the results that changed stores or rules have invalidated. */
-  begin(stores: readonly LabeledStore[]): void {
+  begin(stores: readonly LabeledStore[], balances: Balances = this.#balances): void {
+    this.#balances = balances;
     const states = JSON.stringify(
       stores.map((each) => [each.id, each.isUp, each.isLeaving, each.isEvicted, ...each.labels]),
     );
-    const loads = stores.map(({ leaders, peers }) => `${peers} ${leaders}`).join();
+    const loads = JSON.stringify([balances, stores.map(({ leaders, peers }) => [peers, leaders])]);
     const before = this.#cachedFor;
     const isSame = before?.rules === this.#rules.current && before.states === states;
     if (!isSame || this.#settled.size >= cachedMax) this.#settled.clear();
@@ -95,14 +99,18 @@ export class Planner {
   ): OperatorPlan | null {
     const rules = this.#rules.current.rulesAt(one.region.startKey);
     if (this.#rules.isBuiltIn(rules)) {
-      return nextOperator(one, stores, { replicas: peerCount(rules), mayBalance: true });
+      return nextOperator(one, stores, {
+        replicas: peerCount(rules),
+        mayBalance: true,
+        balances: this.#balances,
+      });
     }
     // A moving peer counts on both stores. Balancing by those counts would overshoot and be undone.
     if (!isQuiet) return null;
     const key = this.#keyOf(one);
     if (this.#balanced.has(key) || this.#balanceFits >= balanceFitsMax) return null;
     this.#balanceFits += 1;
-    const operator = nextBalanceOperator(fitRegion(one, stores, rules));
+    const operator = nextBalanceOperator(fitRegion(one, stores, rules), this.#balances);
     if (operator === null) this.#balanced.add(key);
     return operator;
   }

@@ -1,0 +1,63 @@
+// The configuration endpoints of PD's HTTP API (PD's server/api/config.go).
+
+import type { Features } from "../features.ts";
+import type { Reply, RouteRequest, RouteTable } from "../route-table.ts";
+import { release } from "../stores.ts";
+import type { Settings } from "./settings.ts";
+import { parseSettings, settingsToJson } from "./settings-table.ts";
+
+export interface ConfigApiDeps {
+  readonly settings: Settings;
+  readonly features: Pick<Features, "refusal">;
+  readonly replicas: number;
+}
+
+/** The limit of a pause or a temporary value: a hundred years. */
+export const delaySecondsMax = 100 * 365 * 86_400;
+
+export const configRoutes: RouteTable<ConfigApiDeps> = {
+  "GET config": ({ replicas, settings }) => {
+    const temporary = settingsToJson(settings.temporary);
+    const config = {
+      "cluster-version": release,
+      replication: { "max-replicas": replicas },
+      schedule: settingsToJson(settings.permanent),
+      // A Sampan extension: the values that were set with a TTL.
+      ...(Object.keys(temporary).length > 0 && { "schedule-ttl": temporary }),
+    };
+    return [200, config];
+  },
+  "GET config/cluster-version": () => [200, release],
+  "GET config/replicate": ({ replicas }) => [200, { "max-replicas": replicas }],
+  // FLASHBACK CLUSTER can be cancelled if this read fails, but not if the write after it does.
+  "GET config/schedule": (deps) => refusal(deps) ?? [200, settingsToJson(deps.settings.permanent)],
+  "POST config": setConfig,
+  "POST config/replicate": setConfig,
+  "POST config/schedule": setConfig,
+};
+
+/**
+ * Refuses a change that a PD member of an older release would ignore. The status is not 412,
+ * because TiDB takes that for success.
+ */
+export function refusal({ features }: Pick<ConfigApiDeps, "features">): Reply | null {
+  const reason = features.refusal("schedule-settings");
+  return reason === null ? null : [409, reason];
+}
+
+async function setConfig(deps: ConfigApiDeps, { body, query }: RouteRequest): Promise<Reply> {
+  const changes = parseSettings(body);
+  if (!changes.ok) return [400, changes.error];
+  const refused = refusal(deps);
+  if (refused !== null) return refused;
+  const ttl = query.get("ttlSecond")?.toString() ?? "";
+  if (ttl === "") {
+    const outcome = await deps.settings.set(changes.value);
+    return outcome.ok ? [200, "The config is updated."] : [400, outcome.error];
+  }
+  if (!/^\d+$/.test(ttl) || Number(ttl) > delaySecondsMax) {
+    return [400, '"ttlSecond" must be a whole number of seconds'];
+  }
+  await deps.settings.setFor(changes.value, Number(ttl) * 1_000);
+  return [200, `The ttl config is ${Number(ttl) === 0 ? "deleted" : "updated"}.`];
+}
