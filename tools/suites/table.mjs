@@ -169,13 +169,18 @@ const suites = [
   { name: "stalls", command: "npm run --silent stalls", ...soakAlone },
   { name: "stalls-logins", command: "npm run --silent stalls -- logins", ...soakAlone },
   // Building TiDB takes too long for CI, which replays recorded requests instead.
-  ...["sql gc bank", "faults upgrade backup", "queries --count 100000", "files", "locks java"].map(
-    (parts) => ({
-      name: `tidb-${parts.split(" ")[0]}`,
-      command: `npm run --silent clients -- tidb --install ${parts}`,
-      ...soakAlone,
-    }),
-  ),
+  ...[
+    "sql gc bank",
+    "faults upgrade backup",
+    "undo bulk",
+    "queries --count 100000",
+    "files",
+    "locks java",
+  ].map((parts) => ({
+    name: `tidb-${parts.split(" ")[0]}`,
+    command: `npm run --silent clients -- tidb --install ${parts}`,
+    ...soakAlone,
+  })),
   // Writes to the Harbor at HARBOR_URL. Skipped without that variable.
   {
     name: "harbor",

@@ -6,8 +6,10 @@ import { install } from "../install.ts";
 import { runStages, type Stage } from "../stages.ts";
 import { backupChecks } from "./backup.ts";
 import { type BankOptions, bankCheck } from "./bank.ts";
+import { bulkChecks } from "./bulk.ts";
 import { faultChecks } from "./faults.ts";
 import { filesCheck, recordedServer } from "./files/files.ts";
+import { flashbackChecks } from "./flashback.ts";
 import { pessimisticChecks } from "./go-tests.ts";
 import { javaChecks } from "./java-client.ts";
 import { type QueryOptions, queryChecks } from "./queries/queries.ts";
@@ -32,6 +34,8 @@ Parts (default: sql gc):
   faults   kills during queries, DDL and index builds; splits and merges during a scan; a scatter
   upgrade  TiDB on a cluster of release 0.2.0, during and after its upgrade
   backup   an index build that GC overtakes; a backup, and TiDB with TLS on the restored store
+  undo     FLASHBACK CLUSTER beside a store of 0.3.0, after its upgrade, and with a kill
+  bulk     pipelined transactions (tidb_dml_type = 'bulk')
   queries  random queries, with and without pushdown
   files    TiDB's own SQL test files, which must have exactly the known failures
   locks    TiDB's own Go tests of pessimistic transactions, which it compiles first
@@ -39,7 +43,7 @@ Parts (default: sql gc):
   record   rewrite the recorded requests that the unit tests replay
 
   --install        build TiDB with Go, unless TIDB_SERVER gives the path of a tidb-server
-  --nodes N        run sql and gc on N nodes; can be repeated; default: 1 and 3
+  --nodes N        run sql, gc and bulk on N nodes; can be repeated; default: 1 and 3
   --seed N         the seed of bank, queries and record; default: 1
   --kills N        default: 20
   --count N        the number of queries to compare; default: 2000
@@ -82,12 +86,16 @@ function stagesOf(options: Options): Stage[] {
     };
     stages.push({ subject: `TiDB on ${nodes === 1 ? "one node" : `${nodes} nodes`}`, prepare });
   }
+  for (const nodes of has("bulk") ? options.nodes : []) {
+    stages.push({ subject: `TiDB (bulk, ${nodes})`, prepare: (site) => bulkChecks(nodes, site) });
+  }
   const others: Readonly<Record<string, Stage["prepare"]>> = {
     record: async (site) => [await recordCheck(options.seed, site)],
     bank: async (site) => [bankCheck(await startTwoServers(3, site), options, site)],
     faults: faultChecks,
     upgrade: upgradeChecks,
     backup: backupChecks,
+    undo: flashbackChecks,
     locks: pessimisticChecks,
     java: javaChecks,
     queries: async (site) => queryChecks(await startPair(options, {}, site), options, site),
@@ -139,7 +147,8 @@ function readOptions(): Options {
       process.stdout.write(usage);
       process.exit(0);
     }
-    const parts = "sql gc bank faults upgrade backup queries files locks java record".split(" ");
+    const parts =
+      "sql gc bank faults upgrade backup undo bulk queries files locks java record".split(" ");
     const unknown = positionals.find((part) => !parts.includes(part));
     if (unknown !== undefined) throw new Error(`there is no part ${unknown}`);
     return {

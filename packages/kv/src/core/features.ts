@@ -9,6 +9,7 @@ export const supportedFeatures = [
   "stale-read",
   "etcd",
   "schedule-settings",
+  "flashback",
 ] as const;
 
 export type Feature = (typeof supportedFeatures)[number];

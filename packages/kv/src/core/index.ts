@@ -36,6 +36,8 @@ export {
   type TxnStatusResult,
 } from "./actions/check-txn-status.ts";
 export { type CommitError, type CommitTimes, commit } from "./actions/commit.ts";
+export { flashback } from "./actions/flashback.ts";
+export { flush } from "./actions/flush.ts";
 export { GcScan, type GcStep } from "./actions/gc.ts";
 export { type GetStep, PointGet } from "./actions/get.ts";
 export { type OnePhaseError, onePhaseCommit, onePhaseModifies } from "./actions/one-phase.ts";
@@ -96,7 +98,7 @@ export {
   newLock,
 } from "./lock-record.ts";
 export { encodedEnd } from "./memcomparable.ts";
-export { type Modify, type MvccFamily, putCommitted } from "./modify.ts";
+export { type Modify, type MvccFamily, putCommitted, putValue } from "./modify.ts";
 export type { Key, Mutation } from "./mutation.ts";
 export type { CommittedWrite, MvccReader } from "./mvcc-reader.ts";
 export { bestLayout, type LabeledStore } from "./placement/layout.ts";
@@ -131,6 +133,7 @@ export {
   type RegionRequest,
   type RequestKind,
 } from "./region/check-request.ts";
+export { withFlashback } from "./region/flashback.ts";
 export { HeldRegions } from "./region/held-regions.ts";
 export {
   canMerge,
@@ -171,6 +174,7 @@ export {
 } from "./region/next-operator.ts";
 export {
   containsKey,
+  isBeforeEnd,
   overlaps,
   type Peer,
   type PeerId,

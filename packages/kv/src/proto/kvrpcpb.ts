@@ -1,6 +1,7 @@
 // Re-exports the kvrpcpb messages from the folder of the same name.
 
 export * from "./kvrpcpb/context.ts";
+export * from "./kvrpcpb/flashback.ts";
 export * from "./kvrpcpb/key-error.ts";
 export * from "./kvrpcpb/lock-waits.ts";
 export * from "./kvrpcpb/raw.ts";

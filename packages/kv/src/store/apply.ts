@@ -1,16 +1,22 @@
 // The last step of every write to the store's data, whether it comes from a command, a Raft group or
 // garbage collection: it updates the in-memory summaries that save reads, and writes the batch.
 
-import type { Clock } from "@sampan/env";
+import { type Clock, IoError } from "@sampan/env";
+import { runPeriodically } from "@sampan/env/async";
 import type { ApiVersion, Timestamp } from "../core/index.ts";
 import type { Engine, WriteBatch } from "../engine/engine.ts";
 import { withWrites } from "../engine/with-writes.ts";
-import { eachKey, type KeyChange } from "../engine/write-batch.ts";
+import { createWriteBatch, eachKey, type KeyChange } from "../engine/write-batch.ts";
 import { GarbageIndex } from "./garbage-index.ts";
 import { ExpiredRows } from "./raw/expired-rows.ts";
 import { CommitBound } from "./transactional/commit-bound.ts";
 import { HeldLocks } from "./transactional/held-locks.ts";
 import { NewestWrites } from "./transactional/newest-writes.ts";
+
+/** How often the set of locks is rebuilt while it is over its limit. */
+const recoverIntervalMs = 10_000;
+/** No lock has this key, so deleting it is a write that changes nothing. */
+const noLock = Buffer.of(0);
 
 export class Applier {
   /** The engine that the rest of the store uses. It reads from the disk, and writes through `write`. */
@@ -23,10 +29,12 @@ export class Applier {
   readonly versions = new GarbageIndex();
   /** Where raw values will expire. */
   readonly expiry: ExpiredRows;
+  readonly #clock: Clock;
   readonly #disk: Engine;
   readonly #bound = new CommitBound();
 
   constructor(clock: Clock, disk: Engine, apiVersion: ApiVersion) {
+    this.#clock = clock;
     this.#disk = disk;
     this.expiry = new ExpiredRows(clock, apiVersion);
     this.engine = withWrites(disk, (batch, options) => this.write(batch, options));
@@ -37,6 +45,22 @@ export class Applier {
     const bound = await this.#bound.read(this.#disk);
     await this.locks.read(this.#disk);
     this.newest.begin(bound);
+  }
+
+  /** Runs the background work until the signal is aborted. */
+  run(signal: AbortSignal): Promise<void> {
+    // The engine applies writes in order.
+    const flushWrites = () => {
+      const batch = createWriteBatch();
+      batch.delete("lock", noLock);
+      return this.#disk.write(batch, { sync: false });
+    };
+    const run = () =>
+      this.locks.recover(this.#disk, flushWrites).catch((error: unknown) => {
+        if (!(error instanceof IoError)) throw error;
+      });
+    const times = { intervalMs: recoverIntervalMs, delayMs: recoverIntervalMs };
+    return runPeriodically(this.#clock, { ...times, run }, signal);
   }
 
   // hot path

@@ -38,6 +38,8 @@ export interface Checks {
   readonly isServedInRestore: boolean;
   /** A restore writes with it, or notifies each store. */
   readonly isSentByRestore: boolean;
+  /** How a region in a flashback treats it. Old reads are those below the flashback's start. */
+  readonly inFlashback: "rejected" | "old-reads" | "served";
   /**
    * It may commit a transaction. Clients that do not support `undeterminedResult` read any region
    * error as "nothing happened", so an unknown outcome must fail the RPC.
@@ -56,6 +58,7 @@ export const defaultChecks: Checks = {
   reject: null,
   isServedInRestore: false,
   isSentByRestore: false,
+  inFlashback: "rejected",
   mayCommit: false,
   mayBeLarge: false,
 };
@@ -70,15 +73,19 @@ const txn = txnChecks((abort) => ({ error: { abort } }));
 const abortInList = (abort: string) => ({ errors: [{ abort }] });
 const multiKey = txnChecks(abortInList);
 const resolving: Checks = { ...txn, isServedInRestore: true };
+const read: Checks = { ...txn, inFlashback: "old-reads" };
+const flashback: Checks = { ...txnChecks((error) => ({ error })), inFlashback: "served" };
 const raw = defaultChecks;
 const unsupported = defaultChecks;
 
 const transactionalCommands = {
-  get: { ...txn, method: "KvGet" },
-  batchGet: { ...txn, method: "KvBatchGet", mayBeLarge: true },
-  scan: { ...txn, method: "KvScan", mayBeLarge: true },
+  get: { ...read, method: "KvGet" },
+  batchGet: { ...read, method: "KvBatchGet", mayBeLarge: true },
+  scan: { ...read, method: "KvScan", mayBeLarge: true },
   prewrite: { ...multiKey, method: "KvPrewrite", mayCommit: true, isSentByRestore: true },
   commit: { ...resolving, method: "KvCommit", mayCommit: true },
+  flush: { ...multiKey, method: "KvFlush" },
+  bufferBatchGet: { ...txn, method: "KvBufferBatchGet", mayBeLarge: true },
   batchRollback: { ...resolving, method: "KvBatchRollback" },
   txnHeartBeat: { ...txn, method: "KvTxnHeartBeat" },
   pessimisticLock: { ...multiKey, method: "KvPessimisticLock" },
@@ -99,7 +106,7 @@ export type TransactionalCommand = Extract<
 
 export const commandTable: { readonly [Name in CommandName]: Checks } = {
   ...transactionalCommands,
-  coprocessor: { ...txn, method: "Coprocessor", reject: (otherError) => ({ otherError }) },
+  coprocessor: { ...read, method: "Coprocessor", reject: (otherError) => ({ otherError }) },
 
   rawGet: { ...raw, method: "RawGet" },
   rawBatchGet: { ...raw, method: "RawBatchGet", mayBeLarge: true },
@@ -119,10 +126,9 @@ export const commandTable: { readonly [Name in CommandName]: Checks } = {
   },
   empty: { ...defaultChecks, isServedInRestore: true },
 
-  flush: { ...unsupported, method: "KvFlush" },
-  bufferBatchGet: { ...unsupported, method: "KvBufferBatchGet", mayBeLarge: true },
-  broadcastTxnStatus: { ...unsupported, method: "BroadcastTxnStatus" },
+  broadcastTxnStatus: { ...defaultChecks, method: "BroadcastTxnStatus" },
+  prepareFlashbackToVersion: { ...flashback, method: "KvPrepareFlashbackToVersion" },
+  flashbackToVersion: { ...flashback, method: "KvFlashbackToVersion" },
+
   rawCoprocessor: { ...unsupported, method: "RawCoprocessor" },
-  prepareFlashbackToVersion: { ...unsupported, method: "KvPrepareFlashbackToVersion" },
-  flashbackToVersion: { ...unsupported, method: "KvFlashbackToVersion" },
 };

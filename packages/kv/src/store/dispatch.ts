@@ -2,11 +2,13 @@
 // The path of every request to its handler. The methods follow it from top to bottom, and the table in
 // commands.ts says how each check treats a command:
 //
-//   count → stale read? → leader check or follower read → restore gate → admission → handler
+//   count → stale read? → leader check or follower read → restore gate → flashback state →
+//   admission → handler
 //
 // A request that is served from memory passes without a promise.
 
 import type { Env } from "@sampan/env";
+import type { HeldRegions } from "../core/index.ts";
 import type { Maybe } from "../engine/engine.ts";
 import type { Draft } from "../proto/codec.ts";
 import type { Context } from "../proto/kvrpcpb.ts";
@@ -22,6 +24,8 @@ import {
   type ResponseOf,
 } from "./commands.ts";
 import { runWithTasks } from "./coprocessor/tasks.ts";
+import type { Flashback } from "./flashback/flashback.ts";
+import { checkFlashback, type RegionRequest } from "./flashback/flashback-errors.ts";
 import type { createRawReads } from "./raw/raw-reads.ts";
 import type { createRawWrites } from "./raw/raw-writes.ts";
 import { regionIdOf } from "./regions/propose.ts";
@@ -37,6 +41,8 @@ export interface DispatcherDeps {
   readonly leader: LeaderChecks | null;
   readonly stale: StaleReads;
   readonly gate: RestoreGate;
+  readonly held: HeldRegions;
+  readonly flashback: Flashback;
   readonly admission: Admission;
   readonly scheduler: TxnScheduler;
   readonly raw: ReturnType<typeof createRawReads> & ReturnType<typeof createRawWrites>;
@@ -49,9 +55,7 @@ type Request = { readonly context?: Context | null };
 type Handler<Reply> = () => Maybe<Reply>;
 type Served<Reply> = Maybe<Reply | Rejected>;
 
-const noPipelining = "Sampan does not support pipelined transactions: use an ordinary transaction";
 const noCoprocessor = "Sampan does not support the raw coprocessor: use gets and scans";
-const noFlashback = "Sampan does not support flashback: restore a backup";
 
 export class Dispatcher {
   readonly counts: CommandCounts;
@@ -127,7 +131,10 @@ export class Dispatcher {
     return gated.then((rejected) => rejected ?? this.#admit(checks, request, run));
   }
 
-  #admit<Reply>({ reject }: Checks, request: GatedRequest, run: Handler<Reply>): Served<Reply> {
+  #admit<Reply>(checks: Checks, request: GatedRequest, run: Handler<Reply>): Served<Reply> {
+    const regionError = checkFlashback(this.#deps.held, checks, request as RegionRequest);
+    if (regionError !== null) return { regionError };
+    const { reject } = checks;
     if (reject === null) return run();
     const { context = null } = request;
     return this.#deps.admission.admit("transactional", context, reject as () => Reply, run);
@@ -160,20 +167,17 @@ export class Dispatcher {
         return healthFeedback(command.value, call);
       case "empty":
         return { testId: command.value.testId };
+      case "prepareFlashbackToVersion":
+        return this.#deps.flashback.prepare(command.value);
+      case "flashbackToVersion":
+        return this.#deps.flashback.finish(command.value, call);
+      case "broadcastTxnStatus":
+        this.#deps.stale.pipelined.update(command.value.txnStatus);
+        return {};
       // An unsupported command returns an error that clients treat as final. They take an empty
       // response or the status UNIMPLEMENTED for a broken connection, and retry until they time out.
-      case "flush":
-        return { errors: [{ abort: noPipelining }] };
-      case "bufferBatchGet":
-        return { error: { abort: noPipelining } };
       case "rawCoprocessor":
         return { error: noCoprocessor };
-      case "prepareFlashbackToVersion":
-      case "flashbackToVersion":
-        return { error: noFlashback };
-      // This only fills a cache of the status of pipelined transactions, and has no error field.
-      case "broadcastTxnStatus":
-        return {};
       default:
         return runTransactional(this.#deps.scheduler, command, call);
     }

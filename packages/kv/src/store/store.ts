@@ -14,6 +14,7 @@ import { Admission } from "./admission.ts";
 import { Applier } from "./apply.ts";
 import { createCoprocessorCommand } from "./coprocessor/command.ts";
 import { Dispatcher } from "./dispatch.ts";
+import { Flashback } from "./flashback/flashback.ts";
 import { collectGarbage } from "./garbage.ts";
 import { createHealthFeedback } from "./health-feedback.ts";
 import { Importer } from "./import/importer.ts";
@@ -178,6 +179,8 @@ export async function createStore(
     leader,
     stale,
     gate,
+    held,
+    flashback: new Flashback({ backend, regions, changes, scheduler }),
     admission,
     scheduler,
     raw: { ...createRawReads(rows, requests, responseLimits), ...createRawWrites(raw, apiVersion) },
@@ -225,6 +228,7 @@ export async function createStore(
         collectGarbage(env, garbage, signal),
         splits,
         gate.run(signal),
+        applier.run(signal),
         importer.run(signal),
         backend.run(signal),
         stale.run(signal, resolveLocks ?? null, lockGraceMs),

@@ -8,7 +8,7 @@ import { createRangeCalls, type RangeCallDeps } from "./range-calls.ts";
 import type { createRawCalls } from "./raw/raw-calls.ts";
 import type { StaleReads } from "./stale/stale-reads.ts";
 import { lockWaitInfo } from "./transactional/lock-wait-info.ts";
-import { mvccGetByKey } from "./transactional/mvcc-call.ts";
+import { mvccGetByKey, mvccGetByStartTs } from "./transactional/mvcc-call.ts";
 import type { TxnScheduler } from "./transactional/txn-scheduler.ts";
 
 export interface TikvServiceDeps extends RangeCallDeps {
@@ -45,6 +45,8 @@ export function createTikvService(deps: TikvServiceDeps): Handlers<(typeof Tikv)
     ...createRangeCalls(deps),
     MvccGetByKey: (request) =>
       dispatcher.serveLocally(mvccChecks, request, () => mvccGetByKey(scheduler, request)),
+    MvccGetByStartTs: (request) =>
+      dispatcher.serveLocally(mvccChecks, request, () => mvccGetByStartTs(scheduler, request)),
     GetLockWaitInfo: () => lockWaitInfo(scheduler.waits),
     GetStoreSafeTS: async ({ keyRange }) => ({ safeTs: await stale.storeSafeTs(keyRange) }),
   };

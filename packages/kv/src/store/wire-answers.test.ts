@@ -30,20 +30,10 @@ async function batched(
 
 test("an unsupported request gets an error in its own kind of response", () =>
   withStore({}, async ({ store }) => {
-    const unsupported = [
-      ["flush", "KvFlush", /pipelined transactions/],
-      ["bufferBatchGet", "KvBufferBatchGet", /pipelined transactions/],
-      ["rawCoprocessor", "RawCoprocessor", /coprocessor/],
-      ["prepareFlashbackToVersion", "KvPrepareFlashbackToVersion", /flashback/],
-      ["flashbackToVersion", "KvFlashbackToVersion", /flashback/],
-    ] as const;
-    for (const [type, method, feature] of unsupported) {
-      const unary = await call(store, method, {});
-      assert.match(JSON.stringify(unary), feature);
-      assert.deepEqual((await batched(store, { type, value: {} })).responses, [
-        { type, value: unary },
-      ]);
-    }
+    const value = await call(store, "RawCoprocessor", {});
+    assert.match(value.error, /coprocessor/);
+    const type = "rawCoprocessor";
+    assert.deepEqual((await batched(store, { type, value: {} })).responses, [{ type, value }]);
   }));
 
 test("health feedback has a rising sequence number, and is also attached to its frame", () =>
@@ -83,4 +73,22 @@ test("a key above 8 KiB cannot be written, but can be locked and deleted", () =>
     const tooLong = "KeyTooLarge: the key has 8193 bytes; the limit is 8192";
     const errors = [tooLong, tooLong, tooLong, "", tooLong, "", ""];
     assert.deepEqual(await errorsOf(keyBytesMax + 1, 20n), errors);
+  }));
+
+test("MvccGetByStartTs finds a transaction by its lock or by its record", () =>
+  withStore({}, async ({ store, regions }) => {
+    const context = contextOf(regions()[0] ?? assert.fail(), "v1");
+    for (const [name, startVersion] of [
+      ["a", 10n],
+      ["b", 20n],
+    ] as const) {
+      const key = Buffer.from(name);
+      const request = { context, startVersion, primaryLock: key, mutations: [{ key }] };
+      await call(store, "KvPrewrite", request);
+    }
+    const keys = [Buffer.from("b")];
+    await call(store, "KvCommit", { context, keys, startVersion: 20n, commitVersion: 21n });
+    const find = async (startTs: bigint) =>
+      String((await call(store, "MvccGetByStartTs", { context, startTs })).key);
+    assert.deepEqual([await find(10n), await find(20n), await find(21n)], ["a", "b", ""]);
   }));

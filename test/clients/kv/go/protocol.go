@@ -6,10 +6,8 @@ import (
 	"math"
 	"strings"
 
-	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 	"github.com/tikv/client-go/v2/kv"
 	"github.com/tikv/client-go/v2/tikv"
-	"github.com/tikv/client-go/v2/tikvrpc"
 	"github.com/tikv/client-go/v2/txnkv"
 	"github.com/tikv/pd/client/opt"
 )
@@ -18,7 +16,8 @@ import (
 var protocolChecks = []check{
 	{"scans with the largest limit", withTransactions(scanAll)},
 	{"finds no microservices in the meta storage", withTransactions(findNoServices)},
-	{"is told at once that a feature is unsupported", unsupported},
+	{"is told at once that a feature is unsupported", withTransactions(unsupported)},
+	{"commits a pipelined transaction", commitPipelined},
 	{"has separate keys in each keyspace", separateKeyspaces},
 }
 
@@ -62,14 +61,13 @@ func findNoServices(ctx context.Context, client *txnkv.Client) error {
 	return nil
 }
 
-// A request that the library retries ends with a timeout, which does not name the feature.
-func unsupported(ctx context.Context, store cluster) error {
+func commitPipelined(ctx context.Context, store cluster) error {
 	// The client is not closed, because that waits five seconds after any pipelined transaction.
 	client, err := store.transactionClient()
 	if err != nil {
 		return err
 	}
-	key := []byte("unsupported")
+	key := []byte("pipelined")
 	pipelined, err := client.Begin(tikv.WithPipelinedMemDB())
 	if err != nil {
 		return err
@@ -77,10 +75,12 @@ func unsupported(ctx context.Context, store cluster) error {
 	if err := pipelined.Set(key, key); err != nil {
 		return err
 	}
-	if err := expectText(pipelined.Commit(ctx), "does not support pipelined"); err != nil {
-		return err
-	}
+	return pipelined.Commit(ctx)
+}
 
+// A request that the library retries ends with a timeout, which does not name the feature.
+func unsupported(ctx context.Context, client *txnkv.Client) error {
+	key := []byte("unsupported")
 	shared, err := client.Begin()
 	if err != nil {
 		return err
@@ -93,42 +93,7 @@ func unsupported(ctx context.Context, store cluster) error {
 	if err := expectText(shared.LockKeys(ctx, sharing, key), "is not supported"); err != nil {
 		return err
 	}
-	if err := shared.Rollback(); err != nil {
-		return err
-	}
-
-	for feature, request := range map[string]*tikvrpc.Request{
-		"flashback": tikvrpc.NewRequest(
-			tikvrpc.CmdPrepareFlashbackToVersion, &kvrpcpb.PrepareFlashbackToVersionRequest{},
-		),
-	} {
-		response, err := send(ctx, client, key, request)
-		if err != nil {
-			return err
-		}
-		if err := expectText(response, "does not support "+feature); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// send sends a request to the key's region, and repeats it after a region error.
-func send(ctx context.Context, client *txnkv.Client, key []byte, request *tikvrpc.Request) (any, error) {
-	backoffer := tikv.NewBackoffer(ctx, int(checkTimeout.Milliseconds()))
-	for {
-		location, err := client.GetRegionCache().LocateKey(backoffer, key)
-		if err != nil {
-			return nil, err
-		}
-		response, err := client.SendReq(backoffer, request, location.Region, checkTimeout)
-		if err != nil {
-			return nil, err
-		}
-		if regionError, err := response.GetRegionError(); regionError == nil {
-			return response.Resp, err
-		}
-	}
+	return shared.Rollback()
 }
 
 func expectText(got any, text string) error {

@@ -81,7 +81,7 @@ export function prewrite(
 }
 
 /** `held` is null, another transaction's lock, or this transaction's pessimistic lock. */
-function checkPrewrite(
+export function checkPrewrite(
   reader: MvccReader,
   key: Key,
   { startTs, pessimistic }: PrewriteOptions,
@@ -94,8 +94,8 @@ function checkPrewrite(
   return { code: held.startTs === startTs ? "lock-type-mismatch" : "locked", key, lock: held };
 }
 
-/** `held` is this transaction's pessimistic lock, which the new one replaces. */
-function prewriteLock(
+/** `held` is this transaction's pessimistic or flushed lock, which the new one replaces. */
+export function prewriteLock(
   mutation: Mutation,
   options: PrewriteOptions,
   { held, lastChange }: { readonly held: Lock | null; readonly lastChange: LastChange },
@@ -113,7 +113,7 @@ function prewriteLock(
   return asyncCommit === null ? lock : (asyncLock(lock, asyncCommit) ?? lock);
 }
 
-function lockModifies(mutation: Mutation, lock: Lock): Modify[] {
+export function lockModifies(mutation: Mutation, lock: Lock): Modify[] {
   const longValue = longValueOf(mutation);
   const value = longValue === null ? [] : [putValue(mutation.key, lock.startTs, longValue)];
   return [putLock(mutation.key, lock), ...value];

@@ -6,7 +6,8 @@ import { isSameEnd, peerOnStore, type Region, type RegionEpoch } from "./region.
 
 /** Returns whether the regions are adjacent, on the same stores, and free to change. */
 export function canMerge(source: Region, target: Region): boolean {
-  const isFree = ({ mergingInto, peers }: Region) => mergingInto === undefined && !isJoint(peers);
+  const isFree = ({ flashbackStartTs, mergingInto, peers }: Region) =>
+    mergingInto === undefined && flashbackStartTs === undefined && !isJoint(peers);
   if (!isSameEnd(source.endKey, target.startKey) || !isFree(source) || !isFree(target)) {
     return false;
   }
@@ -21,7 +22,7 @@ export function freezeRegion(source: Region, { epoch, id }: Pick<Region, "epoch"
   return { ...nextVersion(source), mergingInto: { id, epoch } };
 }
 
-/** Returns the region, not frozen, with the same range and the next version. */
+/** Returns the region, not frozen or in a flashback, with the same range and the next version. */
 export function nextVersion({ endKey, epoch, id, peers, startKey }: Region): Region {
   return { id, startKey, endKey, peers, epoch: { ...epoch, version: epoch.version + 1 } };
 }

@@ -17,6 +17,8 @@ export interface Region {
    * it may commit the merge. PD and clients never see it.
    */
   readonly mergingInto?: { readonly id: RegionId; readonly epoch: RegionEpoch };
+  /** Set while the region is in a flashback, in which it neither splits nor merges. PD ignores it. */
+  readonly flashbackStartTs?: bigint;
 }
 
 /** Both numbers only increase. */

@@ -6,6 +6,8 @@
 //   lock      key= start= primary= for-update= [ttl=] [min-commit=] [insert]
 //             [read=existence|value] [only-if-exists] [allow-conflict]
 //   pessimistic-rollback  key= start= for-update=
+//   flush     key= [value=|bytes=] [type=delete|lock] start= primary= generation= [ttl=] [insert]
+//   flashback key= to= start= commit=
 //   commit    key= start= commit=
 //   rollback  key= start= [protect]
 //   one-phase start= commit=            lines: put KEY=VALUE, put KEY bytes=N, delete KEY, lock KEY
@@ -22,13 +24,15 @@
 import { acquirePessimisticLock } from "../actions/acquire-pessimistic-lock.ts";
 import { blocksRead } from "../actions/check-lock.ts";
 import { commit } from "../actions/commit.ts";
+import { flashback } from "../actions/flashback.ts";
+import { flush } from "../actions/flush.ts";
 import { onePhaseCommit } from "../actions/one-phase.ts";
 import { pessimisticRollback } from "../actions/pessimistic-rollback.ts";
 import { type PrewriteStatus, prewrite } from "../actions/prewrite.ts";
 import { rollback } from "../actions/rollback.ts";
 import { dataKey, dataRange, decodeDataKey, versionKey } from "../data-key.ts";
 import { type LockType, newLock } from "../lock-record.ts";
-import { type MvccFamily, putLock, putWrite } from "../modify.ts";
+import { type MvccFamily, putLock, putValue, putWrite } from "../modify.ts";
 import type { Timestamp } from "../timestamp.ts";
 import type { VisibleRow } from "../visible-row.ts";
 import { newRollback, newWrite, type WriteType } from "../write-record.ts";
@@ -65,6 +69,8 @@ const commands: Readonly<Record<string, Run>> = {
   ...resolveCommands,
   prewrite: runPrewrite,
   lock: runLock,
+  flush: runFlush,
+  flashback: runFlashback,
   "pessimistic-rollback": (tables, command) =>
     apply(
       tables,
@@ -134,6 +140,29 @@ function runLock(tables: MvccTables, command: Command): readonly string[] {
     ...(conflictTs === null ? [] : [`conflict at ${conflictTs}`]),
     ...(isTold ? [row === null ? "none" : renderVisible(tables, row)] : []),
   ];
+}
+
+function runFlush(tables: MvccTables, command: Command): readonly string[] {
+  const flushed = flush(tables, mutationOf(command), {
+    primary: bytesOf(command, "primary"),
+    startTs: timeOf(command, "start"),
+    ttlMs: numberOf(command, "ttl"),
+    minCommitTs: numberOf(command, "min-commit"),
+    generation: numberOf(command, "generation"),
+    shouldNotExist: command.arguments.has("insert"),
+  });
+  return settle(tables, flushed);
+}
+
+function runFlashback(tables: MvccTables, command: Command): readonly string[] {
+  const key = bytesOf(command, "key");
+  const options = { ...times(command), version: timeOf(command, "to") };
+  const change = flashback(tables, key, options);
+  if (!change.ok) return [renderError(change.error)];
+  if (change.value === null) return apply(tables, []);
+  const { record, valueKey } = change.value;
+  const value = valueKey === null ? null : tables.get("default", valueKey);
+  return apply(tables, value === null ? [record] : [putValue(key, options.startTs, value), record]);
 }
 
 function runGet(tables: MvccTables, command: Command): readonly string[] {

@@ -9,6 +9,10 @@ test("settings are refused until every node supports them", async () => {
   await withPd(async ({ pd }) => {
     assert.equal((await page(pd, "GET config/schedule"))[0], 409);
     assert.equal((await page(pd, "POST config", { "merge-schedule-limit": 0 }))[0], 409);
+    assert.equal(
+      (await page(pd, "POST config/schedule", { "merge-schedule-limit": null }))[0],
+      200,
+    );
     assert.deepEqual(await page(pd, "GET config/cluster-version"), [200, "8.5.0"]);
   });
 });

@@ -48,6 +48,9 @@ export function refusal({ features }: Pick<ConfigApiDeps, "features">): Reply | 
 async function setConfig(deps: ConfigApiDeps, { body, query }: RouteRequest): Promise<Reply> {
   const changes = parseSettings(body);
   if (!changes.ok) return [400, changes.error];
+  // TiDB can end a flashback job that an older PD has left stuck only if its nulls are accepted.
+  const isEmpty = Object.keys(changes.value).length === 0 && !query.has("ttlSecond");
+  if (isEmpty) return [200, "The config is unchanged."];
   const refused = refusal(deps);
   if (refused !== null) return refused;
   const ttl = query.get("ttlSecond")?.toString() ?? "";

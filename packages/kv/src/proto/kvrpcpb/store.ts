@@ -208,3 +208,22 @@ export const MvccGetByKeyResponse = message<MvccGetByKeyResponse>(
   "kvrpcpb.MvccGetByKeyResponse",
   mvccGetByKeyResponse,
 );
+
+const mvccGetByStartTsRequest = { context: one(1, Context), startTs: uint64(2) };
+export interface MvccGetByStartTsRequest extends Values<typeof mvccGetByStartTsRequest> {}
+export const MvccGetByStartTsRequest = message<MvccGetByStartTsRequest>(
+  "kvrpcpb.MvccGetByStartTsRequest",
+  mvccGetByStartTsRequest,
+);
+
+const mvccGetByStartTsResponse = {
+  regionError: one(1, errorpb.RegionError),
+  error: string(2),
+  key: bytes(3),
+  info: one(4, MvccInfo),
+};
+export interface MvccGetByStartTsResponse extends Values<typeof mvccGetByStartTsResponse> {}
+export const MvccGetByStartTsResponse = message<MvccGetByStartTsResponse>(
+  "kvrpcpb.MvccGetByStartTsResponse",
+  mvccGetByStartTsResponse,
+);

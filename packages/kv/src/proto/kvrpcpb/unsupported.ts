@@ -7,7 +7,7 @@ import { Context } from "./context.ts";
 
 const unsupportedRequest = { context: one(1, Context) };
 export interface UnsupportedRequest extends Values<typeof unsupportedRequest> {}
-/** Stands for the raw coprocessor and flashback requests, which all begin this way. */
+/** Stands for the raw coprocessor's request. */
 export const UnsupportedRequest = message<UnsupportedRequest>(
   "kvrpcpb.UnsupportedRequest",
   unsupportedRequest,
@@ -15,7 +15,7 @@ export const UnsupportedRequest = message<UnsupportedRequest>(
 
 const unsupportedResponse = { regionError: one(1, errorpb.RegionError), error: string(2) };
 export interface UnsupportedResponse extends Values<typeof unsupportedResponse> {}
-/** Stands for the raw coprocessor and flashback responses. */
+/** Stands for the raw coprocessor's response. */
 export const UnsupportedResponse = message<UnsupportedResponse>(
   "kvrpcpb.UnsupportedResponse",
   unsupportedResponse,

@@ -53,7 +53,10 @@ export interface RegionBackend extends Pick<LocalRows, "ingested"> {
   watch(id: RegionId): () => Draft<RegionError> | null;
   readonly proposer: Proposer;
   readonly safeTsPeers: SafeTsPeers;
-  /** Splits a region into `parts`, from core's `splitRegion`. Resolves once requests use them. */
+  /**
+   * Replaces a region with `parts`, from core's `splitRegion` or `withFlashback`. Resolves once
+   * requests use them, and every write to the old region has been applied or never will be.
+   */
   divide(region: Region, parts: readonly Region[]): Promise<void>;
   /** Starts a merge through Raft. It is null in a standalone store. */
   readonly merge: ((source: Region, target: Region) => Promise<void>) | null;
@@ -114,6 +117,8 @@ export async function openStandaloneBackend(
     divide: async (_, parts) => {
       await engine.write(regionsBatch(parts), { sync: true });
       held.put(parts);
+      // The engine applies writes in order, so this waits for those that were accepted meanwhile.
+      await engine.write(regionsBatch(parts), { sync: false });
     },
     merge: null,
     sizes: new RegionSizes(),

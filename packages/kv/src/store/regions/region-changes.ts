@@ -11,10 +11,13 @@ import {
   type Region,
   type RegionError,
   splitRegion,
+  type Timestamp,
+  withFlashback,
 } from "../../core/index.ts";
 import type { Engine } from "../../engine/engine.ts";
 import type { Draft } from "../../proto/codec.ts";
 import type * as errorpb from "../../proto/errorpb.ts";
+import { inProgressError } from "../flashback/flashback-errors.ts";
 import type { PlacementDriver } from "../placement.ts";
 import { deleteRegion, regionsBatch } from "../store-records.ts";
 import type { StoreRegions } from "../store-regions.ts";
@@ -58,11 +61,29 @@ export class RegionChanges {
         .filter((key, index, all) => index === 0 || !key.equals(all[index - 1] ?? key))
         .filter((key) => !key.equals(region.startKey));
       if (starts.length === 0) return ok([region]);
+      if (region.flashbackStartTs !== undefined) return err(inProgressError(region));
       const divided = splitRegion(region, starts, await this.#newIds(region, starts.length));
       if (!divided.ok) return err({ message: `cannot split: ${divided.error.code}` });
       await backend.divide(region, divided.value);
       await placement.report(divided.value, regions.storeId);
       return divided;
+    });
+  }
+
+  /** Puts a region into the flashback that started at `startTs`, or takes it out if that is null. */
+  setFlashback(
+    locate: () => Region | RegionError,
+    startTs: Timestamp | null,
+  ): Promise<Result<Region, Draft<errorpb.RegionError>>> {
+    return this.#mutex.run(async () => {
+      const { backend, placement, regions } = this.#deps;
+      const region = locate();
+      if ("code" in region) return err(regionErrorToWire(region));
+      if ((region.flashbackStartTs ?? null) === startTs) return ok(region);
+      const next = withFlashback(region, startTs);
+      await backend.divide(region, [next]);
+      await placement.report([next], regions.storeId);
+      return ok(next);
     });
   }
 
@@ -75,7 +96,9 @@ export class RegionChanges {
       const { engine, placement, regions } = this.#deps;
       const isCurrent = ({ epoch, id }: Region) => {
         const local = regions.held.byId(id);
-        return local !== null && isSameEpoch(local.epoch, epoch);
+        return (
+          local !== null && isSameEpoch(local.epoch, epoch) && local.flashbackStartTs === undefined
+        );
       };
       if (!isCurrent(source) || !isCurrent(target) || !canMerge(source, target)) return;
       const merged = mergeRegions(source, target);

@@ -19,6 +19,7 @@ const noBytes = Buffer.alloc(0);
 
 export function regionToWire(region: Region): Draft<metapb.Region> {
   const { confVersion, version } = region.epoch;
+  const { flashbackStartTs } = region;
   return {
     id: BigInt(region.id),
     startKey: region.startKey,
@@ -29,6 +30,7 @@ export function regionToWire(region: Region): Draft<metapb.Region> {
       storeId: BigInt(storeId),
       role: roles.indexOf(role),
     })),
+    ...(flashbackStartTs !== undefined && { isInFlashback: true, flashbackStartTs }),
   };
 }
 
@@ -46,6 +48,7 @@ export function regionFromWire(region: metapb.Region): Region {
       assert(name !== undefined, `unknown peer role ${role}`);
       return { id: Number(id), storeId: Number(storeId), role: name };
     }),
+    ...(region.isInFlashback && { flashbackStartTs: region.flashbackStartTs }),
   };
 }
 

@@ -62,6 +62,8 @@ async function splitOnce(
     growth.forget(id);
     return false;
   }
+  // The region stays due, and is split after the flashback.
+  if (region.flashbackStartTs !== undefined) return false;
   growth.beginCount(id);
   let counted: RegionSize | null = null;
   try {

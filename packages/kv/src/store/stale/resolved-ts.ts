@@ -11,19 +11,21 @@ import {
   encodeRegionKey,
   HeldRegions,
   type RegionId,
-  resolvedBelow,
   type Timestamp,
+  timestampMax,
 } from "../../core/index.ts";
 import type { PlacementDriver } from "../placement.ts";
 import type { KeyLock } from "../transactional/read-times.ts";
 import { malformed, walkLocks } from "../transactional/read-view.ts";
 import { readLock } from "../transactional/record-reader.ts";
 import type { TxnScheduler } from "../transactional/txn-scheduler.ts";
+import type { PipelinedTxns } from "./pipelined-txns.ts";
 import type { SafeTsPeers } from "./safe-ts-peers.ts";
 
 export interface ResolveDeps {
   readonly scheduler: TxnScheduler;
   readonly peers: SafeTsPeers;
+  readonly pipelined: PipelinedTxns;
   readonly placement: Pick<PlacementDriver, "timestamp">;
 }
 
@@ -46,6 +48,7 @@ const reportedLocksMax = 1_024;
 /** Runs one round. Fails with an `IoError` if PD or the engine does. */
 export async function resolveTimestamps({
   peers,
+  pipelined,
   placement,
   scheduler,
 }: ResolveDeps): Promise<Round> {
@@ -57,9 +60,14 @@ export async function resolveTimestamps({
   scheduler.times.raise(timestamp);
   const led = peers.led();
   const lowered = new Map<RegionId, Timestamp>();
+  // A flashback writes without locks, at a timestamp that its client has fetched after the start.
+  for (const { region } of led) {
+    const { flashbackStartTs = timestampMax, id } = region;
+    if (flashbackStartTs <= timestamp) lowered.set(id, flashbackStartTs - 1n);
+  }
   let regions: HeldRegions | null = null;
   const lower = ({ key, lock }: KeyLock): boolean => {
-    const below = resolvedBelow(lock);
+    const below = pipelined.resolvedBelow(lock);
     if (below >= timestamp) return false;
     if (regions === null) {
       regions = new HeldRegions();

@@ -24,6 +24,7 @@ import type { RegionBackend } from "../regions/region-backend.ts";
 import { regionErrorToWire } from "../regions/region-message.ts";
 import type { TxnScheduler } from "../transactional/txn-scheduler.ts";
 import { AbandonedLocks, type ResolveLocks } from "./abandoned-locks.ts";
+import { PipelinedTxns } from "./pipelined-txns.ts";
 import { type Round, resolveTimestamps } from "./resolved-ts.ts";
 
 export interface StaleReadsDeps {
@@ -59,6 +60,7 @@ const scanPauseFactor = 10;
 const scanPauseMsMax = 60_000;
 
 export class StaleReads {
+  readonly pipelined = new PipelinedTxns();
   readonly #env: Env;
   readonly #deps: StaleReadsDeps;
   readonly #safe = new SafeTimestamps();
@@ -152,7 +154,8 @@ export class StaleReads {
     const { backend, placement, scheduler } = this.#deps;
     const advance = async (): Promise<Round> => {
       if (backend.held.all.some(({ id }) => !this.#knowsGc(id))) await this.gcSafePoint();
-      return resolveTimestamps({ peers: backend.safeTsPeers, placement, scheduler });
+      const { pipelined } = this;
+      return resolveTimestamps({ peers: backend.safeTsPeers, pipelined, placement, scheduler });
     };
     return this.#rounds.run(null, advance);
   }

@@ -56,3 +56,19 @@ test("the locks within a range are listed in byte order", async () => {
   );
   assert.equal(locks.listWithin(range, 4), null);
 });
+
+test("the set is rebuilt once few locks are left, with the changes made meanwhile", () =>
+  withEngine(async (engine) => {
+    const locks = new HeldLocks();
+    await locks.read(engine);
+    locks.add(Buffer.alloc(17 * 1024 * 1024));
+    const [gone, added] = [Buffer.from("gone"), Buffer.from("added")];
+    const batch = createWriteBatch();
+    for (const name of [key, gone]) batch.put("lock", name, Buffer.from("L"));
+    await locks.recover(engine, async () => {
+      await engine.write(batch, { sync: true });
+      locks.delete(gone);
+      locks.add(added);
+    });
+    assert.deepEqual(locks.list(10), [key, added]);
+  }));

@@ -1,7 +1,9 @@
-// The MvccGetByKey call, which returns a key's lock, write records and long values for debugging.
+// The MvccGetByKey and MvccGetByStartTs calls, which return a key's lock, write records and long
+// values for debugging.
 
 import {
   dataKey,
+  dataRange,
   decodeVersionKey,
   decodeWrite,
   type Key,
@@ -16,13 +18,15 @@ import type { Draft } from "../../proto/codec.ts";
 import {
   type MvccGetByKeyRequest,
   type MvccGetByKeyResponse,
+  type MvccGetByStartTsRequest,
+  type MvccGetByStartTsResponse,
   type MvccInfo,
   type MvccLock,
   type MvccWrite,
   Op,
 } from "../../proto/kvrpcpb.ts";
 import { lockTypes } from "./key-errors.ts";
-import { malformed } from "./read-view.ts";
+import { malformed, walkLocks } from "./read-view.ts";
 import { readLock } from "./record-reader.ts";
 import { walkRows } from "./row-walk.ts";
 import type { TxnScheduler } from "./txn-scheduler.ts";
@@ -38,6 +42,31 @@ export async function mvccGetByKey(
 ): Promise<Draft<MvccGetByKeyResponse>> {
   const regionError = scheduler.regions.check(context, "transactional", [key]);
   return regionError === null ? { info: await infoOf(scheduler, key) } : { regionError };
+}
+
+/** Describes a key of the region that the transaction has locked or written, if there is one. */
+export async function mvccGetByStartTs(
+  scheduler: TxnScheduler,
+  { context, startTs }: MvccGetByStartTsRequest,
+): Promise<Draft<MvccGetByStartTsResponse>> {
+  const region = scheduler.regions.range(context, "transactional", Buffer.alloc(0));
+  if (!("start" in region)) return { regionError: region };
+  const parts = { engine: scheduler.engine, clock: scheduler.env.clock };
+  const range = { ...dataRange(region.start, region.end), reverse: false, snapshot: null };
+  const found: Key[] = [];
+  await walkLocks(parts, range, ({ key, lock }) => {
+    if (lock.startTs === startTs) found.push(key);
+    return found.length === 0;
+  });
+  await walkRows(parts, { ...range, family: "write" }, (row) => {
+    const version = decodeVersionKey(row.key);
+    const write = decodeWrite(row.value);
+    if (!version.ok || !write.ok) throw malformed(row.key);
+    if (write.value.startTs === startTs) found.push(version.value.key);
+    return found.length === 0;
+  });
+  const [key] = found;
+  return key === undefined ? {} : { key, info: await infoOf(scheduler, key) };
 }
 
 async function infoOf({ engine, env }: TxnScheduler, key: Key): Promise<Draft<MvccInfo>> {

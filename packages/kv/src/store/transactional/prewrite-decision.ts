@@ -205,9 +205,13 @@ function prewriteOne(
 }
 
 /** Checks that an inserted key has no value, and that the client's assertion holds. */
-function checkExistence(
+export function checkExistence(
   reader: MvccReader,
-  { mutations, assertionLevel, startVersion: startTs }: Request,
+  {
+    mutations,
+    assertionLevel,
+    startVersion: startTs,
+  }: Pick<Request, "assertionLevel" | "mutations" | "startVersion">,
   {
     key,
     index,
@@ -244,7 +248,7 @@ function pessimisticPrewrite(request: Request, index: number): PessimisticPrewri
 }
 
 /** Returns null for an operation that is invalid in a prewrite, and for shared locks. */
-function mutationOf({ op, key, value }: RequestMutation): Mutation | null {
+export function mutationOf({ op, key, value }: RequestMutation): Mutation | null {
   switch (op) {
     case Op.put:
     case Op.insert:

@@ -5,6 +5,7 @@ import type { Call } from "../../rpc/handlers.ts";
 import type { TransactionalCommand } from "../commands.ts";
 import { resolveLocks, scanLock } from "./lock-commands.ts";
 import { pessimisticLock, rollbackLocks } from "./pessimistic-commands.ts";
+import { bufferBatchGet, flushKeys } from "./pipelined-commands.ts";
 import { deleteRange, gc } from "./range-commands.ts";
 import { batchGet, get, scan } from "./read-commands.ts";
 import { checkSecondaries, checkStatus, cleanup } from "./resolve-commands.ts";
@@ -32,6 +33,10 @@ export function runTransactional(
       return pessimisticLock(scheduler, value, call);
     case "pessimisticRollback":
       return rollbackLocks(scheduler, value, call);
+    case "flush":
+      return flushKeys(scheduler, value, call);
+    case "bufferBatchGet":
+      return bufferBatchGet(scheduler, value, call);
     case "batchRollback":
       return batchRollback(scheduler, value, call);
     case "txnHeartBeat":

@@ -3,6 +3,7 @@
 import { commit, type Modify, rollback, txnHeartbeat } from "../../core/index.ts";
 import type { Draft } from "../../proto/codec.ts";
 import { type KeyError, Op } from "../../proto/kvrpcpb.ts";
+import type { RequestOf } from "../commands.ts";
 import { keySizeError } from "../key-size.ts";
 import { type KeyRejection, keyError } from "./key-errors.ts";
 import { decidePrewrite } from "./prewrite-decision.ts";
@@ -10,14 +11,12 @@ import type { TxnCommand } from "./txn-scheduler.ts";
 
 export const prewrite: TxnCommand<"prewrite"> = async (scheduler, request) => {
   const { context, mutations } = request;
-  for (const { op, key } of mutations) {
-    const abort = op === Op.put || op === Op.insert ? keySizeError(key, context) : null;
-    if (abort !== null) return { errors: [{ abort }] };
-  }
+  const abort = checkKeySizes(request);
+  if (abort !== null) return { errors: [{ abort }] };
   const keys = mutations.map(({ key }) => key);
   const isComputed = request.useAsyncCommit || request.tryOnePc;
   if (isComputed && scheduler.newestRead === null) await scheduler.syncMaxTs();
-  const hasValues = mutations.some(({ op }) => op === Op.put || op === Op.insert);
+  const hasValues = mutations.some(addsValue);
   const written = await scheduler.write({ context, keys, hasValues }, (reader) =>
     decidePrewrite(reader, request, {
       maxTs: scheduler.newestRead,
@@ -29,6 +28,22 @@ export const prewrite: TxnCommand<"prewrite"> = async (scheduler, request) => {
   const { errors, minCommitTs, onePcCommitTs } = written.value;
   return { errors, minCommitTs, onePcCommitTs };
 };
+
+export function addsValue({ op }: { readonly op: number }): boolean {
+  return op === Op.put || op === Op.insert;
+}
+
+/** Returns the error for the first key that is too long to get a value, or null. */
+export function checkKeySizes({
+  context,
+  mutations,
+}: RequestOf<"flush" | "prewrite">): string | null {
+  for (const mutation of mutations) {
+    const error = addsValue(mutation) ? keySizeError(mutation.key, context) : null;
+    if (error !== null) return error;
+  }
+  return null;
+}
 
 export const commitKeys: TxnCommand<"commit"> = async (scheduler, request) => {
   const { startVersion: startTs, commitVersion: commitTs } = request;
