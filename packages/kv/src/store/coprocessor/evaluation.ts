@@ -8,6 +8,7 @@ import { SelectResponse } from "../../proto/tipb.ts";
 import { BatchReader } from "./batch.ts";
 import { type Operation, operationOf } from "./operations.ts";
 import type { Size } from "./sizes.ts";
+import { createTimeUuids } from "./time-uuid.ts";
 
 export interface Job {
   readonly tp: bigint;
@@ -67,7 +68,7 @@ export class Evaluation {
     try {
       const host = {
         nowMs: () => clock.now(),
-        uuid: () => random.uuid(),
+        uuid: createTimeUuids(env),
         random: () => random.fraction(),
         limits: job.size.limits,
         externalBytes: () => getHeapStatistics().external_memory,
