@@ -172,7 +172,7 @@ const suites = [
   ...[
     "sql gc bank",
     "faults upgrade backup",
-    "undo bulk",
+    "undo bulk br",
     "queries --count 100000",
     "files",
     "locks java",

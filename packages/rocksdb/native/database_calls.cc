@@ -4,6 +4,7 @@
 
 #include "javascript.h"
 #include "rocksdb/version.h"
+#include "sst.h"
 
 namespace sampan {
 
@@ -243,6 +244,34 @@ napi_value Checkpoint(napi_env env, napi_callback_info info) {
   });
 }
 
+// writeSst(database, path, packed, rows, compression, level): Promise<void>. The database only lends
+// a thread.
+napi_value WriteSst(napi_env env, napi_callback_info info) {
+  Arguments arguments(env, info);
+  const auto database = arguments.Object<Database>(0);
+  const std::string path = arguments.Text(1);
+  const auto content = std::make_shared<SstContent>();
+  content->packed = arguments.Copy(2);
+  content->rows = arguments.Number(3);
+  content->compression = static_cast<int>(arguments.Number(4));
+  content->level = static_cast<int>(arguments.Number(5));
+  if (!arguments.Ok()) return nullptr;
+  return Promised(env, database, [path, content](napi_deferred deferred) {
+    return std::make_unique<Completed>(deferred, WriteSstFile(path, *content));
+  });
+}
+
+// ingestSst(database, path): Promise<void>
+napi_value IngestSst(napi_env env, napi_callback_info info) {
+  Arguments arguments(env, info);
+  const auto database = arguments.Object<Database>(0);
+  const std::string path = arguments.Text(1);
+  if (!arguments.Ok()) return nullptr;
+  return Promised(env, database, [database, path](napi_deferred deferred) {
+    return std::make_unique<Completed>(deferred, IngestSstFile(database->Rocks(), path));
+  });
+}
+
 // property(database, family, name): Promise<string | null>
 napi_value Property(napi_env env, napi_callback_info info) {
   Arguments arguments(env, info);
@@ -299,6 +328,7 @@ const std::vector<Call> database_calls = {
     {"kick", Kick},           {"flush", Flush},       {"checkpoint", Checkpoint},
     {"property", Property},   {"commits", Commits},   {"familyIds", FamilyIds},
     {"version", Version},     {"compact", Compact},   {"approximateSize", ApproximateSize},
+    {"writeSst", WriteSst},   {"ingestSst", IngestSst},
 };
 
 }  // namespace sampan

@@ -4,7 +4,13 @@
 import { Cursor, type CursorDependencies } from "./cursor.ts";
 import type { CreateError } from "./error.ts";
 import { type DatabaseHandle, loadNative, type Native, type SnapshotHandle } from "./native.ts";
-import { createRocksError, nativeOptions, type OpenOptions } from "./options.ts";
+import {
+  type Compression,
+  compressions,
+  createRocksError,
+  nativeOptions,
+  type OpenOptions,
+} from "./options.ts";
 import { packedBytes, packInto, unpack } from "./packed.ts";
 import { PagePool } from "./pages.ts";
 import { Snapshot } from "./snapshot.ts";
@@ -279,6 +285,20 @@ export class Database {
    */
   checkpoint(directory: string): Promise<void> {
     return this.#native.checkpoint(this.#handle, directory);
+  }
+
+  /** @internal Use `encodeSst`. */
+  writeSst(
+    path: string,
+    { packed, count }: { readonly packed: Buffer; readonly count: number },
+    { type, level }: { readonly type: Compression; readonly level: number },
+  ): Promise<void> {
+    return this.#native.writeSst(this.#handle, path, packed, count, compressions[type], level);
+  }
+
+  /** @internal Use `openSst`. */
+  ingestSst(path: string): Promise<void> {
+    return this.#native.ingestSst(this.#handle, path);
   }
 
   /**

@@ -36,6 +36,17 @@ export interface Native {
   compact(...args: FamilyRange): Promise<void>;
   approximateSize(...args: FamilyRange): Promise<number>;
   checkpoint(database: DatabaseHandle, directory: string): Promise<void>;
+  writeSst(
+    ...args: [
+      database: DatabaseHandle,
+      path: string,
+      packed: Buffer,
+      rows: number,
+      compression: number,
+      level: number,
+    ]
+  ): Promise<void>;
+  ingestSst(database: DatabaseHandle, path: string): Promise<void>;
   property(database: DatabaseHandle, family: number, name: string): Promise<string | null>;
   familyIds(database: DatabaseHandle): number[];
   commits(database: DatabaseHandle): [number, number, number];

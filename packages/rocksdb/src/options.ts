@@ -7,7 +7,7 @@ const KiB = 1024;
 const MiB = 1024 * KiB;
 
 /** RocksDB's enum values (include/rocksdb/compression_type.h). */
-const compressions = { none: 0, snappy: 1, zlib: 2, lz4: 4, zstd: 7 } as const;
+export const compressions = { none: 0, snappy: 1, zlib: 2, lz4: 4, zstd: 7 } as const;
 /** RocksDB's enum values (InfoLogLevel in include/rocksdb/env.h). */
 const logLevels = { debug: 0, info: 1, warn: 2, error: 3, fatal: 4 } as const;
 

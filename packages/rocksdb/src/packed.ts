@@ -13,9 +13,9 @@ export function packedBytes(items: readonly Uint8Array[]): number {
   return bytes;
 }
 
-/** `packed` must have at least `packedBytes(items)` bytes. */
-export function packInto(packed: Buffer, items: readonly Uint8Array[]): void {
-  let offset = 0;
+/** `packed` must have at least `packedBytes(items)` bytes from `start` on. */
+export function packInto(packed: Buffer, items: readonly Uint8Array[], start = 0): void {
+  let offset = start;
   for (const item of items) {
     packed.writeUInt32LE(item.length, offset);
     packed.set(item, offset + lengthBytes);

@@ -13,3 +13,11 @@ export { type CreateError, RocksError, type RocksErrorCode } from "./error.ts";
 export { trimAllocator } from "./native.ts";
 export type { Compression, LogLevel, OpenOptions } from "./options.ts";
 export type { Snapshot } from "./snapshot.ts";
+export {
+  encodeSst,
+  openSst,
+  type SstCompression,
+  type SstOptions,
+  type SstReader,
+  SstRows,
+} from "./sst.ts";

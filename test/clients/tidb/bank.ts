@@ -68,7 +68,7 @@ export function bankCheck(
   return { name: `keeps a bank's total through ${kills} kills`, run };
 }
 
-async function openAccounts(session: Session): Promise<void> {
+export async function openAccounts(session: Session): Promise<void> {
   const accounts = Array.from({ length: accountCount }, (_, id) => `(${id}, ${openingBalance})`);
   await session.rows(`drop database if exists bank; create database bank; use bank;
     create table accounts (id int primary key, balance int, key (balance));
@@ -78,7 +78,7 @@ async function openAccounts(session: Session): Promise<void> {
 }
 
 /** Returns the SQL of a transfer. */
-function transfer(id: string, random: Random): string {
+export function transfer(id: string, random: Random): string {
   const [payer, payee, amount] = [
     random.int(accountCount),
     random.int(accountCount),
@@ -100,7 +100,7 @@ async function auditTotal(session: Session): Promise<void> {
   }
 }
 
-async function auditLedger(session: Session, committed: readonly string[]): Promise<void> {
+export async function auditLedger(session: Session, committed: readonly string[]): Promise<void> {
   const recorded = new Set((await session.rows("select id from ledger")).map(([id]) => id));
   const lost = committed.filter((id) => !recorded.has(id));
   assert.deepEqual(lost, [], "committed transfers are lost");

@@ -6,6 +6,7 @@ import { install } from "../install.ts";
 import { runStages, type Stage } from "../stages.ts";
 import { backupChecks } from "./backup.ts";
 import { type BankOptions, bankCheck } from "./bank.ts";
+import { brChecks } from "./br.ts";
 import { bulkChecks } from "./bulk.ts";
 import { faultChecks } from "./faults.ts";
 import { filesCheck, recordedServer } from "./files/files.ts";
@@ -34,6 +35,7 @@ Parts (default: sql gc):
   faults   kills during queries, DDL and index builds; splits and merges during a scan; a scatter
   upgrade  TiDB on a cluster of release 0.2.0, during and after its upgrade
   backup   an index build that GC overtakes; a backup, and TiDB with TLS on the restored store
+  br       BACKUP and RESTORE between two clusters: under load, incremental, and through S3
   undo     FLASHBACK CLUSTER beside a store of 0.3.0, after its upgrade, and with a kill
   bulk     pipelined transactions (tidb_dml_type = 'bulk')
   queries  random queries, with and without pushdown
@@ -95,6 +97,7 @@ function stagesOf(options: Options): Stage[] {
     faults: faultChecks,
     upgrade: upgradeChecks,
     backup: backupChecks,
+    br: brChecks,
     undo: flashbackChecks,
     locks: pessimisticChecks,
     java: javaChecks,
@@ -148,7 +151,7 @@ function readOptions(): Options {
       process.exit(0);
     }
     const parts =
-      "sql gc bank faults upgrade backup undo bulk queries files locks java record".split(" ");
+      "sql gc bank faults upgrade backup br undo bulk queries files locks java record".split(" ");
     const unknown = positionals.find((part) => !parts.includes(part));
     if (unknown !== undefined) throw new Error(`there is no part ${unknown}`);
     return {

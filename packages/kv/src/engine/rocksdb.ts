@@ -1,7 +1,16 @@
 // The on-disk engine: RocksDB, through the native addon. No other file here uses the addon.
 
-import { AssertionError, type Env, errorCode, IoError } from "@sampan/env";
-import { type Database, open, type RocksErrorCode, type Snapshot } from "@sampan/rocksdb";
+import { rm } from "node:fs/promises";
+import { AssertionError, type Env, errorCode, errorMessage, IoError } from "@sampan/env";
+import {
+  type Database,
+  encodeSst,
+  open,
+  openSst,
+  type RocksErrorCode,
+  type Snapshot,
+  SstRows,
+} from "@sampan/rocksdb";
 import {
   type Engine,
   type EngineBounds,
@@ -16,6 +25,7 @@ import {
   type WriteBatch,
 } from "./engine.ts";
 import { type ReclaimOptions, SpaceReclaimer } from "./space-reclaimer.ts";
+import type { SstFiles } from "./sst-files.ts";
 import { familyIds } from "./write-batch.ts";
 
 export { trimAllocator } from "@sampan/rocksdb";
@@ -184,4 +194,31 @@ class RocksEngine implements DiskEngine {
     }
     throw error;
   }
+}
+
+/** Works in a directory of its own, from which it first removes what a killed process has left. */
+export async function openSstFiles(directory: string): Promise<SstFiles> {
+  await rm(directory, { recursive: true, force: true });
+  const options = {
+    directory,
+    createError: (code: string, message: string) => new IoError(code, message),
+  };
+  const rethrow = (error: unknown): never => {
+    if (typeof error !== "object" || error === null || !("syscall" in error)) throw error;
+    throw new IoError(
+      errorCode(error) === "ENOSPC" ? "disk-full" : "io",
+      errorMessage(error),
+      error,
+    );
+  };
+  return {
+    create() {
+      const rows = new SstRows();
+      return {
+        add: (key, value) => rows.add(key, value),
+        finish: (compression) => encodeSst(rows, compression, options).catch(rethrow),
+      };
+    },
+    open: (content) => openSst(content, options).catch(rethrow),
+  };
 }

@@ -1,5 +1,6 @@
-// TiKV's bulk import service, as far as TiDB uses it to build an index.
+// TiKV's bulk import service, as far as TiDB uses it to build an index, and BR to restore.
 
+import { CipherInfo, StorageBackend } from "./brpb.ts";
 import { RegionError } from "./errorpb.ts";
 import { bool, bytes, enumeration, many, one, string, uint64, type Values } from "./field.ts";
 import { Context } from "./kvrpcpb/context.ts";
@@ -8,6 +9,8 @@ import { RegionEpoch } from "./metapb.ts";
 import { service, stream, unary } from "./service.ts";
 
 export const PairOp = { put: 0, delete: 1 } as const;
+/** With `keyspace`, ranges and rewrite rules have user keys, which are not encoded. */
+export const DownloadRequestType = { legacy: 0, keyspace: 1 } as const;
 
 const failure = { message: string(1) };
 export interface Failure extends Values<typeof failure> {}
@@ -27,8 +30,10 @@ const sstMeta = {
   cfName: string(5),
   regionId: uint64(6),
   regionEpoch: one(7, RegionEpoch),
+  endKeyExclusive: bool(8),
   totalKvs: uint64(9),
   apiVersion: enumeration(11),
+  cipherIv: bytes(12),
 };
 export interface SSTMeta extends Values<typeof sstMeta> {}
 export const SSTMeta = message<SSTMeta>("import_sstpb.SSTMeta", sstMeta);
@@ -122,11 +127,60 @@ export const DuplicateDetectResponse = message<DuplicateDetectResponse>(
   duplicateDetectResponse,
 );
 
+const rewriteRule = {
+  oldKeyPrefix: bytes(1),
+  newKeyPrefix: bytes(2),
+};
+export interface RewriteRule extends Values<typeof rewriteRule> {}
+export const RewriteRule = message<RewriteRule>("import_sstpb.RewriteRule", rewriteRule);
+
+const downloadRequest = {
+  sst: one(2, SSTMeta),
+  name: string(9),
+  rewriteRule: one(13, RewriteRule),
+  storageBackend: one(14, StorageBackend),
+  isRawKv: bool(15),
+  cipherInfo: one(16, CipherInfo),
+  requestType: enumeration(18),
+};
+export interface DownloadRequest extends Values<typeof downloadRequest> {}
+export const DownloadRequest = message<DownloadRequest>(
+  "import_sstpb.DownloadRequest",
+  downloadRequest,
+);
+
+const downloadResponse = {
+  range: one(1, Range),
+  length: uint64(5),
+};
+export interface DownloadResponse extends Values<typeof downloadResponse> {}
+export const DownloadResponse = message<DownloadResponse>(
+  "import_sstpb.DownloadResponse",
+  downloadResponse,
+);
+
+/** In bytes per second. Zero sets no limit. */
+const speedLimitRequest = { speedLimit: uint64(1) };
+export interface SetDownloadSpeedLimitRequest extends Values<typeof speedLimitRequest> {}
+export const SetDownloadSpeedLimitRequest = message<SetDownloadSpeedLimitRequest>(
+  "import_sstpb.SetDownloadSpeedLimitRequest",
+  speedLimitRequest,
+);
+
+/** Returns a message of which the store uses no field. */
+const empty = (name: string) => message<object>(`import_sstpb.${name}`, {});
+
 export const ImportSST = service("import_sstpb.ImportSST", {
   /** The client streams, and the server responds once. */
   Write: stream(WriteRequest, WriteResponse),
   Ingest: unary(IngestRequest, IngestResponse),
   MultiIngest: unary(MultiIngestRequest, IngestResponse),
+  Download: unary(DownloadRequest, DownloadResponse),
+  SetDownloadSpeedLimit: unary(
+    SetDownloadSpeedLimitRequest,
+    empty("SetDownloadSpeedLimitResponse"),
+  ),
+  SwitchMode: unary(empty("SwitchModeRequest"), empty("SwitchModeResponse")),
   /** The client sends one request, and the server streams. */
   DuplicateDetect: stream(DuplicateDetectRequest, DuplicateDetectResponse),
 });

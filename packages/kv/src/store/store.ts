@@ -6,18 +6,23 @@ import { type Env, IoError } from "@sampan/env";
 import type { ApiVersion, Operator, Region, SplitLimits, StoreId, Wait } from "../core/index.ts";
 import type { Engine } from "../engine/engine.ts";
 import type { Envelope } from "../multiraft/message-form.ts";
+import type { Backup } from "../proto/brpb.ts";
 import { type Health, ServingStatus } from "../proto/health.ts";
 import type { ImportSST } from "../proto/import-sstpb.ts";
 import type { Tikv } from "../proto/tikvpb.ts";
 import type { Handlers } from "../rpc/handlers.ts";
 import { Admission } from "./admission.ts";
 import { Applier } from "./apply.ts";
+import { BackupService } from "./backup/backup-service.ts";
+import { createServeRegion } from "./backup/own-requests.ts";
+import { type BackupDeps, noBackups } from "./backup/storage.ts";
 import { createCoprocessorCommand } from "./coprocessor/command.ts";
 import { Dispatcher } from "./dispatch.ts";
 import { Flashback } from "./flashback/flashback.ts";
 import { collectGarbage } from "./garbage.ts";
 import { createHealthFeedback } from "./health-feedback.ts";
 import { Importer } from "./import/importer.ts";
+import { Restorer } from "./import/restorer.ts";
 import { Latches } from "./latches.ts";
 import { measureRegions } from "./merge/measure-regions.ts";
 import type { ClusterPlacement, PlacementDriver } from "./placement.ts";
@@ -52,6 +57,7 @@ export { supportedFeatures } from "../core/index.ts";
 export type { LogLimits } from "../multiraft/long-logs.ts";
 export type { Envelope } from "../multiraft/message-form.ts";
 export { replicationHandlers, StoreLinks } from "../multiraft/store-links.ts";
+export type { BackupStorage } from "./backup/storage.ts";
 export type { ClusterPlacement, PlacementDriver } from "./placement.ts";
 export { initReplicatedStore } from "./regions/region-backend.ts";
 export { connectPlacement, type RemotePlacement } from "./remote-placement.ts";
@@ -83,6 +89,8 @@ export interface StoreOptions {
   readonly responseLimits?: ResponseLimits;
   /** The most threads that evaluate large coprocessor requests. If absent, this thread does. */
   readonly queryThreads?: number;
+  /** What BR's backups and restores need. If absent, they fail. */
+  readonly backups?: BackupDeps;
   /** Called before each write. If absent, the disk is never considered full. */
   readonly isDiskFull?: () => boolean;
 }
@@ -122,6 +130,7 @@ export interface Store {
    */
   answerWait(request: WaitRequest): readonly Wait[] | null;
   readonly tikv: Handlers<(typeof Tikv)["methods"]>;
+  readonly backup: Handlers<(typeof Backup)["methods"]>;
   readonly importSst: Handlers<(typeof ImportSST)["methods"]>;
   readonly health: Handlers<(typeof Health)["methods"]>;
 }
@@ -191,7 +200,11 @@ export async function createStore(
     }),
     healthFeedback: createHealthFeedback(env.clock, record.id),
   });
+  const serveRegion = createServeRegion(dispatcher, { storeId: record.id, apiVersion });
+  const backups = { ...(options.backups ?? noBackups), regions, scheduler, serveRegion };
+  const backup = new BackupService(env, { ...backups, apiVersion, clusterId: placement.clusterId });
   const importer = new Importer(env, {
+    restorer: new Restorer(env, { ...backups, dispatcher, placement, isDiskFull }),
     engine,
     backend,
     dispatcher,
@@ -253,6 +266,7 @@ export async function createStore(
     lost: (envelope) => backend.lost(envelope),
     answerWait: (request) => backend.waits?.answer(request) ?? null,
     tikv: createTikvService({ ...service, raw: createRawCalls(raw, apiVersion) }),
+    backup: backup.handlers,
     importSst: importer.handlers,
     health: { Check: () => ({ status: ServingStatus.serving }) },
   };

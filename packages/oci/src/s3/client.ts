@@ -23,6 +23,8 @@ const chunkBytes = 256 * 1024;
 export interface S3Credentials {
   readonly accessKeyId: string;
   readonly secretAccessKey: string;
+  /** Temporary credentials have one. */
+  readonly sessionToken?: string;
 }
 
 export interface S3Target {

@@ -112,7 +112,7 @@ async function enclosingDataDirectory(path: string): Promise<string | null> {
 }
 
 /** Resolves the symbolic links in the part of an absolute path that exists. */
-async function withoutLinks(path: string): Promise<string> {
+export async function withoutLinks(path: string): Promise<string> {
   try {
     return await realpath(path);
   } catch {

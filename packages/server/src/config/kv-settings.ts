@@ -170,6 +170,12 @@ export const kvSettings = {
       "Free disk space below which writes are rejected. Deletes are still accepted. At most a " +
       "tenth of the disk is reserved.",
   }),
+  backupDirectories: optional(listOf(directory), {
+    absent: "the temporary directory, and the working directory unless it is `/`",
+    description:
+      "Directories that TiDB's `BACKUP` and `RESTORE` and `br` may use as `local://` storage, " +
+      "with their subdirectories. The data directory is never allowed.",
+  }),
   drainTimeout: setting(duration({ min: "0s", max: "1h" }), {
     default: "1s",
     description:

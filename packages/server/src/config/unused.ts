@@ -131,6 +131,7 @@ export function unusedByPd(config: KvConfig): string[] {
       "regionSplitKeys",
       "cacheSize",
       "reserveSpace",
+      "backupDirectories",
     ],
     "this process runs no store",
   );

@@ -3,10 +3,12 @@
 
 import type { Server } from "node:http";
 import { availableParallelism } from "node:os";
+import { dirname, join } from "node:path";
 import { IoError } from "@sampan/env";
 import type { NodeEnv } from "@sampan/env/node";
 import type { Engine } from "@sampan/kv/engine";
-import { health, importSstpb, replicationpb, tikvpb } from "@sampan/kv/proto";
+import { openSstFiles } from "@sampan/kv/engine/rocksdb";
+import { brpb, health, importSstpb, replicationpb, tikvpb } from "@sampan/kv/proto";
 import { routes, serveRpc } from "@sampan/kv/rpc";
 import type { RpcConnection } from "@sampan/kv/rpc/client";
 import {
@@ -28,6 +30,7 @@ import { type Address, formatAddress, isLoopback } from "../config/config.ts";
 import type { KvConfig } from "../config/kv-config.ts";
 import { listen } from "../http/listener.ts";
 import { naming, reachable } from "./address.ts";
+import { openBackupStorage } from "./backup-storage.ts";
 import type { KvIdentity } from "./identity.ts";
 
 /** The dependencies for replicating regions to other stores. */
@@ -73,14 +76,17 @@ export async function openStore(
 ): Promise<OpenStore> {
   const { config, identity } = parts;
   const { apiVersion, storeListen, storeAddress, drainTimeout } = config;
-  const splitLimits = splitLimitsOf(
-    config,
-    parts.others === null ? Infinity : replicatedRegionBytesMax,
-  );
+  const splitLimits = splitLimitsOf(parts);
   const queryThreads = Math.min(availableParallelism(), queryThreadsMax);
   const options = { apiVersion, splitLimits, isDiskFull: parts.isDiskFull, queryThreads };
   const { engines, links, receives } = enginesOf(env, parts);
-  const store = await createStore(env, engines, options);
+  const directories = { allowed: config.backupDirectories, data: dirname(parts.directory) };
+  const backups = {
+    sstFiles: await openSstFiles(join(directories.data, "sst-scratch")),
+    openStorage: (backend: brpb.StorageBackend | null) =>
+      openBackupStorage(env, backend, directories),
+  };
+  const store = await createStore(env, engines, { ...options, backups });
   receives(store);
   const deliver = replicationHandlers(
     (envelope) => store.receive(envelope),
@@ -88,6 +94,7 @@ export async function openStore(
   );
   const answers = [
     ...routes(tikvpb.Tikv, store.tikv),
+    ...routes(brpb.Backup, store.backup),
     ...routes(importSstpb.ImportSST, store.importSst),
     ...routes(health.Health, store.health),
     ...(links === null ? [] : routes(replicationpb.Replication, deliver)),
@@ -144,7 +151,7 @@ interface StatusDeps extends OpenStoreDeps {
 
 function statusServer(env: NodeEnv, parts: StatusDeps, address: Address): Server {
   const { config, health: phase, store } = parts;
-  const pages = { "/config": () => shownConfig(config), "/status": () => ({ id: store.id }) };
+  const pages = { "/config": () => shownConfig(parts), "/status": () => ({ id: store.id }) };
   const disk = createDiskGauges(env.metrics, parts.directory);
   const refresh = async (): Promise<void> => {
     store.refreshMetrics();
@@ -189,16 +196,20 @@ async function openStatusPort(
 }
 
 /** Uses TiKV's configuration names, because clients read the API version from here. */
-function shownConfig(config: KvConfig): object {
-  const { apiVersion } = config;
+function shownConfig(parts: OpenStoreDeps): object {
+  const { apiVersion } = parts.config;
+  // BR makes regions of the split size, so these are the limits in effect.
+  const limits = splitLimitsOf(parts);
   return {
     storage: { "api-version": apiVersion === "v2" ? 2 : 1, "enable-ttl": apiVersion !== "v1" },
     coprocessor: {
-      "region-max-size": `${config.regionMaxSize}B`,
-      "region-split-size": `${config.regionSplitSize}B`,
-      "region-max-keys": config.regionMaxKeys,
-      "region-split-keys": config.regionSplitKeys,
+      "region-max-size": `${limits.regionBytesMax}B`,
+      "region-split-size": `${limits.partBytes}B`,
+      "region-max-keys": limits.regionRowsMax,
+      "region-split-keys": limits.partRows,
     },
+    // BR sends a store eight requests at a time for each thread.
+    import: { "num-threads": 1 },
   };
 }
 
@@ -212,7 +223,8 @@ const splitKeysMax = 10;
 const replicatedRegionBytesMax = 96 * 1024 * 1024;
 
 /** Caps the split size at the region limit, so that lowering only the limit works. */
-function splitLimitsOf(config: KvConfig, bytesMax: number): SplitLimits {
+function splitLimitsOf({ config, others }: OpenStoreDeps): SplitLimits {
+  const bytesMax = others === null ? Infinity : replicatedRegionBytesMax;
   const { regionMaxKeys: regionRowsMax } = config;
   const regionBytesMax = Math.min(config.regionMaxSize, bytesMax);
   return {

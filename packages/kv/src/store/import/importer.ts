@@ -1,5 +1,6 @@
 // TiKV's ImportSST service, with which TiDB fills a new index. An importer writes a region's rows to
-// all its stores, and then asks the leader to ingest them.
+// all its stores, and then asks the leader to ingest them. BR's restores use the service too
+// (restorer.ts).
 //
 // Only the leader keeps what is written. It ingests the rows as ordinary writes through Raft, so they
 // are replicated, counted and collected like committed ones. As in TiKV, an ingest ignores locks and
@@ -31,7 +32,9 @@ import type { PlacementDriver } from "../placement.ts";
 import type { RegionBackend } from "../regions/region-backend.ts";
 import type { TxnScheduler } from "../transactional/txn-scheduler.ts";
 import { type DuplicatesPage, findDuplicates } from "./duplicates.ts";
+import type { Restorer } from "./restorer.ts";
 import { rowTimestamp } from "./row-timestamp.ts";
+import { epochError, fileId, uuidBytes } from "./sst-meta.ts";
 import { invalid, type StagedRows, stageRows } from "./stage-rows.ts";
 import { StagedFiles, stagingLimitsDefault } from "./staged-files.ts";
 
@@ -42,6 +45,7 @@ export interface ImporterDeps {
   readonly dispatcher: Dispatcher;
   readonly scheduler: TxnScheduler;
   readonly placement: Pick<PlacementDriver, "timestamp">;
+  readonly restorer: Restorer;
   readonly isDiskFull: () => boolean;
 }
 
@@ -51,7 +55,6 @@ interface Upload extends StagedRows {
   readonly meta: Pick<SSTMeta, "regionEpoch" | "regionId">;
 }
 
-const uuidBytes = 16;
 const expiryIntervalMs = 60_000;
 
 const ingestChecks = txnChecks((message) => ({ regionError: { message } }));
@@ -73,7 +76,7 @@ export class Importer {
     this.#deps = deps;
     this.#files = new StagedFiles(env.clock, deps.engine, stagingLimitsDefault);
     const reader = { engine: deps.engine, clock: env.clock, regions: deps.scheduler.regions };
-    const { dispatcher } = deps;
+    const { dispatcher, restorer } = deps;
     const write = (requests: AsyncIterable<WriteRequest>) => this.#write(requests);
     this.handlers = {
       async *Write(requests) {
@@ -91,6 +94,13 @@ export class Importer {
           }
         }
       },
+      Download: (request) => restorer.download(request),
+      SetDownloadSpeedLimit: ({ speedLimit }) => {
+        restorer.setSpeedLimit(Number(speedLimit));
+        return {};
+      },
+      // TiKV's import mode tunes RocksDB for ingested files. Here an ingest is ordinary writes.
+      SwitchMode: () => ({}),
       MultiIngest: (request, call) => this.#serveIngest(request, call),
       Ingest: ({ context, sst }, call) =>
         this.#serveIngest({ context, ssts: sst ? [sst] : [] }, call),
@@ -117,6 +127,10 @@ export class Importer {
   async #serveIngest(request: MultiIngestRequest, call: Call): Promise<Draft<IngestResponse>> {
     // Importers probe for the call with an empty request.
     if (request.ssts.length === 0) return {};
+    const { restorer } = this.#deps;
+    if (request.ssts.some((sst) => restorer.has(sst))) {
+      return { error: (await restorer.ingest(request, call.signal)) ?? undefined };
+    }
     const ingest = async () => ({ regionError: (await this.#ingest(request, call)) ?? undefined });
     const { regionError: error } = await this.#deps.dispatcher.serve(ingestChecks, request, ingest);
     // After any other error, the importer writes its files again.
@@ -166,7 +180,7 @@ export class Importer {
     if (rows === null) return null;
     await this.#discard([meta]);
     const { regionEpoch, regionId } = meta;
-    this.#uploads.set(nameOf(meta), { ...rows, file, meta: { regionEpoch, regionId } });
+    this.#uploads.set(fileId(meta), { ...rows, file, meta: { regionEpoch, regionId } });
     return rows;
   }
 
@@ -178,13 +192,13 @@ export class Importer {
     const { placement, scheduler } = this.#deps;
     const uploads: Upload[] = [];
     for (const sst of ssts) {
-      const upload = this.#uploads.get(nameOf(sst));
+      const upload = this.#uploads.get(fileId(sst));
       if (upload === undefined || !this.#files.has(upload.file)) {
         return { message: "this store does not have the imported file; write it again" };
       }
       const error =
         scheduler.regions.check(context, "transactional", [upload.first, upload.last]) ??
-        epochError(upload, context) ??
+        epochError(upload.meta, context) ??
         (await scheduler.checkNotFuture([upload.newestTs]));
       if (error !== null) return error;
       uploads.push(upload);
@@ -228,21 +242,9 @@ export class Importer {
 
   async #discard(metas: readonly SSTMeta[]): Promise<void> {
     for (const meta of metas) {
-      const upload = this.#uploads.get(nameOf(meta));
-      this.#uploads.delete(nameOf(meta));
+      const upload = this.#uploads.get(fileId(meta));
+      this.#uploads.delete(fileId(meta));
       if (upload !== undefined) await this.#files.delete(upload.file);
     }
   }
-}
-
-function nameOf({ uuid }: SSTMeta): string {
-  return Buffer.from(uuid).toString("hex");
-}
-
-function epochError({ meta }: Upload, context: Context | null): Draft<RegionError> | null {
-  const { regionEpoch, regionId } = meta;
-  if (regionId === context?.regionId && regionEpoch?.version === context.regionEpoch?.version) {
-    return null;
-  }
-  return { message: "the file was written for another version of the region", epochNotMatch: {} };
 }

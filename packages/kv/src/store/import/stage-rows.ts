@@ -7,10 +7,10 @@ import { keySizeError } from "../key-size.ts";
 import { writeBytesMaxDefault } from "../write-limits.ts";
 
 /** A chunk ends at either limit. Both are small, so that an ingest does not delay other requests. */
-const chunkBytesMax = 256 * 1024;
-const chunkRowsMax = 1_024;
+export const chunkBytesMax = 256 * 1024;
+export const chunkRowsMax = 1_024;
 /** Leaves room in a Raft entry for the rest of the chunk, and for the encoding of the keys. */
-const valueBytesMax = writeBytesMaxDefault - 4 * chunkBytesMax;
+export const valueBytesMax = writeBytesMaxDefault - 4 * chunkBytesMax;
 
 export interface StagedRows {
   readonly first: Key;

@@ -9,6 +9,7 @@ import type { Draft, Message } from "../../proto/codec.ts";
 import type { Context } from "../../proto/kvrpcpb.ts";
 import { Tikv } from "../../proto/tikvpb.ts";
 import type { Call } from "../../rpc/handlers.ts";
+import type { BackupDeps } from "../backup/storage.ts";
 import { regionToWire } from "../regions/region-message.ts";
 import type { ResponseLimits } from "../response-limits.ts";
 import { type ApiVersion, createStore, type SplitLimits, type Store } from "../store.ts";
@@ -38,6 +39,7 @@ export interface StoreWorldOptions {
   readonly apiVersion?: ApiVersion;
   readonly splitLimits?: SplitLimits;
   readonly responseLimits?: ResponseLimits;
+  readonly backups?: BackupDeps;
   readonly isDiskFull?: () => boolean;
   /** Replaces PD's timestamps, which are otherwise the largest one. */
   readonly timestamp?: () => Timestamp;

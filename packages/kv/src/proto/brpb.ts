@@ -1,0 +1,132 @@
+// TiKV's backup service, with which BR and TiDB's BACKUP statement save key ranges as SST files.
+
+import { RegionError } from "./errorpb.ts";
+import {
+  bool,
+  bytes,
+  enumeration,
+  int32,
+  many,
+  one,
+  string,
+  uint64,
+  type Values,
+} from "./field.ts";
+import { KeyRange } from "./kvrpcpb/context.ts";
+import { KeyError } from "./kvrpcpb/key-error.ts";
+import { message } from "./message.ts";
+import { service, stream } from "./service.ts";
+
+export const CompressionType = { unknown: 0, lz4: 1, snappy: 2, zstd: 3 } as const;
+export const EncryptionMethod = {
+  unknown: 0,
+  plaintext: 1,
+  aes128Ctr: 2,
+  aes192Ctr: 3,
+  aes256Ctr: 4,
+} as const;
+
+const local = { path: string(1) };
+export interface Local extends Values<typeof local> {}
+export const Local = message<Local>("backup.Local", local);
+
+const s3 = {
+  endpoint: string(1),
+  region: string(2),
+  bucket: string(3),
+  prefix: string(4),
+  storageClass: string(5),
+  sse: string(6),
+  acl: string(7),
+  accessKey: string(8),
+  secretAccessKey: string(9),
+  forcePathStyle: bool(10),
+  sseKmsKeyId: string(11),
+  roleArn: string(12),
+  sessionToken: string(15),
+};
+export interface S3 extends Values<typeof s3> {}
+export const S3 = message<S3>("backup.S3", s3);
+
+/** Both are null for any other kind of storage. */
+const storageBackend = {
+  local: one(2, Local),
+  s3: one(3, S3),
+};
+export interface StorageBackend extends Values<typeof storageBackend> {}
+export const StorageBackend = message<StorageBackend>("backup.StorageBackend", storageBackend);
+
+const cipherInfo = {
+  cipherType: enumeration(1),
+  cipherKey: bytes(2),
+};
+export interface CipherInfo extends Values<typeof cipherInfo> {}
+export const CipherInfo = message<CipherInfo>("backup.CipherInfo", cipherInfo);
+
+const backupRequest = {
+  clusterId: uint64(1),
+  /** These two apply if there are no `subRanges`. */
+  startKey: bytes(2),
+  endKey: bytes(3),
+  /** An incremental backup has the changes after this timestamp. It is zero in a full backup. */
+  startVersion: uint64(4),
+  endVersion: uint64(5),
+  /** In bytes per second. Zero sets no limit. */
+  rateLimit: uint64(7),
+  storageBackend: one(9, StorageBackend),
+  isRawKv: bool(10),
+  compressionType: enumeration(12),
+  compressionLevel: int32(13),
+  cipherInfo: one(14, CipherInfo),
+  subRanges: many(16, KeyRange),
+};
+export interface BackupRequest extends Values<typeof backupRequest> {}
+export const BackupRequest = message<BackupRequest>("backup.BackupRequest", backupRequest);
+
+const file = {
+  name: string(1),
+  sha256: bytes(2),
+  startKey: bytes(3),
+  endKey: bytes(4),
+  startVersion: uint64(5),
+  endVersion: uint64(6),
+  crc64xor: uint64(7),
+  totalKvs: uint64(8),
+  totalBytes: uint64(9),
+  cf: string(10),
+  size: uint64(11),
+  cipherIv: bytes(12),
+};
+export interface File extends Values<typeof file> {}
+export const File = message<File>("backup.File", file);
+
+const clusterIdError = {
+  current: uint64(1),
+  request: uint64(2),
+};
+export interface ClusterIdError extends Values<typeof clusterIdError> {}
+export const ClusterIdError = message<ClusterIdError>("backup.ClusterIDError", clusterIdError);
+
+const failure = {
+  msg: string(1),
+  clusterIdError: one(3, ClusterIdError),
+  kvError: one(4, KeyError),
+  regionError: one(5, RegionError),
+};
+export interface Failure extends Values<typeof failure> {}
+export const Failure = message<Failure>("backup.Error", failure);
+
+const backupResponse = {
+  error: one(1, Failure),
+  startKey: bytes(2),
+  endKey: bytes(3),
+  files: many(4, File),
+  apiVersion: enumeration(5),
+};
+export interface BackupResponse extends Values<typeof backupResponse> {}
+export const BackupResponse = message<BackupResponse>("backup.BackupResponse", backupResponse);
+
+export const Backup = service("backup.Backup", {
+  /** The client sends one request, and the server streams. */
+  backup: stream(BackupRequest, BackupResponse),
+});

@@ -1,0 +1,276 @@
+// TiKV's Backup service. BR sends every store the ranges that it still lacks. A store saves the parts
+// that it leads, and reports each part when its files are durable. BR resolves the locks that are
+// reported, and asks again until it has every range, so a split or a new leader only costs a round.
+
+import { createHash } from "node:crypto";
+import { type Env, IoError } from "@sampan/env";
+import { RateLimiter, Semaphore } from "@sampan/env/async";
+import {
+  type ApiVersion,
+  blocksRead,
+  collectedMessage,
+  dataRange,
+  encodeRegionKey,
+  type Key,
+  type Region,
+} from "../../core/index.ts";
+import type { SstCompression } from "../../engine/sst-files.ts";
+import {
+  type Backup,
+  type BackupRequest,
+  type BackupResponse,
+  CompressionType,
+  type File,
+} from "../../proto/brpb.ts";
+import type { Draft } from "../../proto/codec.ts";
+import type { Context } from "../../proto/kvrpcpb.ts";
+import type { Handlers } from "../../rpc/handlers.ts";
+import type { Rejected } from "../commands.ts";
+import { checkLeaderAfter, clipRange, type KeyRange } from "../regions/region-guard.ts";
+import type { StoreRegions } from "../store-regions.ts";
+import { lockInfo } from "../transactional/key-errors.ts";
+import type { KeyLock } from "../transactional/read-times.ts";
+import { walkLocks } from "../transactional/read-view.ts";
+import type { TxnScheduler } from "../transactional/txn-scheduler.ts";
+import { type BackupRows, type FileRows, readBackupRows } from "./backup-rows.ts";
+import { createFileCipher, ivBytes } from "./cipher.ts";
+import { Refusal, type ServeRegion } from "./own-requests.ts";
+import type { BackupDeps, BackupStorage } from "./storage.ts";
+
+export interface BackupServiceDeps extends BackupDeps {
+  readonly regions: StoreRegions;
+  readonly scheduler: TxnScheduler;
+  readonly serveRegion: ServeRegion;
+  readonly clusterId: bigint;
+  readonly apiVersion: ApiVersion;
+}
+
+type Response = Draft<BackupResponse>;
+
+/** One request in progress. */
+interface Job {
+  readonly request: BackupRequest;
+  readonly storage: BackupStorage;
+  readonly limiter: RateLimiter;
+  readonly signal: AbortSignal;
+}
+
+/** The result of one step. `next` is the key at which the region's next step starts. */
+interface Step {
+  readonly responses: readonly Response[];
+  readonly next: Key | null;
+}
+
+type Scan =
+  | Rejected
+  | { readonly locks: readonly KeyLock[] }
+  | (BackupRows & { readonly range: KeyRange });
+
+/** A pair of files is built in memory. These two limit that memory, for all requests together. */
+const pairBytesMax = 24 * 1024 * 1024;
+const pairsInMemoryMax = 2;
+const locksReportedMax = 256;
+/** A file is encrypted and hashed in pieces, so that other requests run in between. */
+const pieceBytes = 512 * 1024;
+/** BR retries for ever, unless a store reports more than ten unknown errors in one round. */
+const errorsToGiveUp = 11;
+
+const apiVersions = { v1: 0, v1ttl: 1, v2: 2 } as const;
+const compressions: Readonly<Record<number, SstCompression["type"]>> = {
+  [CompressionType.lz4]: "lz4",
+  [CompressionType.snappy]: "snappy",
+};
+const noKey = Buffer.alloc(0);
+
+export class BackupService {
+  readonly handlers: Handlers<typeof Backup.methods>;
+  readonly #env: Env;
+  readonly #deps: BackupServiceDeps;
+  readonly #pairs = new Semaphore(pairsInMemoryMax);
+
+  constructor(env: Env, deps: BackupServiceDeps) {
+    this.#env = env;
+    this.#deps = deps;
+    this.handlers = { backup: (requests, { signal }) => this.#serve(requests, signal) };
+  }
+
+  async *#serve(
+    requests: AsyncIterable<BackupRequest>,
+    signal: AbortSignal,
+  ): AsyncIterable<Response> {
+    for await (const request of requests) {
+      try {
+        return yield* this.#backUp(request, signal);
+      } catch (error) {
+        if (signal.aborted) return;
+        if (!(error instanceof IoError)) throw error;
+        const msg = `cannot back up: ${error.message}`;
+        // The store is stopping, and BR continues on the next leader.
+        if (error.code === "closed") return yield { error: { msg, regionError: { message: msg } } };
+        // BR replaces the message with one of its own, so only the log has the reason.
+        this.#env.log.warn("backup failed", { error: error.message });
+        if (error.code === "refused") return yield { error: { msg: `PermissionDenied: ${msg}` } };
+        yield { error: { msg } };
+        // These omit the reason, because BR does not count errors such as "connection refused".
+        for (let sent = 0; sent < errorsToGiveUp; sent += 1)
+          yield { error: { msg: "the backup has failed" } };
+      }
+    }
+  }
+
+  async *#backUp(request: BackupRequest, signal: AbortSignal): AsyncIterable<Response> {
+    const { clusterId: current, regions, scheduler } = this.#deps;
+    const { clusterId, endVersion, rateLimit, startVersion, subRanges } = request;
+    if (clusterId !== 0n && clusterId !== current) {
+      const msg = `cannot back up: this store is in cluster ${current}, not ${clusterId}`;
+      return yield { error: { msg, clusterIdError: { current, request: clusterId } } };
+    }
+    if (request.isRawKv) throw invalid("BR cannot back up raw keys here; use `sampan kv backup`");
+    if (endVersion === 0n || startVersion > endVersion) {
+      throw invalid(`the timestamps ${startVersion} to ${endVersion} are not a valid range`);
+    }
+    const future = await scheduler.checkNotFuture([endVersion]);
+    if (future !== null) throw invalid(`the timestamp ${endVersion} is in the future`);
+    const limiter = new RateLimiter(this.#env.clock, rateLimit === 0n ? null : Number(rateLimit));
+    const storage = await this.#deps.openStorage(request.storageBackend);
+    const job = { request, storage, limiter, signal };
+    try {
+      for (const { startKey, endKey } of subRanges.length > 0 ? subRanges : [request]) {
+        const boundary = (key: Key) => encodeRegionKey(regions.coding("transactional"), key);
+        const [lower, upper] = [boundary(startKey), endKey.length === 0 ? null : boundary(endKey)];
+        for (const region of regions.held.all) {
+          if (upper !== null && Buffer.compare(region.startKey, upper) >= 0) break;
+          if (region.endKey !== null && Buffer.compare(region.endKey, lower) <= 0) continue;
+          for (let from: Key | null = startKey; from !== null; ) {
+            const rest: readonly [Key, Key] = [from, endKey];
+            const step: Step = await this.#pairs.run(1, () => this.#step(job, region, rest), {
+              signal,
+            });
+            yield* step.responses;
+            from = step.next;
+          }
+        }
+      }
+    } finally {
+      storage.close();
+    }
+  }
+
+  /** Saves one pair of files. */
+  async #step(job: Job, region: Region, wanted: readonly [Key, Key]): Promise<Step> {
+    const { apiVersion, serveRegion } = this.#deps;
+    const read = (context: Context) => this.#scan(job.request, context, wanted);
+    const scan = await serveRegion<Scan>(region, read);
+    if ("regionError" in scan) {
+      const { regionError } = scan;
+      // The engine has failed or is damaged, which another round would not change.
+      if (regionError.undeterminedResult != null) throw invalid(regionError.message ?? "");
+      // The leader has received the same request.
+      if (regionError.notLeader != null) return { responses: [], next: null };
+      return { responses: [{ error: { msg: regionError.message, regionError } }], next: null };
+    }
+    if ("locks" in scan) {
+      const responses = scan.locks.map(({ key, lock }) => ({
+        error: { msg: "a key is locked", kvError: { locked: lockInfo(key, lock) } },
+      }));
+      return { responses, next: null };
+    }
+    const { next, range } = scan;
+    const bounds = { startKey: range.start, endKey: next ?? range.end ?? noKey };
+    const { endVersion, startVersion } = job.request;
+    const stem = this.#nameOf(region, range.start);
+    const files: Draft<File>[] = [];
+    for (const rows of scan.files) {
+      files.push({ ...(await this.#save(job, stem, rows)), ...bounds, startVersion, endVersion });
+    }
+    return { responses: [{ ...bounds, files, apiVersion: apiVersions[apiVersion] }], next };
+  }
+
+  /** Reads from a snapshot, by the rules of the other reads. */
+  async #scan(
+    request: BackupRequest,
+    context: Context,
+    wanted: readonly [Key, Key],
+  ): Promise<Scan | Refusal> {
+    const { engine, regions, safePoint, times } = this.#deps.scheduler;
+    const { endVersion, startVersion } = request;
+    const whole = regions.range(context, "transactional", noKey);
+    if (!("start" in whole)) return { regionError: whole };
+    const range = clipRange(whole, wanted);
+    if (range === null) return { locks: [] };
+    const contains = (key: Key) =>
+      Buffer.compare(key, range.start) >= 0 &&
+      (range.end === null || Buffer.compare(key, range.end) < 0);
+    const ready = times.begin(endVersion, contains);
+    const regionError = ready === null ? null : await checkLeaderAfter(regions, context, ready);
+    if (regionError !== null) return { regionError };
+    // The safe point is raised before anything is collected, so the snapshot below is complete. An
+    // incremental backup also needs the deletions since its start.
+    const oldest = startVersion === 0n ? endVersion : startVersion;
+    if (oldest < safePoint.value) {
+      return new Refusal(`${collectedMessage}: ${oldest} is before ${safePoint.value}`);
+    }
+    const snapshot = engine.snapshot();
+    const source = { engine, snapshot, clock: this.#env.clock, sstFiles: this.#deps.sstFiles };
+    try {
+      const locks: KeyLock[] = [];
+      await walkLocks(
+        source,
+        { ...dataRange(range.start, range.end), reverse: false, snapshot },
+        (found) => {
+          if (blocksRead(found.lock, found.key, endVersion)) locks.push(found);
+          return locks.length < locksReportedMax;
+        },
+      );
+      if (locks.length > 0) return { locks };
+      const selection = { ...range, startVersion, endVersion, bytesMax: pairBytesMax };
+      return { ...(await readBackupRows(source, selection)), range };
+    } finally {
+      snapshot.release();
+    }
+  }
+
+  /** Returns TiKV's name for the files that start at a key, without the column family. */
+  #nameOf({ epoch, id }: Region, start: Key): string {
+    const hash = createHash("sha256").update(start).digest("hex");
+    const nowMs = Math.floor(this.#env.clock.now());
+    return `${this.#deps.regions.storeId}/${id}_${epoch.version}_${hash}_${nowMs}`;
+  }
+
+  async #save(
+    { limiter, request, signal, storage }: Job,
+    stem: string,
+    rows: FileRows,
+  ): Promise<Draft<File>> {
+    const { builder, cf, crc64xor } = rows;
+    const type = compressions[request.compressionType] ?? "zstd";
+    const plain = await builder.finish({ type, level: Math.max(request.compressionLevel, 0) });
+    const cipherIv = this.#env.random.bytes(ivBytes);
+    const encrypt = createFileCipher(request.cipherInfo, cipherIv);
+    const hash = createHash("sha256");
+    async function* pieces(): AsyncIterable<Uint8Array> {
+      for (let at = 0; at < plain.length; at += pieceBytes) {
+        signal.throwIfAborted();
+        const piece = encrypt(plain.subarray(at, at + pieceBytes));
+        hash.update(piece);
+        yield piece;
+      }
+    }
+    const name = `${stem}_${cf}.sst`;
+    await storage.write(name, { bytes: plain.length, stream: limiter.throttle(pieces(), signal) });
+    const totals = { totalKvs: BigInt(rows.totalKvs), totalBytes: BigInt(rows.totalBytes) };
+    return {
+      name,
+      cf,
+      sha256: hash.digest(),
+      size: BigInt(plain.length),
+      cipherIv,
+      crc64xor,
+      ...totals,
+    };
+  }
+}
+
+function invalid(reason: string): IoError {
+  return new IoError("invalid", reason);
+}

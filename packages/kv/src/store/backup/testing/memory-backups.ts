@@ -1,0 +1,82 @@
+// Backup storage and SST files in memory, for the simulated world. A file is JSON, and a file that
+// does not parse counts as damaged.
+
+import { IoError } from "@sampan/env";
+import type { EngineIterator } from "../../../engine/engine.ts";
+import type { BackupDeps } from "../storage.ts";
+
+type Row = readonly [key: string, value: string];
+
+export interface MemoryBackups extends BackupDeps {
+  readonly files: Map<string, Buffer>;
+}
+
+export function createMemoryBackups(): MemoryBackups {
+  const files = new Map<string, Buffer>();
+  const hex = (bytes: Uint8Array) => Buffer.from(bytes).toString("hex");
+  return {
+    files,
+    sstFiles: {
+      create() {
+        const rows: Row[] = [];
+        return {
+          add: (key, value) => void rows.push([hex(key), hex(value)]),
+          finish: async () => Buffer.from(JSON.stringify(rows)),
+        };
+      },
+      async open(content) {
+        const rows = parseRows(await collect(content));
+        return {
+          iterate: (lower) => iteratorOf(rows.filter(([key]) => key >= hex(lower))),
+          close: async () => undefined,
+        };
+      },
+    },
+    openStorage: async () => ({
+      write: async (name, { stream }) => void files.set(name, await collect(stream)),
+      read: async (name) => {
+        const file = files.get(name);
+        return file === undefined ? null : piecesOf(file);
+      },
+      size: async (name) => files.get(name)?.length ?? null,
+      close: () => undefined,
+    }),
+  };
+}
+
+/** Returns the keys and values of a file, in hex. */
+export function parseRows(file: Buffer): readonly Row[] {
+  try {
+    return JSON.parse(file.toString());
+  } catch {
+    throw new IoError("corrupt", "block checksum mismatch");
+  }
+}
+
+async function collect(stream: AsyncIterable<Uint8Array>): Promise<Buffer> {
+  const pieces: Uint8Array[] = [];
+  for await (const piece of stream) pieces.push(piece);
+  return Buffer.concat(pieces);
+}
+
+async function* piecesOf(file: Buffer): AsyncIterable<Uint8Array> {
+  yield file.subarray(0, 7);
+  yield file.subarray(7);
+}
+
+function iteratorOf(rows: readonly Row[]): EngineIterator {
+  let at = -1;
+  return {
+    next: () => ++at < rows.length,
+    seek: (lower) => {
+      at = rows.findLastIndex(([key]) => key < Buffer.from(lower).toString("hex"));
+    },
+    get key() {
+      return Buffer.from(rows[at]?.[0] ?? "", "hex");
+    },
+    get value() {
+      return Buffer.from(rows[at]?.[1] ?? "", "hex");
+    },
+    close: () => undefined,
+  };
+}

@@ -1,0 +1,89 @@
+// Reads the rows of a pair of backup files, with their keys rewritten for the table that is restored.
+
+import { IoError } from "@sampan/env";
+import { dataKey, decodeVersionKey, decodeWrite, type Key, versionKey } from "../../core/index.ts";
+import type { EngineIterator } from "../../engine/engine.ts";
+import type { SstReader } from "../../engine/sst-files.ts";
+import type { RewriteRule } from "../../proto/import-sstpb.ts";
+import { keySizeError } from "../key-size.ts";
+import type { KeyRange } from "../regions/region-guard.ts";
+import { chunkBytesMax, chunkRowsMax, valueBytesMax } from "./stage-rows.ts";
+
+export interface RestoredRow {
+  readonly key: Key;
+  /** Null for a deletion, which an incremental backup has. */
+  readonly value: Uint8Array | null;
+}
+
+export interface FilePair {
+  readonly writes: SstReader;
+  /** Null if the backup has no long values in this range. */
+  readonly values: SstReader | null;
+}
+
+/** Yields the rows whose new keys are in the range, in chunks of one Raft entry each. */
+export async function* readRestoredRows(
+  files: FilePair,
+  { oldKeyPrefix, newKeyPrefix }: RewriteRule,
+  { start, end }: KeyRange,
+): AsyncIterable<readonly RestoredRow[]> {
+  const startsInside = hasPrefix(start, newKeyPrefix);
+  if (!startsInside && Buffer.compare(start, newKeyPrefix) > 0) return;
+  const lower = dataKey(
+    startsInside
+      ? Buffer.concat([oldKeyPrefix, start.subarray(newKeyPrefix.length)])
+      : oldKeyPrefix,
+  );
+  const writes = files.writes.iterate(lower);
+  const values = files.values?.iterate(lower) ?? null;
+  let chunk: RestoredRow[] = [];
+  let bytes = 0;
+  let previous: Key | null = null;
+  while (await writes.next()) {
+    const version = decodeVersionKey(writes.key);
+    const write = decodeWrite(writes.value);
+    if (!version.ok || !write.ok) throw new IoError("corrupt", "it has a malformed record");
+    const oldKey = version.value.key;
+    if (!hasPrefix(oldKey, oldKeyPrefix)) break;
+    const key = Buffer.concat([newKeyPrefix, oldKey.subarray(oldKeyPrefix.length)]);
+    if (end !== null && Buffer.compare(key, end) >= 0) break;
+    const { shortValue, startTs, type } = write.value;
+    // A key's newest version comes first.
+    if ((type !== "put" && type !== "delete") || (previous !== null && key.equals(previous)))
+      continue;
+    previous = key;
+    let value: Uint8Array | null = null;
+    if (type === "put") {
+      value = Buffer.from(shortValue ?? (await findValue(values, versionKey(oldKey, startTs))));
+    }
+    const tooLarge = keySizeError(key, null);
+    if (tooLarge !== null) throw new IoError("invalid", tooLarge);
+    if (value !== null && value.length > valueBytesMax) {
+      throw new IoError(
+        "invalid",
+        `a value has ${value.length} bytes; the limit is ${valueBytesMax}`,
+      );
+    }
+    chunk.push({ key, value });
+    bytes += key.length + (value?.length ?? 0);
+    if (bytes < chunkBytesMax && chunk.length < chunkRowsMax) continue;
+    yield chunk;
+    chunk = [];
+    bytes = 0;
+  }
+  if (chunk.length > 0) yield chunk;
+}
+
+/** Both files are in the same order, so the iterator only moves forward. */
+async function findValue(values: EngineIterator | null, valueKey: Buffer): Promise<Buffer> {
+  while (values !== null && (await values.next())) {
+    const order = Buffer.compare(values.key, valueKey);
+    if (order === 0) return values.value;
+    if (order > 0) break;
+  }
+  throw new IoError("corrupt", "it refers to a value that its file of values lacks");
+}
+
+function hasPrefix(key: Key, prefix: Key): boolean {
+  return Buffer.compare(key.subarray(0, prefix.length), prefix) === 0;
+}

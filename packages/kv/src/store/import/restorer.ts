@@ -1,0 +1,222 @@
+// The part of ImportSST with which BR restores. BR asks each of a region's stores to download the
+// backup's files, and then asks the leader to ingest them.
+//
+// The rows travel through Raft, so only the leader needs the files. A download therefore only checks
+// that the file is there and has its size, and remembers the request. The ingest reads the file.
+
+import { type Env, IoError } from "@sampan/env";
+import { RateLimiter, Semaphore } from "@sampan/env/async";
+import { BoundedCache } from "@sampan/env/cache";
+import { timestampBytes } from "../../core/index.ts";
+import type { SstReader } from "../../engine/sst-files.ts";
+import type { Draft } from "../../proto/codec.ts";
+import type { RegionError } from "../../proto/errorpb.ts";
+import {
+  DownloadRequest,
+  DownloadRequestType,
+  type DownloadResponse,
+  type MultiIngestRequest,
+  type SSTMeta,
+} from "../../proto/import-sstpb.ts";
+import { CallRefused } from "../../rpc/handlers.ts";
+import { createFileCipher } from "../backup/cipher.ts";
+import type { BackupDeps, BackupStorage } from "../backup/storage.ts";
+import { txnChecks } from "../commands.ts";
+import type { Dispatcher } from "../dispatch.ts";
+import { clipRange, type KeyRange } from "../regions/region-guard.ts";
+import { type RestoreWriterDeps, writeRestoredRows } from "./restore-writer.ts";
+import { readRestoredRows } from "./restored-rows.ts";
+import { epochError, fileId, uuidBytes } from "./sst-meta.ts";
+
+export interface RestorerDeps extends BackupDeps, RestoreWriterDeps {
+  readonly dispatcher: Dispatcher;
+  readonly isDiskFull: () => boolean;
+}
+
+type Download = DownloadRequest & { readonly sst: SSTMeta };
+
+/** BR downloads a file again if the store has forgotten the request. */
+const downloadsBytesMax = 32 * 1024 * 1024;
+const downloadTtlMs = 3_600_000;
+/** Each ingest keeps a pair of files on the disk. Further ingests wait. */
+const ingestsMax = 4;
+
+const checks = txnChecks((message) => ({ regionError: { message } }));
+const writeSuffix = /_write\.sst$/;
+const noKey = Buffer.alloc(0);
+const noRule = { oldKeyPrefix: noKey, newKeyPrefix: noKey };
+
+export class Restorer {
+  readonly #env: Env;
+  readonly #deps: RestorerDeps;
+  /** By UUID. */
+  readonly #downloads: BoundedCache<string, Download>;
+  readonly #ingests = new Semaphore(ingestsMax);
+  #limiter: RateLimiter;
+
+  constructor(env: Env, deps: RestorerDeps) {
+    this.#env = env;
+    this.#deps = deps;
+    this.#downloads = new BoundedCache({
+      max: downloadsBytesMax,
+      sizeOf: (request) => DownloadRequest.encode(request).length,
+      clock: env.clock,
+      ttlMs: downloadTtlMs,
+    });
+    this.#limiter = new RateLimiter(env.clock, null);
+  }
+
+  /** Zero sets no limit. */
+  setSpeedLimit(bytesPerSecond: number): void {
+    this.#limiter = new RateLimiter(this.#env.clock, bytesPerSecond === 0 ? null : bytesPerSecond);
+  }
+
+  has(sst: SSTMeta): boolean {
+    return this.#downloads.has(fileId(sst));
+  }
+
+  download(request: DownloadRequest): Promise<Draft<DownloadResponse>> {
+    const { name, requestType, sst } = request;
+    return naming(name, async () => {
+      if (request.isRawKv) throw invalid("BR can restore only TiDB's tables here");
+      if (requestType !== DownloadRequestType.keyspace)
+        throw invalid("BR 6.6 or newer is required");
+      if (sst?.uuid.length !== uuidBytes || sst.range === null)
+        throw invalid("the request has no UUID or range");
+      if (!/_(write|default)\.sst$/.test(name)) throw invalid("it is not an SST file of a backup");
+      const bytes = await this.#withStorage(request, (storage) => storage.size(name));
+      if (bytes === null) throw missing();
+      if (sst.length !== 0n && BigInt(bytes) !== sst.length) {
+        throw new IoError("corrupt", `it has ${bytes} bytes instead of ${sst.length}`);
+      }
+      this.#downloads.set(fileId(sst), { ...request, sst });
+      // BR takes these for versions, and removes their timestamps.
+      const asVersion = (key: Uint8Array) => Buffer.concat([key], key.length + timestampBytes);
+      const range = { start: asVersion(sst.range.start), end: asVersion(sst.range.end) };
+      return { range, length: BigInt(bytes) };
+    });
+  }
+
+  /** Returns null once all rows are durable on a quorum. */
+  async ingest(
+    { context, ssts }: MultiIngestRequest,
+    signal: AbortSignal,
+  ): Promise<Draft<RegionError> | null> {
+    const { dispatcher, regions } = this.#deps;
+    const downloads = new Map<string, Download>();
+    for (const sst of ssts) {
+      const download = this.#downloads.get(fileId(sst));
+      if (download === undefined)
+        return { message: "this store does not have the file; download it again" };
+      const error = epochError(download.sst, context);
+      if (error !== null) return error;
+      downloads.set(download.name, download);
+    }
+    const region = await dispatcher.serve(checks, { context }, () => {
+      const range = regions.range(context, "transactional", noKey);
+      return "start" in range ? range : { regionError: range };
+    });
+    if ("regionError" in region) return region.regionError;
+    for (const [name, writes] of downloads) {
+      if (!writeSuffix.test(name)) {
+        if (downloads.has(name.replace(/_default\.sst$/, "_write.sst"))) continue;
+        throw new CallRefused(
+          "invalid-argument",
+          `cannot restore ${name} without its file of write records`,
+        );
+      }
+      const values = downloads.get(name.replace(writeSuffix, "_default.sst")) ?? null;
+      const ingestPair = () => this.#ingestPair({ writes, values }, region, signal);
+      const error = await naming(name, () => this.#ingests.run(1, ingestPair, { signal })).catch(
+        (failure: unknown) =>
+          signal.aborted ? { message: "the ingest was cancelled" } : Promise.reject(failure),
+      );
+      // Without the details, BR asks PD for the regions and starts again.
+      if (error !== null) return { message: error.message ?? "" };
+    }
+    for (const sst of ssts) this.#downloads.delete(fileId(sst));
+    return null;
+  }
+
+  async #ingestPair(
+    pair: { readonly writes: Download; readonly values: Download | null },
+    region: KeyRange,
+    signal: AbortSignal,
+  ): Promise<Draft<RegionError> | null> {
+    if (this.#deps.isDiskFull()) return { message: "cannot restore: the store's disk is full" };
+    const { rewriteRule, sst } = pair.writes;
+    const { start = noKey, end = noKey } = sst.range ?? {};
+    const isOpen = sst.endKeyExclusive || end.length === 0;
+    const range = clipRange(region, [start, isOpen ? end : Buffer.concat([end, Buffer.of(0)])]);
+    if (range === null) return null;
+    const writes = await this.#open(pair.writes, signal);
+    let values: SstReader | null = null;
+    try {
+      if (pair.values !== null) values = await this.#open(pair.values, signal);
+      for await (const rows of readRestoredRows({ writes, values }, rewriteRule ?? noRule, range)) {
+        signal.throwIfAborted();
+        const error = await writeRestoredRows(this.#env.clock, this.#deps, rows);
+        if (error !== null) return error;
+      }
+      return null;
+    } finally {
+      await Promise.all([writes.close(), values?.close()]);
+    }
+  }
+
+  #open(download: Download, signal: AbortSignal): Promise<SstReader> {
+    const { cipherInfo, name, sst } = download;
+    const limiter = this.#limiter;
+    async function* decrypted(storage: BackupStorage): AsyncIterable<Uint8Array> {
+      const decrypt = createFileCipher(cipherInfo, sst.cipherIv);
+      const content = await storage.read(name);
+      if (content === null) throw missing();
+      for await (const piece of limiter.throttle(content, signal)) {
+        signal.throwIfAborted();
+        yield decrypt(piece);
+      }
+    }
+    return naming(name, () =>
+      this.#withStorage(download, (storage) => this.#deps.sstFiles.open(decrypted(storage))),
+    );
+  }
+
+  async #withStorage<T>(
+    { storageBackend }: DownloadRequest,
+    use: (storage: BackupStorage) => Promise<T>,
+  ): Promise<T> {
+    const storage = await this.#deps.openStorage(storageBackend);
+    try {
+      return await use(storage);
+    } finally {
+      storage.close();
+    }
+  }
+}
+
+/** Turns a failure into a status with the file's name. BR retries after `unavailable`, and else gives up. */
+async function naming<T>(name: string, work: () => Promise<T>): Promise<T> {
+  try {
+    return await work();
+  } catch (error) {
+    if (!(error instanceof IoError)) throw error;
+    const isFinal = ["corrupt", "invalid", "not-found", "refused"].includes(error.code);
+    const reason =
+      error.code === "corrupt" ? `the file is damaged: ${error.message}` : error.message;
+    throw new CallRefused(
+      isFinal ? "failed-precondition" : "unavailable",
+      `cannot restore ${name}: ${reason}`,
+    );
+  }
+}
+
+function invalid(reason: string): IoError {
+  return new IoError("invalid", reason);
+}
+
+function missing(): IoError {
+  return new IoError(
+    "not-found",
+    "the file does not exist; every store must see all files of the backup",
+  );
+}

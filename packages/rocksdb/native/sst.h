@@ -1,0 +1,27 @@
+// Writes and ingests SST files. Both calls block.
+
+#pragma once
+
+#include <cstddef>
+#include <string>
+
+#include "failure.h"
+#include "store.h"
+
+namespace sampan {
+
+struct SstContent {
+  // A key and a value for each row, in the format of packed.h. The keys ascend.
+  std::string packed;
+  size_t rows = 0;
+  int compression = 0;
+  // Zero selects the algorithm's default.
+  int level = 0;
+};
+
+Failure WriteSstFile(const std::string& path, const SstContent& content);
+
+// Moves the file into the default column family.
+Failure IngestSstFile(Store& store, const std::string& path);
+
+}  // namespace sampan

@@ -1,0 +1,74 @@
+import assert from "node:assert/strict";
+import { mkdir, mkdtemp, readdir, rm, symlink, writeFile } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { Readable } from "node:stream";
+import { type TestContext, test } from "node:test";
+import { createSimulatedWorld } from "@sampan/env/simulated";
+import { brpb } from "@sampan/kv/proto";
+import { openBackupStorage } from "./backup-storage.ts";
+
+const { env } = createSimulatedWorld(1);
+const content = () => ({ bytes: 3, stream: Readable.from([Buffer.from("abc")]) });
+const refused = { code: "refused" };
+
+async function setUp(t: TestContext) {
+  const root = await mkdtemp(join(tmpdir(), "sampan-br-"));
+  t.after(() => rm(root, { recursive: true }));
+  const at = (path: string) => `${root}/${path}`;
+  for (const name of ["allowed/data", "allowed-not"]) await mkdir(at(name), { recursive: true });
+  const open = (path: string, allowed: readonly string[] | null = [at("allowed")]) =>
+    openBackupStorage(env, { local: { path }, s3: null }, { allowed, data: at("allowed/data") });
+  return { at, open };
+}
+
+test("a directory for BR must be inside an allowed one, and outside the data directory", async (t) => {
+  const { at, open } = await setUp(t);
+  const storage = await open(at("allowed/new/full"));
+  await storage.write("1/a_write.sst", content());
+  assert.equal(await storage.size("1/a_write.sst"), 3);
+  await symlink(at("allowed-not"), at("allowed/link"));
+  for (const path of [
+    "allowed-not",
+    "allowed/../allowed-not",
+    "allowed/link/full",
+    "allowed/data/x",
+    "",
+  ]) {
+    await assert.rejects(open(at(path)), refused, path);
+  }
+  await assert.rejects(open("relative", null), refused);
+  await assert.rejects(
+    open(at("allowed"), []),
+    /\(none\); add it to the store's --backup-directories/,
+  );
+  await open(at("allowed-not"), null);
+  await assert.rejects(open(at("allowed/data"), null), refused);
+});
+
+test("neither a file's name nor a link inside a backup leads out of the allowed directories", async (t) => {
+  const { at, open } = await setUp(t);
+  await writeFile(at("allowed-not/a.sst"), "abc");
+  await symlink(at("allowed-not"), at("allowed/1"));
+  await symlink(at("allowed-not/a.sst"), at("allowed/a.sst"));
+  const storage = await open(at("allowed"));
+  for (const name of ["../allowed-not/a.sst", "1/a.sst", "a.sst", "data/a.sst"]) {
+    await assert.rejects(storage.read(name), refused, name);
+    await assert.rejects(storage.size(name), refused, name);
+    await assert.rejects(storage.write(name, content()), refused, name);
+  }
+  await symlink(at("allowed-not"), at("allowed/.partial"));
+  await assert.rejects(storage.write("b.sst", content()), refused);
+  assert.deepEqual(await readdir(at("allowed-not")), ["a.sst"]);
+});
+
+test("other kinds of storage and unsupported S3 options are refused by name", async () => {
+  const open = (s3: Partial<brpb.S3> | null) => {
+    const backend = brpb.StorageBackend.decode(brpb.StorageBackend.encode({ s3 }));
+    assert.ok(backend.ok);
+    return openBackupStorage(env, backend.value, { allowed: [], data: "/" });
+  };
+  await assert.rejects(open(null), /use local:\/\/ or s3:\/\//);
+  await assert.rejects(open({ bucket: "b", sse: "AES256" }), /option sse is not supported/);
+  await assert.rejects(open({ bucket: "b", endpoint: "nonsense" }), /HTTP or HTTPS URL/);
+});

@@ -1,0 +1,132 @@
+// Opens the directory or bucket that a request from BR names. The client chooses the path, so a
+// directory must be one that the operator allows.
+
+import { open } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { dirname, isAbsolute, join, relative, resolve } from "node:path";
+import { openDestination } from "@sampan/backup";
+import { type Env, errorCode, errorMessage, IoError } from "@sampan/env";
+import type { brpb } from "@sampan/kv/proto";
+import type { BackupStorage } from "@sampan/kv/store";
+import { withoutLinks } from "../config/backup.ts";
+
+export interface BackupDirectories {
+  /** Null selects the default. */
+  readonly allowed: readonly string[] | null;
+  /** The data directory, which is never allowed. */
+  readonly data: string;
+}
+
+export function openBackupStorage(
+  env: Env,
+  backend: brpb.StorageBackend | null,
+  directories: BackupDirectories,
+): Promise<BackupStorage> {
+  if (backend?.local != null) return openDirectory(env, backend.local.path, directories);
+  if (backend?.s3 != null) return openBucket(env, backend.s3);
+  return Promise.reject(
+    new IoError("invalid", "this kind of storage is not supported; use local:// or s3://"),
+  );
+}
+
+/** A service's working directory is often the root, which would allow everything. */
+function defaultDirectories(): readonly string[] {
+  return [tmpdir(), process.cwd()].filter((directory) => directory !== "/");
+}
+
+async function openDirectory(
+  env: Env,
+  root: string,
+  directories: BackupDirectories,
+): Promise<BackupStorage> {
+  const allowed = directories.allowed ?? defaultDirectories();
+  const real = (path: string) => withoutLinks(resolve(path));
+  const [data, parents] = [await real(directories.data), await Promise.all(allowed.map(real))];
+  const refuse = (path: string, why: string) =>
+    new IoError("refused", `the path ${JSON.stringify(path)} ${why}`);
+  const check = async (path: string): Promise<void> => {
+    if (!isAbsolute(path) || path.includes("\0") || path.split("/").includes("..")) {
+      throw refuse(path, "must be absolute, without ..");
+    }
+    const target = await real(path);
+    if (isInside(target, data))
+      throw refuse(path, "is in the store's data directory; choose another");
+    if (parents.some((parent) => isInside(target, parent))) return;
+    const list = allowed.join(", ") || "none";
+    throw refuse(
+      path,
+      `is outside the allowed directories (${list}); add it to the store's --backup-directories`,
+    );
+  };
+  await check(root);
+  const destination = await openDestination(env, { directory: root });
+  // A link may be anywhere in a file's path.
+  const checked = (name: string) => check(`${root}/${name}`);
+  return {
+    async write(name, content) {
+      // The destination writes the file in this folder first.
+      await Promise.all([checked(name), checked(".partial")]);
+      await destination.write(name, content).catch(rethrowDenied);
+      await Promise.all([dirname(join(root, name)), root].map(syncDirectory));
+    },
+    read: (name) => checked(name).then(() => destination.read(name).catch(rethrowDenied)),
+    size: (name) => checked(name).then(() => destination.size(name).catch(rethrowDenied)),
+    close: () => destination.close(),
+  };
+}
+
+function isInside(path: string, directory: string): boolean {
+  return relative(directory, path).split("/")[0] !== "..";
+}
+
+function rethrowDenied(error: unknown): never {
+  const isDenied =
+    error instanceof IoError && ["EACCES", "EPERM", "EROFS"].includes(errorCode(error.cause) ?? "");
+  throw isDenied ? new IoError("refused", error.message, error.cause) : error;
+}
+
+async function syncDirectory(path: string): Promise<void> {
+  try {
+    const handle = await open(path, "r");
+    await handle.sync().finally(() => handle.close());
+  } catch (error) {
+    // Some network file systems cannot sync a directory.
+    if (errorCode(error) === "EINVAL" || errorCode(error) === "ENOTSUP") return;
+    throw new IoError("io", `cannot sync ${path}: ${errorMessage(error)}`, error);
+  }
+}
+
+async function openBucket(env: Env, s3: brpb.S3): Promise<BackupStorage> {
+  const { accessKey: accessKeyId, bucket, endpoint, prefix, secretAccessKey, sessionToken } = s3;
+  const unsupported = {
+    "storage-class": s3.storageClass,
+    sse: s3.sse,
+    "sse-kms-key-id": s3.sseKmsKeyId,
+    acl: s3.acl,
+    "role-arn": s3.roleArn,
+  };
+  for (const [option, value] of Object.entries(unsupported)) {
+    if (value !== "")
+      throw new IoError("invalid", `the S3 option ${option} is not supported; omit it`);
+  }
+  if (
+    bucket === "" ||
+    (endpoint !== "" && !(/^https?:\/\//.test(endpoint) && URL.canParse(endpoint)))
+  ) {
+    throw new IoError(
+      "invalid",
+      "S3 needs a bucket, and its endpoint must be an HTTP or HTTPS URL",
+    );
+  }
+  const token = sessionToken === "" ? {} : { sessionToken };
+  return await openDestination(env, {
+    s3: {
+      bucket,
+      prefix,
+      region: s3.region || "us-east-1",
+      endpoint: endpoint || null,
+      pathStyle: s3.forcePathStyle,
+      credentials: accessKeyId === "" ? null : { accessKeyId, secretAccessKey, ...token },
+    },
+  });
+}
