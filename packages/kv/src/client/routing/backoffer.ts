@@ -3,6 +3,7 @@
 import { type Env, errorMessage, IoError } from "@sampan/env";
 import { backoffMs } from "@sampan/env/backoff";
 import { TransactionError } from "../txn/transaction-error.ts";
+import type { LostLeaders } from "./lost-leaders.ts";
 
 /**
  * The initial and maximum backoff in milliseconds. It doubles with each retry for the same reason.
@@ -38,6 +39,7 @@ export interface BackoffOptions {
 
 export class Backoffer {
   readonly #env: Env;
+  readonly #startMs: number;
   readonly #untilMs: number;
   readonly #counts = new Map<RetryReason, number>();
   readonly signal: AbortSignal | undefined;
@@ -45,11 +47,18 @@ export class Backoffer {
   outcomeUnknown = false;
   /** The number of requests that have timed out. */
   timeouts = 0;
+  /** Created when a store first fails to respond. */
+  lostLeaders: LostLeaders | null = null;
 
   constructor(env: Env, { forMs, signal }: BackofferOptions) {
     this.#env = env;
-    this.#untilMs = env.clock.monotonic() + forMs;
+    this.#startMs = env.clock.monotonic();
+    this.#untilMs = this.#startMs + forMs;
     this.signal = signal;
+  }
+
+  get elapsedMs(): number {
+    return this.#env.clock.monotonic() - this.#startMs;
   }
 
   /** The time until the deadline. It is negative afterwards. */

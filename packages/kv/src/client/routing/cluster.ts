@@ -13,6 +13,7 @@ import type { KeySpace } from "../key-space.ts";
 import type { CallOptions, Client, Transport } from "../transport.ts";
 import type { Backoffer } from "./backoffer.ts";
 import type { CommandName, RequestOf, ResponseOf } from "./commands.ts";
+import { LostLeaders } from "./lost-leaders.ts";
 import type { Placement } from "./placement.ts";
 import { type KnownRegion, RegionCache } from "./region-cache.ts";
 import { type Remedy, remedyOf } from "./region-errors.ts";
@@ -166,7 +167,8 @@ export class Cluster {
     send: (leader: metapb.Peer) => Promise<Response>,
     backoffer: Backoffer,
   ): Promise<Response | null> {
-    for (let { leader } = region; ; ) {
+    const follower = backoffer.lostLeaders?.followerToTry(region, backoffer.elapsedMs) ?? null;
+    for (let leader = follower ?? region.leader; ; ) {
       let response: Response;
       try {
         response = await send(leader);
@@ -179,11 +181,16 @@ export class Cluster {
         if (cause instanceof RequestTimeout) backoffer.timeouts += 1;
         this.#stores.lose(leader.storeId);
         this.regions.loseLeader(region, leader);
+        backoffer.lostLeaders ??= new LostLeaders();
+        backoffer.lostLeaders.add(region, leader);
         await backoffer.backoff("the store cannot be reached", { cause });
         return null;
       }
       const { regionError } = response;
-      if (regionError === null) return response;
+      if (regionError === null) {
+        if (leader === follower) this.regions.lead(region, leader);
+        return response;
+      }
       const next = await this.#handleRegionError(region, { leader, error: regionError }, backoffer);
       if (next === null) return null;
       leader = next;
