@@ -40,6 +40,13 @@ groups:
           severity: critical
         annotations:
           summary: "{{ $labels.instance }} has {{ $value | humanizePercentage }} of its disk left."
+      - alert: SampanDiskSlow
+        expr: sampan_kv_slow_score >= 80
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The disk of {{ $labels.instance }} is very slow or hangs."
       - alert: SampanAgentDown
         expr: up == 0 and on (job, instance) last_over_time(sampan_agent_blobs[1d])
         for: 15m

@@ -87,6 +87,7 @@ interface StoresResponse {
       readonly region_count?: number;
       readonly unreported_region_count?: number;
       readonly liveness?: string;
+      readonly slow_score?: number;
     };
   }[];
 }
@@ -94,33 +95,46 @@ interface StoresResponse {
 async function status(terminal: Terminal, options: ClusterOptions): Promise<void> {
   const { stores } = await read<StoresResponse>(terminal, options, "stores");
   const evictedIds = await evictedStores(terminal, options);
-  const found = stores.map(({ status: { leader_count, region_count }, store }) => ({
+  const found = stores.map(({ status: { leader_count, region_count, slow_score }, store }) => ({
     id: store.id,
     address: store.address,
     state: store.state_name,
     regions: region_count ?? 0,
     leads: leader_count ?? 0,
     evicted: evictedIds.includes(store.id),
+    slow: isSlow(slow_score) && !["Disconnected", "Down"].includes(store.state_name),
   }));
   const { leader, members } = await read<MembersResponse>(terminal, options, "members");
   const healthy = await read<HealthResponse>(terminal, options, "health");
   const drivers = members.map(({ client_urls, name }) => {
-    const isUp = healthy.some((each) => each.name === name && each.health);
+    const { health = false, slow_score } = healthy.find((each) => each.name === name) ?? {};
     const address = client_urls.map(addressOf).join(",");
-    return { name, address, state: isUp ? "Up" : "Down", leads: name === leader?.name };
+    return {
+      name,
+      address,
+      state: health ? "Up" : "Down",
+      leads: name === leader?.name,
+      slow: isSlow(slow_score),
+    };
   });
   const sites = await readSites(terminal, options);
   const withoutMajority = await regionsWithoutMajority(terminal, options, { stores });
   const features = await readFeatures(terminal, options);
   if (options.json === true)
     return printJson(terminal, { stores: found, drivers, sites, features, withoutMajority });
-  const rows = found.map(({ evicted, leads, ...store }) => {
-    return [...Object.values(store).map(String), evicted ? `${leads} (evicted)` : `${leads}`];
+  const rows = found.map(({ address, evicted, id, leads, regions, ...store }) => {
+    return [
+      `${id}`,
+      address,
+      showState(store),
+      `${regions}`,
+      evicted ? `${leads} (evicted)` : `${leads}`,
+    ];
   });
   printTable(terminal, ["STORE", "ADDRESS", "STATE", "REGIONS", "LEADS"], rows);
   terminal.out("\n");
-  const driverRows = drivers.map(({ address, leads, name, state }) => {
-    return [name, address, state, leads ? "yes" : ""];
+  const driverRows = drivers.map(({ address, leads, name, ...member }) => {
+    return [name, address, showState(member), leads ? "yes" : ""];
   });
   printTable(terminal, ["DRIVER", "ADDRESS", "STATE", "LEADS"], driverRows);
   printSites(terminal, sites);
@@ -132,6 +146,17 @@ async function status(terminal: Terminal, options: ClusterOptions): Promise<void
     `\n${regions} no majority and cannot serve reads or writes; start the stores that are ` +
       "not Up\n",
   );
+}
+
+/** TiKV's clients avoid a store from this score on. */
+const slowScoreMin = 80;
+
+function isSlow(score = 0): boolean {
+  return score >= slowScoreMin;
+}
+
+function showState({ slow, state }: { readonly slow: boolean; readonly state: string }): string {
+  return slow ? `${state} (slow disk)` : state;
 }
 
 interface RegionsResponse {
@@ -168,7 +193,11 @@ async function regionsWithoutMajority(
     .map(({ region }) => region);
 }
 
-type HealthResponse = readonly { readonly name: string; readonly health: boolean }[];
+type HealthResponse = readonly {
+  readonly name: string;
+  readonly health: boolean;
+  readonly slow_score?: number;
+}[];
 
 interface MembersResponse {
   readonly members: readonly { readonly name: string; readonly client_urls: readonly string[] }[];

@@ -44,6 +44,11 @@ export interface MemoryEngine extends Engine {
   failNextWrite(code: "busy" | "disk-full" | "io"): void;
   /** Changes `delayMsMax` for this engine and for those opened from it later. */
   setDelay(delayMsMax: number): void;
+  /**
+   * Makes each write take this much longer, including one that is in progress. With Infinity, the
+   * disk hangs until the next call. An engine that is opened from this one does not stall.
+   */
+  stall(ms: number): void;
 }
 
 /** A snapshot of the four column families. */
@@ -51,6 +56,8 @@ type Image = Readonly<Record<Family, MapView>>;
 
 /** A crash loses at most this many unsynced batches. Older ones count as being on disk. */
 const unsyncedImagesMax = 4096;
+
+const stallPollMs = 100;
 
 const emptyImage: Image = {
   default: emptyView,
@@ -87,6 +94,7 @@ class InMemoryEngine implements MemoryEngine {
   #queue: PendingWrite[] = [];
   #commits: Promise<void> = Promise.resolve();
   #isCommitting = false;
+  #stallMs = 0;
   #failure: "disk-full" | "io" | null = null;
   #nextFailure: "busy" | "disk-full" | "io" | null = null;
   #state: "open" | "closed" | "dead" = "open";
@@ -195,6 +203,10 @@ class InMemoryEngine implements MemoryEngine {
     this.#options = { ...this.#options, delayMsMax };
   }
 
+  stall(ms: number): void {
+    this.#stallMs = ms;
+  }
+
   #open(image: Image, env: Env): MemoryEngine {
     const checkpoints = new Map(this.#checkpoints);
     return new InMemoryEngine(env, this.#options, { image, checkpoints });
@@ -205,6 +217,8 @@ class InMemoryEngine implements MemoryEngine {
     this.#isCommitting = true;
     while (this.#queue.length > 0) {
       await this.#delay();
+      for (let ms = 0; ms < this.#stallMs; ms += stallPollMs)
+        await this.#env.clock.sleep(stallPollMs);
       const group = this.#queue;
       this.#queue = [];
       this.#applyGroup(group);

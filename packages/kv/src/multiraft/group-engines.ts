@@ -1,9 +1,13 @@
-// The writes of all groups to the log engine and the data engine, and the failure that ends them.
+// The writes of all groups to the log engine and the data engine, their speed, and the failure that
+// ends them.
 
 import { type Clock, errorCode, IoError } from "@sampan/env";
 import { Mutex } from "@sampan/env/async";
 import type { Engine, WriteBatch } from "../engine/engine.ts";
+import { createWriteBatch } from "../engine/write-batch.ts";
+import { appliedKey } from "./group-records.ts";
 import { withPlainDeletes } from "./plain-deletes.ts";
+import { WriteMeter } from "./write-meter.ts";
 
 export interface GroupEnginesDeps {
   readonly clock: Clock;
@@ -14,10 +18,15 @@ export interface GroupEnginesDeps {
 
 const busyMs = 5;
 
+/** The write that tests a disk. It changes nothing, because no group has the ID 0. */
+export const diskProbe: WriteBatch = createWriteBatch();
+diskProbe.delete("raft", appliedKey(0));
+
 export class GroupEngines {
   readonly #deps: GroupEnginesDeps;
   /** Serializes data writes in call order, because entries may follow a snapshot. */
   readonly #dataWrites = new Mutex();
+  readonly #meters = { logs: new WriteMeter(), data: new WriteMeter() };
   #failure: IoError | null = null;
 
   constructor(deps: GroupEnginesDeps) {
@@ -29,19 +38,36 @@ export class GroupEngines {
     return this.#failure;
   }
 
+  /** The slow score of the slower engine. */
+  get slowScore(): number {
+    return Math.max(this.#meters.logs.score, this.#meters.data.score);
+  }
+
+  /**
+   * Updates the slow score, and probes an engine whose own writes do not show its state. The data
+   * engine is probed only after slow writes, because it is not normally synced.
+   */
+  tick(): void {
+    const { data, logs } = this.#meters;
+    logs.tick();
+    data.tick();
+    if (logs.isIdle || logs.isInDoubt) void this.guard(() => this.writeLog(diskProbe, true));
+    if (data.isInDoubt) void this.guard(() => this.#write("data", diskProbe, true));
+  }
+
   writeLog(batch: WriteBatch, sync: boolean): Promise<void> {
-    return this.#write(this.#deps.logs, batch, sync);
+    return this.#write("logs", batch, sync);
   }
 
   writeData(batch: WriteBatch, sync: boolean): Promise<void> {
-    return this.#dataWrites.run(() => this.#write(this.#deps.data, batch, sync));
+    return this.#dataWrites.run(() => this.#write("data", batch, sync));
   }
 
   /** A synced data write that may delete key ranges. */
   replaceData(batch: WriteBatch): Promise<void> {
     const { data } = this.#deps;
     return this.#dataWrites.run(async () => {
-      await this.#write(data, await withPlainDeletes(data, batch), true);
+      await this.#write("data", await withPlainDeletes(data, batch), true);
     });
   }
 
@@ -69,13 +95,18 @@ export class GroupEngines {
   }
 
   /** Retries while the engine is `busy`, which means that nothing was written and is temporary. */
-  async #write(engine: Engine, batch: WriteBatch, sync: boolean): Promise<void> {
+  async #write(engine: "data" | "logs", batch: WriteBatch, sync: boolean): Promise<void> {
+    const meter = this.#meters[engine];
+    meter.begin(batch.bytes, sync);
     for (;;) {
       try {
-        await engine.write(batch, { sync });
+        await this.#deps[engine].write(batch, { sync });
+        meter.end();
         return;
       } catch (error) {
         if (errorCode(error) !== "busy") throw error;
+        // A probe is not repeated, because the engine may be closed by then.
+        if (batch === diskProbe) return meter.end();
         await this.#deps.clock.sleep(busyMs);
       }
     }

@@ -6,6 +6,7 @@ import {
   type ConfState,
   createRaft,
   type Entry,
+  entriesBytes,
   type Index,
   type Message,
   type RaftNode,
@@ -220,6 +221,18 @@ export class Group {
       needed = Math.min(needed, state === "snapshot" ? pendingSnapshot : match);
     }
     return needed;
+  }
+
+  /** Adds up the committed entries in the log that are not applied yet. */
+  measureUnappliedBytes(): number {
+    const { commit } = this.node.status;
+    if (commit <= this.visibleIndex) return 0;
+    return entriesBytes(this.storage.entries(this.visibleIndex + 1, commit + 1, Infinity) ?? []);
+  }
+
+  /** Returns true if this peer leads, and no longer has the entries that the other peer needs. */
+  needsSnapshot(peer: number): boolean {
+    return (this.node.status.progress.get(peer)?.next ?? Infinity) < this.storage.firstIndex;
   }
 
   done(): void {

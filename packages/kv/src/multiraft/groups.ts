@@ -4,7 +4,7 @@
 
 import { type Env, errorMessage, IoError } from "@sampan/env";
 import { sleepUnlessAborted } from "@sampan/env/async";
-import type { ConfChange, Message } from "@sampan/raft";
+import type { ConfChange, Message, MessageType, PeerId } from "@sampan/raft";
 import type { Engine, WriteBatch } from "../engine/engine.ts";
 import { createWriteBatch } from "../engine/write-batch.ts";
 import { Group, type GroupOptions } from "./group.ts";
@@ -13,8 +13,16 @@ import { appliedKey, type GroupId, logOf, putNewGroup } from "./group-records.ts
 import { compactLogs } from "./log-compaction.ts";
 import { type LogLimits, longLogs } from "./long-logs.ts";
 import { Rounds } from "./rounds.ts";
+import {
+  healthyNode,
+  isHungScore,
+  isSlowScore,
+  mayTakeLeader,
+  type NodeHealth,
+} from "./slow-score.ts";
 import { SnapshotBudget } from "./snapshot-budget.ts";
 import { provesStaleLog, staleMark } from "./stale-log.ts";
+import { StepDown } from "./step-down.ts";
 
 export interface ReplicationDeps {
   /** The caller owns and closes both engines. */
@@ -22,6 +30,11 @@ export interface ReplicationDeps {
   readonly data: Engine;
   /** Sends to the peer `message.to`. Messages may be delayed or lost. Must not throw. */
   readonly send: (group: GroupId, message: Message, rests?: boolean) => void;
+  /**
+   * Returns the health that a peer's node has reported, or null if it is silent. If absent, this
+   * node never steps down by itself.
+   */
+  readonly healthOf?: (group: GroupId, peer: PeerId) => NodeHealth | null;
 }
 
 export interface ReplicationOptions extends LogLimits {
@@ -43,6 +56,13 @@ const heartbeatTicks = 3;
  * clocks to drift by 5%.
  */
 const leaseShare = 0.8;
+/** The memory limit for the entries that wait for a slow disk. */
+const backlogBytesMax = 64 * 1024 * 1024;
+/** At that limit these messages are dropped. Their senders repeat them. */
+const backlogTypes: ReadonlySet<MessageType> = new Set(["append", "snapshot", "pre-vote"]);
+/** The time limit for the leader transfers of a node that is stopping. */
+const resignMsMax = 5_000;
+const resignPollMs = 20;
 
 export class Groups {
   readonly #env: Env;
@@ -51,6 +71,9 @@ export class Groups {
   readonly #groups = new Map<GroupId, Group>();
   readonly #engines: GroupEngines;
   readonly #rounds: Rounds;
+  readonly #stepDown: StepDown;
+  #health = healthyNode;
+  #isBacklogFull = false;
   #isStale = false;
   readonly #leaseMs: number;
   /**
@@ -79,6 +102,12 @@ export class Groups {
       snapshotBudget: this.#snapshotBudget,
       send,
     });
+    this.#stepDown = new StepDown(env, {
+      groups: () => this.#groups.values(),
+      healthOf: (group, peer) => this.#healthOf(group, peer),
+      wake: (group) => this.wake(group),
+      electionTicks,
+    });
   }
 
   /** Bootstraps a new group. Call it on each initial member before the first `open`. */
@@ -105,6 +134,11 @@ export class Groups {
   /** True if the failure is a log that lacks acknowledged entries. A restart does not fix that. */
   get isStale(): boolean {
     return this.#isStale;
+  }
+
+  /** This node's health, which the caller must report to the other nodes. */
+  get health(): NodeHealth {
+    return this.#health;
   }
 
   /** The number of snapshots applied to the data, or null while one is being applied. */
@@ -162,6 +196,7 @@ export class Groups {
       );
       return;
     }
+    if (this.#ignores(group, message)) return;
     const isVoteRequest = message.type === "vote" || message.type === "pre-vote";
     if (isVoteRequest && this.#env.clock.monotonic() < this.#mayVoteMs) return;
     // Only a leader's messages count: peers that were removed together send each other votes
@@ -176,6 +211,42 @@ export class Groups {
     this.wake(group);
     // The state machine must see whether this snapshot is accepted before the next one arrives.
     if (message.type === "snapshot") this.#rounds.run();
+  }
+
+  #ignores(group: Group, { from, type }: Message): boolean {
+    if (this.#isBacklogFull && backlogTypes.has(type)) return true;
+    if (type === "timeout-now") return this.#health.isStopping;
+    if (type !== "heartbeat-response" || !group.needsSnapshot(from)) return false;
+    // The response would make Raft send a snapshot, which a hung disk cannot take.
+    return isHungScore(this.#healthOf(group, from)?.slowScore ?? 0);
+  }
+
+  #healthOf(group: Group, peer: PeerId): NodeHealth | null {
+    return this.#deps.healthOf?.(group.id, peer) ?? null;
+  }
+
+  /**
+   * Returns false if the peer's node is silent, stopping or slower than this one. A transfer to it
+   * would stop the group's writes for a while.
+   */
+  mayHandOver(group: Group, to: PeerId): boolean {
+    const health = this.#healthOf(group, to);
+    return health !== null && mayTakeLeader(health, this.#health);
+  }
+
+  /**
+   * Transfers all leaderships, and accepts none from now on. Resolves when the groups have their new
+   * leaders, or after a few seconds. A group without another peer that can lead keeps its leader.
+   */
+  async resign(): Promise<void> {
+    const { clock } = this.#env;
+    const endMs = clock.monotonic() + resignMsMax;
+    this.#health = { ...this.#health, isStopping: true };
+    while (this.#rejection === null && clock.monotonic() < endMs) {
+      if (this.#stepDown.isDone(this.#health)) return;
+      this.#stepDown.transfer(this.#health);
+      await clock.sleep(resignPollMs);
+    }
   }
 
   /** Reports a message that the transport could not send. The leader then probes the receiver. */
@@ -236,10 +307,13 @@ export class Groups {
     const { hibernateAfterMs = Infinity, tickMs } = this.#options;
     while (!signal.aborted && this.#engines.failure === null) {
       if (!(await sleepUnlessAborted(this.#env.clock, tickMs, signal))) break;
+      this.#checkDisk();
+      this.#stepDown.tick(this.#health);
       for (const group of this.#groups.values()) {
         group.look();
         if (group.isHibernating) continue;
-        group.node.tick();
+        // A campaign would add to the backlog.
+        if (!this.#isBacklogFull || group.node.status.role === "leader") group.node.tick();
         group.reads.retry();
         this.wake(group);
         // A heartbeat of this tick would arrive after the hibernation message and wake the
@@ -256,6 +330,24 @@ export class Groups {
     if (this.#isStale) await this.#engines.writeLog(staleMark(), true).catch(() => undefined);
     this.#isOver = true;
     for (const group of this.#groups.values()) group.close();
+  }
+
+  #checkDisk(): void {
+    this.#engines.tick();
+    const { slowScore } = this.#engines;
+    const isSlow = isSlowScore(slowScore);
+    if (isSlow !== isSlowScore(this.#health.slowScore)) {
+      if (isSlow) this.#env.log.warn("the disk is slow or hung: moving leaders to healthy nodes");
+      else this.#env.log.info("the disk is no longer slow: accepting leaders again");
+    }
+    if (slowScore !== this.#health.slowScore) this.#health = { ...this.#health, slowScore };
+    this.#isBacklogFull = isSlow && this.#measureBacklogBytes() > backlogBytesMax;
+  }
+
+  #measureBacklogBytes(): number {
+    let bytes = this.#rounds.storage.measureWaitingBytes();
+    for (const group of this.#groups.values()) bytes += group.measureUnappliedBytes();
+    return bytes;
   }
 
   /** Compacts in the background, so that a slow disk does not delay ticks and heartbeats. */

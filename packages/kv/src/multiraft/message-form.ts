@@ -5,6 +5,7 @@ import type { ConfChange, Entry, Message, MessageType, Snapshot } from "@sampan/
 import type { Draft } from "../proto/codec.ts";
 import type * as wire from "../proto/replicationpb.ts";
 import type { GroupId } from "./group-records.ts";
+import type { NodeHealth } from "./slow-score.ts";
 
 /** Storage messages are local and have no wire form. */
 const types: readonly MessageType[] = [
@@ -43,6 +44,8 @@ export interface Envelope {
   readonly features?: readonly string[];
   /** The site of the PD member that sends `features`. */
   readonly zone?: string;
+  /** The health of the sender's node, in a store's keepalives and along with `features`. */
+  readonly health?: NodeHealth;
 }
 
 export function messageToWire({
@@ -50,6 +53,7 @@ export function messageToWire({
   features = noFeatures,
   zone = "",
   group,
+  health,
   message,
   read,
   rests = false,
@@ -72,6 +76,8 @@ export function messageToWire({
     about,
     features,
     zone,
+    slowScore: health?.slowScore ?? 0,
+    isStopping: health?.isStopping ?? false,
     rests,
     read: read ?? null,
     safeTs: safeTs ?? null,
@@ -84,8 +90,8 @@ export function messageToWire({
 export function messageFromWire(message: wire.GroupMessage): Envelope | null {
   const type = types[message.type];
   if (type === undefined) return null;
-  const { entries, reject, snapshot } = message;
-  const envelope: Envelope = {
+  const { entries, isStopping, reject, slowScore, snapshot } = message;
+  const plain: Envelope = {
     group: Number(message.group),
     about: message.about,
     rests: message.rests,
@@ -106,6 +112,7 @@ export function messageFromWire(message: wire.GroupMessage): Envelope | null {
       snapshot: snapshot === null ? null : snapshotFromWire(snapshot),
     },
   };
+  const envelope = slowScore === 0 ? plain : { ...plain, health: { slowScore, isStopping } };
   if (message.features.length > 0) {
     return { ...envelope, features: message.features, zone: message.zone };
   }

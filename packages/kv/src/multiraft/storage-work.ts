@@ -5,7 +5,7 @@
 // without fsync, in the same batch as the applied index, so a crash rolls both back together and
 // the log replays the rest.
 
-import type { Message, Snapshot } from "@sampan/raft";
+import { entriesBytes, type Message, type Snapshot } from "@sampan/raft";
 import type { WriteBatch } from "../engine/engine.ts";
 import { createWriteBatch } from "../engine/write-batch.ts";
 import type { Group } from "./group.ts";
@@ -20,6 +20,9 @@ interface Work {
   /** The write of the snapshot's data, or null if the message has no snapshot. */
   readonly restored: Promise<void> | null;
 }
+
+/** Roughly the memory that a queued operation takes, apart from its entries. */
+const workBytes = 4_096;
 
 export class StorageWork {
   readonly #engines: GroupEngines;
@@ -38,6 +41,15 @@ export class StorageWork {
   get ingested(): number | null {
     const { begun, ended } = this.#ingests;
     return begun === ended ? ended : null;
+  }
+
+  /** Adds up the memory of the log appends that wait for the current write. */
+  measureWaitingBytes(): number {
+    let bytes = 0;
+    for (const { message } of this.#appends.waiting) {
+      bytes += workBytes + entriesBytes(message.entries) + (message.snapshot?.data.length ?? 0);
+    }
+    return bytes;
   }
 
   /** Queues a `storage-append` message. */

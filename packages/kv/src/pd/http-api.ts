@@ -1,6 +1,7 @@
 // PD's HTTP API under /pd/api/v1, as pd-ctl, dashboards and client test suites use it. Responses
 // follow PD's server/api.
 
+import { isSlowScore } from "../multiraft/slow-score.ts";
 import type { Draft } from "../proto/codec.ts";
 import type { Member } from "../proto/pdpb.ts";
 import type { Features } from "./features.ts";
@@ -54,8 +55,13 @@ const pages: Readonly<Record<string, Page>> = {
   "cluster/status": ({ regions }) => ({ is_initialized: regions.isBootstrapped }),
   features: ({ features }) => features.status(),
   health: ({ members }) => {
-    const { absent, all } = members();
-    return all.map((each) => ({ ...memberPage(each), health: !absent.has(each.name) }));
+    const { absent, all, slowScoreOf } = members();
+    return all.map((each) => {
+      const score = slowScoreOf?.(each.memberId) ?? 0;
+      // `slow_score` is a Sampan extension.
+      const slow = isSlowScore(score) && { slow_score: score };
+      return { ...memberPage(each), health: !absent.has(each.name), ...slow };
+    });
   },
   leader: ({ members }) => leaderPage(members()),
   members: ({ clusterId, members }) => {

@@ -13,6 +13,8 @@ export interface PdMembers {
   readonly absent: ReadonlySet<string>;
   /** The features that a member has advertised recently. Absent if PD is standalone. */
   readonly featuresOf?: (memberId: bigint) => readonly string[];
+  /** The slow score of a member's disk, or 0 if it is silent. Absent if PD is standalone. */
+  readonly slowScoreOf?: (memberId: bigint) => number;
   /** The site of a member, or an empty string. Absent if PD is standalone. */
   readonly zoneOf?: (memberId: bigint) => string;
 }

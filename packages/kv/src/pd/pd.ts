@@ -87,7 +87,7 @@ export interface LocalPlacementDriver {
   regionBefore(key: Uint8Array): Promise<Region | null>;
   firstLeader(): Promise<StoreId | null>;
   addressOf(storeId: StoreId): Promise<string | null>;
-  beat(storeId: StoreId, disk?: DiskUsage): Promise<void>;
+  beat(storeId: StoreId, disk?: DiskUsage, slowScore?: number): Promise<void>;
   raiseGeneration(storeId: StoreId, generation: bigint): Promise<bigint>;
   isEnabled(feature: Feature): boolean;
   /** Registers a store, so that clients can find it. */
@@ -198,8 +198,9 @@ export async function createPlacementDriver(
     regionBefore: async (key) => regions.before(key),
     firstLeader: async () => regions.leaderOf(regions.byKey(Buffer.alloc(0)))?.storeId ?? null,
     addressOf: async (storeId) => stores.byId(BigInt(storeId))?.address || null,
-    beat: async (storeId, disk) => {
+    beat: async (storeId, disk, slowScore = 0) => {
       scheduler.heard(storeId);
+      stores.reportSlowScore(BigInt(storeId), slowScore);
       if (disk !== undefined) stores.reportDisk(BigInt(storeId), disk);
       await features.admit(BigInt(storeId), supportedFeatures);
     },

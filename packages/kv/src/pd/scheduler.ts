@@ -16,6 +16,7 @@ import {
   type RuleSet,
   type StoreId,
 } from "../core/index.ts";
+import { isSlowScore } from "../multiraft/slow-score.ts";
 import type { Ids } from "./ids.ts";
 import type { Regions } from "./regions.ts";
 import { Planner } from "./rules/planner.ts";
@@ -335,6 +336,8 @@ export class Scheduler {
       const id = Number(store.id);
       const labels = new Map(store.labels?.map(({ key = "", value = "" }) => [key, value]));
       const silence = this.silenceMs(id);
+      // A slow store moves its own leaders, if others are faster. PD only gives it none back.
+      const isAvoided = !leaders.has(id) && isSlowScore(this.#deps.stores.slowScoreOf(store.id));
       return {
         id,
         peers: peers.get(id) ?? 0,
@@ -342,7 +345,7 @@ export class Scheduler {
         isUp: silence < silentMs,
         isLeaving:
           this.#deps.stores.isLeaving(id) || silence >= settings.get("max-store-down-time"),
-        isEvicted: evicted.includes(store.id),
+        isEvicted: evicted.includes(store.id) || isAvoided,
         place: defaultLocationLabels.flatMap((name) => labels.get(name) ?? []),
         labels,
       };

@@ -74,6 +74,7 @@ export function storeHandlers(env: Env, deps: StoreCallDeps) {
       if (stats !== null) await admit(stats.storeId, supportedFeatures);
       scheduler.heard(Number(stats?.storeId ?? 0));
       if (stats !== null) stores.reportDisk(stats.storeId, stats);
+      if (stats !== null) stores.reportSlowScore(stats.storeId, Number(stats.slowScore));
       return { enabledFeatures: features.enabled };
     }),
     // Not counted as a heartbeat: the regions of a store that fails every start must move

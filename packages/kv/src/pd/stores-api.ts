@@ -77,6 +77,7 @@ function storePage(deps: StoresApiDeps, store: StoreMessage): object {
       available: formatBytes(Number(available)),
       leader_count: leaders.length,
       region_count: own.length,
+      slow_score: deps.stores.slowScoreOf(store.id),
       ...(unreported > 0 && { unreported_region_count: unreported }),
       // A Sampan extension: "Offline" does not show whether the store is reachable.
       ...(isLeaving && { liveness }),

@@ -3,6 +3,7 @@
 import { Mutex } from "@sampan/env/async";
 import type { StoreId } from "../core/index.ts";
 import type { Engine } from "../engine/engine.ts";
+import { bestSlowScore } from "../multiraft/slow-score.ts";
 import type { Draft } from "../proto/codec.ts";
 import * as metapb from "../proto/metapb.ts";
 import {
@@ -39,6 +40,7 @@ export interface DiskUsage {
 export class Stores {
   /** Not persisted: the next heartbeats restore it. */
   readonly #disks = new Map<bigint, DiskUsage>();
+  readonly #slowScores = new Map<bigint, number>();
   readonly #engine: Engine;
   readonly #mutex = new Mutex();
   readonly #byId: Map<bigint, StoreMessage>;
@@ -65,6 +67,15 @@ export class Stores {
 
   diskOf(id: bigint): DiskUsage | null {
     return this.#disks.get(id) ?? null;
+  }
+
+  /** Records the slow score from a heartbeat. A store that does not measure it sends 0. */
+  reportSlowScore(id: bigint, score: number): void {
+    if (this.#byId.has(id)) this.#slowScores.set(id, score);
+  }
+
+  slowScoreOf(id: bigint): number {
+    return Math.max(bestSlowScore, this.#slowScores.get(id) ?? 0);
   }
 
   /** Returns another store in the Up state that is registered at the address. */

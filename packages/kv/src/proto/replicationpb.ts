@@ -8,6 +8,7 @@ import {
   one,
   repeated,
   string,
+  uint32,
   uint64,
   type Values,
 } from "./field.ts";
@@ -99,6 +100,9 @@ const groupMessage = {
   features: repeated(string(30)),
   /** The site of a PD member. It is sent along with `features`. */
   zone: string(39),
+  /** The health of the sender's node, in a store's keepalives and along with `features`. */
+  slowScore: uint32(50),
+  isStopping: bool(51),
 };
 export interface GroupMessage extends Values<typeof groupMessage> {}
 export const GroupMessage = message<GroupMessage>("sampan.GroupMessage", groupMessage);

@@ -40,6 +40,7 @@ export interface ClusterPlacement extends PlacementDriver {
   beat(
     storeId: StoreId,
     disk?: { readonly capacity: bigint; readonly available: bigint },
+    slowScore?: number,
   ): Promise<void>;
   /** Durably records the store's disk generation, and returns the highest ever reported. */
   raiseGeneration(storeId: StoreId, generation: bigint): Promise<bigint>;

@@ -300,8 +300,8 @@ function pdCalls<Leader extends PdLeaderConnection>(
       );
       return leader === null ? null : Number(leader.storeId);
     },
-    async beat(storeId, disk) {
-      const stats = { storeId: BigInt(storeId), ...disk };
+    async beat(storeId, disk, slowScore = 0) {
+      const stats = { storeId: BigInt(storeId), ...disk, slowScore: BigInt(slowScore) };
       await exchange(({ header, pd }, signal) =>
         pd.StoreHeartbeat({ header, stats, supportedFeatures }, { signal }),
       );

@@ -56,6 +56,7 @@ export type { ApiVersion, SplitLimits } from "../core/index.ts";
 export { supportedFeatures } from "../core/index.ts";
 export type { LogLimits } from "../multiraft/long-logs.ts";
 export type { Envelope } from "../multiraft/message-form.ts";
+export { isSlowScore } from "../multiraft/slow-score.ts";
 export { replicationHandlers, StoreLinks } from "../multiraft/store-links.ts";
 export type { BackupStorage } from "./backup/storage.ts";
 export type { ClusterPlacement, PlacementDriver } from "./placement.ts";
@@ -105,6 +106,13 @@ export interface Store {
   run(signal: AbortSignal, resolveLocks?: ResolveLocks, lockGraceMs?: number): Promise<void>;
   /** Returns true if a write has failed. The engine then rejects writes until a restart. */
   hasFailed(): boolean;
+  /** Returns how slow the disk is (multiraft/slow-score.ts). A standalone store does not measure it. */
+  slowScore(): number;
+  /**
+   * Transfers the store's leaders to other stores before it stops, within a few seconds. The store
+   * must be running, and accepts no leaders afterwards.
+   */
+  resign(): Promise<void>;
   /**
    * Resolves once every replica has caught up with its leader, or the signal is aborted. The store
    * must be running.
@@ -198,7 +206,7 @@ export async function createStore(
       threads: options.queryThreads ?? 0,
       stopped: stop.signal,
     }),
-    healthFeedback: createHealthFeedback(env.clock, record.id),
+    healthFeedback: createHealthFeedback(env.clock, record.id, backend.slowScore),
   });
   const serveRegion = createServeRegion(dispatcher, { storeId: record.id, apiVersion });
   const backups = { ...(options.backups ?? noBackups), regions, scheduler, serveRegion };
@@ -253,6 +261,8 @@ export async function createStore(
     merge: backend.merge ?? ((source, target) => changes.merge(source, target)),
     split: (region, keys) => splitAt(env, service, region, keys),
     hasFailed: () => admission.hasFailed || backend.hasFailed(),
+    slowScore: backend.slowScore,
+    resign: backend.resign,
     untilCaughtUp: (signal) => backend.untilCaughtUp(signal),
     refreshMetrics: () => {
       dispatcher.counts.refresh();

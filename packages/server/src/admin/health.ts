@@ -8,6 +8,8 @@ export type Phase =
   | "ready"
   /** The metadata store or the blob store does not respond; it may recover by itself. */
   | "waiting"
+  /** The disk of a store or a PD member is very slow or hung; it may recover by itself. */
+  | "slow disk"
   /** A disk write or a background task failed; only a restart helps. */
   | "failed"
   | "stopping";

@@ -179,9 +179,9 @@ export const kvSettings = {
   drainTimeout: setting(duration({ min: "0s", max: "1h" }), {
     default: "1s",
     description:
-      "How long to wait for in-flight requests after SIGTERM or SIGINT. Clients hold streams " +
-      "open, so shutdown takes this long for each port that one is connected to. A second signal " +
-      "exits immediately.",
+      "How long to wait for in-flight requests after SIGTERM or SIGINT, once leaders have " +
+      "moved to other nodes. Clients hold streams open, so shutdown takes this long for each " +
+      "port that one is connected to. A second signal exits immediately.",
   }),
   ...logSettings,
 } as const;

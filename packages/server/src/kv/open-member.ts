@@ -10,7 +10,7 @@ import type { Closers } from "../closers.ts";
 import { formatAddress } from "../config/config.ts";
 import type { KvConfig } from "../config/kv-config.ts";
 import type { KvIdentity } from "./identity.ts";
-import { listenForPlacement, urlOf } from "./open-placement.ts";
+import { listenForPlacement, type OpenPlacementPort, urlOf } from "./open-placement.ts";
 import { tlsOf } from "./remote-pd.ts";
 
 export interface MemberDeps {
@@ -21,7 +21,7 @@ export interface MemberDeps {
   readonly placement: PlacementDriverOptions["placement"];
 }
 
-export interface OpenMember {
+export interface OpenMember extends Pick<OpenPlacementPort, "drain"> {
   readonly member: PdMember;
   /** `host:port` */
   readonly pd: string;
@@ -44,7 +44,7 @@ export async function openMember(
       return await callMemberApi(member, question, connect, env.clock);
     },
   };
-  const { address: pd, url } = await listenForPlacement(env, port, closers);
+  const { address: pd, drain, url } = await listenForPlacement(env, port, closers);
   const initial = config.initialCluster.map(({ address, name }) => {
     return { name, url: urlOf(formatAddress(address), identity) };
   });
@@ -60,7 +60,7 @@ export async function openMember(
     { ...memberOptions, join, placement },
     signal,
   );
-  return { member, pd };
+  return { member, pd, drain };
 }
 
 function connectTo(url: string, identity: KvIdentity | null): RpcConnection {

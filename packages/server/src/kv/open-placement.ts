@@ -78,21 +78,29 @@ export interface PlacementPort extends Pick<PdDeps, "config" | "identity"> {
   readonly ask: PdHttpApiOptions["ask"];
 }
 
-/** Opens PD's port and returns its advertised address and URL. */
+export interface OpenPlacementPort {
+  /** The advertised `host:port`. */
+  readonly address: string;
+  readonly url: string;
+  /** Closes the port once its requests have ended. It may be called again. */
+  readonly drain: () => Promise<void>;
+}
+
 export async function listenForPlacement(
   env: Env,
   { answers, ask, config, identity }: PlacementPort,
   closers: Closers,
-): Promise<{ readonly address: string; readonly url: string }> {
+): Promise<OpenPlacementPort> {
   const { pdListen, pdAddress, drainTimeout } = config;
   const pages = createPdHttpApi({ ask, loopbackOnly: isLoopback(pdListen.host) });
   const port = { tls: identity?.current ?? null, pages };
   const listenOptions = { address: pdListen, flag: "--pd-listen" };
   const server = await serveRpc(env, answers, pdListen, port).catch(naming(listenOptions));
-  closers.add("placement driver's port", () => server.drain(drainTimeout));
+  const drain = () => server.drain(drainTimeout);
+  closers.add("placement driver's port", drain);
   identity?.renews(server);
   const address = pdAddress === null ? reachable(pdListen, server.port) : formatAddress(pdAddress);
-  return { address, url: urlOf(address, identity) };
+  return { address, url: urlOf(address, identity), drain };
 }
 
 /** Returns a member's URL as PD reports it to clients. */

@@ -14,6 +14,7 @@ import type { RpcConnection } from "@sampan/kv/rpc/client";
 import {
   type ClusterPlacement,
   createStore,
+  isSlowScore,
   type PlacementDriver,
   replicationHandlers,
   type SplitLimits,
@@ -32,6 +33,7 @@ import { listen } from "../http/listener.ts";
 import { naming, reachable } from "./address.ts";
 import { openBackupStorage } from "./backup-storage.ts";
 import type { KvIdentity } from "./identity.ts";
+import { createSlowScoreGauge } from "./slow-score-gauge.ts";
 
 /** The dependencies for replicating regions to other stores. */
 export interface ReplicationDeps {
@@ -64,6 +66,8 @@ export interface OpenStore {
   readonly statusAddress: string;
   /** The base URL of the status endpoints. */
   readonly statusUrl: string;
+  /** Closes the store's port once its requests have ended. It may be called again. */
+  readonly drain: () => Promise<void>;
 }
 
 /** Each may use up to 512 MB. They start only when large coprocessor requests arrive. */
@@ -103,7 +107,8 @@ export async function openStore(
   const port = { tls: identity?.current ?? null, pages };
   const listenOptions = { address: storeListen, flag: "--store-listen" };
   const server = await serveRpc(env, answers, storeListen, port).catch(naming(listenOptions));
-  closers.add("store's port", () => server.drain(drainTimeout));
+  const drain = () => server.drain(drainTimeout);
+  closers.add("store's port", drain);
   identity?.renews(server);
   const address =
     storeAddress === null ? reachable(storeListen, server.port) : formatAddress(storeAddress);
@@ -111,7 +116,7 @@ export async function openStore(
   const statusAddress = status ?? address;
   const isSecure = status === null && identity !== null;
   const statusUrl = `${isSecure ? "https" : "http"}://${statusAddress}`;
-  return { store, links, address, statusAddress, statusUrl };
+  return { store, links, address, statusAddress, statusUrl, drain };
 }
 
 function enginesOf(env: NodeEnv, { engine, others, placement }: OpenStoreDeps) {
@@ -153,9 +158,12 @@ function statusServer(env: NodeEnv, parts: StatusDeps, address: Address): Server
   const { config, health: phase, store } = parts;
   const pages = { "/config": () => shownConfig(parts), "/status": () => ({ id: store.id }) };
   const disk = createDiskGauges(env.metrics, parts.directory);
+  const setSlowScore = createSlowScoreGauge(env);
   const refresh = async (): Promise<void> => {
     store.refreshMetrics();
-    await disk.refresh();
+    setSlowScore(store.slowScore());
+    // Reading the free space of a hung disk may hang too.
+    if (!isSlowScore(store.slowScore())) await disk.refresh();
   };
   const rows = [
     ["store", `${store.id}`],

@@ -9,6 +9,7 @@ import type { Closers } from "../closers.ts";
 import { isLoopback } from "../config/config.ts";
 import type { KvConfig } from "../config/kv-config.ts";
 import { listen } from "../http/listener.ts";
+import { createSlowScoreGauge } from "./slow-score-gauge.ts";
 
 export interface PdStatusDeps {
   readonly config: Pick<KvConfig, "name" | "pdStatusListen">;
@@ -42,9 +43,11 @@ export async function openPdStatusPort(
     ] as const;
     return [{ title: "Placement driver", rows }];
   };
+  const setSlowScore = createSlowScoreGauge(env);
+  const refresh = async () => setSlowScore(member()?.slowScore ?? 1);
   const server = createAdminServer(
     env,
-    { health, debug, pages: {}, refresh: async () => undefined },
+    { health, debug, pages: {}, refresh },
     { title: "sampan pd", loopbackOnly: isLoopback(address.host) },
   );
   const opened = await listen(env, server, { address, flag: "--pd-status-listen" });

@@ -16,6 +16,7 @@ import { readClusterId } from "@sampan/kv/pd";
 import type { PdMember } from "@sampan/kv/pd/members";
 import {
   type ClusterPlacement,
+  isSlowScore,
   type PlacementDriver,
   readClusterOfStore,
   type Store,
@@ -26,6 +27,7 @@ import { formatAddress } from "../config/config.ts";
 import type { KvConfig } from "../config/kv-config.ts";
 import { unusedByPd, unusedByStore } from "../config/unused.ts";
 import { type DataDirectoryOptions, openDataDirectory } from "../data-directory/data-directory.ts";
+import { closeNode } from "../kv/close-node.ts";
 import { createDiskSpaceMonitor, type DiskSpaceMonitor, readSpareBytes } from "../kv/disk-space.ts";
 import { fenceOlderReleases } from "../kv/format-fence.ts";
 import { type KvIdentity, readIdentity } from "../kv/identity.ts";
@@ -58,54 +60,71 @@ export interface KvReady {
  * Runs until the signal is aborted. The error is one line for the operator about why the store
  * could not start or continue.
  */
-export async function runKv(
+export function runKv(
   env: NodeEnv,
   role: KvRole,
   signal: AbortSignal,
 ): Promise<Result<null, string>> {
+  return runNode(env, { ...role, signal }, (closers) => serveStore(env, role, closers, signal));
+}
+
+/** Serves, and then closes whatever `serve` has opened. */
+async function runNode(
+  env: NodeEnv,
+  { config, signal }: Pick<Node, "config" | "signal">,
+  serve: (closers: Closers) => Promise<Result<null, string>>,
+): Promise<Result<null, string>> {
+  const closers = new Closers(env.log);
+  const result = await serve(closers).catch((error: unknown) => {
+    return signal.aborted ? ok(null) : err(errorMessage(error));
+  });
+  const unclosed = await closeNode(env, closers, config.drainTimeout);
+  return result.ok && unclosed !== null ? err(unclosed) : result;
+}
+
+async function serveStore(
+  env: NodeEnv,
+  role: KvRole,
+  closers: Closers,
+  signal: AbortSignal,
+): Promise<Result<null, string>> {
   const { config, data, version } = role;
   for (const warning of unusedByStore(config)) env.log.warn(warning);
-  const closers = new Closers(env.log);
-  let hasFailed = (): boolean => false;
-  let isCatchingUp = (): boolean => true;
-  const life = createLife({ stats: () => ({ hasFailed: hasFailed(), isAway: isCatchingUp() }) });
-  try {
-    const identity = await readIdentity(env, config);
-    if (!identity.ok) return identity;
-    const directory = await openDataDirectory(env.log, { ...data, version, holds: "kv" });
-    if (!directory.ok) return directory;
-    closers.add("data directory", () => directory.value.release());
-    const { kv, path } = directory.value;
-    const directories = { directory: kv, logDirectory: join(path, "raft") };
-    const fatal = new AbortController();
-    const node = {
-      config,
-      ...directories,
-      path,
-      version,
-      identity: identity.value,
-      life,
-      signal,
-      fatal,
-    };
-    const { store, places, hasCaughtUp } = await openNode(env, node, closers);
-    isCatchingUp = () => !hasCaughtUp();
-    hasFailed = () => store.hasFailed();
-    const ready = { ...places, dataDirectory: directory.value.path };
-    life.state = "ready";
-    env.log.info("ready", { version, ...ready });
-    role.showReady(ready);
-    await untilAborted(AbortSignal.any([signal, fatal.signal]));
-    life.state = "stopping";
-    env.log.info("stopping");
-    fatal.signal.throwIfAborted();
-    return ok(null);
-  } catch (error) {
-    if (signal.aborted) return ok(null);
-    return err(errorMessage(error));
-  } finally {
-    await closers.close();
-  }
+  let opened: OpenNode | null = null;
+  const stats = () => ({
+    hasFailed: opened?.store.hasFailed() ?? false,
+    isAway: opened?.hasCaughtUp() !== true,
+    isDiskSlow: isSlowScore(opened?.store.slowScore() ?? 0),
+  });
+  const life = createLife({ stats });
+  const identity = await readIdentity(env, config);
+  if (!identity.ok) return identity;
+  const directory = await openDataDirectory(env.log, { ...data, version, holds: "kv" });
+  if (!directory.ok) return directory;
+  closers.add("data directory", () => directory.value.release());
+  const { kv, path } = directory.value;
+  const directories = { directory: kv, logDirectory: join(path, "raft") };
+  const fatal = new AbortController();
+  const node = {
+    config,
+    ...directories,
+    path,
+    version,
+    identity: identity.value,
+    life,
+    signal,
+    fatal,
+  };
+  opened = await openNode(env, node, closers);
+  const ready = { ...opened.places, dataDirectory: directory.value.path };
+  life.state = "ready";
+  env.log.info("ready", { version, ...ready });
+  role.showReady(ready);
+  await untilAborted(AbortSignal.any([signal, fatal.signal]));
+  life.state = "stopping";
+  env.log.info("stopping");
+  fatal.signal.throwIfAborted();
+  return ok(null);
 }
 
 interface Node {
@@ -159,7 +178,8 @@ async function openNode(
     engines.push(logs);
     closers.add("Raft log engine", () => logs.close());
     const connect = (id: number) => connectStore(cluster, id, identity);
-    const beat = (id: number) => cluster.beat(id, diskSpace.usage());
+    const beat = (id: number, _disk: unknown, slowScore?: number) =>
+      cluster.beat(id, diskSpace.usage(), slowScore);
     others = { placement: { ...cluster, beat }, logs, connect };
   }
   const parts = {
@@ -203,6 +223,9 @@ async function openNode(
   if (identity !== null) {
     background.start("TLS certificate reload", (until) => identity.run(until));
   }
+  // These run first, in reverse order, while Raft still runs.
+  closers.add("store's port", opened.drain);
+  closers.add("region leaderships", () => store.resign());
   return {
     store,
     places: { pd, store: address, status: statusUrl },
@@ -310,62 +333,68 @@ export interface PdRole extends Omit<KvRole, "showReady"> {
 }
 
 /** Runs one PD member, without a store, until the signal is aborted. */
-export async function runPd(
+export function runPd(
+  env: NodeEnv,
+  role: PdRole,
+  signal: AbortSignal,
+): Promise<Result<null, string>> {
+  return runNode(env, { ...role, signal }, (closers) => serveMember(env, role, closers, signal));
+}
+
+async function serveMember(
   env: NodeEnv,
   { config, data, version, showReady }: PdRole,
+  closers: Closers,
   signal: AbortSignal,
 ): Promise<Result<null, string>> {
   for (const warning of unusedByPd(config)) env.log.warn(warning);
-  const closers = new Closers(env.log);
-  try {
-    const identity = await readIdentity(env, config);
-    if (!identity.ok) return identity;
-    const directory = await openDataDirectory(env.log, { ...data, version, holds: "kv" });
-    if (!directory.ok) return directory;
-    closers.add("data directory", () => directory.value.release());
-    const { kv, path } = directory.value;
-    const engine = await openRocksEngine(env, { directory: kv });
-    closers.add("engine", () => engine.close());
-    await refuseStoreOfOthers(engine);
-    const logs = await openRocksEngine(env, {
-      directory: join(path, "raft"),
-      cacheBytes: logCacheBytes,
-    });
-    closers.add("Raft log engine", () => logs.close());
-    const placement = placementOf(config, 3);
-    const parts = { config, data: engine, logs, identity: identity.value, placement };
-    let opened: PdMember | null = null;
-    const life = createLife({ stats: () => ({ hasFailed: opened?.hasFailed ?? false }) });
-    await openPdStatusPort(env, { config, life, member: () => opened }, closers);
-    const { member, pd } = await openMember(env, parts, closers, signal);
-    opened = member;
-    const background = createBackground(env, life);
-    closers.add("background tasks", () => background.stop());
-    background.start("PD member", (until) => member.run(until));
-    const hasFeatures = () => member.hasFeatures;
-    background.start(fencing, (until) =>
-      fenceOlderReleases(env, { path, version, hasFeatures }, until),
-    );
-    const certificates = identity.value;
-    if (certificates !== null) {
-      background.start("TLS certificate reload", (until) => certificates.run(until));
-    }
-    // Leadership is transferred before this member stops.
-    closers.add("PD leadership", () => member.handOver());
-    await member.untilLed(signal);
-    if (member.failure !== null) return err(member.failure);
-    life.state = "ready";
-    env.log.info("ready", { version, pd, dataDirectory: path });
-    showReady(pd);
-    await member.untilFailed(signal);
-    life.state = "stopping";
-    env.log.info("stopping");
-    // A failed member exits, so that the operator checks its disk. The other members continue.
-    return member.failure === null ? ok(null) : err(member.failure);
-  } catch (error) {
-    if (signal.aborted) return ok(null);
-    return err(errorMessage(error));
-  } finally {
-    await closers.close();
+  const identity = await readIdentity(env, config);
+  if (!identity.ok) return identity;
+  const directory = await openDataDirectory(env.log, { ...data, version, holds: "kv" });
+  if (!directory.ok) return directory;
+  closers.add("data directory", () => directory.value.release());
+  const { kv, path } = directory.value;
+  const engine = await openRocksEngine(env, { directory: kv });
+  closers.add("engine", () => engine.close());
+  await refuseStoreOfOthers(engine);
+  const logs = await openRocksEngine(env, {
+    directory: join(path, "raft"),
+    cacheBytes: logCacheBytes,
+  });
+  closers.add("Raft log engine", () => logs.close());
+  const placement = placementOf(config, 3);
+  const parts = { config, data: engine, logs, identity: identity.value, placement };
+  let opened: PdMember | null = null;
+  const stats = () => ({
+    hasFailed: opened?.hasFailed ?? false,
+    isDiskSlow: isSlowScore(opened?.slowScore ?? 0),
+  });
+  const life = createLife({ stats });
+  await openPdStatusPort(env, { config, life, member: () => opened }, closers);
+  const { drain, member, pd } = await openMember(env, parts, closers, signal);
+  opened = member;
+  const background = createBackground(env, life);
+  closers.add("background tasks", () => background.stop());
+  background.start("PD member", (until) => member.run(until));
+  const hasFeatures = () => member.hasFeatures;
+  background.start(fencing, (until) =>
+    fenceOlderReleases(env, { path, version, hasFeatures }, until),
+  );
+  const certificates = identity.value;
+  if (certificates !== null) {
+    background.start("TLS certificate reload", (until) => certificates.run(until));
   }
+  // These run first, in reverse order, while Raft still runs.
+  closers.add("placement driver's port", drain);
+  closers.add("PD leadership", () => member.resign());
+  await member.untilLed(signal);
+  if (member.failure !== null) return err(member.failure);
+  life.state = "ready";
+  env.log.info("ready", { version, pd, dataDirectory: path });
+  showReady(pd);
+  await member.untilFailed(signal);
+  life.state = "stopping";
+  env.log.info("stopping");
+  // A failed member exits, so that the operator checks its disk. The other members continue.
+  return member.failure === null ? ok(null) : err(member.failure);
 }

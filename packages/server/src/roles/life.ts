@@ -16,6 +16,7 @@ interface StorageState {
   readonly hasFailed: boolean;
   /** The storage does not respond, but may recover by itself. */
   readonly isAway?: boolean;
+  readonly isDiskSlow?: boolean;
 }
 
 export function createLife(store: { stats(): StorageState }): Life {
@@ -24,8 +25,9 @@ export function createLife(store: { stats(): StorageState }): Life {
     loopFailed: false,
     phase(): Phase {
       if (life.state !== "ready") return life.state;
-      const { hasFailed, isAway = false } = store.stats();
+      const { hasFailed, isAway = false, isDiskSlow = false } = store.stats();
       if (life.loopFailed || hasFailed) return "failed";
+      if (isDiskSlow) return "slow disk";
       return isAway ? "waiting" : "ready";
     },
   };

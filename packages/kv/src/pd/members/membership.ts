@@ -9,6 +9,7 @@ import { createWriteBatch } from "../../engine/write-batch.ts";
 import type { Group } from "../../multiraft/group.ts";
 import type { Groups } from "../../multiraft/groups.ts";
 import type { Envelope } from "../../multiraft/message-form.ts";
+import { healthyNode, type NodeHealth } from "../../multiraft/slow-score.ts";
 import type { Draft } from "../../proto/codec.ts";
 import type { JoinAnswer, JoinRequest } from "../../proto/driverpb.ts";
 import { drawNumber } from "./identity.ts";
@@ -33,6 +34,7 @@ interface LastSeen {
   readonly url: string | null;
   readonly features: readonly string[];
   readonly zone?: string;
+  readonly health?: NodeHealth;
   /** Monotonic. */
   readonly atMs: number;
 }
@@ -63,7 +65,13 @@ export class Membership {
    * Records a message's sender. Returns false if the message must be dropped, because a member that
    * lacks an enabled feature must not be elected.
    */
-  heard({ about, features = [], message: { from }, zone = "" }: Envelope): boolean {
+  heard({
+    about,
+    features = [],
+    health = healthyNode,
+    message: { from },
+    zone = "",
+  }: Envelope): boolean {
     const atMs = this.#env.clock.monotonic();
     if (about.length === 0) {
       this.#lastSeen.set(from, { url: null, features, ...this.#lastSeen.get(from), atMs });
@@ -72,7 +80,13 @@ export class Membership {
     const missing = missingFeatures(this.#deps.machine.enabledFeatures, features);
     if (missing.length === 0) {
       this.#tooOld.delete(from);
-      this.#lastSeen.set(from, { url: Buffer.from(about).toString(), features, zone, atMs });
+      this.#lastSeen.set(from, {
+        url: Buffer.from(about).toString(),
+        features,
+        zone,
+        health,
+        atMs,
+      });
       return true;
     }
     const name = this.all.find(({ id }) => id === from)?.name;
@@ -94,6 +108,13 @@ export class Membership {
   zoneOf(peer: PeerId): string {
     const { group, zone } = this.#deps;
     return peer === group.node.status.id ? zone : (this.#lastSeen.get(peer)?.zone ?? "");
+  }
+
+  /** Returns null if the peer is silent. */
+  healthOf(peer: PeerId): NodeHealth | null {
+    const { group, groups } = this.#deps;
+    if (peer === group.node.status.id) return groups.health;
+    return this.isPresent(peer) ? (this.#lastSeen.get(peer)?.health ?? healthyNode) : null;
   }
 
   /** Returns true if the peer sent a message recently. Only the leader gets messages from all. */

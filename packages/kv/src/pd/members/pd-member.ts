@@ -84,7 +84,9 @@ export class PdMember {
     this.leaderLink = new LeaderLink({ clock: env.clock, isLeading, connect: deps.connect });
     const send = (id: number, message: Message) => this.#send(id, message);
     const { logLimits = logLimitsDefault } = options;
-    this.#groups = new Groups(env, { logs, data, send }, { tickMs, ...logLimits });
+    const healthOf = (_: number, peer: number) =>
+      this.#openGroup?.membership.healthOf(peer) ?? null;
+    this.#groups = new Groups(env, { logs, data, send, healthOf }, { tickMs, ...logLimits });
   }
 
   /**
@@ -146,6 +148,7 @@ export class PdMember {
       all: this.members.map(memberMessage),
       leader: leader === null ? null : memberMessage(leader),
       absent: new Set(absent.map(({ name }) => name)),
+      slowScoreOf: (memberId) => membership.healthOf(Number(memberId))?.slowScore ?? 0,
       zoneOf: (memberId) => membership.zoneOf(Number(memberId)),
       featuresOf: (memberId) => membership.featuresOf(Number(memberId)),
     };
@@ -169,6 +172,11 @@ export class PdMember {
   /** True if the disk has failed. The member must be restarted. */
   get hasFailed(): boolean {
     return this.#groups.hasFailed;
+  }
+
+  /** How slow the disk is (multiraft/slow-score.ts). */
+  get slowScore(): number {
+    return this.#groups.health.slowScore;
   }
 
   /** The cause of the failure, for the operator, or null if there is none. */
@@ -241,7 +249,9 @@ export class PdMember {
     if (role !== "leader") return;
     const ready = this.members.filter((memberRecord) => {
       const isReady = progress.get(memberRecord.id)?.state === "replicate";
-      return memberRecord.id !== id && isReady && isVoter(configuration, memberRecord.id);
+      const mayLead =
+        isVoter(configuration, memberRecord.id) && this.#groups.mayHandOver(group, memberRecord.id);
+      return memberRecord.id !== id && isReady && mayLead;
     });
     const heir = ready.find((memberRecord) => name === null || memberRecord.name === name);
     if (heir === undefined) return;
@@ -250,6 +260,11 @@ export class PdMember {
     const { clock } = this.#env;
     const end = clock.monotonic() + transferMsMax;
     while (leadsIn(group, term) && clock.monotonic() < end) await clock.sleep(pollMs);
+  }
+
+  /** Call this before the member stops. See `Groups.resign`. */
+  resign(): Promise<void> {
+    return this.#groups.resign();
   }
 
   /** Resolves when there is a leader, this member fails, or the signal is aborted. */
@@ -275,14 +290,18 @@ export class PdMember {
   /** Runs until the signal is aborted. */
   async run(signal: AbortSignal): Promise<void> {
     const running = [this.#groups.run(signal), this.#links.run(signal)];
-    await runPeriodically(this.#env.clock, { intervalMs: pollMs, run: () => this.#poll() }, signal);
+    const poll = (run: () => Promise<void> | undefined) =>
+      runPeriodically(this.#env.clock, { intervalMs: pollMs, run }, signal);
+    // The loops are separate, because the second one may wait for a hung disk.
+    await Promise.all([poll(() => this.#follow()), poll(() => this.#lead())]);
     this.#pdLeader?.end();
     this.leaderLink.follow(null);
     await Promise.all(running);
   }
 
-  async #poll(): Promise<void> {
-    const { group, membership } = this.#opened;
+  /** Ends the leader instance when its term is over, and tracks the leader. */
+  #follow(): undefined {
+    const { group } = this.#opened;
     const pdLeader = this.#pdLeader;
     const isOver = this.hasFailed || pdLeader?.signal.aborted === true;
     if (pdLeader !== null && (isOver || !leadsIn(group, pdLeader.term))) {
@@ -291,7 +310,11 @@ export class PdMember {
     }
     const isLeader = group.node.status.role === "leader";
     this.leaderLink.follow(isLeader ? null : (this.leader?.url ?? null));
-    if (!isLeader || this.hasFailed) return;
+  }
+
+  async #lead(): Promise<void> {
+    const { group, membership } = this.#opened;
+    if (group.node.status.role !== "leader" || this.hasFailed) return;
     try {
       this.#pdLeader ??= await this.#begin(group);
       await membership.note(this.#pdLeader.engine);
@@ -329,6 +352,7 @@ export class PdMember {
             about: Buffer.from(this.#options.url),
             features: supportedFeatures,
             zone: this.#options.zone ?? "",
+            health: this.#groups.health,
           };
     this.#links.send(message.to, { group, message, ...sender });
   }

@@ -62,7 +62,12 @@ export const BootstrapResponse = message<BootstrapResponse>(
   bootstrapResponse,
 );
 
-const storeStats = { storeId: uint64(1), capacity: uint64(2), available: uint64(3) };
+const storeStats = {
+  storeId: uint64(1),
+  capacity: uint64(2),
+  available: uint64(3),
+  slowScore: uint64(22),
+};
 export interface StoreStats extends Values<typeof storeStats> {}
 export const StoreStats = message<StoreStats>("pdpb.StoreStats", storeStats);
 

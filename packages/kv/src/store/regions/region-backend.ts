@@ -15,6 +15,7 @@ import type { Engine } from "../../engine/engine.ts";
 import { createWriteBatch } from "../../engine/write-batch.ts";
 import { type LogLimits, logLimitsDefault } from "../../multiraft/long-logs.ts";
 import type { Envelope } from "../../multiraft/message-form.ts";
+import { bestSlowScore } from "../../multiraft/slow-score.ts";
 import type { Draft } from "../../proto/codec.ts";
 import type { RegionError } from "../../proto/errorpb.ts";
 import type { Applier } from "../apply.ts";
@@ -71,6 +72,10 @@ export interface RegionBackend extends Pick<LocalRows, "ingested"> {
   /** See `ClusterPlacement.isEnabled`. A standalone store has every feature. */
   isEnabled(feature: Feature): boolean;
   hasFailed(): boolean;
+  /** See `Store.slowScore`. */
+  slowScore(): number;
+  /** See `Store.resign`. */
+  resign(): Promise<void>;
   /** See `Store.untilCaughtUp`. */
   untilCaughtUp(signal: AbortSignal): Promise<void>;
   /** Runs the background work until the signal is aborted. */
@@ -130,6 +135,8 @@ export async function openStandaloneBackend(
     lead: () => null,
     isEnabled: () => true,
     hasFailed: () => false,
+    slowScore: () => bestSlowScore,
+    resign: async () => undefined,
     untilCaughtUp: async () => undefined,
     run: async () => undefined,
     receive: () => undefined,
@@ -214,6 +221,8 @@ export async function openReplicatedBackend(
     },
     isEnabled: (feature) => placement.isEnabled(feature),
     hasFailed: () => replicas.hasFailed,
+    slowScore: () => replicas.health.slowScore,
+    resign: () => replicas.resign(),
     untilCaughtUp: (signal) => untilCaughtUp(env, replicas, signal),
     run: async (signal) => {
       await Promise.all([
@@ -245,7 +254,9 @@ async function beat(
 ): Promise<void> {
   while (!signal.aborted && !replicas.hasFailed) {
     // The next heartbeat makes up for a lost one.
-    await placement.beat(replicas.storeId).catch(() => undefined);
+    await placement
+      .beat(replicas.storeId, undefined, replicas.health.slowScore)
+      .catch(() => undefined);
     await sleepUnlessAborted(env.clock, beatMs, signal);
   }
 }

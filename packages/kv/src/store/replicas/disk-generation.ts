@@ -11,6 +11,7 @@ import type { StoreId } from "../../core/index.ts";
 import type { Engine } from "../../engine/engine.ts";
 import { withWrites } from "../../engine/with-writes.ts";
 import { createWriteBatch } from "../../engine/write-batch.ts";
+import { diskProbe } from "../../multiraft/group-engines.ts";
 import { isMarkedStale } from "../../multiraft/stale-log.ts";
 import type { ClusterPlacement } from "../placement.ts";
 import type { Replicas } from "./replicas.ts";
@@ -48,7 +49,7 @@ export async function openGeneration(env: Env, deps: GenerationDeps): Promise<Di
   let isDue = false;
   return {
     logs: withWrites(logs, (batch, options) => {
-      isDue = true;
+      isDue ||= batch !== diskProbe;
       return logs.write(batch, options);
     }),
     async run(replicas, signal) {

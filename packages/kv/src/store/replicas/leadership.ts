@@ -52,6 +52,7 @@ export class Leadership {
   /** Like `check`, for a region that is on this store. */
   confirm(region: Region, syncMaxTs: SyncMaxTs): Rejection | null | Promise<Rejection | null> {
     const { id } = region;
+    if (this.#replicas.hasFailed) return diskFailed(region);
     const group = this.#replicas.group(id);
     if (group === null) return leaderOf(region, null);
     const term = group.leaderTerm;
@@ -108,6 +109,12 @@ export class Leadership {
     this.#ready.set(id, term);
     return null;
   }
+}
+
+/** The store's Raft state is frozen, so only PD can name the leader that the others elect. */
+function diskFailed({ id }: Region): Rejection {
+  const message = `this store cannot serve region ${id}: its disk has failed`;
+  return { message, notLeader: { regionId: BigInt(id), leader: null } };
 }
 
 /**

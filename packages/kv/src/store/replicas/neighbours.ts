@@ -1,10 +1,11 @@
-// Tracks the liveness of the stores that share a region with this one. Hibernated Raft groups send
+// Tracks the health of the stores that share a region with this one. Hibernated Raft groups send
 // no heartbeats, so each store sends one keepalive to each neighbour, however many regions they
 // share.
 
 import type { Clock } from "@sampan/env";
 import { runPeriodically } from "@sampan/env/async";
 import type { StoreId } from "../../core/index.ts";
+import { healthyNode, type NodeHealth } from "../../multiraft/slow-score.ts";
 
 /** The group ID of keepalives, which belong to no single region. */
 export const noRegion = 0;
@@ -21,21 +22,26 @@ export interface NeighbourWorld {
 export class Neighbours {
   readonly #clock: Clock;
   readonly #sendKeepalive: (store: StoreId) => void;
-  /** When each store's last keepalive arrived, on the monotonic clock. */
-  readonly #heardMs = new Map<StoreId, number>();
+  /** Each store's last keepalive, and when it arrived on the monotonic clock. */
+  readonly #last = new Map<StoreId, { readonly health: NodeHealth; readonly atMs: number }>();
 
   constructor(clock: Clock, sendKeepalive: (store: StoreId) => void) {
     this.#clock = clock;
     this.#sendKeepalive = sendKeepalive;
   }
 
-  heard(store: StoreId): void {
-    this.#heardMs.set(store, this.#clock.monotonic());
+  heard(store: StoreId, health: NodeHealth): void {
+    this.#last.set(store, { health, atMs: this.#clock.monotonic() });
+  }
+
+  /** Returns null if the store is silent. */
+  healthOf(store: StoreId): NodeHealth | null {
+    return this.isSilent(store) ? null : (this.#last.get(store)?.health ?? healthyNode);
   }
 
   /** Returns true if no keepalive has arrived from the store recently. */
   isSilent(store: StoreId): boolean {
-    return (this.#heardMs.get(store) ?? 0) < this.#clock.monotonic() - silentMs;
+    return (this.#last.get(store)?.atMs ?? 0) < this.#clock.monotonic() - silentMs;
   }
 
   /** Sends keepalives and reports silent stores until the signal is aborted. */

@@ -27,6 +27,7 @@ import type { Group } from "../../multiraft/group.ts";
 import { appliedKey, logOf, putNewGroup } from "../../multiraft/group-records.ts";
 import { Groups, type ReplicationOptions } from "../../multiraft/groups.ts";
 import type { Envelope } from "../../multiraft/message-form.ts";
+import { healthyNode, type NodeHealth } from "../../multiraft/slow-score.ts";
 import { deleteRows } from "../../multiraft/state-machine.ts";
 import { MergeSources } from "../merge/merge-sources.ts";
 import {
@@ -118,11 +119,12 @@ export class Replicas {
     this.storeId = options.storeId;
     const { data, logs } = parts;
     const send = (id: RegionId, message: Message, rests = false) => this.#send(id, message, rests);
-    // A store with a failed disk stops sending keepalives, so the others treat it as down.
-    this.#neighbours = new Neighbours(env.clock, (store) => {
-      if (!this.hasFailed) parts.send(store, keepalive(this.storeId));
-    });
-    this.#groups = new Groups(env, { logs, data, send }, options);
+    this.#neighbours = new Neighbours(env.clock, (store) => this.#sendKeepalive(store));
+    const healthOf = (id: RegionId, peer: PeerId) => {
+      const store = this.held.byId(id)?.peers.find((each) => each.id === peer)?.storeId;
+      return store === undefined ? null : this.#neighbours.healthOf(store);
+    };
+    this.#groups = new Groups(env, { logs, data, send, healthOf }, options);
   }
 
   static async open(env: Env, parts: ReplicasDeps, options: ReplicasOptions): Promise<Replicas> {
@@ -151,6 +153,17 @@ export class Replicas {
     return this.#groups.isStale;
   }
 
+  get health(): NodeHealth {
+    return this.#groups.health;
+  }
+
+  /** See `Groups.resign`. */
+  resign(): Promise<void> {
+    const resigning = this.#groups.resign();
+    for (const store of this.#storesOfRegions()) this.#sendKeepalive(store);
+    return resigning;
+  }
+
   /** See `Groups.ingested`. */
   get ingested(): number | null {
     return this.#groups.ingested;
@@ -158,7 +171,7 @@ export class Replicas {
 
   /** Drives the Raft groups and the keepalives until the signal is aborted. */
   async run(signal: AbortSignal): Promise<void> {
-    const lost = (stores: ReadonlySet<StoreId>) => this.#wakeFollowersOf(stores);
+    const lost = (stores: ReadonlySet<StoreId>) => this.#wakeWithout(stores);
     await Promise.all([
       this.#groups.run(signal),
       this.#neighbours.run({ all: () => this.#storesOfRegions(), lost }, signal),
@@ -223,9 +236,9 @@ export class Replicas {
     if (!isReady) return Promise.reject(new IoError("busy", "the new peer has not caught up yet"));
     const own = group.node.status.id;
     if (votesIn(region, own) && !votesIn(next, own)) {
-      const heir = next.peers.find(({ id, role, storeId }) => {
-        const answers = !this.#neighbours.isSilent(storeId);
-        return role === "voter" && answers && this.isCurrent(region.id, id);
+      const heir = next.peers.find(({ id, role }) => {
+        const mayLead = role === "voter" && this.#groups.mayHandOver(group, id);
+        return mayLead && this.isCurrent(region.id, id);
       });
       if (heir !== undefined) this.handOver(region.id, heir.id);
       return Promise.reject(
@@ -237,13 +250,11 @@ export class Replicas {
 
   /**
    * Starts a leader transfer. It has no effect if this store is not the leader or the target does
-   * not take over. A silent store is skipped, because the region would accept no writes until the
-   * transfer timed out.
+   * not take over. See also `Groups.mayHandOver`.
    */
   handOver(id: RegionId, to: PeerId): void {
     const group = this.group(id);
-    const heir = this.held.byId(id)?.peers.find((peer) => peer.id === to);
-    if (group === null || heir === undefined || this.#neighbours.isSilent(heir.storeId)) return;
+    if (group === null || !this.#groups.mayHandOver(group, to)) return;
     group.handOver(to);
     this.#groups.wake(group);
   }
@@ -332,7 +343,7 @@ export class Replicas {
   receive(envelope: Envelope): void {
     const { group: id, message, rests } = envelope;
     if (id === noRegion) {
-      this.#neighbours.heard(message.from);
+      this.#neighbours.heard(message.from, envelope.health ?? healthyNode);
       return;
     }
     if (message.snapshot !== null) {
@@ -382,15 +393,24 @@ export class Replicas {
   }
 
   /**
-   * Wakes the hibernated groups whose leader is on these stores; they would not notice its loss.
+   * Wakes the hibernated groups whose leader is on these silent stores; they would not notice its
+   * loss. A leader that receives nothing from a majority wakes too, and so steps down: its own
+   * keepalives may still arrive, and its followers would sleep on.
    */
-  #wakeFollowersOf(stores: ReadonlySet<StoreId>): void {
+  #wakeWithout(stores: ReadonlySet<StoreId>): void {
     for (const [id, { group, machine }] of this.#replicas) {
       if (!group.isHibernating) continue;
       const { leader } = group.node.status;
-      const peer = machine.region?.peers.find((each) => each.id === leader);
-      if (peer !== undefined && stores.has(peer.storeId)) this.#groups.wakeHibernating(id);
+      const voters = machine.region?.peers.filter(({ role }) => role !== "learner") ?? [];
+      const silent = voters.filter(({ storeId }) => stores.has(storeId));
+      const isCutOff = leader === group.node.status.id && 2 * silent.length >= voters.length;
+      if (isCutOff || silent.some((peer) => peer.id === leader)) this.#groups.wakeHibernating(id);
     }
+  }
+
+  /** A store with a failed disk sends no keepalives, so the others treat it as down. */
+  #sendKeepalive(to: StoreId): void {
+    if (!this.hasFailed) this.#parts.send(to, keepalive(this.storeId, this.health));
   }
 
   #send(id: RegionId, message: Message, rests: boolean): void {
@@ -565,9 +585,9 @@ function beginsPeers({ type }: Message): boolean {
 }
 
 /** Builds a store keepalive. */
-function keepalive(from: StoreId): Envelope {
+function keepalive(from: StoreId, health: NodeHealth): Envelope {
   const message = { ...keepaliveMessage, from };
-  return { group: noRegion, message, about: nothing };
+  return { group: noRegion, message, about: nothing, health };
 }
 
 const keepaliveMessage: Message = {

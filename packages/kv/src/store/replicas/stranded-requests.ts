@@ -2,12 +2,13 @@
 // Ends the requests of a region that has lost its quorum. A partitioned leader cannot learn the
 // outcome of its proposals, so its clients would wait until the partition heals. They get an
 // undetermined result instead. The commands keep waiting and keep their latches, as if the client
-// had disconnected.
+// had disconnected. The same holds for a former leader whose disk hangs, because it applies nothing.
 
 import { AssertionError, type Clock } from "@sampan/env";
 import { runPeriodically } from "@sampan/env/async";
 import { noPeer } from "@sampan/raft";
 import type { RegionId } from "../../core/index.ts";
+import { isSlowScore } from "../../multiraft/slow-score.ts";
 import { CallRefused } from "../../rpc/handlers.ts";
 import type { Rejected } from "../commands.ts";
 import type { Replicas } from "./replicas.ts";
@@ -15,7 +16,7 @@ import type { Replicas } from "./replicas.ts";
 interface OpenRequest {
   readonly region: RegionId;
   readonly resolve: (response: Rejected) => void;
-  leaderlessChecks: number;
+  strandedChecks: number;
 }
 
 const intervalMs = 500;
@@ -23,7 +24,7 @@ const intervalMs = 500;
  * An election among connected peers ends sooner than this many checks, and the outcome is then
  * known.
  */
-const leaderlessChecksMax = 3;
+const strandedChecksMax = 3;
 
 export class StrandedRequests {
   readonly #replicas: Replicas;
@@ -36,12 +37,18 @@ export class StrandedRequests {
   /** Checks for stranded requests until the signal is aborted. */
   async run(clock: Clock, signal: AbortSignal): Promise<void> {
     const run = (): undefined => {
+      const isSlow = isSlowScore(this.#replicas.health.slowScore);
       for (const open of this.#open) {
-        const isLeaderless = this.#replicas.group(open.region)?.node.status.leader === noPeer;
-        open.leaderlessChecks = isLeaderless ? open.leaderlessChecks + 1 : 0;
-        if (open.leaderlessChecks < leaderlessChecksMax) continue;
+        const status = this.#replicas.group(open.region)?.node.status;
+        const isLeaderless = status?.leader === noPeer;
+        const isStranded = isLeaderless || (isSlow && status?.role !== "leader");
+        open.strandedChecks = isStranded ? open.strandedChecks + 1 : 0;
+        if (open.strandedChecks < strandedChecksMax) continue;
         this.#open.delete(open);
-        const message = `the store has lost the quorum of region ${open.region}: the outcome is unknown`;
+        const cause = isLeaderless
+          ? "has lost the quorum of"
+          : "has a slow disk and no longer leads";
+        const message = `the store ${cause} region ${open.region}: the outcome is unknown`;
         // `staleCommand` lets the client retry on the next leader.
         open.resolve({
           regionError: { message, undeterminedResult: { message }, staleCommand: {} },
@@ -64,7 +71,7 @@ export class StrandedRequests {
           reject(new CallRefused("unavailable", unknown.message ?? ""));
         else respond(response);
       };
-      const open = { region, resolve, leaderlessChecks: 0 };
+      const open = { region, resolve, strandedChecks: 0 };
       this.#open.add(open);
       pending.then(
         (value) => {

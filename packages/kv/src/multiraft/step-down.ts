@@ -1,0 +1,106 @@
+// Moves leadership away from a node whose disk is slow, or that is stopping.
+//
+// A leader transfer needs no write on the old leader. It sends the successor its entries from
+// memory, and becomes a follower when the successor's vote request arrives. The other peers elect
+// the successor, so the transfer starts only if they are a majority without the slow node.
+
+import type { Env } from "@sampan/env";
+import { noPeer, type PeerId } from "@sampan/raft";
+import type { Group } from "./group.ts";
+import { isBetterLeader, isSlowScore, type NodeHealth, wantsToStepDown } from "./slow-score.ts";
+
+export interface StepDownDeps {
+  readonly groups: () => Iterable<Group>;
+  /** Returns null if the peer's node has not reported recently. */
+  readonly healthOf: (group: Group, peer: PeerId) => NodeHealth | null;
+  readonly wake: (group: Group) => void;
+  readonly electionTicks: number;
+}
+
+/** Limits the elections that start at once, which share the queues of the transport. */
+const transfersPerTickMax = 256;
+/** A group accepts no writes during a transfer, so it gets a pause after one that has failed. */
+const retryTimeouts = 2;
+/** A slow node campaigns after at least this many election timeouts, so that others come first. */
+const reluctantTimeouts = 3;
+
+export class StepDown {
+  readonly #env: Env;
+  readonly #deps: StepDownDeps;
+  #ticks = 0;
+  #wasReluctant = false;
+  /** The tick of each group's last transfer. */
+  readonly #begunAt = new WeakMap<Group, number>();
+
+  constructor(env: Env, deps: StepDownDeps) {
+    this.#env = env;
+    this.#deps = deps;
+  }
+
+  /** Call this before the groups are ticked. */
+  tick(own: NodeHealth): void {
+    this.#ticks += 1;
+    this.#delayCampaigns(own.isStopping || isSlowScore(own.slowScore));
+    if (wantsToStepDown(own)) this.transfer(own);
+  }
+
+  /** Starts to transfer the groups that this node leads and for which a better node is ready. */
+  transfer(own: NodeHealth): void {
+    const { electionTicks, groups, wake } = this.#deps;
+    let left = transfersPerTickMax;
+    for (const group of groups()) {
+      const { commit, progress, transferee } = group.node.status;
+      const sinceTicks = this.#ticks - (this.#begunAt.get(group) ?? Number.NEGATIVE_INFINITY);
+      if (transferee !== noPeer || sinceTicks < retryTimeouts * electionTicks) continue;
+      const ready = this.#successors(group, own).filter((peer) => {
+        return (progress.get(peer)?.match ?? 0) >= commit;
+      });
+      if (ready.length === 0) continue;
+      group.handOver(ready[this.#env.random.int(ready.length)] ?? noPeer);
+      wake(group);
+      this.#begunAt.set(group, this.#ticks);
+      left -= 1;
+      if (left === 0) return;
+    }
+  }
+
+  /** Returns true if every group that can have another leader has one. */
+  isDone(own: NodeHealth): boolean {
+    for (const group of this.#deps.groups()) {
+      const isElecting = group.node.status.leader === noPeer && this.#begunAt.has(group);
+      if (isElecting || this.#successors(group, own).length > 0) return false;
+    }
+    return true;
+  }
+
+  /** Returns no peers unless this node leads the group. */
+  #successors(group: Group, own: NodeHealth): readonly PeerId[] {
+    const { configuration, id, progress, role } = group.node.status;
+    if (role !== "leader") return [];
+    const { incoming, outgoing } = configuration;
+    const healthOf = (peer: PeerId) => (peer === id ? null : this.#deps.healthOf(group, peer));
+    const isBetter = (peer: PeerId) => {
+      const health = healthOf(peer);
+      return health !== null && isBetterLeader(health, own);
+    };
+    const hasMajority = (voters: ReadonlySet<PeerId>) =>
+      voters.size === 0 || 2 * [...voters].filter(isBetter).length > voters.size;
+    // A node that is stopping still votes.
+    if (!own.isStopping && !(hasMajority(incoming) && hasMajority(outgoing))) return [];
+    const able = [...incoming].filter((peer) => {
+      return isBetter(peer) && progress.get(peer)?.state === "replicate";
+    });
+    const fast = able.filter((peer) => !isSlowScore(healthOf(peer)?.slowScore ?? 0));
+    return fast.length > 0 ? fast : able;
+  }
+
+  /** The node still campaigns in the end, because it may be the only one that can win. */
+  #delayCampaigns(isReluctant: boolean): void {
+    if (!isReluctant && !this.#wasReluctant) return;
+    this.#wasReluctant = isReluctant;
+    const ticks = this.#deps.electionTicks * (isReluctant ? reluctantTimeouts : 1);
+    for (const group of this.#deps.groups()) {
+      group.node.electionTimeout = ticks + this.#env.random.int(ticks);
+    }
+  }
+}
