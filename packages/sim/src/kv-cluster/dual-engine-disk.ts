@@ -40,6 +40,17 @@ export class DualEngineDisk implements Disk<DualEngineDisk> {
     this.logs.setDelay(delayMsMax);
   }
 
+  /**
+   * Delays the writes to the log, to the data or to both. Returns the function that ends the delay.
+   */
+  stall(ms: number, random: Random): () => void {
+    const engines = [[this.logs], [this.data]][random.int(4)] ?? [this.logs, this.data];
+    for (const engine of engines) engine.stall(ms);
+    return () => {
+      for (const engine of engines) engine.stall(0);
+    };
+  }
+
   async close(): Promise<void> {
     await Promise.all([this.data.close(), this.logs.close()]);
   }

@@ -3,6 +3,7 @@
 import type { CreateFeature } from "./feature.ts";
 import { createMerges } from "./merges.ts";
 import { createRuleChanges } from "./rule-changes.ts";
+import { createSickMembers } from "./sick-members.ts";
 import { createSiteLoss } from "./site-loss.ts";
 import { createStaleBank } from "./stale-bank.ts";
 
@@ -10,6 +11,7 @@ export const features: Readonly<Record<string, CreateFeature>> = {
   rules: createRuleChanges,
   "stale-reads": createStaleBank,
   merges: createMerges,
+  "sick-members": createSickMembers,
   // This is last, because its check leaves a site cut off.
   "site-loss": createSiteLoss,
 };

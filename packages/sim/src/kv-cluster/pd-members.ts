@@ -110,7 +110,7 @@ export class PdMembers {
         const running = member.run(stopping.signal);
         return {
           stop: async () => {
-            await member.handOver();
+            await member.resign();
             cut();
             stopping.abort();
             await running;

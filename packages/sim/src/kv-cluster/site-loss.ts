@@ -3,10 +3,10 @@
 // another site must be able to write again in time.
 
 import { errorMessage } from "@sampan/env";
-import { openClient } from "@sampan/kv/client";
 import { between } from "../faults/outages.ts";
 import type { ClusterFeature, SimulatedCluster } from "./feature.ts";
 import { listRegions } from "./pd-regions.ts";
+import { openProbeClient } from "./probe-client.ts";
 import { type Site, siteNames, siteOf } from "./sites.ts";
 
 const lossesMax = 2;
@@ -35,25 +35,16 @@ function planLosses(cluster: SimulatedCluster, durationMs: number): void {
 }
 
 async function checkFailover(cluster: SimulatedCluster): Promise<readonly string[]> {
-  const { operations, pd, random, settings, wire, world } = cluster;
+  const { operations, random, world } = cluster;
   const at = random.int(siteNames.length);
   const site = siteNames[at] ?? siteNames[0];
   if (!(await survivesLossOf(cluster, site))) return [];
-  const { env } = world.process("failover");
-  const transport = wire.transportOf(env, `client-${at + 2}`);
-  const keyspace = settings.node.apiVersion === "v2" ? { keyspace: "DEFAULT" } : {};
-  const client = await openClient(env, { transport }, { endpoints: pd.endpoints, ...keyspace });
-  const write = async (key: string): Promise<void> => {
-    if (settings.keys === "raw") return await client.raw.put(key, "here");
-    const transaction = await client.begin();
-    transaction.put(key, "here");
-    await transaction.commit();
-  };
+  const { write } = await openProbeClient(cluster, "failover", `client-${at + 2}`);
   await write("failover/before");
   cutOff(cluster, site, 10 * failoverMsMax);
   const failure = await Promise.race([
     write("failover/after").then(() => null, errorMessage),
-    env.clock.sleep(failoverMsMax).then(() => `no response in ${failoverMsMax} ms`),
+    world.env.clock.sleep(failoverMsMax).then(() => `no response in ${failoverMsMax} ms`),
   ]);
   operations.add("site-loss failover checked");
   return failure === null ? [] : [`a write failed after ${site} was cut off: ${failure}`];

@@ -210,6 +210,7 @@ export class Stores {
     ]);
     return {
       stop: async () => {
+        await store.resign();
         this.#unplug(id);
         stopping.abort();
         await running;

@@ -3,7 +3,7 @@
 
 import type { Env } from "@sampan/env";
 import type { Engine, WriteBatch } from "@sampan/kv/engine";
-import type { Envelope } from "@sampan/kv/store";
+import { type Envelope, isSlowScore } from "@sampan/kv/store";
 import { changed, withoutSync } from "../kv-node/without.ts";
 import { withoutWriteOfMerges } from "./without-merges.ts";
 
@@ -15,6 +15,7 @@ export const checks = {
   "split-locks": "a region loses its locks in a split",
   "merge-write": "a merge drops a write",
   "safe-ts": "a safe timestamp passes a lock",
+  "step-down": "a store with a slow disk keeps its leaders",
 } as const;
 
 export type Check = keyof typeof checks;
@@ -50,9 +51,20 @@ export function partsWithout(
       return { ...parts, data: withoutWriteOfMerges(data) };
     case "safe-ts":
       return { ...parts, send: (to, envelope) => send(to, withoutLags(envelope)) };
+    case "step-down":
+      return { ...parts, send: withoutStepDown(send) };
     case "split-locks":
       return { ...parts, data: withoutLocksOfSplits(data) };
   }
+}
+
+/** Drops the message that completes a leader transfer, while the store reports a slow disk. */
+function withoutStepDown(send: Parts["send"]): Parts["send"] {
+  let slowScore = 0;
+  return (to, envelope) => {
+    slowScore = envelope.health?.slowScore ?? slowScore;
+    if (envelope.message.type !== "timeout-now" || !isSlowScore(slowScore)) send(to, envelope);
+  };
 }
 
 /** Tells the replicas the round's timestamp, as if the leader had found no locks. */

@@ -1,0 +1,138 @@
+// Members that half die. While the other faults run, disks hang or become very slow. When the
+// cluster has converged, the leader of a region or of PD gets one such fault, or a full disk or a
+// one-way partition, and keeps it. The others are a healthy majority, so writes must resume in time.
+
+import { errorMessage } from "@sampan/env";
+import { isSlowScore } from "@sampan/kv/store";
+import type { Direction } from "../faults/outages.ts";
+import type { Machine } from "../machine.ts";
+import type { DualEngineDisk } from "./dual-engine-disk.ts";
+import type { ClusterFeature, SimulatedCluster } from "./feature.ts";
+import { listRegions } from "./pd-regions.ts";
+import { openProbeClient } from "./probe-client.ts";
+
+type Member = Machine<DualEngineDisk>;
+
+/** Injects a fault, and returns the function that ends it. */
+type Sicken = (cluster: SimulatedCluster, member: Member) => () => void;
+
+const resumeMsMax = 15_000;
+/** A write in a healthy cluster takes less than this, even between sites. */
+const writeMsMax = 3_000;
+const stallsMax = 2;
+const stallMsMax = 12_000;
+/** Long enough for regions to hibernate. */
+const idleMs = 4_000;
+const pollMs = 500;
+const clientHost = "client-2";
+
+const diskStalls = {
+  "hung-disk": ({ random }, { disk }) => disk.stall(Number.POSITIVE_INFINITY, random),
+  "very-slow-disk": ({ random }, { disk }) => disk.stall(1_500 + random.int(3_000), random),
+} satisfies Record<string, Sicken>;
+
+const sicknesses: Readonly<Record<string, Sicken>> = {
+  ...diskStalls,
+  "full-disk": (_, member) => {
+    member.disk.failNextWrite("disk-full");
+    return () => member.crash(0);
+  },
+  deaf: (cluster, { name }) => cutOneWay(cluster, name, (other) => [other, name]),
+  mute: (cluster, { name }) => cutOneWay(cluster, name, (other) => [name, other]),
+};
+
+export function createSickMembers(cluster: SimulatedCluster): ClusterFeature {
+  return {
+    start: (_client, durationMs) => planStalls(cluster, durationMs),
+    check: () => checkLiveness(cluster),
+  };
+}
+
+function planStalls(cluster: SimulatedCluster, durationMs: number): void {
+  const { faults, pd, random, stores, world } = cluster;
+  for (let left = random.int(stallsMax + 1); left > 0; left -= 1) {
+    const member = pick(cluster, [...pd.machines, ...stores.machines]);
+    const [type, stall] = pick(cluster, Object.entries(diskStalls));
+    const atMs = random.fraction() * durationMs;
+    const forMs = Math.min(random.fraction() * stallMsMax, durationMs - atMs);
+    faults.schedule(world.env, { type, of: member.name, atMs }, () => {
+      world.env.clock.timer(forMs, stall(cluster, member));
+    });
+  }
+}
+
+async function checkLiveness(cluster: SimulatedCluster): Promise<readonly string[]> {
+  const { faults, operations, pd, random, settings, world } = cluster;
+  const { clock, log } = world.env;
+  await untilDisksAreFast(cluster);
+  const probe = await openProbeClient(cluster, "liveness", clientHost);
+  await probe.write("liveness");
+  if (random.int(2) === 0) await clock.sleep(idleMs);
+  const isPd = pd.hosts.length > 1 && random.int(3) === 0;
+  const member = isPd
+    ? pd.machines.find(({ name }) => pd.leader.startsWith(`${name}:`))
+    : await findLeader(cluster, probe.regionKeyOf("liveness"));
+  if (member === undefined) return [];
+  const [type, sicken] = pick(cluster, Object.entries(sicknesses));
+  faults.add(type);
+  log.info("fault", { type, of: member.name });
+  const heal = sicken(cluster, member);
+  // The first write meets the fault. The second shows that writes are as fast as before, also once
+  // PD has used up the timestamps that it had reserved.
+  const first = probe.write("liveness").then(() => null, errorMessage);
+  await clock.sleep(resumeMsMax - writeMsMax);
+  const second = probe.write("liveness").then(() => null, errorMessage);
+  const failure = await Promise.race([
+    Promise.all([first, second]).then(([one, other]) => one ?? other),
+    clock.sleep(writeMsMax).then(() => `no response within ${resumeMsMax} ms`),
+  ]);
+  operations.add("liveness checked");
+  if (failure !== null)
+    return [`writes did not resume while ${member.name} had the fault ${type}: ${failure}`];
+  heal();
+  // The check for the loss of a site comes next.
+  if (settings.sites === null) return [];
+  await member.up();
+  await clock.sleep(idleMs);
+  await untilDisksAreFast(cluster);
+  return [];
+}
+
+/** Returns the store that leads the key's region, unless the region needs it for its majority. */
+async function findLeader({ pd, stores }: SimulatedCluster, key: Uint8Array) {
+  const region = (await listRegions(pd)).findLast(({ startKey }) => startKey.compare(key) <= 0);
+  const voters = region?.replicas.filter(({ role }) => role !== "learner") ?? [];
+  const leader = voters.length < 3 ? undefined : voters.find(({ role }) => role === "leader");
+  return stores.machines.find(({ name }) => name === `store-${leader?.store}`);
+}
+
+async function untilDisksAreFast({ pd, world }: SimulatedCluster): Promise<void> {
+  const read = async (page: string) =>
+    JSON.parse(await pd.callApi({ method: "GET", path: `/pd/api/v1/${page}` }));
+  for (; ; await world.env.clock.sleep(pollMs)) {
+    const { stores }: { stores: readonly { status: object }[] } = await read("stores");
+    const all: readonly { slow_score?: number }[] = [
+      ...stores.map(({ status }) => status),
+      ...(await read("health")),
+    ];
+    if (!all.some(({ slow_score = 0 }) => isSlowScore(slow_score))) return;
+  }
+}
+
+/** Cuts one direction between a member and all others, and in half of the cases the client. */
+function cutOneWay(
+  { network, pd, random, stores, world }: SimulatedCluster,
+  member: string,
+  direction: (other: string) => Direction,
+): () => void {
+  const hosts = [...pd.hosts, ...stores.hosts, ...(random.int(2) === 0 ? [clientHost] : [])];
+  const untilMs = world.env.clock.monotonic() + resumeMsMax;
+  for (const other of hosts) {
+    if (other !== member) network.link(...direction(other)).block(untilMs, true);
+  }
+  return () => undefined;
+}
+
+function pick<Item>({ random }: SimulatedCluster, items: readonly Item[]): Item {
+  return items[random.int(items.length)] as Item;
+}
