@@ -38,6 +38,7 @@ export const slowTests = [
   "packages/kv/src/backup/backup.test.ts",
   "packages/kv/src/client/txn-store/cluster-store.conformance.test.ts",
   "packages/kv/src/client/txn-store/cluster-store.grpc.test.ts",
+  "packages/kv/src/recovery/lost-stores.test.ts",
   "packages/kv/src/embedded/collector.test.ts",
   "packages/kv/src/embedded/embedded.rocksdb.test.ts",
   "packages/kv/src/embedded/visible.rocksdb.test.ts",
@@ -148,6 +149,7 @@ export const slowTests = [
 
 /** Only a soak run has time for these. */
 export const soakTests = [
+  "test/e2e/kv-recovery.test.ts",
   "packages/sim/src/kept-seeds.test.ts",
   "packages/sim/src/kv-cluster/without.test.ts",
   "packages/sim/src/simulations.test.ts",

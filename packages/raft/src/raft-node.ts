@@ -148,6 +148,14 @@ export class RaftNode {
     }
   }
 
+  /**
+   * Commits the log up to `index` without a quorum. This gives up Raft's guarantees, so it is only
+   * for a group whose quorum is lost for good.
+   */
+  forceCommit(index: number): void {
+    this.#raft.log.commitTo(index);
+  }
+
   reportUnreachable(peer: PeerId): void {
     if (this.#raft.role === "leader") reportUnreachable(this.#raft, peer);
   }

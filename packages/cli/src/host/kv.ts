@@ -10,6 +10,7 @@ import { addPodLabels } from "../kubernetes/pod-labels.ts";
 import { addKvBackup } from "../kv/backup.ts";
 import { addKeyspaces } from "../kv/keyspaces.ts";
 import { addMvcc } from "../kv/mvcc.ts";
+import { addRecover } from "../kv/recover.ts";
 import { addRules } from "../kv/rules.ts";
 import { addStatus } from "../kv/status.ts";
 import { addKeyVerbs } from "../kv/verbs.ts";
@@ -60,6 +61,7 @@ export function addKv(program: Command, terminal: Terminal): void {
   addMvcc(kv, terminal);
   addStatus(kv, terminal);
   addKvBackup(kv, terminal);
+  addRecover(kv, terminal);
   addTidbBlacklist(kv, terminal);
 }
 

@@ -144,7 +144,7 @@ async function status(terminal: Terminal, options: ClusterOptions): Promise<void
     withoutMajority.length === 1 ? "1 region has" : `${withoutMajority.length} regions have`;
   terminal.out(
     `\n${regions} no majority and cannot serve reads or writes; start the stores that are ` +
-      "not Up\n",
+      "not Up, or run `sampan kv recover` if they are lost\n",
   );
 }
 
@@ -357,7 +357,7 @@ export function report(
   else terminal.out(text);
 }
 
-function idOf(store: string): number {
+export function idOf(store: string): number {
   if (/^\d{1,15}$/.test(store)) return Number(store);
   throw new CommandFailure(
     `invalid store ID ${store}: expected a number shown by sampan kv cluster status`,

@@ -97,6 +97,7 @@ export {
   type LockType,
   newLock,
 } from "./lock-record.ts";
+export { lostStoreMessage } from "./lost-store.ts";
 export { encodedEnd } from "./memcomparable.ts";
 export { type Modify, type MvccFamily, putCommitted, putValue } from "./modify.ts";
 export type { Key, Mutation } from "./mutation.ts";
@@ -175,6 +176,7 @@ export {
 export {
   containsKey,
   isBeforeEnd,
+  isSameEnd,
   overlaps,
   type Peer,
   type PeerId,

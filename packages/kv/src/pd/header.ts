@@ -12,6 +12,7 @@ interface WithHeader {
 
 export class Headers {
   readonly #clusterId: bigint;
+  #retirement: string | null = null;
 
   constructor(clusterId: bigint) {
     this.#clusterId = clusterId;
@@ -19,6 +20,13 @@ export class Headers {
 
   get ok(): Header {
     return { clusterId: this.#clusterId };
+  }
+
+  /** Makes every later request fail with this message. Returns false if that is so already. */
+  retire(message: string): boolean {
+    const isNew = this.#retirement === null;
+    this.#retirement = message;
+    return isNew;
   }
 
   refused(type: number, message: string): { readonly header: Header } {
@@ -34,6 +42,7 @@ export class Headers {
     answer: (request: Request) => Reply | Promise<Reply>,
   ): (request: Request) => Promise<{ readonly header: Header } & Reply> {
     return async (request) => {
+      if (this.#retirement !== null) throw new CallRefused("failed-precondition", this.#retirement);
       const given = request.header?.clusterId ?? 0n;
       if (given === this.#clusterId) return { header: this.ok, ...(await answer(request)) };
       const message = `mismatch cluster id, need ${this.#clusterId} but got ${given}`;

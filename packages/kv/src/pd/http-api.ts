@@ -4,6 +4,7 @@
 import { isSlowScore } from "../multiraft/slow-score.ts";
 import type { Draft } from "../proto/codec.ts";
 import type { Member } from "../proto/pdpb.ts";
+import { type RecoveryApiDeps, recoveryRoutes } from "../recovery/recovery-api.ts";
 import type { Features } from "./features.ts";
 import { type LabelsApiDeps, labelRoutes } from "./labels/labels-api.ts";
 import type { MinResolvedTs } from "./min-resolved-ts.ts";
@@ -21,7 +22,12 @@ import { type SiteDeps, siteStatuses } from "./sites.ts";
 import { release, type Stores } from "./stores.ts";
 import { storeRoutes } from "./stores-api.ts";
 
-export interface HttpApiDeps extends LabelsApiDeps, RegionsApiDeps, RulesApiDeps, SiteDeps {
+export interface HttpApiDeps
+  extends LabelsApiDeps,
+    RecoveryApiDeps,
+    RegionsApiDeps,
+    RulesApiDeps,
+    SiteDeps {
   readonly clusterId: bigint;
   readonly members: () => PdMembers;
   readonly stores: Stores;
@@ -87,6 +93,7 @@ const routes = {
   ...groupRoutes,
   ...labelRoutes,
   ...regionRoutes,
+  ...recoveryRoutes,
   ...storeRoutes,
   ...configRoutes,
   ...schedulerRoutes,

@@ -14,11 +14,12 @@ import {
   supportedFeatures,
   type Timestamp,
 } from "../core/index.ts";
-import type { Engine } from "../engine/engine.ts";
+import type { Engine, WriteBatch } from "../engine/engine.ts";
 import { type Health, ServingStatus } from "../proto/health.ts";
 import type { Keyspace } from "../proto/keyspacepb.ts";
 import type { PD } from "../proto/pdpb.ts";
 import type { ResourceManager } from "../proto/resource-manager.ts";
+import { RecoveryCoordinator } from "../recovery/coordinator.ts";
 import type { Handlers } from "../rpc/handlers.ts";
 import { openTimestampOracle } from "../timestamps/timestamp-oracle.ts";
 import { clusterHandlers } from "./cluster-handlers.ts";
@@ -47,6 +48,8 @@ import { openScheduling, type PlacementOptions } from "./scheduling.ts";
 import { storeHandlers } from "./store-handlers.ts";
 import { type DiskUsage, openStores, type StoreAddress, type StoreMessage } from "./stores.ts";
 
+export type { DamagedRange, RecoveryStatus } from "../recovery/lost-stores.ts";
+export type { RecoveryPlan } from "../recovery/recovery-api.ts";
 export { readClusterId } from "./cluster-id.ts";
 export type { HttpApiRequest, HttpApiResponse } from "./http-api.ts";
 export type { MergeOptions } from "./merge-scheduler.ts";
@@ -70,6 +73,11 @@ export interface PlacementDriverOptions {
    * start, and an older release can still use its data.
    */
   readonly persistFeatures?: boolean;
+  /**
+   * Writes the batch as the last write of this instance, and starts another one from the records.
+   * Without it, PD cannot be rebuilt from the stores.
+   */
+  readonly replaceRecords?: (batch: WriteBatch) => Promise<void>;
 }
 
 /** A PD in this process. For a local store it implements the interface of `store/placement.ts`. */
@@ -145,6 +153,7 @@ export async function createPlacementDriver(
     members = standaloneMembers(clientUrls),
     persistFeatures = true,
     placement,
+    replaceRecords,
   }: PlacementDriverOptions,
 ): Promise<LocalPlacementDriver> {
   const clusterId = await openClusterId(env, engine);
@@ -170,7 +179,8 @@ export async function createPlacementDriver(
     void commands.set(storeId, given);
   const nowMs = () => oracle.wallMs();
   const parts = { commands, engine, features, ids, nowMs, regions, stores };
-  const scheduling = await openScheduling(env, parts, placement);
+  const isRecovering = (): boolean => recovery.lostStores.isRunning;
+  const scheduling = await openScheduling(env, { ...parts, isRecovering }, placement);
   const { isStandalone, replicas, scheduler } = scheduling;
   const heardAtMs = ({ id }: Pick<StoreMessage, "id">) => {
     // Clients compare this with a timestamp, which may be ahead of the clock after a restore.
@@ -181,7 +191,9 @@ export async function createPlacementDriver(
   const refusal = () => features.refusal("etcd");
   const etcd = await openEtcd(env, { clusterId, members, engine, refusal, safePoints, nowMs });
   const resolved = new MinResolvedTs(env.clock, stores);
-  const pages = { ...parts, ...scheduling, clusterId, members, resolved };
+  const recovering = { clusterId, etcd, headers, oracle, replaceRecords, scheduler };
+  const recovery = new RecoveryCoordinator(env, { ...parts, ...recovering });
+  const pages = { ...parts, ...scheduling, clusterId, members, recovery, resolved };
   return {
     clusterId,
     timestamp: async () => {
@@ -219,6 +231,7 @@ export async function createPlacementDriver(
         ...regionHandlers({ headers, regions, scatters: scheduler.scatters, split }),
         ...externalTimestampHandlers({ engine, headers, oracle, refusal }),
         ...gcHandlers({ headers, safePoints, nowMs }),
+        SyncRecovery: (request) => recovery.sync(request),
         ReportMinResolvedTS: headers.checked(({ minResolvedTs, storeId }) => {
           resolved.report(Number(storeId), minResolvedTs);
           return {};

@@ -3,6 +3,7 @@
 //
 //   01 70 45             the keys and leases of the etcd API; see etcd/records.ts
 //   01 70 53             the scheduling settings, as JSON; see settings/settings.ts
+//   01 70 52             how often PD has been rebuilt from the stores
 //   01 70 62 barrier id  timestamp, then expiry in Unix milliseconds (all ones: never)
 //   01 70 63             cluster ID, created once
 //   01 70 64 store id    the highest disk generation that the store has reported
@@ -30,6 +31,7 @@ const numberBytes = 8;
 
 export const etcdPrefix = localKey(0x45);
 export const settingsKey = localKey(0x53);
+export const rebuildsKey = localKey(0x52);
 export const barrierPrefix = localKey(0x62);
 export const clusterIdKey = localKey(0x63);
 export const generationPrefix = localKey(0x64);

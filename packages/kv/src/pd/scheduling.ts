@@ -37,6 +37,8 @@ export interface SchedulingDeps
   readonly features: Features;
   /** PD's time, in Unix milliseconds. */
   readonly nowMs: () => number;
+  /** While this returns true, no region is moved or merged. */
+  readonly isRecovering: () => boolean;
 }
 
 export interface Scheduling {
@@ -53,7 +55,7 @@ export interface Scheduling {
 /** Fails with `corrupt` on a malformed record. */
 export async function openScheduling(
   env: Env,
-  { commands, engine, features, ids, nowMs, regions, stores }: SchedulingDeps,
+  { commands, engine, features, ids, isRecovering, nowMs, regions, stores }: SchedulingDeps,
   placement: PlacementOptions | undefined,
 ): Promise<Scheduling> {
   const isStandalone = () => [...commands.values()].some((store) => store.applyOperator === null);
@@ -70,7 +72,7 @@ export async function openScheduling(
       regions,
       stores,
       commands,
-      isReserved: (id: RegionId): boolean => merges.isReserved(id),
+      isReserved: (id: RegionId): boolean => isRecovering() || merges.isReserved(id),
       isMovable: (region) => labels.mayBalance(region),
     },
     options,
@@ -81,7 +83,7 @@ export async function openScheduling(
     ids,
     regions,
     commands,
-    isEnabled: () => features.isEnabled("merge"),
+    isEnabled: () => features.isEnabled("merge") && !isRecovering(),
     isUsable: (id) =>
       isStandalone() || (scheduler.silenceMs(id) < silentMs && !stores.isLeaving(id)),
     isSettled: (region) => isStandalone() || scheduler.isSettled(region),

@@ -2,7 +2,7 @@
 // reports its regions and receives splits and operators.
 
 import type { Env } from "@sampan/env";
-import type { Operator, Region, StoreId } from "../core/index.ts";
+import { lostStoreMessage, type Operator, type Region, type StoreId } from "../core/index.ts";
 import type { Draft } from "../proto/codec.ts";
 import { ErrorType } from "../proto/pdpb/header.ts";
 import {
@@ -44,7 +44,9 @@ const splitPollMs = 20;
 export function storeHandlers(env: Env, deps: StoreCallDeps) {
   const { features, headers, ids, regions, scheduler, stores } = deps;
   const admit = async (storeId: bigint, supported: readonly string[]): Promise<void> => {
-    const refusal = await features.admit(storeId, supported);
+    const refusal = stores.isLost(storeId)
+      ? lostStoreMessage(Number(storeId))
+      : await features.admit(storeId, supported);
     // Older stores ignore the header of these responses. This status they report without retrying.
     if (refusal !== null) throw new CallRefused("unimplemented", refusal);
   };
@@ -113,7 +115,7 @@ interface HeartbeatDeps {
 
 async function* heartbeats(
   env: Env,
-  { headers, regions, attach }: StoreCallDeps,
+  { headers, regions, stores, attach }: StoreCallDeps,
   { requests, call }: HeartbeatDeps,
 ): AsyncIterable<OperatorMessage> {
   const operators: OperatorMessage[] = [];
@@ -138,6 +140,7 @@ async function* heartbeats(
     if (region === null) return {};
     // Attach before reporting: a client that finds the region may request a split immediately.
     const storeId = Number(leader?.storeId ?? region.peers[0]?.storeId ?? 0);
+    if (stores.isLost(BigInt(storeId))) return {};
     attach(storeId, { split, applyOperator, merge });
     const pending = pendingPeers.map(({ id }) => Number(id));
     const mebibytes = Number(beat.approximateSize);

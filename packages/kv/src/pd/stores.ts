@@ -95,6 +95,16 @@ export class Stores {
     return this.byId(id)?.state === metapb.StoreState.tombstone;
   }
 
+  /** Returns true if a recovery has declared the store lost. It must not run any more. */
+  isLost(id: bigint): boolean {
+    return this.hasLeft(id) && this.byId(id)?.physicallyDestroyed === true;
+  }
+
+  /** Turns a store into a Tombstone, although regions still have peers on it. */
+  declareLost(id: bigint): Promise<void> {
+    return this.#mutex.run(() => this.#write(lostStore(this.byId(id) ?? { id })));
+  }
+
   /** Turns an Offline store into a Tombstone. Call it once the store has no peers. */
   bury(id: StoreId): Promise<void> {
     return this.#mutex.run(async () => {
@@ -177,6 +187,11 @@ export class Stores {
     await writeMessages(this.#engine, storePrefix, metapb.Store, changes);
     this.#byId.set(store.id, store);
   }
+}
+
+export function lostStore(store: StoreMessage): StoreMessage {
+  const states = { state: metapb.StoreState.tombstone, nodeState: metapb.NodeState.removed };
+  return { ...store, ...states, physicallyDestroyed: true };
 }
 
 export async function openStores(engine: Engine): Promise<Stores> {

@@ -34,7 +34,12 @@ export class GcSafePoint {
   /** Returns the cluster's safe point. Background garbage collection must get it from here. */
   readonly refresh = shareRefresh(async (): Promise<Timestamp> => {
     const reported = await this.#placement.safePoint();
-    if (reported > this.#ofCluster) this.#ofCluster = await this.#limitToNow(reported);
+    if (reported > this.#ofCluster) {
+      const safePoint = await this.#limitToNow(reported);
+      // It is stored too, so that a PD that is rebuilt from the stores does not go back behind it.
+      await this.#store(safePoint);
+      this.#ofCluster = safePoint;
+    }
     const stored = await readSafePoints(this.#engine, null);
     this.#value = latest(this.#value, this.#ofCluster, stored.at(-1) ?? 0n);
     return this.#ofCluster;
@@ -42,17 +47,12 @@ export class GcSafePoint {
 
   /**
    * Stores the safe point of a GC command, which PD may never get, and returns the one to collect
-   * at. The write is not synced, because a crash that undoes it also undoes the later deletes.
+   * at.
    */
   async raise(requested: Timestamp): Promise<Timestamp> {
     if (requested <= this.#value) return requested;
     const safePoint = await this.#limitToNow(requested);
-    const batch = createWriteBatch();
-    for (const older of await readSafePoints(this.#engine, null)) {
-      if (older < safePoint) deleteSafePoint(batch, older);
-    }
-    putSafePoint(batch, safePoint);
-    await this.#engine.write(batch, { sync: false });
+    await this.#store(safePoint);
     this.#value = latest(this.#value, safePoint);
     return safePoint;
   }
@@ -66,6 +66,16 @@ export class GcSafePoint {
     if (startTs >= this.#value) return null;
     const times = `${startTs} is before ${this.#value}`;
     return { abort: `${transactionTooOldMessage}: ${times}; run it again as a new transaction` };
+  }
+
+  /** The write is not synced, because a crash that undoes it also undoes the later deletes. */
+  async #store(safePoint: Timestamp): Promise<void> {
+    const stored = await readSafePoints(this.#engine, null);
+    if (stored.some((other) => other >= safePoint)) return;
+    const batch = createWriteBatch();
+    for (const older of stored) deleteSafePoint(batch, older);
+    putSafePoint(batch, safePoint);
+    await this.#engine.write(batch, { sync: false });
   }
 
   /** A safe point in the future would make the store reject every transaction until then. */

@@ -2,11 +2,12 @@
 //
 //   01 01                          the store record
 //   01 03 | region id (u64) | 01   a region, as metapb.Region
+//   01 52, 01 53                   the copy of PD's data (recovery/store-disk.ts)
 //   01 61                          the ID (u64) of the store's cluster
 //   01 62 | region id (u64)        a tombstone: the conf version (u64) at which the store left
 //   01 63                          the commit bound (u64): no commit on disk is later
 //   01 64 | region id (u64)        the version (u64) of a frozen region whose merge is in doubt
-//   01 66 | timestamp (u64)        the safe point of a GC command; the highest one counts
+//   01 66 | timestamp (u64)        a safe point that GC has used; the highest one counts
 //   01 69 | file | chunk           rows that wait to be ingested (import/staged-files.ts)
 //
 // The first two keys are those that TiKV's components/keys uses for the same purpose.
@@ -90,7 +91,8 @@ export async function claimCluster(engine: Engine, clusterId: bigint): Promise<v
     const message = `the data belongs to cluster ${known}, but the placement driver to cluster ${clusterId}`;
     throw new IoError(
       "other-cluster",
-      `${message}: use that cluster's placement driver, or another data directory`,
+      `${message}: use that cluster's placement driver, or another data directory; ` +
+        "if that placement driver has lost its data, see sampan kv recover --help",
     );
   }
   const batch = createWriteBatch();

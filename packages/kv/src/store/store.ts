@@ -59,6 +59,7 @@ export type { Envelope } from "../multiraft/message-form.ts";
 export { isSlowScore } from "../multiraft/slow-score.ts";
 export { replicationHandlers, StoreLinks } from "../multiraft/store-links.ts";
 export type { BackupStorage } from "./backup/storage.ts";
+export { type AgentDeps, runRecoveryAgent, waitForRebuild } from "../recovery/store-agent.ts";
 export type { ClusterPlacement, PlacementDriver } from "./placement.ts";
 export { initReplicatedStore } from "./regions/region-backend.ts";
 export { connectPlacement, type RemotePlacement } from "./remote-placement.ts";
@@ -128,6 +129,8 @@ export interface Store {
   readonly applyOperator: ((region: Region, operator: Operator) => Promise<void>) | null;
   /** @deprecated Use `applyOperator`. */
   readonly place: Store["applyOperator"];
+  /** Recovers regions that have lost their quorum, for PD. It is null in a standalone store. */
+  readonly recovery: RegionBackend["recovery"];
   /** Handles a message from another store. A standalone store ignores it. */
   receive(envelope: Envelope): void;
   /** Reports that a message could not be sent. */
@@ -258,6 +261,7 @@ export async function createStore(
     },
     applyOperator: backend.applyOperator,
     place: backend.applyOperator,
+    recovery: backend.recovery,
     merge: backend.merge ?? ((source, target) => changes.merge(source, target)),
     split: (region, keys) => splitAt(env, service, region, keys),
     hasFailed: () => admission.hasFailed || backend.hasFailed(),

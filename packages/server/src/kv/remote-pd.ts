@@ -3,12 +3,16 @@
 import { type Env, IoError } from "@sampan/env";
 import { parseAddress } from "@sampan/env/parse";
 import { createGrpcTransport, createLockCleaner, openPdClient } from "@sampan/kv/client";
+import type { Engine } from "@sampan/kv/engine";
 import { connectRpc, type RpcConnection, type TlsIdentity } from "@sampan/kv/rpc/client";
 import {
+  type AgentDeps,
   type ApiVersion,
   type ClusterPlacement,
   connectPlacement,
   type RemotePlacement,
+  readClusterOfStore,
+  waitForRebuild,
 } from "@sampan/kv/store";
 import type { Closers } from "../closers.ts";
 import { type Address, formatAddress } from "../config/config.ts";
@@ -23,15 +27,32 @@ export interface RemotePdDeps {
   readonly signal: AbortSignal;
 }
 
+/** If PD has lost its data, waits until it has been rebuilt from the stores. */
 export async function openRemotePd(
   env: Env,
-  { pd, identity, signal }: RemotePdDeps,
+  { engine, pd, identity, signal }: RemotePdDeps & { readonly engine: Engine },
   closers: Closers,
 ): Promise<RemotePlacement> {
-  const transport = createGrpcTransport(identity === null ? {} : { tls: tlsOf(identity) });
-  const link = openPdClient(env, transport, { endpoints: pd.map(formatAddress), signal });
-  closers.add("connection to the placement driver", async () => link.close());
-  return await connectPlacement(env, link, signal);
+  const deps = agentDepsOf(engine, pd.map(formatAddress), identity);
+  for (;;) {
+    const link = openPdClient(env, deps.transport, { endpoints: deps.endpoints, signal });
+    closers.add("connection to the placement driver", async () => link.close());
+    const placement = await connectPlacement(env, link, signal);
+    if (placement.clusterId === (await readClusterOfStore(engine))) return placement;
+    if (!(await waitForRebuild(env, deps, signal))) return placement;
+    link.close();
+  }
+}
+
+export function agentDepsOf(
+  engine: Engine,
+  endpoints: readonly string[],
+  identity: KvIdentity | null,
+): AgentDeps {
+  // The certificate may be renewed, so each connection uses the current one.
+  const connect = (address: string) =>
+    createGrpcTransport(identity === null ? {} : { tls: tlsOf(identity) }).connect(address);
+  return { engine, endpoints, transport: { connect } };
 }
 
 /** Connects to another store at the address that PD currently has for it. */

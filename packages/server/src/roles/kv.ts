@@ -19,6 +19,7 @@ import {
   isSlowScore,
   type PlacementDriver,
   readClusterOfStore,
+  runRecoveryAgent,
   type Store,
   supportedFeatures,
 } from "@sampan/kv/store";
@@ -35,7 +36,7 @@ import { openMember } from "../kv/open-member.ts";
 import { openPlacement, type PdDeps } from "../kv/open-placement.ts";
 import { openStore, type ReplicationDeps } from "../kv/open-store.ts";
 import { openPdStatusPort } from "../kv/pd-status.ts";
-import { connectStore, lockCleanerOf, openRemotePd } from "../kv/remote-pd.ts";
+import { agentDepsOf, connectStore, lockCleanerOf, openRemotePd } from "../kv/remote-pd.ts";
 import { type Background, createBackground, createLife, type Life, untilAborted } from "./life.ts";
 
 export interface KvRole {
@@ -204,6 +205,19 @@ async function openNode(
       fatal.abort(error);
     }),
   );
+  if (store.recovery !== null) {
+    const agent = {
+      ...agentDepsOf(engine, pd.split(","), identity),
+      replicas: store.recovery,
+      address,
+    };
+    background.start("recovery agent", (until) =>
+      runRecoveryAgent(env, agent, until).catch((error: unknown) => {
+        if (errorCode(error) !== "store-lost") throw error;
+        fatal.abort(error);
+      }),
+    );
+  }
   if (links !== null) background.start("Raft transport", (until) => links.run(until));
   if (cluster !== null) {
     const hasFeatures = () => supportedFeatures.some((feature) => cluster.isEnabled(feature));
@@ -283,7 +297,8 @@ async function openPd(
       },
     };
   }
-  const remote = await openRemotePd(env, { pd: config.pd, identity, signal }, closers);
+  const { engine } = parts;
+  const remote = await openRemotePd(env, { engine, pd: config.pd, identity, signal }, closers);
   const own = await readClusterId(parts.engine);
   const claimed = await readClusterOfStore(parts.engine);
   if (own !== null && claimed === null && own !== remote.clusterId) {

@@ -3,6 +3,7 @@
 
 import { type Env, errorMessage, IoError } from "@sampan/env";
 import { runPeriodically } from "@sampan/env/async";
+import type { KeyValue } from "../../proto/etcdserverpb.ts";
 import type { MetaStorage } from "../../proto/meta-storagepb.ts";
 import { CallRefused, type Handlers } from "../../rpc/handlers.ts";
 import { type ClusterDeps, type EtcdHandlers, etcdHandlers } from "./handlers.ts";
@@ -31,6 +32,8 @@ export interface EtcdKeys {
 export interface Etcd {
   readonly keys: EtcdKeys;
   readonly handlers: EtcdHandlers & { readonly MetaStorage: Handlers<typeof MetaStorage.methods> };
+  /** Returns the current version of every key. */
+  current(): readonly KeyValue[];
   /** Expires leases until the signal is aborted, and then ends the watches. */
   run(signal: AbortSignal): Promise<void>;
 }
@@ -79,6 +82,7 @@ export async function openEtcd(
       },
     },
     handlers: { ...etcdHandlers(parts), MetaStorage: metaStorageHandlers(parts) },
+    current: () => state.namesIn({ start: "", end: null }).flatMap((name) => state.get(name) ?? []),
     async run(signal) {
       leases.takeOver();
       await runPeriodically(env.clock, { intervalMs: upkeepIntervalMs, run: upkeep }, signal);

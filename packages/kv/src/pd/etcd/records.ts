@@ -4,7 +4,7 @@
 //   6c lease id               etcdserverpb.LeaseGrantRequest
 //   76 revision, index (u32)  mvccpb.KeyValue; version 0 is a delete
 
-import type { Engine } from "../../engine/engine.ts";
+import type { Engine, WriteBatch } from "../../engine/engine.ts";
 import { createWriteBatch } from "../../engine/write-batch.ts";
 import { KeyValue, LeaseGrantRequest } from "../../proto/etcdserverpb.ts";
 import {
@@ -37,8 +37,13 @@ export async function readState(engine: Engine): Promise<EtcdState> {
 
 /** Writes the change atomically, and resolves when it is synced. It may be repeated. */
 export async function writeChange(engine: Engine, change: Change): Promise<void> {
-  const { versions = [], granted, revoked, compaction } = change;
   const batch = createWriteBatch();
+  putChange(batch, change);
+  await engine.write(batch, { sync: true });
+}
+
+export function putChange(batch: WriteBatch, change: Change): void {
+  const { versions = [], granted, revoked, compaction } = change;
   for (const version of versions) batch.put("raft", keyOf(version), KeyValue.encode(version.kv));
   if (granted !== undefined) {
     const { id, ttlSeconds } = granted;
@@ -49,7 +54,6 @@ export async function writeChange(engine: Engine, change: Change): Promise<void>
     putNumber(batch, compactedKey, compaction.revision);
     for (const version of compaction.dropped) batch.delete("raft", keyOf(version));
   }
-  await engine.write(batch, { sync: true });
 }
 
 function keyOf({ index, kv }: Version): Buffer {

@@ -129,9 +129,10 @@ async function findGroup(
     const told = await Promise.all(others.map(({ url }) => hasStarted(env, deps, { name, url })));
     if (told.some((answer) => answer?.hasStarted)) {
       const way = `remove it (sampan kv cluster remove ${name}), and start it again`;
+      const otherwise = "if most members have lost theirs, see sampan kv recover --help";
       throw new IoError(
         "refused",
-        `member ${name} of the placement driver has lost its data: ${way}`,
+        `member ${name} of the placement driver has lost its data: ${way}; ${otherwise}`,
       );
     }
     if (told.some((answer) => answer?.mustJoin)) return others.map(({ url }) => url);

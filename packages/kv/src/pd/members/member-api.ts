@@ -32,7 +32,10 @@ export async function callMemberApi(
     });
   }
   const leader = member?.leader ?? null;
-  if (leader === null) return errorResponse(503, "the placement driver has no leader");
+  if (leader === null) {
+    const way = "if most members have lost their data, see sampan kv recover --help";
+    return errorResponse(503, `the placement driver has no leader; ${way}`);
+  }
   const connection = connect(leader.url);
   const ender = new AbortController();
   const { signal } = ender;

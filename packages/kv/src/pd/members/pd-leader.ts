@@ -5,7 +5,7 @@
 import { setMaxListeners } from "node:events";
 import { type Env, errorCode, errorMessage, IoError } from "@sampan/env";
 import type { Term } from "@sampan/raft";
-import type { Engine } from "../../engine/engine.ts";
+import type { Engine, WriteBatch } from "../../engine/engine.ts";
 import { withWrites } from "../../engine/with-writes.ts";
 import type { Group } from "../../multiraft/group.ts";
 import type { Groups } from "../../multiraft/groups.ts";
@@ -49,10 +49,12 @@ export class PdLeader {
     const { term } = group.node.status;
     // After this read, all writes of earlier leaders are applied locally.
     await groups.read(group);
-    const engine = withWrites(data, async (batch) => {
+    let lastBatch: WriteBatch | null = null;
+    const write = async (batch: WriteBatch): Promise<void> => {
       const changes = Buffer.from(batch.encoded());
       for (;;) {
         if (!leadsIn(group, term)) throw new IoError("not-leader", "another member is the leader");
+        if (batch !== (lastBatch ?? batch)) throw new IoError("not-leader", "PD is being rebuilt");
         try {
           return await groups.propose(group, changes);
         } catch (error) {
@@ -62,9 +64,14 @@ export class PdLeader {
           await env.clock.sleep(busyMs);
         }
       }
-    });
-    const driver = await createPlacementDriver(env, { ...options, engine });
-    const pdLeader = new PdLeader(term, engine, driver);
+    };
+    const engine = withWrites(data, write);
+    const replaceRecords = (batch: WriteBatch): Promise<void> => {
+      lastBatch ??= batch;
+      return write(batch).finally(() => pdLeader.end());
+    };
+    const driver = await createPlacementDriver(env, { ...options, engine, replaceRecords });
+    const pdLeader: PdLeader = new PdLeader(term, engine, driver);
     driver.run(pdLeader.signal).catch((error: unknown) => {
       if (!(error instanceof IoError)) throw error;
       // A write's outcome may be unknown. The next instance reloads the records.

@@ -15,7 +15,6 @@ import { StoreLinks } from "../../multiraft/store-links.ts";
 import type { Draft } from "../../proto/codec.ts";
 import type { JoinAnswer, JoinRequest } from "../../proto/driverpb.ts";
 import type { RpcConnection } from "../../rpc/client.ts";
-import { readClusterId } from "../cluster-id.ts";
 import type { PlacementDriverOptions } from "../pd.ts";
 import type { PdMembers } from "../pd-members.ts";
 import { hasJoined, type IdentityOptions, openIdentity } from "./identity.ts";
@@ -61,7 +60,6 @@ export class PdMember {
   readonly #machine: PdStateMachine;
   readonly #groups: Groups;
   readonly #links: StoreLinks;
-  #clusterId: bigint | null = null;
   /** Null while the member is being opened. */
   #openGroup: OpenGroup | null = null;
   #pdLeader: PdLeader | null = null;
@@ -156,8 +154,7 @@ export class PdMember {
 
   /** Returns null until the first leader has created the ID and this member has received it. */
   async clusterId(): Promise<bigint | null> {
-    this.#clusterId ??= await readClusterId(this.#deps.data);
-    return this.#clusterId;
+    return this.#machine.clusterId;
   }
 
   /** True once this member knows of an enabled cluster feature. */
@@ -272,7 +269,8 @@ export class PdMember {
     const { clock, log } = this.#env;
     const warning = clock.timer(leaderlessMsMax, () => {
       const members = this.members.map(({ name, url }) => `${name} ${url}`).join(", ");
-      log.warn("waiting for a quorum of placement driver members", { members });
+      const remedy = "start them; if most have lost their data, see sampan kv recover --help";
+      log.warn("waiting for a quorum of placement driver members", { members, remedy });
     });
     while (this.leader === null && !this.hasFailed && !signal.aborted) {
       await sleepUnlessAborted(clock, pollMs, signal);

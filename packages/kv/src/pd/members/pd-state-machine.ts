@@ -4,14 +4,17 @@ import type { IoError } from "@sampan/env";
 import type { Engine, EngineSnapshot, WriteBatch } from "../../engine/engine.ts";
 import { decodeWriteBatch } from "../../engine/write-batch.ts";
 import type { GroupRange, StateMachine } from "../../multiraft/state-machine.ts";
+import { readClusterId } from "../cluster-id.ts";
 import { featureOfKey, readEnabledFeatures } from "../features.ts";
-import { recordBounds } from "../records.ts";
+import { clusterIdKey, recordBounds } from "../records.ts";
 import { decodeMember, type MemberRecord, memberIdOf, readMembers } from "./member-records.ts";
 
 /** PD has no data rows. `beginSnapshot` adds its records to the snapshot directly. */
 const noRows: GroupRange = { lower: Buffer.alloc(0), upper: Buffer.alloc(0) };
 
 export class PdStateMachine implements StateMachine {
+  /** Null until the first leader has created it. It changes if PD is rebuilt from the stores. */
+  clusterId: bigint | null = null;
   readonly #data: Engine;
   readonly #members: Map<number, MemberRecord>;
   readonly #features: Set<string>;
@@ -23,7 +26,13 @@ export class PdStateMachine implements StateMachine {
   }
 
   static async open(data: Engine): Promise<PdStateMachine> {
-    return new PdStateMachine(data, await readMembers(data), await readEnabledFeatures(data));
+    const machine = new PdStateMachine(
+      data,
+      await readMembers(data),
+      await readEnabledFeatures(data),
+    );
+    machine.clusterId = await readClusterId(data);
+    return machine;
   }
 
   get members(): readonly MemberRecord[] {
@@ -38,6 +47,9 @@ export class PdStateMachine implements StateMachine {
     batch.append(changes);
     for (const change of decodeWriteBatch(changes)) {
       if (change.type === "delete-range") continue;
+      if (change.type === "put" && change.key.equals(clusterIdKey)) {
+        this.clusterId = change.value.readBigUInt64BE();
+      }
       const feature = featureOfKey(change.key);
       if (feature !== null) this.#features.add(feature);
       const id = memberIdOf(change.key);

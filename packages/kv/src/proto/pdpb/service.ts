@@ -42,6 +42,7 @@ import {
   TsoResponse,
 } from "./header.ts";
 import { ReportMinResolvedTsRequest, ReportMinResolvedTsResponse } from "./min-resolved-ts.ts";
+import { RecoverySyncRequest, RecoverySyncResponse } from "./recovery.ts";
 import {
   BatchScanRegionsRequest,
   BatchScanRegionsResponse,
@@ -116,6 +117,7 @@ export const PD = service("pdpb.PD", {
   StoreHeartbeat: unary(StoreHeartbeatRequest, StoreHeartbeatResponse),
   RegionHeartbeat: stream(RegionHeartbeatRequest, RegionHeartbeatResponse),
   ReportMinResolvedTS: unary(ReportMinResolvedTsRequest, ReportMinResolvedTsResponse),
-  // A Sampan extension between its stores and its PD. TiKV's PD has no such call.
+  // Sampan's extensions between its stores and its PD. TiKV's PD has no such calls.
   RaiseGeneration: unary(GenerationRequest, GenerationResponse),
+  SyncRecovery: unary(RecoverySyncRequest, RecoverySyncResponse),
 });

@@ -26,6 +26,7 @@ import { beginCluster, beginGroups, hasGroups } from "../replicas/beginning.ts";
 import { untilCaughtUp } from "../replicas/catch-up.ts";
 import { ClusterWaits, type SendWaitRequest } from "../replicas/cluster-waits.ts";
 import { openGeneration } from "../replicas/disk-generation.ts";
+import { ForcedRecovery } from "../replicas/forced-recovery.ts";
 import { Leadership } from "../replicas/leadership.ts";
 import { leaveRemoved } from "../replicas/leave-removed.ts";
 import { type LeaderTimes, ReadIndex } from "../replicas/read-index.ts";
@@ -49,6 +50,8 @@ export interface RegionBackend extends Pick<LocalRows, "ingested"> {
   /** Cluster-wide deadlock detection. It is null in a standalone store, which has all the locks. */
   readonly waits: ClusterWaits | null;
   readonly isReplicated: boolean;
+  /** It is null in a standalone store. */
+  readonly recovery: ForcedRecovery | null;
   readonly held: HeldRegions;
   /** Like `RegionGuard.watch`, by region ID. */
   watch(id: RegionId): () => Draft<RegionError> | null;
@@ -117,6 +120,7 @@ export async function openStandaloneBackend(
   await placement.report(held.all, storeId);
   return {
     isReplicated: false,
+    recovery: null,
     held,
     proposer: new Proposer(applier, null),
     divide: async (_, parts) => {
@@ -202,6 +206,7 @@ export async function openReplicatedBackend(
   return {
     waits: new ClusterWaits({ clock: env.clock, storeId, detector, ask }),
     isReplicated: true,
+    recovery: new ForcedRecovery(replicas),
     safeTsPeers: checkLeader,
     ingested: () => replicas.ingested,
     held: replicas.held,

@@ -124,9 +124,10 @@ function diskFailed({ id }: Region): Rejection {
 function leaderOf({ id, peers }: Region, leader: number | null): Rejection {
   const peer = peers.find((each) => each.id === leader);
   const cause = `it needs more than half of its ${peers.length} stores, and some are unreachable`;
+  const way = "start them, or see sampan kv recover --help if they are lost";
   const message =
     leader === null || leader === noPeer
-      ? `region ${id} has no quorum: ${cause}`
+      ? `region ${id} has no quorum: ${cause}; ${way}`
       : `this store is not the leader of region ${id}`;
   const leaderPeer = { id: BigInt(peer?.id ?? 0), storeId: BigInt(peer?.storeId ?? 0) };
   return {

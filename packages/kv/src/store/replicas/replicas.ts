@@ -13,7 +13,9 @@ import type { Message } from "@sampan/raft";
 import {
   changePeers,
   HeldRegions,
+  isBeforeEnd,
   isMergedAway,
+  isSameEpoch,
   type PeerChange,
   type PeerId,
   peerOnStore,
@@ -326,6 +328,58 @@ export class Replicas {
     });
   }
 
+  /** For each region that the store has left, the conf version that removed it. */
+  get tombstones(): ReadonlyMap<RegionId, number> {
+    return this.#left;
+  }
+
+  /** See `RaftNode.forceCommit`. */
+  forceCommit(group: Group, index: number): void {
+    group.wake();
+    group.node.forceCommit(index);
+    this.#groups.wake(group);
+  }
+
+  /**
+   * Destroys the local peer of `old` for good, and creates `regions`, in one write. They must be in
+   * key order and have this store as their only voter. They keep their part of its rows, and the rest
+   * is deleted. Does nothing if the peer has changed, or another region is in the way.
+   */
+  replace(old: Region | null, regions: readonly Region[]): Promise<void> {
+    return this.#openings.run(async () => {
+      const id = old?.id ?? noRegion;
+      const local = this.held.byId(id);
+      const isTaken = (region: Region) =>
+        this.#left.has(region.id) || this.held.isInTheWayOf({ ...region, id });
+      if (regions.some(isTaken)) return;
+      if (old !== null) {
+        const replica = this.#replicas.get(id);
+        if (local === null || replica === undefined || this.sources.isPinned(local)) return;
+        if (!isSameEpoch(local.epoch, old.epoch)) return;
+        replica.machine.isMergedAway = true;
+        this.#replicas.delete(id);
+        this.#left.set(id, mergedEpoch.confVersion);
+      }
+      await this.#groups.remove(id, (batch) => {
+        for (const region of regions) putFirstRegion(batch, region);
+        if (local === null) return;
+        for (const range of rangesOutside(local, regions)) deleteRows(batch, regionRange(range));
+        this.sources.forget(batch, id);
+        deleteRegion(batch, id);
+        putLeft(batch, { id, epoch: mergedEpoch });
+      });
+      if (this.hasFailed) return;
+      this.held.delete(id);
+      this.#heardOf.delete(id);
+      this.held.put(regions);
+      for (const region of regions) {
+        const group = await this.#open(region);
+        group.node.campaign();
+        this.#groups.wake(group);
+      }
+    });
+  }
+
   /**
    * Resolves once this store has applied every write that any store acknowledged before the call.
    */
@@ -577,6 +631,15 @@ export class Replicas {
     if (early !== undefined) this.#groups.receive(id, early.message);
     return group;
   }
+}
+
+/** Returns the ranges of a region that none of its parts, which are in key order, covers. */
+function rangesOutside(region: Region, parts: readonly Region[]) {
+  const starts = [region.startKey, ...parts.map(({ endKey }) => endKey)];
+  return starts.flatMap((startKey, at) => {
+    const endKey = parts[at]?.startKey ?? region.endKey;
+    return startKey !== null && isBeforeEnd(startKey, endKey) ? { startKey, endKey } : [];
+  });
 }
 
 /** These messages carry the region, so that a receiver without a peer can create one. */

@@ -1,0 +1,114 @@
+// PD's side of disaster recovery. It answers the stores' periodic call: with a copy of its data
+// and the steps of a recovery, or, if it has no data itself, by keeping what they offer.
+
+import type { Env, Result } from "@sampan/env";
+import { SingleFlight } from "@sampan/env/async";
+import { composeTimestamp, latest, type StoreId } from "../core/index.ts";
+import type { Engine, WriteBatch } from "../engine/engine.ts";
+import { createWriteBatch } from "../engine/write-batch.ts";
+import type { Etcd } from "../pd/etcd/etcd.ts";
+import type { Headers } from "../pd/header.ts";
+import { memberPrefix, readNumber, rebuildsKey } from "../pd/records.ts";
+import type { Draft } from "../proto/codec.ts";
+import type { RecoverySyncRequest, RecoverySyncResponse } from "../proto/pdpb/recovery.ts";
+import type { TimestampOracle } from "../timestamps/timestamp-oracle.ts";
+import { LostStores, type LostStoresDeps } from "./lost-stores.ts";
+import { digestOf, encodePdCopy, readRecordsExcept } from "./pd-copy.ts";
+import { type Obstacle, type Offer, planRebuild, putRebuild, type Rebuild } from "./rebuild.ts";
+import { reportFromWire } from "./reports.ts";
+
+export interface CoordinatorDeps extends LostStoresDeps {
+  readonly clusterId: bigint;
+  readonly engine: Engine;
+  readonly etcd: Pick<Etcd, "current">;
+  readonly headers: Headers;
+  readonly oracle: TimestampOracle;
+  /** See `PlacementDriverOptions.replaceRecords`. */
+  readonly replaceRecords: ((batch: WriteBatch) => Promise<void>) | undefined;
+}
+
+/** A store repeats its offer every second, so after this long it has stopped. */
+const offerMs = 7_000;
+const offersMax = 1_024;
+
+export class RecoveryCoordinator {
+  readonly lostStores: LostStores;
+  readonly #env: Env;
+  readonly #deps: CoordinatorDeps;
+  /** By cluster and store ID, with the monotonic time of arrival. */
+  readonly #offers = new Map<string, Offer & { readonly atMs: number }>();
+  readonly #copying = new SingleFlight<null, { copy: Buffer; digest: Buffer }>();
+
+  constructor(env: Env, deps: CoordinatorDeps) {
+    this.#env = env;
+    this.#deps = deps;
+    this.lostStores = new LostStores(env, deps);
+  }
+
+  /** True if no store has ever joined this PD, so that a rebuild destroys nothing. */
+  get isEmpty(): boolean {
+    const { regions, replaceRecords, stores } = this.#deps;
+    return replaceRecords !== undefined && !regions.isBootstrapped && stores.all().length === 0;
+  }
+
+  async sync(request: RecoverySyncRequest): Promise<Draft<RecoverySyncResponse>> {
+    const { clusterId, engine, headers, oracle, stores } = this.#deps;
+    const storeId = Number(request.storeId);
+    if (request.clusterId !== clusterId) {
+      return { clusterId, awaitsRebuild: this.isEmpty && this.#takeOffer(request) };
+    }
+    if (request.rebuilds > ((await readNumber(engine, rebuildsKey)) ?? 0n)) {
+      if (headers.retire(superseded)) this.#env.log.error(superseded);
+      return { clusterId };
+    }
+    if (stores.isLost(request.storeId)) return { clusterId, isLost: true };
+    const { report, round } = request;
+    const reported = report === null ? null : { round, state: reportFromWire(report) };
+    const orders = await this.lostStores.sync(storeId, reported);
+    const { copy, digest } = await this.#copying.run(null, async () => {
+      const encoded = await encodePdCopy(engine, this.#deps.etcd.current());
+      return { copy: encoded, digest: digestOf(encoded) };
+    });
+    const timestamp = latest(oracle.last, composeTimestamp(oracle.wallMs(), 0));
+    return { ...orders, clusterId, timestamp, ...(!digest.equals(request.copyDigest) && { copy }) };
+  }
+
+  /** PD must be empty. */
+  planRebuild(lost: readonly StoreId[]): Result<Rebuild, Obstacle> {
+    return planRebuild(this.#freshOffers(), lost);
+  }
+
+  /** Replaces all records but those of the members, atomically. This PD instance then ends. */
+  async rebuild(rebuild: Rebuild): Promise<void> {
+    const { engine, oracle, replaceRecords } = this.#deps;
+    const batch = createWriteBatch();
+    for (const { key } of await readRecordsExcept(engine, [memberPrefix]))
+      batch.delete("raft", key);
+    putRebuild(batch, rebuild, oracle.last);
+    await replaceRecords?.(batch);
+    this.#env.log.warn("rebuilt the placement driver from the stores", {
+      cluster: `${rebuild.clusterId}`,
+      stores: rebuild.survivors.join(","),
+    });
+  }
+
+  /** Returns whether PD must wait to be rebuilt. */
+  #takeOffer({ clusterId, offer, storeId }: RecoverySyncRequest): boolean {
+    const count = this.#freshOffers().length;
+    const name = `${clusterId} ${storeId}`;
+    if (offer !== null && (count < offersMax || this.#offers.has(name))) {
+      const atMs = this.#env.clock.monotonic();
+      this.#offers.set(name, { ...offer, clusterId, storeId: Number(storeId), atMs });
+    }
+    return storeId !== 0n || count > 0;
+  }
+
+  #freshOffers(): readonly Offer[] {
+    const sinceMs = this.#env.clock.monotonic() - offerMs;
+    for (const [name, { atMs }] of this.#offers) if (atMs < sinceMs) this.#offers.delete(name);
+    return [...this.#offers.values()];
+  }
+}
+
+const superseded =
+  "this placement driver has been replaced by sampan kv recover: stop it and delete its data";

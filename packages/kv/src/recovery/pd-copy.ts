@@ -1,0 +1,73 @@
+// The copy of PD's data that every store keeps. It has all records, so a new kind of record is
+// included without a change here, except those that a rebuild derives from the stores.
+
+import { createHash } from "node:crypto";
+import type { Engine } from "../engine/engine.ts";
+import {
+  etcdPrefix,
+  generationPrefix,
+  memberPrefix,
+  readNumber,
+  rebuildsKey,
+  recordBounds,
+  regionPrefix,
+  timeBoundKey,
+} from "../pd/records.ts";
+import type { KeyValue } from "../proto/etcdserverpb.ts";
+import { PdCopy, type PdRecord } from "../proto/pdpb/recovery.ts";
+
+/** The limit of etcd keys in a copy, which is sent again whenever one of them changes. */
+const etcdBytesMax = 4 * 2 ** 20;
+/** TiDB's keys come first, so that the keys of other programs cannot displace them. */
+const tidbKeys = /^(\/?tidb|resource_group)\//;
+
+/** These are large or change all the time. The list is in key order. */
+const notCopied = [etcdPrefix, generationPrefix, memberPrefix, regionPrefix, timeBoundKey];
+
+export async function encodePdCopy(engine: Engine, etcd: readonly KeyValue[]): Promise<Buffer> {
+  const isTidbs = ({ key }: KeyValue) => tidbKeys.test(Buffer.from(key).toString("latin1"));
+  const lasting = etcd
+    .filter(({ lease }) => lease === 0n)
+    .sort((a, b) => Number(isTidbs(b)) - Number(isTidbs(a)));
+  let bytes = 0;
+  const etcdKeys = lasting.filter(({ key, value }) => {
+    bytes += key.length + value.length;
+    return bytes <= etcdBytesMax;
+  });
+  return PdCopy.encode({
+    records: await readRecordsExcept(engine, notCopied),
+    etcdKeys,
+    etcdKeysOmitted: lasting.length - etcdKeys.length,
+    rebuilds: (await readNumber(engine, rebuildsKey)) ?? 0n,
+  });
+}
+
+export function digestOf(copy: Uint8Array): Buffer {
+  return createHash("sha256").update(copy).digest();
+}
+
+/** Reads PD's records at one point in time. `prefixes` must be in key order. */
+export async function readRecordsExcept(
+  engine: Engine,
+  prefixes: readonly Buffer[],
+): Promise<readonly PdRecord[]> {
+  const records: PdRecord[] = [];
+  const snapshot = engine.snapshot();
+  let lower: Buffer = recordBounds.lower;
+  try {
+    for (const upper of [...prefixes, recordBounds.upper]) {
+      const rows = engine.iterate("raft", { lower, upper, reverse: false, snapshot });
+      try {
+        while (await rows.next()) {
+          records.push({ key: Buffer.from(rows.key), value: Buffer.from(rows.value) });
+        }
+      } finally {
+        rows.close();
+      }
+      lower = Buffer.concat([upper.subarray(0, -1), Buffer.of((upper.at(-1) ?? 0) + 1)]);
+    }
+  } finally {
+    snapshot.release();
+  }
+  return records;
+}

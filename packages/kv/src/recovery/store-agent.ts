@@ -1,0 +1,244 @@
+// A store's side of disaster recovery. It calls PD periodically, and depending on the response it
+// saves a copy of PD's data, offers that copy to a PD that has none, runs the steps of a recovery,
+// or stops the store because it was declared lost.
+
+import { type Env, errorCode, errorMessage, IoError } from "@sampan/env";
+import { sleepUnlessAborted } from "@sampan/env/async";
+import { openPdClient, type PdClient } from "../client/pd-client.ts";
+import { statusOf, type Transport, unimplemented } from "../client/transport.ts";
+import { composeTimestamp, latest, lostStoreMessage, type Timestamp } from "../core/index.ts";
+import type { Engine } from "../engine/engine.ts";
+import type { Draft } from "../proto/codec.ts";
+import {
+  PdCopy,
+  type RebuildOffer,
+  type RecoverySyncRequest,
+  type RecoverySyncResponse,
+} from "../proto/pdpb/recovery.ts";
+import { regionFromWire } from "../store/regions/region-message.ts";
+import type { ForcedRecovery } from "../store/replicas/forced-recovery.ts";
+import { readClusterOfStore, readSafePoints, readStoreRecord } from "../store/store-records.ts";
+import { digestOf } from "./pd-copy.ts";
+import { reportToWire } from "./reports.ts";
+import {
+  readNewestTimestamp,
+  readStoredCopy,
+  readStoreState,
+  writeStoredCopy,
+} from "./store-disk.ts";
+
+export interface AgentDeps {
+  /** The store's data engine. */
+  readonly engine: Engine;
+  readonly transport: Transport;
+  /** The addresses of any PD members. */
+  readonly endpoints: readonly string[];
+}
+
+const syncMs = 2_000;
+const offerMs = 1_000;
+const activeMs = 100;
+/** The time of an unchanged copy is written this often. It must be below the rebuild's margin. */
+const confirmAfter = composeTimestamp(10_000, 0);
+const remindMs = 60_000;
+
+/**
+ * For a store that has found a PD with another cluster ID at its start. Waits for as long as that PD
+ * is to be rebuilt, and returns whether it did wait. Rejects with the signal's reason.
+ */
+export async function waitForRebuild(
+  env: Env,
+  deps: AgentDeps,
+  signal: AbortSignal,
+): Promise<boolean> {
+  const agent = await Agent.open(env, deps, { address: "", signal });
+  try {
+    for (let hasWaited = false; ; await env.clock.sleep(offerMs, signal)) {
+      const response = await agent.sync({});
+      if (response === "unsupported" || response?.awaitsRebuild === false) return hasWaited;
+      hasWaited = true;
+    }
+  } finally {
+    agent.close();
+  }
+}
+
+/** Runs beside a store until the signal is aborted. Fails with the `IoError` `store-lost`. */
+export async function runRecoveryAgent(
+  env: Env,
+  deps: AgentDeps & { readonly replicas: ForcedRecovery; readonly address: string },
+  signal: AbortSignal,
+): Promise<void> {
+  const { address, replicas } = deps;
+  const agent = await Agent.open(env, deps, { address, signal });
+  let round = 0n;
+  try {
+    for (let pauseMs = 0; await sleepUnlessAborted(env.clock, pauseMs, signal); ) {
+      const state = round === 0n ? null : replicas.state();
+      const response = await agent.sync(
+        state === null ? {} : { round, report: reportToWire(state) },
+      );
+      pauseMs = syncMs;
+      if (response === null || response === "unsupported") continue;
+      if (response.isLost) throw new IoError("store-lost", lostStoreMessage(agent.storeId));
+      if (response.awaitsRebuild) pauseMs = offerMs;
+      if (response.isActive) pauseMs = activeMs;
+      round = response.round;
+      for (const { appliesLog, regions, replica } of response.steps) {
+        const region = replica === null ? null : regionFromWire(replica);
+        if (!appliesLog) await replicas.replace(region, regions.map(regionFromWire));
+        else if (region !== null) replicas.applyLog(region);
+      }
+    }
+  } finally {
+    agent.close();
+  }
+}
+
+interface AgentOptions {
+  readonly address: string;
+  readonly signal: AbortSignal;
+}
+
+class Agent {
+  readonly #env: Env;
+  readonly #deps: AgentDeps;
+  readonly #options: AgentOptions;
+  #pd: PdClient;
+  #clusterId = 0n;
+  storeId = 0;
+  /** These describe the copy on disk. */
+  #copyDigest: Uint8Array = Buffer.alloc(0);
+  #rebuilds = 0n;
+  #writtenAt: Timestamp = 0n;
+  /** PD's last response: its time, and the monotonic time here. */
+  #heard: { readonly timestamp: Timestamp; readonly atMs: number } | null = null;
+  /** Set while PD awaits a rebuild. No transaction can start meanwhile, so it is read only once. */
+  #newestOnDisk: Timestamp | null = null;
+  #remindedMs = Number.NEGATIVE_INFINITY;
+
+  private constructor(env: Env, deps: AgentDeps, options: AgentOptions) {
+    this.#env = env;
+    this.#deps = deps;
+    this.#options = options;
+    this.#pd = this.#connect();
+  }
+
+  static async open(env: Env, deps: AgentDeps, options: AgentOptions): Promise<Agent> {
+    const agent = new Agent(env, deps, options);
+    agent.storeId = (await readStoreRecord(deps.engine))?.id ?? 0;
+    agent.#clusterId = (await readClusterOfStore(deps.engine)) ?? 0n;
+    agent.#noteCopy((await readStoredCopy(deps.engine)).copy);
+    return agent;
+  }
+
+  close(): void {
+    this.#pd.close();
+  }
+
+  /** Calls PD once. Returns null if that fails, and "unsupported" for a PD of an older release. */
+  async sync(
+    fields: Draft<RecoverySyncRequest>,
+  ): Promise<RecoverySyncResponse | "unsupported" | null> {
+    try {
+      const request = {
+        ...fields,
+        clusterId: this.#clusterId,
+        storeId: BigInt(this.storeId),
+        copyDigest: this.#copyDigest,
+        rebuilds: this.#rebuilds,
+        offer: this.#newestOnDisk === null ? null : await this.#offer(this.#newestOnDisk),
+      };
+      const response = await this.#pd.reach(({ pd }, signal) =>
+        pd.SyncRecovery(request, { signal }),
+      );
+      await this.#handle(response);
+      return response;
+    } catch (error) {
+      if (statusOf(error) === unimplemented) return "unsupported";
+      if (!(error instanceof IoError)) throw error;
+      this.#env.log.debug("cannot copy the placement driver's data", {
+        error: errorMessage(error),
+      });
+      // A client stays with the first cluster ID that it has seen.
+      if (errorCode(error) === "cluster-mismatch") {
+        this.#pd.close();
+        this.#pd = this.#connect();
+      }
+      return null;
+    }
+  }
+
+  #connect(): PdClient {
+    const { endpoints, transport } = this.#deps;
+    return openPdClient(this.#env, transport, { endpoints, signal: this.#options.signal });
+  }
+
+  async #handle({
+    awaitsRebuild,
+    clusterId,
+    copy,
+    timestamp,
+  }: RecoverySyncResponse): Promise<void> {
+    const { engine } = this.#deps;
+    if (awaitsRebuild) {
+      const cause =
+        this.storeId === 0
+          ? "the placement driver has no data, but stores of an existing cluster have connected to it"
+          : `the data belongs to cluster ${this.#clusterId}, but the placement driver is a new one`;
+      this.#remind(
+        `${cause}: if it has lost its data, run sampan kv recover; otherwise correct --pd`,
+      );
+      if (this.storeId !== 0) this.#newestOnDisk ??= await readNewestTimestamp(engine);
+      return;
+    }
+    this.#newestOnDisk = null;
+    // A store that is still starting ends with an error of its own.
+    if (clusterId !== this.#clusterId && this.#options.address !== "") {
+      const cause = `the placement driver belongs to cluster ${clusterId}, not ${this.#clusterId}`;
+      this.#remind(`${cause}: if it has lost its data, see sampan kv recover --help`);
+    }
+    if (timestamp === 0n) return;
+    this.#heard = { timestamp, atMs: this.#env.clock.monotonic() };
+    if (copy.length === 0 && timestamp < this.#writtenAt + confirmAfter) return;
+    await writeStoredCopy(engine, { copy, copiedAt: timestamp });
+    this.#writtenAt = timestamp;
+    this.#noteCopy(copy);
+  }
+
+  #noteCopy(bytes: Uint8Array): void {
+    const copy = decodeCopy(bytes);
+    if (copy === null) return;
+    this.#copyDigest = digestOf(bytes);
+    this.#rebuilds = copy.rebuilds;
+  }
+
+  async #offer(newestOnDisk: Timestamp): Promise<Draft<RebuildOffer>> {
+    const { engine } = this.#deps;
+    const stored = await readStoredCopy(engine);
+    const heard = this.#heard;
+    const copiedAt = latest(stored.copiedAt, heard?.timestamp ?? 0n);
+    // The old PD may have served clients for all the time since this store last reached it.
+    const sinceMs = heard === null ? 0 : Math.ceil(this.#env.clock.monotonic() - heard.atMs);
+    return {
+      report: reportToWire(await readStoreState(engine)),
+      copy: decodeCopy(stored.copy),
+      copiedAt,
+      timestamp: latest(newestOnDisk, copiedAt + composeTimestamp(sinceMs, 0)),
+      safePoint: (await readSafePoints(engine, null)).at(-1) ?? 0n,
+      address: this.#options.address,
+    };
+  }
+
+  #remind(message: string): void {
+    const { clock, log } = this.#env;
+    if (clock.monotonic() - this.#remindedMs < remindMs) return;
+    this.#remindedMs = clock.monotonic();
+    log.error(message);
+  }
+}
+
+function decodeCopy(bytes: Uint8Array): PdCopy | null {
+  const copy = bytes.length === 0 ? null : PdCopy.decode(bytes);
+  return copy?.ok === true ? copy.value : null;
+}

@@ -1,0 +1,82 @@
+// What a store reports and does when PD recovers regions that have lost their quorum (recovery/).
+
+import { isSameEpoch, peerOnStore, type Region, type RegionId } from "../../core/index.ts";
+import type { Group } from "../../multiraft/group.ts";
+import { decodeRegion } from "../store-records.ts";
+import type { Replicas } from "./replicas.ts";
+
+export interface ReplicaState {
+  readonly region: Region;
+  /** True for the source of a merge. */
+  readonly isFrozen: boolean;
+  /** True if the replica must stay, because its local merge target may still take its rows. */
+  readonly isPinned: boolean;
+  /** The last entry of its log. */
+  readonly lastTerm: number;
+  readonly lastIndex: number;
+  /** True if `applyLog` would apply more entries. */
+  readonly hasUnapplied: boolean;
+}
+
+export interface StoreState {
+  readonly replicas: readonly ReplicaState[];
+  /** For each region that the store has left, the conf version that removed it. */
+  readonly tombstones: ReadonlyMap<RegionId, number>;
+}
+
+/** The steps do nothing if the replica has changed since it was reported, so they may be repeated. */
+export class ForcedRecovery {
+  readonly #replicas: Replicas;
+
+  constructor(replicas: Replicas) {
+    this.#replicas = replicas;
+  }
+
+  /** Returns null while a replica is being opened or removed, or if the disk has failed. */
+  state(): StoreState | null {
+    const { hasFailed, held, sources, tombstones } = this.#replicas;
+    const replicas: ReplicaState[] = [];
+    for (const region of held.all) {
+      const group = this.#replicas.group(region.id);
+      if (group === null || group.isRestoring) return null;
+      const { lastIndex } = group.storage;
+      replicas.push({
+        region,
+        isFrozen: region.mergingInto !== undefined,
+        isPinned: sources.isPinned(region),
+        lastTerm: group.storage.term(lastIndex) ?? 0,
+        lastIndex,
+        hasUnapplied: group.applied.index < this.#lastToApply(group),
+      });
+    }
+    return hasFailed ? null : { replicas, tombstones };
+  }
+
+  /** Commits the replica's log without a quorum, because the lost stores may have committed it. */
+  applyLog(replica: Region): void {
+    const group = this.#replicas.group(replica.id);
+    const local = this.#replicas.held.byId(replica.id);
+    if (group === null || local === null || !isSameEpoch(local.epoch, replica.epoch)) return;
+    if (!group.isRestoring) this.#replicas.forceCommit(group, this.#lastToApply(group));
+  }
+
+  /** See `Replicas.replace`. */
+  replace(replica: Region | null, regions: readonly Region[]): Promise<void> {
+    return this.#replicas.replace(replica, regions);
+  }
+
+  /** Stops before an entry that removes this store's peer, which would delete the data. */
+  #lastToApply({ applied, storage }: Group): number {
+    const { lastIndex } = storage;
+    if (applied.index >= lastIndex) return lastIndex;
+    const removal = storage
+      .entries(applied.index + 1, lastIndex + 1, Infinity)
+      ?.find(({ change }) => {
+        if (change === null || change.context.length === 0) return false;
+        return (
+          peerOnStore(decodeRegion(Buffer.from(change.context)), this.#replicas.storeId) === null
+        );
+      });
+    return removal === undefined ? lastIndex : removal.index - 1;
+  }
+}
