@@ -284,6 +284,7 @@ export const areas: readonly Area[] = [
       "packages/kv/src/client",
       "packages/kv/src/core",
       "packages/kv/src/engine",
+      "packages/kv/src/multiraft",
       "packages/kv/src/pd",
       "packages/kv/src/proto",
       "packages/kv/src/store",

@@ -137,6 +137,8 @@ async function printPlan(
         ? `  ${settings} are lost, because no store has a copy.`
         : `  ${settings} return as of ${timeOf(copiedAtMs)}.`,
     );
+    const renamed = rebuild.renamedKeyspaces.join(", ");
+    if (renamed !== "") lines.push(`  Keyspaces whose names are lost become: ${renamed}.`);
     if (etcdKeysOmitted > 0)
       lines.push(`  etcd keys that did not fit the copy: ${etcdKeysOmitted}.`);
   }

@@ -132,3 +132,16 @@ test("the old PD refuses to serve if it returns after a rebuild", () =>
     await cluster.env.clock.sleep(3_000);
     await assert.rejects(allocateId(cluster), /has been replaced by sampan kv recover/);
   }));
+
+test("a keyspace that is newer than every copy keeps its ID and its keys", () =>
+  withLossyCluster({ seed: 6, stores: 3, apiVersion: "v2" }, async (cluster) => {
+    for (const name of ["raw", "bank"]) await cluster.api("v2/keyspaces", { name });
+    await (await cluster.connect({ keyspace: "raw" })).raw.put("key", "value");
+    await openAccounts(await cluster.connect({ keyspace: "bank" }));
+    await cluster.stopPd();
+    await cluster.startPd();
+    const { rebuild } = await cluster.rebuildPd();
+    assert.deepEqual(rebuild?.renamedKeyspaces, ["recovered-1", "recovered-2"]);
+    assert.equal(await readTotal(await cluster.connect({ keyspace: "recovered-2" })), total);
+    assert.equal((await cluster.api<{ id: number }>("v2/keyspaces", { name: "next" })).id, 3);
+  }));

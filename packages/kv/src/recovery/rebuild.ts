@@ -17,6 +17,7 @@ import {
   clusterIdKey,
   gcSafePointKey,
   idBoundKey,
+  keyspacePrefix,
   putNumber,
   rebuildsKey,
   recordKey,
@@ -27,6 +28,7 @@ import {
 } from "../pd/records.ts";
 import { toRegionMessage } from "../pd/region-message.ts";
 import { lostStore, release, type StoreMessage } from "../pd/stores.ts";
+import { KeyspaceMeta, KeyspaceState } from "../proto/keyspacepb.ts";
 import * as metapb from "../proto/metapb.ts";
 import type { PdCopy, RebuildOffer } from "../proto/pdpb/recovery.ts";
 import { newestPieces, type Piece, planRecovery } from "./plan.ts";
@@ -48,6 +50,8 @@ export interface Rebuild {
   /** They cover all keys. */
   readonly regions: readonly Region[];
   readonly damaged: readonly Piece[];
+  /** The keyspaces that have keys but are not in the copy. Their names are made up. */
+  readonly keyspaces: readonly { readonly id: number; readonly name: string }[];
   /** No ID or timestamp at or above these was ever allocated. */
   readonly idBound: number;
   readonly timeBound: Timestamp;
@@ -127,6 +131,7 @@ export function planRebuild(
     stores: [...records.values()],
     regions,
     damaged: planRecovery(states).damaged,
+    keyspaces: unknownKeyspaces(copy, present),
     idBound,
     timeBound: latest(0n, ...offers.map(({ timestamp }) => timestamp)) + timeMargin,
     safePoint: latest(numberIn(copy, gcSafePointKey), ...offers.map(({ safePoint }) => safePoint)),
@@ -145,6 +150,10 @@ export function putRebuild(batch: WriteBatch, rebuild: Rebuild, now: Timestamp):
   putNumber(batch, txnSafePointKey, latest(safePoint, numberIn(copy, txnSafePointKey)));
   for (const store of rebuild.stores) {
     batch.put("raft", recordKey(storePrefix, store.id), metapb.Store.encode(store));
+  }
+  for (const keyspace of rebuild.keyspaces) {
+    const record = KeyspaceMeta.encode({ ...keyspace, state: KeyspaceState.enabled });
+    batch.put("raft", recordKey(keyspacePrefix, BigInt(keyspace.id)), record);
   }
   for (const region of rebuild.regions.map(toRegionMessage)) {
     batch.put("raft", recordKey(regionPrefix, region.id), metapb.Region.encode(region));
@@ -183,15 +192,29 @@ function byNewestCopy(a: Offer, b: Offer): number {
 }
 
 function storesOf(copy: PdCopy | null): readonly StoreMessage[] {
-  return (copy?.records ?? []).flatMap(({ key, value }) => {
-    if (!storePrefix.equals(key.subarray(0, storePrefix.length))) return [];
+  return recordsIn(copy, storePrefix).flatMap(({ value }) => {
     const store = metapb.Store.decode(value);
     return store.ok ? store.value : [];
   });
 }
 
-function numberIn(copy: PdCopy | null, recordKey: Buffer): bigint {
-  const record = copy?.records.find(({ key }) => recordKey.equals(key));
+/** Without a record, such a keyspace's ID would be given to a new one, along with its keys. */
+function unknownKeyspaces(copy: PdCopy | null, offers: readonly Offer[]): Rebuild["keyspaces"] {
+  const ids = new Set(offers.flatMap(({ keyspaceIds }) => keyspaceIds));
+  // The default keyspace has no record.
+  ids.delete(0);
+  for (const { key } of recordsIn(copy, keyspacePrefix)) {
+    ids.delete(Number(Buffer.from(key).readBigUInt64BE(keyspacePrefix.length)));
+  }
+  return [...ids].sort((a, b) => a - b).map((id) => ({ id, name: `recovered-${id}` }));
+}
+
+function recordsIn(copy: PdCopy | null, prefix: Buffer): PdCopy["records"] {
+  return (copy?.records ?? []).filter(({ key }) => prefix.equals(key.subarray(0, prefix.length)));
+}
+
+function numberIn(copy: PdCopy | null, key: Buffer): bigint {
+  const [record] = recordsIn(copy, key);
   return record === undefined ? 0n : Buffer.from(record.value).readBigUInt64BE();
 }
 

@@ -30,6 +30,8 @@ export interface RebuildSummary {
   readonly firstTimestampMs: number;
   readonly copiedAtMs: number | null;
   readonly etcdKeysOmitted: number;
+  /** The new names of keyspaces that the copy lacks. */
+  readonly renamedKeyspaces: readonly string[];
 }
 
 const unsafe = "admin/unsafe/remove-failed-stores";
@@ -97,6 +99,7 @@ function planOf(rebuild: Rebuild): RecoveryPlan {
       firstTimestampMs: physicalMs(rebuild.timeBound),
       copiedAtMs: copy === null ? null : physicalMs(rebuild.copiedAt),
       etcdKeysOmitted: copy?.etcdKeysOmitted ?? 0,
+      renamedKeyspaces: rebuild.keyspaces.map(({ name }) => name),
     },
     ranges: rebuild.damaged.map(damagedRangeOf),
   };

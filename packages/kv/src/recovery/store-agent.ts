@@ -21,6 +21,7 @@ import { readClusterOfStore, readSafePoints, readStoreRecord } from "../store/st
 import { digestOf } from "./pd-copy.ts";
 import { reportToWire } from "./reports.ts";
 import {
+  readKeyspaceIds,
   readNewestTimestamp,
   readStoredCopy,
   readStoreState,
@@ -227,6 +228,7 @@ class Agent {
       timestamp: latest(newestOnDisk, copiedAt + composeTimestamp(sinceMs, 0)),
       safePoint: (await readSafePoints(engine, null)).at(-1) ?? 0n,
       address: this.#options.address,
+      keyspaceIds: await readKeyspaceIds(engine),
     };
   }
 

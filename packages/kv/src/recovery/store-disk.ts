@@ -14,8 +14,10 @@ import {
 } from "../core/index.ts";
 import type { Engine } from "../engine/engine.ts";
 import { createWriteBatch } from "../engine/write-batch.ts";
+import { dataFamilies } from "../multiraft/state-machine.ts";
+import { keyspacesMax } from "../pd/keyspaces.ts";
 import type { StoreState } from "../store/replicas/forced-recovery.ts";
-import { readCommitBound, readLeft, readRegions } from "../store/store-records.ts";
+import { readCommitBound, readLeft, readRegions, readStoreRecord } from "../store/store-records.ts";
 
 export interface StoredCopy {
   /** Empty if the store has none. */
@@ -49,6 +51,29 @@ export async function readStoreState(engine: Engine): Promise<StoreState> {
     return { region, isFrozen: region.mergingInto !== undefined, isPinned: false, ...log };
   });
   return { replicas, tombstones: await readLeft(engine) };
+}
+
+/** Returns the keyspaces that have keys here. A key of API V2 starts with `r` or `x`, and that ID. */
+export async function readKeyspaceIds(engine: Engine): Promise<readonly number[]> {
+  if ((await readStoreRecord(engine))?.apiVersion !== "v2") return [];
+  const ids = new Set<number>();
+  for (const family of dataFamilies) {
+    for (const mode of Buffer.from("rx")) {
+      for (let id = 0; id < 2 ** 24 && ids.size < keyspacesMax; id++) {
+        const startKey = Buffer.of(mode, id >> 16, id >> 8, id);
+        const range = regionRange({ startKey, endKey: Buffer.of(mode + 1) });
+        const rows = engine.iterate(family, { ...range, reverse: false, snapshot: null });
+        try {
+          if (!(await rows.next())) break;
+          id = rows.key.readUIntBE(range.lower.length - 3, 3);
+          ids.add(id);
+        } finally {
+          rows.close();
+        }
+      }
+    }
+  }
+  return [...ids];
 }
 
 /** Returns a timestamp at or after all of the store's locks and commits. */

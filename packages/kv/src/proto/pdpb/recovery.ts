@@ -1,7 +1,7 @@
 // Sampan's own call from stores to PD for disaster recovery (see recovery/).
 
 import { KeyValue } from "../etcdserverpb.ts";
-import { bool, bytes, many, one, string, uint32, uint64, type Values } from "../field.ts";
+import { bool, bytes, many, one, repeated, string, uint32, uint64, type Values } from "../field.ts";
 import { message } from "../message.ts";
 import * as metapb from "../metapb.ts";
 
@@ -54,6 +54,8 @@ const rebuildOffer = {
   safePoint: uint64(5),
   /** Empty while the store waits to start. */
   address: string(6),
+  /** The keyspaces of which the store has keys. */
+  keyspaceIds: repeated(uint32(7)),
 };
 export interface RebuildOffer extends Values<typeof rebuildOffer> {}
 export const RebuildOffer = message<RebuildOffer>("sampan.RebuildOffer", rebuildOffer);

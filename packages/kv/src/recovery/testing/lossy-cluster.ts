@@ -9,7 +9,7 @@ import { type KvClient, openClient } from "../../client/client.ts";
 import { openPdClient, type PdClient } from "../../client/pd-client.ts";
 import { CallFailed, createHandlerTransport } from "../../client/testing/handler-transport.ts";
 import type { Transport } from "../../client/transport.ts";
-import type { Region, StoreId } from "../../core/index.ts";
+import type { ApiVersion, Region, StoreId } from "../../core/index.ts";
 import type { Envelope } from "../../multiraft/message-form.ts";
 import { FailingNode } from "../../multiraft/testing/failing-node.ts";
 import { callMemberApi, memberRoutes, PdMember } from "../../pd/members/index.ts";
@@ -53,6 +53,7 @@ export class LossyCluster {
   placement: PlacementOptions = { replicas: 3 };
   /** Raft messages for which this returns true are dropped. */
   drops: (from: StoreId, to: StoreId, envelope: Envelope) => boolean = () => false;
+  apiVersion: ApiVersion = "v1";
   pdNode: FailingNode;
   readonly #world: SimulatedWorld;
   readonly #servers = new Map<string, readonly Route[]>();
@@ -121,8 +122,8 @@ export class LossyCluster {
     await Promise.all(stores.map(({ node }) => node.losePower(0)));
   }
 
-  connect(): Promise<KvClient> {
-    return openClient(this.env, { transport: this.#transport() }, { endpoints });
+  connect(scope: { readonly keyspace?: string } = {}): Promise<KvClient> {
+    return openClient(this.env, { transport: this.#transport() }, { ...scope, endpoints });
   }
 
   pd(): PdClient {
@@ -219,7 +220,7 @@ export class LossyCluster {
       this.env.clock.timer(this.env.random.int(5), () => target?.store?.receive(envelope));
     };
     const replication = { logs, send, ask: async () => null };
-    const store = await createStore(env, { engine, placement, replication }, { apiVersion: "v1" });
+    const store = await createStore(env, { engine, placement, replication }, { apiVersion: this.apiVersion });
     const { address } = own;
     await placement.register({ id: store.id, address, statusAddress: "", labels: [] });
     this.#servers.set(address, routes(Tikv, store.tikv));
@@ -252,14 +253,22 @@ function idsOf(stores: readonly TestStore[]): readonly StoreId[] {
   return stores.map(({ id }) => id);
 }
 
+interface ClusterShape {
+  readonly seed: number;
+  readonly stores: number;
+  readonly apiVersion?: ApiVersion;
+  readonly placement?: PlacementOptions;
+}
+
 /** Runs the body in a simulated world, with stores that have three replicas of the first region. */
 export async function withLossyCluster(
-  { placement, seed, stores }: { seed: number; stores: number; placement?: PlacementOptions },
+  { apiVersion = "v1", placement, seed, stores }: ClusterShape,
   body: (cluster: LossyCluster) => Promise<void>,
 ): Promise<void> {
   const world = createSimulatedWorld(seed);
   world.expectError(/sampan kv recover|the recovery has failed/);
   const cluster = new LossyCluster(world);
+  cluster.apiVersion = apiVersion;
   cluster.placement = { replicas: 3, ...placement };
   const run = async (): Promise<void> => {
     await cluster.startPd();

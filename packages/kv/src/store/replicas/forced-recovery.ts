@@ -60,9 +60,12 @@ export class ForcedRecovery {
     if (!group.isRestoring) this.#replicas.forceCommit(group, this.#lastToApply(group));
   }
 
-  /** See `Replicas.replace`. */
+  /** See `Replicas.replace`. A flashback that is under way continues in the new regions. */
   replace(replica: Region | null, regions: readonly Region[]): Promise<void> {
-    return this.#replicas.replace(replica, regions);
+    const { flashbackStartTs } = (replica && this.#replicas.held.byId(replica.id)) ?? {};
+    const inherited = flashbackStartTs === undefined ? {} : { flashbackStartTs };
+    const parts = regions.map((region) => ({ ...region, ...inherited }));
+    return this.#replicas.replace(replica, parts);
   }
 
   /** Stops before an entry that removes this store's peer, which would delete the data. */

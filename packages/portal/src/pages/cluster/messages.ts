@@ -83,9 +83,9 @@ export const { useText } = defineMessages(
     regions: "Regions",
     leaders: "Leaders",
     noQuorum_one:
-      "{{count}} region has no quorum and cannot serve reads or writes. Start the disconnected stores.",
+      "{{count}} region has no quorum and cannot serve. Start the stores, or run sampan kv recover.",
     noQuorum_other:
-      "{{count}} regions have no quorum and cannot serve reads or writes. Start the disconnected stores.",
+      "{{count}} regions have no quorum and cannot serve. Start the stores, or run sampan kv recover.",
     allQuorum: "All have a quorum",
     partialCount: "Counting stopped at the limit",
     stores: "Stores",
@@ -191,7 +191,7 @@ export const { useText } = defineMessages(
     membersUp: "可达的 PD 成员",
     regions: "Region 数",
     leaders: "Leader 数",
-    noQuorum: "{{count}} 个 Region 失去多数派，无法读写。请启动已断开的存储节点。",
+    noQuorum: "{{count}} 个 Region 失去多数派，无法读写。请启动已断开的存储节点，或运行 sampan kv recover。",
     allQuorum: "均满足多数派",
     partialCount: "计数已达上限",
     stores: "存储节点",
