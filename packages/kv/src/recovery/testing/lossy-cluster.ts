@@ -220,7 +220,11 @@ export class LossyCluster {
       this.env.clock.timer(this.env.random.int(5), () => target?.store?.receive(envelope));
     };
     const replication = { logs, send, ask: async () => null };
-    const store = await createStore(env, { engine, placement, replication }, { apiVersion: this.apiVersion });
+    const store = await createStore(
+      env,
+      { engine, placement, replication },
+      { apiVersion: this.apiVersion },
+    );
     const { address } = own;
     await placement.register({ id: store.id, address, statusAddress: "", labels: [] });
     this.#servers.set(address, routes(Tikv, store.tikv));

@@ -1,8 +1,17 @@
 // What a store reports and does when PD recovers regions that have lost their quorum (recovery/).
 
-import { isSameEpoch, peerOnStore, type Region, type RegionId } from "../../core/index.ts";
+import {
+  isBeforeEnd,
+  isSameEpoch,
+  peerOnStore,
+  type Region,
+  type RegionId,
+  regionRange,
+} from "../../core/index.ts";
 import type { Group } from "../../multiraft/group.ts";
+import { deleteRows } from "../../multiraft/state-machine.ts";
 import { decodeRegion } from "../store-records.ts";
+import { noRegion } from "./neighbours.ts";
 import type { Replicas } from "./replicas.ts";
 
 export interface ReplicaState {
@@ -57,15 +66,35 @@ export class ForcedRecovery {
     const group = this.#replicas.group(replica.id);
     const local = this.#replicas.held.byId(replica.id);
     if (group === null || local === null || !isSameEpoch(local.epoch, replica.epoch)) return;
-    if (!group.isRestoring) this.#replicas.forceCommit(group, this.#lastToApply(group));
+    if (group.isRestoring) return;
+    group.wake();
+    group.node.forceCommit(this.#lastToApply(group));
   }
 
-  /** See `Replicas.replace`. A flashback that is under way continues in the new regions. */
+  /**
+   * Replaces a replica, or nothing, with regions that have this store as their only voter. They must
+   * be in key order. They keep their part of the replica's rows, and the rest is deleted.
+   */
   replace(replica: Region | null, regions: readonly Region[]): Promise<void> {
-    const { flashbackStartTs } = (replica && this.#replicas.held.byId(replica.id)) ?? {};
+    const replicas = this.#replicas;
+    const { held, sources, tombstones } = replicas;
+    const id = replica?.id ?? noRegion;
+    // A flashback that is under way continues in the new regions.
+    const { flashbackStartTs } = held.byId(id) ?? {};
     const inherited = flashbackStartTs === undefined ? {} : { flashbackStartTs };
     const parts = regions.map((region) => ({ ...region, ...inherited }));
-    return this.#replicas.replace(replica, parts);
+    return replicas.replace(id, parts, () => {
+      const isTaken = (part: Region) =>
+        tombstones.has(part.id) || held.isInTheWayOf({ ...part, id });
+      if (parts.some(isTaken)) return null;
+      if (replica === null) return () => undefined;
+      const local = held.byId(id);
+      if (local === null || replicas.group(id) === null || sources.isPinned(local)) return null;
+      if (!isSameEpoch(local.epoch, replica.epoch)) return null;
+      return (batch) => {
+        for (const range of rangesOutside(local, parts)) deleteRows(batch, regionRange(range));
+      };
+    });
   }
 
   /** Stops before an entry that removes this store's peer, which would delete the data. */
@@ -82,4 +111,13 @@ export class ForcedRecovery {
       });
     return removal === undefined ? lastIndex : removal.index - 1;
   }
+}
+
+/** Returns the ranges of a region that none of its parts, which are in key order, covers. */
+function rangesOutside(region: Region, parts: readonly Region[]) {
+  const starts = [region.startKey, ...parts.map(({ endKey }) => endKey)];
+  return starts.flatMap((startKey, at) => {
+    const endKey = parts[at]?.startKey ?? region.endKey;
+    return startKey !== null && isBeforeEnd(startKey, endKey) ? { startKey, endKey } : [];
+  });
 }

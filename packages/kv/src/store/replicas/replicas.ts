@@ -13,9 +13,7 @@ import type { Message } from "@sampan/raft";
 import {
   changePeers,
   HeldRegions,
-  isBeforeEnd,
   isMergedAway,
-  isSameEpoch,
   type PeerChange,
   type PeerId,
   peerOnStore,
@@ -35,7 +33,6 @@ import { MergeSources } from "../merge/merge-sources.ts";
 import {
   decodeRegion,
   deleteRegion,
-  encodeRegion,
   putLeft,
   putRegion,
   readDoubts,
@@ -43,6 +40,7 @@ import {
   readRegions,
 } from "../store-records.ts";
 import { Neighbours, noRegion } from "./neighbours.ts";
+import { PeerRoutes } from "./peer-routes.ts";
 import { confChangeOf, membersOf } from "./raft-members.ts";
 import { encodeChanges, encodeMergeStep, encodeSplit, type MergeStep } from "./region-entry.ts";
 import { RegionReplica, regionOfSnapshot, staleRegion } from "./region-replica.ts";
@@ -64,6 +62,8 @@ export function putFirstRegion(batch: WriteBatch, region: Region): void {
   putRegion(batch, region);
   putNewGroup(batch, region.id, membersOf(region));
 }
+
+type AddChanges = (batch: WriteBatch) => void;
 
 interface Replica {
   readonly machine: RegionReplica;
@@ -92,13 +92,7 @@ export class Replicas {
   readonly #groups: Groups;
   readonly #neighbours: Neighbours;
   readonly #replicas = new Map<RegionId, Replica>();
-  /**
-   * Region metadata from other stores, used to address peers while the local peer is uninitialized
-   * or out of date.
-   */
-  readonly #heardOf = new Map<RegionId, Region>();
-  /** A cache, because every heartbeat carries its encoded region. */
-  readonly #encoded = new WeakMap<Region, Uint8Array>();
+  readonly #routes = new PeerRoutes(this.held);
   /** Tombstones: for each region that the store has left, the conf version that removed it. */
   #left: Map<RegionId, number> = new Map();
   /** Votes that arrived before the split that creates their region. */
@@ -120,7 +114,11 @@ export class Replicas {
     this.#parts = parts;
     this.storeId = options.storeId;
     const { data, logs } = parts;
-    const send = (id: RegionId, message: Message, rests = false) => this.#send(id, message, rests);
+    const send = (id: RegionId, message: Message, rests = false) => {
+      const to = this.#routes.storeOf(id, message.to);
+      if (to === null) return;
+      parts.send(to, { group: id, message, about: this.#routes.about(id, message), rests });
+    };
     this.#neighbours = new Neighbours(env.clock, (store) => this.#sendKeepalive(store));
     const healthOf = (id: RegionId, peer: PeerId) => {
       const store = this.held.byId(id)?.peers.find((each) => each.id === peer)?.storeId;
@@ -286,7 +284,7 @@ export class Replicas {
 
   /** Returns the region of a local peer, as far as it is known even if the peer is uninitialized. */
   regionOf(id: RegionId): Region | null {
-    return this.held.byId(id) ?? this.#heardOf.get(id) ?? null;
+    return this.#routes.regionOf(id);
   }
 
   /** Destroys the local peer if `other`, from PD, proves that its region was merged away. */
@@ -301,8 +299,8 @@ export class Replicas {
    */
   leaveIfRemoved(region: Region): void {
     const replica = this.#replicas.get(region.id);
-    const known = replica?.machine.region ?? this.#heardOf.get(region.id);
-    if (replica === undefined || known === undefined) return;
+    const known = replica?.machine.region ?? this.regionOf(region.id);
+    if (replica === undefined || known === null) return;
     const { id: peer } = replica.group.node.status;
     const isNewer = region.epoch.confVersion > known.epoch.confVersion;
     if (isNewer && region.peers.every(({ id }) => id !== peer)) this.leave(region);
@@ -319,12 +317,10 @@ export class Replicas {
         const region = this.held.byId(id);
         if (region !== null) deleteRows(batch, regionRange(region));
         this.sources.skipEntries(batch, id, null);
-        this.sources.forget(batch, id);
-        deleteRegion(batch, id);
-        putLeft(batch, { epoch, id });
+        this.#putTombstone(batch, { epoch, id });
       });
       this.held.delete(id);
-      this.#heardOf.delete(id);
+      this.#routes.forget(id);
     });
   }
 
@@ -333,50 +329,27 @@ export class Replicas {
     return this.#left;
   }
 
-  /** See `RaftNode.forceCommit`. */
-  forceCommit(group: Group, index: number): void {
-    group.wake();
-    group.node.forceCommit(index);
-    this.#groups.wake(group);
-  }
-
   /**
-   * Destroys the local peer of `old` for good, and creates `regions`, in one write. They must be in
-   * key order and have this store as their only voter. They keep their part of its rows, and the rest
-   * is deleted. Does nothing if the peer has changed, or another region is in the way.
+   * Destroys the local peer of a region for good, and creates `regions` around its rows, in one
+   * write. `prepare` returns null to do nothing, or a function that adds more changes to the write.
    */
-  replace(old: Region | null, regions: readonly Region[]): Promise<void> {
+  replace(id: RegionId, regions: readonly Region[], prepare: () => AddChanges | null) {
     return this.#openings.run(async () => {
-      const id = old?.id ?? noRegion;
-      const local = this.held.byId(id);
-      const isTaken = (region: Region) =>
-        this.#left.has(region.id) || this.held.isInTheWayOf({ ...region, id });
-      if (regions.some(isTaken)) return;
-      if (old !== null) {
-        const replica = this.#replicas.get(id);
-        if (local === null || replica === undefined || this.sources.isPinned(local)) return;
-        if (!isSameEpoch(local.epoch, old.epoch)) return;
-        replica.machine.isMergedAway = true;
-        this.#replicas.delete(id);
-        this.#left.set(id, mergedEpoch.confVersion);
-      }
+      const addChanges = prepare();
+      if (addChanges === null) return;
+      const replica = this.#replicas.get(id);
+      if (replica !== undefined) replica.machine.isMergedAway = true;
+      if (this.#replicas.delete(id)) this.#left.set(id, mergedEpoch.confVersion);
       await this.#groups.remove(id, (batch) => {
+        addChanges(batch);
         for (const region of regions) putFirstRegion(batch, region);
-        if (local === null) return;
-        for (const range of rangesOutside(local, regions)) deleteRows(batch, regionRange(range));
-        this.sources.forget(batch, id);
-        deleteRegion(batch, id);
-        putLeft(batch, { id, epoch: mergedEpoch });
+        if (replica !== undefined) this.#putTombstone(batch, { id, epoch: mergedEpoch });
       });
       if (this.hasFailed) return;
       this.held.delete(id);
-      this.#heardOf.delete(id);
+      this.#routes.forget(id);
       this.held.put(regions);
-      for (const region of regions) {
-        const group = await this.#open(region);
-        group.node.campaign();
-        this.#groups.wake(group);
-      }
+      for (const region of regions) (await this.#open(region)).node.campaign();
     });
   }
 
@@ -407,7 +380,7 @@ export class Replicas {
     const known = this.group(id);
     if (known === null) this.#meet(envelope);
     else if (known.node.status.id === message.to) {
-      this.#hear(envelope);
+      this.#routes.hear(envelope);
       this.#groups.receive(id, message, rests);
     } else if (envelope.about.length > 0) {
       // The message is for this store's next peer, so the current one may have missed its removal.
@@ -425,17 +398,6 @@ export class Replicas {
     const { group, machine } = replica;
     const isStale = machine.region?.epoch.version !== region.epoch.version;
     return isStale ? Promise.reject(staleRegion(region)) : this.#groups.propose(group, entry());
-  }
-
-  /**
-   * Records the sender's region. A peer that was offline or is uninitialized may not know the
-   * current leader's peer, but must respond to it.
-   */
-  #hear({ about, group: id, message }: Envelope): void {
-    const region = this.held.byId(id) ?? this.#heardOf.get(id);
-    if (about.length === 0 || region === undefined) return;
-    if (region.peers.some((peer) => peer.id === message.from)) return;
-    this.#heardOf.set(id, decodeRegion(Buffer.from(about)));
   }
 
   #storesOfRegions(): ReadonlySet<StoreId> {
@@ -467,24 +429,6 @@ export class Replicas {
     if (!this.hasFailed) this.#parts.send(to, keepalive(this.storeId, this.health));
   }
 
-  #send(id: RegionId, message: Message, rests: boolean): void {
-    const region = this.held.byId(id);
-    const isReceiver = (each: { readonly id: PeerId }) => each.id === message.to;
-    const peer = region?.peers.find(isReceiver) ?? this.#heardOf.get(id)?.peers.find(isReceiver);
-    if (peer === undefined) return;
-    const about = region !== null && beginsPeers(message) ? this.#encode(region) : nothing;
-    this.#parts.send(peer.storeId, { group: id, message, about, rests });
-  }
-
-  #encode(region: Region): Uint8Array {
-    const known = this.#encoded.get(region);
-    if (known !== undefined) return known;
-    // Copy the bytes, because a slice would keep Node's whole buffer pool alive.
-    const bytes = new Uint8Array(encodeRegion(region));
-    this.#encoded.set(region, bytes);
-    return bytes;
-  }
-
   /**
    * Handles a message for a region of which the store has no peer, and creates one if it should.
    */
@@ -500,7 +444,7 @@ export class Replicas {
     this.#later(async () => {
       if (this.#groups.has(id) || this.held.byId(id) !== null) return;
       if (this.#left.get(id) === mergedEpoch.confVersion) return;
-      this.#heardOf.set(id, region);
+      this.#routes.learn(region);
       if (left > 0) {
         // The process may have crashed before the removed peer's log was deleted.
         await this.#groups.forgetLog(id);
@@ -542,13 +486,17 @@ export class Replicas {
     if (replica !== undefined) replica.machine.isMergedAway = true;
     this.#replicas.delete(id);
     this.held.delete(id);
-    this.#heardOf.delete(id);
+    this.#routes.forget(id);
     this.#left.set(id, mergedEpoch.confVersion);
-    this.sources.forget(batch, id);
-    deleteRegion(batch, id);
+    this.#putTombstone(batch, { id, epoch: mergedEpoch });
     batch.delete("raft", appliedKey(id));
-    putLeft(batch, { id, epoch: mergedEpoch });
     this.#later(() => this.#groups.remove(id, () => undefined));
+  }
+
+  #putTombstone(batch: WriteBatch, region: Pick<Region, "epoch" | "id">): void {
+    this.sources.forget(batch, region.id);
+    deleteRegion(batch, region.id);
+    putLeft(batch, region);
   }
 
   /** Deletes the logs that a crash just after a merge has left behind. */
@@ -611,7 +559,7 @@ export class Replicas {
         changed: (regions) => {
           this.held.put(regions);
           for (const each of regions) {
-            this.#heardOf.delete(each.id);
+            this.#routes.forget(each.id);
             this.sources.track(each);
             if (peerOnStore(each, this.storeId) === null) this.leave(each);
           }
@@ -631,20 +579,6 @@ export class Replicas {
     if (early !== undefined) this.#groups.receive(id, early.message);
     return group;
   }
-}
-
-/** Returns the ranges of a region that none of its parts, which are in key order, covers. */
-function rangesOutside(region: Region, parts: readonly Region[]) {
-  const starts = [region.startKey, ...parts.map(({ endKey }) => endKey)];
-  return starts.flatMap((startKey, at) => {
-    const endKey = parts[at]?.startKey ?? region.endKey;
-    return startKey !== null && isBeforeEnd(startKey, endKey) ? { startKey, endKey } : [];
-  });
-}
-
-/** These messages carry the region, so that a receiver without a peer can create one. */
-function beginsPeers({ type }: Message): boolean {
-  return type === "vote" || type === "pre-vote" || type === "heartbeat";
 }
 
 /** Builds a store keepalive. */

@@ -191,7 +191,8 @@ export const { useText } = defineMessages(
     membersUp: "可达的 PD 成员",
     regions: "Region 数",
     leaders: "Leader 数",
-    noQuorum: "{{count}} 个 Region 失去多数派，无法读写。请启动已断开的存储节点，或运行 sampan kv recover。",
+    noQuorum:
+      "{{count}} 个 Region 失去多数派，无法读写。请启动已断开的存储节点，或运行 sampan kv recover。",
     allQuorum: "均满足多数派",
     partialCount: "计数已达上限",
     stores: "存储节点",
