@@ -4,7 +4,9 @@
 
 import type { Clock } from "@sampan/env";
 import { runPeriodically } from "@sampan/env/async";
+import { newMessage } from "@sampan/raft";
 import type { StoreId } from "../../core/index.ts";
+import type { Envelope } from "../../multiraft/message-form.ts";
 import { healthyNode, type NodeHealth } from "../../multiraft/slow-score.ts";
 
 /** The group ID of keepalives, which belong to no single region. */
@@ -12,6 +14,11 @@ export const noRegion = 0;
 /** The keepalive interval. A store counts as down after three are missed. */
 const keepaliveMs = 300;
 const silentMs = 1_000;
+
+export function keepalive(from: StoreId, health: NodeHealth): Envelope {
+  const message = newMessage("heartbeat", 0, { from });
+  return { group: noRegion, message, about: Buffer.alloc(0), health };
+}
 
 export interface NeighbourWorld {
   readonly all: () => ReadonlySet<StoreId>;

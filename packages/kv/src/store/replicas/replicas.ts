@@ -39,7 +39,7 @@ import {
   readLeft,
   readRegions,
 } from "../store-records.ts";
-import { Neighbours, noRegion } from "./neighbours.ts";
+import { keepalive, Neighbours, noRegion } from "./neighbours.ts";
 import { PeerRoutes } from "./peer-routes.ts";
 import { confChangeOf, membersOf } from "./raft-members.ts";
 import { encodeChanges, encodeMergeStep, encodeSplit, type MergeStep } from "./region-entry.ts";
@@ -70,7 +70,6 @@ interface Replica {
   readonly group: Group;
 }
 
-const nothing = Buffer.alloc(0);
 /** Longer than most elections. */
 const unheardMs = 3_000;
 /** Limit on the regions for which a vote is buffered until a split creates them. */
@@ -580,29 +579,6 @@ export class Replicas {
     return group;
   }
 }
-
-/** Builds a store keepalive. */
-function keepalive(from: StoreId, health: NodeHealth): Envelope {
-  const message = { ...keepaliveMessage, from };
-  return { group: noRegion, message, about: nothing, health };
-}
-
-const keepaliveMessage: Message = {
-  type: "heartbeat",
-  from: 0,
-  to: 0,
-  term: 0,
-  logTerm: 0,
-  index: 0,
-  commit: 0,
-  vote: 0,
-  entries: [],
-  snapshot: null,
-  reject: false,
-  rejectHint: 0,
-  context: 0,
-  responses: [],
-};
 
 function notHere(id: RegionId): IoError {
   return new IoError("not-leader", `region ${id} is not on this store`);
