@@ -36,6 +36,7 @@ export const slowTests = [
   "packages/cli/src/state/rights.test.ts",
   "packages/cli/src/state/round-trip.test.ts",
   "packages/kv/src/backup/backup.test.ts",
+  "packages/kv/src/client/region-statistics.test.ts",
   "packages/kv/src/client/txn-store/cluster-store.conformance.test.ts",
   "packages/kv/src/client/txn-store/cluster-store.grpc.test.ts",
   "packages/kv/src/recovery/lost-stores.test.ts",

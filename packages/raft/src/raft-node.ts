@@ -160,6 +160,19 @@ export class RaftNode {
     if (this.#raft.role === "leader") reportUnreachable(this.#raft, peer);
   }
 
+  /**
+   * Stops or resumes a leader's appends and snapshots to a peer, such as one whose disk is full. The
+   * peer still gets heartbeats. While it is held and behind, its progress is in the probe state.
+   */
+  holdAppends(peer: PeerId, isHeld: boolean): void {
+    const { log, members, role } = this.#raft;
+    const progress = members.progress.get(peer);
+    if (role !== "leader" || progress === undefined) return;
+    progress.isHeld = isHeld;
+    if (isHeld && progress.state === "replicate" && progress.next <= log.lastIndex)
+      progress.probe();
+  }
+
   reportSnapshot(peer: PeerId, hasArrived: boolean): void {
     if (this.#raft.role === "leader") reportSnapshot(this.#raft, peer, hasArrived);
   }

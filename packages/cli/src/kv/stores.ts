@@ -11,6 +11,7 @@ import type { ClusterOptions } from "./cluster.ts";
 import { printPendingFeatures, readFeatures } from "./features.ts";
 import { addPdOptions, callPd, type PdRequest, required } from "./pd-api.ts";
 import { printSites, readSites } from "./sites.ts";
+import { printUsage, readUsage, type UsageStatus } from "./store-usage.ts";
 
 const storeHelp = "the store ID, as shown by `kv cluster status`";
 const memberHelp = "a store ID or PD member name, as shown by `kv cluster status`";
@@ -29,7 +30,7 @@ export function addStores(cluster: Command, terminal: Terminal): void {
   addReleasedOptions(cluster.command("status"), terminal)
     .summary("show the state of each store and PD member")
     .description(
-      "Show each store's state, region count and leader count, and the members of the " +
+      "Show each store's state, regions, leaders, disk space and load, and the members of the " +
         "placement driver (PD). If nodes have zone labels, also show each site and its lag.",
     )
     .addHelpText("after", "\nExamples:\n  sampan kv cluster status")
@@ -82,7 +83,7 @@ interface StoresResponse {
       readonly address: string;
       readonly state_name: string;
     };
-    readonly status: {
+    readonly status: UsageStatus & {
       readonly leader_count?: number;
       readonly region_count?: number;
       readonly unreported_region_count?: number;
@@ -120,8 +121,9 @@ async function status(terminal: Terminal, options: ClusterOptions): Promise<void
   const sites = await readSites(terminal, options);
   const withoutMajority = await regionsWithoutMajority(terminal, options, { stores });
   const features = await readFeatures(terminal, options);
+  const usage = await readUsage(terminal, options, stores);
   if (options.json === true)
-    return printJson(terminal, { stores: found, drivers, sites, features, withoutMajority });
+    return printJson(terminal, { stores: found, usage, drivers, sites, features, withoutMajority });
   const rows = found.map(({ address, evicted, id, leads, regions, ...store }) => {
     return [
       `${id}`,
@@ -137,6 +139,7 @@ async function status(terminal: Terminal, options: ClusterOptions): Promise<void
     return [name, address, showState(member), leads ? "yes" : ""];
   });
   printTable(terminal, ["DRIVER", "ADDRESS", "STATE", "LEADS"], driverRows);
+  printUsage(terminal, usage);
   printSites(terminal, sites);
   printPendingFeatures(terminal, features);
   if (withoutMajority.length === 0) return;

@@ -42,30 +42,54 @@ test("replicated stores: expired values leave the data and the log of every repl
   await world.drive(run());
 });
 
-test("replicated stores: a follower's full disk stops puts but not deletes, while it is up", () =>
+test("replicated stores: a full minority gives up its leader and gets no data, and writes go on", () =>
+  withReplicatedCluster(1, async (cluster) => {
+    cluster.network.isCalm = true;
+    const { clock } = cluster.world.env;
+    const client = await cluster.connect();
+    await client.raw.put("a", "1");
+    await clock.sleep(1_000);
+    const full = (await cluster.leader()) ?? assert.fail();
+    cluster.full = [full.id];
+    await client.raw.put("a", "2");
+    await clock.sleep(2_000);
+    assert.notEqual(await cluster.leader(), full);
+    await client.raw.put("b", "x".repeat(10_000));
+    await clock.sleep(5_000);
+    assert.ok((await bytesOf(full.node.logs, "raft")) < 10_000);
+    cluster.full = [];
+    await clock.sleep(2_000);
+    assert.ok((await bytesOf(full.node.data, "default")) > 10_000);
+    await client.close();
+  }));
+
+test("replicated stores: a quorum that needs a full disk stops puts but not deletes", () =>
   withReplicatedCluster(1, async (cluster) => {
     cluster.network.isCalm = true;
     const { clock } = cluster.world.env;
     const client = await cluster.connect();
     const { raw } = client;
-    await raw.put("a", "1");
+    for (const key of ["a", "b"]) await raw.put(key, "1");
     await clock.sleep(1_000);
-    const leader = (await cluster.leader()) ?? assert.fail();
-    const follower = cluster.stores.find((store) => store !== leader) ?? assert.fail();
-    const setFull = (id: number) => {
-      cluster.full = id;
-      return clock.sleep(1_000);
-    };
-    const rejection = { code: "disk-full", message: new RegExp(`store ${follower.id}'s disk`) };
-    await setFull(follower.id);
-    await assert.rejects(raw.put("b", "1"), rejection);
+    const leader = await cluster.leader();
+    const [one = assert.fail(), other = assert.fail()] = cluster.stores.filter(
+      (each) => each !== leader,
+    );
+    const rejection = { code: "disk-full", message: new RegExp(`store ${one.id}'s disk`) };
+    cluster.full = [one.id, other.id];
+    await clock.sleep(1_000);
+    await assert.rejects(raw.put("c", "1"), rejection);
     await raw.delete("a");
-    await setFull(0);
-    await raw.put("b", "2");
-    await setFull(follower.id);
-    const back = cluster.losePower(follower, 20_000);
-    await clock.sleep(5_000);
-    await raw.put("b", "3");
+    await clock.sleep(1_000);
+    for (const { node } of [one, other]) assert.equal(await bytesOf(node.data, "default"), 1);
+
+    cluster.full = [one.id];
+    await clock.sleep(1_000);
+    await raw.delete("b");
+    const back = cluster.losePower(other, 20_000);
+    await clock.sleep(8_000);
+    await assert.rejects(raw.put("c", "1"), rejection);
+    await raw.delete("b");
     await back;
     await client.close();
   }));

@@ -102,7 +102,15 @@ export { encodedEnd } from "./memcomparable.ts";
 export { type Modify, type MvccFamily, putCommitted, putValue } from "./modify.ts";
 export type { Key, Mutation } from "./mutation.ts";
 export type { CommittedWrite, MvccReader } from "./mvcc-reader.ts";
+export { type DiskSpace, diskSpaceOf } from "./placement/disk-space.ts";
+export { type HotPlan, type LoadedRegion, planHotRegions } from "./placement/hot-regions.ts";
 export { bestLayout, type LabeledStore } from "./placement/layout.ts";
+export {
+  currentGoal,
+  nextGoalStep,
+  type RegionGoal,
+  withPeerMoved,
+} from "./placement/region-goal.ts";
 export {
   defaultLocationLabels,
   defaultRule,
@@ -135,6 +143,7 @@ export {
   type RequestKind,
 } from "./region/check-request.ts";
 export { withFlashback } from "./region/flashback.ts";
+export { blockingStore, type DiskState, peersToHold } from "./region/full-peers.ts";
 export { HeldRegions } from "./region/held-regions.ts";
 export {
   canMerge,
@@ -172,6 +181,7 @@ export {
   standaloneLeading,
   /** @deprecated Use `standaloneLeading`. */
   standaloneLeading as leadsAlone,
+  weightMin,
 } from "./region/next-operator.ts";
 export {
   containsKey,
@@ -201,6 +211,18 @@ export {
 } from "./region/region-key.ts";
 export { RegionMap, type ReplaceError } from "./region/region-map.ts";
 export { RegionReports, type ReportOutcome } from "./region/region-reports.ts";
+export {
+  type Flow,
+  type FlowKind,
+  hotDegreeOf,
+  isHotFlow,
+  loadWindowMs,
+  noLoad,
+  noStats,
+  perSecond,
+  type RegionLoad,
+  type RegionStats,
+} from "./region/region-stats.ts";
 export type { SmallSize } from "./region/small-size.ts";
 export { type SplitError, type SplitIds, splitRegion } from "./region/split.ts";
 export { SplitCheck, type SplitLimits } from "./region/split-check.ts";

@@ -61,6 +61,8 @@ export interface Engine {
    * engine's cache. An engine without a cache does not implement this.
    */
   bulkReader?(): RowReader;
+  /** Estimates the bytes that a range takes on disk. It omits recent writes that are only in memory. */
+  approximateSize?(family: Family, bounds: EngineBounds): Promise<number>;
 
   /**
    * Applies the batch atomically. Batches are applied and acknowledged in call order. With `sync`,

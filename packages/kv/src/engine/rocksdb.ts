@@ -178,6 +178,10 @@ class RocksEngine implements DiskEngine {
     }
   }
 
+  approximateSize(family: Family, bounds: EngineBounds): Promise<number> {
+    return this.#database.approximateSize(family, bounds);
+  }
+
   checkpoint(directory: string): Promise<void> {
     return this.#database.checkpoint(directory);
   }

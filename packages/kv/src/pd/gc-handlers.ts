@@ -11,9 +11,9 @@ import type { SafePoints } from "./safe-points.ts";
 /** The null keyspace ID. All keyspaces are garbage-collected together. */
 const noKeyspace = 0xffff_ffff;
 /** The service ID of the GC worker itself in the legacy service safe point API. */
-const collectorId = "gc_worker";
+export const collectorId = "gc_worker";
 /** The TTL that clients send for "never expires". */
-const foreverSeconds = 2n ** 63n - 1n;
+export const foreverSeconds = 2n ** 63n - 1n;
 /** PD treats a TTL from this value up as infinite, because it overflows a Go duration. */
 const foreverSecondsMin = foreverSeconds / 1_000_000_000n;
 

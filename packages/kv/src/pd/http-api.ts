@@ -6,8 +6,11 @@ import type { Draft } from "../proto/codec.ts";
 import type { Member } from "../proto/pdpb.ts";
 import { type RecoveryApiDeps, recoveryRoutes } from "../recovery/recovery-api.ts";
 import type { Features } from "./features.ts";
+import { type GcApiDeps, gcRoutes, safePointsPage } from "./gc-api.ts";
+import { hotspotRoutes } from "./hotspot-api.ts";
 import { type LabelsApiDeps, labelRoutes } from "./labels/labels-api.ts";
 import type { MinResolvedTs } from "./min-resolved-ts.ts";
+import { type OperatorsApiDeps, operatorRoutes } from "./operators/operators-api.ts";
 import type { PdMembers } from "./pd-members.ts";
 import type { Regions } from "./regions.ts";
 import { type RegionsApiDeps, regionRoutes } from "./regions-api.ts";
@@ -18,12 +21,15 @@ import type { Scheduler } from "./scheduler.ts";
 import { configRoutes } from "./settings/config-api.ts";
 import { schedulerRoutes } from "./settings/schedulers-api.ts";
 import type { Settings } from "./settings/settings.ts";
+import { storeSettingsRoutes } from "./settings/store-settings-api.ts";
 import { type SiteDeps, siteStatuses } from "./sites.ts";
 import { release, type Stores } from "./stores.ts";
 import { storeRoutes } from "./stores-api.ts";
 
 export interface HttpApiDeps
-  extends LabelsApiDeps,
+  extends GcApiDeps,
+    LabelsApiDeps,
+    OperatorsApiDeps,
     RecoveryApiDeps,
     RegionsApiDeps,
     RulesApiDeps,
@@ -34,7 +40,7 @@ export interface HttpApiDeps
   readonly features: Features;
   readonly regions: Regions;
   readonly resolved: MinResolvedTs;
-  readonly scheduler: Pick<Scheduler, "silenceMs" | "survey">;
+  readonly scheduler: Scheduler;
   readonly replicas: number;
   readonly settings: Settings;
 }
@@ -60,6 +66,7 @@ const pages: Readonly<Record<string, Page>> = {
   cluster: ({ clusterId, replicas }) => ({ id: clusterId, max_peer_count: replicas }),
   "cluster/status": ({ regions }) => ({ is_initialized: regions.isBootstrapped }),
   features: ({ features }) => features.status(),
+  "gc/safepoint": safePointsPage,
   health: ({ members }) => {
     const { absent, all, slowScoreOf } = members();
     return all.map((each) => {
@@ -80,7 +87,6 @@ const pages: Readonly<Record<string, Page>> = {
   "min-resolved-ts/{}": ({ resolved }, id) => {
     return { min_resolved_ts: resolved.of(Number(id)), is_real_time: true };
   },
-  operators: () => [],
   ping: () => ({}),
   // A Sampan extension.
   sites: siteStatuses,
@@ -95,6 +101,10 @@ const routes = {
   ...regionRoutes,
   ...recoveryRoutes,
   ...storeRoutes,
+  ...storeSettingsRoutes,
+  ...operatorRoutes,
+  ...hotspotRoutes,
+  ...gcRoutes,
   ...configRoutes,
   ...schedulerRoutes,
 };

@@ -7,6 +7,7 @@ import { runPeriodically } from "@sampan/env/async";
 import {
   canMerge,
   decodeRegionKey,
+  hotDegreeOf,
   isJoint,
   nextAlignment,
   type Region,
@@ -96,6 +97,30 @@ export class MergeScheduler {
     return this.#reserved.has(id);
   }
 
+  get pairs(): readonly Pick<Merge, "source" | "target">[] {
+    return [...this.#merges];
+  }
+
+  /** Starts a merge for an administrator, whatever the settings are. Returns why it cannot. */
+  request(one: Region, other: Region): string | null {
+    const { isEnabled, isSettled, regions } = this.#deps;
+    const [source, target] =
+      Buffer.compare(one.startKey, other.startKey) < 0 ? [one, other] : [other, one];
+    const both = [source, target];
+    if (!isEnabled()) return "some nodes run a release without merges";
+    if (source.endKey === null || regions.byKey(source.endKey) !== target)
+      return "they are not adjacent";
+    if (both.some((each) => regions.smallSizeOf(each) === undefined)) {
+      return "one is too large, or has not been measured yet";
+    }
+    if (!this.#mayJoin(source, target))
+      return "a placement rule, a label or a keyspace separates them";
+    const isIdle = both.every((each) => !this.isReserved(each.id) && isSettled(each));
+    if (!isIdle || source.peers.length !== target.peers.length) return "one is being changed";
+    this.#begin(source, target);
+    return null;
+  }
+
   async run(signal: AbortSignal): Promise<void> {
     const { clock } = this.#env;
     let dueMs = 0;
@@ -131,16 +156,21 @@ export class MergeScheduler {
         if (source.peers.length !== target.peers.length) continue;
         if (needsMove === canMerge(source, target) || !this.#mayJoin(source, target)) continue;
         if (!this.#deps.isSettled(source) || !this.#deps.isSettled(target)) continue;
-        const versions = source.epoch.version + target.epoch.version;
-        const frozenVersion = source.epoch.version + 1;
-        const endMs = this.#env.clock.monotonic() + mergeMsMax;
-        const pair = { source: source.id, target: target.id };
-        this.#merges.add({ ...pair, versions, frozenVersion, needsMove, endMs, sent: null });
-        this.#reserved.add(source.id).add(target.id);
+        this.#begin(source, target);
         if (needsMove) moves += 1;
-        this.#env.log.info("scheduling a region merge", pair);
       }
     }
+  }
+
+  #begin(source: Region, target: Region): void {
+    const needsMove = !canMerge(source, target);
+    const versions = source.epoch.version + target.epoch.version;
+    const frozenVersion = source.epoch.version + 1;
+    const endMs = this.#env.clock.monotonic() + mergeMsMax;
+    const pair = { source: source.id, target: target.id };
+    this.#merges.add({ ...pair, versions, frozenVersion, needsMove, endMs, sent: null });
+    this.#reserved.add(source.id).add(target.id);
+    this.#env.log.info("scheduling a region merge", pair);
   }
 
   #updateWaits(all: readonly Region[]): void {
@@ -166,6 +196,7 @@ export class MergeScheduler {
     const wait = this.#waits.get(region.id);
     if (wait === undefined || now < wait.untilMs) return false;
     if (now < wait.splitAtMs + settings.get("split-merge-interval")) return false;
+    if (hotDegreeOf(regions.statsOf(region)) > 0) return false;
     const size = regions.smallSizeOf(region);
     if (size === undefined || size.keys > settings.get("max-merge-region-keys")) return false;
     if (size.mebibytes > settings.get("max-merge-region-size")) return false;

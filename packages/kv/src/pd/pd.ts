@@ -193,7 +193,7 @@ export async function createPlacementDriver(
   const resolved = new MinResolvedTs(env.clock, stores);
   const recovering = { clusterId, etcd, headers, oracle, replaceRecords, scheduler };
   const recovery = new RecoveryCoordinator(env, { ...parts, ...recovering });
-  const pages = { ...parts, ...scheduling, clusterId, members, recovery, resolved };
+  const pages = { ...parts, ...scheduling, clusterId, members, recovery, resolved, safePoints };
   return {
     clusterId,
     timestamp: async () => {
@@ -222,7 +222,9 @@ export async function createPlacementDriver(
       await Promise.all([scheduling.run(signal), etcd.run(signal)]);
     },
     register: async (store) => {
-      await features.admit(BigInt(store.id), supportedFeatures, () => stores.register(store));
+      await features.admit(BigInt(store.id), supportedFeatures, () =>
+        stores.register(store, env.clock.now()),
+      );
     },
     attach,
     handlers: {

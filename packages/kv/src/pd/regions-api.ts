@@ -1,6 +1,12 @@
 // The region endpoints of PD's HTTP API (PD's server/api/region.go and stats.go). Keys are region keys.
 
-import { type Peer, peerCount, type Region, type StoreId } from "../core/index.ts";
+import {
+  type Peer,
+  peerCount,
+  type Region,
+  type RegionStats,
+  type StoreId,
+} from "../core/index.ts";
 import type { Regions } from "./regions.ts";
 import type { Reply, RouteTable } from "./route-table.ts";
 import type { Rules } from "./rules/rules.ts";
@@ -27,8 +33,20 @@ const checks: Readonly<Record<string, (deps: RegionsApiDeps, region: Region) => 
   "pending-peer": (deps, region) => pendingPeers(deps, region).length > 0,
   "learner-peer": (_, { peers }) => peers.some(({ role }) => role === "learner"),
   "offline-peer": ({ stores }, { peers }) => peers.some(({ storeId }) => stores.isLeaving(storeId)),
-  "empty-region": ({ regions }, region) => regions.smallSizeOf(region)?.keys === 0,
+  "empty-region": ({ regions }, region) => isEmpty(regions.statsOf(region)),
   "undersized-region": ({ regions }, region) => regions.smallSizeOf(region) !== undefined,
+};
+
+/** The orders of pd-ctl's `region top…`. */
+const rankings: Readonly<Record<string, (stats: RegionStats, region: Region) => number>> = {
+  size: ({ mebibytes }) => mebibytes,
+  keys: ({ keys }) => keys,
+  readflow: ({ read }) => read.bytes,
+  readquery: ({ read }) => read.queries,
+  writeflow: ({ write }) => write.bytes,
+  writequery: ({ write }) => write.queries,
+  confver: (_, { epoch }) => epoch.confVersion,
+  version: (_, { epoch }) => epoch.version,
 };
 
 export const regionRoutes: RouteTable<RegionsApiDeps> = {
@@ -47,6 +65,30 @@ export const regionRoutes: RouteTable<RegionsApiDeps> = {
     return listed(
       deps,
       scan(deps.regions).filter((region) => check(deps, region)),
+    );
+  },
+  [`GET regions/(${Object.keys(rankings).join("|")})`]: (
+    deps,
+    { parameters: [name = ""], query },
+  ) => {
+    const limit = Number(query.get("limit")?.toString() || limitDefault);
+    if (!Number.isSafeInteger(limit) || limit < 0) return [400, '"limit" must be a whole number'];
+    const rank = (region: Region) => rankings[name]?.(deps.regions.statsOf(region), region) ?? 0;
+    return listed(
+      deps,
+      scan(deps.regions)
+        .toSorted((a, b) => rank(b) - rank(a))
+        .slice(0, limit),
+    );
+  },
+  "GET regions/sibling/{}": (deps, { parameters: [id] }) => {
+    const { regions } = deps;
+    const region = regions.byId(Number(id));
+    if (region === null) return [404, `region ${id} not found`];
+    const next = region.endKey === null ? null : regions.byKey(region.endKey);
+    return listed(
+      deps,
+      [regions.previous(region.startKey), next].flatMap((each) => each ?? []),
     );
   },
   "GET regions/count": ({ regions }) => [200, { count: scan(regions).length }],
@@ -87,17 +129,23 @@ function listed(deps: RegionsApiDeps, found: readonly Region[]): Reply {
 }
 
 function statistics(regions: Regions, found: readonly Region[]): object {
-  const sizes = found.flatMap((region) => regions.smallSizeOf(region) ?? []);
+  const sizes = found
+    .map((region) => regions.statsOf(region))
+    .filter(({ mebibytes }) => mebibytes > 0);
   return {
     count: found.length,
-    empty_count: sizes.filter(({ keys }) => keys === 0).length,
+    empty_count: sizes.filter(isEmpty).length,
     storage_size: sizes.reduce((sum, { mebibytes }) => sum + mebibytes, 0),
     storage_keys: sizes.reduce((sum, { keys }) => sum + keys, 0),
     store_leader_count: tally(found.flatMap((region) => regions.leaderOf(region) ?? [])),
     store_peer_count: tally(found.flatMap(({ peers }) => peers)),
-    // A Sampan extension: stores report only the sizes of small regions, so the sums omit these.
+    // A Sampan extension: the sums omit the regions whose leader has not measured them yet.
     unmeasured_count: found.length - sizes.length,
   };
+}
+
+function isEmpty({ keys, mebibytes }: RegionStats): boolean {
+  return mebibytes === 1 && keys === 0;
 }
 
 function tally(peers: readonly { readonly storeId: StoreId }[]): Record<StoreId, number> {
@@ -138,7 +186,7 @@ function regionPage(deps: RegionsApiDeps, region: Region): object {
   const { regions } = deps;
   const { id, startKey, endKey, epoch, peers } = region;
   const leader = regions.leaderOf(region);
-  const size = regions.smallSizeOf(region);
+  const { keys, mebibytes, read, write } = regions.statsOf(region);
   const pending = pendingPeers(deps, region).map(peerPage);
   const down = downPeers(deps, region).map((peer) => {
     const seconds = Math.floor(deps.scheduler.silenceMs(peer.storeId) / 1_000);
@@ -153,7 +201,12 @@ function regionPage(deps: RegionsApiDeps, region: Region): object {
     leader: leader === null ? {} : peerPage(leader),
     ...(down.length > 0 && { down_peers: down }),
     ...(pending.length > 0 && { pending_peers: pending }),
-    ...(size !== undefined && { approximate_size: size.mebibytes, approximate_keys: size.keys }),
+    written_bytes: write.bytes,
+    read_bytes: read.bytes,
+    written_keys: write.keys,
+    read_keys: read.keys,
+    approximate_size: mebibytes,
+    approximate_keys: keys,
   };
 }
 

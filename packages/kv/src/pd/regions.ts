@@ -3,12 +3,15 @@
 import { IoError } from "@sampan/env";
 import { Mutex } from "@sampan/env/async";
 import {
+  isSameEpoch,
   type Leading,
+  noStats,
   type Peer,
   type Region,
   type RegionId,
   RegionMap,
   RegionReports,
+  type RegionStats,
   type ReportedRegion,
   type SmallSize,
   type StoreId,
@@ -97,6 +100,12 @@ export class Regions {
     return this.#leaders.get(id)?.size;
   }
 
+  /** Returns the last reported figures. A store of an older release reports only a small size. */
+  statsOf({ id }: Region): RegionStats {
+    const { size, stats } = this.#leaders.get(id) ?? {};
+    return stats ?? (size === undefined ? noStats : { ...noStats, ...size });
+  }
+
   /** Bootstraps the cluster with its first region. Returns false if another region did so. */
   async begin(region: Region, leader: StoreId): Promise<boolean> {
     if (this.isBootstrapped) return this.byId(region.id) !== null;
@@ -108,19 +117,27 @@ export class Regions {
   report(
     regions: readonly Region[],
     leader: StoreId,
-    { pending, size, term }: Leading = standaloneLeading,
+    { pending, size, stats, term }: Leading = standaloneLeading,
   ): Promise<void> {
     for (const { id, peers } of regions) {
       // Ignore the leader of an older term, which may still report just after PD has started.
       if (term < (this.#leaders.get(id)?.term ?? 0)) continue;
       const own = pending.filter((peer) => peers.some((each) => each.id === peer));
-      this.#leaders.set(id, { store: leader, term, pending: own, size });
+      this.#leaders.set(id, { store: leader, term, pending: own, size, stats });
     }
+    // Most reports only bring new figures, and need no write.
+    if (stats !== undefined && regions.every((region) => this.#isWritten(region)))
+      return Promise.resolve();
     // The parts of a split usually arrive together and can replace their parent directly.
     if (!this.#map.replace(regions).ok) {
       for (const region of regions) this.#reports.report(region);
     }
     return this.#mutex.run(() => this.#save());
+  }
+
+  #isWritten({ epoch, id }: Region): boolean {
+    const written = this.#written.get(id);
+    return written !== undefined && written === this.byId(id) && isSameEpoch(written.epoch, epoch);
   }
 
   async #save(): Promise<void> {

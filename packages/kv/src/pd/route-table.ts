@@ -10,6 +10,8 @@ export interface RouteRequest {
   readonly keys: readonly Buffer[];
   /** The values are bytes, because they may be keys. */
   readonly query: ReadonlyMap<string, Buffer>;
+  /** Returns all values of a query parameter that may be repeated. */
+  readonly repeated: (name: string) => readonly string[];
   /** Undefined if the body is not JSON. */
   readonly body: unknown;
 }
@@ -40,6 +42,8 @@ export async function callRoute<Deps>(
       parameters: segments.map((segment) => decodePercents(segment).toString()),
       keys: segments.map(decodeQueryValue),
       query: new Map(query),
+      repeated: (wanted) =>
+        query.filter(([name]) => name === wanted).map(([, value]) => `${value}`),
       body: parseJson(body),
     });
   }

@@ -4,13 +4,21 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Env } from "@sampan/env";
 import { createSimulatedWorld } from "@sampan/env/simulated";
-import { changePeers, type Operator, type Region, type StoreId } from "../core/index.ts";
+import {
+  changePeers,
+  noStats,
+  type Operator,
+  type Region,
+  type RegionStats,
+  type StoreId,
+} from "../core/index.ts";
 import type { Engine } from "../engine/engine.ts";
 import { createMemoryEngine } from "../engine/memory.ts";
 import { OperatorStatus } from "../proto/pdpb/region.ts";
 import { GetOperatorRequest, ScatterRegionRequest } from "../proto/pdpb.ts";
 import { copied } from "../store/testing/store-world.ts";
 import { createPlacementDriver, type LocalPlacementDriver } from "./pd.ts";
+import type { DiskUsage } from "./stores.ts";
 
 const stores: readonly StoreId[] = [1, 2, 3, 4];
 const regionCount = 13;
@@ -26,6 +34,7 @@ class SlowReports {
   readonly heirs = new Set<StoreId | undefined>();
   /** While this is true, every follower is reported as catching up, as just after a split. */
   isCatchingUp = false;
+  readonly stats = new Map<number, RegionStats>();
 
   constructor(pd: LocalPlacementDriver, later: (tell: () => void) => void) {
     this.#pd = pd;
@@ -50,7 +59,11 @@ class SlowReports {
     assert.ok(one !== undefined);
     const followers = one.region.peers.filter(({ storeId }) => storeId !== one.leader);
     const pending = this.isCatchingUp ? followers.map(({ id }) => id) : [];
-    await this.#pd.report([one.region], one.leader, { term: one.term, pending });
+    await this.#pd.report([one.region], one.leader, {
+      term: one.term,
+      pending,
+      stats: this.stats.get(id),
+    });
   }
 
   readonly applyOperator = async (asked: Region, order: Operator): Promise<void> => {
@@ -77,12 +90,13 @@ async function startPd(env: Env, engine: Engine, delayMs: number) {
   }
   await pd.report(reports.all, 1, { term: 1, pending: [] });
   for (const { id } of reports.all) await reports.tell(id);
+  const disks = new Map<StoreId, DiskUsage>();
   const settle = async (forMs = settledAfterMs) => {
     const over = new AbortController();
     const running = pd.run(over.signal);
     const end = env.clock.monotonic() + forMs;
     for (; env.clock.monotonic() < end; await env.clock.sleep(1_000)) {
-      for (const id of stores) await pd.beat(id);
+      for (const id of stores) await pd.beat(id, disks.get(id));
     }
     over.abort();
     await running;
@@ -90,7 +104,23 @@ async function startPd(env: Env, engine: Engine, delayMs: number) {
   const ask = (method: string, path: string, body = "") => {
     return pd.page({ method, path: `/pd/api/v1/${path}`, body });
   };
-  return { ask, pd, reports, settle };
+  const read = async (path: string) => JSON.parse((await ask("GET", path)).body);
+  const post = async (path: string, json: object) =>
+    (await ask("POST", path, JSON.stringify(json))).status;
+  /** Returns a figure of each store's status. */
+  const each = async (figure: string): Promise<readonly unknown[]> => {
+    return await Promise.all(stores.map(async (id) => (await read(`store/${id}`)).status[figure]));
+  };
+  return { ask, disks, each, pd, post, read, reports, settle };
+}
+
+function withScheduler(body: (started: Awaited<ReturnType<typeof startPd>>) => Promise<void>) {
+  const world = createSimulatedWorld(1);
+  return world.drive(startPd(world.env, createMemoryEngine(world.env, {}), 100).then(body));
+}
+
+function disk(usedPercent: number, isFull = false): DiskUsage {
+  return { capacity: 100n << 30n, available: BigInt(100 - usedPercent) << 30n, isFull };
 }
 
 for (const delayMs of [100, 600, 1_000]) {
@@ -227,3 +257,115 @@ test("a replica-schedule-limit of 0 leaves the peers of an offline store where t
   };
   await world.drive(play());
 });
+
+const customRule = {
+  group_id: "pd",
+  id: "default",
+  role: "voter",
+  count: 3,
+  location_labels: ["rack"],
+};
+
+for (const rules of ["the default rule", "a custom rule"]) {
+  const begin = (post: (path: string, json: object) => Promise<number>) =>
+    rules === "a custom rule" ? post("config/rule", customRule) : 200;
+
+  test(`under ${rules}, replicas leave a store before it is full, and return once it has space`, () =>
+    withScheduler(async ({ disks, each, post, settle }) => {
+      assert.equal(await begin(post), 200);
+      for (const id of stores) disks.set(id, disk(id === 2 ? 85 : 20));
+      await settle(30_000);
+      assert.deepEqual(await each("region_count"), [13, 0, 13, 13]);
+      assert.deepEqual(await each("available"), ["80GiB", "15GiB", "80GiB", "80GiB"]);
+      disks.set(2, disk(75));
+      await settle(5_000);
+      assert.equal((await each("region_count"))[1], 0);
+      // Disks that are about equally full are no reason to stop balancing.
+      for (const id of stores) disks.set(id, disk(88 + id));
+      await settle(30_000);
+      assert.ok(Number((await each("region_count"))[1]) >= 9);
+    }));
+
+  test(`under ${rules}, a full store gets no replica, even for a repair, and no leader`, () =>
+    withScheduler(async ({ ask, disks, each, post, settle }) => {
+      await begin(post);
+      for (const id of [2, 4]) disks.set(id, disk(99, true));
+      await ask("DELETE", "store/1");
+      await settle(10_000);
+      assert.deepEqual(await each("region_count"), [13, 13, 13, 0]);
+      assert.equal((await each("leader_count"))[1], 0);
+    }));
+
+  test(`under ${rules}, balancing follows the stores' weights, and then stops`, () =>
+    withScheduler(async ({ each, post, reports, settle }) => {
+      await begin(post);
+      assert.equal(await post("store/1/weight", { leader: 0, region: 0.25 }), 200);
+      await settle(30_000);
+      const { moves } = reports;
+      await settle(5_000);
+      assert.deepEqual([await each("region_count"), reports.moves], [[3, 12, 12, 12], moves]);
+      assert.equal((await each("leader_count"))[0], 0);
+    }));
+}
+
+test("a store limit spaces out the peers that a store gets", () =>
+  withScheduler(async ({ each, post, read, settle }) => {
+    assert.equal(await post("store/4/limit", { rate: 0 }), 400);
+    await post("stores/limit", { rate: 6, type: "add-peer" });
+    assert.equal((await read("stores/limit"))[4]["add-peer"], 6);
+    await settle(25_000);
+    assert.equal((await each("region_count"))[3], 3);
+  }));
+
+test("operators move a region's peers and leader, and can be listed and cancelled", () =>
+  withScheduler(async ({ ask, post, read, settle }) => {
+    await post("schedulers/all", { delay: 600 });
+    const add = (name: string, region_id: number, more: object) =>
+      post("operators", { name, region_id, ...more });
+    const place = async (id: number) => {
+      const { leader, peers } = await read(`region/id/${id}`);
+      return [leader.store_id, peers.map(({ store_id }: { store_id: number }) => store_id)];
+    };
+    assert.equal(await add("transfer-leader", 1, { to_store_id: 4 }), 400);
+    assert.equal(await add("add-peer", 1, { store_id: 9 }), 409);
+    assert.equal(await add("remove-peer", 99, { store_id: 1 }), 404);
+    assert.equal(await add("transfer-leader", 1, { to_store_id: 3 }), 200);
+    assert.equal(await add("remove-peer", 1, { store_id: 1 }), 409);
+    await add("transfer-peer", 2, { from_store_id: 3, to_store_id: 4 });
+    await add("transfer-region", 3, {
+      to_store_ids: [2, 3, 4],
+      peer_roles: ["voter", "voter", "leader"],
+    });
+    await add("add-peer", 4, { store_id: 4 });
+    assert.equal((await read("operators?kind=leader")).length, 1);
+    assert.match(await read("operators/2"), /RUNNING.*transfer-peer/);
+    assert.equal((await ask("DELETE", "operators/4")).status, 200);
+    await settle(10_000);
+    assert.deepEqual(await Promise.all([1, 2, 3, 4].map(place)), [
+      [3, [1, 2, 3]],
+      [1, [1, 2, 4]],
+      [4, [2, 3, 4]],
+      [2, [1, 2, 3]],
+    ]);
+    assert.deepEqual(await read("operators"), []);
+  }));
+
+test("hot regions that one store leads are spread over all stores, and stay there", () =>
+  withScheduler(async ({ post, read, reports, settle }) => {
+    const flow = { bytes: 0, keys: 10_000, queries: 10_000, hotDegree: 5 };
+    for (const id of [3, 6, 9, 12]) {
+      reports.stats.set(id, { ...noStats, read: flow });
+      await reports.tell(id);
+    }
+    const rates = async () => (await read("hotspot/stores"))["query-read-rate"];
+    await post("schedulers/all", { delay: 10 });
+    await settle(8_000);
+    assert.equal((await read("hotspot/regions/read")).as_leader[1].regions_count, 4);
+    await settle(120_000);
+    const { moves } = reports;
+    await settle();
+    assert.deepEqual(
+      [await rates(), reports.moves],
+      [{ 1: 1000, 2: 1000, 3: 1000, 4: 1000 }, moves],
+    );
+  }));

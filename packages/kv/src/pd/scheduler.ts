@@ -4,7 +4,10 @@
 import { type Env, errorMessage, IoError } from "@sampan/env";
 import { runPeriodically } from "@sampan/env/async";
 import {
+  type DiskSpace,
   defaultLocationLabels,
+  diskSpaceOf,
+  hotDegreeOf,
   isJoint,
   type LabeledStore,
   type Operator,
@@ -18,18 +21,22 @@ import {
 } from "../core/index.ts";
 import { isSlowScore } from "../multiraft/slow-score.ts";
 import type { Ids } from "./ids.ts";
+import { Operators, type SplitPlan } from "./operators/operators.ts";
+import { StoreLimits } from "./operators/store-limits.ts";
 import type { Regions } from "./regions.ts";
 import { Planner } from "./rules/planner.ts";
 import type { Survey } from "./rules/rule-status.ts";
 import type { Rules } from "./rules/rules.ts";
 import { type Scatter, Scatters } from "./scatters.ts";
 import { evictLeader, type Settings } from "./settings/settings.ts";
-import type { Stores } from "./stores.ts";
+import type { StoreMessage, Stores } from "./stores.ts";
 
 /** The commands that PD can send to a store. */
 export interface StoreCommands {
   /** Splits a region at region keys. If that is not possible, the region is unchanged. */
   split(region: Region, keys: readonly Uint8Array[]): Promise<void>;
+  /** Starts to split a region in the middle of its data. */
+  halve?(region: Region): Promise<void>;
   /** Starts to merge a region that the store leads into its right neighbour. */
   merge?(source: Region, target: Region): Promise<void>;
   /** Applies an operator to a region that the store leads. Null for a standalone store. */
@@ -56,9 +63,12 @@ interface SplitAttempt {
   readonly waitMs: number;
 }
 
-interface SplitPlan {
-  readonly type: "split";
-  readonly keys: number;
+interface SentStep {
+  readonly region: RegionId;
+  readonly plan: OperatorPlan | SplitPlan;
+  /** The region's fingerprint, and the monotonic time. */
+  readonly name: string;
+  readonly at: number;
 }
 
 export interface SchedulerOptions {
@@ -83,13 +93,15 @@ const scatterFitsPerYield = 16;
 
 export class Scheduler {
   readonly scatters: Scatters;
+  readonly operators: Operators;
+  readonly #limits: StoreLimits;
   readonly #env: Env;
   readonly #deps: SchedulerDeps;
   readonly #options: SchedulerOptions;
   readonly #startedAt: number;
   /** The monotonic time of each store's last heartbeat. */
   readonly #heartbeatAt = new Map<StoreId, number>();
-  readonly #given = new Map<RegionId, { readonly name: string; readonly at: number }>();
+  readonly #given = new Map<RegionId, SentStep>();
   readonly #splits = new Map<RegionId, SplitAttempt>();
   readonly #planner: Planner;
   /** Whether a region needed an operator in the last round. */
@@ -102,6 +114,8 @@ export class Scheduler {
     this.#options = options;
     this.#planner = new Planner(deps.rules);
     this.scatters = new Scatters(env.clock);
+    this.operators = new Operators(env);
+    this.#limits = new StoreLimits(env.clock, deps.settings);
     this.#startedAt = env.clock.monotonic();
   }
 
@@ -113,6 +127,22 @@ export class Scheduler {
   /** Returns the time since the store's last heartbeat, or since PD started if there was none. */
   silenceMs(store: StoreId): number {
     return this.#env.clock.monotonic() - (this.#heartbeatAt.get(store) ?? this.#startedAt);
+  }
+
+  storeStates(): readonly LabeledStore[] {
+    const { regions } = this.#deps;
+    const all = regions.scan(Buffer.alloc(0), null, null);
+    return this.#storeStates(all.flatMap((region) => regions.reportedRegion(region) ?? []));
+  }
+
+  /** Returns the steps that were sent and have not taken effect yet. */
+  steps(): readonly SentStep[] {
+    const { regions } = this.#deps;
+    return [...this.#given.values()].filter((step) => {
+      const region = regions.byId(step.region);
+      const reported = region === null ? null : regions.reportedRegion(region);
+      return reported !== null && !this.#isDue(reported);
+    });
   }
 
   async run(signal: AbortSignal): Promise<void> {
@@ -135,6 +165,7 @@ export class Scheduler {
       return stores.some(({ id, isLeaving, isUp }) => id === storeId && isUp && !isLeaving);
     });
     if (reported === null || !isHealthy || this.#splitKeys(region).length > 0) return false;
+    if (this.operators.has(region.id)) return false;
     this.#planner.begin(stores);
     return this.#planner.repair(reported, stores) === null;
   }
@@ -162,9 +193,7 @@ export class Scheduler {
     const reported = all.flatMap((region) => regions.reportedRegion(region) ?? []);
     let stores = this.#storeStates(reported);
     this.#lastStores = stores;
-    for (const sent of [this.#given, this.#splits]) {
-      for (const id of sent.keys()) if (regions.byId(id) === null) sent.delete(id);
-    }
+    this.#forgetOld();
     // A store's peer count is known only after every region has been reported.
     if (reported.length === all.length) await this.#buryEmpty(stores);
     // Balance one operator at a time. Otherwise all would move to the same store, and then back.
@@ -191,20 +220,57 @@ export class Scheduler {
       if (rules.current !== ruleSet) return;
       const { leader, region } = one;
       const store = commands.get(leader);
-      if (store?.applyOperator == null || !this.#isDue(one) || isReserved?.(region.id)) continue;
+      if (store === undefined || !this.#isDue(one) || isReserved?.(region.id)) continue;
+      if (this.operators.has(region.id)) {
+        await this.#advanceOperator(one, store, stores);
+        continue;
+      }
+      if (store.applyOperator === null) continue;
       if (this.#splitAtRules(one, store)) continue;
       const scatter = this.scatters.of(region.id);
       if (scatter?.isRunning) continue;
       const needed = planner.repair(one, stores);
       if (needed !== null) this.#wasRepairing = true;
-      const mayMove = mayBalance && scatter === null && isMovable?.(region) !== false;
+      const isPinned = scatter !== null || this.operators.isPinned(region.id);
+      const mayMove = mayBalance && !isPinned && isMovable?.(region) !== false;
       const plan = needed ?? (mayMove ? planner.balance(one, stores, isQuiet) : null);
       if (plan === null) continue;
       if (plan.type === "add" && adding >= (needed === null ? movesMax : repairsMax)) continue;
       if (repairsMax === 0 && removesVoter(region, plan)) continue;
+      if (!this.#limits.take(region, plan)) continue;
       if (needed === null) mayBalance = false;
       if (plan.type === "add") adding += 1;
       if (plan.type === "hand-over") stores = afterLeaderTransfer(stores, one, plan.peer);
+      this.#send(one, plan, store.applyOperator(region, await this.#operatorFor(plan)));
+    }
+  }
+
+  #forgetOld(): void {
+    const { regions } = this.#deps;
+    const exists = (id: RegionId) => regions.byId(id) !== null;
+    for (const sent of [this.#given, this.#splits]) {
+      for (const id of sent.keys()) if (!exists(id)) sent.delete(id);
+    }
+    this.operators.prune(exists, (id) => {
+      const region = regions.byId(id);
+      return region !== null && hotDegreeOf(regions.statsOf(region)) > 0;
+    });
+  }
+
+  /** Sends the next step of the region's operator. Only the eviction of its leader comes first. */
+  async #advanceOperator(
+    one: ReportedRegion,
+    store: StoreCommands,
+    stores: readonly LabeledStore[],
+  ): Promise<void> {
+    const { leader, region } = one;
+    const isEvicted = stores.some((each) => each.id === leader && each.isEvicted);
+    const repair = isEvicted ? this.#planner.repair(one, stores) : null;
+    const plan = repair?.type === "hand-over" ? repair : this.operators.next(one, stores);
+    if (plan?.type === "split") {
+      const sending = plan.keys.length > 0 ? store.split(region, plan.keys) : store.halve?.(region);
+      this.#send(one, plan, sending ?? Promise.resolve());
+    } else if (plan !== null && store.applyOperator !== null && this.#limits.take(region, plan)) {
       this.#send(one, plan, store.applyOperator(region, await this.#operatorFor(plan)));
     }
   }
@@ -233,6 +299,7 @@ export class Scheduler {
       const { leader, region } = one;
       const store = commands.get(leader);
       if (store?.applyOperator == null || !this.#isDue(one) || isReserved?.(region.id)) continue;
+      if (this.operators.has(region.id)) continue;
       // The shared planner caches results for the load of the whole cluster.
       const planner = new Planner(rules);
       const mayBalance = isQuiet && added === 0;
@@ -241,6 +308,7 @@ export class Scheduler {
       if (plan === null) continue;
       isDone = false;
       if (plan.type === "add" && (added > 0 || !mayAdd)) continue;
+      if (!this.#limits.take(region, plan)) continue;
       if (plan.type === "add") added += 1;
       if (plan.type === "hand-over") stores = afterLeaderTransfer(stores, one, plan.peer);
       this.#send(one, plan, store.applyOperator(region, await this.#operatorFor(plan)));
@@ -265,15 +333,16 @@ export class Scheduler {
     if (isRetry && now < last.at + last.waitMs) return false;
     const waitMs = isRetry ? Math.min(2 * last.waitMs, splitRetryMsMax) : 2 * operatorRetryMs;
     this.#splits.set(region.id, { rules, version: region.epoch.version, at: now, waitMs });
-    this.#send(one, { type: "split", keys: keys.length }, store.split(region, keys));
+    this.#send(one, { type: "split", keys }, store.split(region, keys));
     return true;
   }
 
   /** Records an operator as sent. Its result arrives in a region heartbeat. */
-  #send(one: ReportedRegion, fields: OperatorPlan | SplitPlan, sending: Promise<void>): void {
+  #send(one: ReportedRegion, plan: OperatorPlan | SplitPlan, sending: Promise<void>): void {
     const env = this.#env;
     const region = one.region.id;
-    this.#given.set(region, { name: fingerprintOf(one), at: env.clock.monotonic() });
+    this.#given.set(region, { region, plan, name: fingerprintOf(one), at: env.clock.monotonic() });
+    const fields = plan.type === "split" ? { ...plan, keys: plan.keys.length } : plan;
     env.log.info("scheduling an operator for a region", { region, leader: one.leader, ...fields });
     sending.catch((error: unknown) => {
       if (!(error instanceof IoError)) throw error;
@@ -332,12 +401,15 @@ export class Scheduler {
     const present = this.#deps.stores.all().filter(({ id }) => !this.#deps.stores.hasLeft(id));
     const { settings } = this.#deps;
     const evicted = settings.pauseOf(evictLeader) === null ? this.#deps.stores.evicted() : [];
+    const spaceOf = this.#diskSpaces(present);
     return present.map((store) => {
       const id = Number(store.id);
       const labels = new Map(store.labels?.map(({ key = "", value = "" }) => [key, value]));
       const silence = this.silenceMs(id);
       // A slow store moves its own leaders, if others are faster. PD only gives it none back.
       const isAvoided = !leaders.has(id) && isSlowScore(this.#deps.stores.slowScoreOf(store.id));
+      const space = spaceOf(store);
+      const { leaderWeight, regionWeight } = settings.ofStore(id);
       return {
         id,
         peers: peers.get(id) ?? 0,
@@ -345,11 +417,34 @@ export class Scheduler {
         isUp: silence < silentMs,
         isLeaving:
           this.#deps.stores.isLeaving(id) || silence >= settings.get("max-store-down-time"),
-        isEvicted: evicted.includes(store.id) || isAvoided,
+        isEvicted: evicted.includes(store.id) || isAvoided || space === "full",
+        space,
+        leaderWeight,
+        regionWeight,
         place: defaultLocationLabels.flatMap((name) => labels.get(name) ?? []),
         labels,
       };
     });
+  }
+
+  /** A store that reports no disk, or no longer responds, counts as having ample space. */
+  #diskSpaces(present: readonly StoreMessage[]): (store: StoreMessage) => DiskSpace {
+    const { settings, stores } = this.#deps;
+    const fillOf = ({ id }: StoreMessage) => {
+      const disk = this.silenceMs(Number(id)) < silentMs ? stores.diskOf(id) : null;
+      if (disk === null) return null;
+      return {
+        used: 1 - Number(disk.available) / Number(disk.capacity),
+        isFull: disk.isFull === true,
+      };
+    };
+    const staying = present.filter(({ id }) => !stores.isLeaving(Number(id)));
+    const leastUsed = Math.min(...staying.map((store) => fillOf(store)?.used ?? 1));
+    const ratios = { high: settings.get("high-space-ratio"), low: settings.get("low-space-ratio") };
+    return (store) => {
+      const fill = fillOf(store);
+      return fill === null ? "ample" : diskSpaceOf(fill, leastUsed, ratios);
+    };
   }
 }
 

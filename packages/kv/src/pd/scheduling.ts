@@ -1,9 +1,10 @@
 // Connects PD's schedulers to the rules, labels and settings that steer them.
 
 import type { Env } from "@sampan/env";
-import type { RegionId } from "../core/index.ts";
+import type { Region, RegionId } from "../core/index.ts";
 import type { Engine } from "../engine/engine.ts";
 import type { Features } from "./features.ts";
+import { scheduleHotRegions } from "./hot-scheduler.ts";
 import { openRegionLabels, type RegionLabels } from "./labels/region-labels.ts";
 import { type MergeOptions, MergeScheduler } from "./merge-scheduler.ts";
 import { openRules, type Rules } from "./rules/rules.ts";
@@ -47,6 +48,7 @@ export interface Scheduling {
   readonly labels: RegionLabels;
   readonly settings: Settings;
   readonly scheduler: Scheduler;
+  readonly merges: MergeScheduler;
   /** Returns true if a standalone store in this process owns all regions. */
   readonly isStandalone: () => boolean;
   run(signal: AbortSignal): Promise<void>;
@@ -86,12 +88,25 @@ export async function openScheduling(
     isEnabled: () => features.isEnabled("merge") && !isRecovering(),
     isUsable: (id) =>
       isStandalone() || (scheduler.silenceMs(id) < silentMs && !stores.isLeaving(id)),
-    isSettled: (region) => isStandalone() || scheduler.isSettled(region),
+    isSettled: (region) =>
+      isStandalone() ? !scheduler.operators.has(region.id) : scheduler.isSettled(region),
   });
   const run = async (signal: AbortSignal): Promise<void> => {
-    await Promise.all([scheduler.run(signal), merges.run(signal)]);
+    const isMovable = (region: Region) =>
+      labels.mayBalance(region) && !merges.isReserved(region.id);
+    const hot = scheduleHotRegions(env, { regions, rules, settings, scheduler, isMovable }, signal);
+    await Promise.all([scheduler.run(signal), merges.run(signal), hot]);
   };
-  return { replicas: options.replicas, rules, labels, settings, scheduler, isStandalone, run };
+  return {
+    replicas: options.replicas,
+    rules,
+    labels,
+    settings,
+    scheduler,
+    merges,
+    isStandalone,
+    run,
+  };
 }
 
 /** Two regions may merge only if the placement rules and the labels of both allow it. */

@@ -2,7 +2,13 @@
 // reports its regions and receives splits and operators.
 
 import type { Env } from "@sampan/env";
-import { lostStoreMessage, type Operator, type Region, type StoreId } from "../core/index.ts";
+import {
+  lostStoreMessage,
+  type Operator,
+  type Region,
+  type RegionStats,
+  type StoreId,
+} from "../core/index.ts";
 import type { Draft } from "../proto/codec.ts";
 import { ErrorType } from "../proto/pdpb/header.ts";
 import {
@@ -100,7 +106,8 @@ export function storeHandlers(env: Env, deps: StoreCallDeps) {
         return headers.refused(ErrorType.unknown, why);
       }
       if (store === null) return {};
-      const refusal = await features.admit(store.id, supportedFeatures, () => stores.put(store));
+      const started = { ...store, startTimestamp: BigInt(Math.floor(env.clock.now() / 1_000)) };
+      const refusal = await features.admit(store.id, supportedFeatures, () => stores.put(started));
       if (refusal !== null) return headers.refused(ErrorType.incompatibleVersion, refusal);
       return { enabledFeatures: features.enabled };
     }),
@@ -129,6 +136,8 @@ async function* heartbeats(
     give(region, encodeOperator(operator));
   const merge = async (source: Region, target: Region) =>
     give(source, { merge: { target: toRegionMessage(target) } });
+  const halve = async (region: Region) =>
+    give(region, { splitRegion: { policy: CheckPolicy.approximate } });
   const split: StoreCommands["split"] = async (region, keys) => {
     give(region, { splitRegion: { policy: CheckPolicy.usekey, keys } });
     const end = env.clock.monotonic() + splitMsMax;
@@ -141,11 +150,11 @@ async function* heartbeats(
     // Attach before reporting: a client that finds the region may request a split immediately.
     const storeId = Number(leader?.storeId ?? region.peers[0]?.storeId ?? 0);
     if (stores.isLost(BigInt(storeId))) return {};
-    attach(storeId, { split, applyOperator, merge });
+    attach(storeId, { split, applyOperator, halve, merge });
     const pending = pendingPeers.map(({ id }) => Number(id));
     const mebibytes = Number(beat.approximateSize);
     const size = mebibytes === 0 ? undefined : { mebibytes, keys: Number(beat.approximateKeys) };
-    const leading = { term: Number(term), pending, size };
+    const leading = { term: Number(term), pending, size, stats: statsOf(beat) };
     await regions.report([fromRegionMessage(region)], storeId, leading);
     return {};
   });
@@ -167,6 +176,22 @@ async function* heartbeats(
     }
   }
   await reading;
+}
+
+/** Returns undefined for a store of an older release, or a leader that has no figures yet. */
+function statsOf(beat: RegionHeartbeatRequest): RegionStats | undefined {
+  const { loadSplitKey, queryStats } = beat;
+  if (queryStats === null) return undefined;
+  const flow = (bytes: bigint, keys: bigint, queries: bigint, hotDegree: number) => {
+    return { bytes: Number(bytes), keys: Number(keys), queries: Number(queries), hotDegree };
+  };
+  return {
+    mebibytes: Number(beat.estimatedSize),
+    keys: Number(beat.estimatedKeys),
+    read: flow(beat.bytesRead, beat.keysRead, queryStats.get, beat.readHotDegree),
+    write: flow(beat.bytesWritten, beat.keysWritten, queryStats.put, beat.writeHotDegree),
+    splitKey: loadSplitKey.length === 0 ? null : loadSplitKey,
+  };
 }
 
 function headOf(headers: Headers, region: Region): OperatorMessage {

@@ -1,27 +1,55 @@
 // The store endpoints of PD's HTTP API (PD's server/api/store.go).
 
+import { type DiskSpace, type Region, type StoreId, weightMin } from "../core/index.ts";
 import * as metapb from "../proto/metapb.ts";
 import type { Regions } from "./regions.ts";
 import type { Reply, RouteTable } from "./route-table.ts";
 import { type Scheduler, silentMs } from "./scheduler.ts";
 import type { Settings } from "./settings/settings.ts";
+import { formatDuration } from "./settings/settings-table.ts";
 import type { StoreMessage, Stores } from "./stores.ts";
 
 export interface StoresApiDeps {
   readonly stores: Stores;
   readonly regions: Regions;
   readonly settings: Settings;
-  readonly scheduler: Pick<Scheduler, "silenceMs">;
+  readonly scheduler: Pick<Scheduler, "silenceMs" | "storeStates">;
+  /** PD's time, in Unix milliseconds. */
+  readonly nowMs: () => number;
   readonly replicas: number;
 }
 
 export const storeRoutes: RouteTable<StoresApiDeps> = {
-  "GET stores": (deps) => {
-    const all = deps.stores.all().filter(({ id }) => !deps.stores.hasLeft(id));
-    return [200, { count: all.length, stores: all.map((store) => storePage(deps, store)) }];
+  // Each `state` is the number of a metapb.StoreState.
+  "GET stores": (deps, { repeated }) => {
+    const states = repeated("state");
+    return listed(deps, ({ id, state = metapb.StoreState.up }) =>
+      states.length === 0 ? !deps.stores.hasLeft(id) : states.includes(`${state}`),
+    );
+  },
+  "GET stores/check": (deps, { repeated }) => {
+    const states = repeated("state").map((state) => state.toLowerCase());
+    return listed(
+      deps,
+      (store) => states.length === 0 || states.includes(stateOf(deps, store).toLowerCase()),
+    );
+  },
+  "GET labels": ({ stores }) => {
+    const all = stores.all().flatMap(({ labels = [] }) => labels);
+    return [
+      200,
+      [...new Map(all.map(({ key, value }) => [`${key}=${value}`, { key, value }])).values()],
+    ];
+  },
+  "GET labels/stores": (deps, { query }) => {
+    const matches = (name: string, text = "") =>
+      text.toLowerCase().includes(`${query.get(name) ?? ""}`.toLowerCase());
+    return listed(deps, ({ labels = [] }) =>
+      labels.some(({ key, value }) => matches("name", key) && matches("value", value)),
+    );
   },
   "GET store/{}": (deps, { parameters: [id] }) =>
-    withStore(deps, id, (store) => [200, storePage(deps, store)]),
+    withStore(deps, id, (store) => [200, storePage(deps, store, spaces(deps))]),
   "DELETE store/{}": (deps, { parameters: [id] }) =>
     withStore(deps, id, (store) => setLeaving(deps, store, true)),
   "POST store/{}/state": (deps, { parameters: [id], query }) => {
@@ -31,8 +59,21 @@ export const storeRoutes: RouteTable<StoresApiDeps> = {
   },
 };
 
-function withStore(
-  { stores }: StoresApiDeps,
+function listed(deps: StoresApiDeps, isWanted: (store: StoreMessage) => boolean): Reply {
+  const found = deps.stores.all().filter(isWanted);
+  const known = spaces(deps);
+  return [
+    200,
+    { count: found.length, stores: found.map((store) => storePage(deps, store, known)) },
+  ];
+}
+
+function spaces({ scheduler }: StoresApiDeps): ReadonlyMap<StoreId, DiskSpace | undefined> {
+  return new Map(scheduler.storeStates().map(({ id, space }) => [id, space]));
+}
+
+export function withStore(
+  { stores }: Pick<StoresApiDeps, "stores">,
   id: string | undefined,
   answer: (store: StoreMessage) => Reply | Promise<Reply>,
 ): Reply | Promise<Reply> {
@@ -49,7 +90,11 @@ async function setLeaving(
   return [200, isLeaving ? "The store is set as Offline." : "The store's state is updated."];
 }
 
-function storePage(deps: StoresApiDeps, store: StoreMessage): object {
+function storePage(
+  deps: StoresApiDeps,
+  store: StoreMessage,
+  spaces: ReadonlyMap<StoreId, DiskSpace | undefined>,
+): object {
   const { regions, stores } = deps;
   const id = Number(store.id);
   const own = regions
@@ -61,6 +106,11 @@ function storePage(deps: StoresApiDeps, store: StoreMessage): object {
   const liveness = livenessOf(deps, store);
   const isLeaving = store.state === metapb.StoreState.offline;
   const { available = 0n, capacity = 0n } = stores.diskOf(store.id) ?? {};
+  const { leaderWeight, regionWeight } = deps.settings.ofStore(id);
+  const sizeOf = (some: readonly Region[]) =>
+    some.reduce((sum, each) => sum + regions.statsOf(each).mebibytes, 0);
+  const startMs = Number(store.startTimestamp ?? 0n) * 1_000;
+  const heardMs = deps.nowMs() - deps.scheduler.silenceMs(id);
   return {
     store: {
       id,
@@ -70,19 +120,39 @@ function storePage(deps: StoresApiDeps, store: StoreMessage): object {
       peer_address: store.peerAddress ?? "",
       status_address: store.statusAddress ?? "",
       node_state: store.nodeState ?? metapb.NodeState.serving,
-      state_name: isLeaving ? "Offline" : liveness,
+      state: store.state ?? metapb.StoreState.up,
+      state_name: stateOf(deps, store),
+      start_timestamp: startMs / 1_000,
     },
     status: {
       capacity: formatBytes(Number(capacity)),
       available: formatBytes(Number(available)),
       leader_count: leaders.length,
+      leader_weight: leaderWeight,
+      leader_score: leaders.length / Math.max(leaderWeight, weightMin),
+      leader_size: sizeOf(leaders),
       region_count: own.length,
       slow_score: deps.stores.slowScoreOf(store.id),
+      region_weight: regionWeight,
+      region_score: own.length / Math.max(regionWeight, weightMin),
+      region_size: sizeOf(own),
+      last_heartbeat_ts: new Date(heardMs),
+      ...(startMs > 0 && {
+        start_ts: new Date(startMs),
+        uptime: formatDuration(1_000 * Math.max(0, Math.floor((heardMs - startMs) / 1_000))),
+      }),
+      // A Sampan extension: "ample", "tight", "low" or "full".
+      space: spaces.get(id),
       ...(unreported > 0 && { unreported_region_count: unreported }),
       // A Sampan extension: "Offline" does not show whether the store is reachable.
       ...(isLeaving && { liveness }),
     },
   };
+}
+
+function stateOf(deps: StoresApiDeps, store: StoreMessage): string {
+  if (deps.stores.hasLeft(store.id)) return "Tombstone";
+  return store.state === metapb.StoreState.offline ? "Offline" : livenessOf(deps, store);
 }
 
 /** With one replica, heartbeats are not required and the store is always "Up". */

@@ -3,6 +3,7 @@
 import { Mutex } from "@sampan/env/async";
 import type { StoreId } from "../core/index.ts";
 import type { Engine } from "../engine/engine.ts";
+import { createWriteBatch } from "../engine/write-batch.ts";
 import { bestSlowScore } from "../multiraft/slow-score.ts";
 import type { Draft } from "../proto/codec.ts";
 import * as metapb from "../proto/metapb.ts";
@@ -12,6 +13,7 @@ import {
   readMessages,
   readNumber,
   recordKey,
+  storeLabelsPrefix,
   storePrefix,
   writeMessages,
   writeNumber,
@@ -31,10 +33,14 @@ export interface StoreAddress {
 
 export type StoreMessage = Draft<metapb.Store> & { readonly id: bigint };
 
+type Labels = NonNullable<StoreMessage["labels"]>;
+
 /** The size and free space of a store's filesystem, in bytes. */
 export interface DiskUsage {
   readonly capacity: bigint;
   readonly available: bigint;
+  /** The store is in its reserve, and accepts no new values. */
+  readonly isFull?: boolean;
 }
 
 export class Stores {
@@ -61,8 +67,8 @@ export class Stores {
   }
 
   /** Records the disk usage from a heartbeat. A store that does not measure it sends 0. */
-  reportDisk(id: bigint, { available, capacity }: DiskUsage): void {
-    if (capacity > 0n && this.#byId.has(id)) this.#disks.set(id, { capacity, available });
+  reportDisk(id: bigint, { available, capacity, isFull = false }: DiskUsage): void {
+    if (capacity > 0n && this.#byId.has(id)) this.#disks.set(id, { capacity, available, isFull });
   }
 
   diskOf(id: bigint): DiskUsage | null {
@@ -149,9 +155,33 @@ export class Stores {
     });
   }
 
-  /** Registers a new or restarted store, possibly at a new address. */
-  register(store: StoreAddress): Promise<void> {
+  /** Deletes and then sets labels. They outlast a restart, unless the store has them as a flag. */
+  changeLabels(
+    id: bigint,
+    deleted: readonly string[],
+    set: ReadonlyMap<string, string>,
+  ): Promise<void> {
+    return this.#mutex.run(async () => {
+      const store = this.byId(id);
+      if (store === null) return;
+      const changed = (labels: Labels) => [
+        ...labels.filter(({ key = "" }) => !deleted.includes(key) && !set.has(key)),
+        ...[...set].map(([key, value]) => ({ key, value })),
+      ];
+      const next = { ...store, labels: changed(store.labels ?? []) };
+      const added = { id, labels: changed(await this.#addedLabels(id)) };
+      const batch = createWriteBatch();
+      batch.put("raft", recordKey(storePrefix, id), metapb.Store.encode(next));
+      batch.put("raft", recordKey(storeLabelsPrefix, id), metapb.Store.encode(added));
+      await this.#engine.write(batch, { sync: true });
+      this.#byId.set(id, next);
+    });
+  }
+
+  /** Registers a new or restarted store, possibly at a new address. `nowMs` is the Unix time. */
+  register(store: StoreAddress, nowMs = 0): Promise<void> {
     return this.put({
+      startTimestamp: BigInt(Math.floor(nowMs / 1_000)),
       id: BigInt(store.id),
       address: store.address,
       peerAddress: store.address,
@@ -162,12 +192,15 @@ export class Stores {
 
   /** Stores the metadata that a store reports about itself. */
   put(store: StoreMessage): Promise<void> {
-    return this.#mutex.run(() => {
+    return this.#mutex.run(async () => {
+      const own = store.labels ?? [];
+      const added = await this.#addedLabels(store.id);
+      const labels = [...own, ...added.filter(({ key }) => own.every((each) => each.key !== key))];
       const { up } = metapb.StoreState;
       const { serving } = metapb.NodeState;
       // An Offline store stays Offline after a restart.
       const { nodeState = serving, state = up } = this.byId(store.id) ?? {};
-      return this.#write({ ...store, version: release, state, nodeState });
+      await this.#write({ ...store, labels, version: release, state, nodeState });
     });
   }
 
@@ -180,6 +213,11 @@ export class Stores {
       await writeNumber(this.#engine, key, generation);
       return generation;
     });
+  }
+
+  async #addedLabels(id: bigint): Promise<Labels> {
+    const all = await readMessages(this.#engine, storeLabelsPrefix, metapb.Store);
+    return all.find((each) => each.id === id)?.labels ?? [];
   }
 
   async #write(store: StoreMessage): Promise<void> {

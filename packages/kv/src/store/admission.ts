@@ -61,6 +61,13 @@ export class Admission {
     return this.#record.mode ?? "transactional";
   }
 
+  /** Like `mode`, but also right on a replica that has served no request yet. */
+  async modeOfData(): Promise<KeyMode> {
+    const { apiVersion, mode } = this.#record;
+    if (mode !== null || apiVersion === "v2" || !this.#isReplicated) return this.mode;
+    return (await this.#hasRows(["lock", "write"])) ? "transactional" : "raw";
+  }
+
   /**
    * Returns whether a region may start at this region key, which must not fall inside an encoded
    * user key. A store without data accepts any key.

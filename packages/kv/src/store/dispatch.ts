@@ -33,12 +33,14 @@ import type { LeaderChecks } from "./regions/region-backend.ts";
 import { readAsFollower } from "./replicas/follower-reads.ts";
 import type { GatedRequest, RestoreGate } from "./restore-gate.ts";
 import { isStaleRead, type StaleReads } from "./stale/stale-reads.ts";
+import type { LoadSampler } from "./statistics/load-sampler.ts";
 import { runTransactional } from "./transactional/transactional.ts";
 import type { TxnScheduler } from "./transactional/txn-scheduler.ts";
 
 export interface DispatcherDeps {
   /** It is null in a standalone store. */
   readonly leader: LeaderChecks | null;
+  readonly sampler: LoadSampler;
   readonly stale: StaleReads;
   readonly gate: RestoreGate;
   readonly held: HeldRegions;
@@ -77,6 +79,7 @@ export class Dispatcher {
       command.type === "coprocessor"
         ? runWithTasks(command.value, call, (value) => this.#route({ ...command, value }, call))
         : this.#route(command, call);
+    this.#deps.sampler.observe(command, response);
     if (end === null) return response;
     if (response instanceof Promise) response.then(end, end);
     else end();

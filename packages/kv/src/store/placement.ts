@@ -39,7 +39,7 @@ export interface ClusterPlacement extends PlacementDriver {
   /** Sends a store heartbeat. PD moves the peers of a long-silent store to other stores. */
   beat(
     storeId: StoreId,
-    disk?: { readonly capacity: bigint; readonly available: bigint },
+    disk?: { readonly capacity: bigint; readonly available: bigint; readonly isFull?: boolean },
     slowScore?: number,
   ): Promise<void>;
   /** Durably records the store's disk generation, and returns the highest ever reported. */

@@ -9,6 +9,7 @@ import {
   type Operator,
   type Region,
   type RegionId,
+  type RegionStats,
   restoreMarksOf,
   type StoreId,
   standaloneLeading,
@@ -20,6 +21,7 @@ import { ErrorType } from "../proto/pdpb/header.ts";
 import {
   type ChangePeer,
   type ChangePeerV2,
+  CheckPolicy,
   ConfChangeType,
   type PD,
   type RegionHeartbeatRequest,
@@ -41,6 +43,8 @@ export interface StoreRegistration {
 /** The operators that PD sends to a store. */
 export interface PlacementCommands {
   split(region: Region, keys: readonly Uint8Array[]): Promise<void>;
+  /** Splits a region in the middle of its data. */
+  halve?(region: Region): Promise<void>;
   /** Starts to merge a region into its right neighbour. */
   merge?(source: Region, target: Region): Promise<void>;
   /** Applies a membership change or a leader transfer. It is null in a standalone store. */
@@ -112,6 +116,7 @@ export async function connectPlacement<Leader extends PdLeaderConnection>(
       term,
       approximateSize,
       approximateKeys,
+      ...(leading.stats !== undefined && statsToWire(leading.stats)),
     };
   };
 
@@ -157,6 +162,22 @@ export async function connectPlacement<Leader extends PdLeaderConnection>(
   };
 }
 
+function statsToWire(stats: RegionStats): Draft<RegionHeartbeatRequest> {
+  const { read, write } = stats;
+  return {
+    bytesWritten: BigInt(write.bytes),
+    bytesRead: BigInt(read.bytes),
+    keysWritten: BigInt(write.keys),
+    keysRead: BigInt(read.keys),
+    queryStats: { get: BigInt(read.queries), put: BigInt(write.queries) },
+    estimatedSize: BigInt(stats.mebibytes),
+    estimatedKeys: BigInt(stats.keys),
+    readHotDegree: read.hotDegree,
+    writeHotDegree: write.hotDegree,
+    loadSplitKey: stats.splitKey ?? Buffer.alloc(0),
+  };
+}
+
 async function runOperator(
   env: Env,
   commands: PlacementCommands,
@@ -170,8 +191,9 @@ async function runOperator(
     env.log.debug("an operator for a region failed", { error: errorMessage(error) });
   };
   const target = operator.merge?.target ?? null;
-  if (target !== null && Number(operator.regionEpoch?.version) === region.epoch.version) {
-    commands.merge?.(region, regionFromWire(target)).catch(logFailure);
+  if (Number(operator.regionEpoch?.version) === region.epoch.version) {
+    if (target !== null) commands.merge?.(region, regionFromWire(target)).catch(logFailure);
+    if (splitRegion?.policy === CheckPolicy.approximate) commands.halve?.(region).catch(logFailure);
   }
   const heir = transferLeader?.peer ?? null;
   const change = changePeerV2 === null ? changeOf(changePeer, region) : jointChangeOf(changePeerV2);

@@ -27,6 +27,7 @@ import { regionErrorToWire, regionRequest } from "./regions/region-message.ts";
 import { checkWriteLimits, type Growth, type WriteLimits } from "./write-limits.ts";
 
 export interface StoreRegionsOptions extends WriteLimits {
+  readonly storeId: StoreId;
   readonly apiVersion: ApiVersion;
 }
 

@@ -24,7 +24,6 @@ import { createHealthFeedback } from "./health-feedback.ts";
 import { Importer } from "./import/importer.ts";
 import { Restorer } from "./import/restorer.ts";
 import { Latches } from "./latches.ts";
-import { measureRegions } from "./merge/measure-regions.ts";
 import type { ClusterPlacement, PlacementDriver } from "./placement.ts";
 import type { RangeCallDeps } from "./range-calls.ts";
 import { createRawCalls } from "./raw/raw-calls.ts";
@@ -32,6 +31,7 @@ import { createRawReads } from "./raw/raw-reads.ts";
 import { RawRequests } from "./raw/raw-requests.ts";
 import { RawRows } from "./raw/raw-rows.ts";
 import { createRawWrites } from "./raw/raw-writes.ts";
+import { createHalver } from "./regions/halve-region.ts";
 import {
   openReplicatedBackend,
   openStandaloneBackend,
@@ -46,6 +46,8 @@ import { type ResponseLimits, responseLimitsDefault } from "./response-limits.ts
 import { RestoreGate } from "./restore-gate.ts";
 import type { ResolveLocks } from "./stale/abandoned-locks.ts";
 import { StaleReads } from "./stale/stale-reads.ts";
+import { LoadSampler } from "./statistics/load-sampler.ts";
+import { measureRegions } from "./statistics/measure-regions.ts";
 import { claimCluster, firstBatch, readStoreRecord, type StoreRecord } from "./store-records.ts";
 import { StoreRegions } from "./store-regions.ts";
 import { createTikvService } from "./tikv-service.ts";
@@ -123,6 +125,8 @@ export interface Store {
   refreshMetrics(): void;
   /** Splits a region at these region keys, for PD. Invalid keys and rejected splits are logged. */
   split(region: Region, keys: readonly Uint8Array[]): Promise<void>;
+  /** Splits a region in the middle of its data, for PD. */
+  halve(region: Region): Promise<void>;
   /** Starts to merge a region into its right neighbour, for PD. A stale request is ignored. */
   merge(source: Region, target: Region): Promise<void>;
   /** Applies a PD operator to a region that this store leads. It is null in a standalone store. */
@@ -163,19 +167,18 @@ export async function createStore(
   await applier.open();
   const { engine } = applier;
   const { isDiskFull = () => false } = options;
-  const fullDisks = new FullDisks(env.clock, isDiskFull);
+  const fullDisks = new FullDisks(env.clock, record.id, isDiskFull);
   const backend = await openBackend(env, { ...parts, applier, fullDisks }, record.id);
   const { held, isReplicated } = backend;
   const regions = new StoreRegions(backend, {
     storeId: record.id,
     apiVersion,
     writeBytesMax: writeBytesMaxDefault,
-    isDiskFull,
-    fullPeer: (id) => fullDisks.among(held.byId(id)),
+    fullStore: (id) => fullDisks.blocking(held.byId(id)),
   });
   const changes = new RegionChanges({ engine, placement, regions, backend });
   const admission = new Admission({ engine, regions, changes, isReplicated }, record);
-  const kind = () => ({ apiVersion, mode: admission.mode });
+  const kind = async () => ({ apiVersion, mode: await admission.modeOfData() });
   const rows = new RawRows(env.clock, engine, apiVersion);
   const requests = new RawRequests({ admission, regions }, apiVersion);
   const raw = { proposer: backend.proposer, rows, requests, latches: new Latches() };
@@ -195,7 +198,9 @@ export async function createStore(
   const leader = backend.lead({ syncMaxTs, times: scheduler.times });
   const stale = new StaleReads(env, { storeId: record.id, backend, placement, scheduler });
   const stop = new AbortController();
+  const sampler = new LoadSampler(env.random, apiVersion);
   const dispatcher = new Dispatcher(env, {
+    sampler,
     leader,
     stale,
     gate,
@@ -256,7 +261,7 @@ export async function createStore(
         importer.run(signal),
         backend.run(signal),
         stale.run(signal, resolveLocks ?? null, lockGraceMs),
-        measureRegions(env, measured, signal),
+        measureRegions(env, { ...measured, growth: regions.growth, sampler }, signal),
       ]).finally(() => stop.abort());
     },
     applyOperator: backend.applyOperator,
@@ -264,6 +269,7 @@ export async function createStore(
     recovery: backend.recovery,
     merge: backend.merge ?? ((source, target) => changes.merge(source, target)),
     split: (region, keys) => splitAt(env, service, region, keys),
+    halve: createHalver(env, { ...service, kind, signal: stop.signal }),
     hasFailed: () => admission.hasFailed || backend.hasFailed(),
     slowScore: backend.slowScore,
     resign: backend.resign,

@@ -10,13 +10,10 @@ import type { RegionError } from "../proto/errorpb.ts";
 export const writeBytesMaxDefault = 8 * 1024 * 1024;
 
 export interface WriteLimits {
-  readonly storeId: StoreId;
   /** The limit for one request. */
   readonly writeBytesMax: number;
-  /** Called before new values are accepted. */
-  readonly isDiskFull: () => boolean;
-  /** Returns another store of the region whose disk is full, or null. */
-  readonly fullPeer?: (regionId: number) => StoreId | null;
+  /** Returns the store whose full disk keeps the region from accepting new values, or null. */
+  readonly fullStore: (regionId: number) => StoreId | null;
 }
 
 /** The size of what a request is about to write to its region. */
@@ -30,7 +27,7 @@ export interface Growth {
 
 /** Returns null if the write is allowed. */
 export function checkWriteLimits(
-  { storeId, writeBytesMax, isDiskFull, fullPeer }: WriteLimits,
+  { writeBytesMax, fullStore }: WriteLimits,
   regionId: bigint,
   { bytes, hasValues }: Growth,
 ): Draft<RegionError> | null {
@@ -39,7 +36,7 @@ export function checkWriteLimits(
     return { message, raftEntryTooLarge: { regionId, entrySize: BigInt(bytes) } };
   }
   if (!hasValues) return null;
-  const full = isDiskFull() ? storeId : (fullPeer?.(Number(regionId)) ?? null);
+  const full = fullStore(Number(regionId));
   if (full === null) return null;
   const reason = `store ${full}'s disk is full: free some space, or delete keys`;
   return { message: reason, diskFull: { storeId: [BigInt(full)], reason } };

@@ -24,6 +24,8 @@ export class Progress {
   isActive: boolean;
   /** The index of the snapshot in flight; 0 in the other states. */
   pendingSnapshot: Index = 0;
+  /** True while the application wants no entries or snapshots sent to the peer. */
+  isHeld = false;
   #state: ProgressState = "probe";
   /** The peer's log matches the leader's up to this index. */
   #match: Index;
@@ -56,7 +58,7 @@ export class Progress {
 
   /** True if no append may be sent now. */
   get isPaused(): boolean {
-    return this.#state === "snapshot" || this.#isWaiting;
+    return this.#state === "snapshot" || this.#isWaiting || this.isHeld;
   }
 
   probe(): void {

@@ -10,7 +10,9 @@ export interface DiskSpaceMonitor {
   /** The result of the latest check. */
   isFull(): boolean;
   /** The filesystem's size and free space in bytes. Undefined before the first check. */
-  usage(): { readonly capacity: bigint; readonly available: bigint } | undefined;
+  usage():
+    | { readonly capacity: bigint; readonly available: bigint; readonly isFull: boolean }
+    | undefined;
   /** Polls until the signal is aborted. */
   run(signal: AbortSignal): Promise<void>;
 }
@@ -39,8 +41,9 @@ export function createDiskSpaceMonitor(
   async function check(): Promise<void> {
     const disk = await statfs(directory);
     const free = disk.bavail * disk.bsize;
-    usage = { capacity: BigInt(disk.blocks * disk.bsize), available: BigInt(free) };
     const reserve = Math.min(reserveBytes, disk.blocks * disk.bsize * reserveOfDiskMax);
+    const capacity = BigInt(disk.blocks * disk.bsize);
+    usage = { capacity, available: BigInt(free), isFull: free < reserve };
     const untilFullMs = free < reserve ? pollMsMax : (free - reserve) / writtenBytesPerMsMax;
     pollMs = Math.max(pollMsMin, Math.min(pollMsMax, untilFullMs));
     if (free < reserve !== isFull) {

@@ -65,8 +65,8 @@ export class ReplicatedCluster {
   /** The store whose incoming (`deaf`) or outgoing (`mute`) messages are dropped; 0 for none. */
   deaf: StoreId = 0;
   mute: StoreId = 0;
-  /** The store whose disk is full; 0 for none. */
-  full: StoreId = 0;
+  /** The stores whose disks are full. */
+  full: readonly StoreId[] = [];
   /** Applies to the stores that are opened afterwards. */
   logLimits = logLimitsDefault;
   #pd: LocalPlacementDriver | null = null;
@@ -175,7 +175,10 @@ export class ReplicatedCluster {
       placement,
       replication: { ask, logs, send, logLimits: this.logLimits },
     };
-    const settings = { apiVersion: this.#apiVersion, isDiskFull: () => this.full === store.id };
+    const settings = {
+      apiVersion: this.#apiVersion,
+      isDiskFull: () => this.full.includes(store.id),
+    };
     const opened = await createStore(life.env, parts, settings);
     placement.attach(store.id, opened);
     const all = [

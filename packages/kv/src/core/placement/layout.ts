@@ -8,11 +8,13 @@
 //   1. as many peers as the rules ask for: the leader, then other voters, then learners
 //   2. level by level, widest first: each rule's peers spread over its location labels, and all
 //      voters spread over zones, racks and hosts, whichever rules they belong to
-//   3. no data copied; then responding stores; then emptier stores; then no role changed
+//   3. stores with disk space; then no data copied; then responding stores; then emptier stores;
+//      then no role changed
 
 import { staysVoter } from "../region/change-peers.ts";
-import type { StorePlacement } from "../region/next-operator.ts";
+import { regionScore, type StorePlacement } from "../region/next-operator.ts";
 import type { Peer, StoreId } from "../region/region.ts";
+import { spaceCost } from "./disk-space.ts";
 import { type Arc, minCostFlow } from "./min-cost-flow.ts";
 import {
   defaultLocationLabels,
@@ -41,6 +43,11 @@ export interface LayoutInput {
 /** The weight of a goal exceeds any sum of the costs of the goals below it. */
 const weight = (rank: number): bigint => 1n << BigInt(32 * rank);
 const ranks = { storeId: 0, change: 1, load: 2, down: 3, copy: 4, voters: 35, rule: 36, role: 37 };
+/** Disk space shares its rank with copying, and outweighs the copies of all peers. */
+const spaceSteps = 1024;
+/** Scores are rounded to this fraction, and capped so that their sum stays below the next rank. */
+const loadSteps = 32;
+const loadMax = 2 ** 27;
 
 /** If the stores cannot satisfy a rule, the layout has fewer stores for it than its count. */
 export function bestLayout(input: LayoutInput): Layout {
@@ -103,6 +110,7 @@ function solve(input: LayoutInput, sharedLabels: readonly string[]): Layout {
 /** A store that is briefly down retains its peer, but gets no new peer and no vote. */
 function canServe(store: LabeledStore, rule: PlacementRule, peer: Peer | undefined): boolean {
   if (store.isLeaving || !matchesLabels(rule, store.labels)) return false;
+  if (store.space === "full" && peer === undefined) return false;
   return store.isUp || (peer !== undefined && (staysVoter(peer) || !isVoterRule(rule)));
 }
 
@@ -114,9 +122,9 @@ function storeCost(
 ): bigint {
   const isNew = peer === undefined;
   const change = isNew ? 3 : Number(staysVoter(peer) !== isVoterRule(rule));
-  // The load excludes this region, so that the choice does not change while a peer moves.
-  const load = store.peers - Number(!isNew);
+  const load = Math.min(Math.round(loadSteps * Math.max(0, regionScore(store, !isNew))), loadMax);
   return (
+    BigInt(spaceCost(store.space, isNew) * spaceSteps) * weight(ranks.copy) +
     BigInt(isNew && !mayBalance) * weight(ranks.copy) +
     BigInt(!store.isUp) * weight(ranks.down) +
     BigInt(load) * weight(ranks.load) +

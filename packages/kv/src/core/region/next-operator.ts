@@ -7,12 +7,14 @@
 //   too few peers   add a learner on another store ─► it catches up ─► promote it
 //   too many        remove one, preferring a lost store, then an unresponsive peer, then the one
 //                   closest to others, then the fullest store; never one that the quorum needs
-//   a move          off a store that is leaving, full, or too close to others: add a learner
+//   a move          off a store that is leaving, short of space, or too close to others: add a learner
 //                   ─► enter the joint state ─► a demoted leader transfers its leadership
 //                   ─► leave the joint state ─► remove the old peer, now a learner
 
+import { type DiskSpace, spaceCost } from "../placement/disk-space.ts";
 import { isJoint, type PeerChange, staysVoter } from "./change-peers.ts";
 import type { Peer, PeerId, Region, StoreId } from "./region.ts";
+import type { RegionStats } from "./region-stats.ts";
 import type { SmallSize } from "./small-size.ts";
 
 export interface StorePlacement {
@@ -26,6 +28,11 @@ export interface StorePlacement {
   /** The number of peers on the store, and of the leaders among them. */
   readonly peers: number;
   readonly leaders: number;
+  /** Balancing gives a store peers and leaders in proportion to these. The default is 1. */
+  readonly regionWeight?: number;
+  readonly leaderWeight?: number;
+  /** The default is `ample`. */
+  readonly space?: DiskSpace;
   /** Its location labels, widest first, such as zone, rack and host. */
   readonly place: readonly string[];
 }
@@ -53,6 +60,7 @@ export interface Leading {
   readonly pending: readonly PeerId[];
   /** Absent if the region is too large to merge, or has not been measured. */
   readonly size?: SmallSize | undefined;
+  readonly stats?: RegionStats | undefined;
 }
 
 /** The state of a region in a standalone store. */
@@ -107,8 +115,10 @@ export function nextOperator(
   const learner = region.peers.find(({ role }) => role === "learner");
   if (learner !== undefined) return settleLearner(reported, learner, { placed, replicas });
   const staying = placed.filter(({ store }) => !store.isLeaving);
-  const target = freestStore(region, stores, staying);
-  if (staying.length < replicas) return target === null ? null : addTo(target);
+  if (staying.length < replicas) {
+    const target = freestOf(freeStores(region, stores), staying);
+    return target === null ? null : addTo(target);
+  }
   const gone = firstToLeave(reported, placed);
   if (gone !== null) return remove(reported, gone, placed);
   const worst = worstPlaced(staying);
@@ -119,11 +129,32 @@ export function nextOperator(
     });
     return remove(reported, (worstPlaced(silent) ?? worst).peer, placed);
   }
+  const move = betterStore(region, stores, staying, mayBalance && balances.peers);
+  if (move !== null) return addTo(move);
   if (!mayBalance) return null;
-  if (balances.peers && target !== null && displacedBy(target, staying) !== null) {
-    return addTo(target);
-  }
   return balances.leaders ? shareLeaders(reported, staying) : null;
+}
+
+/** Returns a store to which a peer should move: to relieve a disk, or for balance if that may be. */
+function betterStore(
+  region: Region,
+  stores: readonly StorePlacement[],
+  staying: readonly PeerWithStore[],
+  mayBalance: boolean,
+): StorePlacement | null {
+  if (!mayBalance && staying.every(({ store }) => spaceCost(store.space, false) === 0)) return null;
+  const free = freeStores(region, stores);
+  const freest = freestOf(free, staying);
+  // With disk space to weigh, the store farthest from all peers may not be the one that helps.
+  const isAmple = [...free, ...staying.map(({ store }) => store)].every(
+    ({ space }) => spaceCost(space, true) === 0,
+  );
+  const better = free.filter((store) => {
+    if (isAmple && store !== freest) return false;
+    const old = displacedBy(store, staying, true);
+    return old !== null && (spaceCost(old.store.space, false) > 0 || mayBalance);
+  });
+  return freestOf(better, staying);
 }
 
 const mayLead = ({ store }: PeerWithStore): boolean => store.isEvicted !== true;
@@ -156,12 +187,15 @@ function settleLearner(
   // Another store can catch up sooner.
   if (home === undefined || home.isLeaving || !home.isUp) return removal;
   const hasData = !pending.includes(learner.id);
+  if (home.space === "full" && !hasData) return removal;
   const voterCount = region.peers.filter(staysVoter).length;
   if (voterCount < replicas) return hasData ? { type: "promote", peer: learner.id } : null;
   const voters = placed.filter(({ peer }) => staysVoter(peer));
   // Score the store as it was before it got the learner.
   const old =
-    firstToLeave(reported, placed) ?? displacedBy({ ...home, peers: home.peers - 1 }, voters);
+    firstToLeave(reported, placed) ??
+    displacedBy({ ...home, peers: home.peers - 1 }, voters, false)?.peer ??
+    null;
   if (old === null) return removal;
   return hasData ? { type: "enter-joint", promote: learner.id, demote: old.id } : null;
 }
@@ -181,15 +215,22 @@ function firstToLeave(
   return least(leaving, rank)?.peer ?? null;
 }
 
-/** Returns the voter that would be better placed on this store, if any. */
-function displacedBy(store: StorePlacement, voters: readonly PeerWithStore[]): Peer | null {
-  const worse = voters.filter((each) => isBetter(store, each, voters));
-  return (
-    least(worse, (each) => {
-      const near = closeness(each.store, voters) + closeness(store, [each]);
-      return [-near, -each.store.peers, each.store.id];
-    })?.peer ?? null
-  );
+/** Returns the voter that would be better placed on this store. `isNew` means that it has no copy. */
+function displacedBy(
+  store: StorePlacement,
+  voters: readonly PeerWithStore[],
+  isNew: boolean,
+): PeerWithStore | null {
+  const worse = voters.filter((each) => isBetter(store, each, voters, isNew));
+  return least(worse, (each) => {
+    const near = closeness(each.store, voters) + closeness(store, [each]);
+    return [
+      -near,
+      -spaceCost(each.store.space, false),
+      -regionScore(each.store, true),
+      each.store.id,
+    ];
+  });
 }
 
 /** Returns null if no candidate can lead now. */
@@ -224,33 +265,65 @@ export function isReady({ peer, store }: PeerWithStore, pending: readonly PeerId
   return store.isUp && !pending.includes(peer.id);
 }
 
-function freestStore(
-  region: Region,
-  stores: readonly StorePlacement[],
+/** Returns the stores that could take a new peer of the region. */
+function freeStores(region: Region, stores: readonly StorePlacement[]): readonly StorePlacement[] {
+  return stores.filter(({ id, isLeaving, isUp, space }) => {
+    if (!isUp || isLeaving || space === "full") return false;
+    return region.peers.every(({ storeId }) => storeId !== id);
+  });
+}
+
+function freestOf(
+  free: readonly StorePlacement[],
   staying: readonly PeerWithStore[],
 ): StorePlacement | null {
-  const free = stores.filter(({ id, isLeaving, isUp }) => {
-    return isUp && !isLeaving && region.peers.every(({ storeId }) => storeId !== id);
+  return least(free, (store) => {
+    const { id, space } = store;
+    return [closeness(store, staying), spaceCost(space, true), regionScore(store, false), id];
   });
-  return least(free, (store) => [closeness(store, staying), store.peers, store.id]);
 }
 
 function worstPlaced(staying: readonly PeerWithStore[]): PeerWithStore | null {
-  return least(staying, ({ store }) => [-closeness(store, staying), -store.peers, store.id]);
+  return least(staying, ({ store }) => {
+    const { id, space } = store;
+    return [-closeness(store, staying), -spaceCost(space, false), -regionScore(store, true), id];
+  });
 }
 
 /**
- * Returns whether moving the peer there improves isolation, or leaves it equal and improves
- * balance.
+ * Returns whether moving the peer there is better: for isolation first, then for disk space, then
+ * for balance. A store that is low on space is never better.
  */
 function isBetter(
   there: StorePlacement,
   { peer, store }: PeerWithStore,
   staying: readonly PeerWithStore[],
+  isNew: boolean,
 ): boolean {
   const others = staying.filter((each) => each.peer !== peer);
   const change = closeness(there, others) - closeness(store, others);
-  return change < 0 || (change === 0 && there.peers + 2 <= store.peers);
+  if (change !== 0) return change < 0 && spaceCost(there.space, false) === 0;
+  const space = spaceCost(there.space, isNew) - spaceCost(store.space, false);
+  return space < 0 || (space === 0 && regionScore(there, false) < regionScore(store, true));
+}
+
+/** A weight of 0 counts as this one. */
+export const weightMin = 0.001;
+
+/**
+ * Scores a store's share halfway between having one region and not having it. The score is the same
+ * before and after a move, so no move is followed by its reverse.
+ */
+function scoreOf(count: number, hasRegion: boolean, weight = 1): number {
+  return (count + (hasRegion ? -0.5 : 0.5)) / Math.max(weight, weightMin);
+}
+
+export function regionScore({ peers, regionWeight }: StorePlacement, hasPeer: boolean): number {
+  return scoreOf(peers, hasPeer, regionWeight);
+}
+
+function leaderScore({ leaders, leaderWeight }: StorePlacement, leads: boolean): number {
+  return scoreOf(leaders, leads, leaderWeight);
 }
 
 export function shareLeaders(
@@ -259,8 +332,9 @@ export function shareLeaders(
 ): OperatorPlan | null {
   const now = staying.find(({ store }) => store.id === leader);
   const ready = staying.filter((each) => mayLead(each) && isReady(each, pending));
-  const next = least(ready, ({ store }) => [store.leaders, store.id]);
-  if (now === undefined || next === null || next.store.leaders + 2 > now.store.leaders) return null;
+  const next = least(ready, ({ store }) => [leaderScore(store, false), store.id]);
+  if (now === undefined || next === null) return null;
+  if (leaderScore(next.store, false) >= leaderScore(now.store, true)) return null;
   return { type: "hand-over", peer: next.peer.id };
 }
 

@@ -42,9 +42,19 @@ export class Planner {
   begin(stores: readonly LabeledStore[], balances: Balances = this.#balances): void {
     this.#balances = balances;
     const states = JSON.stringify(
-      stores.map((each) => [each.id, each.isUp, each.isLeaving, each.isEvicted, ...each.labels]),
+      stores.map((each) => [
+        each.id,
+        each.isUp,
+        each.isLeaving,
+        each.isEvicted,
+        each.space,
+        ...each.labels,
+      ]),
     );
-    const loads = JSON.stringify([balances, stores.map(({ leaders, peers }) => [peers, leaders])]);
+    const loads = JSON.stringify([
+      balances,
+      stores.map((each) => [each.peers, each.leaders, each.regionWeight, each.leaderWeight]),
+    ]);
     const before = this.#cachedFor;
     const isSame = before?.rules === this.#rules.current && before.states === states;
     if (!isSame || this.#settled.size >= cachedMax) this.#settled.clear();

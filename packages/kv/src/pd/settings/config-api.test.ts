@@ -73,3 +73,19 @@ test("balancing schedulers are paused, resumed, removed and added", async () => 
     assert.ok((await list("")).includes(name));
   });
 });
+
+test("a label that was set through the API outlasts a restart, unless the store has its own", async () => {
+  await withPd(async (world) => {
+    await world.pd.register({ ...store, labels: { zone: "a", old: "1" } });
+    assert.equal((await page(world.pd, "POST store/1/label", { rack: "a b" }))[0], 400);
+    await page(world.pd, "POST store/1/label", { zone: "b", rack: "r1", host: "h" });
+    await page(world.pd, "DELETE store/1/label", "host");
+    assert.equal(Object((await page(world.pd, "GET labels/stores?name=zone&value=b"))[1]).count, 1);
+    await world.losePower();
+    await world.pd.register({ ...store, labels: { zone: "a" } });
+    assert.deepEqual((await page(world.pd, "GET labels"))[1], [
+      { key: "zone", value: "a" },
+      { key: "rack", value: "r1" },
+    ]);
+  });
+});

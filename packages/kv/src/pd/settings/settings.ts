@@ -3,6 +3,7 @@
 
 import { err, ok, type Result } from "@sampan/env";
 import { Mutex } from "@sampan/env/async";
+import type { StoreId } from "../../core/index.ts";
 import type { Engine } from "../../engine/engine.ts";
 import { createWriteBatch } from "../../engine/write-batch.ts";
 import { corrupt, settingsKey } from "../records.ts";
@@ -26,6 +27,24 @@ export interface Pause {
   readonly untilMs: number;
 }
 
+export interface StoreSettings {
+  readonly leaderWeight: number;
+  readonly regionWeight: number;
+  /** The most peers a minute that the store gets, and that it loses. */
+  readonly "add-peer": number;
+  readonly "remove-peer": number;
+}
+
+/** PD shows this rate for a store without a limit. */
+const unlimited = 100_000_000;
+
+const storeDefaults: StoreSettings = {
+  leaderWeight: 1,
+  regionWeight: 1,
+  "add-peer": unlimited,
+  "remove-peer": unlimited,
+};
+
 /** The property names are the stored names. */
 interface Stored {
   /** Only values that differ from the default, so that the others follow PD's flags. */
@@ -33,9 +52,18 @@ interface Stored {
   readonly temporary: Partial<Record<SettingName, { value: number; untilMs: number }>>;
   readonly pauses: Partial<Record<SchedulerName, Pause>>;
   readonly disabled: readonly Balancer[];
+  readonly allStores: Partial<StoreSettings>;
+  readonly stores: Readonly<Record<StoreId, Partial<StoreSettings>>>;
 }
 
-const unchanged: Stored = { values: {}, temporary: {}, pauses: {}, disabled: [] };
+const unchanged: Stored = {
+  values: {},
+  temporary: {},
+  pauses: {},
+  disabled: [],
+  allStores: {},
+  stores: {},
+};
 
 export interface SettingsDeps {
   readonly engine: Engine;
@@ -81,6 +109,23 @@ export class Settings {
 
   isDisabled(name: SchedulerName): boolean {
     return this.#stored.disabled.some((each) => each === name);
+  }
+
+  ofStore(id: StoreId): StoreSettings {
+    return { ...storeDefaults, ...this.#stored.allStores, ...this.#stored.stores[id] };
+  }
+
+  /** Null stands for all stores, including those that join later. */
+  setOfStores(ids: readonly StoreId[] | null, changes: Partial<StoreSettings>): Promise<void> {
+    return this.#mutex.run(() => {
+      const stores = { ...this.#stored.stores };
+      for (const id of ids ?? Object.keys(stores).map(Number))
+        stores[id] = { ...stores[id], ...changes };
+      return this.#write({
+        stores,
+        allStores: { ...this.#stored.allStores, ...(ids === null && changes) },
+      });
+    });
   }
 
   /** Applies all values durably, or returns why they contradict each other. */

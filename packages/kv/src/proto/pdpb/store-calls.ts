@@ -67,6 +67,8 @@ const storeStats = {
   capacity: uint64(2),
   available: uint64(3),
   slowScore: uint64(22),
+  /** A Sampan extension. */
+  isFull: bool(1000),
 };
 export interface StoreStats extends Values<typeof storeStats> {}
 export const StoreStats = message<StoreStats>("pdpb.StoreStats", storeStats);
@@ -127,16 +129,32 @@ export const PutStoreResponse = message<PutStoreResponse>(
   putStoreResponse,
 );
 
+/** Sampan counts every read as a get, and every write as a put. */
+const queryStats = { get: uint64(2), put: uint64(7) };
+export interface QueryStats extends Values<typeof queryStats> {}
+export const QueryStats = message<QueryStats>("pdpb.QueryStats", queryStats);
+
 const regionHeartbeatRequest = {
   header: one(1, RequestHeader),
   region: one(2, metapb.Region),
   leader: one(3, metapb.Peer),
   pendingPeers: many(5, metapb.Peer),
-  /** In MiB. 0 means that the size is unknown. */
+  bytesWritten: uint64(6),
+  bytesRead: uint64(7),
+  keysWritten: uint64(8),
+  keysRead: uint64(9),
+  /** In MiB. Stores send it only for a region that is small enough to merge. */
   approximateSize: uint64(10),
   approximateKeys: uint64(13),
   /** The leader's Raft term. */
   term: uint64(14),
+  queryStats: one(16, QueryStats),
+  // Sampan's extensions; see core/region/region-stats.ts.
+  estimatedSize: uint64(1001),
+  estimatedKeys: uint64(1002),
+  readHotDegree: uint32(1003),
+  writeHotDegree: uint32(1004),
+  loadSplitKey: bytes(1005),
 };
 export interface RegionHeartbeatRequest extends Values<typeof regionHeartbeatRequest> {}
 export const RegionHeartbeatRequest = message<RegionHeartbeatRequest>(

@@ -20,13 +20,13 @@ import type { Draft } from "../../proto/codec.ts";
 import type { RegionError } from "../../proto/errorpb.ts";
 import type { Applier } from "../apply.ts";
 import { isMergeNotice, MergeDriver } from "../merge/merge-driver.ts";
-import { RegionSizes } from "../merge/region-sizes.ts";
 import type { ClusterPlacement, PlacementDriver } from "../placement.ts";
 import { beginCluster, beginGroups, hasGroups } from "../replicas/beginning.ts";
 import { untilCaughtUp } from "../replicas/catch-up.ts";
 import { ClusterWaits, type SendWaitRequest } from "../replicas/cluster-waits.ts";
 import { openGeneration } from "../replicas/disk-generation.ts";
 import { ForcedRecovery } from "../replicas/forced-recovery.ts";
+import type { FullDisks } from "../replicas/full-disks.ts";
 import { Leadership } from "../replicas/leadership.ts";
 import { leaveRemoved } from "../replicas/leave-removed.ts";
 import { type LeaderTimes, ReadIndex } from "../replicas/read-index.ts";
@@ -35,6 +35,7 @@ import { reportLeaders } from "../replicas/report-leaders.ts";
 import { StrandedRequests } from "../replicas/stranded-requests.ts";
 import { CheckLeader } from "../stale/check-leader.ts";
 import { createStandalonePeers, type SafeTsPeers } from "../stale/safe-ts-peers.ts";
+import { RegionStatistics } from "../statistics/region-statistics.ts";
 import {
   putCommitBound,
   putStoreRecord,
@@ -65,7 +66,7 @@ export interface RegionBackend extends Pick<LocalRows, "ingested"> {
   /** Starts a merge through Raft. It is null in a standalone store. */
   readonly merge: ((source: Region, target: Region) => Promise<void>) | null;
   /** The sizes that the backend reports to PD. */
-  readonly sizes: RegionSizes;
+  readonly statistics: RegionStatistics;
   /** Returns whether this store leads the region, as far as it knows. */
   leads(region: Region): boolean;
   /** Applies a PD operator to a region that the store leads. It is null in a standalone store. */
@@ -130,7 +131,7 @@ export async function openStandaloneBackend(
       await engine.write(regionsBatch(parts), { sync: false });
     },
     merge: null,
-    sizes: new RegionSizes(),
+    statistics: new RegionStatistics(),
     leads: () => true,
     applyOperator: null,
     waits: null,
@@ -175,6 +176,7 @@ export interface ReplicatedDeps {
   readonly send: (store: StoreId, envelope: Envelope) => void;
   readonly ask: SendWaitRequest;
   readonly placement: ClusterPlacement;
+  readonly fullDisks: FullDisks;
 }
 
 const beatMs = 2_000;
@@ -182,7 +184,7 @@ const settings = { tickMs: 100, hibernateAfterMs: 3_000 };
 
 export async function openReplicatedBackend(
   env: Env,
-  { applier, ask, logLimits = logLimitsDefault, logs, placement, send }: ReplicatedDeps,
+  { applier, ask, fullDisks, logLimits = logLimitsDefault, logs, placement, send }: ReplicatedDeps,
   storeId: StoreId,
 ): Promise<RegionBackend> {
   const { engine } = applier;
@@ -201,7 +203,7 @@ export async function openReplicatedBackend(
   };
   const checkLeader = new CheckLeader(replicas, send);
   const merges = new MergeDriver(env, replicas, send);
-  const sizes = new RegionSizes();
+  const statistics = new RegionStatistics();
   const stranded = new StrandedRequests(replicas);
   return {
     waits: new ClusterWaits({ clock: env.clock, storeId, detector, ask }),
@@ -213,7 +215,7 @@ export async function openReplicatedBackend(
     proposer: new Proposer(applier, replicas),
     divide: (region, divided) => replicas.split(region, divided),
     merge: (source, target) => merges.begin(source, target),
-    sizes,
+    statistics,
     leads: ({ id }) => replicas.group(id)?.node.status.role === "leader",
     applyOperator: async (region, operator) => {
       if (operator.type === "hand-over") replicas.handOver(region.id, operator.peer);
@@ -235,7 +237,8 @@ export async function openReplicatedBackend(
         generation.run(replicas, signal),
         stranded.run(env.clock, signal),
         merges.run(signal),
-        reportLeaders(env, { replicas, placement, sizes }, signal),
+        fullDisks.run(replicas, signal),
+        reportLeaders(env, { replicas, placement, statistics }, signal),
         leaveRemoved(env, { replicas, placement }, signal),
         beat(env, { placement, replicas }, signal),
       ]);

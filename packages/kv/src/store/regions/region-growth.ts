@@ -13,7 +13,13 @@ interface Growth {
   counted: RegionSize | null;
   bytes: number;
   rows: number;
+  /** The last scan failed. */
+  isUncounted: boolean;
+  /** The writes before the last scan began. */
+  readonly earlier: RegionSize;
 }
+
+const nothing: RegionSize = { bytes: 0, rows: 0 };
 
 /**
  * A region is rescanned only after writes of this fraction of a limit. Otherwise overwrites in a
@@ -27,23 +33,39 @@ export class RegionGrowth {
   // hot path
   add(id: RegionId, rows: number, bytes: number): void {
     const growth = this.#byId.get(id);
-    if (growth === undefined) this.#byId.set(id, { counted: null, rows, bytes });
+    if (growth === undefined)
+      this.#byId.set(id, { counted: null, isUncounted: false, rows, bytes, earlier: nothing });
     else {
       growth.rows += rows;
       growth.bytes += bytes;
     }
   }
 
+  /** Returns all that this store has written to the region, less an earlier result. */
+  written(id: RegionId, since: RegionSize = nothing): RegionSize {
+    const { bytes = 0, earlier = nothing, rows = 0 } = this.#byId.get(id) ?? {};
+    return {
+      bytes: Math.max(0, earlier.bytes + bytes - since.bytes),
+      rows: Math.max(0, earlier.rows + rows - since.rows),
+    };
+  }
+
   /** Resets the growth. Writes during the scan may be counted twice. */
   beginCount(id: RegionId): void {
-    this.#byId.set(id, { counted: null, rows: 0, bytes: 0 });
+    this.#byId.set(id, {
+      counted: null,
+      isUncounted: false,
+      rows: 0,
+      bytes: 0,
+      earlier: this.written(id),
+    });
   }
 
   /** Records the scan's result. Null means that the scan failed, and the region stays due. */
   endCount(id: RegionId, counted: RegionSize | null): void {
     const growth = this.#byId.get(id);
     if (growth === undefined) return;
-    if (counted === null) growth.rows = Number.POSITIVE_INFINITY;
+    if (counted === null) growth.isUncounted = true;
     else growth.counted = counted;
   }
 
@@ -57,12 +79,13 @@ export class RegionGrowth {
   }
 }
 
-function isDue({ counted, bytes, rows }: Growth, limits: RegionSize): boolean {
+function isDue({ counted, isUncounted, bytes, rows }: Growth, limits: RegionSize): boolean {
   const isFull = (limit: number, before: number | null, since: number): boolean => {
     if (since < Math.max(1, Math.floor(limit * worthCounting))) return false;
     return before === null || before + since >= limit;
   };
   return (
+    isUncounted ||
     isFull(limits.rows, counted?.rows ?? null, rows) ||
     isFull(limits.bytes, counted?.bytes ?? null, bytes)
   );

@@ -16,7 +16,7 @@ export interface SplitterDeps {
   readonly engine: Engine;
   readonly regions: StoreRegions;
   readonly changes: RegionChanges;
-  readonly kind: () => CountedKeys;
+  readonly kind: () => Promise<CountedKeys>;
 }
 
 /** Runs until the signal is aborted. A split that fails is retried. */
@@ -68,7 +68,7 @@ async function splitOnce(
   let counted: RegionSize | null = null;
   try {
     const check = new SplitCheck(limits);
-    const walk = { region, kind: kind(), signal };
+    const walk = { region, kind: await kind(), signal };
     const size = await countRegion({ engine, clock: env.clock }, walk, check);
     const keys = check.splitKeys();
     if (keys.length > 0) {

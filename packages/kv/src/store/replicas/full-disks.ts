@@ -1,23 +1,36 @@
-// Tracks which stores have a full disk. A follower cannot refuse its leader's entries, and would fail
-// when its reserve ran out, so the leader rejects new values for it. Stores report a full disk in
-// the `reject` flag of their keepalives, which a store that does not know it ignores.
+// Tracks which stores have a full disk, and applies core/region/full-peers.ts to the regions that this
+// store leads. Stores report a full disk in the `reject` flag of their keepalives, which a store that
+// does not know it ignores.
 
 import type { Clock } from "@sampan/env";
-import type { Region, StoreId } from "../../core/index.ts";
+import { runPeriodically } from "@sampan/env/async";
+import {
+  blockingStore,
+  type DiskState,
+  peersToHold,
+  type Region,
+  type StoreId,
+  staysVoter,
+} from "../../core/index.ts";
 import type { Envelope } from "../../multiraft/message-form.ts";
 import { noRegion } from "./neighbours.ts";
+import type { Replicas } from "./replicas.ts";
 
-/** A report expires, so that stopping a full store lets the others accept writes again. */
+/** A store that has sent no keepalive for this long is absent. */
 const reportMs = 3_000;
+const intervalMs = 100;
 
 export class FullDisks {
   readonly #clock: Clock;
+  readonly #storeId: StoreId;
   readonly #isOwnFull: () => boolean;
-  /** When each store last reported a full disk, on the monotonic clock. */
-  readonly #reportedMs = new Map<StoreId, number>();
+  /** When each store's last keepalive arrived, on the monotonic clock. */
+  readonly #heardMs = new Map<StoreId, number>();
+  readonly #full = new Set<StoreId>();
 
-  constructor(clock: Clock, isOwnFull: () => boolean) {
+  constructor(clock: Clock, storeId: StoreId, isOwnFull: () => boolean) {
     this.#clock = clock;
+    this.#storeId = storeId;
     this.#isOwnFull = isOwnFull;
   }
 
@@ -29,15 +42,57 @@ export class FullDisks {
 
   receive({ group, message }: Envelope): void {
     if (group !== noRegion) return;
-    if (message.reject) this.#reportedMs.set(message.from, this.#clock.monotonic());
-    else this.#reportedMs.delete(message.from);
+    this.#heardMs.set(message.from, this.#clock.monotonic());
+    if (message.reject) this.#full.add(message.from);
+    else this.#full.delete(message.from);
   }
 
-  /** Returns another store of the region whose disk is full, or null. */
-  among(region: Region | null): StoreId | null {
-    if (this.#reportedMs.size === 0) return null;
-    const since = this.#clock.monotonic() - reportMs;
-    const isFull = (store: StoreId) => (this.#reportedMs.get(store) ?? since) > since;
-    return region?.peers.find(({ storeId }) => isFull(storeId))?.storeId ?? null;
+  /** Returns the full store that keeps the region from accepting new values, or null. */
+  blocking(region: Region | null): StoreId | null {
+    return region !== null && this.#isAnyFull() ? blockingStore(region, this.#stateOf) : null;
   }
+
+  /** Holds back the entries for full followers, and gives up the leaders of a full store. */
+  async run(replicas: Replicas, signal: AbortSignal): Promise<void> {
+    let wasAnyFull = false;
+    const run = (): undefined => {
+      for (const store of this.#full)
+        if (this.#stateOf(store) === "absent") this.#full.delete(store);
+      const isAnyFull = this.#isAnyFull();
+      if (isAnyFull || wasAnyFull)
+        for (const each of replicas.held.all) this.#steer(replicas, each);
+      wasAnyFull = isAnyFull;
+    };
+    await runPeriodically(this.#clock, { intervalMs, delayMs: intervalMs, run }, signal);
+  }
+
+  #steer(replicas: Replicas, region: Region): void {
+    const group = replicas.group(region.id);
+    if (group === null) return;
+    const { progress, role } = group.node.status;
+    if (role !== "leader") return;
+    const held = peersToHold(region, this.#storeId, this.#stateOf, (peer) => {
+      const match = progress.get(peer)?.match ?? 0;
+      return { match, needsSnapshot: match + 1 < group.storage.firstIndex };
+    });
+    for (const { id } of region.peers) group.node.holdAppends(id, held.includes(id));
+    if (!this.#isOwnFull() || this.blocking(region) !== null) return;
+    const heir = region.peers.find((peer) => {
+      const isUsable = this.#stateOf(peer.storeId) === "usable";
+      return isUsable && staysVoter(peer) && replicas.isCurrent(region.id, peer.id);
+    });
+    if (heir !== undefined) replicas.handOver(region.id, heir.id);
+  }
+
+  // hot path
+  #isAnyFull(): boolean {
+    return this.#full.size > 0 || this.#isOwnFull();
+  }
+
+  readonly #stateOf = (store: StoreId): DiskState => {
+    if (store === this.#storeId) return this.#isOwnFull() ? "full" : "usable";
+    const silenceMs = this.#clock.monotonic() - (this.#heardMs.get(store) ?? -Infinity);
+    if (silenceMs > reportMs) return "absent";
+    return this.#full.has(store) ? "full" : "usable";
+  };
 }

@@ -4,8 +4,8 @@
 import { type Env, errorMessage, IoError } from "@sampan/env";
 import { runPeriodically } from "@sampan/env/async";
 import type { Leading, Region, RegionId } from "../../core/index.ts";
-import type { RegionSizes } from "../merge/region-sizes.ts";
 import type { PlacementDriver } from "../placement.ts";
+import type { RegionStatistics } from "../statistics/region-statistics.ts";
 import type { Replicas } from "./replicas.ts";
 
 const intervalMs = 100;
@@ -13,13 +13,13 @@ const intervalMs = 100;
 interface ReportDeps {
   readonly placement: PlacementDriver;
   readonly replicas: Replicas;
-  readonly sizes: RegionSizes;
+  readonly statistics: RegionStatistics;
 }
 
 /** Runs until the signal is aborted. A report that fails is retried. */
 export async function reportLeaders(
   env: Env,
-  { placement, replicas, sizes }: ReportDeps,
+  { placement, replicas, statistics }: ReportDeps,
   signal: AbortSignal,
 ): Promise<void> {
   /** The state last reported for each region. */
@@ -31,7 +31,7 @@ export async function reportLeaders(
         told.delete(id);
         placement.forget?.(id);
       }
-      const reports = newLeaderships(replicas, sizes, told);
+      const reports = newLeaderships(replicas, statistics, told);
       if (reports.length === 0) return;
       for (const { leading, name, region } of await confirmed(replicas, reports)) {
         await placement.report([region], replicas.storeId, leading);
@@ -57,7 +57,7 @@ interface LeaderRegion {
 
 function newLeaderships(
   replicas: Replicas,
-  sizes: RegionSizes,
+  statistics: RegionStatistics,
   told: ReadonlyMap<RegionId, string>,
 ): readonly LeaderRegion[] {
   const reports: LeaderRegion[] = [];
@@ -66,8 +66,8 @@ function newLeaderships(
     if (group === null) continue;
     const { role, term } = group.node.status;
     if (role !== "leader") continue;
-    const size = sizes.of(region);
-    const prefix = `${term} ${size?.mebibytes} ${size?.keys} `;
+    const { revision, size, stats } = statistics.of(region);
+    const prefix = `${term} ${revision} `;
     if (group.isHibernating && told.get(region.id)?.startsWith(prefix)) continue;
     const { confVersion, version } = region.epoch;
     const pending = region.peers
@@ -75,7 +75,7 @@ function newLeaderships(
       .filter((peer) => !replicas.isCurrent(region.id, peer));
     const name = `${prefix}${confVersion} ${version} ${pending.join(" ")}`;
     if (told.get(region.id) !== name)
-      reports.push({ region, leading: { term, pending, size }, name });
+      reports.push({ region, leading: { term, pending, size, stats }, name });
   }
   return reports;
 }

@@ -4,9 +4,10 @@ import type { Env } from "@sampan/env";
 import { type Region, type StoreId, standaloneLeading } from "../../core/index.ts";
 import type { PlacementDriver } from "../placement.ts";
 import type { RegionBackend } from "../regions/region-backend.ts";
-import type { MeasureDeps } from "./region-sizes.ts";
+import type { StatisticsDeps } from "./region-statistics.ts";
 
-interface MeasuringStore extends Pick<MeasureDeps, "engine" | "kind" | "limits"> {
+interface MeasuringStore
+  extends Pick<StatisticsDeps, "engine" | "growth" | "kind" | "limits" | "sampler"> {
   readonly backend: RegionBackend;
   readonly placement: PlacementDriver;
   readonly storeId: StoreId;
@@ -19,16 +20,14 @@ export function measureRegions(
   signal: AbortSignal,
 ): Promise<void> {
   const { backend, placement, storeId } = store;
-  const { held, isReplicated, sizes } = backend;
-  // A region that has all the keys has nothing to merge with.
-  const hasNeighbour = ({ endKey, startKey }: Region) => startKey.length > 0 || endKey !== null;
-  const leads = (region: Region) => {
-    return hasNeighbour(region) && backend.isEnabled("merge") && backend.leads(region);
-  };
-  // A replicated store adds the sizes to the reports of its leaders.
+  const { held, isReplicated, statistics } = backend;
+  const leads = (region: Region) => backend.leads(region);
+  const mayMerge = () => backend.isEnabled("merge");
+  // A replicated store adds the figures to the reports of its leaders.
   const changed = async (region: Region): Promise<void> => {
     if (isReplicated || held.byId(region.id) !== region) return;
-    await placement.report([region], storeId, { ...standaloneLeading, size: sizes.of(region) });
+    const { size, stats } = statistics.of(region);
+    await placement.report([region], storeId, { ...standaloneLeading, size, stats });
   };
-  return sizes.run(env, { ...store, held, leads, changed }, signal);
+  return statistics.run(env, { ...store, held, leads, mayMerge, changed }, signal);
 }

@@ -1,13 +1,20 @@
-// Measures the regions that the store leads, so that PD can merge the small ones. A scan stops as
-// soon as its region is too large to merge, and a region that does not change is scanned ever less.
+// Measures the regions that the store leads. A scan stops as soon as its region is too large to merge,
+// and the engine estimates the rest. A region that does not change is scanned ever less.
 
 import { type Env, errorMessage, IoError } from "@sampan/env";
 import { runPeriodically } from "@sampan/env/async";
 import { type BackoffPolicy, backoffMs } from "@sampan/env/backoff";
-import type { HeldRegions, Region, RegionId, SmallSize, SplitLimits } from "../../core/index.ts";
+import {
+  type HeldRegions,
+  type Region,
+  type RegionId,
+  regionRange,
+  type SmallSize,
+  type SplitLimits,
+} from "../../core/index.ts";
 import type { Engine } from "../../engine/engine.ts";
 import { type CountedKeys, countRegion } from "../regions/region-count.ts";
-import type { RegionSize } from "../regions/region-growth.ts";
+import type { RegionGrowth, RegionSize } from "../regions/region-growth.ts";
 
 const mebibyte = 1024 * 1024;
 /** Larger regions are never merged, whatever PD's settings are. */
@@ -21,20 +28,26 @@ const pauseMsPerRow = 5;
 const pauseMsPerMebibyte = 30_000;
 /** The limit of regions scanned per interval. */
 const scansMax = 200;
+/** Data that seems to compress better than this is partly in memory, where the engine cannot see it. */
+const compressionMax = 16;
 
 export interface MeasureDeps {
   readonly engine: Engine;
   readonly held: HeldRegions;
-  readonly kind: () => CountedKeys;
+  readonly growth: Pick<RegionGrowth, "written">;
+  readonly kind: () => Promise<CountedKeys>;
   readonly limits: SplitLimits | undefined;
   readonly leads: (region: Region) => boolean;
-  /** Called when a region's size is first known, or has changed. */
+  /** Called after a region was measured. */
   readonly changed: (region: Region) => Promise<void>;
 }
 
 interface Measured {
   readonly version: number;
   readonly size: SmallSize | undefined;
+  readonly estimate: RegionSize;
+  /** The region's total writes when the scan began. */
+  readonly written: RegionSize;
   /** How many measurements in a row have found no change. */
   readonly repeats: number;
   readonly dueMs: number;
@@ -49,6 +62,21 @@ export class RegionSizes {
     return measured?.version === epoch.version ? measured.size : undefined;
   }
 
+  /**
+   * Returns the size at the last scan plus the writes since, or null if this version is not measured
+   * yet. Overwrites count twice, but never take it above the size at which the region would split.
+   */
+  estimate({ growth, limits }: MeasureDeps, { epoch, id }: Region): RegionSize | null {
+    const measured = this.#byId.get(id);
+    if (measured?.version !== epoch.version) return null;
+    const { bytes, rows } = measured.estimate;
+    const since = growth.written(id, measured.written);
+    return {
+      bytes: Math.max(bytes, Math.min(bytes + since.bytes, limits?.regionBytesMax ?? Infinity)),
+      rows: Math.max(rows, Math.min(rows + since.rows, limits?.regionRowsMax ?? Infinity)),
+    };
+  }
+
   /** Runs until the signal is aborted. A scan that fails is retried. */
   async run(env: Env, deps: MeasureDeps, signal: AbortSignal): Promise<void> {
     const { held, leads } = deps;
@@ -59,7 +87,11 @@ export class RegionSizes {
       return !isFresh && region.mergingInto === undefined && leads(region);
     };
     const run = async (): Promise<void> => {
-      for (const id of this.#byId.keys()) if (held.byId(id) === null) this.#byId.delete(id);
+      // A follower does not count writes, so a region is measured again when the store leads it again.
+      for (const id of this.#byId.keys()) {
+        const region = held.byId(id);
+        if (region === null || !leads(region)) this.#byId.delete(id);
+      }
       try {
         for (const region of held.all.filter(isDue).slice(0, scansMax)) {
           if (!signal.aborted) await this.#measure(env, deps, { region, signal });
@@ -75,7 +107,7 @@ export class RegionSizes {
 
   async #measure(
     { clock }: Env,
-    { changed, engine, kind, limits }: MeasureDeps,
+    { changed, engine, growth, kind, limits }: MeasureDeps,
     { region, signal }: { readonly region: Region; readonly signal: AbortSignal },
   ): Promise<void> {
     const bytesMax = Math.min(smallMax.bytes, (limits?.regionBytesMax ?? Infinity) * splitShare);
@@ -83,13 +115,18 @@ export class RegionSizes {
     let bytes = 0;
     let rows = 0;
     const isSmall = () => bytes <= bytesMax && rows <= rowsMax;
-    const add = (_key: Uint8Array, added: RegionSize): boolean => {
+    const written = growth.written(region.id);
+    let lastKey = region.startKey;
+    const add = (key: Uint8Array, added: RegionSize): boolean => {
       bytes += added.bytes;
       rows += added.rows;
-      return isSmall();
+      lastKey = key;
+      return isSmall() || engine.approximateSize === undefined;
     };
-    await countRegion({ engine, clock }, { region, kind: kind(), signal }, { add });
+    await countRegion({ engine, clock }, { region, kind: await kind(), signal }, { add });
     if (signal.aborted) return;
+    const factor = isSmall() ? 1 : await wholeFactor(engine, region, { lastKey, bytes });
+    const estimate = { bytes: Math.round(bytes * factor), rows: Math.round(rows * factor) };
     const mebibytes = Math.max(1, Math.ceil(bytes / mebibyte));
     const size = isSmall() ? { mebibytes, keys: roundUp(rows) } : undefined;
     const { version } = region.epoch;
@@ -101,9 +138,27 @@ export class RegionSizes {
     const repeats = isSame ? before.repeats + 1 : 0;
     const costMs = Math.max(rows * pauseMsPerRow, (bytes / mebibyte) * pauseMsPerMebibyte);
     const dueMs = clock.monotonic() + Math.max(backoffMs(pauses, repeats), costMs);
-    this.#byId.set(region.id, { version, size, repeats, dueMs });
-    if (!isSame) await changed(region);
+    this.#byId.set(region.id, { version, size, estimate, written, repeats, dueMs });
+    await changed(region);
   }
+}
+
+/** Returns how many times larger the region is than its scanned start, judging by their files. */
+async function wholeFactor(
+  engine: Engine,
+  region: Region,
+  { bytes, lastKey }: { readonly bytes: number; readonly lastKey: Uint8Array },
+): Promise<number> {
+  const onDisk = async (startKey: Uint8Array, endKey: Uint8Array | null) => {
+    const bounds = regionRange({ startKey, endKey });
+    const sizes = (["default", "write"] as const).map(
+      (cf) => engine.approximateSize?.(cf, bounds) ?? 0,
+    );
+    return (await Promise.all(sizes)).reduce((sum, size) => sum + size, 0);
+  };
+  const scanned = await onDisk(region.startKey, lastKey);
+  const rest = await onDisk(lastKey, region.endKey);
+  return 1 + rest / (scanned * compressionMax < bytes ? bytes : scanned);
 }
 
 /** Rounds up to one significant digit, so that few writes cause a new report to PD. */

@@ -1,0 +1,119 @@
+// Chooses how to relieve the store whose leaders have the most work, like PD's hot region scheduler.
+// In order of cost: transfer a leader, move a leader's replica, or split a region that is too busy to
+// move as a whole.
+
+import { staysVoter } from "../region/change-peers.ts";
+import { closeness, least, type ReportedRegion } from "../region/next-operator.ts";
+import type { StoreId } from "../region/region.ts";
+import { hotDegreeOf, type RegionLoad, workOf } from "../region/region-stats.ts";
+import type { LabeledStore } from "./layout.ts";
+
+export interface LoadedRegion extends ReportedRegion {
+  readonly load: RegionLoad;
+}
+
+export type HotPlan =
+  /** The region's leader is to be on this store. Without a peer there, its replica moves too. */
+  | { readonly type: "move"; readonly region: LoadedRegion; readonly to: StoreId }
+  | { readonly type: "split"; readonly region: LoadedRegion; readonly key: Uint8Array };
+
+export interface HotInput {
+  readonly regions: readonly LoadedRegion[];
+  readonly stores: readonly LabeledStore[];
+  readonly mayChange: (region: LoadedRegion) => boolean;
+  /** Returns whether the region would still meet its placement rules. */
+  readonly mayLeadAt: (region: LoadedRegion, to: StoreId) => boolean;
+}
+
+/** A store with less work than this, in requests per second, needs no relief. */
+const busyWorkMin = 200;
+/** Nor does one within this factor of the mean. */
+const tolerance = 1.25;
+/** The first hot window may be a burst, or cover only part of the time since a leader change. */
+const hotDegreeMin = 2;
+/** Only this many of a store's busiest regions are considered. */
+const candidatesMax = 16;
+
+/** Returns at most `limit` plans, each for another region. */
+export function planHotRegions(input: HotInput, limit: number): readonly HotPlan[] {
+  const stores = input.stores.filter((each) => each.isUp && !each.isLeaving && !each.isEvicted);
+  const work = new Map(stores.map(({ id }) => [id, 0]));
+  const workAt = (store: StoreId) => work.get(store) ?? 0;
+  const add = (store: StoreId, more: number) => work.set(store, workAt(store) + more);
+  for (const { leader, load } of input.regions) if (work.has(leader)) add(leader, workOf(load));
+  const mean = [...work.values()].reduce((sum, each) => sum + each, 0) / work.size;
+  const busyMin = Math.max(busyWorkMin, tolerance * mean);
+  const plans: HotPlan[] = [];
+  while (plans.length < limit) {
+    const busiest = least(stores, ({ id }) => [-workAt(id), id]);
+    if (busiest === null || workAt(busiest.id) < busyMin) break;
+    const candidates = input.regions
+      .filter((one) => one.leader === busiest.id && hotDegreeOf(one.load) >= hotDegreeMin)
+      .filter((one) => input.mayChange(one) && plans.every(({ region }) => region !== one))
+      .toSorted((a, b) => workOf(b.load) - workOf(a.load))
+      .slice(0, candidatesMax);
+    const plan = relieve({ ...input, stores }, { busiest, candidates, workAt });
+    if (plan === null) break;
+    plans.push(plan);
+    if (plan.type === "split") break;
+    add(busiest.id, -workOf(plan.region.load));
+    add(plan.to, workOf(plan.region.load));
+  }
+  return plans;
+}
+
+interface Relief {
+  readonly busiest: LabeledStore;
+  readonly candidates: readonly LoadedRegion[];
+  readonly workAt: (store: StoreId) => number;
+}
+
+function relieve(input: HotInput, { busiest, candidates, workAt }: Relief): HotPlan | null {
+  const options = candidates.flatMap((region) => {
+    return input.stores
+      .filter((store) => store !== busiest && canTake(input, region, store))
+      .map(({ id: to }) => {
+        const isCopy = region.region.peers.every(({ storeId }) => storeId !== to);
+        return {
+          region,
+          to,
+          isCopy,
+          work: workOf(region.load),
+          gap: workAt(busiest.id) - workAt(to),
+        };
+      });
+  });
+  // A move must leave the two stores clearly closer, or noise would move the region back.
+  const helps = (work: number, gap: number) => 3 * work < 2 * gap && 20 * work > gap;
+  const move = options
+    .filter(({ gap, work }) => helps(work, gap))
+    .toSorted((a, b) => Number(a.isCopy) - Number(b.isCopy) || b.gap - a.gap)
+    .find(({ region, to }) => input.mayLeadAt(region, to));
+  if (move !== undefined) return { type: "move", region: move.region, to: move.to };
+  for (const { gap, region, to, work } of options) {
+    const key = region.load.splitKey;
+    const isTooBusy = 3 * work >= 2 * gap && 5 * gap > workAt(busiest.id);
+    if (key !== null && isTooBusy && input.mayLeadAt(region, to))
+      return { type: "split", region, key };
+  }
+  return null;
+}
+
+/** A store takes a new replica only if it has the space, and is no closer to the other replicas. */
+function canTake(
+  { stores }: HotInput,
+  { leader, region }: ReportedRegion,
+  to: LabeledStore,
+): boolean {
+  const own = region.peers.find(({ storeId }) => storeId === to.id);
+  if (own !== undefined) return staysVoter(own);
+  const placed = region.peers.flatMap((peer) => {
+    const store = stores.find(({ id }) => id === peer.storeId);
+    return store === undefined ? [] : [{ peer, store }];
+  });
+  const from = placed.find(({ store }) => store.id === leader);
+  if (from === undefined || placed.length < region.peers.length) return false;
+  const others = placed.filter((each) => each !== from);
+  const hasSpace = (to.space ?? "ample") === "ample";
+  return hasSpace && closeness(to, others) <= closeness(from.store, others);
+}

@@ -1,0 +1,91 @@
+// Turns the plans of core/placement/hot-regions.ts into operators. After a change it waits until the
+// new leaders have reported their load.
+
+import type { Env } from "@sampan/env";
+import { runPeriodically } from "@sampan/env/async";
+import {
+  currentGoal,
+  type HotPlan,
+  hotDegreeOf,
+  type LoadedRegion,
+  loadWindowMs,
+  planHotRegions,
+  type Region,
+  type ReportedRegion,
+  type StoreId,
+  withPeerMoved,
+} from "../core/index.ts";
+import type { OperatorRequest } from "./operators/operators.ts";
+import type { Regions } from "./regions.ts";
+import { Planner } from "./rules/planner.ts";
+import type { Rules } from "./rules/rules.ts";
+import type { Scheduler } from "./scheduler.ts";
+import type { Settings } from "./settings/settings.ts";
+
+export interface HotDeps {
+  readonly regions: Regions;
+  readonly rules: Rules;
+  readonly settings: Pick<Settings, "limitOf">;
+  readonly scheduler: Pick<Scheduler, "isSettled" | "operators" | "storeStates">;
+  /** Returns false for a region that is being merged, or that a label keeps in place. */
+  readonly isMovable: (region: Region) => boolean;
+}
+
+const intervalMs = 2_000;
+/** A new leader's first window is partial, and its second ends within this time. */
+const settleMs = 2 * loadWindowMs + intervalMs;
+
+/** Runs until the signal is aborted. */
+export function scheduleHotRegions(env: Env, deps: HotDeps, signal: AbortSignal): Promise<void> {
+  const { clock } = env;
+  const { operators } = deps.scheduler;
+  let dueMs = 0;
+  const run = (): undefined => {
+    if (operators.all.some(({ kind }) => kind === "hot-region"))
+      dueMs = clock.monotonic() + settleMs;
+    if (clock.monotonic() < dueMs || !deps.regions.isBootstrapped) return;
+    for (const plan of plansOf(deps)) {
+      operators.add(operatorFor(plan));
+      dueMs = clock.monotonic() + settleMs;
+    }
+  };
+  return runPeriodically(clock, { intervalMs, delayMs: intervalMs, run }, signal);
+}
+
+function plansOf({ isMovable, regions, rules, scheduler, settings }: HotDeps): readonly HotPlan[] {
+  const loaded = regions.scan(Buffer.alloc(0), null, null).flatMap((region): LoadedRegion[] => {
+    const load = regions.statsOf(region);
+    const reported = hotDegreeOf(load) > 0 ? regions.reportedRegion(region) : null;
+    return reported === null ? [] : [{ ...reported, load }];
+  });
+  if (loaded.length === 0) return [];
+  const stores = scheduler.storeStates();
+  const planner = new Planner(rules);
+  const mayChange = ({ pending, region }: LoadedRegion) =>
+    pending.length === 0 && isMovable(region) && scheduler.isSettled(region);
+  const mayLeadAt = (one: LoadedRegion, to: StoreId) =>
+    planner.repair(ledAt(one, to), stores) === null;
+  const limit = settings.limitOf("balance-hot-region-scheduler");
+  return planHotRegions({ regions: loaded, stores, mayChange, mayLeadAt }, limit);
+}
+
+const isOn = ({ peers }: Region, store: StoreId) => peers.some(({ storeId }) => storeId === store);
+
+/** Returns the region as it would be after the move. */
+function ledAt({ leader, pending, region }: ReportedRegion, to: StoreId): ReportedRegion {
+  const peers = region.peers.map((peer) => {
+    return peer.storeId === leader && !isOn(region, to) ? { ...peer, storeId: to } : peer;
+  });
+  return { region: { ...region, peers }, leader: to, pending };
+}
+
+function operatorFor(plan: HotPlan): OperatorRequest {
+  const { leader, region } = plan.region;
+  const common = { kind: "hot-region", region } as const;
+  if (plan.type === "split") {
+    return { ...common, name: "split-hot-region", goal: { type: "split", keys: [plan.key] } };
+  }
+  const goal = { ...currentGoal(region), leader: plan.to };
+  if (isOn(region, plan.to)) return { ...common, name: "transfer-hot-leader", goal };
+  return { ...common, name: "move-hot-peer", goal: withPeerMoved(goal, leader, plan.to) };
+}

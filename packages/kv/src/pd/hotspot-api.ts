@@ -1,0 +1,95 @@
+// The hot spot endpoints of PD's HTTP API (PD's server/api/hot_status.go). Rates are per second. A
+// write counts on every store of its region, and a read on the leader's.
+
+import {
+  type Flow,
+  type FlowKind,
+  type Peer,
+  perSecond,
+  type Region,
+  type StoreId,
+} from "../core/index.ts";
+import type { Regions } from "./regions.ts";
+import type { Reply, RouteRequest, RouteTable } from "./route-table.ts";
+
+export interface HotspotApiDeps {
+  readonly regions: Regions;
+}
+
+interface PeerFlow {
+  readonly region: Region;
+  readonly peer: Peer;
+  readonly isLeader: boolean;
+  readonly flow: Flow;
+}
+
+export const hotspotRoutes: RouteTable<HotspotApiDeps> = {
+  "GET hotspot/regions/read": ({ regions }, request) => hotRegions(regions, "read", request),
+  "GET hotspot/regions/write": ({ regions }, request) => hotRegions(regions, "write", request),
+  "GET hotspot/stores": ({ regions }) => {
+    const figures = { bytes: "bytes", keys: "keys", query: "queries" } as const;
+    const rates = (["write", "read"] as const).flatMap((kind) => {
+      const flows = peerFlows(regions, kind);
+      return Object.entries(figures).map(([name, figure]) => {
+        return [`${name}-${kind}-rate`, byStore(flows, (own) => rateOf(own, figure))];
+      });
+    });
+    return [200, Object.fromEntries(rates)];
+  },
+};
+
+function hotRegions(regions: Regions, kind: FlowKind, { repeated }: RouteRequest): Reply {
+  const wanted = repeated("store_id");
+  const flows = peerFlows(regions, kind).filter(({ peer }) => {
+    return wanted.length === 0 || wanted.includes(`${peer.storeId}`);
+  });
+  const leaders = flows.filter(({ isLeader }) => isLeader);
+  return [200, { as_peer: byStore(flows, storePage), as_leader: byStore(leaders, storePage) }];
+}
+
+function peerFlows(regions: Regions, kind: FlowKind): readonly PeerFlow[] {
+  return regions.scan(Buffer.alloc(0), null, null).flatMap((region) => {
+    const flow = regions.statsOf(region)[kind];
+    const leader = regions.leaderOf(region);
+    const peers = region.peers.filter((peer) => kind === "write" || peer === leader);
+    return peers.map((peer) => ({ region, peer, isLeader: peer === leader, flow }));
+  });
+}
+
+function byStore<Page>(
+  flows: readonly PeerFlow[],
+  page: (own: readonly PeerFlow[]) => Page,
+): Record<StoreId, Page> {
+  const stores = [...new Set(flows.map(({ peer }) => peer.storeId))];
+  return Object.fromEntries(
+    stores.map((id) => [id, page(flows.filter(({ peer }) => peer.storeId === id))]),
+  );
+}
+
+function rateOf(flows: readonly PeerFlow[], figure: "bytes" | "keys" | "queries"): number {
+  return perSecond(flows.reduce((sum, { flow }) => sum + flow[figure], 0));
+}
+
+function storePage(own: readonly PeerFlow[]): object {
+  const hot = own.filter(({ flow }) => flow.hotDegree > 0);
+  return {
+    store_bytes: rateOf(own, "bytes"),
+    store_keys: rateOf(own, "keys"),
+    store_query: rateOf(own, "queries"),
+    total_flow_bytes: rateOf(hot, "bytes"),
+    total_flow_keys: rateOf(hot, "keys"),
+    total_flow_query: rateOf(hot, "queries"),
+    regions_count: hot.length,
+    statistics: hot.map(({ flow, isLeader, peer, region }) => ({
+      store_id: peer.storeId,
+      stores: region.peers.map(({ storeId }) => storeId),
+      is_leader: isLeader,
+      is_learner: peer.role === "learner",
+      region_id: region.id,
+      hot_degree: flow.hotDegree,
+      flow_bytes: perSecond(flow.bytes),
+      flow_keys: perSecond(flow.keys),
+      flow_query: perSecond(flow.queries),
+    })),
+  };
+}

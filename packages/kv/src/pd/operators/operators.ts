@@ -1,0 +1,142 @@
+// The operators that take a region to a goal in several steps: those that an administrator adds, and
+// the moves of hot regions. The scheduler sends their steps, and leaves their regions alone meanwhile.
+// They are in memory, as in PD. A new PD leader drops them, and repairs what they left half done.
+
+import type { Env } from "@sampan/env";
+import {
+  type LabeledStore,
+  nextGoalStep,
+  type OperatorPlan,
+  type Region,
+  type RegionGoal,
+  type RegionId,
+  type ReportedRegion,
+  type StoreId,
+} from "../../core/index.ts";
+
+/** Without keys, the region's leader splits it in the middle. */
+export interface SplitPlan {
+  readonly type: "split";
+  readonly keys: readonly Uint8Array[];
+}
+
+export interface OperatorRequest {
+  /** PD's name for it, such as `transfer-leader`. */
+  readonly name: string;
+  readonly kind: "admin" | "hot-region";
+  readonly region: Region;
+  readonly goal: RegionGoal | SplitPlan;
+}
+
+export interface RunningOperator extends OperatorRequest {
+  /** On the monotonic clock. */
+  readonly endMs: number;
+}
+
+/** At this limit, further operators are refused. */
+const operatorsMax = 1_024;
+/** An operator is given up after this long. Only one that copies or scans a region needs minutes. */
+const quickMsMax = 30_000;
+const slowMsMax = 10 * 60_000;
+/** Balancing leaves the result alone for this long, and then for as long as the region is hot. */
+const pinMs = 30_000;
+
+export class Operators {
+  readonly #env: Env;
+  readonly #running = new Map<RegionId, RunningOperator>();
+  /** When each region's last operator was done, on the monotonic clock. */
+  readonly #doneMs = new Map<RegionId, number>();
+
+  constructor(env: Env) {
+    this.#env = env;
+  }
+
+  get all(): readonly RunningOperator[] {
+    return [...this.#running.values()];
+  }
+
+  has(id: RegionId): boolean {
+    return this.#running.has(id);
+  }
+
+  isPinned(id: RegionId): boolean {
+    return this.#doneMs.has(id);
+  }
+
+  /** Returns the reason if the operator is refused. */
+  add(request: OperatorRequest): string | null {
+    const { goal, region } = request;
+    if (this.has(region.id)) return `region ${region.id} already has an operator`;
+    if (this.#running.size >= operatorsMax) return `${operatorsMax} operators are already running`;
+    const isQuick = "keys" in goal ? goal.keys.length > 0 : newStores(region, goal).length === 0;
+    const endMs = this.#env.clock.monotonic() + (isQuick ? quickMsMax : slowMsMax);
+    this.#running.set(region.id, { ...request, endMs });
+    return null;
+  }
+
+  /** Returns false if the region has no operator. */
+  cancel(id: RegionId): boolean {
+    return this.#running.delete(id);
+  }
+
+  /** Ends the operators that have timed out or lost their region, and the pins that are over. */
+  prune(exists: (id: RegionId) => boolean, isHot: (id: RegionId) => boolean): void {
+    const now = this.#env.clock.monotonic();
+    for (const [id, operator] of this.#running) {
+      if (!exists(id)) this.cancel(id);
+      else if (now > operator.endMs) this.#giveUp(operator, "it timed out");
+    }
+    for (const [id, doneMs] of this.#doneMs) {
+      if (now > doneMs + pinMs && !isHot(id)) this.#doneMs.delete(id);
+    }
+  }
+
+  /** Returns the next step of the region's operator, or null if it must wait or has ended. */
+  next(one: ReportedRegion, stores: readonly LabeledStore[]): OperatorPlan | SplitPlan | null {
+    const operator = this.#running.get(one.region.id);
+    if (operator === undefined) return null;
+    const { goal, region } = operator;
+    if ("keys" in goal) {
+      if (one.region.epoch.version === region.epoch.version) return goal;
+      this.cancel(region.id);
+      return null;
+    }
+    const problem = goalProblem(region, goal, stores);
+    if (problem !== null) {
+      this.#giveUp(operator, problem);
+      return null;
+    }
+    const step = nextGoalStep(one, goal, (id) =>
+      stores.some((each) => each.id === id && each.isUp),
+    );
+    if (step !== "done") return step;
+    this.cancel(region.id);
+    this.#doneMs.set(region.id, this.#env.clock.monotonic());
+    return null;
+  }
+
+  #giveUp({ name, region }: RunningOperator, reason: string): void {
+    this.cancel(region.id);
+    this.#env.log.warn("gave up an operator", { operator: name, region: region.id, reason });
+  }
+}
+
+/** Returns why the stores cannot take what the goal gives them, or null. */
+export function goalProblem(
+  region: Region,
+  goal: RegionGoal,
+  stores: readonly LabeledStore[],
+): string | null {
+  for (const id of [...newStores(region, goal), ...(goal.leader === null ? [] : [goal.leader])]) {
+    const store = stores.find((each) => each.id === id);
+    if (store === undefined) return `store ${id} not found`;
+    if (!store.isUp || store.isLeaving) return `store ${id} is not up`;
+    if (store.space === "full") return `store ${id}'s disk is full`;
+    if (store.isEvicted && id === goal.leader) return `store ${id} is evicted or slow`;
+  }
+  return null;
+}
+
+function newStores({ peers }: Region, { learners, voters }: RegionGoal): readonly StoreId[] {
+  return [...voters, ...learners].filter((id) => peers.every(({ storeId }) => storeId !== id));
+}

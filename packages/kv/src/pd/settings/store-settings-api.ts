@@ -1,0 +1,105 @@
+// The endpoints of pd-ctl's `store label`, `store weight` and `store limit`.
+
+import type { Reply, RouteTable } from "../route-table.ts";
+import type { StoreMessage, Stores } from "../stores.ts";
+import { withStore } from "../stores-api.ts";
+import { type ConfigApiDeps, refusal } from "./config-api.ts";
+import type { StoreSettings } from "./settings.ts";
+
+export interface StoreSettingsApiDeps extends Pick<ConfigApiDeps, "features" | "settings"> {
+  readonly stores: Stores;
+}
+
+const limitTypes = ["add-peer", "remove-peer"] as const;
+/** The same as for a store's `--labels`. */
+const labelPattern = /^[\w./-]{1,64}$/;
+const labelsMax = 64;
+
+export const storeSettingsRoutes: RouteTable<StoreSettingsApiDeps> = {
+  "POST store/{}/label": (deps, { body, parameters: [id], query }) =>
+    withStore(deps, id, (store) => {
+      const labels = parseLabels(body);
+      if (labels === null) return [400, 'the body must be JSON such as {"zone":"east"}'];
+      if (labels.has("engine")) return [400, 'the label "engine" is reserved'];
+      const dropped = query.has("force") ? (store.labels ?? []).map(({ key = "" }) => key) : [];
+      if (labels.size + (store.labels?.length ?? 0) - dropped.length > labelsMax) {
+        return [400, `a store has at most ${labelsMax} labels`];
+      }
+      const change = () => deps.stores.changeLabels(store.id, dropped, labels);
+      return apply(deps, change, "The store's label is updated.");
+    }),
+  "DELETE store/{}/label": (deps, { body: name, parameters: [id] }) =>
+    withStore(deps, id, (store) => {
+      if (typeof name !== "string" || !store.labels?.some(({ key }) => key === name)) {
+        return [400, `the body must be the name of a label of store ${id}, as a JSON string`];
+      }
+      const change = () => deps.stores.changeLabels(store.id, [name], new Map());
+      return apply(deps, change, `The label ${name} is deleted for store ${id}.`);
+    }),
+  "POST store/{}/weight": (deps, { body, parameters: [id] }) =>
+    withStore(deps, id, (store) => {
+      const { leader, region } = Object(body);
+      if (![leader, region].every((weight) => Number.isFinite(weight) && weight >= 0)) {
+        return [400, '"leader" and "region" must be weights of 0 or more'];
+      }
+      const weights = { leaderWeight: leader, regionWeight: region };
+      const change = () => deps.settings.setOfStores([Number(store.id)], weights);
+      return apply(deps, change, "The store's weight is updated.");
+    }),
+  "POST store/{}/limit": (deps, { body, parameters: [id] }) =>
+    withStore(deps, id, (store) => setLimit(deps, [store], body)),
+  "POST stores/limit": (deps, { body }) => {
+    const { labels: json } = Object(body);
+    if (json === undefined) return setLimit(deps, null, body);
+    const labels = parseLabels(json);
+    if (labels === null) return [400, '"labels" must be JSON such as {"zone":"east"}'];
+    const matching = deps.stores.all().filter((store) => {
+      return store.labels?.some(({ key = "", value }) => labels.get(key) === value);
+    });
+    return setLimit(deps, matching, body);
+  },
+  "GET stores/limit": ({ settings, stores }) => {
+    const present = stores.all().filter(({ id }) => !stores.hasLeft(id));
+    const limits = present.map(({ id }) => {
+      const own = settings.ofStore(Number(id));
+      return [`${id}`, Object.fromEntries(limitTypes.map((type) => [type, own[type]]))];
+    });
+    return [200, Object.fromEntries(limits)];
+  },
+};
+
+function parseLabels(json: unknown): ReadonlyMap<string, string> | null {
+  if (typeof json !== "object" || json === null || Array.isArray(json)) return null;
+  const entries = Object.entries(json);
+  const isValid = entries
+    .flat()
+    .every((text) => typeof text === "string" && labelPattern.test(text));
+  return isValid ? new Map(entries) : null;
+}
+
+/** Null stands for all stores, including those that join later. */
+function setLimit(
+  deps: StoreSettingsApiDeps,
+  stores: readonly StoreMessage[] | null,
+  body: unknown,
+): Reply | Promise<Reply> {
+  const { rate, type } = Object(body);
+  if (!Number.isFinite(rate) || rate <= 0) return [400, '"rate" must be peers per minute, above 0'];
+  const types = limitTypes.filter((each) => type === undefined || type === each);
+  if (types.length === 0) return [400, `"type" must be ${limitTypes.join(" or ")}`];
+  const limits: Partial<StoreSettings> = Object.fromEntries(types.map((each) => [each, rate]));
+  const change = () =>
+    deps.settings.setOfStores(stores?.map(({ id }) => Number(id)) ?? null, limits);
+  return apply(deps, change, "The store's limit is updated.");
+}
+
+async function apply(
+  deps: StoreSettingsApiDeps,
+  change: () => Promise<void>,
+  message: string,
+): Promise<Reply> {
+  const refused = refusal(deps);
+  if (refused !== null) return refused;
+  await change();
+  return [200, message];
+}
