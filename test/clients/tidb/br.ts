@@ -127,13 +127,14 @@ async function refuse({ site, source, target }: Clusters): Promise<void> {
   const name =
     names.find((each) => each.endsWith("_default.sst")) ?? assert.fail("no file of values");
   const file = await readFile(join(folder, name));
-  const restore = () =>
-    target.rows(`drop table if exists bank.notes; restore table bank.notes from ${url}`);
+  await target.rows("drop table if exists bank.notes");
+  const restore = () => target.rows(`restore table bank.notes from ${url}`);
   await writeFile(
     join(folder, name),
     file.map((byte, at) => (at === 100 ? byte ^ 1 : byte)),
   );
   await assert.rejects(restore(), RegExp(`${name}: the file is damaged`));
+  // BR resumes from its checkpoint.
   await writeFile(join(folder, name), file);
   await restore();
   assert.deepEqual(await target.rows(notes), await source.rows(notes));

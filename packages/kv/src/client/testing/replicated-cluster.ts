@@ -15,6 +15,7 @@ import { Keyspace } from "../../proto/keyspacepb.ts";
 import { PD } from "../../proto/pdpb.ts";
 import { Tikv } from "../../proto/tikvpb.ts";
 import { type Route, routes } from "../../rpc/routes.ts";
+import { createMemoryBackups } from "../../store/backup/testing/memory-backups.ts";
 import {
   createStore,
   initReplicatedStore,
@@ -69,6 +70,8 @@ export class ReplicatedCluster {
   full: readonly StoreId[] = [];
   /** Applies to the stores that are opened afterwards. */
   logLimits = logLimitsDefault;
+  /** The storage of BR's backups, which all stores share. */
+  readonly backups = createMemoryBackups();
   #pd: LocalPlacementDriver | null = null;
 
   readonly #apiVersion: ApiVersion;
@@ -179,7 +182,7 @@ export class ReplicatedCluster {
       apiVersion: this.#apiVersion,
       isDiskFull: () => this.full.includes(store.id),
     };
-    const opened = await createStore(life.env, parts, settings);
+    const opened = await createStore(life.env, parts, { ...settings, backups: this.backups });
     placement.attach(store.id, opened);
     const all = [
       ...routes(Tikv, opened.tikv),

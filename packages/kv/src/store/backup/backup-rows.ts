@@ -13,7 +13,7 @@ import {
   timestampBytes,
   versionKey,
 } from "../../core/index.ts";
-import type { EngineReader, EngineSnapshot } from "../../engine/engine.ts";
+import type { EngineIterator, EngineReader, EngineSnapshot } from "../../engine/engine.ts";
 import type { SstBuilder, SstFiles } from "../../engine/sst-files.ts";
 import { crc64 } from "../raw/crc64.ts";
 import type { KeyRange } from "../regions/region-guard.ts";
@@ -51,6 +51,8 @@ export interface BackupRows {
 
 /** The scan lets other requests run after this many bytes, which is a few milliseconds of work. */
 const bytesPerTick = 128 * 1024;
+/** After this many values that the backup does not need, a seek is cheaper than reading on. */
+const valuesPassedMax = 8;
 const noValue = Buffer.alloc(0);
 
 export async function readBackupRows(
@@ -71,7 +73,9 @@ export async function readBackupRows(
   let decided: Buffer = noValue;
   let bytes = 0;
   let tickBytes = 0;
-  const rows = engine.iterate("write", { ...dataRange(start, end), reverse: false, snapshot });
+  const range = { ...dataRange(start, end), reverse: false, snapshot };
+  const rows = engine.iterate("write", range);
+  const longValues = engine.iterate("default", range);
   try {
     for (;;) {
       if (tickBytes >= bytesPerTick) {
@@ -104,9 +108,7 @@ export async function readBackupRows(
         continue;
       }
       const valueKey = versionKey(key, startTs);
-      const value = await engine.get("default", valueKey, snapshot);
-      if (value === null)
-        throw new IoError("corrupt", `the value ${valueKey.toString("hex")} is missing`);
+      const value = await findValue(longValues, valueKey);
       values.builder.add(valueKey, value);
       count(values, key, value);
       bytes += valueKey.length + value.length;
@@ -114,6 +116,7 @@ export async function readBackupRows(
     }
   } finally {
     rows.close();
+    longValues.close();
   }
 }
 
@@ -121,4 +124,14 @@ function count(file: FileRows, key: Key, value: Uint8Array): void {
   file.crc64xor ^= crc64([key, value]);
   file.totalKvs += 1;
   file.totalBytes += key.length + value.length;
+}
+
+/** The result is valid until the iterator moves. The keys of successive calls must ascend. */
+async function findValue(values: EngineIterator, valueKey: Buffer): Promise<Buffer> {
+  for (let passed = 0; ; passed += 1) {
+    if (passed === valuesPassedMax) values.seek(valueKey);
+    const order = (await values.next()) ? Buffer.compare(values.key, valueKey) : 1;
+    if (order === 0) return values.value;
+    if (order > 0) throw new IoError("corrupt", `the value ${valueKey.toString("hex")} is missing`);
+  }
 }

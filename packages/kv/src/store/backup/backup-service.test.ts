@@ -178,6 +178,14 @@ test("an incremental backup replaces and deletes rows of a full one, even below 
     }
   }));
 
+test("a backup finds a long value behind many newer ones", () =>
+  withBackups(async (world) => {
+    for (let at = 1n; at <= 12n; at++) await put(world, 10n * at, { a1: `${long}${at}` });
+    await put(world, 10n, { a2: long });
+    await restore(world, await filesOf(world, { endVersion: 25n }));
+    assert.deepEqual(await restored(world), [`new1=${long}2`, `new2=${long}`]);
+  }));
+
 test("a backup reports the locks that may commit before its timestamp, and each region by itself", () =>
   withBackups(async (world) => {
     await put(world, 10n, { a1: "one", a6: "six" });

@@ -17,7 +17,7 @@ export class Refusal {
 }
 
 /** Throws the `IoError` `invalid` for a `Refusal`, or if the store holds raw keys. */
-export type ServeRegion = <Reply>(
+export type ServeRegion = <Reply extends object>(
   region: Region,
   run: (context: Context) => Promise<Reply | Refusal>,
 ) => Promise<Reply | Rejected>;

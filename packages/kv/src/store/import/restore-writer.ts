@@ -56,12 +56,14 @@ export async function writeRestoredRows(
         ? -1
         : rest.findIndex(({ key }) => Buffer.compare(regionKey(key), endKey) >= 0);
     const inside = outside < 0 ? rest : rest.slice(0, outside);
-    const rejected = await serveRegion(region, (context) => writeInRegion(deps, context, inside));
-    if (rejected === null) {
+    const { regionError } = await serveRegion(region, (context) =>
+      writeInRegion(deps, context, inside),
+    );
+    if (regionError === undefined) {
       rest = rest.slice(inside.length);
       continue;
     }
-    if (failures === retriesMax) return rejected.regionError;
+    if (failures === retriesMax) return regionError;
     await clock.sleep(backoffMs(retryPolicy, failures));
     failures += 1;
   }
@@ -72,7 +74,7 @@ async function writeInRegion(
   { placement, scheduler }: RestoreWriterDeps,
   context: Context,
   all: readonly RestoredRow[],
-): Promise<Rejected | null> {
+): Promise<Partial<Rejected>> {
   const othersWrote = scheduler.regions.watch(context);
   const [rows, now] = await Promise.all([withoutPresent(scheduler, all), placement.timestamp()]);
   const interrupted = othersWrote();
@@ -90,7 +92,7 @@ async function writeInRegion(
   if (!written.ok) return { regionError: written.error };
   return written.value.isOvertaken
     ? { regionError: { message: "the GC safe point has passed the write" } }
-    : null;
+    : {};
 }
 
 /** Leaves out the rows that an earlier attempt wrote, so that retries do not grow the region. */

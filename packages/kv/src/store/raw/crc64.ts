@@ -5,8 +5,8 @@
 const polynomialHigh = 0xc96c5795;
 const polynomialLow = 0xd7870f42;
 
-const highs = new Uint32Array(256);
-const lows = new Uint32Array(256);
+const highs = new Int32Array(256);
+const lows = new Int32Array(256);
 for (let byte = 0; byte < 256; byte++) {
   let high = 0;
   let low = byte;
@@ -25,11 +25,12 @@ for (let byte = 0; byte < 256; byte++) {
 // hot path
 /** Returns the checksum of the concatenated parts. */
 export function crc64(parts: readonly Uint8Array[]): bigint {
-  let high = 0xffffffff;
-  let low = 0xffffffff;
+  // Signed values stay in registers, where larger ones would become doubles.
+  let high = -1;
+  let low = -1;
   for (const part of parts) {
-    for (const byte of part) {
-      const index = (low ^ byte) & 0xff;
+    for (let at = 0; at < part.length; at++) {
+      const index = (low ^ (part[at] ?? 0)) & 0xff;
       low = ((low >>> 8) | (high << 24)) ^ (lows[index] ?? 0);
       high = (high >>> 8) ^ (highs[index] ?? 0);
     }
