@@ -18,6 +18,7 @@ import { createWarmUp, warmUpSecondsDefault } from "./harness/warm-up.ts";
 import { benchKvCluster } from "./kv/cluster.ts";
 import { benchKv } from "./kv/kv.ts";
 import { benchKvProfile } from "./kv/profile.ts";
+import { benchKvRestart } from "./kv/restart.ts";
 import { benchRocksdb } from "./kv/rocksdb.ts";
 import { benchKvSize } from "./kv/size.ts";
 import { benchKvWire } from "./kv/wire.ts";
@@ -54,6 +55,7 @@ const benches: Record<string, (options: BenchOptions) => Promise<Row[]>> = {
   kv: benchKv,
   "kv-cluster": benchKvCluster,
   "kv-profile": benchKvProfile,
+  "kv-restart": benchKvRestart,
   "kv-size": benchKvSize,
   "kv-wire": benchKvWire,
   "kv-ycsb": benchKvYcsb,
@@ -95,6 +97,7 @@ const usage = `usage: npm run bench -- NAME [--peers a,b] [--rounds N] [--json F
   kv             a standalone node, 1 to 1,000 concurrent requests; peers: etcd
   kv-cluster     three replicated stores, 16 to 1,000 concurrent requests; peers: etcd
   kv-profile     CPU profile of that cluster, by process and by category (needs perf)
+  kv-restart     failed and delayed writes while each store and PD member is restarted with SIGTERM
   kv-size        startup time and memory of a store, idle and with 1,000 regions
   kv-wire        the store's protobuf codec, in frames of 128 requests
   kv-ycsb        YCSB workloads A to F on a standalone node, with go-ycsb

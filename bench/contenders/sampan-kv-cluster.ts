@@ -13,9 +13,15 @@ import { sampanProgram } from "./sampan.ts";
 
 const storeCount = 3;
 
-interface Addresses {
-  readonly pd: string;
-  readonly stores: readonly { readonly clients: string; readonly status: string }[];
+interface NodeAddresses {
+  readonly clients: string;
+  readonly status: string;
+}
+
+export interface Addresses {
+  /** PD's members. */
+  readonly members: readonly NodeAddresses[];
+  readonly stores: readonly NodeAddresses[];
 }
 
 interface ClusterContender extends KvContender {
@@ -31,7 +37,7 @@ export function createSampanKvCluster(
     name: kind,
     missing: () => null,
     start: async (directory) => {
-      chosen ??= chooseAddresses();
+      chosen ??= chooseAddresses(1);
       const cluster = await startGroup(
         kind,
         commandsOf(await chosen, join(directory, kind), shared),
@@ -47,16 +53,17 @@ export function createSampanKvCluster(
   };
 }
 
-async function chooseAddresses(): Promise<Addresses> {
-  const stores: { clients: string; status: string }[] = [];
-  while (stores.length < storeCount) {
-    stores.push({ clients: await freeAddress(), status: await freeAddress() });
+export async function chooseAddresses(memberCount: number): Promise<Addresses> {
+  const nodes: NodeAddresses[] = [];
+  while (nodes.length < memberCount + storeCount) {
+    nodes.push({ clients: await freeAddress(), status: await freeAddress() });
   }
-  return { pd: await freeAddress(), stores };
+  return { members: nodes.slice(0, memberCount), stores: nodes.slice(memberCount) };
 }
 
-function commandsOf(
-  { pd, stores }: Addresses,
+/** Returns the commands of PD's members, and then those of the stores. */
+export function commandsOf(
+  { members, stores }: Addresses,
   directory: string,
   shared: Record<string, string>,
 ): Command[] {
@@ -72,15 +79,22 @@ function commandsOf(
       env: { ...shared, ...env, SAMPAN_DATA: join(data, "data"), SAMPAN_LOG_LEVEL: "warn" },
     };
   };
+  const nameOf = (index: number) => (members.length === 1 ? "pd" : `pd-${index + 1}`);
+  const initial = members.map(({ clients }, index) => `${nameOf(index)}=${clients}`).join(",");
   return [
-    {
-      ...command("pd", "pd", { SAMPAN_PD_LISTEN: pd }),
-      url: `http://${pd}`,
+    ...members.map(({ clients, status }, index) => ({
+      ...command("pd", nameOf(index), {
+        SAMPAN_NAME: nameOf(index),
+        SAMPAN_INITIAL_CLUSTER: initial,
+        SAMPAN_PD_LISTEN: clients,
+        SAMPAN_PD_STATUS_LISTEN: status,
+      }),
+      url: `http://${clients}`,
       readyPath: "/pd/api/v1/version",
-    },
+    })),
     ...stores.map(({ clients, status }, index) => ({
       ...command("kv", `store-${index + 1}`, {
-        SAMPAN_PD: pd,
+        SAMPAN_PD: members.map((member) => member.clients).join(","),
         SAMPAN_STORE_LISTEN: clients,
         SAMPAN_STATUS_LISTEN: status,
       }),
@@ -101,7 +115,7 @@ const stableMs = 2_000;
 const replicationMsMax = 60_000;
 
 /** Waits for the replicas. The first region starts on one store and gets its other peers later. */
-async function untilReplicated(pd: string): Promise<void> {
+export async function untilReplicated(pd: string): Promise<void> {
   const read = async () => await (await fetch(`${pd}/pd/api/v1/regions`)).text();
   const readTwice = async () => ({ before: await read(), after: await sleep(stableMs).then(read) });
   await waitFor(`every region to have ${storeCount} voters and one leader`, readTwice, {
