@@ -77,13 +77,13 @@ async function checkLiveness(cluster: SimulatedCluster): Promise<readonly string
   faults.add(type);
   log.info("fault", { type, of: member.name });
   const heal = sicken(cluster, member);
-  // The first write meets the fault. The second shows that writes are as fast as before, also once
-  // PD has used up the timestamps that it had reserved.
-  const first = probe.write("liveness").then(() => null, errorMessage);
+  // The first write meets the fault, so it may fail, but it must end. The second shows that writes
+  // are as fast as before, also once PD has used up the timestamps that it had reserved.
+  const first = probe.write("liveness/first").catch(errorMessage);
   await clock.sleep(resumeMsMax - writeMsMax);
   const second = probe.write("liveness").then(() => null, errorMessage);
   const failure = await Promise.race([
-    Promise.all([first, second]).then(([one, other]) => one ?? other),
+    first.then(() => second),
     clock.sleep(writeMsMax).then(() => `no response within ${resumeMsMax} ms`),
   ]);
   operations.add("liveness checked");
