@@ -91,12 +91,13 @@ async function startPd(env: Env, engine: Engine, delayMs: number) {
   await pd.report(reports.all, 1, { term: 1, pending: [] });
   for (const { id } of reports.all) await reports.tell(id);
   const disks = new Map<StoreId, DiskUsage>();
+  const slowScores = new Map<StoreId, number>();
   const settle = async (forMs = settledAfterMs) => {
     const over = new AbortController();
     const running = pd.run(over.signal);
     const end = env.clock.monotonic() + forMs;
     for (; env.clock.monotonic() < end; await env.clock.sleep(1_000)) {
-      for (const id of stores) await pd.beat(id, disks.get(id));
+      for (const id of stores) await pd.beat(id, disks.get(id), slowScores.get(id));
     }
     over.abort();
     await running;
@@ -111,7 +112,7 @@ async function startPd(env: Env, engine: Engine, delayMs: number) {
   const each = async (figure: string): Promise<readonly unknown[]> => {
     return await Promise.all(stores.map(async (id) => (await read(`store/${id}`)).status[figure]));
   };
-  return { ask, disks, each, pd, post, read, reports, settle };
+  return { ask, disks, each, pd, post, read, reports, settle, slowScores };
 }
 
 function withScheduler(body: (started: Awaited<ReturnType<typeof startPd>>) => Promise<void>) {
@@ -122,6 +123,21 @@ function withScheduler(body: (started: Awaited<ReturnType<typeof startPd>>) => P
 function disk(usedPercent: number, isFull = false): DiskUsage {
   return { capacity: 100n << 30n, available: BigInt(100 - usedPercent) << 30n, isFull };
 }
+
+test("a store with a hung disk gets no peers, and one with a slow disk no leaders", () =>
+  withScheduler(async ({ reports, settle, slowScores }) => {
+    const hasPeers = () => reports.all.some(({ peers }) => peers.some((each) => each.storeId === 4));
+    slowScores.set(4, 100);
+    await settle(10_000);
+    assert.equal(hasPeers(), false);
+    slowScores.set(4, 81);
+    await settle();
+    assert.equal(hasPeers(), true);
+    assert.equal(reports.heirs.has(4), false);
+    slowScores.clear();
+    await settle();
+    assert.equal(reports.heirs.has(4), true);
+  }));
 
 for (const delayMs of [100, 600, 1_000]) {
   test(`scheduling converges when reports take ${delayMs} ms`, async () => {

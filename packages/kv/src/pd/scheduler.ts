@@ -19,7 +19,7 @@ import {
   type RuleSet,
   type StoreId,
 } from "../core/index.ts";
-import { isSlowScore } from "../multiraft/slow-score.ts";
+import { isHungScore, isSlowScore } from "../multiraft/slow-score.ts";
 import type { Ids } from "./ids.ts";
 import { Operators, type SplitPlan } from "./operators/operators.ts";
 import { StoreLimits } from "./operators/store-limits.ts";
@@ -406,15 +406,16 @@ export class Scheduler {
       const id = Number(store.id);
       const labels = new Map(store.labels?.map(({ key = "", value = "" }) => [key, value]));
       const silence = this.silenceMs(id);
+      const slowScore = this.#deps.stores.slowScoreOf(store.id);
       // A slow store moves its own leaders, if others are faster. PD only gives it none back.
-      const isAvoided = !leaders.has(id) && isSlowScore(this.#deps.stores.slowScoreOf(store.id));
+      const isAvoided = !leaders.has(id) && isSlowScore(slowScore);
       const space = spaceOf(store);
       const { leaderWeight, regionWeight } = settings.ofStore(id);
       return {
         id,
         peers: peers.get(id) ?? 0,
         leaders: leaders.get(id) ?? 0,
-        isUp: silence < silentMs,
+        isUp: silence < silentMs && !isHungScore(slowScore),
         isLeaving:
           this.#deps.stores.isLeaving(id) || silence >= settings.get("max-store-down-time"),
         isEvicted: evicted.includes(store.id) || isAvoided || space === "full",

@@ -80,7 +80,10 @@ async function runNode(
     return signal.aborted ? ok(null) : err(errorMessage(error));
   });
   const unclosed = await closeNode(env, closers, config.drainTimeout);
-  return result.ok && unclosed !== null ? err(unclosed) : result;
+  if (unclosed === null) return result;
+  // The addon's own listener would wait for its thread, which is stuck in a write.
+  process.prependOnceListener("exit", () => process.kill(process.pid, "SIGKILL"));
+  return result.ok ? err(unclosed) : result;
 }
 
 async function serveStore(

@@ -180,6 +180,13 @@ scenario(
   },
 );
 
+scenario("no region is frozen for a merge while a follower's disk hangs", async (stores) => {
+  stores.at(3).node.logs.stall(Infinity);
+  await stores.pass(3_000);
+  await stores.beginMerge();
+  assert.deepEqual(stores.at(1).replicas.sources.frozen, []);
+});
+
 scenario("a source refuses writes until a missing store has aborted its merge", async (stores) => {
   stores.isCut = true;
   await stores.beginMerge();

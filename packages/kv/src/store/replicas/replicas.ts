@@ -27,7 +27,7 @@ import type { Group } from "../../multiraft/group.ts";
 import { appliedKey, logOf, putNewGroup } from "../../multiraft/group-records.ts";
 import { Groups, type ReplicationOptions } from "../../multiraft/groups.ts";
 import type { Envelope } from "../../multiraft/message-form.ts";
-import { healthyNode, type NodeHealth } from "../../multiraft/slow-score.ts";
+import { healthyNode, isSlowScore, type NodeHealth } from "../../multiraft/slow-score.ts";
 import { deleteRows } from "../../multiraft/state-machine.ts";
 import { MergeSources } from "../merge/merge-sources.ts";
 import {
@@ -206,11 +206,11 @@ export class Replicas {
     return this.sources.isAborted(source, this.#left.get(source.mergingInto?.id ?? noRegion) ?? 0);
   }
 
-  /** Returns whether every peer has caught up and its store responds. Only the leader can tell. */
+  /** Returns whether every peer has caught up on a healthy store. Only the leader can tell. */
   areAllPeersUp({ id, peers }: Region): boolean {
     return peers.every(({ id: peer, storeId }) => {
-      const responds = storeId === this.storeId || !this.#neighbours.isSilent(storeId);
-      return responds && this.isCurrent(id, peer);
+      const health = storeId === this.storeId ? this.health : this.#neighbours.healthOf(storeId);
+      return health !== null && !isSlowScore(health.slowScore) && this.isCurrent(id, peer);
     });
   }
 
