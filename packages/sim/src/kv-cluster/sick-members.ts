@@ -33,12 +33,23 @@ const diskStalls = {
 
 const sicknesses: Readonly<Record<string, Sicken>> = {
   ...diskStalls,
-  "full-disk": (_, member) => {
+  "no-space-error": (_, member) => {
     member.disk.failNextWrite("disk-full");
     return () => member.crash(0);
   },
   deaf: (cluster, { name }) => cutOneWay(cluster, name, (other) => [other, name]),
   mute: (cluster, { name }) => cutOneWay(cluster, name, (other) => [name, other]),
+};
+
+/** Only a store keeps a reserve, and so notices a full disk before a write fails. */
+const storeSicknesses: Readonly<Record<string, Sicken>> = {
+  ...sicknesses,
+  "full-disk": ({ stores }, { name }) => {
+    stores.full = name;
+    return () => {
+      stores.full = null;
+    };
+  },
 };
 
 export function createSickMembers(cluster: SimulatedCluster): ClusterFeature {
@@ -73,7 +84,7 @@ async function checkLiveness(cluster: SimulatedCluster): Promise<readonly string
     ? pd.machines.find(({ name }) => pd.leader.startsWith(`${name}:`))
     : await findLeader(cluster, probe.regionKeyOf("liveness"));
   if (member === undefined) return [];
-  const [type, sicken] = pick(cluster, Object.entries(sicknesses));
+  const [type, sicken] = pick(cluster, Object.entries(isPd ? sicknesses : storeSicknesses));
   faults.add(type);
   log.info("fault", { type, of: member.name });
   const heal = sicken(cluster, member);

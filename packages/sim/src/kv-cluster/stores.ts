@@ -62,6 +62,8 @@ const idsTaken = 13;
 const downMsMax = 1_000;
 
 export class Stores {
+  /** The store that has used up its free space, apart from the reserve. */
+  full: Host | null = null;
   readonly #world: SimulatedWorld;
   readonly #parts: StoresParts;
   readonly #settings: ClusterSettings;
@@ -244,7 +246,11 @@ export class Stores {
     store = await createStore(
       envWithout(without, env),
       { engine: parts.data, placement, replication },
-      splitLimits === null ? { apiVersion } : { apiVersion, splitLimits },
+      {
+        apiVersion,
+        isDiskFull: () => this.full === hostOf(id),
+        ...(splitLimits && { splitLimits }),
+      },
     );
     const site = this.#settings.sites === null ? null : siteOf(hostOf(id));
     const labels = site === null ? [] : [{ key: "zone", value: site }];
