@@ -126,7 +126,8 @@ function disk(usedPercent: number, isFull = false): DiskUsage {
 
 test("a store with a hung disk gets no peers, and one with a slow disk no leaders", () =>
   withScheduler(async ({ reports, settle, slowScores }) => {
-    const hasPeers = () => reports.all.some(({ peers }) => peers.some((each) => each.storeId === 4));
+    const hasPeers = () =>
+      reports.all.some(({ peers }) => peers.some((each) => each.storeId === 4));
     slowScores.set(4, 100);
     await settle(10_000);
     assert.equal(hasPeers(), false);

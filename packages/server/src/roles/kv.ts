@@ -6,6 +6,7 @@
 // In a cluster, the stores replicate each region. Each then has a second RocksDB for its Raft logs
 // and a connection to every other store.
 
+import { setMaxListeners } from "node:events";
 import { join } from "node:path";
 import { err, errorCode, errorMessage, IoError, ok, type Result } from "@sampan/env";
 import { runPeriodically } from "@sampan/env/async";
@@ -169,7 +170,17 @@ async function openNode(
   const engines = [engine];
   closers.add("engine", () => engine.close());
   const diskSpace = createDiskSpaceMonitor(env, { directory, reserveBytes: config.reserveSpace });
-  const openedPd = await openPd(env, { config, engine, identity, diskSpace, signal }, closers);
+  // A signal ends the wait of a store that is starting. One that serves needs PD while it drains.
+  const pdCalls = new AbortController();
+  setMaxListeners(0, pdCalls.signal);
+  const endPdCalls = async () => pdCalls.abort();
+  signal.throwIfAborted();
+  signal.addEventListener("abort", endPdCalls);
+  const openedPd = await openPd(
+    env,
+    { config, engine, identity, diskSpace, signal: pdCalls.signal },
+    closers,
+  );
   const isDiskFull = () => diskSpace.isFull();
   const { cluster, placement } = openedPd;
   let others: ReplicationDeps | null = null;
@@ -240,7 +251,9 @@ async function openNode(
   if (identity !== null) {
     background.start("TLS certificate reload", (until) => identity.run(until));
   }
+  signal.removeEventListener("abort", endPdCalls);
   // These run first, in reverse order, while Raft still runs.
+  closers.add("calls to the placement driver", endPdCalls);
   closers.add("store's port", opened.drain);
   closers.add("region leaderships", () => store.resign());
   return {
