@@ -184,7 +184,7 @@ test("kv: PD's pages are at the port of its calls, and lead to the store's", asy
         const metrics = await (await fetch(`${ready.status}/metrics`)).text();
         assert.match(metrics, /^sampan_kv_regions 1$/m);
         assert.equal((await fetch(`${pd}/nothing`)).status, 404);
-        assert.equal((await fetch(`${pd}/config`, { method: "POST" })).status, 405);
+        assert.equal((await fetch(`${pd}/version`, { method: "POST" })).status, 405);
         // 64 bits: what JavaScript makes of them is not what was sent.
         const { header } = await connectTo(ready.pd).client(pdpb.PD).GetMembers({});
         const cluster = await (await fetch(`${pd}/cluster`)).text();
