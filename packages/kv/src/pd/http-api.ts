@@ -154,7 +154,7 @@ export function okResponse(text: string): HttpApiResponse {
 /** Returns the JSON body, or null if there is no such endpoint or object. */
 function pageAt(deps: HttpApiDeps, path: string): string | null {
   if (!path.startsWith(prefix)) return null;
-  const rest = path.slice(prefix.length).replace(/\/$/, "");
+  const rest = path.slice(prefix.length).replace(/\/?(\?.*)?$/, "");
   const [, parent = "", name = ""] = /^(.+)\/([^/]+)$/.exec(rest) ?? [];
   const page = Object.hasOwn(pages, rest) ? pages[rest] : pages[`${parent}/{}`];
   const value = page?.(deps, name);

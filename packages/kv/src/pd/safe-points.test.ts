@@ -169,3 +169,16 @@ test("clients from before GetGCState find the safe point under etcd's key", asyn
     await assert.rejects(world.ask(KV.methods.Put, { key, value: Buffer.from("x") }));
   });
 });
+
+test("the HTTP API lists the services that hold GC back, and deletes one", () =>
+  withPd(async (world) => {
+    const serviceId = Buffer.from("backup");
+    const safePoint = 2n ** 60n + 1n;
+    await world.ask(PD.methods.UpdateServiceGCSafePoint, { serviceId, ttl: 600n, safePoint });
+    const ask = (method: string, rest = "") =>
+      world.pd.page({ method, path: `/pd/api/v1/gc/safepoint${rest}` });
+    assert.match((await ask("GET")).body, new RegExp(`"backup",.*"safe_point":${safePoint}`));
+    assert.equal((await ask("DELETE", "/gc_worker")).status, 400);
+    assert.equal((await ask("DELETE", "/backup")).status, 200);
+    assert.doesNotMatch((await ask("GET")).body, /backup/);
+  }));

@@ -16,9 +16,6 @@ export interface PdHttpApiOptions {
 /** To drop a database, TiDB sends the name of a label rule for every partition of its tables. */
 const bodyBytesMax = 16 * 1024 * 1024;
 
-/** The pages that read their query. An earlier release, as the leader, finds no other with one. */
-const takesQuery = /^\/pd\/api\/(v2\/|v1\/(stats\/region|regions\/(key|replicated)))/;
-
 export function createPdHttpApi({ ask, loopbackOnly }: PdHttpApiOptions): Server {
   return createServer((request, response) => {
     takeOriginForm(request);
@@ -46,11 +43,11 @@ async function answer(
       send(response, 413, { error: `the request body is larger than ${bodyBytesMax} bytes` });
       return;
     }
-    const { body, status } = await ask({
-      method,
-      path: isRead && !takesQuery.test(url) ? pathOf(request) : url,
-      body: sent,
-    });
+    let { body, status } = await ask({ method, path: url, body: sent });
+    // An earlier release, as the leader, does not find a page with a query that it does not read.
+    if (status === 404 && isRead && url.includes("?")) {
+      ({ body, status } = await ask({ method, path: pathOf(request), body: sent }));
+    }
     if (status === 405) response.setHeader("allow", "GET, HEAD");
     send(response, status, body);
   } catch (error) {

@@ -101,7 +101,8 @@ export class Operators {
       this.cancel(region.id);
       return null;
     }
-    const problem = goalProblem(region, goal, stores);
+    // A recovery may have removed a peer that the goal has.
+    const problem = goalProblem(region, goal, stores) ?? goalProblem(one.region, goal, stores);
     if (problem !== null) {
       this.#giveUp(operator, problem);
       return null;
