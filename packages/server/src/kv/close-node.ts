@@ -15,7 +15,8 @@ export function closeNode(
 ): Promise<string | null> {
   // A process has up to two gRPC ports.
   const limitMs = closeMsMax + 2 * drainMs;
-  const late = `could not close the data within ${Math.round(limitMs / 1_000)} s: check the disk; no acknowledged write is lost`;
+  const seconds = Math.round(limitMs / 1_000);
+  const late = `could not close the data within ${seconds} s: check the disk; no acknowledged write is lost`;
   return new Promise((resolve, reject) => {
     const timer = clock.timer(limitMs, () => resolve(late));
     closers
