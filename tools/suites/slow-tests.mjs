@@ -26,6 +26,7 @@ export const slowTests = [
   "packages/cli/src/host/supernode.test.ts",
   "packages/cli/src/host/tls.test.ts",
   "packages/cli/src/host/up.test.ts",
+  "packages/cli/src/kv/recover.test.ts",
   "packages/cli/src/kv/rules.test.ts",
   "packages/cli/src/kv/verbs.test.ts",
   "packages/cli/src/main.test.ts",

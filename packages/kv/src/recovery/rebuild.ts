@@ -105,15 +105,12 @@ export function planRebuild(
     const reason = "some keys are on none of the stores that have connected: start all stores";
     return err({ mayPass: true, reason });
   }
-  const unknown = copy === null ? undefined : lost.find((id) => !known.has(id));
-  if (unknown !== undefined) return err({ mayPass: false, reason: `store ${unknown} not found` });
 
   for (const { address, storeId } of present) {
     const store = { id: BigInt(storeId), address, peerAddress: address, version: release };
     const nodeState = metapb.NodeState.serving;
     if (!records.has(storeId)) records.set(storeId, { ...store, nodeState });
   }
-  for (const id of lost) records.set(id, lostStore(records.get(id) ?? { id: BigInt(id) }));
   let idBound = Math.max(Number(numberIn(copy, idBoundKey)), ...records.keys());
   for (const { replicas, tombstones } of states.values()) {
     for (const id of tombstones.keys()) idBound = Math.max(idBound, id);
@@ -122,6 +119,11 @@ export function planRebuild(
     }
   }
   idBound += idMargin;
+  for (const id of lost) {
+    // A store that has no record may have joined after the last copy.
+    if (id >= idBound) return err({ mayPass: false, reason: `store ${id} not found` });
+    records.set(id, lostStore(records.get(id) ?? { id: BigInt(id) }));
+  }
   const regions = pieces.map((piece) => wholeRegionOf(piece) ?? placeholder(piece, idBound++));
   return ok({
     clusterId,
