@@ -41,6 +41,7 @@ export const slowTests = [
   "packages/kv/src/client/txn-store/cluster-store.conformance.test.ts",
   "packages/kv/src/client/txn-store/cluster-store.grpc.test.ts",
   "packages/kv/src/recovery/lost-stores.test.ts",
+  "packages/kv/src/recovery/random-loss.test.ts",
   "packages/kv/src/embedded/collector.test.ts",
   "packages/kv/src/embedded/embedded.rocksdb.test.ts",
   "packages/kv/src/embedded/visible.rocksdb.test.ts",

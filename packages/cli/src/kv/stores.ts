@@ -142,12 +142,18 @@ async function status(terminal: Terminal, options: ClusterOptions): Promise<void
   printUsage(terminal, usage);
   printSites(terminal, sites);
   printPendingFeatures(terminal, features);
-  if (withoutMajority.length === 0) return;
-  const regions =
-    withoutMajority.length === 1 ? "1 region has" : `${withoutMajority.length} regions have`;
-  terminal.out(
+  if (stores.length === 0) {
+    terminal.out("\nno store has joined; if PD has lost its data, run `sampan kv recover`\n");
+  }
+  terminal.out(majorityNotice(withoutMajority));
+}
+
+function majorityNotice({ length }: readonly number[]): string {
+  if (length === 0) return "";
+  const regions = length === 1 ? "1 region has" : `${length} regions have`;
+  return (
     `\n${regions} no majority and cannot serve reads or writes; start the stores that are ` +
-      "not Up, or run `sampan kv recover` if they are lost\n",
+    "not Up, or run `sampan kv recover` if they are lost\n"
   );
 }
 
@@ -260,6 +266,9 @@ async function remove(terminal: Terminal, store: string, options: ClusterOptions
       : `removing store ${store}: its regions are moving to other stores (see sampan kv ` +
           "cluster status)\n",
   );
+  if (options.json === true) return;
+  // A region without a majority cannot move.
+  terminal.out(majorityNotice(await regionsWithoutMajority(terminal, options, { stores })));
 }
 
 interface ReplicationResponse {
