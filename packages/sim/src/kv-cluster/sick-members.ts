@@ -79,12 +79,15 @@ async function checkLiveness(cluster: SimulatedCluster): Promise<readonly string
   const probe = await openProbeClient(cluster, "liveness", clientHost);
   await probe.write("liveness");
   if (random.int(2) === 0) await clock.sleep(idleMs);
-  const isPd = pd.hosts.length > 1 && random.int(3) === 0;
+  // Only a store with a stalled disk can show that the step-down is missing.
+  const needsStall = cluster.without === "step-down";
+  const isPd = !needsStall && pd.hosts.length > 1 && random.int(3) === 0;
   const member = isPd
     ? pd.machines.find(({ name }) => pd.leader.startsWith(`${name}:`))
     : await findLeader(cluster, probe.regionKeyOf("liveness"));
   if (member === undefined) return [];
-  const [type, sicken] = pick(cluster, Object.entries(isPd ? sicknesses : storeSicknesses));
+  const choices = needsStall ? diskStalls : isPd ? sicknesses : storeSicknesses;
+  const [type, sicken] = pick(cluster, Object.entries<Sicken>(choices));
   faults.add(type);
   log.info("fault", { type, of: member.name });
   const heal = sicken(cluster, member);

@@ -3,7 +3,7 @@
 
 import type { Env } from "@sampan/env";
 import type { Engine, WriteBatch } from "@sampan/kv/engine";
-import { type Envelope, isSlowScore } from "@sampan/kv/store";
+import type { Envelope } from "@sampan/kv/store";
 import { changed, withoutSync } from "../kv-node/without.ts";
 import { withoutWriteOfMerges } from "./without-merges.ts";
 
@@ -58,12 +58,15 @@ export function partsWithout(
   }
 }
 
+/** A store steps down before its next keepalive, so the last one has a score that is still rising. */
+const risingScoreMin = 40;
+
 /** Drops the message that completes a leader transfer, while the store reports a slow disk. */
 function withoutStepDown(send: Parts["send"]): Parts["send"] {
   let slowScore = 0;
   return (to, envelope) => {
     slowScore = envelope.health?.slowScore ?? slowScore;
-    if (envelope.message.type !== "timeout-now" || !isSlowScore(slowScore)) send(to, envelope);
+    if (envelope.message.type !== "timeout-now" || slowScore < risingScoreMin) send(to, envelope);
   };
 }
 
