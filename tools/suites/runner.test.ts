@@ -147,6 +147,7 @@ test("CI starts with npm test and leaves only the listed suites to soak", () => 
       "stalls-logins",
       "tidb-sql",
       "tidb-faults",
+      "tidb-undo",
       "tidb-queries",
       "tidb-files",
       "tidb-locks",
