@@ -172,7 +172,7 @@ const suites = [
   ...[
     "sql gc bank",
     "faults upgrade backup",
-    "undo bulk br",
+    "undo bulk br lacks",
     "queries --count 100000",
     "files",
     "locks java",

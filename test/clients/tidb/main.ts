@@ -24,6 +24,7 @@ import {
   tidbNeed,
   tidbProgram,
 } from "./servers.ts";
+import { unsupportedCheck } from "./unsupported.ts";
 import { upgradeChecks } from "./upgrade.ts";
 
 const usage = `usage: npm run clients -- tidb [PART…] [OPTION…]
@@ -38,6 +39,7 @@ Parts (default: sql gc):
   br       BACKUP and RESTORE between two clusters: under load, incremental, and through S3
   undo     FLASHBACK CLUSTER beside a store of 0.3.0, after its upgrade, and with a kill
   bulk     pipelined transactions (tidb_dml_type = 'bulk')
+  lacks    statements that need what the store lacks, such as TiFlash
   queries  random queries, with and without pushdown
   files    TiDB's own SQL test files, which must have exactly the known failures
   locks    TiDB's own Go tests of pessimistic transactions, which it compiles first
@@ -99,6 +101,9 @@ function stagesOf(options: Options): Stage[] {
     backup: backupChecks,
     br: brChecks,
     undo: flashbackChecks,
+    lacks: async (site) => [
+      unsupportedCheck(await startTidb(await startNodes(1, site), site), site),
+    ],
     locks: pessimisticChecks,
     java: javaChecks,
     queries: async (site) => queryChecks(await startPair(options, {}, site), options, site),
@@ -151,7 +156,9 @@ function readOptions(): Options {
       process.exit(0);
     }
     const parts =
-      "sql gc bank faults upgrade backup br undo bulk queries files locks java record".split(" ");
+      "sql gc bank faults upgrade backup br undo bulk lacks queries files locks java record".split(
+        " ",
+      );
     const unknown = positionals.find((part) => !parts.includes(part));
     if (unknown !== undefined) throw new Error(`there is no part ${unknown}`);
     return {
