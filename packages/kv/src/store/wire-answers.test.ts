@@ -92,3 +92,14 @@ test("MvccGetByStartTs finds a transaction by its lock or by its record", () =>
       String((await call(store, "MvccGetByStartTs", { context, startTs })).key);
     assert.deepEqual([await find(10n), await find(20n), await find(21n)], ["a", "b", ""]);
   }));
+
+test("with API V2, a flush is refused unless its keys are in a keyspace", () =>
+  withStore({ apiVersion: "v2" }, async ({ store, regions }) => {
+    const context = contextOf(regions()[0] ?? assert.fail(), "v2");
+    const errorOf = async (text: string) => {
+      const request = { context, mutations: [{ key: Buffer.from(text) }], generation: 1n };
+      return (await call(store, "KvFlush", { ...request, startTs: 10n })).errors[0]?.abort ?? "";
+    };
+    assert.match(await errorOf("key"), /keyspace prefix/);
+    assert.equal(await errorOf("x\0\0\0key"), "");
+  }));

@@ -17,7 +17,7 @@ var protocolChecks = []check{
 	{"scans with the largest limit", withTransactions(scanAll)},
 	{"finds no microservices in the meta storage", withTransactions(findNoServices)},
 	{"is told at once that a feature is unsupported", withTransactions(unsupported)},
-	{"commits a pipelined transaction", commitPipelined},
+	{"is told that its flushes lack the keyspace", flushWithoutKeyspace},
 	{"has separate keys in each keyspace", separateKeyspaces},
 }
 
@@ -61,7 +61,8 @@ func findNoServices(ctx context.Context, client *txnkv.Client) error {
 	return nil
 }
 
-func commitPipelined(ctx context.Context, store cluster) error {
+// The library does not add the keyspace to the keys of a flush.
+func flushWithoutKeyspace(ctx context.Context, store cluster) error {
 	// The client is not closed, because that waits five seconds after any pipelined transaction.
 	client, err := store.transactionClient()
 	if err != nil {
@@ -75,7 +76,7 @@ func commitPipelined(ctx context.Context, store cluster) error {
 	if err := pipelined.Set(key, key); err != nil {
 		return err
 	}
-	return pipelined.Commit(ctx)
+	return expectText(pipelined.Commit(ctx), "keyspace prefix")
 }
 
 // A request that the library retries ends with a timeout, which does not name the feature.

@@ -3,7 +3,7 @@
 
 import { dataKey, flush, type Modify, type MvccReader, versionKey } from "../../core/index.ts";
 import type { Draft } from "../../proto/codec.ts";
-import { type KeyError, type KvPair, Op } from "../../proto/kvrpcpb.ts";
+import { APIVersion, type KeyError, type KvPair, Op } from "../../proto/kvrpcpb.ts";
 import type { RequestOf } from "../commands.ts";
 import { tooLargeReason } from "../response-limits.ts";
 import { keyError } from "./key-errors.ts";
@@ -18,10 +18,12 @@ interface FlushDecision extends Decision {
 }
 
 const noValue = Buffer.alloc(0);
+/** The first byte of a transactional key in API V2. */
+const txnKeyMode = "x".charCodeAt(0);
 
 export const flushKeys: TxnCommand<"flush"> = async (scheduler, request) => {
-  const { context, generation, mutations, startTs } = request;
-  const abort = generation === 0n ? "a flush needs a generation above 0" : checkKeySizes(request);
+  const { context, mutations, startTs } = request;
+  const abort = checkFlush(request);
   if (abort !== null) return { errors: [{ abort }] };
   // An existence check is a read, which no computed commit timestamp may precede.
   scheduler.times.raise(startTs);
@@ -34,6 +36,16 @@ export const flushKeys: TxnCommand<"flush"> = async (scheduler, request) => {
   });
   return written.ok ? { errors: written.value.errors } : { regionError: written.error };
 };
+
+function checkFlush(request: RequestOf<"flush">): string | null {
+  const { context, generation, mutations } = request;
+  if (generation === 0n) return "a flush needs a generation above 0";
+  // client-go sends such keys, and could neither commit their locks nor roll them back.
+  if (context?.apiVersion === APIVersion.v2 && mutations.some(({ key }) => key[0] !== txnKeyMode)) {
+    return "a flushed key lacks API V2's keyspace prefix: use an ordinary transaction";
+  }
+  return checkKeySizes(request);
+}
 
 function decideFlush(reader: MvccReader, request: RequestOf<"flush">): FlushDecision {
   const { primaryKey: primary, startTs, lockTtl: ttlMs, minCommitTs, generation } = request;
