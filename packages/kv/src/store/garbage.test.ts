@@ -133,7 +133,9 @@ test("GC reads only the rows near a version that the safe point has newly passed
       iterate.mock.resetCalls();
       world.moveSafePoint(safePoint);
       await world.world.env.clock.sleep(30_000);
-      const reads = iterate.mock.calls.filter((each) => each.arguments[0] === "write");
+      // The store also scans the region to measure it.
+      const own = iterate.mock.calls.filter((each) => !each.stack.stack?.includes("region-count"));
+      const reads = own.filter((each) => each.arguments[0] === "write");
       return { slices: reads.length, rows: await rowsOf(world, "write") };
     };
     await write(10n, [...Array(9_000).keys()]);
