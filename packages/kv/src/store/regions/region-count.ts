@@ -1,9 +1,10 @@
 // Scans a region to measure it and find its split keys. All versions of a key, and its long values
-// in the default CF, count as one unit.
+// in the default CF, count as one unit. Of the locks, only those of pipelined transactions count.
 
 import { type Clock, IoError } from "@sampan/env";
 import {
   type ApiVersion,
+  decodeLock,
   encodedEnd,
   type Region,
   regionRange,
@@ -45,7 +46,7 @@ export async function countRegion(
   check: Pick<SplitCheck, "add">,
 ): Promise<RegionSize> {
   const { lower, upper } = regionRange(region);
-  const families: readonly Family[] = ["default", "write"];
+  const families: readonly Family[] = ["default", "write", "lock"];
   const cursors = families.map((family) => {
     const open = (from: Uint8Array) =>
       engine.iterate(family, { lower: from, upper, reverse: false, snapshot: null });
@@ -60,14 +61,16 @@ export async function countRegion(
     for (let count = 1; !signal.aborted; count += 1) {
       const next = leastOf(cursors);
       if (next === null) break;
-      if (current === null || !current.key.equals(next.key)) {
-        if (current !== null && !check.add(current.key, current)) return total;
-        current = { key: Buffer.from(next.key), bytes: 0, rows: 0 };
+      if (next.isCounted) {
+        if (current === null || !current.key.equals(next.key)) {
+          if (current !== null && !check.add(current.key, current)) return total;
+          current = { key: Buffer.from(next.key), bytes: 0, rows: 0 };
+        }
+        current.bytes += next.bytes;
+        current.rows += next.rows;
+        total.bytes += next.bytes;
+        total.rows += next.rows;
       }
-      current.bytes += next.bytes;
-      current.rows += next.rows;
-      total.bytes += next.bytes;
-      total.rows += next.rows;
       const moved = next.advance();
       if (moved !== undefined) await moved;
       if (count % rowsPerTick === 0) {
@@ -121,13 +124,19 @@ class Cursor {
     this.#kind = kind;
   }
 
+  get isCounted(): boolean {
+    if (this.#family !== "lock") return true;
+    const lock = decodeLock(this.#rows.value);
+    return lock.ok && lock.value.generation > 0n;
+  }
+
   get bytes(): number {
     return this.#rows.key.length + this.#rows.value.length;
   }
 
   /** A long value belongs to the version that references it, so it is not counted as a row. */
   get rows(): number {
-    return this.#family === "write" || this.#isRaw() ? 1 : 0;
+    return this.#family !== "default" || this.#isRaw() ? 1 : 0;
   }
 
   advance(): Promise<void> | undefined {

@@ -58,7 +58,22 @@ test("a region is split by bytes too, and one large value is no reason", () =>
     });
   }));
 
-test("the versions of a key stay together, long values with them, and locks do not count", () =>
+test("the locks of a pipelined transaction split a region before it commits", () =>
+  withStore({ splitLimits }, async (world) => {
+    const mutations = keys(30).map((key) => ({ op: Op.put, key: Buffer.from(key) }));
+    const { errors, regionError } = await call(world.store, "KvFlush", {
+      context: contextOf(world.regions()[0] ?? assert.fail(), "v1"),
+      mutations,
+      primaryKey: mutations[0]?.key,
+      startTs: 10n,
+      generation: 1n,
+    });
+    assert.deepEqual([regionError, errors], [null, []]);
+    await withBackgroundWork(world, () => world.world.env.clock.sleep(5_000));
+    assert.ok(world.regions().length >= 3);
+  }));
+
+test("the versions of a key stay together, long values with them, and ordinary locks do not count", () =>
   withStore({ splitLimits }, async (world) => {
     const send = async (key: string, startVersion: bigint) => {
       const region = world.regions().find((each) => hasKey(each, key));

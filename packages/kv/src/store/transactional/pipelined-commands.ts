@@ -74,7 +74,8 @@ function decideFlush(reader: MvccReader, request: RequestOf<"flush">): FlushDeci
     if (op !== Op.checkNotExists) modifies.push(...result.value);
   }
   if (locked.length > 0) return rejected(locked);
-  return falseAssertion === null ? { modifies, errors: [] } : rejected([falseAssertion]);
+  if (falseAssertion !== null) return rejected([falseAssertion]);
+  return { modifies, errors: [], isPipelined: true };
 }
 
 function rejected(errors: readonly Draft<KeyError>[]): FlushDecision {

@@ -55,6 +55,8 @@ export interface Decision {
   readonly modifies: readonly Modify[];
   /** The locks whose min_commit_ts was computed from max_ts. */
   readonly computed?: readonly KeyLock[];
+  /** True if its locks count as rows, because a pipelined transaction may hold any number of them. */
+  readonly isPipelined?: boolean;
 }
 
 export interface KeysToWrite {
@@ -112,15 +114,16 @@ export class TxnScheduler {
    * read can be later than PD's current time.
    */
   async syncMaxTs(): Promise<void> {
-    if (this.newestRead === null) await this.#fetchTime();
+    if (this.newestRead === null) await this.fetchTime();
   }
 
   /** Like `syncMaxTs`, for a new leader: the previous leader may have served later reads. */
   async resyncMaxTs(): Promise<void> {
-    this.times.raise(await this.#fetchTime());
+    this.times.raise(await this.fetchTime());
   }
 
-  async #fetchTime(): Promise<Timestamp> {
+  /** Returns a new timestamp from PD. */
+  async fetchTime(): Promise<Timestamp> {
     const now = await this.#placement.timestamp();
     if (this.#knownTime === null) this.times.raise(now);
     this.#knownTime = now;
@@ -135,7 +138,7 @@ export class TxnScheduler {
   async checkNotFuture(times: readonly Timestamp[]): Promise<Draft<RegionError> | null> {
     const requested = latest(0n, ...times.filter((time) => time !== timestampMax));
     if (this.#knownTime !== null && requested <= this.#knownTime + aheadMax) return null;
-    const now = await this.#fetchTime();
+    const now = await this.fetchTime();
     if (requested <= now + aheadMax) return null;
     return {
       message: `invalid max_ts update: ${requested} is far ahead of the cluster's time, ${now}`,
@@ -173,7 +176,7 @@ export class TxnScheduler {
         const decided = decide(reader);
         const fetches = reader.takeFetches();
         if (fetches === null) {
-          const full = this.#grow(context, decided.modifies, hasValues);
+          const full = this.#grow(context, decided, hasValues);
           if (full !== null) return err(full);
           onDecided(decided);
           await this.#propose(context, decided);
@@ -191,16 +194,16 @@ export class TxnScheduler {
 
   #grow(
     context: Context | null,
-    modifies: readonly Modify[],
+    { modifies, isPipelined = false }: Decision,
     hasValues: boolean,
   ): Draft<RegionError> | null {
     if (modifies.length === 0) return null;
     let rows = 0;
     let bytes = 0;
     for (const modify of modifies) {
-      if (modify.type !== "put" || modify.family === "lock") continue;
+      if (modify.type !== "put" || (modify.family === "lock" && !isPipelined)) continue;
       bytes += modify.key.length + modify.value.length;
-      if (modify.family === "write") rows += 1;
+      if (modify.family !== "default") rows += 1;
     }
     return this.regions.grow(context, { rows, bytes, hasValues });
   }
