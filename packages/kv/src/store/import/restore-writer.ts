@@ -3,7 +3,7 @@
 // TiKV keeps a backup's timestamps. Here they may be below the GC safe point (row-timestamp.ts) or
 // ahead of PD's time. With new ones, the rows of an incremental backup replace those of the full one.
 
-import type { Clock } from "@sampan/env";
+import { type Clock, IoError } from "@sampan/env";
 import { backoffMs } from "@sampan/env/backoff";
 import {
   dataRange,
@@ -62,6 +62,9 @@ export async function writeRestoredRows(
     if (regionError === undefined) {
       rest = rest.slice(inside.length);
       continue;
+    }
+    if (regionError.raftEntryTooLarge != null) {
+      throw new IoError("invalid", `a row is too large: ${regionError.message}`);
     }
     if (failures === retriesMax) return regionError;
     await clock.sleep(backoffMs(retryPolicy, failures));

@@ -7,7 +7,7 @@ import type { SstReader } from "../../engine/sst-files.ts";
 import type { RewriteRule } from "../../proto/import-sstpb.ts";
 import { keySizeError } from "../key-size.ts";
 import type { KeyRange } from "../regions/region-guard.ts";
-import { chunkBytesMax, chunkRowsMax, valueBytesMax } from "./stage-rows.ts";
+import { chunkBytesMax, chunkRowsMax } from "./stage-rows.ts";
 
 export interface RestoredRow {
   readonly key: Key;
@@ -21,7 +21,10 @@ export interface FilePair {
   readonly values: SstReader | null;
 }
 
-/** Yields the rows whose new keys are in the range, in chunks of one Raft entry each. */
+/**
+ * Yields the rows whose new keys are in the range, in chunks of one Raft entry each. A large row is
+ * alone in its chunk, so that only the limit of every write applies to it.
+ */
 export async function* readRestoredRows(
   files: FilePair,
   { oldKeyPrefix, newKeyPrefix }: RewriteRule,
@@ -58,18 +61,14 @@ export async function* readRestoredRows(
     }
     const tooLarge = keySizeError(key, null);
     if (tooLarge !== null) throw new IoError("invalid", tooLarge);
-    if (value !== null && value.length > valueBytesMax) {
-      throw new IoError(
-        "invalid",
-        `a value has ${value.length} bytes; the limit is ${valueBytesMax}`,
-      );
+    const rowBytes = key.length + (value?.length ?? 0);
+    if (chunk.length === chunkRowsMax || (chunk.length > 0 && bytes + rowBytes > chunkBytesMax)) {
+      yield chunk;
+      chunk = [];
+      bytes = 0;
     }
     chunk.push({ key, value });
-    bytes += key.length + (value?.length ?? 0);
-    if (bytes < chunkBytesMax && chunk.length < chunkRowsMax) continue;
-    yield chunk;
-    chunk = [];
-    bytes = 0;
+    bytes += rowBytes;
   }
   if (chunk.length > 0) yield chunk;
 }

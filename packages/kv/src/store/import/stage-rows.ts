@@ -10,7 +10,7 @@ import { writeBytesMaxDefault } from "../write-limits.ts";
 export const chunkBytesMax = 256 * 1024;
 export const chunkRowsMax = 1_024;
 /** Leaves room in a Raft entry for the rest of the chunk, and for the encoding of the keys. */
-export const valueBytesMax = writeBytesMaxDefault - 4 * chunkBytesMax;
+const valueBytesMax = writeBytesMaxDefault - 4 * chunkBytesMax;
 
 export interface StagedRows {
   readonly first: Key;
