@@ -6,7 +6,7 @@ import { Readable } from "node:stream";
 import { type TestContext, test } from "node:test";
 import { createSimulatedWorld } from "@sampan/env/simulated";
 import { brpb } from "@sampan/kv/proto";
-import { openBackupStorage } from "./backup-storage.ts";
+import { mayUseOwnIdentity, openBackupStorage } from "./backup-storage.ts";
 
 const { env } = createSimulatedWorld(1);
 const content = () => ({ bytes: 3, stream: Readable.from([Buffer.from("abc")]) });
@@ -71,4 +71,24 @@ test("other kinds of storage and unsupported S3 options are refused by name", as
   await assert.rejects(open(null), /use local:\/\/ or s3:\/\//);
   await assert.rejects(open({ bucket: "b", sse: "AES256" }), /option sse is not supported/);
   await assert.rejects(open({ bucket: "b", endpoint: "nonsense" }), /HTTP or HTTPS URL/);
+  const foreign = { bucket: "b", endpoint: "https://s3.invalid" };
+  await assert.rejects(open(foreign), { ...refused, message: /give access-key/ });
+});
+
+test("the store's own AWS identity is only for S3 itself and the endpoint in its environment", () => {
+  const variables = { AWS_ENDPOINT_URL: "http://minio.invalid:9000/" };
+  for (const [endpoint, expected] of [
+    ["", true],
+    ["https://s3.amazonaws.com", true],
+    ["https://s3.dualstack.eu-west-1.amazonaws.com", true],
+    ["https://bucket.vpce-1a.s3.us-gov-east-1.vpce.amazonaws.com", true],
+    ["http://minio.invalid:9000", true],
+    ["http://minio.invalid:9001", false],
+    ["http://s3.amazonaws.com", false],
+    ["https://s3.amazonaws.com.invalid", false],
+    ["https://s3.execute-api.us-east-1.amazonaws.com", false],
+    ["https://s3-1.us-east-1.elb.amazonaws.com", false],
+  ] as const) {
+    assert.equal(mayUseOwnIdentity(endpoint, variables), expected, endpoint);
+  }
 });

@@ -96,6 +96,21 @@ async function syncDirectory(path: string): Promise<void> {
   }
 }
 
+const awsRegion = /[.-][a-z]{2}(-[a-z]+)+-\d+(\.vpce)?/.source;
+/** Only S3's hosts, because other names under amazonaws.com lead to the servers of AWS's customers. */
+const awsS3Host = RegExp(
+  String.raw`(^|\.)s3(-fips|-accelerate)?(\.dualstack)?(${awsRegion})?\.amazonaws\.com(\.cn)?$`,
+);
+
+/** A request carries the store's session token, and the client chooses the endpoint. */
+export function mayUseOwnIdentity(endpoint: string, variables: NodeJS.ProcessEnv): boolean {
+  if (endpoint === "") return true;
+  const { hostname, origin, protocol } = new URL(endpoint);
+  if (protocol === "https:" && awsS3Host.test(hostname)) return true;
+  const own = variables["AWS_ENDPOINT_URL_S3"] || variables["AWS_ENDPOINT_URL"] || "";
+  return URL.parse(own)?.origin === origin;
+}
+
 async function openBucket(env: Env, s3: brpb.S3): Promise<BackupStorage> {
   const { accessKey: accessKeyId, bucket, endpoint, prefix, secretAccessKey, sessionToken } = s3;
   const unsupported = {
@@ -116,6 +131,13 @@ async function openBucket(env: Env, s3: brpb.S3): Promise<BackupStorage> {
     throw new IoError(
       "invalid",
       "S3 needs a bucket, and its endpoint must be an HTTP or HTTPS URL",
+    );
+  }
+  if (accessKeyId === "" && !mayUseOwnIdentity(endpoint, process.env)) {
+    throw new IoError(
+      "refused",
+      `the store does not send its own AWS credentials to ${new URL(endpoint).origin}; ` +
+        "give access-key and secret-access-key, or set the store's AWS_ENDPOINT_URL_S3",
     );
   }
   const token = sessionToken === "" ? {} : { sessionToken };
