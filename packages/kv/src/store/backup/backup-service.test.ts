@@ -202,9 +202,12 @@ test("a backup reports the locks that may commit before its timestamp, and each 
     assert.deepEqual(summary, ["locked a2", "locked a3", "a5-b: 1"]);
   }));
 
-test("a transaction that commits in one phase after a backup commits above its timestamp", () =>
-  withBackups(async (world) => {
+test("a transaction that commits in one phase after a backup commits above its timestamp", () => {
+  let now = 100n;
+  return withStore({ backups: createMemoryBackups(), timestamp: () => now }, async (world) => {
     await put(world, 10n, { a1: "one" });
+    await backUp(world, { endVersion: now });
+    now = 5_000n;
     await backUp(world, { endVersion: 5_000n });
     const { onePcCommitTs } = await call(world.store, "KvPrewrite", {
       context: contextAt(world, "a2"),
@@ -214,7 +217,8 @@ test("a transaction that commits in one phase after a backup commits above its t
       tryOnePc: true,
     });
     assert.ok(onePcCommitTs > 5_000n, `${onePcCommitTs}`);
-  }));
+  });
+});
 
 test("a restore writes only its region's rows, and repeating it adds no versions", () =>
   withBackups(async (world) => {
@@ -304,8 +308,64 @@ test("a backup that cannot succeed ends with an error that BR does not retry", (
       });
       assert.match((await errorOf({ isRawKv: true }))?.msg ?? "", /sampan kv backup/);
       assert.match((await errorOf({ startVersion: 31n }))?.msg ?? "", /not a valid range/);
-      assert.match((await errorOf({ endVersion: 1n << 60n }))?.msg ?? "", /in the future/);
+      assert.match((await errorOf({ endVersion: 2_000n }))?.msg ?? "", /in the future/);
     },
     { ...createMemoryBackups(), openStorage },
   );
+});
+
+test("a row that is almost as large as a write may be is restored", () =>
+  withBackups(async (world) => {
+    const large = "x".repeat(8 * 1024 * 1024 - 1024);
+    await put(world, 10n, { a1: long.repeat(10), a2: large, a3: long.repeat(10) });
+    assert.equal(await restore(world, await filesOf(world, { endVersion: 30n })), null);
+    const request = { context: contextAt(world, "new2"), key: bytes("new2"), version: 10_000n };
+    assert.equal((await call(world.store, "KvGet", request)).value.length, large.length);
+  }));
+
+/** Returns backups whose destination awaits `before` at each write. */
+function backupsWith(before: () => Promise<void>): MemoryBackups {
+  const backups = createMemoryBackups();
+  return {
+    ...backups,
+    async openStorage(backend) {
+      const storage = await backups.openStorage(backend);
+      return { ...storage, write: (...args) => before().then(() => storage.write(...args)) };
+    },
+  };
+}
+
+test("a hung destination fails its backups, and delays no region that the store cannot serve", () => {
+  let isHung = true;
+  const backups = backupsWith(() => new Promise((resolve) => isHung || resolve()));
+  return withBackups(async (world) => {
+    const { clock } = world.world.env;
+    await put(world, 10n, { a1: "one" });
+    const range = { startKey: bytes("x"), endKey: bytes("y") };
+    await world.store.split(regionOf(world, "x"), [regionKey("x"), regionKey("y")]);
+    const prepare = { context: contextAt(world, "x"), ...range, version: 15n, startTs: 20n };
+    await call(world.store, "KvPrepareFlashbackToVersion", prepare);
+    const hung = Promise.all([1, 2].map(() => backUp(world, { endVersion: 30n })));
+    await clock.sleep(1_000);
+    const rejected = backUp(world, { endVersion: 30n, subRanges: [range] });
+    const first = await Promise.race([rejected, clock.sleep(1_000)]);
+    assert.ok(first?.[0]?.error?.regionError?.flashbackInProgress);
+    for (const [response] of await hung) assert.match(response?.error?.msg ?? "", /not respond/);
+    isHung = false;
+    assert.equal((await filesOf(world, { endVersion: 30n })).length, 1);
+  }, backups);
+});
+
+test("a backup outlasts a short outage of its destination, but not a long one", () => {
+  let failures = 10;
+  const backups = backupsWith(async () => {
+    if (failures-- > 0) throw new IoError("unavailable", "cannot reach S3");
+  });
+  return withBackups(async (world) => {
+    await put(world, 10n, { a1: "one" });
+    assert.equal((await filesOf(world, { endVersion: 30n })).length, 1);
+    failures = Infinity;
+    const [response] = await backUp(world, { endVersion: 30n });
+    assert.match(response?.error?.msg ?? "", /cannot reach S3/);
+  }, backups);
 });

@@ -4,7 +4,8 @@
 
 import { createHash } from "node:crypto";
 import { type Env, IoError } from "@sampan/env";
-import { RateLimiter, Semaphore } from "@sampan/env/async";
+import { RateLimiter, Semaphore, unlessAborted } from "@sampan/env/async";
+import { backoffMs } from "@sampan/env/backoff";
 import {
   type ApiVersion,
   blocksRead,
@@ -69,6 +70,11 @@ type Scan =
 /** A pair of files is built in memory. These two limit that memory, for all requests together. */
 const pairBytesMax = 24 * 1024 * 1024;
 const pairsInMemoryMax = 2;
+/** A step that takes longer has hung. The time that a rate limit needs is added. */
+const stepMsMax = 5 * 60_000;
+/** How long a backup waits for PD or the destination to come back. */
+const outageMsMax = 3 * 60_000;
+const retryPolicy = { firstMs: 500, maxMs: 10_000 };
 const locksReportedMax = 256;
 /** A file is encrypted and hashed in pieces, so that other requests run in between. */
 const pieceBytes = 512 * 1024;
@@ -129,8 +135,9 @@ export class BackupService {
     if (endVersion === 0n || startVersion > endVersion) {
       throw invalid(`the timestamps ${startVersion} to ${endVersion} are not a valid range`);
     }
-    const future = await scheduler.checkNotFuture([endVersion]);
-    if (future !== null) throw invalid(`the timestamp ${endVersion} is in the future`);
+    // Transactions could still commit below a later timestamp, in regions that are already saved.
+    const now = await this.#retry(signal, () => scheduler.fetchTime());
+    if (endVersion > now) throw invalid(`the timestamp ${endVersion} is in the future`);
     const limiter = new RateLimiter(this.#env.clock, rateLimit === 0n ? null : Number(rateLimit));
     const storage = await this.#deps.openStorage(request.storageBackend);
     const job = { request, storage, limiter, signal };
@@ -141,18 +148,64 @@ export class BackupService {
         for (const region of regions.held.all) {
           if (upper !== null && Buffer.compare(region.startKey, upper) >= 0) break;
           if (region.endKey !== null && Buffer.compare(region.endKey, lower) <= 0) continue;
-          for (let from: Key | null = startKey; from !== null; ) {
-            const rest: readonly [Key, Key] = [from, endKey];
-            const step: Step = await this.#pairs.run(1, () => this.#step(job, region, rest), {
-              signal,
-            });
-            yield* step.responses;
-            from = step.next;
-          }
+          yield* this.#backUpRegion(job, region, [startKey, endKey]);
         }
       }
     } finally {
       storage.close();
+    }
+  }
+
+  async *#backUpRegion(
+    job: Job,
+    region: Region,
+    [startKey, endKey]: readonly [Key, Key],
+  ): AsyncIterable<Response> {
+    const { signal } = job;
+    // A region that this store cannot serve must not wait behind the files of others.
+    const { regionError } = await this.#withDeadline(job, () =>
+      this.#deps.serveRegion<Partial<Rejected>>(region, async () => ({})),
+    );
+    if (regionError !== undefined) return yield* responsesTo(regionError);
+    for (let from: Key | null = startKey; from !== null; ) {
+      const rest: readonly [Key, Key] = [from, endKey];
+      const save = () => this.#withDeadline(job, (timed) => this.#step(timed, region, rest));
+      const step: Step = await this.#retry(signal, () => this.#pairs.run(1, save, { signal }));
+      yield* step.responses;
+      from = step.next;
+    }
+  }
+
+  /** Repeats the task while PD or the destination is unavailable, for up to `outageMsMax`. */
+  async #retry<Value>(signal: AbortSignal, task: () => Promise<Value>): Promise<Value> {
+    const { clock } = this.#env;
+    let giveUpMs: number | null = null;
+    for (let failures = 0; ; failures += 1) {
+      try {
+        return await task();
+      } catch (error) {
+        const isOutage = error instanceof IoError && ["busy", "unavailable"].includes(error.code);
+        giveUpMs ??= clock.monotonic() + outageMsMax;
+        if (!isOutage || clock.monotonic() >= giveUpMs) throw error;
+      }
+      await clock.sleep(backoffMs(retryPolicy, failures), signal);
+    }
+  }
+
+  /** Abandons a task that has hung, so that other backups can have its place. */
+  async #withDeadline<Value>(job: Job, task: (job: Job) => Promise<Value>): Promise<Value> {
+    const rate = Number(job.request.rateLimit);
+    // A pair exceeds its limit by its last row.
+    const throttledMs = rate === 0 ? 0 : Math.ceil((2 * pairBytesMax * 1000) / rate);
+    const deadline = new AbortController();
+    const timer = this.#env.clock.timer(stepMsMax + throttledMs, () =>
+      deadline.abort(new IoError("io", "the store's disk or the destination does not respond")),
+    );
+    try {
+      const signal = AbortSignal.any([job.signal, deadline.signal]);
+      return await unlessAborted(task({ ...job, signal }), deadline.signal);
+    } finally {
+      timer.cancel();
     }
   }
 
@@ -161,14 +214,7 @@ export class BackupService {
     const { apiVersion, serveRegion } = this.#deps;
     const read = (context: Context) => this.#scan(job.request, context, wanted);
     const scan = await serveRegion<Scan>(region, read);
-    if ("regionError" in scan) {
-      const { regionError } = scan;
-      // The engine has failed or is damaged, which another round would not change.
-      if (regionError.undeterminedResult != null) throw invalid(regionError.message ?? "");
-      // The leader has received the same request.
-      if (regionError.notLeader != null) return { responses: [], next: null };
-      return { responses: [{ error: { msg: regionError.message, regionError } }], next: null };
-    }
+    if ("regionError" in scan) return { responses: responsesTo(scan.regionError), next: null };
     if ("locks" in scan) {
       const responses = scan.locks.map(({ key, lock }) => ({
         error: { msg: "a key is locked", kvError: { locked: lockInfo(key, lock) } },
@@ -269,6 +315,14 @@ export class BackupService {
       ...totals,
     };
   }
+}
+
+function responsesTo(regionError: Rejected["regionError"]): readonly Response[] {
+  // The engine has failed or is damaged, which another round would not change.
+  if (regionError.undeterminedResult != null) throw invalid(regionError.message ?? "");
+  // The leader has received the same request.
+  if (regionError.notLeader != null) return [];
+  return [{ error: { msg: regionError.message, regionError } }];
 }
 
 function invalid(reason: string): IoError {
