@@ -83,7 +83,7 @@ export async function copyBlobs(
   }
 
   async function copyInTurn(blob: BlobItem, stopped: AbortSignal): Promise<void> {
-    await turns.run(1, () => copy(blob, stopped), { key: blob.digest, signal: stopped });
+    await turns.run(1, () => copy(blob, stopped), { key: blob.digest });
     counts.doneBlobs += 1;
     counts.doneBytes += blob.bytes;
     meter.report("blobs");

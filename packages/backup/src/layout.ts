@@ -2,6 +2,7 @@
 // docs/reference/backup-format.md.
 
 import { IoError } from "@sampan/env";
+import { tryParseJson } from "@sampan/env/parse";
 import { type Destination, readWhole } from "./destinations/destination.ts";
 import type { Origin } from "./source.ts";
 
@@ -108,11 +109,7 @@ export type Fields = Readonly<Record<string, unknown>>;
 
 /** Returns an empty object for anything but a JSON object. */
 export function parseObject(bytes: Buffer): Fields {
-  try {
-    return fieldsOf(JSON.parse(bytes.toString()));
-  } catch {
-    return {};
-  }
+  return fieldsOf(tryParseJson(bytes.toString()));
 }
 
 export function fieldsOf(value: unknown): Fields {

@@ -2,6 +2,7 @@
 // a keychain or similar. A helper reads its request from standard input.
 
 import { spawn } from "node:child_process";
+import { tryParseJsonObject } from "@sampan/env/parse";
 import { CommandFailure } from "./failure.ts";
 import type { Terminal } from "./terminal.ts";
 
@@ -54,20 +55,11 @@ export function credentialHelper(
 }
 
 function parseOutput(program: string, output: string): HelperSecret {
-  const answer = parseObject(output);
+  const answer = tryParseJsonObject(output);
   const username = answer?.["Username"];
   const secret = answer?.["Secret"];
   if (typeof username === "string" && typeof secret === "string") return { username, secret };
   throw new CommandFailure(`the output of ${program} has no Username and Secret`);
-}
-
-function parseObject(text: string): Readonly<Record<string, unknown>> | null {
-  try {
-    const value: unknown = JSON.parse(text);
-    return typeof value === "object" && value !== null ? { ...value } : null;
-  } catch {
-    return null;
-  }
 }
 
 function run(

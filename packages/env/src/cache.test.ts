@@ -42,3 +42,13 @@ test("entries expire on the given clock, also if they are in use", async () => {
     [false, undefined, 2],
   );
 });
+
+test("expired entries that nobody reads do not pile up", async () => {
+  const world = createSimulatedWorld(1);
+  const cache = new BoundedCache<number, number>({ max: 9, clock: world.env.clock, ttlMs: 10 });
+  for (let key = 0; key < 5; key++) {
+    cache.set(key, key);
+    await world.drive(world.env.clock.sleep(20));
+  }
+  assert.equal(cache.size, 1);
+});

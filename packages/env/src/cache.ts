@@ -62,6 +62,9 @@ export class BoundedCache<Key extends NonNullable<unknown>, Value> {
   }
 
   set(key: Key, value: Value, ttlMs: number = this.#ttlMs): void {
+    // Each write also frees the oldest entry if it has expired, so that secrets do not linger.
+    const [oldest] = ttlMs === never ? [] : this.#entries.rkeys();
+    if (oldest !== undefined) this.peek(oldest);
     this.#entries.set(key, { value, expiresMs: ttlMs === never ? never : this.#now() + ttlMs });
   }
 

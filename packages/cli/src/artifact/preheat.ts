@@ -3,6 +3,7 @@
 import { errorMessage, IoError } from "@sampan/env";
 import { sleepUnlessAborted } from "@sampan/env/async";
 import { createNodeEnv } from "@sampan/env/node";
+import { tryParseJsonObject } from "@sampan/env/parse";
 import { createHttpClient, type HttpClient } from "@sampan/oci/remote";
 import { CommandFailure } from "../failure.ts";
 import { printable, printJson, printTable } from "../output.ts";
@@ -161,9 +162,5 @@ async function call(http: HttpClient, access: SupernodeAccess, request: Call): P
 }
 
 function parseReply(bytes: Uint8Array): { preheat?: Job; message?: unknown } | null {
-  try {
-    return JSON.parse(Buffer.from(bytes).toString("utf8"));
-  } catch {
-    return null;
-  }
+  return tryParseJsonObject(Buffer.from(bytes).toString());
 }

@@ -64,11 +64,10 @@ export class SingleFlight<Key, Value> {
     await Promise.allSettled(Array.from(this.#flights.values(), ({ result }) => result));
   }
 
-  #add(key: Key, result: Promise<Value>, stopping: AbortController | null): Flight<Value> {
-    const flight = { result, stopping, callers: 0 };
+  #add(key: Key, work: Promise<Value>, stopping: AbortController | null): Flight<Value> {
+    const result = work.finally(() => this.#remove(key, flight));
+    const flight: Flight<Value> = { result, stopping, callers: 0 };
     this.#flights.set(key, flight);
-    const remove = (): void => this.#remove(key, flight);
-    result.then(remove, remove);
     return flight;
   }
 

@@ -13,7 +13,7 @@ export {
 export { parseBoolean } from "./boolean.ts";
 export { parseDate } from "./date.ts";
 export { type DurationOptions, parseDuration } from "./duration.ts";
-export { parseJson } from "./json.ts";
+export { isObject, parseJson, tryParseJson, tryParseJsonObject } from "./json.ts";
 export { looksLikeDate, parsePrintedDate } from "./printed-date.ts";
 export { separatorProblem } from "./separators.ts";
 export { parseSize, type SizeOptions } from "./size.ts";

@@ -16,6 +16,25 @@ export function parseJson(
   }
 }
 
+/** Returns undefined if the text is not JSON. */
+export function tryParseJson(text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch {
+    return undefined;
+  }
+}
+
+/** Returns null if the text is not a JSON object. */
+export function tryParseJsonObject(text: string): Record<string, unknown> | null {
+  const value = tryParseJson(text);
+  return isObject(value) ? value : null;
+}
+
+export function isObject(value: unknown): value is Record<string, unknown> {
+  return typeof value === "object" && value !== null && !Array.isArray(value);
+}
+
 /** V8 gives no position for an unexpected token, so this searches for the longest valid start. */
 function errorOffset(text: string): number {
   let valid = 0;

@@ -94,7 +94,6 @@ const defaults = {
 };
 /** The limit on open transactions. Further ones return `contended`. */
 export const transactionsOpenMax = 10_000;
-/** The backoff before the first retry. It doubles with each attempt and has full jitter. */
 const conflictBackoff: BackoffPolicy = { firstMs: 1, maxMs: 64, jitter: 1 };
 
 /**

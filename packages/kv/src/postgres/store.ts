@@ -29,7 +29,6 @@ import { collected, createViews } from "./views.ts";
 
 /** The limit of open transactions. More return `contended`. */
 const transactionsOpenMax = 10_000;
-/** The first backoff. It doubles with each retry, and has full jitter. */
 const conflictBackoff: BackoffPolicy = { firstMs: 4, maxMs: 256, jitter: 1 };
 
 export function createPostgresStore(

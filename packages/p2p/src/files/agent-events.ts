@@ -8,7 +8,8 @@
 
 import type { BigIntStats } from "node:fs";
 import { IoError } from "@sampan/env";
-import { jsonBytesMax, parseJsonObject } from "./agent-protocol.ts";
+import { tryParseJsonObject } from "@sampan/env/parse";
+import { jsonBytesMax } from "./agent-protocol.ts";
 
 export const eventsType = "application/vnd.sampan.file-events";
 
@@ -55,7 +56,7 @@ export async function* readEvents(
       }
       line = Buffer.concat([line, part]);
       if (line.at(-1) !== 0x0a && line.length <= jsonBytesMax) continue;
-      const event: AgentEvent | null = parseJsonObject(line.toString());
+      const event: AgentEvent | null = tryParseJsonObject(line.toString());
       line = Buffer.alloc(0);
       dataBytes = event?.data ?? 0;
       if (event === null || !Number.isSafeInteger(dataBytes)) {

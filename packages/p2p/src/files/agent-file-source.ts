@@ -1,6 +1,7 @@
 // Reads files through the agent on this machine.
 
 import { type Env, err, errorCode, IoError, ok, type Result } from "@sampan/env";
+import { tryParseJsonObject } from "@sampan/env/parse";
 import { createHttpClient, type HttpResponse } from "@sampan/oci/remote/http";
 import type { Refusal } from "../source/source.ts";
 import { type AgentEvent, type ByteCounts, eventsType, readEvents } from "./agent-events.ts";
@@ -12,7 +13,6 @@ import {
   handOverPath,
   isFileInfo,
   jsonBytesMax,
-  parseJsonObject,
   readPath,
   statPath,
 } from "./agent-protocol.ts";
@@ -201,5 +201,5 @@ function baseOf(address: string): string {
 }
 
 async function jsonOf(response: HttpResponse): Promise<Record<string, unknown> | null> {
-  return parseJsonObject(Buffer.from(await response.bytes(jsonBytesMax)).toString());
+  return tryParseJsonObject(Buffer.from(await response.bytes(jsonBytesMax)).toString());
 }

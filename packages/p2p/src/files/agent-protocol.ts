@@ -8,6 +8,7 @@
 // if the client accepts them. Otherwise a failure after the first byte closes the connection.
 
 import { createHash } from "node:crypto";
+import { isObject, tryParseJsonObject } from "@sampan/env/parse";
 import type { Refusal } from "../source/source.ts";
 import type { FileInfo, FileRange, FileRequest } from "./file-source.ts";
 
@@ -45,7 +46,7 @@ export type AgentFileFailure =
 
 /** Returns null if the text is not a valid query. */
 export function parseAgentFileQuery(text: string): AgentFileQuery | null {
-  const query = parseJsonObject(text);
+  const query = tryParseJsonObject(text);
   if (query === null) return null;
   const { disableBackToSource, file, handOver, info, range } = query;
   if (!isFileRequest(file) || typeof disableBackToSource !== "boolean") return null;
@@ -53,16 +54,6 @@ export function parseAgentFileQuery(text: string): AgentFileQuery | null {
   if (!isFileInfo(info)) return null;
   if (isHandOver(handOver, info)) return { file, disableBackToSource, info, handOver };
   return isRange(range) ? { file, disableBackToSource, info, range } : null;
-}
-
-/** Returns null if the text is not a JSON object. */
-export function parseJsonObject(text: string): Record<string, unknown> | null {
-  try {
-    const value: unknown = JSON.parse(text);
-    return isObject(value) ? value : null;
-  } catch {
-    return null;
-  }
 }
 
 export function isFileInfo(value: unknown): value is FileInfo {
@@ -108,8 +99,4 @@ function isOffset(value: unknown): value is number {
 
 function isStrings(value: unknown): value is string[] {
   return Array.isArray(value) && value.every((item) => typeof item === "string");
-}
-
-function isObject(value: unknown): value is Record<string, unknown> {
-  return typeof value === "object" && value !== null && !Array.isArray(value);
 }

@@ -36,7 +36,7 @@ function semver(): Semver {
 }
 
 const regexLimits = { programSizeMax: 300, groupCopiesMax: 100 };
-/** Immutability rules are parsed for every push. The oldest entry makes room. */
+/** Immutability rules are parsed for every push. */
 const cachedMax = 256;
 const cache = new BoundedCache<string, Result<Matcher, string>>({ max: cachedMax });
 

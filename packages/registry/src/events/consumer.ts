@@ -5,6 +5,7 @@
 
 import type { Env } from "@sampan/env";
 import { errorMessage } from "@sampan/env";
+import { sleepUnlessAborted } from "@sampan/env/async";
 import { backoffMs } from "@sampan/env/backoff";
 import { type Reader, type Store, StoreError, type Transaction } from "@sampan/kv/txn";
 import { isStoreFailure } from "../meta/outcome.ts";
@@ -119,7 +120,7 @@ class ConsumerLoop implements EventConsumers {
       } catch (error) {
         this.logStoreFailure(error);
       }
-      await this.pause(pollMs, signal);
+      await sleepUnlessAborted(this.env.clock, pollMs, signal);
     }
   }
 
@@ -135,7 +136,7 @@ class ConsumerLoop implements EventConsumers {
       } catch (error) {
         this.logStoreFailure(error);
       }
-      if (waitMs > 0) await this.pause(waitMs, this.woken.signal);
+      if (waitMs > 0) await sleepUnlessAborted(this.env.clock, waitMs, this.woken.signal);
     }
     signal.removeEventListener("abort", wake);
   }
@@ -266,12 +267,6 @@ class ConsumerLoop implements EventConsumers {
     if (!isStoreFailure(error)) throw error;
     this.env.log.warn("cannot read the event log for its consumers", {
       error: errorMessage(error),
-    });
-  }
-
-  private async pause(ms: number, signal: AbortSignal): Promise<void> {
-    await this.env.clock.sleep(ms, signal).catch((error: unknown) => {
-      if (!signal.aborted) throw error;
     });
   }
 }

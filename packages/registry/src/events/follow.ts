@@ -3,6 +3,7 @@
 
 import type { Env } from "@sampan/env";
 import { errorMessage, IoError } from "@sampan/env";
+import { sleepUnlessAborted } from "@sampan/env/async";
 import type { Store } from "@sampan/kv/txn";
 import { StoreError } from "@sampan/kv/txn";
 import { withSnapshot } from "../meta/snapshot.ts";
@@ -51,9 +52,7 @@ export function createEventFollower(env: Env, deps: { readonly store: Store }): 
     const end = () => over.abort();
     waiting.add(end);
     signal.addEventListener("abort", end, { once: true });
-    await env.clock.sleep(quietMs, over.signal).catch((error: unknown) => {
-      if (!over.signal.aborted) throw error;
-    });
+    await sleepUnlessAborted(env.clock, quietMs, over.signal);
     signal.removeEventListener("abort", end);
     waiting.delete(end);
   }

@@ -6,6 +6,7 @@
 
 import type { Counter, Env } from "@sampan/env";
 import { errorMessage } from "@sampan/env";
+import { sleepUnlessAborted } from "@sampan/env/async";
 import { backoffMs } from "@sampan/env/backoff";
 import type { Entry, Key, Store, Timestamp, Transaction } from "@sampan/kv/txn";
 import { StoreError } from "@sampan/kv/txn";
@@ -95,18 +96,9 @@ async function runSequencer(state: SequencerState, signal: AbortSignal): Promise
       });
       waitMs = backoffMs(backoff, failures++);
     }
-    if (waitMs > 0) await pause(env, waitMs, signal);
+    if (waitMs > 0) await sleepUnlessAborted(env.clock, waitMs, signal);
   }
   await letGo(state);
-}
-
-/** Resolves early, and does not reject, when the signal is aborted. */
-async function pause(env: Env, ms: number, signal: AbortSignal): Promise<void> {
-  try {
-    await env.clock.sleep(ms, signal);
-  } catch (error) {
-    if (!signal.aborted) throw error;
-  }
 }
 
 /** Returns true if more rows may be waiting. */

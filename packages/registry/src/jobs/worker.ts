@@ -7,6 +7,7 @@ import type { Reader, Snapshot, Store } from "@sampan/kv/txn";
 import { type CommitFailure, isStoreFailure } from "../meta/outcome.ts";
 import { withSnapshot } from "../meta/snapshot.ts";
 import type { Actor } from "./actor.ts";
+import { Alarm } from "./alarm.ts";
 import { sweepExecutions } from "./executions.ts";
 import { queueRange, waitingRange } from "./job-keys.ts";
 import type { JobKind } from "./job-kind.ts";
@@ -73,8 +74,7 @@ class QueueWorker implements JobWorker {
   readonly #freed = new Set<JobKind>();
   /** Monotonic time. `wake` resets it. */
   #nextPollMs = Number.NEGATIVE_INFINITY;
-  #isWoken = false;
-  #rouse: (() => void) | null = null;
+  readonly #alarm: Alarm;
   #failure: { readonly error: unknown } | null = null;
 
   constructor(
@@ -83,6 +83,7 @@ class QueueWorker implements JobWorker {
     owner: string,
   ) {
     this.#env = env;
+    this.#alarm = new Alarm(env.clock);
     this.#store = deps.store;
     this.#jobs = deps.kinds;
     this.owner = owner;
@@ -125,7 +126,7 @@ class QueueWorker implements JobWorker {
         waitMs = failedMs;
       }
       if (this.#failure !== null) throw this.#failure.error;
-      await this.#nap(waitMs);
+      await this.#alarm.sleep(waitMs);
     }
     const timeout = new AbortController();
     const waited = this.#env.clock.sleep(closeMsMax, timeout.signal).catch(() => undefined);
@@ -136,27 +137,7 @@ class QueueWorker implements JobWorker {
 
   wake(): void {
     this.#nextPollMs = Number.NEGATIVE_INFINITY;
-    this.#endNap();
-  }
-
-  #endNap(): void {
-    this.#isWoken = true;
-    this.#rouse?.();
-  }
-
-  /** Sleeps for `ms`, or less if `wake` is called before or during the sleep. */
-  async #nap(ms: number): Promise<void> {
-    if (!this.#isWoken) {
-      await new Promise<void>((resolve) => {
-        const timer = this.#env.clock.timer(ms, resolve);
-        this.#rouse = () => {
-          timer.cancel();
-          resolve();
-        };
-      });
-    }
-    this.#rouse = null;
-    this.#isWoken = false;
+    this.#alarm.ring();
   }
 
   /**
@@ -255,7 +236,7 @@ class QueueWorker implements JobWorker {
         // A retry of the task may already be running in this process.
         if (this.#runs.get(task)?.ended === ended) this.#runs.delete(task);
         this.#freed.add(kind);
-        this.#endNap();
+        this.#alarm.ring();
       });
     this.#runs.set(task, { kind, ended });
   }

@@ -194,7 +194,7 @@ const proxy = {
   proxy_speed_kb: {
     type: "rate",
     default: -1,
-    means: "Bandwidth limit of a proxy cache, in KiB/s",
+    means: "Bandwidth limit of a proxy cache, in kbit/s",
     flag: [
       "--proxy-rate-limit <RATE>",
       "limit for each download, such as 10MiB/s, or a number of kbit/s; 0 for no limit",

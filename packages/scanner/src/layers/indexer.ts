@@ -10,6 +10,7 @@ import { extname, join } from "node:path";
 import { Readable } from "node:stream";
 import { Worker } from "node:worker_threads";
 import { type Env, errorCode, IoError, type Timer } from "@sampan/env";
+import { Semaphore } from "@sampan/env/async";
 import { ScanError } from "../model.ts";
 import type { LayerIndex } from "./layer-index.ts";
 import { defaultLayerLimits, type LayerLimits } from "./limits.ts";
@@ -47,7 +48,7 @@ export interface LayerIndexer {
 export function createLayerIndexer(env: Env, options: LayerIndexerOptions = {}): LayerIndexer {
   const limits = { ...defaultLayerLimits, ...options.limits };
   const calls = new Set<AbortController>();
-  let queue: Promise<unknown> = Promise.resolve();
+  const turns = new Semaphore(1);
   let worker: Worker | null = null;
   let idle: Timer | null = null;
   let isClosed = false;
@@ -109,15 +110,8 @@ export function createLayerIndexer(env: Env, options: LayerIndexerOptions = {}):
       try {
         signal?.throwIfAborted();
         if (isClosed) throw closedError();
-        return await new Promise<LayerIndex>((resolve, reject) => {
-          // A queued call ends at once when it is aborted. A running one cleans up first.
-          const leaveQueue = () => reject(call.signal.reason);
-          call.signal.addEventListener("abort", leaveQueue);
-          queue = queue.then(() => {
-            call.signal.removeEventListener("abort", leaveQueue);
-            return run(input, call).then(resolve, reject);
-          });
-        });
+        // A queued call ends at once when it is aborted. A running one cleans up first.
+        return await turns.run(1, () => run(input, call), { signal: call.signal });
       } finally {
         calls.delete(call);
         signal?.removeEventListener("abort", abort);
@@ -128,8 +122,7 @@ export function createLayerIndexer(env: Env, options: LayerIndexerOptions = {}):
     async close() {
       isClosed = true;
       for (const call of calls) call.abort(closedError());
-      await queue;
-      await stopWorker();
+      await turns.run(1, stopWorker);
     },
   };
 }

@@ -4,6 +4,7 @@
 import { link, readFile, rename, unlink, writeFile } from "node:fs/promises";
 import { hostname } from "node:os";
 import { err, errorCode, ok, type Result } from "@sampan/env";
+import { tryParseJsonObject } from "@sampan/env/parse";
 
 export interface Holder {
   readonly pid: number;
@@ -102,13 +103,10 @@ async function bootId(): Promise<string | null> {
 
 /** Returns null for a file damaged by a power failure; its process is gone. */
 function parseHolder(text: string): Holder | null {
-  try {
-    const { pid, started, boot, host } = JSON.parse(text);
-    if (!Number.isSafeInteger(pid) || pid < 1 || typeof host !== "string") return null;
-    return { pid, started: textOrNull(started), boot: textOrNull(boot), host };
-  } catch {
-    return null;
-  }
+  const { pid, started, boot, host } = tryParseJsonObject(text) ?? {};
+  const isPid = typeof pid === "number" && Number.isSafeInteger(pid) && pid >= 1;
+  if (!isPid || typeof host !== "string") return null;
+  return { pid, started: textOrNull(started), boot: textOrNull(boot), host };
 }
 
 function textOrNull(value: unknown): string | null {

@@ -2,6 +2,7 @@
 // older `/preheats` API that Harbor uses up to 2.11. Pure.
 
 import { err, ok, type Result } from "@sampan/env";
+import { isObject } from "@sampan/env/parse";
 import type { PreheatRequest, PreheatScope } from "@sampan/p2p/supernode";
 
 type Fields = Readonly<Record<string, unknown>>;
@@ -118,8 +119,4 @@ function split(text: string, separator: string): string[] {
 /** Go clients send the zero value for a field that they do not use. */
 function isUnset(value: unknown): boolean {
   return !value || (Array.isArray(value) && value.length === 0);
-}
-
-function isObject(value: unknown): value is Fields {
-  return typeof value === "object" && value !== null && !Array.isArray(value);
 }

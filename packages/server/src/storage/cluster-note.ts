@@ -6,6 +6,7 @@
 import { readdir, readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { errorCode, IoError } from "@sampan/env";
+import { tryParseJsonObject } from "@sampan/env/parse";
 import { type StoreLocation, storeLocation } from "../config/store-location.ts";
 import type { DataDirectory } from "../data-directory/data-directory.ts";
 import { writeFileDurably } from "../data-directory/durable-file.ts";
@@ -66,11 +67,7 @@ export async function holdsAnything(directory: string): Promise<boolean> {
 }
 
 function parse(text: string): ClusterNote | null {
-  try {
-    const { place, cluster, instance } = JSON.parse(text);
-    const isWhole = [place, cluster, instance].every((part) => typeof part === "string");
-    return isWhole ? { place, cluster, instance } : null;
-  } catch {
-    return null;
-  }
+  const { place, cluster, instance } = tryParseJsonObject(text) ?? {};
+  if (typeof place !== "string" || typeof cluster !== "string") return null;
+  return typeof instance === "string" ? { place, cluster, instance } : null;
 }

@@ -6,6 +6,7 @@ import { setMaxListeners } from "node:events";
 import type { Server } from "node:net";
 import { err, ok, type Result } from "@sampan/env";
 import { sleepUnlessAborted } from "@sampan/env/async";
+import { backoffMs } from "@sampan/env/backoff";
 import type { NodeEnv } from "@sampan/env/node";
 import { createHttpServer, type HttpHandler } from "@sampan/registry";
 import type { Config } from "../config/config.ts";
@@ -15,9 +16,8 @@ import type { WorkerStart } from "./messages.ts";
 import { onlyFromWorkers, relayHost } from "./relay.ts";
 import { spawnWorker, type WorkerChild } from "./worker-child.ts";
 
-/** The pause before a worker is replaced doubles while workers end within `restartPauseMsMax`. */
-const restartPauseMsMin = 250;
-const restartPauseMsMax = 30_000;
+/** The pause before a worker is replaced doubles while workers end within `maxMs`. */
+const restartBackoff = { firstMs: 250, maxMs: 30_000 };
 /** The relay port closes after the workers, so only abandoned requests can be left on it. */
 const relayDrainMs = 1_000;
 
@@ -72,16 +72,16 @@ export function createWorkers(
   /** Replaces a worker whenever it ends, unless its first start fails. */
   async function supervise(start: WorkerStart, first: WorkerChild): Promise<void> {
     if (!(await first.started).ok) return;
-    let pauseMs = restartPauseMsMin;
+    let failures = 0;
     for (let child = first; ; child = spawn(start)) {
       const sinceMs = env.clock.monotonic();
       const reason = await child.ended;
       if (stopping.signal.aborted) return;
-      if (env.clock.monotonic() - sinceMs > restartPauseMsMax) pauseMs = restartPauseMsMin;
+      if (env.clock.monotonic() - sinceMs > restartBackoff.maxMs) failures = 0;
+      const pauseMs = backoffMs(restartBackoff, failures++);
       env.log.error("a worker ended; replacing it", { worker: start.worker, reason, pauseMs });
       await sleepUnlessAborted(env.clock, pauseMs, stopping.signal);
       if (stopping.signal.aborted) return;
-      pauseMs = Math.min(2 * pauseMs, restartPauseMsMax);
     }
   }
 

@@ -97,8 +97,3 @@ function drawFault(random: Random, type: FaultType): Fault {
       };
   }
 }
-
-/** Formats the plan for a report, such as `crash@1200`. */
-export function renderPlan(plan: readonly PlannedFault[]): string {
-  return plan.map(({ atMs, fault }) => `${fault.type}@${atMs.toFixed(0)}`).join(" ");
-}

@@ -2,6 +2,7 @@
 
 import { assert, type Env, IoError } from "@sampan/env";
 import { backoffMs } from "@sampan/env/backoff";
+import { tryParseJson } from "@sampan/env/parse";
 import { causeHeader, uncountedHeaders } from "@sampan/oci/model";
 import {
   bytesSource,
@@ -100,7 +101,7 @@ function apiOf(http: HttpClient, url: string, { username, password }: Credential
       });
       const text = Buffer.from(await response.bytes(responseBytesMax)).toString();
       const get = (name: string) => response.header(name);
-      return { status: response.status, headers: { get }, body: parseJson(text), text };
+      return { status: response.status, headers: { get }, body: tryParseJson(text) ?? null, text };
     },
   };
 }
@@ -145,12 +146,4 @@ function isDirectoryDown(method: Method, path: string, { status, body }: ApiResp
 
 function isRepeatable(method: Method): boolean {
   return method === "GET" || method === "PUT";
-}
-
-function parseJson(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return null;
-  }
 }

@@ -2,6 +2,7 @@
 // have the same operations and differ only in their parameters.
 
 import { setTimeout as sleep } from "node:timers/promises";
+import { tryParseJsonObject } from "@sampan/env/parse";
 import type { ApiJobExecution } from "@sampan/registry/schema";
 import { CommandFailure } from "../../failure.ts";
 import { warn } from "../../ignored-flags.ts";
@@ -242,11 +243,6 @@ export function scheduleText(schedule: Schedule | null): string {
   return type === "Custom" ? cron : type.toLowerCase();
 }
 
-function attributesOf(text: string | undefined): Readonly<Record<string, unknown>> {
-  try {
-    const value: unknown = JSON.parse(text ?? "");
-    return typeof value === "object" && value !== null ? { ...value } : {};
-  } catch {
-    return {};
-  }
+function attributesOf(text = ""): Readonly<Record<string, unknown>> {
+  return tryParseJsonObject(text) ?? {};
 }

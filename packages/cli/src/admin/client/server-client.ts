@@ -1,5 +1,6 @@
 // The HTTP client of the admin verbs. server-errors.ts turns each failure into a one-line message.
 
+import { tryParseJson } from "@sampan/env/parse";
 import type { HttpResponse } from "@sampan/oci/remote";
 import { CommandFailure } from "../../failure.ts";
 import type { Terminal } from "../../terminal.ts";
@@ -183,13 +184,5 @@ async function reached<Value>(url: string, request: () => Promise<Value>): Promi
 export async function readResponse(response: HttpResponse): Promise<ApiResponse> {
   const text = Buffer.from(await response.bytes(responseBytesMax)).toString();
   const headers = { get: (name: string) => response.header(name) };
-  return { status: response.status, headers, body: parseJson(text), text };
-}
-
-function parseJson(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return null;
-  }
+  return { status: response.status, headers, body: tryParseJson(text) ?? null, text };
 }

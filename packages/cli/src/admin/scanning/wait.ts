@@ -1,6 +1,7 @@
 // Polls a background job, and reports its progress on standard error.
 
 import { setTimeout as sleep } from "node:timers/promises";
+import { backoffMs } from "@sampan/env/backoff";
 import { CommandFailure } from "../../failure.ts";
 import { parseWholeUnits } from "../client/times.ts";
 import type { Call, VerbOption } from "../client/verb.ts";
@@ -29,8 +30,7 @@ export interface Job<State> {
   progress(state: State): string | null;
 }
 
-const firstPollMs = 50;
-const pollMsMax = 1_000;
+const pollBackoff = { firstMs: 50, maxMs: 1_000 };
 /** If the progress does not change, a line is still printed this often, for CI logs. */
 const reminderMs = 15_000;
 
@@ -38,7 +38,7 @@ export async function waitFor<State>(call: Call<WaitOptions>, job: Job<State>): 
   const timeoutS = call.options.timeout ?? job.defaultTimeoutS;
   const startMs = performance.now();
   let printed = { text: "", atMs: 0 };
-  for (let pollMs = firstPollMs; ; pollMs = Math.min(2 * pollMs, pollMsMax)) {
+  for (let polls = 0; ; polls++) {
     const state = await job.read();
     const text = job.progress(state);
     if (text === null) return state;
@@ -52,6 +52,6 @@ export async function waitFor<State>(call: Call<WaitOptions>, job: Job<State>): 
       call.terminal.err(`waiting for ${job.name}: ${text} (${Math.round(elapsedMs / 1000)} s)\n`);
       printed = { text, atMs: elapsedMs };
     }
-    await sleep(pollMs);
+    await sleep(backoffMs(pollBackoff, polls));
   }
 }

@@ -38,7 +38,6 @@ export interface ClusterStoreDeps extends TransactionDeps {
 
 /** The limit of open transactions. More return `contended`. */
 export const transactionsOpenMax = 10_000;
-/** The first backoff in milliseconds. It doubles with each retry, and has full jitter. */
 const conflictBackoff: BackoffPolicy = { firstMs: 4, maxMs: 256, jitter: 1 };
 const outlivePollMs = 100;
 

@@ -3,6 +3,7 @@
 
 import type { Result } from "@sampan/env";
 import { err, ok } from "@sampan/env";
+import { tryParseJsonObject } from "@sampan/env/parse";
 import type { Descriptor, ImageIndex } from "../../model/index.ts";
 
 export interface PlatformChoice {
@@ -47,16 +48,7 @@ export function platformsOf(index: ImageIndex): string[] {
 
 /** Returns the platform from an image config, or null if it has none or cannot be parsed. */
 export function platformOfConfig(bytes: Uint8Array): PlatformChoice | null {
-  try {
-    const config: unknown = JSON.parse(Buffer.from(bytes).toString("utf8"));
-    if (typeof config !== "object" || config === null) return null;
-    const field = (name: string): unknown => Reflect.get(config, name);
-    const os = field("os");
-    const architecture = field("architecture");
-    const variant = field("variant");
-    if (typeof os !== "string" || typeof architecture !== "string") return null;
-    return { os, architecture, variant: typeof variant === "string" ? variant : null };
-  } catch {
-    return null;
-  }
+  const { os, architecture, variant } = tryParseJsonObject(Buffer.from(bytes).toString()) ?? {};
+  if (typeof os !== "string" || typeof architecture !== "string") return null;
+  return { os, architecture, variant: typeof variant === "string" ? variant : null };
 }

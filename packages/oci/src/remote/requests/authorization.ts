@@ -6,6 +6,7 @@ import type { Env, Result } from "@sampan/env";
 import { err, IoError, ok } from "@sampan/env";
 import { SingleFlight } from "@sampan/env/async";
 import { BoundedCache } from "@sampan/env/cache";
+import { tryParseJsonObject } from "@sampan/env/parse";
 import type { HttpClient, HttpRequest, HttpResponse } from "../http-client.ts";
 import type { Challenge } from "./challenge.ts";
 import { parseChallenges } from "./challenge.ts";
@@ -269,7 +270,7 @@ async function* once(bytes: Uint8Array): AsyncGenerator<Uint8Array> {
 }
 
 function readToken(body: Uint8Array): { token: string; seconds: number } {
-  const answer = parseJson(body);
+  const answer = tryParseJsonObject(Buffer.from(body).toString()) ?? {};
   const token = answer["token"] || answer["access_token"];
   if (typeof token !== "string" || !/^[\x21-\x7e]+$/.test(token)) {
     throw new IoError("protocol", "the token service's response contains no token");
@@ -277,13 +278,4 @@ function readToken(body: Uint8Array): { token: string; seconds: number } {
   // A number in a string is accepted, and 0 counts as not set.
   const seconds = Number(answer["expires_in"]);
   return { token, seconds: seconds > 0 ? seconds : tokenSecondsDefault };
-}
-
-function parseJson(body: Uint8Array): Readonly<Record<string, unknown>> {
-  try {
-    const value: unknown = JSON.parse(Buffer.from(body).toString("utf8"));
-    return typeof value === "object" && value !== null ? { ...value } : {};
-  } catch {
-    return {};
-  }
 }

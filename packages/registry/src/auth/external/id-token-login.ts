@@ -2,6 +2,7 @@
 // counts as a confirmation by the provider, because it may have been issued before a removal.
 
 import type { Env } from "@sampan/env";
+import { tryParseJsonObject } from "@sampan/env/parse";
 import { accountIdentity, type Identity } from "../identity.ts";
 import { tokenService } from "../tokens/tokens.ts";
 import { secretFingerprint } from "../verification/secret-fingerprint.ts";
@@ -36,10 +37,6 @@ export function createIdTokenLogin(env: Env, external: ExternalLogins): IdTokenL
 
 /** A local user whose registry token has expired must not wait for the provider. */
 function isRegistryToken(token: string): boolean {
-  try {
-    const claims = JSON.parse(Buffer.from(token.split(".")[1] ?? "", "base64url").toString());
-    return [claims.aud].flat().includes(tokenService) && "access" in claims;
-  } catch {
-    return false;
-  }
+  const claims = tryParseJsonObject(Buffer.from(token.split(".")[1] ?? "", "base64url").toString());
+  return claims !== null && [claims["aud"]].flat().includes(tokenService) && "access" in claims;
 }

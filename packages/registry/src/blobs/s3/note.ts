@@ -6,6 +6,7 @@
 //   the three bytes of the tail
 
 import { IoError } from "@sampan/env";
+import { tryParseJsonObject } from "@sampan/env/parse";
 
 export interface StoredPart {
   readonly bytes: number;
@@ -37,7 +38,7 @@ export function encodeNote({ uploadId, parts, tail, revision }: UploadNote): Buf
 /** Throws `IoError` `corrupt`. */
 export function parseNote(bytes: Buffer): UploadNote {
   const end = bytes.indexOf(newline);
-  const head = end === -1 ? null : parseJson(bytes.toString("utf8", 0, end));
+  const head = end === -1 ? null : tryParseJsonObject(bytes.toString("utf8", 0, end));
   if (head === null) throw damaged("its first line is not a JSON object");
   const { format, uploadId, parts, tail, revision } = head;
   if (typeof format !== "number" || format < 1 || format > formatVersion) {
@@ -49,15 +50,6 @@ export function parseNote(bytes: Buffer): UploadNote {
   if (tail !== bytes.byteLength - end - 1) throw damaged("its buffered data has the wrong length");
   const note = { uploadId, parts, tail: bytes.subarray(end + 1) };
   return typeof revision === "string" ? { ...note, revision } : note;
-}
-
-function parseJson(text: string): Record<string, unknown> | null {
-  try {
-    const value: unknown = JSON.parse(text);
-    return typeof value === "object" && value !== null ? { ...value } : null;
-  } catch {
-    return null;
-  }
 }
 
 function isPart(value: unknown): value is StoredPart {

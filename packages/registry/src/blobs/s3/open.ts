@@ -6,6 +6,7 @@
 //   <prefix>sampan.claims/<id>   empty; tells apart the copies of that owner
 
 import { type Env, err, IoError, ok, type Result } from "@sampan/env";
+import { tryParseJsonObject } from "@sampan/env/parse";
 import {
   readS3Failure,
   type S3Failure,
@@ -120,20 +121,14 @@ function judge(
   us: { readonly where: string; readonly owner: string },
 ): string | null {
   const other = `${us.where}sampan.json was not written by Sampan; choose another prefix`;
-  let marker: unknown;
-  try {
-    marker = JSON.parse(text);
-  } catch {
-    return other;
-  }
-  if (typeof marker !== "object" || marker === null) return other;
-  if (!("format" in marker) || marker.format !== format || !("version" in marker)) return other;
+  const marker = tryParseJsonObject(text);
+  if (marker?.["format"] !== format || !("version" in marker)) return other;
   const { version } = marker;
   if (typeof version !== "number" || version < 1 || version > formatVersion) {
     const found = JSON.stringify(version);
     return `${us.where} has format ${found}, but this version supports ${formatVersion}; upgrade Sampan`;
   }
-  if ("owner" in marker && marker.owner === us.owner) return null;
+  if ("owner" in marker && marker["owner"] === us.owner) return null;
   return (
     `${us.where} holds the blobs of another data directory; choose another prefix, or start with ` +
     "the data directory that they belong to (after sampan kv adopt, start that one first)"

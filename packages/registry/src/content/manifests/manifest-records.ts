@@ -75,11 +75,6 @@ export function encodeTagTime({ pushedMs }: Pick<TagRecord, "pushedMs">): Uint8A
   return writer.finish();
 }
 
-/** Hot path. */
-export function decodeTagTime(bytes: Uint8Array): number {
-  return new RecordReader(bytes, tagTimeVersion).varint();
-}
-
 export function encodeManifest(record: ManifestRecord): Uint8Array {
   const writer = new RecordWriter(manifestVersion);
   writer.media(record.mediaType);

@@ -4,13 +4,14 @@
 
 import { Semaphore } from "@sampan/env/async";
 import { BoundedCache } from "@sampan/env/cache";
+import { isObject } from "@sampan/env/parse";
 import type { Reader } from "@sampan/kv/txn";
 import type { Descriptor, Manifest, Platform } from "@sampan/oci/model";
 import { mediaTypes } from "@sampan/oci/model";
 import type { Artifact } from "../../content/manifests/push-times.ts";
 import { numberOf } from "../../management/number.ts";
 import type { ApiArtifactReference } from "../../schema/index.ts";
-import { isObject, type JsonObject, parseConfig } from "./additions/config-json.api.ts";
+import { type JsonObject, parseConfig } from "./additions/config-json.api.ts";
 import type { ArtifactContent } from "./artifact-content.store.ts";
 
 export interface ArtifactDetailsReader {

@@ -1,5 +1,6 @@
 // The runtime settings of LDAP and OIDC logins, under Harbor's names.
 
+import { tryParseJsonObject } from "@sampan/env/parse";
 import { storedGroupFilterFault } from "../oidc/group-filter.core.ts";
 import { unsafeUrlReason } from "../oidc/issuer-url.core.ts";
 import { atMost, type Item, oneOf, type Value } from "./item.core.ts";
@@ -52,13 +53,8 @@ function issuerUrl(value: string): string | null {
 
 function stringMap(value: string): string | null {
   const fault = 'must be a JSON object of strings, such as {"prompt":"consent"}';
-  try {
-    const parsed: unknown = JSON.parse(value);
-    if (typeof parsed !== "object" || parsed === null || Array.isArray(parsed)) return fault;
-    return Object.values(parsed).every((each) => typeof each === "string") ? null : fault;
-  } catch {
-    return fault;
-  }
+  const parsed = tryParseJsonObject(value);
+  return parsed && Object.values(parsed).every((each) => typeof each === "string") ? null : fault;
 }
 
 export const loginItems = {

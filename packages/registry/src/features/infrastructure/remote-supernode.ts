@@ -1,9 +1,9 @@
 // Reads the report of a supernode from its preheat port. It follows no redirect.
 
 import { type Env, IoError } from "@sampan/env";
+import { tryParseJson } from "@sampan/env/parse";
 import { createHttpClient } from "@sampan/oci/remote";
 import { type ApiSupernodeReport, supernodeReportSchema } from "../../schema/index.ts";
-import { parseJson } from "../preheat/policy.core.ts";
 import type { Reading } from "./p2p-network.core.ts";
 
 const stallMs = 4_000;
@@ -34,7 +34,7 @@ export async function readSupernode(env: Env, url: string, token: string): Promi
         error: "it runs, but reports its status only from version 0.3.0",
       };
     }
-    const report = parseJson(text);
+    const report = tryParseJson(text);
     if (status === 200 && fits(supernodeReportSchema, report))
       return { state: "up", report: report as ApiSupernodeReport };
     throw new IoError(

@@ -56,7 +56,7 @@ export const issuerLimits = {
   cooldownMs: 10_000,
   requestMs: 10_000,
   responseBytes: 1024 * 1024,
-  /** Above this many cached documents, the oldest is dropped. */
+  /** Above this many cached documents, the least recently used is dropped. */
   documents: 256,
   connections: 8,
   clockSkewS: 60,

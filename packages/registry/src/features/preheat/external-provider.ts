@@ -2,10 +2,11 @@
 // redirects and quote no error pages, because members of a project can read their errors.
 
 import { type Env, IoError } from "@sampan/env";
+import { tryParseJson } from "@sampan/env/parse";
 import { mediaTypes } from "@sampan/oci/model";
 import { createHttpClient } from "@sampan/oci/remote";
 import type { AuthHeaders, ExternalVendor } from "./instance.core.ts";
-import { fieldsOf, parseJson } from "./policy.core.ts";
+import { fieldsOf } from "./policy.core.ts";
 import type { PreheatOrder, PreheatProgress, Provider } from "./provider.ts";
 
 export interface Connection {
@@ -117,7 +118,7 @@ async function exchange(
     );
     const { status } = response;
     if (status < 300)
-      return parseJson(Buffer.from(await response.bytes(responseBytesMax)).toString());
+      return tryParseJson(Buffer.from(await response.bytes(responseBytesMax)).toString());
     response.discard();
     const hint = status === 401 || status === 403 ? "; check the instance's credential" : "";
     throw new IoError("protocol", `${path} returned ${status}${hint}`);

@@ -1,6 +1,7 @@
 // Preheat policies, and the three JSON strings in which Harbor's API carries their settings.
 
 import type { Result } from "@sampan/env";
+import { isObject, tryParseJson } from "@sampan/env/parse";
 import type { ProjectName } from "../../core/project-name.ts";
 import { parseSelector } from "../../core/selector.ts";
 import { invalid } from "./instance.core.ts";
@@ -76,26 +77,13 @@ export function parseSettings(texts: SettingsTexts): Result<Settings, string> {
   return { ok: true, value };
 }
 
-/** Returns undefined if the text is not JSON. */
-export function parseJson(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return undefined;
-  }
-}
-
 /** Returns no fields for anything but an object. */
 export function fieldsOf(json: unknown): Readonly<Record<string, unknown>> {
   return isObject(json) ? json : {};
 }
 
-function isObject(json: unknown): json is Record<string, unknown> {
-  return typeof json === "object" && json !== null && !Array.isArray(json);
-}
-
 function parseFilters(text: string): Result<Selection, string> {
-  const json = parseJson(text);
+  const json = tryParseJson(text);
   if (!Array.isArray(json)) {
     return invalid('filters must be a JSON list such as [{"type":"tag","value":"v*"}]');
   }
@@ -122,7 +110,7 @@ function parseFilters(text: string): Result<Selection, string> {
 }
 
 function parseTrigger(text: string): Result<Trigger, string> {
-  const { type, trigger_setting: setting } = fieldsOf(parseJson(text));
+  const { type, trigger_setting: setting } = fieldsOf(tryParseJson(text));
   if (type === "manual" || type === "event_based") return { ok: true, value: { type } };
   if (type !== "scheduled") {
     return invalid("trigger must be JSON with the type manual, scheduled or event_based");
@@ -135,7 +123,7 @@ function parseTrigger(text: string): Result<Trigger, string> {
 const scopes: readonly unknown[] = ["", "single_seed_peer", "all_seed_peers", "all_peers"];
 
 function parseReach(text: string): Result<Reach, string> {
-  const json = text === "" ? {} : parseJson(text);
+  const json = text === "" ? {} : tryParseJson(text);
   if (json !== null && !isObject(json)) return invalid("extra_attrs must be a JSON object");
   const { scope = "", zone = "", cluster_ids: clusterIds = [] } = fieldsOf(json);
   if (typeof scope !== "string" || !scopes.includes(scope)) {

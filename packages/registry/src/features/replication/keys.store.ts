@@ -56,10 +56,6 @@ export function changeKey(
 export const changesRange = (policy: number, queue: Queue): Range =>
   under(queuePrefix(policy, queue));
 
-export function tagChangesRange(policy: number, queue: Queue, repository: string): Range {
-  return under(queuePrefix(policy, queue) + textSegment(repository) + u8Segment(1));
-}
-
 export function uploadKey(policy: number, repository: RepositoryName, digest: Digest): Key {
   return bytes(state(policy, 5) + textSegment(repository) + digestSegment(digest));
 }

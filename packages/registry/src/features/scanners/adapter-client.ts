@@ -4,6 +4,7 @@
 
 import { type Env, IoError } from "@sampan/env";
 import { backoffMs } from "@sampan/env/backoff";
+import { tryParseJson } from "@sampan/env/parse";
 import { createHttpClient, type HttpClient, type HttpResponse } from "@sampan/oci/remote";
 import { ScanError } from "@sampan/scanner/model";
 import type { ApiScannerMetadata } from "../../schema/index.ts";
@@ -159,11 +160,7 @@ function rethrow(error: unknown): never {
 }
 
 function parseJson(bytes: Uint8Array): unknown {
-  try {
-    return JSON.parse(new TextDecoder().decode(bytes));
-  } catch {
-    return undefined;
-  }
+  return tryParseJson(new TextDecoder().decode(bytes));
 }
 
 const base64 = (text: string): string => Buffer.from(text).toString("base64");

@@ -1,5 +1,7 @@
 // Parses the JSON config of an artifact, which can be any bytes that a client pushed.
 
+import { tryParseJsonObject } from "@sampan/env/parse";
+
 export type JsonObject = Readonly<Record<string, unknown>>;
 
 /** Deeper nesting overflows the stack of `JSON.stringify`, or of the client's parser. */
@@ -8,13 +10,7 @@ const depthMax = 64;
 /** Returns null if the bytes are not a JSON object or are nested too deeply. */
 export function parseConfig(bytes: Uint8Array): JsonObject | null {
   const text = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString("utf8");
-  if (isTooDeep(text)) return null;
-  try {
-    const value: unknown = JSON.parse(text);
-    return isObject(value) ? value : null;
-  } catch {
-    return null;
-  }
+  return isTooDeep(text) ? null : tryParseJsonObject(text);
 }
 
 function isTooDeep(text: string): boolean {
@@ -28,8 +24,4 @@ function isTooDeep(text: string): boolean {
     else if (char === "}" || char === "]") depth -= 1;
   }
   return depth > depthMax;
-}
-
-export function isObject(value: unknown): value is JsonObject {
-  return typeof value === "object" && value !== null && !Array.isArray(value);
 }

@@ -2,6 +2,7 @@
 // read without a scope and manifests are deleted with `push`.
 
 import { type Env, ok } from "@sampan/env";
+import { tryParseJsonObject } from "@sampan/env/parse";
 import type { Credentials } from "@sampan/oci/remote";
 import { namespacesOf } from "../name-filter.core.ts";
 import {
@@ -73,12 +74,7 @@ function readLogin(stored: Credentials | null): {
   readonly credentials: Credentials | null;
   readonly oauthToken?: string;
 } {
-  let json: unknown;
-  try {
-    json = JSON.parse(stored?.password ?? "null");
-  } catch {
-    return { credentials: stored };
-  }
+  const json = tryParseJsonObject(stored?.password ?? "");
   const username = fieldOf(json, "account_name");
   const password = fieldOf(json, "docker_cli_password");
   if (typeof username !== "string" || typeof password !== "string") return { credentials: stored };
