@@ -6,6 +6,7 @@ import { createOutbox } from "../../events/outbox.ts";
 import { settingKey } from "../../meta/keys.ts";
 import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
 import { decodeSetting, findSetting, putSetting } from "../../meta/settings.ts";
+import type { PolicySetting } from "../../schema/project-settings.ts";
 import { initialPolicySettings, projectSetting } from "../../schema/project-settings.ts";
 import { isEnforced, type SystemPolicyName } from "../../schema/system-policy.ts";
 import type { ImmutableRule } from "../immutability/immutability.core.ts";
@@ -57,10 +58,12 @@ function minimumFor(minimums: ProjectMetadata, own: ProjectMetadata): ProjectMet
 export async function isOnFor(
   reader: Reader,
   project: Project | null,
-  key: "auto_scan" | "auto_sbom_generation",
+  key: PolicySetting,
 ): Promise<boolean> {
   if (project === null) return false;
-  return projectSetting(project.metadata, key) || isEnforced(await readMinimums(reader), key);
+  return (
+    projectSetting(project.metadata, key) === true || isEnforced(await readMinimums(reader), key)
+  );
 }
 
 export function changeSystemPolicy(
