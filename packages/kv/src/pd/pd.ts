@@ -43,7 +43,7 @@ import { handleResetTimestamp } from "./reset-timestamp.ts";
 import { ResourceGroups } from "./resource-groups/resource-groups.ts";
 import { resourceHandlers } from "./resource-groups/resource-handlers.ts";
 import { openSafePoints } from "./safe-points.ts";
-import type { StoreCommands } from "./scheduler.ts";
+import type { StoreCommands as Commands } from "./scheduler.ts";
 import { openScheduling, type PlacementOptions } from "./scheduling.ts";
 import { storeHandlers } from "./store-handlers.ts";
 import { type DiskUsage, openStores, type StoreAddress, type StoreMessage } from "./stores.ts";
@@ -54,10 +54,14 @@ export { readClusterId } from "./cluster-id.ts";
 export type { HttpApiRequest, HttpApiResponse } from "./http-api.ts";
 export type { MergeOptions } from "./merge-scheduler.ts";
 export type { RuleStatus } from "./rules/rule-status.ts";
-export type { StoreCommands } from "./scheduler.ts";
 export type { PlacementOptions } from "./scheduling.ts";
 export type { SiteStatus } from "./sites.ts";
 export type { StoreAddress } from "./stores.ts";
+
+/** `place` is a deprecated name of `applyOperator`. */
+export type StoreCommands =
+  | Commands
+  | (Omit<Commands, "applyOperator"> & { readonly place: Commands["applyOperator"] });
 
 export interface PlacementDriverOptions {
   /** May be shared with a store; their keys do not overlap. */
@@ -131,8 +135,8 @@ function backupBeingRestored(barriers: readonly { readonly id: string }[]): stri
 function splitAtLeader(
   env: Env,
   regions: Pick<Regions, "leaderOf">,
-  commands: ReadonlyMap<StoreId, StoreCommands>,
-): StoreCommands["split"] {
+  commands: ReadonlyMap<StoreId, Commands>,
+): Commands["split"] {
   return async (region, keys) => {
     const leading = () => commands.get(regions.leaderOf(region)?.storeId ?? 0);
     // Just after a bootstrap or a PD restart, the leader's store may not be attached yet.
@@ -173,10 +177,13 @@ export async function createPlacementDriver(
     (await readNumber(engine, timeBoundKey)) ?? 0n,
   );
 
-  const commands = new Map<StoreId, StoreCommands>();
+  const commands = new Map<StoreId, Commands>();
   const split = splitAtLeader(env, regions, commands);
   const attach = (storeId: StoreId, given: StoreCommands): void =>
-    void commands.set(storeId, given);
+    void commands.set(
+      storeId,
+      "applyOperator" in given ? given : { ...given, applyOperator: given.place },
+    );
   const nowMs = () => oracle.wallMs();
   const parts = { commands, engine, features, ids, nowMs, regions, stores };
   const isRecovering = (): boolean => recovery.lostStores.isRunning;
