@@ -34,6 +34,8 @@ class SlowReports {
   readonly heirs = new Set<StoreId | undefined>();
   /** While this is true, every follower is reported as catching up, as just after a split. */
   isCatchingUp = false;
+  /** The peers on this store are always reported as catching up. */
+  stalled: StoreId | null = null;
   readonly stats = new Map<number, RegionStats>();
 
   constructor(pd: LocalPlacementDriver, later: (tell: () => void) => void) {
@@ -58,7 +60,9 @@ class SlowReports {
     const one = this.#regions.get(id);
     assert.ok(one !== undefined);
     const followers = one.region.peers.filter(({ storeId }) => storeId !== one.leader);
-    const pending = this.isCatchingUp ? followers.map(({ id }) => id) : [];
+    const pending = followers
+      .filter(({ storeId }) => this.isCatchingUp || storeId === this.stalled)
+      .map(({ id }) => id);
     await this.#pd.report([one.region], one.leader, {
       term: one.term,
       pending,
@@ -324,6 +328,24 @@ for (const rules of ["the default rule", "a custom rule"]) {
       assert.equal((await each("leader_count"))[0], 0);
     }));
 }
+
+test("learners that wait on a full store do not stop the repair of other regions", () =>
+  withScheduler(async ({ ask, pd, post, reports, settle }) => {
+    await pd.register({ id: 5, address: "store-5", statusAddress: "", labels: {} });
+    const rule = { group_id: "pd", id: "far", role: "learner", count: 1 };
+    assert.equal(await post("config/rule", rule), 200);
+    reports.stalled = 5;
+    for (const region of reports.all) {
+      const peer = { id: 10 * region.id + 5, storeId: 5 };
+      await reports.applyOperator(region, { type: "add", peer });
+    }
+    await ask("DELETE", "store/1");
+    for (let second = 0; second < 20; second++) {
+      await pd.beat(5, disk(99, true));
+      await settle(1_000);
+    }
+    assert.ok(reports.all.every(({ peers }) => peers.some(({ storeId }) => storeId === 4)));
+  }));
 
 test("a store limit spaces out the peers that a store gets", () =>
   withScheduler(async ({ each, post, read, settle }) => {

@@ -289,9 +289,7 @@ export class Scheduler {
     const isQuiet = reported.every((one) => this.#isDue(one) && !isMoving(one.region));
     // A peer that is catching up, as after a split, cannot take its share of the leaders yet.
     const isCatchingUp = ({ pending, region }: ReportedRegion) =>
-      region.peers.some(({ id, storeId }) => {
-        return pending.includes(id) && stores.some((each) => each.id === storeId && each.isUp);
-      });
+      region.peers.some(({ id, storeId }) => pending.includes(id) && canCatchUp(stores, storeId));
     let isDone = isQuiet && reported.length === own.length && !reported.some(isCatchingUp);
     let added = 0;
     for (const [at, one] of reported.entries()) {
@@ -357,15 +355,17 @@ export class Scheduler {
   /** Returns whether the region counts towards `max-snapshot-count`. */
   #isAdding(region: Region, stores: readonly LabeledStore[]): boolean {
     const { regions, rules } = this.#deps;
-    const learners = region.peers.filter(({ role }) => role === "learner");
+    // A learner on a full store gets no snapshot, and may wait for good.
+    const peers = region.peers.filter(({ role, storeId }) => {
+      return role !== "learner" || stores.find(({ id }) => id === storeId)?.space !== "full";
+    });
+    const learners = peers.filter(({ role }) => role === "learner");
     if (rules.isBuiltIn(rules.current.rulesAt(region.startKey))) {
-      return region.peers.length > this.#options.replicas || learners.length > 0;
+      return peers.length > this.#options.replicas || learners.length > 0;
     }
     // Under other rules a learner may be permanent. It counts only while it is catching up.
     const pending = regions.reportedRegion(region)?.pending ?? [];
-    return learners.some(({ id, storeId }) => {
-      return pending.includes(id) && stores.some((store) => store.id === storeId && store.isUp);
-    });
+    return learners.some(({ id, storeId }) => pending.includes(id) && canCatchUp(stores, storeId));
   }
 
   async #buryEmpty(stores: readonly LabeledStore[]): Promise<void> {
@@ -447,6 +447,10 @@ export class Scheduler {
       return fill === null ? "ample" : diskSpaceOf(fill, leastUsed, ratios);
     };
   }
+}
+
+function canCatchUp(stores: readonly LabeledStore[], store: StoreId): boolean {
+  return stores.some(({ id, isUp, space }) => id === store && isUp && space !== "full");
 }
 
 function removesVoter({ peers }: Region, plan: OperatorPlan): boolean {
