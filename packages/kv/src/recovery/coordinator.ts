@@ -57,11 +57,12 @@ export class RecoveryCoordinator {
     if (request.clusterId !== clusterId) {
       return { clusterId, awaitsRebuild: this.isEmpty && this.#takeOffer(request) };
     }
+    if (stores.isLost(request.storeId)) return { clusterId, isLost: true };
     if (request.rebuilds > ((await readNumber(engine, rebuildsKey)) ?? 0n)) {
-      if (headers.retire(superseded)) this.#env.log.error(superseded);
+      const isMember = stores.byId(request.storeId) !== null && !stores.hasLeft(request.storeId);
+      if (isMember && headers.retire(superseded)) this.#env.log.error(superseded);
       return { clusterId };
     }
-    if (stores.isLost(request.storeId)) return { clusterId, isLost: true };
     const { report, round } = request;
     const reported = report === null ? null : { round, state: reportFromWire(report) };
     const orders = await this.lostStores.sync(storeId, reported);
@@ -111,4 +112,4 @@ export class RecoveryCoordinator {
 }
 
 const superseded =
-  "this placement driver has been replaced by sampan kv recover: stop it and delete its data";
+  "this placement driver has been replaced by sampan kv recover: stop it and move its data away";

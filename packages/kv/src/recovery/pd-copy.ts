@@ -19,16 +19,20 @@ import { PdCopy, type PdRecord } from "../proto/pdpb/recovery.ts";
 /** The limit of etcd keys in a copy, which is sent again whenever one of them changes. */
 const etcdBytesMax = 4 * 2 ** 20;
 /** TiDB's keys come first, so that the keys of other programs cannot displace them. */
-const tidbKeys = /^(\/?tidb|resource_group)\//;
+const tidbPrefixes = ["/tidb/", "tidb/", "resource_group/"].map((text) => Buffer.from(text));
 
 /** These are large or change all the time. The list is in key order. */
 const notCopied = [etcdPrefix, generationPrefix, memberPrefix, regionPrefix, timeBoundKey];
 
 export async function encodePdCopy(engine: Engine, etcd: readonly KeyValue[]): Promise<Buffer> {
-  const isTidbs = ({ key }: KeyValue) => tidbKeys.test(Buffer.from(key).toString("latin1"));
-  const lasting = etcd
-    .filter(({ lease }) => lease === 0n)
-    .sort((a, b) => Number(isTidbs(b)) - Number(isTidbs(a)));
+  const tidbs: KeyValue[] = [];
+  const others: KeyValue[] = [];
+  for (const kv of etcd) {
+    if (kv.lease !== 0n) continue;
+    const isTidbs = tidbPrefixes.some((prefix) => prefix.equals(kv.key.subarray(0, prefix.length)));
+    (isTidbs ? tidbs : others).push(kv);
+  }
+  const lasting = tidbs.concat(others);
   let bytes = 0;
   const etcdKeys = lasting.filter(({ key, value }) => {
     bytes += key.length + value.length;

@@ -145,3 +145,14 @@ test("a keyspace that is newer than every copy keeps its ID and its keys", () =>
     assert.equal(await readTotal(await cluster.connect({ keyspace: "recovered-2" })), total);
     assert.equal((await cluster.api<{ id: number }>("v2/keyspaces", { name: "next" })).id, 3);
   }));
+
+test("a store that PD does not know cannot retire it", () =>
+  withLossyCluster({ seed: 7, stores: 1, placement: { replicas: 1 } }, async (cluster) => {
+    const { clusterId } = await cluster.connect();
+    const sync = (storeId: number, rebuilds: bigint) => {
+      const request = { clusterId, storeId: BigInt(storeId), rebuilds };
+      return cluster.pd().reach(({ pd }) => pd.SyncRecovery(request));
+    };
+    assert.equal((await sync(999, 1n)).copy.length, 0);
+    await allocateId(cluster);
+  }));
