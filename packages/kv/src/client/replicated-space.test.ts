@@ -51,7 +51,7 @@ test("replicated stores: a full minority gives up its leader and gets no data, a
     await clock.sleep(1_000);
     const full = (await cluster.leader()) ?? assert.fail();
     cluster.full = [full.id];
-    await client.raw.put("a", "2");
+    await client.raw.put("a", "x".repeat(10_000));
     await clock.sleep(2_000);
     assert.notEqual(await cluster.leader(), full);
     await client.raw.put("b", "x".repeat(10_000));

@@ -281,7 +281,7 @@ export async function createStore(
     },
     receive: (envelope) => {
       fullDisks.receive(envelope);
-      backend.receive(envelope);
+      if (!fullDisks.refuses(envelope)) backend.receive(envelope);
     },
     lost: (envelope) => backend.lost(envelope),
     answerWait: (request) => backend.waits?.answer(request) ?? null,

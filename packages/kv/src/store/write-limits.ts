@@ -9,11 +9,17 @@ import type { RegionError } from "../proto/errorpb.ts";
 /** Matches TiKV's raft-entry-max-size. */
 export const writeBytesMaxDefault = 8 * 1024 * 1024;
 
+export interface FullStore {
+  readonly id: StoreId;
+  /** True if it only has to transfer the leadership, because the others have a quorum with space. */
+  readonly isResigning: boolean;
+}
+
 export interface WriteLimits {
   /** The limit for one request. */
   readonly writeBytesMax: number;
   /** Returns the store whose full disk keeps the region from accepting new values, or null. */
-  readonly fullStore: (regionId: number) => StoreId | null;
+  readonly fullStore: (regionId: number) => FullStore | null;
 }
 
 /** The size of what a request is about to write to its region. */
@@ -38,6 +44,11 @@ export function checkWriteLimits(
   if (!hasValues) return null;
   const full = fullStore(Number(regionId));
   if (full === null) return null;
-  const reason = `store ${full}'s disk is full: free some space, or delete keys`;
-  return { message: reason, diskFull: { storeId: [BigInt(full)], reason } };
+  const remedy = full.isResigning
+    ? "retry when another store leads the region"
+    : "free some space, or delete keys";
+  const reason = `store ${full.id}'s disk is full: ${remedy}`;
+  const error = { message: reason, diskFull: { storeId: [BigInt(full.id)], reason } };
+  // client-go retries either error. Sampan's client retries only a busy store.
+  return full.isResigning ? { ...error, serverIsBusy: { reason } } : error;
 }

@@ -13,11 +13,15 @@ import {
   staysVoter,
 } from "../../core/index.ts";
 import type { Envelope } from "../../multiraft/message-form.ts";
+import type { FullStore } from "../write-limits.ts";
 import { noRegion } from "./neighbours.ts";
+import { regionOfSnapshot } from "./region-replica.ts";
 import type { Replicas } from "./replicas.ts";
 
 /** A store that has sent no keepalive for this long is absent. */
 const reportMs = 3_000;
+/** A full store that is absent gets no entries for this long, because it may be restarting. */
+const restartMs = 60_000;
 const intervalMs = 100;
 
 export class FullDisks {
@@ -47,9 +51,23 @@ export class FullDisks {
     else this.#full.delete(message.from);
   }
 
+  /**
+   * Returns true for a snapshot that this store has no space for, unless the region needs it for a
+   * quorum. A leader may send one before it has learnt of the full disk, or just after its election.
+   */
+  refuses({ message }: Envelope): boolean {
+    if (message.snapshot === null || !this.#isOwnFull()) return false;
+    const region = regionOfSnapshot(message.snapshot.data);
+    const isVoter = region.peers.some(({ id, role }) => id === message.to && role !== "learner");
+    return !isVoter || blockingStore(region, this.#stateOf) === null;
+  }
+
   /** Returns the full store that keeps the region from accepting new values, or null. */
-  blocking(region: Region | null): StoreId | null {
-    return region !== null && this.#isAnyFull() ? blockingStore(region, this.#stateOf) : null;
+  blocking(region: Region | null): FullStore | null {
+    if (region === null || !this.#isAnyFull()) return null;
+    const id = blockingStore(region, this.#stateOf);
+    if (id !== null) return { id, isResigning: false };
+    return this.#isOwnFull() ? { id: this.#storeId, isResigning: true } : null;
   }
 
   /** Holds back the entries for full followers, and gives up the leaders of a full store. */
@@ -57,7 +75,7 @@ export class FullDisks {
     let wasAnyFull = false;
     const run = (): undefined => {
       for (const store of this.#full)
-        if (this.#stateOf(store) === "absent") this.#full.delete(store);
+        if (this.#silenceMs(store) > restartMs) this.#full.delete(store);
       const isAnyFull = this.#isAnyFull();
       if (isAnyFull || wasAnyFull)
         for (const each of replicas.held.all) this.#steer(replicas, each);
@@ -75,13 +93,20 @@ export class FullDisks {
       const match = progress.get(peer)?.match ?? 0;
       return { match, needsSnapshot: match + 1 < group.storage.firstIndex };
     });
-    for (const { id } of region.peers) group.node.holdAppends(id, held.includes(id));
-    if (!this.#isOwnFull() || this.blocking(region) !== null) return;
-    const heir = region.peers.find((peer) => {
+    for (const { id, storeId } of region.peers) {
+      const wasFull = this.#full.has(storeId) && this.#stateOf(storeId) === "absent";
+      group.node.holdAppends(id, wasFull || held.includes(id));
+    }
+    if (this.blocking(region)?.isResigning !== true) return;
+    const heirs = region.peers.filter((peer) => {
       const isUsable = this.#stateOf(peer.storeId) === "usable";
       return isUsable && staysVoter(peer) && replicas.isCurrent(region.id, peer.id);
     });
-    if (heir !== undefined) replicas.handOver(region.id, heir.id);
+    for (const { id } of heirs) if (replicas.handOver(region.id, id)) return;
+  }
+
+  #silenceMs(store: StoreId): number {
+    return this.#clock.monotonic() - (this.#heardMs.get(store) ?? -Infinity);
   }
 
   // hot path
@@ -91,8 +116,7 @@ export class FullDisks {
 
   readonly #stateOf = (store: StoreId): DiskState => {
     if (store === this.#storeId) return this.#isOwnFull() ? "full" : "usable";
-    const silenceMs = this.#clock.monotonic() - (this.#heardMs.get(store) ?? -Infinity);
-    if (silenceMs > reportMs) return "absent";
+    if (this.#silenceMs(store) > reportMs) return "absent";
     return this.#full.has(store) ? "full" : "usable";
   };
 }

@@ -249,13 +249,14 @@ export class Replicas {
 
   /**
    * Starts a leader transfer. It has no effect if this store is not the leader or the target does
-   * not take over. See also `Groups.mayHandOver`.
+   * not take over. Returns false if it was not tried; see `Groups.mayHandOver`.
    */
-  handOver(id: RegionId, to: PeerId): void {
+  handOver(id: RegionId, to: PeerId): boolean {
     const group = this.group(id);
-    if (group === null || !this.#groups.mayHandOver(group, to)) return;
+    if (group === null || !this.#groups.mayHandOver(group, to)) return false;
     group.handOver(to);
     this.#groups.wake(group);
+    return true;
   }
 
   /**
