@@ -228,5 +228,6 @@ function wholeRegionOf({ endKey, replica, startKey }: Piece): Region | null {
 
 /** Stands for keys whose current region is unknown, until its leader reports or it is recovered. */
 function placeholder({ endKey, startKey }: Piece, id: number): Region {
-  return { id, startKey, endKey, epoch: { confVersion: 0, version: 0 }, peers: [] };
+  // Version 0 is that of a PD without regions, and could not replace it.
+  return { id, startKey, endKey, epoch: { confVersion: 0, version: 1 }, peers: [] };
 }
