@@ -3,6 +3,7 @@
 
 import type { Env, Result } from "@sampan/env";
 import { SingleFlight } from "@sampan/env/async";
+import { BoundedCache } from "@sampan/env/cache";
 import { composeTimestamp, latest, type StoreId } from "../core/index.ts";
 import type { Engine, WriteBatch } from "../engine/engine.ts";
 import { createWriteBatch } from "../engine/write-batch.ts";
@@ -30,6 +31,13 @@ export interface CoordinatorDeps extends LostStoresDeps {
 /** A store repeats its offer every second, so after this long it has stopped. */
 const offerMs = 7_000;
 const offersMax = 1_024;
+/** All stores get the same copy for this long. A rebuild's margins cover far more than that. */
+const copyMs = 1_000;
+
+interface EncodedCopy {
+  readonly copy: Buffer;
+  readonly digest: Buffer;
+}
 
 export class RecoveryCoordinator {
   readonly lostStores: LostStores;
@@ -37,11 +45,13 @@ export class RecoveryCoordinator {
   readonly #deps: CoordinatorDeps;
   /** By cluster and store ID, with the monotonic time of arrival. */
   readonly #offers = new Map<string, Offer & { readonly atMs: number }>();
-  readonly #copying = new SingleFlight<null, { copy: Buffer; digest: Buffer }>();
+  readonly #copying = new SingleFlight<null, EncodedCopy>();
+  readonly #lastCopy: BoundedCache<"copy", EncodedCopy>;
 
   constructor(env: Env, deps: CoordinatorDeps) {
     this.#env = env;
     this.#deps = deps;
+    this.#lastCopy = new BoundedCache({ max: 1, clock: env.clock, ttlMs: copyMs });
     this.lostStores = new LostStores(env, deps);
   }
 
@@ -66,10 +76,7 @@ export class RecoveryCoordinator {
     const { report, round } = request;
     const reported = report === null ? null : { round, state: reportFromWire(report) };
     const orders = await this.lostStores.sync(storeId, reported);
-    const { copy, digest } = await this.#copying.run(null, async () => {
-      const encoded = await encodePdCopy(engine, this.#deps.etcd.current());
-      return { copy: encoded, digest: digestOf(encoded) };
-    });
+    const { copy, digest } = this.#lastCopy.get("copy") ?? (await this.#encodeCopy());
     const timestamp = latest(oracle.last, composeTimestamp(oracle.wallMs(), 0));
     return { ...orders, clusterId, timestamp, ...(!digest.equals(request.copyDigest) && { copy }) };
   }
@@ -90,6 +97,15 @@ export class RecoveryCoordinator {
     this.#env.log.warn("rebuilt the placement driver from the stores", {
       cluster: `${rebuild.clusterId}`,
       stores: rebuild.survivors.join(","),
+    });
+  }
+
+  #encodeCopy(): Promise<EncodedCopy> {
+    return this.#copying.run(null, async () => {
+      const copy = await encodePdCopy(this.#deps.engine, this.#deps.etcd.current());
+      const encoded = { copy, digest: digestOf(copy) };
+      this.#lastCopy.set("copy", encoded);
+      return encoded;
     });
   }
 

@@ -55,7 +55,7 @@ test("a rebuilt PD has the keyspaces, rules, features, safe point and lasting et
     const pages = ["v2/keyspaces", "v1/config/rules", "v1/features"];
     const read = () => Promise.all(pages.map((page) => cluster.api(page)));
     const before = await read();
-    await cluster.env.clock.sleep(2_500);
+    await cluster.env.clock.sleep(3_500);
     await cluster.stopPd();
     await cluster.stop(...cluster.stores);
     await cluster.startPd();
@@ -102,7 +102,7 @@ test("PD is rebuilt only if each store has reported or is named as lost, and not
     const [alive = assert.fail()] = cluster.stores;
     const [{ peers } = assert.fail()] = await cluster.regions();
     const empty = cluster.stores.filter(({ id }) => peers.every(({ storeId }) => storeId !== id));
-    await cluster.env.clock.sleep(2_500);
+    await cluster.env.clock.sleep(3_500);
     await cluster.stopPd();
     await cluster.stop(...empty);
     await cluster.startPd();
@@ -146,7 +146,7 @@ test("a keyspace that is newer than every copy keeps its ID and its keys", () =>
     assert.equal((await cluster.api<{ id: number }>("v2/keyspaces", { name: "next" })).id, 3);
   }));
 
-test("a store that PD does not know cannot retire it", () =>
+test("a store that PD does not know cannot retire it, and calls within a second share a copy", () =>
   withLossyCluster({ seed: 7, stores: 1, placement: { replicas: 1 } }, async (cluster) => {
     const { clusterId } = await cluster.connect();
     const sync = (storeId: number, rebuilds: bigint) => {
@@ -155,4 +155,13 @@ test("a store that PD does not know cannot retire it", () =>
     };
     assert.equal((await sync(999, 1n)).copy.length, 0);
     await allocateId(cluster);
+
+    await cluster.stop(...cluster.stores);
+    await cluster.env.clock.sleep(1_100);
+    const hasKeyspace = async () => Buffer.from((await sync(999, 0n)).copy).includes("shop");
+    assert.equal(await hasKeyspace(), false);
+    await cluster.api("v2/keyspaces", { name: "shop" });
+    assert.equal(await hasKeyspace(), false);
+    await cluster.env.clock.sleep(1_100);
+    assert.equal(await hasKeyspace(), true);
   }));
