@@ -4,7 +4,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { IoError } from "@sampan/env";
-import { physicalMs, type Timestamp } from "../../core/index.ts";
+import { loadWindowMs, physicalMs, type Timestamp } from "../../core/index.ts";
 import { Op } from "../../proto/kvrpcpb.ts";
 import { PD } from "../../proto/pdpb.ts";
 import { Tikv } from "../../proto/tikvpb.ts";
@@ -104,7 +104,8 @@ check("a follower serves up to its safe timestamp, and the leader beyond", async
 
 check("an idle region advances without Raft messages or log writes", async (scene) => {
   const { clock, cluster, follower } = scene;
-  await clock.sleep(5_000);
+  // The leader reports the last write's load, and a window later that the load has ended.
+  await clock.sleep(2 * loadWindowMs + 5_000);
   const groups = new Set<number>();
   for (const { running } of cluster.stores) {
     const { store } = running ?? assert.fail();
