@@ -6,11 +6,7 @@ import { RateLimiter, Semaphore } from "@sampan/env/async";
 import { BoundedCache } from "@sampan/env/cache";
 import type { Store } from "@sampan/kv/txn";
 import { type Digest, formatReference, type RepositoryName, verifyDigest } from "@sampan/oci/model";
-import type {
-  CopyReport,
-  RemoteRepository,
-  UploadSessionStore,
-} from "@sampan/oci/remote";
+import type { CopyReport, RemoteRepository, UploadSessionStore } from "@sampan/oci/remote";
 import { copyArtifact, createMountCache } from "@sampan/oci/remote";
 import { lastPushMs } from "../../../content/manifests/repeated-pushes.ts";
 import { withSnapshot } from "../../../meta/snapshot.ts";
