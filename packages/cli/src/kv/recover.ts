@@ -29,10 +29,10 @@ export function addRecover(kv: Command, terminal: Terminal): void {
     .summary("recover a cluster that has lost PD's data or most of its stores")
     .description(
       "Recover a cluster from the stores that are left. It shows a plan and asks first, and can " +
-        "be repeated if it is interrupted.\n\n" +
+        "be repeated if it is interrupted. " +
         "If the placement driver (PD) or most of its members have lost their data, stop all " +
         "members and start them with empty directories. Leave the stores running, or start " +
-        "them. This command then rebuilds PD, and no key is lost.\n\n" +
+        "them. This command then rebuilds PD, and no key is lost. " +
         "If regions have lost a majority of their stores for good, name those stores with " +
         "--lost. Writes that had not reached another store are lost. " +
         "For the steps, run `sampan docs kv-recovery`.",

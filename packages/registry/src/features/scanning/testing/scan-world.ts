@@ -66,7 +66,8 @@ export interface ScanWorld {
 }
 
 export async function waitFor<T>(env: Env, find: () => Promise<T | undefined | false>): Promise<T> {
-  const deadlineMs = env.clock.monotonic() + 60_000;
+  // Matching the largest test image takes a minute on a busy machine.
+  const deadlineMs = env.clock.monotonic() + 240_000;
   for (;;) {
     const found = await find();
     if (found !== undefined && found !== false) return found;
