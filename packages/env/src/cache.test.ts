@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { BoundedCache } from "./cache.ts";
 import { createSimulatedWorld } from "./simulated/index.ts";
 
-test("a full cache evicts what was used least recently, and a peek is no use", () => {
+test("a full cache evicts what was used least recently, and a peek keeps the order", () => {
   const evicted: string[] = [];
   const cache = new BoundedCache<string, number>({
     max: 2,
@@ -43,7 +43,7 @@ test("entries expire on the given clock, also if they are in use", async () => {
   );
 });
 
-test("expired entries that nobody reads do not pile up", async () => {
+test("expired entries are freed without being read", async () => {
   const world = createSimulatedWorld(1);
   const cache = new BoundedCache<number, number>({ max: 9, clock: world.env.clock, ttlMs: 10 });
   for (let key = 0; key < 5; key++) {

@@ -171,7 +171,7 @@ test("a region in a joint configuration is recovered", () =>
 const merge = { regionBytesMax: 2 ** 20, regionKeysMax: 1_000, splitIntervalMs: 3_000 };
 
 for (const delayMs of [0, 10, 20]) {
-  test(`a merge that is ${delayMs} ms under way is recovered`, () =>
+  test(`a merge that started ${delayMs} ms ago is recovered`, () =>
     withLossyCluster({ seed: 7, stores: 3, placement: { merge } }, async (cluster) => {
       const [survivor = assert.fail(), ...lost] = cluster.stores;
       await startBank(cluster, ["d"]);

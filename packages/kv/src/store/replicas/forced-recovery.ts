@@ -79,7 +79,7 @@ export class ForcedRecovery {
     const replicas = this.#replicas;
     const { held, sources, tombstones } = replicas;
     const id = replica?.id ?? noRegion;
-    // A flashback that is under way continues in the new regions.
+    // A flashback in progress continues in the new regions.
     const { flashbackStartTs } = held.byId(id) ?? {};
     const inherited = flashbackStartTs === undefined ? {} : { flashbackStartTs };
     const parts = regions.map((region) => ({ ...region, ...inherited }));
