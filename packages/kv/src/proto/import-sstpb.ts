@@ -181,6 +181,7 @@ export const ImportSST = service("import_sstpb.ImportSST", {
     empty("SetDownloadSpeedLimitResponse"),
   ),
   SwitchMode: unary(empty("SwitchModeRequest"), empty("SwitchModeResponse")),
+  Compact: unary(empty("CompactRequest"), empty("CompactResponse")),
   /** The client sends one request, and the server streams. */
   DuplicateDetect: stream(DuplicateDetectRequest, DuplicateDetectResponse),
 });

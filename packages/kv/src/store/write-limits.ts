@@ -8,6 +8,11 @@ import type { RegionError } from "../proto/errorpb.ts";
 
 /** Matches TiKV's raft-entry-max-size. */
 export const writeBytesMaxDefault = 8 * 1024 * 1024;
+/**
+ * An imported row may exceed the limit by this much. It was once written as a prewrite and a commit,
+ * and now comes with its write record, which repeats a key of up to 8 KiB, and maybe in a keyspace.
+ */
+const importSlackBytes = 16 * 1024;
 
 export interface FullStore {
   readonly id: StoreId;
@@ -29,15 +34,16 @@ export interface Growth {
   readonly bytes: number;
   /** A write without new values is allowed on a full disk. */
   readonly hasValues: boolean;
+  readonly isImported?: boolean;
 }
 
 /** Returns null if the write is allowed. */
 export function checkWriteLimits(
   { writeBytesMax, fullStore }: WriteLimits,
   regionId: bigint,
-  { bytes, hasValues }: Growth,
+  { bytes, hasValues, isImported = false }: Growth,
 ): Draft<RegionError> | null {
-  if (bytes > writeBytesMax) {
+  if (bytes > writeBytesMax + (isImported ? importSlackBytes : 0)) {
     const message = `the request writes ${bytes} bytes; the limit is ${writeBytesMax}`;
     return { message, raftEntryTooLarge: { regionId, entrySize: BigInt(bytes) } };
   }

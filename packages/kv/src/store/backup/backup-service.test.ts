@@ -2,13 +2,20 @@ import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { test } from "node:test";
 import { IoError } from "@sampan/env";
-import { containsKey, encodeRegionKey, keyCoding, type Region } from "../../core/index.ts";
+import {
+  containsKey,
+  encodeRegionKey,
+  keyCoding,
+  type Region,
+  versionKey,
+} from "../../core/index.ts";
 import { BackupRequest, BackupResponse, EncryptionMethod, type File } from "../../proto/brpb.ts";
 import type { Draft } from "../../proto/codec.ts";
 import { DownloadRequest, MultiIngestRequest } from "../../proto/import-sstpb.ts";
 import { Op } from "../../proto/kvrpcpb.ts";
 import { crc64 } from "../raw/crc64.ts";
 import { call, contextOf, copied, type StoreWorld, withStore } from "../testing/store-world.ts";
+import { writeBytesMaxDefault } from "../write-limits.ts";
 import { createMemoryBackups, type MemoryBackups, parseRows } from "./testing/memory-backups.ts";
 
 const { signal } = new AbortController();
@@ -301,7 +308,11 @@ test("a backup that cannot succeed ends with an error that BR does not retry", (
     async (world) => {
       const errorOf = async (request: Draft<BackupRequest>) =>
         (await backUp(world, { endVersion: 30n, ...request }))[0]?.error;
-      assert.equal((await errorOf({}))?.msg, "PermissionDenied: cannot back up: not there");
+      // BR logs the first of these, and gives up at the second.
+      assert.deepEqual(
+        (await backUp(world, { endVersion: 30n })).map(({ error }) => error?.msg),
+        ["InternalError: cannot back up: not there", "PermissionDenied"],
+      );
       assert.deepEqual((await errorOf({ clusterId: 9n }))?.clusterIdError, {
         current: 1n,
         request: 9n,
@@ -314,9 +325,17 @@ test("a backup that cannot succeed ends with an error that BR does not retry", (
   );
 });
 
-test("a row that is almost as large as a write may be is restored", () =>
+test("the largest row that can be written is restored", () =>
   withBackups(async (world) => {
-    const large = "x".repeat(8 * 1024 * 1024 - 1024);
+    const large = "x".repeat(writeBytesMaxDefault - versionKey(bytes("a2"), 10n).length);
+    const mutations = [{ op: Op.put, key: bytes("a2"), value: bytes(`${large}x`) }];
+    const larger = {
+      context: contextAt(world, "a2"),
+      mutations,
+      primaryLock: bytes("a2"),
+      startVersion: 5n,
+    };
+    assert.ok((await call(world.store, "KvPrewrite", larger)).regionError?.raftEntryTooLarge);
     await put(world, 10n, { a1: long.repeat(10), a2: large, a3: long.repeat(10) });
     assert.equal(await restore(world, await filesOf(world, { endVersion: 30n })), null);
     const request = { context: contextAt(world, "new2"), key: bytes("new2"), version: 10_000n };

@@ -113,13 +113,8 @@ export class BackupService {
         const msg = `cannot back up: ${error.message}`;
         // The store is stopping, and BR continues on the next leader.
         if (error.code === "closed") return yield { error: { msg, regionError: { message: msg } } };
-        // BR replaces the message with one of its own, so only the log has the reason.
         this.#env.log.warn("backup failed", { error: error.message });
-        if (error.code === "refused") return yield { error: { msg: `PermissionDenied: ${msg}` } };
-        yield { error: { msg } };
-        // These omit the reason, because BR does not count errors such as "connection refused".
-        for (let sent = 0; sent < errorsToGiveUp; sent += 1)
-          yield { error: { msg: "the backup has failed" } };
+        yield* lastingFailure(msg, error.code === "refused");
       }
     }
   }
@@ -315,6 +310,17 @@ export class BackupService {
       ...totals,
     };
   }
+}
+
+/**
+ * BR classifies an error by the words in it. It replaces the text of any error at which it gives up,
+ * and logs only that of one that it would retry. So the reason goes first, as such an error.
+ */
+function* lastingFailure(reason: string, isRefused: boolean): Iterable<Response> {
+  yield { error: { msg: `InternalError: ${reason}` } };
+  if (isRefused) return yield { error: { msg: "PermissionDenied" } };
+  for (let sent = 0; sent < errorsToGiveUp; sent += 1)
+    yield { error: { msg: "the backup has failed" } };
 }
 
 function responsesTo(regionError: Rejected["regionError"]): readonly Response[] {

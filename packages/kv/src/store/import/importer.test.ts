@@ -15,6 +15,7 @@ import { Op } from "../../proto/kvrpcpb.ts";
 import { CallRefused } from "../../rpc/handlers.ts";
 import { damage, fuzz } from "../testing/fuzz.ts";
 import { call, contextOf, copied, type StoreWorld, withStore } from "../testing/store-world.ts";
+import { writeBytesMaxDefault } from "../write-limits.ts";
 import { StagedFiles } from "./staged-files.ts";
 
 const { signal } = new AbortController();
@@ -252,6 +253,16 @@ test("malformed rows and a full disk fail the write", async () => {
     await assert.rejects(write(world, 10n, [pair("a")]), /disk is full/);
   });
 });
+
+test("a row that is as large as a write may be is imported", () =>
+  withStore({}, async (world) => {
+    const large = { ...pair("b"), value: Buffer.alloc(writeBytesMaxDefault - 1) };
+    const before = { ...pair("a"), value: Buffer.alloc(100_000) };
+    assert.equal(await ingest(world, await write(world, 10n, [before, large, pair("c")])), null);
+    assert.equal((await scan(world, 20n)).length, 3);
+    const larger = { ...large, key: Buffer.from("bb") };
+    await assert.rejects(write(world, 11n, [larger]), /a row has 8388609 bytes/);
+  }));
 
 test("staged files are bounded, expire, and are cleared after a restart", async () => {
   await withStore({}, async ({ engine, world: { env } }) => {

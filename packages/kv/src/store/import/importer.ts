@@ -99,8 +99,10 @@ export class Importer {
         restorer.setSpeedLimit(Number(speedLimit));
         return {};
       },
-      // TiKV's import mode tunes RocksDB for ingested files. Here an ingest is ordinary writes.
+      // TiKV tunes RocksDB for ingested files, and compacts them afterwards. Here an ingest is ordinary
+      // writes, which need neither.
       SwitchMode: () => ({}),
+      Compact: () => ({}),
       MultiIngest: (request, call) => this.#serveIngest(request, call),
       Ingest: ({ context, sst }, call) =>
         this.#serveIngest({ context, ssts: sst ? [sst] : [] }, call),
@@ -231,7 +233,7 @@ export class Importer {
         const at = rowTimestamp(reader, key, times);
         return at === null ? [] : putCommitted(key, at, op === PairOp.delete ? null : value);
       });
-      return { modifies, isOvertaken: false };
+      return { modifies, isImported: true, isOvertaken: false };
     });
     if (!written.ok) return written.error;
     if (!written.value.isOvertaken) return null;

@@ -90,7 +90,7 @@ async function writeInRegion(
       const at = rowTimestamp(reader, key, times);
       return at === null ? [] : putCommitted(key, at, value);
     });
-    return { modifies, isOvertaken: false };
+    return { modifies, isImported: true, isOvertaken: false };
   });
   if (!written.ok) return { regionError: written.error };
   return written.value.isOvertaken

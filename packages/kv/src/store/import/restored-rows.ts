@@ -7,7 +7,7 @@ import type { SstReader } from "../../engine/sst-files.ts";
 import type { RewriteRule } from "../../proto/import-sstpb.ts";
 import { keySizeError } from "../key-size.ts";
 import type { KeyRange } from "../regions/region-guard.ts";
-import { chunkBytesMax, chunkRowsMax } from "./stage-rows.ts";
+import { fitsInChunk } from "./stage-rows.ts";
 
 export interface RestoredRow {
   readonly key: Key;
@@ -21,10 +21,7 @@ export interface FilePair {
   readonly values: SstReader | null;
 }
 
-/**
- * Yields the rows whose new keys are in the range, in chunks of one Raft entry each. A large row is
- * alone in its chunk, so that only the limit of every write applies to it.
- */
+/** Yields the rows whose new keys are in the range, in chunks of one Raft entry each. */
 export async function* readRestoredRows(
   files: FilePair,
   { oldKeyPrefix, newKeyPrefix }: RewriteRule,
@@ -62,7 +59,7 @@ export async function* readRestoredRows(
     const tooLarge = keySizeError(key, null);
     if (tooLarge !== null) throw new IoError("invalid", tooLarge);
     const rowBytes = key.length + (value?.length ?? 0);
-    if (chunk.length === chunkRowsMax || (chunk.length > 0 && bytes + rowBytes > chunkBytesMax)) {
+    if (!fitsInChunk(chunk.length, bytes, rowBytes)) {
       yield chunk;
       chunk = [];
       bytes = 0;

@@ -6,11 +6,14 @@ import { CallRefused } from "../../rpc/handlers.ts";
 import { keySizeError } from "../key-size.ts";
 import { writeBytesMaxDefault } from "../write-limits.ts";
 
-/** A chunk ends at either limit. Both are small, so that an ingest does not delay other requests. */
-export const chunkBytesMax = 256 * 1024;
-export const chunkRowsMax = 1_024;
-/** Leaves room in a Raft entry for the rest of the chunk, and for the encoding of the keys. */
-const valueBytesMax = writeBytesMaxDefault - 4 * chunkBytesMax;
+/** Both limits are small, so that an ingest does not delay other requests. */
+const chunkBytesMax = 256 * 1024;
+const chunkRowsMax = 1_024;
+
+/** A large row is alone in its chunk, so that only the limit of every write applies to it. */
+export function fitsInChunk(rows: number, bytes: number, rowBytes: number): boolean {
+  return rows === 0 || (rows < chunkRowsMax && bytes + rowBytes <= chunkBytesMax);
+}
 
 export interface StagedRows {
   readonly first: Key;
@@ -44,9 +47,10 @@ export async function stageRows(
       first ??= Buffer.from(pair.key);
       last = pair.key;
       rows += 1;
+      const rowBytes = pair.key.length + pair.value.length;
+      if (!fitsInChunk(chunk.pairs.length, chunk.bytes, rowBytes)) await flush(commitTs);
       chunk.pairs.push(pair);
-      chunk.bytes += pair.key.length + pair.value.length;
-      if (chunk.bytes >= chunkBytesMax || chunk.pairs.length >= chunkRowsMax) await flush(commitTs);
+      chunk.bytes += rowBytes;
     }
   }
   await flush(0n);
@@ -63,8 +67,9 @@ function checkPair({ key, op, value }: Pair, previous: Key | null): void {
   }
   const tooLarge = keySizeError(key, null);
   if (tooLarge !== null) throw invalid(tooLarge);
-  if (value.length > valueBytesMax) {
-    throw invalid(`a value has ${value.length} bytes; the limit is ${valueBytesMax}`);
+  const bytes = key.length + value.length;
+  if (bytes > writeBytesMaxDefault) {
+    throw invalid(`a row has ${bytes} bytes; the limit is ${writeBytesMaxDefault}`);
   }
 }
 

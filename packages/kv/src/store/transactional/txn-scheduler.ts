@@ -57,6 +57,8 @@ export interface Decision {
   readonly computed?: readonly KeyLock[];
   /** True if its locks count as rows, because a pipelined transaction may hold any number of them. */
   readonly isPipelined?: boolean;
+  /** True for the rows of an import or a restore, which are written as already committed. */
+  readonly isImported?: boolean;
 }
 
 export interface KeysToWrite {
@@ -194,7 +196,7 @@ export class TxnScheduler {
 
   #grow(
     context: Context | null,
-    { modifies, isPipelined = false }: Decision,
+    { modifies, isImported = false, isPipelined = false }: Decision,
     hasValues: boolean,
   ): Draft<RegionError> | null {
     if (modifies.length === 0) return null;
@@ -205,7 +207,7 @@ export class TxnScheduler {
       bytes += modify.key.length + modify.value.length;
       if (modify.family !== "default") rows += 1;
     }
-    return this.regions.grow(context, { rows, bytes, hasValues });
+    return this.regions.grow(context, { rows, bytes, hasValues, isImported });
   }
 
   /**
