@@ -4,6 +4,7 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { test } from "node:test";
+import { handleMemberApi } from "../pd/members/member-api.ts";
 import type { Timestamp } from "../proto/pdpb/header.ts";
 import { PD } from "../proto/pdpb.ts";
 import { openPdClient } from "./pd-client.ts";
@@ -226,7 +227,10 @@ test("PD members: a removed member joins again under its name, with a new ID", a
     const before = idOf();
     cluster.stop(lost);
     cluster.members.splice(cluster.members.indexOf(lost), 1);
-    await cluster.leader?.member?.remove(lost.name);
+    const removal = { method: "DELETE", path: `/pd/api/v1/members/id/${before}` };
+    const leader = cluster.leader?.member ?? assert.fail("no leader");
+    assert.equal((await handleMemberApi(leader, removal)).status, 200);
+    assert.equal((await handleMemberApi(leader, removal)).status, 404);
     await cluster.world.env.clock.sleep(1_000);
     await cluster.add(lost.name, { initial: names }, "with an empty disk");
     await untilCaughtUp(cluster, cluster.members);

@@ -136,7 +136,10 @@ export async function handleHttpApi(
       : errorResponse(status, `${value}`);
   }
   if (question.method !== "GET" && question.method !== "HEAD") {
-    return errorResponse(405, "this API endpoint is read-only");
+    return errorResponse(
+      405,
+      `Sampan's PD does not support ${question.method} on this API endpoint`,
+    );
   }
   const body = pageAt(deps, question.path);
   return body === null ? errorResponse(404, "no such API endpoint") : { status: 200, body };

@@ -14,6 +14,12 @@ test("regions are found and summed by escaped keys", async () => {
     assert.equal((await read("region/key/%FF%2F")).id, 1);
     assert.equal((await read("regions/key?key=a+b&end_key=&limit=-1")).count, 2);
     assert.equal((await read("regions/store/2")).count, 0);
+    assert.equal((await page(pd, "GET regions/store/1?type=witness"))[0], 400);
+    assert.deepEqual(await read("regions/check/hist-keys?bound=20"), [
+      { start: 0, end: 19, count: 1 },
+      { start: 20, end: 39, count: 2 },
+    ]);
+    assert.deepEqual(await read("regions/check/hist-size"), [{ start: 0, end: 9, count: 3 }]);
     assert.equal(await read("regions/replicated?startKey=61&endKey="), "REPLICATED");
     assert.deepEqual(await read("stats/region?start_key=&end_key=%C3%A9&count"), { count: 2 });
     assert.deepEqual(await read("stats/region?start_key=b&end_key="), {

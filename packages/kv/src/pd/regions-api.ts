@@ -37,6 +37,21 @@ const checks: Readonly<Record<string, (deps: RegionsApiDeps, region: Region) => 
   "undersized-region": ({ regions }, region) => regions.smallSizeOf(region) !== undefined,
 };
 
+/** The peers that pd-ctl's `region store --type` selects. */
+const peerTypes: Readonly<
+  Record<string, (deps: RegionsApiDeps, region: Region) => readonly Peer[]>
+> = {
+  all: (_, { peers }) => peers,
+  leader: ({ regions }, region) =>
+    region.peers.filter(({ id }) => id === regions.leaderOf(region)?.id),
+  follower: ({ regions }, region) =>
+    region.peers.filter(
+      ({ id, role }) => role !== "learner" && id !== regions.leaderOf(region)?.id,
+    ),
+  learner: (_, { peers }) => peers.filter(({ role }) => role === "learner"),
+  pending: pendingPeers,
+};
+
 /** The orders of pd-ctl's `region top…`. */
 const rankings: Readonly<Record<string, (stats: RegionStats, region: Region) => number>> = {
   size: ({ mebibytes }) => mebibytes,
@@ -59,9 +74,18 @@ export const regionRoutes: RouteTable<RegionsApiDeps> = {
       ? [200, regionPage(deps, deps.regions.byKey(key))]
       : [404, "the cluster has no regions yet"],
   "GET regions": (deps) => listed(deps, scan(deps.regions)),
+  "GET regions/check/hist-(size|keys)": ({ regions }, { parameters: [name], query }) => {
+    const bound = Number(query.get("bound")?.toString() || (name === "size" ? 10 : 10_000));
+    if (!Number.isSafeInteger(bound) || bound < 1)
+      return [400, '"bound" must be a whole number above 0'];
+    const figure = name === "size" ? "mebibytes" : "keys";
+    const values = scan(regions).map((region) => regions.statsOf(region)[figure]);
+    return [200, histogram(values, bound)];
+  },
   "GET regions/check/{}": (deps, { parameters: [name = ""] }) => {
     const check = Object.hasOwn(checks, name) ? checks[name] : undefined;
-    if (check === undefined) return [404, `the checks are ${Object.keys(checks).join(", ")}`];
+    if (check === undefined)
+      return [404, `the checks are ${Object.keys(checks).join(", ")}, hist-size and hist-keys`];
     return listed(
       deps,
       scan(deps.regions).filter((region) => check(deps, region)),
@@ -98,8 +122,13 @@ export const regionRoutes: RouteTable<RegionsApiDeps> = {
     const found = scan(deps.regions, query.get("key"), query.get("end_key"));
     return listed(deps, limit > 0 ? found.slice(0, limit) : found);
   },
-  "GET regions/store/{}": (deps, { parameters: [id] }) => {
-    const isOnStore = ({ peers }: Region) => peers.some(({ storeId }) => `${storeId}` === id);
+  "GET regions/store/{}": (deps, { parameters: [id], query }) => {
+    const type = query.get("type")?.toString() || "all";
+    const peersOf = Object.hasOwn(peerTypes, type) ? peerTypes[type] : undefined;
+    if (peersOf === undefined)
+      return [400, `"type" must be one of ${Object.keys(peerTypes).join(", ")}`];
+    const isOnStore = (region: Region) =>
+      peersOf(deps, region).some(({ storeId }) => `${storeId}` === id);
     return listed(deps, scan(deps.regions).filter(isOnStore));
   },
   "GET regions/replicated": async ({ regions, scheduler }, { query }) => {
@@ -142,6 +171,15 @@ function statistics(regions: Regions, found: readonly Region[]): object {
     // A Sampan extension: the sums omit the regions whose leader has not measured them yet.
     unmeasured_count: found.length - sizes.length,
   };
+}
+
+function histogram(values: readonly number[], width: number): readonly object[] {
+  const counts = new Map<number, number>();
+  for (const value of values.toSorted((a, b) => a - b)) {
+    const start = value - (value % width);
+    counts.set(start, (counts.get(start) ?? 0) + 1);
+  }
+  return [...counts].map(([start, count]) => ({ start, end: start + width - 1, count }));
 }
 
 function isEmpty({ keys, mebibytes }: RegionStats): boolean {

@@ -387,6 +387,18 @@ test("operators move a region's peers and leader, and can be listed and cancelle
       [2, [1, 2, 3]],
     ]);
     assert.deepEqual(await read("operators"), []);
+    assert.match(await read("operators/2"), /SUCCESS.*transfer-peer/);
+    assert.match(await read("operators/4"), /CANCEL.*add-peer/);
+    assert.equal((await read("operators/records")).length, 4);
+    assert.deepEqual(await read("operators/records?from=99999999999"), []);
+    const heldBy4 = async (type: string) =>
+      (await read(`regions/store/4?type=${type}`)).regions.map(({ id }: { id: number }) => id);
+    assert.deepEqual(await Promise.all(["all", "leader", "follower", "learner"].map(heldBy4)), [
+      [2, 3],
+      [3],
+      [2],
+      [],
+    ]);
   }));
 
 test("hot regions that one store leads are spread over all stores, and stay there", () =>

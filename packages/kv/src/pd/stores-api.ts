@@ -34,6 +34,10 @@ export const storeRoutes: RouteTable<StoresApiDeps> = {
       (store) => states.length === 0 || states.includes(stateOf(deps, store).toLowerCase()),
     );
   },
+  "DELETE stores/remove-tombstone": () => [
+    409,
+    "tombstones cannot be removed, because they keep their stores from rejoining",
+  ],
   "GET labels": ({ stores }) => {
     const all = stores.all().flatMap(({ labels = [] }) => labels);
     return [

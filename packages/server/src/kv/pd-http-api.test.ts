@@ -42,3 +42,18 @@ test("a read reaches PD with its query, and without it if an older leader does n
   assert.equal(await read("/pd/api/v1/stores?state=1"), "/pd/api/v1/stores?state=1\n");
   assert.equal(await read("/pd/api/v1/stores?old"), "/pd/api/v1/stores\n");
 });
+
+test("pd-ctl gets indented JSON, with exact integers", async (t) => {
+  const value = { id: 1, empty: [[], {}], text: ['a",{:\\', null] };
+  const exact = (json: string) => json.replace("1", "18446744073709551615");
+  const server = createPdHttpApi({
+    loopbackOnly: true,
+    ask: async () => ({ status: 200, body: exact(JSON.stringify(value)) }),
+  });
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  t.after(() => server.close());
+  const { port } = server.address() as AddressInfo;
+  const headers = { "X-Caller-ID": "pd-ctl" };
+  const response = await fetch(`http://127.0.0.1:${port}/pd/api/v1/members`, { headers });
+  assert.equal(await response.text(), `${exact(JSON.stringify(value, null, 2))}\n`);
+});

@@ -49,7 +49,12 @@ async function answer(
       ({ body, status } = await ask({ method, path: pathOf(request), body: sent }));
     }
     if (status === 405) response.setHeader("allow", "GET, HEAD");
-    send(response, status, body);
+    // pd-ctl prints most responses as they are.
+    send(
+      response,
+      status,
+      headers["x-caller-id"] === "pd-ctl" && status === 200 ? indented(body) : body,
+    );
   } catch (error) {
     send(response, 500, { error: errorMessage(error) });
   }
@@ -65,6 +70,22 @@ async function readBody(request: IncomingMessage): Promise<string | null> {
     if (bytes > bodyBytesMax) return null;
   }
   return Buffer.concat(parts).toString();
+}
+
+/** Indents compact JSON as text, because parsing it would round 64-bit integers. */
+function indented(json: string): string {
+  let depth = 0;
+  const newLine = (): string => `\n${"  ".repeat(depth)}`;
+  return json.replace(/"(?:[^"\\]|\\.)*"|\{\}|\[\]|[{}[\],:]/g, (token) => {
+    if (token.length > 1) return token;
+    if (token === ":") return ": ";
+    if (token === "}" || token === "]") {
+      depth -= 1;
+      return newLine() + token;
+    }
+    if (token !== ",") depth += 1;
+    return token + newLine();
+  });
 }
 
 function send(response: ServerResponse, status: number, body: string | object): void {

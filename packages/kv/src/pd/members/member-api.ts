@@ -66,15 +66,16 @@ export async function handleMemberApi(
   return (await handleMemberCommand(member, question)) ?? (await driver.page(question));
 }
 
-/** Handles pd-ctl's `member delete name` and `member leader`. Returns null for other requests. */
+/** Handles pd-ctl's `member delete` and `member leader`. Returns null for other requests. */
 async function handleMemberCommand(
   member: PdMember,
   { method, path }: HttpApiRequest,
 ): Promise<HttpApiResponse | null> {
-  const [, what, name = ""] = memberCommands.exec(`${method} ${path}`) ?? [];
+  const [, what, given = ""] = memberCommands.exec(`${method} ${path}`) ?? [];
   if (what === undefined) return null;
-  const known = name === "" || member.members.some((each) => each.name === name);
-  if (!known) return errorResponse(404, `member ${name} not found`);
+  const field = what.endsWith("/id") ? "id" : "name";
+  const name = given === "" ? "" : member.members.find((each) => `${each[field]}` === given)?.name;
+  if (name === undefined) return errorResponse(404, `member ${given} not found`);
   if (what.startsWith("DELETE")) {
     if (member.leader?.name === name) await member.handOver();
     if (!member.isLeading) return errorResponse(503, "the leader changed; retry the request");
@@ -90,5 +91,7 @@ async function handleMemberCommand(
   return okResponse("The transfer command is submitted.");
 }
 
-const memberCommands =
-  /^(DELETE \/pd\/api\/v1\/members\/name|POST \/pd\/api\/v1\/leader\/(?:resign|transfer))(?:\/([^/]+))?$/;
+const memberCommands = new RegExp(
+  "^(DELETE /pd/api/v1/members/(?:name|id)|POST /pd/api/v1/leader/(?:resign|transfer))" +
+    "(?:/([^/]+))?$",
+);

@@ -5,7 +5,7 @@ import type { MergeScheduler } from "../merge-scheduler.ts";
 import type { Regions } from "../regions.ts";
 import type { Reply, RouteTable } from "../route-table.ts";
 import type { Scheduler } from "../scheduler.ts";
-import { goalProblem, type RunningOperator } from "./operators.ts";
+import { type EndedOperator, goalProblem, type OperatorRequest } from "./operators.ts";
 import { operatorParsers } from "./parse-operator.ts";
 
 export interface OperatorsApiDeps {
@@ -37,9 +37,17 @@ export const operatorRoutes: RouteTable<OperatorsApiDeps> = {
         .map(describe),
     ];
   },
+  "GET operators/records": ({ scheduler }, { query }) => {
+    const from = Number(query.get("from")?.toString() ?? 0);
+    if (!Number.isSafeInteger(from)) return [400, '"from" must be a Unix time in seconds'];
+    const ended = scheduler.operators.ended.filter(({ endedAtMs }) => endedAtMs >= from * 1_000);
+    return [200, ended.map(describeEnded)];
+  },
   "GET operators/{}": (deps, { parameters: [id] }) => {
     const found = list(deps).find(({ region }) => `${region}` === id);
-    return found === undefined ? notFound : [200, `status: RUNNING, operator: ${describe(found)}`];
+    if (found !== undefined) return [200, `status: RUNNING, operator: ${describe(found)}`];
+    const last = deps.scheduler.operators.ended.findLast(({ region }) => `${region.id}` === id);
+    return last === undefined ? notFound : [200, describeEnded(last)];
   },
   "POST operators": (deps, { body }) => add(deps, Object(body)),
   "DELETE operators": ({ scheduler: { operators } }) => {
@@ -131,7 +139,7 @@ const stepNames = {
   split: "split region",
 } as const;
 
-function listed({ goal, kind, name, region: { id: region } }: RunningOperator): Listed {
+function listed({ goal, kind, name, region: { id: region } }: OperatorRequest): Listed {
   if ("keys" in goal) return { name, brief: "split region", kind: `${kind},split`, region };
   const leader = goal.leader === null ? "" : `, leader on store ${goal.leader}`;
   const learners = goal.learners.length === 0 ? "" : `, learners on [${goal.learners.join(" ")}]`;
@@ -142,4 +150,10 @@ function listed({ goal, kind, name, region: { id: region } }: RunningOperator): 
 /** As in PD, an operator is listed as one line of text. */
 function describe({ brief, kind, name, region }: Listed): string {
   return `${name} {${brief}} (kind:${kind}, region:${region})`;
+}
+
+function describeEnded(operator: EndedOperator): string {
+  const { endedAtMs, reason, status } = operator;
+  const end = `finishAt:${new Date(endedAtMs).toISOString()}${reason === null ? "" : `, reason:${reason}`}`;
+  return `status: ${status}, operator: ${describe(listed(operator))} (${end})`;
 }

@@ -33,8 +33,18 @@ export interface RunningOperator extends OperatorRequest {
   readonly endMs: number;
 }
 
+export interface EndedOperator extends OperatorRequest {
+  readonly status: "SUCCESS" | "CANCEL" | "TIMEOUT";
+  /** Why it was given up, or null. */
+  readonly reason: string | null;
+  /** The Unix time. */
+  readonly endedAtMs: number;
+}
+
 /** At this limit, further operators are refused. */
 const operatorsMax = 1_024;
+/** Beyond this many ended operators, the oldest is forgotten. */
+const endedMax = 1_024;
 /** An operator is given up after this long. Only one that copies or scans a region needs minutes. */
 const quickMsMax = 30_000;
 const slowMsMax = 10 * 60_000;
@@ -46,6 +56,7 @@ export class Operators {
   readonly #running = new Map<RegionId, RunningOperator>();
   /** When each region's last operator was done, on the monotonic clock. */
   readonly #doneMs = new Map<RegionId, number>();
+  readonly #ended: EndedOperator[] = [];
 
   constructor(env: Env) {
     this.#env = env;
@@ -53,6 +64,11 @@ export class Operators {
 
   get all(): readonly RunningOperator[] {
     return [...this.#running.values()];
+  }
+
+  /** Oldest first. */
+  get ended(): readonly EndedOperator[] {
+    return this.#ended;
   }
 
   has(id: RegionId): boolean {
@@ -76,7 +92,9 @@ export class Operators {
 
   /** Returns false if the region has no operator. */
   cancel(id: RegionId): boolean {
-    return this.#running.delete(id);
+    const operator = this.#running.get(id);
+    if (operator !== undefined) this.#end(operator, "CANCEL");
+    return operator !== undefined;
   }
 
   /** Ends the operators that have timed out or lost their region, and the pins that are over. */
@@ -84,7 +102,7 @@ export class Operators {
     const now = this.#env.clock.monotonic();
     for (const [id, operator] of this.#running) {
       if (!exists(id)) this.cancel(id);
-      else if (now > operator.endMs) this.#giveUp(operator, "it timed out");
+      else if (now > operator.endMs) this.#end(operator, "TIMEOUT", "it timed out");
     }
     for (const [id, doneMs] of this.#doneMs) {
       if (now > doneMs + pinMs && !isHot(id)) this.#doneMs.delete(id);
@@ -98,26 +116,34 @@ export class Operators {
     const { goal, region } = operator;
     if ("keys" in goal) {
       if (one.region.epoch.version === region.epoch.version) return goal;
-      this.cancel(region.id);
+      this.#end(operator, "SUCCESS");
       return null;
     }
     // A recovery may have removed a peer that the goal has.
     const problem = goalProblem(region, goal, stores) ?? goalProblem(one.region, goal, stores);
     if (problem !== null) {
-      this.#giveUp(operator, problem);
+      this.#end(operator, "CANCEL", problem);
       return null;
     }
     const step = nextGoalStep(one, goal, (id) =>
       stores.some((each) => each.id === id && each.isUp),
     );
     if (step !== "done") return step;
-    this.cancel(region.id);
+    this.#end(operator, "SUCCESS");
     this.#doneMs.set(region.id, this.#env.clock.monotonic());
     return null;
   }
 
-  #giveUp({ name, region }: RunningOperator, reason: string): void {
-    this.cancel(region.id);
+  #end(
+    operator: RunningOperator,
+    status: EndedOperator["status"],
+    reason: string | null = null,
+  ): void {
+    const { name, region } = operator;
+    this.#running.delete(region.id);
+    this.#ended.push({ ...operator, status, reason, endedAtMs: this.#env.clock.now() });
+    if (this.#ended.length > endedMax) this.#ended.shift();
+    if (reason === null) return;
     this.#env.log.warn("gave up an operator", { operator: name, region: region.id, reason });
   }
 }
