@@ -8,6 +8,7 @@ import type { Faults } from "../faults/faults.ts";
 import type { NodeTarget } from "../kv-node/target.ts";
 import type { Client, Workload } from "../workloads/workload.ts";
 import type { ClusterWire } from "./cluster-wire.ts";
+import type { DiskSpace } from "./disk-space.ts";
 import type { Network } from "./network.ts";
 import type { PdMembers } from "./pd-members.ts";
 import type { ClusterSettings } from "./settings.ts";
@@ -23,6 +24,7 @@ export interface SimulatedCluster {
   readonly wire: ClusterWire;
   readonly pd: PdMembers;
   readonly stores: Stores;
+  readonly space: DiskSpace;
   readonly faults: Faults;
   readonly operations: Count;
   /** The safeguard that is disabled, or null. */

@@ -1,6 +1,6 @@
-// Members that half die. While the other faults run, disks hang or become very slow. When the
-// cluster has converged, the leader of a region or of PD gets one such fault, or a full disk or a
-// one-way partition, and keeps it. The others are a healthy majority, so writes must resume in time.
+// Members that half die. While the other faults run, disks hang, become very slow or fill up. When
+// the cluster has converged, the leader of a region or of PD gets one such fault or a one-way
+// partition, and keeps it. The others are a healthy majority, so writes must resume in time.
 
 import { errorMessage } from "@sampan/env";
 import { isSlowScore } from "@sampan/kv/store";
@@ -8,8 +8,9 @@ import type { Direction } from "../faults/outages.ts";
 import type { Machine } from "../machine.ts";
 import type { DualEngineDisk } from "./dual-engine-disk.ts";
 import type { ClusterFeature, SimulatedCluster } from "./feature.ts";
-import { listRegions } from "./pd-regions.ts";
-import { openProbeClient } from "./probe-client.ts";
+import { type ListedRegion, listRegions } from "./pd-regions.ts";
+import { openProbeClient, type ProbeClient } from "./probe-client.ts";
+import { storeIdOf } from "./stores.ts";
 
 type Member = Machine<DualEngineDisk>;
 
@@ -21,6 +22,11 @@ const resumeMsMax = 15_000;
 const writeMsMax = 3_000;
 const stallsMax = 2;
 const stallMsMax = 12_000;
+/** Two stores that are full at once make a quorum need one of them. */
+const fillsMax = 2;
+/** A new leader may send a full follower entries for a moment, so one write may not leave it behind. */
+const leaveBehindTries = 3;
+const leaveBehindMs = 2_000;
 /** Long enough for regions to hibernate. */
 const idleMs = 4_000;
 const pollMs = 500;
@@ -42,34 +48,33 @@ const sicknesses: Readonly<Record<string, Sicken>> = {
 };
 
 /** Only a store keeps a reserve, and so notices a full disk before a write fails. */
-const storeSicknesses: Readonly<Record<string, Sicken>> = {
-  ...sicknesses,
-  "full-disk": ({ stores }, { name }) => {
-    stores.full = name;
-    return () => {
-      stores.full = null;
-    };
-  },
-};
+const diskFills = {
+  "full-disk": ({ space }, { name }) => space.fill(storeIdOf(name)),
+} satisfies Record<string, Sicken>;
+
+const storeSicknesses: Readonly<Record<string, Sicken>> = { ...sicknesses, ...diskFills };
 
 export function createSickMembers(cluster: SimulatedCluster): ClusterFeature {
   return {
-    start: (_client, durationMs) => planStalls(cluster, durationMs),
+    start: (_client, durationMs) => planDiskFaults(cluster, durationMs),
     check: () => checkLiveness(cluster),
   };
 }
 
-function planStalls(cluster: SimulatedCluster, durationMs: number): void {
+function planDiskFaults(cluster: SimulatedCluster, durationMs: number): void {
   const { faults, pd, random, stores, world } = cluster;
-  for (let left = random.int(stallsMax + 1); left > 0; left -= 1) {
-    const member = pick(cluster, [...pd.machines, ...stores.machines]);
-    const [type, stall] = pick(cluster, Object.entries(diskStalls));
+  const plan = (members: readonly Member[], choices: Readonly<Record<string, Sicken>>) => {
+    const member = pick(cluster, members);
+    const [type, sicken] = pick(cluster, Object.entries(choices));
     const atMs = random.fraction() * durationMs;
     const forMs = Math.min(random.fraction() * stallMsMax, durationMs - atMs);
     faults.schedule(world.env, { type, of: member.name, atMs }, () => {
-      world.env.clock.timer(forMs, stall(cluster, member));
+      world.env.clock.timer(forMs, sicken(cluster, member));
     });
-  }
+  };
+  const members = [...pd.machines, ...stores.machines];
+  for (let left = random.int(stallsMax + 1); left > 0; left -= 1) plan(members, diskStalls);
+  for (let left = random.int(fillsMax + 1); left > 0; left -= 1) plan(stores.machines, diskFills);
 }
 
 async function checkLiveness(cluster: SimulatedCluster): Promise<readonly string[]> {
@@ -103,6 +108,8 @@ async function checkLiveness(cluster: SimulatedCluster): Promise<readonly string
   operations.add("liveness checked");
   if (failure !== null)
     return [`writes did not resume while ${member.name} had the fault ${type}: ${failure}`];
+  if (type === "full-disk" && !(await isLeftBehind(cluster, probe, member)))
+    return [`${member.name} is full, but its leader does not leave it behind`];
   heal();
   // The check for the loss of a site comes next.
   if (settings.sites === null) return [];
@@ -112,12 +119,32 @@ async function checkLiveness(cluster: SimulatedCluster): Promise<readonly string
   return [];
 }
 
+/** Returns true if the probe's writes pass the full store by, or PD has moved its replica away. */
+async function isLeftBehind(cluster: SimulatedCluster, probe: ProbeClient, { name }: Member) {
+  const store = storeIdOf(name);
+  for (let tries = 0; tries < leaveBehindTries; tries += 1) {
+    await cluster.world.env.clock.sleep(leaveBehindMs);
+    const region = await findRegion(cluster, probe.regionKeyOf("liveness"));
+    if (region?.replicas.every((replica) => replica.store !== store)) return true;
+    if (region !== undefined && cluster.space.isLeftBehind(store, region.id)) return true;
+    await probe.write("liveness");
+  }
+  return false;
+}
+
+async function findRegion(
+  { pd }: SimulatedCluster,
+  key: Uint8Array,
+): Promise<ListedRegion | undefined> {
+  return (await listRegions(pd)).findLast(({ startKey }) => startKey.compare(key) <= 0);
+}
+
 /** Returns the store that leads the key's region, unless the region needs it for its majority. */
-async function findLeader({ pd, stores }: SimulatedCluster, key: Uint8Array) {
-  const region = (await listRegions(pd)).findLast(({ startKey }) => startKey.compare(key) <= 0);
+async function findLeader(cluster: SimulatedCluster, key: Uint8Array) {
+  const region = await findRegion(cluster, key);
   const voters = region?.replicas.filter(({ role }) => role !== "learner") ?? [];
   const leader = voters.length < 3 ? undefined : voters.find(({ role }) => role === "leader");
-  return stores.machines.find(({ name }) => name === `store-${leader?.store}`);
+  return cluster.stores.machines.find(({ name }) => name === `store-${leader?.store}`);
 }
 
 async function untilDisksAreFast({ pd, world }: SimulatedCluster): Promise<void> {

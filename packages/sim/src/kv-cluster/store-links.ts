@@ -7,6 +7,7 @@ import type { Envelope, Store } from "@sampan/kv/store";
 import { RaftSafety } from "../checkers/raft-safety.ts";
 import type { Faults } from "../faults/faults.ts";
 import type { Host } from "../faults/outages.ts";
+import type { DiskSpace } from "./disk-space.ts";
 import type { Network } from "./network.ts";
 
 export interface LinkConditions {
@@ -29,6 +30,7 @@ export interface Endpoint {
 
 export interface StoreLinksParts {
   readonly network: Network;
+  readonly space: DiskSpace;
   readonly faults: Faults;
   readonly problem: (text: string) => void;
 }
@@ -79,6 +81,7 @@ export class StoreLinks {
   send(from: StoreId, to: StoreId, envelope: Envelope): void {
     const wrong = this.#safety.check(envelope);
     if (wrong !== null) this.#parts.problem(wrong);
+    this.#parts.space.sent(from, to, envelope);
     const sender = this.#endpoints.get(from);
     const receiver = this.#endpoints.get(to);
     if (sender === undefined) return;
@@ -94,7 +97,10 @@ export class StoreLinks {
     const { messagesPerEcho, messagesPerLoss } = this.#conditions;
     const link = this.#parts.network.link(sender.host, receiver.host);
     if (link.drops || this.#isOneIn(messagesPerLoss)) return;
-    const arrive = () => receiver.store.receive(envelope);
+    const arrive = () => {
+      this.#parts.space.arrived(sender.store.id, envelope);
+      receiver.store.receive(envelope);
+    };
     this.#later(receiver, link.delayMs, arrive);
     if (this.#isOneIn(messagesPerEcho)) this.#later(receiver, link.delayMs, arrive);
   }

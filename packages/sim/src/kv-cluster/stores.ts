@@ -23,6 +23,7 @@ import type { Host } from "../faults/outages.ts";
 import { planFaults, planHangs } from "../faults/plan.ts";
 import { Machine, type Running } from "../machine.ts";
 import type { ClusterWire } from "./cluster-wire.ts";
+import type { DiskSpace } from "./disk-space.ts";
 import { DualEngineDisk } from "./dual-engine-disk.ts";
 import type { PdMembers } from "./pd-members.ts";
 import { type ClusterSettings, replicas } from "./settings.ts";
@@ -34,6 +35,7 @@ export interface StoresParts {
   readonly pd: PdMembers;
   readonly wire: ClusterWire;
   readonly links: StoreLinks;
+  readonly space: DiskSpace;
   readonly faults: Faults;
   readonly problem: (text: string) => void;
   /** The safeguard that is disabled, or null. */
@@ -41,6 +43,7 @@ export interface StoresParts {
 }
 
 const hostOf = (id: StoreId): Host => `store-${id}`;
+export const storeIdOf = (host: Host): StoreId => Number(host.slice("store-".length));
 export const storeAddress = (id: StoreId): string => `${hostOf(id)}:20160`;
 
 const idsUpTo = (length: number) => Array.from({ length }, (_, at) => at + 1);
@@ -62,8 +65,6 @@ const idsTaken = 13;
 const downMsMax = 1_000;
 
 export class Stores {
-  /** The store that has used up its free space, apart from the reserve. */
-  full: Host | null = null;
   readonly #world: SimulatedWorld;
   readonly #parts: StoresParts;
   readonly #settings: ClusterSettings;
@@ -230,7 +231,7 @@ export class Stores {
     { disk, id }: { readonly disk: DualEngineDisk; readonly id: StoreId },
     signal: AbortSignal,
   ) {
-    const { pd, links, without } = this.#parts;
+    const { pd, links, space, without } = this.#parts;
     const { logLimits, node } = this.#settings;
     const { apiVersion, splitLimits } = node;
     const placement = await connectPlacement(env, pd.link(env, hostOf(id), signal), signal);
@@ -243,12 +244,15 @@ export class Stores {
       return links.reach(hostOf(id), to)?.answerWait(question) ?? null;
     };
     const replication = { ask, logLimits, logs: parts.logs, send: parts.send };
+    const beat: typeof placement.beat = (storeId, _disk, slowScore) => {
+      return placement.beat(storeId, space.usageOf(storeId), slowScore);
+    };
     store = await createStore(
       envWithout(without, env),
-      { engine: parts.data, placement, replication },
+      { engine: parts.data, placement: { ...placement, beat }, replication },
       {
         apiVersion,
-        isDiskFull: () => this.full === hostOf(id),
+        isDiskFull: () => space.isFull(id),
         ...(splitLimits && { splitLimits }),
       },
     );

@@ -13,6 +13,7 @@ import { planOutages } from "../faults/outages.ts";
 import { ClusterRegistry, readInstalled } from "../kv-cluster/cluster-registry.ts";
 import { ClusterWire } from "../kv-cluster/cluster-wire.ts";
 import { findDivergence } from "../kv-cluster/convergence.ts";
+import { DiskSpace } from "../kv-cluster/disk-space.ts";
 import type { ClusterFeature } from "../kv-cluster/feature.ts";
 import { features } from "../kv-cluster/features.ts";
 import { Network } from "../kv-cluster/network.ts";
@@ -62,6 +63,7 @@ class ClusterRun {
   readonly #links: StoreLinks;
   readonly #pd: PdMembers;
   readonly #stores: Stores;
+  readonly #space: DiskSpace;
   readonly #without: Check | null;
   #features: readonly ClusterFeature[] = [];
   readonly #operations = new Count();
@@ -77,7 +79,8 @@ class ClusterRun {
     this.#network = new Network(world.env, faults, settings.sites);
     this.#wire = new ClusterWire(world, this.#network, calm);
     const parts = { faults, network: this.#network, wire: this.#wire, problem: this.#problem };
-    this.#links = new StoreLinks(world.env, parts);
+    this.#space = new DiskSpace(faults);
+    this.#links = new StoreLinks(world.env, { ...parts, space: this.#space });
     const options = {
       count,
       merge: settings.merge,
@@ -87,7 +90,7 @@ class ClusterRun {
       diskDelayMsMax: lives.delayMsMax,
     };
     this.#pd = new PdMembers(world, parts, options);
-    const others = { pd: this.#pd, links: this.#links, without };
+    const others = { pd: this.#pd, links: this.#links, space: this.#space, without };
     this.#stores = new Stores(world, { ...parts, ...others }, settings);
   }
 
@@ -154,6 +157,7 @@ class ClusterRun {
       wire: this.#wire,
       pd: this.#pd,
       stores: this.#stores,
+      space: this.#space,
       faults: this.#faults,
       operations: this.#operations,
       without: this.#without,
