@@ -177,7 +177,8 @@ test("kv: PD's pages are at the port of its calls, and lead to the store's", asy
         const store = stores[0]?.store;
         assert.equal(store?.address, ready.store);
         assert.equal(`http://${store?.status_address}`, ready.status);
-        assert.deepEqual(await page(`${pd}/store/${store?.id}`), stores[0]);
+        // A store's status changes with each heartbeat, so only its record is compared.
+        assert.deepEqual(Object(await page(`${pd}/store/${store?.id}`)).store, store);
         const config = (await page(`${ready.status}/config`)) as ConfigPage;
         assert.equal(config.storage["api-version"], 2);
         assert.deepEqual(await page(`http://${ready.store}/config`), config, "and there too");
