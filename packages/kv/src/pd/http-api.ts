@@ -115,6 +115,8 @@ export interface HttpApiRequest {
   readonly path: string;
   /** The JSON body, if there is one. */
   readonly body?: string;
+  /** The `X-Caller-ID` header, by which PD's Go client names the program that uses it. */
+  readonly caller?: string;
 }
 
 export interface HttpApiResponse {

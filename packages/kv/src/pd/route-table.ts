@@ -14,6 +14,8 @@ export interface RouteRequest {
   readonly repeated: (name: string) => readonly string[];
   /** Undefined if the body is not JSON. */
   readonly body: unknown;
+  /** See `HttpApiRequest.caller`. */
+  readonly caller: string;
 }
 
 /** By method and path after `/pd/api/v1/`. `{}` is a path parameter. */
@@ -25,8 +27,9 @@ export type RouteTable<Deps> = Readonly<
 export async function callRoute<Deps>(
   routes: RouteTable<Deps>,
   deps: Deps,
-  { body = "", method, path }: { method: string; path: string; body?: string },
+  sent: { method: string; path: string; body?: string; caller?: string },
 ): Promise<Reply | null> {
+  const { body = "", caller = "", method, path } = sent;
   const [, rest, search = ""] = /^\/pd\/api\/v1\/([^?]*?)\/?(?:\?(.*))?$/.exec(path) ?? [];
   if (rest === undefined) return null;
   const request = `${method === "HEAD" ? "GET" : method} ${rest}`;
@@ -45,6 +48,7 @@ export async function callRoute<Deps>(
       repeated: (wanted) =>
         query.filter(([name]) => name === wanted).map(([, value]) => `${value}`),
       body: parseJson(body),
+      caller,
     });
   }
   return null;

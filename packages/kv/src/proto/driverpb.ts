@@ -39,7 +39,7 @@ export const HasStartedAnswer = message<HasStartedAnswer>(
 );
 
 /** An HTTP API request that a follower forwards to the leader. */
-const pageRequest = { method: string(1), path: string(2), body: string(3) };
+const pageRequest = { method: string(1), path: string(2), body: string(3), caller: string(4) };
 export interface PageRequest extends Values<typeof pageRequest> {}
 export const PageRequest = message<PageRequest>("sampan.PageRequest", pageRequest);
 

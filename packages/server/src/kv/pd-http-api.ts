@@ -43,10 +43,11 @@ async function answer(
       send(response, 413, { error: `the request body is larger than ${bodyBytesMax} bytes` });
       return;
     }
-    let { body, status } = await ask({ method, path: url, body: sent });
+    const question = { method, body: sent, caller: `${headers["x-caller-id"] ?? ""}` };
+    let { body, status } = await ask({ ...question, path: url });
     // An earlier release, as the leader, does not find a page with a query that it does not read.
     if (status === 404 && isRead && url.includes("?")) {
-      ({ body, status } = await ask({ method, path: pathOf(request), body: sent }));
+      ({ body, status } = await ask({ ...question, path: pathOf(request) }));
     }
     if (status === 405) response.setHeader("allow", "GET, HEAD");
     // pd-ctl prints most responses as they are.

@@ -17,6 +17,19 @@ test("settings are refused until every node supports them", async () => {
   });
 });
 
+test("a flashback job that began under an older release is cancelled, and a new one runs", async () => {
+  await withPd(async (world) => {
+    await world.pd.register(store);
+    const set = async (limit: number | null, caller = "tidb-info-syncer") =>
+      (await page(world.pd, "POST config/schedule", { "merge-schedule-limit": limit }, caller))[0];
+    await page(world.pd, "GET config/schedule", undefined, "br");
+    assert.deepEqual([await set(0), await set(null), await set(0, "an operator")], [400, 200, 200]);
+    await page(world.pd, "GET config/schedule", undefined, "tidb-info-syncer");
+    await world.losePower();
+    assert.equal(await set(0), 200);
+  });
+});
+
 test("a request with one bad setting changes nothing", async () => {
   await withPd(async ({ pd }) => {
     await pd.register(store);

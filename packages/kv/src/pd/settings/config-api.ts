@@ -15,6 +15,12 @@ export interface ConfigApiDeps {
 /** The limit of a pause or a temporary value: a hundred years. */
 export const delaySecondsMax = 100 * 365 * 86_400;
 
+/** TiDB reads and writes the settings under this name only in a FLASHBACK CLUSTER job. */
+const flashbackCaller = "tidb-info-syncer";
+const staleFlashback =
+  "this flashback was requested under an older release, and would undo all writes since; " +
+  "run the statement again if you still want it";
+
 export const configRoutes: RouteTable<ConfigApiDeps> = {
   "GET config": ({ replicas, settings }) => {
     const temporary = settingsToJson(settings.temporary);
@@ -29,8 +35,13 @@ export const configRoutes: RouteTable<ConfigApiDeps> = {
   },
   "GET config/cluster-version": () => [200, release],
   "GET config/replicate": ({ replicas }) => [200, { "max-replicas": replicas }],
-  // FLASHBACK CLUSTER can be cancelled if this read fails, but not if the write after it does.
-  "GET config/schedule": (deps) => refusal(deps) ?? [200, settingsToJson(deps.settings.permanent)],
+  // FLASHBACK CLUSTER ends if this read fails. If only the write after it fails, the job is stuck.
+  "GET config/schedule": async (deps, { caller }) => {
+    const refused = refusal(deps);
+    if (refused !== null) return refused;
+    if (caller === flashbackCaller) await deps.settings.beginFlashback();
+    return [200, settingsToJson(deps.settings.permanent)];
+  },
   "POST config": setConfig,
   "POST config/replicate": setConfig,
   "POST config/schedule": setConfig,
@@ -45,7 +56,8 @@ export function refusal({ features }: Pick<ConfigApiDeps, "features">): Reply | 
   return reason === null ? null : [409, reason];
 }
 
-async function setConfig(deps: ConfigApiDeps, { body, query }: RouteRequest): Promise<Reply> {
+async function setConfig(deps: ConfigApiDeps, request: RouteRequest): Promise<Reply> {
+  const { body, caller, query } = request;
   const changes = parseSettings(body);
   if (!changes.ok) return [400, changes.error];
   // TiDB can end a flashback job that an older PD has left stuck only if its nulls are accepted.
@@ -53,6 +65,12 @@ async function setConfig(deps: ConfigApiDeps, { body, query }: RouteRequest): Pr
   if (isEmpty) return [200, "The config is unchanged."];
   const refused = refusal(deps);
   if (refused !== null) return refused;
+  // Such a job goes on to pause the schedulers, and is cancelled if that fails. It blocks all other
+  // jobs, so it cannot exist once another has begun.
+  const pauses = Object.values(changes.value).every((value) => value === 0);
+  if (caller === flashbackCaller && pauses && !deps.settings.hasBegunFlashback) {
+    return [400, staleFlashback];
+  }
   const ttl = query.get("ttlSecond")?.toString() ?? "";
   if (ttl === "") {
     const outcome = await deps.settings.set(changes.value);

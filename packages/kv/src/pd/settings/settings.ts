@@ -54,6 +54,7 @@ interface Stored {
   readonly disabled: readonly Balancer[];
   readonly allStores: Partial<StoreSettings>;
   readonly stores: Readonly<Record<StoreId, Partial<StoreSettings>>>;
+  readonly hasBegunFlashback: boolean;
 }
 
 const unchanged: Stored = {
@@ -63,6 +64,7 @@ const unchanged: Stored = {
   disabled: [],
   allStores: {},
   stores: {},
+  hasBegunFlashback: false,
 };
 
 export interface SettingsDeps {
@@ -113,6 +115,15 @@ export class Settings {
 
   ofStore(id: StoreId): StoreSettings {
     return { ...storeDefaults, ...this.#stored.allStores, ...this.#stored.stores[id] };
+  }
+
+  /** True once TiDB has saved these settings, which is the first step of a flashback job. */
+  get hasBegunFlashback(): boolean {
+    return this.#stored.hasBegunFlashback;
+  }
+
+  beginFlashback(): Promise<void> {
+    return this.#mutex.run(() => this.#write({ hasBegunFlashback: true }));
   }
 
   /** Null stands for all stores, including those that join later. */

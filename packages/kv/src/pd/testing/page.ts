@@ -7,9 +7,10 @@ export async function page(
   pd: LocalPlacementDriver,
   request: string,
   json?: unknown,
+  caller = "",
 ): Promise<readonly [status: number, value: unknown]> {
   const [method = "", rest] = request.split(" ");
   const sent = { method, path: `/pd/api/v1/${rest}`, body: JSON.stringify(json) ?? "" };
-  const { body, status } = await pd.page(sent);
+  const { body, status } = await pd.page({ ...sent, caller });
   return [status, JSON.parse(body)];
 }
