@@ -189,8 +189,10 @@ export class Group {
 
   /** Called when applied entries are visible in the engine. Completes their proposals. */
   complete(applied: readonly Applied[]): void {
-    // A snapshot that was created in the meantime has the old membership.
-    if (applied.some(({ entry }) => entry.change !== null)) this.#snapshots.forget();
+    // An earlier snapshot has the old membership, or the range of a group that has since been split.
+    const hasNewMembers = applied.some(({ entry }) => entry.change !== null);
+    if (hasNewMembers || this.machine.beginsGroups === true) this.#snapshots.forget();
+    this.machine.applied();
     this.proposals.settle(applied);
   }
 

@@ -73,7 +73,8 @@ export class Snapshots {
   }
 
   /**
-   * Invalidates snapshots after a membership change: a new peer rejects one that does not list it.
+   * Invalidates snapshots after a membership change or a split. A new peer rejects one that does not
+   * list it, or that overlaps another group on its node, and would be sent it again and again.
    */
   forget(): void {
     this.#drop();

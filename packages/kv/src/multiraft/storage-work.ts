@@ -152,7 +152,6 @@ export class StorageWork {
     for (const [at, work] of works.entries()) {
       const done = applied[at] ?? [];
       work.group.visibleIndex = Math.max(work.group.visibleIndex, done.at(-1)?.entry.index ?? 0);
-      work.group.machine.applied();
       work.group.complete(done);
       this.#complete(work);
     }

@@ -1,14 +1,15 @@
-// How one store creates and destroys its peer of a region. The tests play the other stores.
+// How one store creates and destroys its peer of a region, and starts new ones. The tests play the other stores.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { createSimulatedWorld, type SimulatedWorld } from "@sampan/env/simulated";
 import { type MessageType, newMessage } from "@sampan/raft";
-import { peerOnStore, type Region, type StoreId } from "../../core/index.ts";
+import { peerOnStore, type Region, type StoreId, splitRegion } from "../../core/index.ts";
 import { createWriteBatch } from "../../engine/write-batch.ts";
 import { FailingNode } from "../../multiraft/testing/failing-node.ts";
 import { encodeRegion } from "../store-records.ts";
 import { leaveRemoved } from "./leave-removed.ts";
+import { regionOfSnapshot } from "./region-replica.ts";
 import { putFirstRegion, Replicas } from "./replicas.ts";
 
 /** The last digit of a peer's ID is its store. */
@@ -93,3 +94,21 @@ test("a new peer is not opened over the log of a removed peer that the disk fail
   await simulate(async (world) => assert.equal(await opensNextPeer(world, false), true));
   await simulate(async (world) => assert.equal(await opensNextPeer(world, true), false));
 });
+
+test("a leader does not send a snapshot from before a split, which the new region would block", () =>
+  simulate(async (world) => {
+    const { clock } = world.env;
+    const whole = regionWith(1, [11]);
+    const { replicas } = await openStore(world, whole);
+    await clock.sleep(2_000);
+    const { storage } = replicas.group(whole.id) ?? assert.fail();
+    // The first request starts the creation of a snapshot.
+    assert.equal(storage.snapshot(), null);
+    await clock.sleep(100);
+    const parts = splitRegion(whole, [Buffer.from("m")], [{ regionId: 2, peerIds: [21] }]);
+    assert.ok(parts.ok);
+    await replicas.split(whole, parts.value);
+    let snapshot = storage.snapshot();
+    for (; snapshot === null; snapshot = storage.snapshot()) await clock.sleep(10);
+    assert.deepEqual(regionOfSnapshot(snapshot.data).epoch, replicas.held.byId(whole.id)?.epoch);
+  }));
