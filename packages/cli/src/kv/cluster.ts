@@ -84,7 +84,8 @@ export async function withClient<Value>(
   const opened = { endpoints, retryTimeoutMs, openMs, ...naming };
   const client = await openClient(env, { transport }, opened).catch((error: unknown) => {
     const addresses = endpoints.join(", ");
-    const others = endpoints.length > 1 ? "" : "; if PD has other members, list them too";
+    const others =
+      endpoints.length > 1 ? `; ${afterLoss}` : "; if PD has other members, list them too";
     const why = errorMessage(error);
     if (/^keyspace .* does not exist$/.test(why)) throw new CommandFailure(why);
     throw new CommandFailure(`cannot reach the cluster at ${addresses} (--pd): ${why}${others}`, 3);
@@ -96,7 +97,8 @@ export async function withClient<Value>(
     if (code === null) throw error;
     const why = errorMessage(error);
     if (code === "unavailable") {
-      throw new CommandFailure(`${why}; check the stores with \`sampan kv cluster status\``, 3);
+      const way = "check the stores with `sampan kv cluster status`";
+      throw new CommandFailure(`${why}; ${way}, and ${afterLoss}`, 3);
     }
     if (/API version 2, but this cluster serves 0/.test(why)) {
       throw new CommandFailure(
@@ -112,6 +114,7 @@ export async function withClient<Value>(
   }
 }
 
+const afterLoss = "if nodes have lost their data, see `sampan kv recover --help`";
 const retryTimeoutMs = 10_000;
 /** A short timeout, so that an interactive user learns of a wrong address quickly. */
 export const openMs = 2_000;

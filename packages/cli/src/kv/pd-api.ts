@@ -65,7 +65,7 @@ export async function callPd(
         const response = await callMember(address, tls, request);
         if (response.status !== unavailable) return response;
         isThere = true;
-        failures.push(`${address}: ${response.text.trim()}`);
+        failures.push(`${address}: ${reasonOf(response)}`);
       } catch (error) {
         failures.push(`${address}: ${errorMessage(error)}`);
       }

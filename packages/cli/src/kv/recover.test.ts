@@ -1,7 +1,9 @@
 // `sampan kv recover` against servers in this process, with real sockets and disks.
 
 import assert from "node:assert/strict";
+import { once } from "node:events";
 import { mkdtemp, rm } from "node:fs/promises";
+import { createServer } from "node:http";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
@@ -58,6 +60,7 @@ test("kv recover: one of two replicas serves again after the loss of PD and the 
   startStore("a");
   const plan = await until(`recover --lost ${id} --dry-run`, /Rebuild the placement driver/);
   assert.match(plan, /\(first key\) +\(end\) +writes that store \d+ lacks/);
+  assert.match((await kv(`recover --lost 99 --lost ${id} --dry-run`)).text, /store 99 not found/);
   assert.match((await kv(`recover --lost ${id}`)).text, /Pass --yes to confirm/);
   const { code, text } = await kv(`recover --lost ${id} --yes --json`);
   assert.deepEqual([code, JSON.parse(text).ranges.length], [0, 1]);
@@ -66,4 +69,26 @@ test("kv recover: one of two replicas serves again after the loss of PD and the 
   const returned = startStore("b");
   assert.equal(await returned.ended, 1);
   assert.match(returned.terminal.errors(), /was declared lost by sampan kv recover/);
+});
+
+test("kv cluster status: names the regions that an interrupted recovery has left", async (t) => {
+  const store = (id: number, state_name: string) => ({ store: { id, state_name }, status: {} });
+  const peers = [1, 4, 7].map((store_id) => ({ store_id, role_name: "Voter" }));
+  const pages: Record<string, unknown> = {
+    stores: { stores: [store(1, "Up")] },
+    "stores?state=2": { stores: [store(4, "Tombstone"), store(7, "Tombstone")] },
+    members: { members: [], leader: null },
+    health: [],
+    regions: { regions: [{ id: 2, peers }] },
+  };
+  const pd = createServer(({ url = "" }, response) => {
+    const page = pages[url.replace("/pd/api/v1/", "")];
+    response.writeHead(page === undefined ? 404 : 200).end(JSON.stringify(page));
+  });
+  const port = await freePort();
+  await once(pd.listen(port, "127.0.0.1"), "listening");
+  t.after(() => pd.close());
+  const terminal = createTestTerminal();
+  await main(["kv", "cluster", "status", "--json", "--pd", `127.0.0.1:${port}`], terminal);
+  assert.deepEqual(JSON.parse(terminal.output()).withoutMajority, [2]);
 });

@@ -14,7 +14,7 @@ import { idOf } from "./stores.ts";
 import { showBytes } from "./text.ts";
 
 interface RecoverOptions extends ClusterOptions {
-  readonly lost?: string;
+  readonly lost?: readonly string[];
   readonly dryRun?: boolean;
   readonly yes?: boolean;
 }
@@ -37,7 +37,7 @@ export function addRecover(kv: Command, terminal: Terminal): void {
         "--lost. Writes that had not reached another store are lost. " +
         "For the steps, run `sampan docs kv-recovery`.",
     )
-    .option("--lost <STORE,…>", "IDs of the stores whose data is gone for good")
+    .option("--lost <STORE,…>", "IDs of the stores whose data is gone for good", addIds)
     .option("--dry-run", "show the plan and change nothing")
     .option(yesOption.flags, yesOption.means);
   addPdOptions(recover)
@@ -49,8 +49,13 @@ export function addRecover(kv: Command, terminal: Terminal): void {
     .action((options: RecoverOptions) => recoverCluster(terminal, options));
 }
 
+/** The flag may be repeated. */
+function addIds(list: string, earlier: readonly string[] = []): readonly string[] {
+  return [...earlier, ...list.trim().split(/\s*,\s*|\s+/)];
+}
+
 async function recoverCluster(terminal: Terminal, options: RecoverOptions): Promise<void> {
-  const lost = [...new Set(options.lost?.split(",").map((id) => idOf(id.trim())))];
+  const lost = [...new Set(options.lost?.map(idOf))];
   const call = async <Page>(request: PdRequest): Promise<Page> => {
     const response = await callPd(terminal, options, request);
     if (response.status === 404 || response.status === 405) {

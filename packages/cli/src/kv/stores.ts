@@ -141,10 +141,8 @@ async function status(terminal: Terminal, options: ClusterOptions): Promise<void
   printTable(terminal, ["DRIVER", "ADDRESS", "STATE", "LEADS"], driverRows);
   printUsage(terminal, usage);
   printSites(terminal, sites);
-  printPendingFeatures(terminal, features);
-  if (stores.length === 0) {
-    terminal.out("\nno store has joined; if PD has lost its data, run `sampan kv recover`\n");
-  }
+  if (stores.length > 0) printPendingFeatures(terminal, features);
+  else terminal.out("\nno store has joined; if PD has lost its data, run `sampan kv recover`\n");
   terminal.out(majorityNotice(withoutMajority));
 }
 
@@ -187,6 +185,9 @@ export async function readVoters(
   });
 }
 
+/** The number of `Tombstone` in metapb.StoreState. */
+const tombstoneState = 2;
+
 async function regionsWithoutMajority(
   terminal: Terminal,
   options: ClusterOptions,
@@ -195,6 +196,9 @@ async function regionsWithoutMajority(
   const silent = stores.filter(({ status, store }) =>
     ["Disconnected", "Down"].includes(status.liveness ?? store.state_name),
   );
+  // An interrupted recovery leaves voters on stores that it has declared lost.
+  const removed = await read<StoresResponse>(terminal, options, `stores?state=${tombstoneState}`);
+  silent.push(...removed.stores.filter(({ store }) => store.state_name === "Tombstone"));
   if (silent.length === 0) return [];
   const isSilent = (id: number) => silent.some(({ store }) => store.id === id);
   return (await readVoters(terminal, options))

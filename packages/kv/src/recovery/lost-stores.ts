@@ -265,9 +265,10 @@ export class LostStores {
   #waitReason(lost: readonly StoreId[]): string {
     const { scheduler, stores } = this.#deps;
     const isRecovering = this.#job?.state === "recovering";
-    const missing = this.#survivors(lost).filter((id) => {
-      return !this.#reports.has(id) && (!isRecovering || scheduler.silenceMs(id) >= silentMs);
-    });
+    const unreported = this.#survivors(lost).filter((id) => !this.#reports.has(id));
+    // A running store may only be late for this round.
+    const silent = unreported.filter((id) => scheduler.silenceMs(id) >= silentMs);
+    const missing = isRecovering || silent.length > 0 ? silent : unreported;
     const addressOf = (id: StoreId) => stores.byId(BigInt(id))?.address ?? "";
     if (missing.length > 0) return notReported(missing, addressOf, lost);
     return `regions that have no leader yet: ${this.#unserved().length}`;

@@ -95,6 +95,9 @@ export function planRebuild(
   const pieces = newestPieces(states);
   const peers = pieces.flatMap(({ replica }) => replica?.region.peers ?? []);
   const known = new Set([...records.keys(), ...states.keys(), ...peers.map((p) => p.storeId)]);
+  // Without a copy, a lost store may have left no trace on the others.
+  const unknown = copy === null ? undefined : lost.find((id) => !known.has(id));
+  if (unknown !== undefined) return err({ mayPass: false, reason: `store ${unknown} not found` });
   const missing = [...known].filter((id) => !states.has(id) && !hasLeft(id) && !lost.includes(id));
   if (missing.length > 0) {
     const addressOf = (id: StoreId) => records.get(id)?.address ?? "";
@@ -120,7 +123,6 @@ export function planRebuild(
   }
   idBound += idMargin;
   for (const id of lost) {
-    // A store that has no record may have joined after the last copy.
     if (id >= idBound) return err({ mayPass: false, reason: `store ${id} not found` });
     records.set(id, lostStore(records.get(id) ?? { id: BigInt(id) }));
   }
