@@ -109,7 +109,8 @@ async function restore(
       requestType: 1,
       ...more,
     });
-    await world.store.importSst.Download?.(request, { signal });
+    // BR would retry a failed download for minutes.
+    await assert.doesNotReject(async () => world.store.importSst.Download?.(request, { signal }));
     ssts.push(sst);
   }
   const request = copied<MultiIngestRequest>(MultiIngestRequest, { context, ssts });

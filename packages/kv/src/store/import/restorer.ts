@@ -1,8 +1,9 @@
 // The part of ImportSST with which BR restores. BR asks each of a region's stores to download the
 // backup's files, and then asks the leader to ingest them.
 //
-// The rows travel through Raft, so only the leader needs the files. A download therefore only checks
-// that the file is there and has its size, and remembers the request. The ingest reads the file.
+// The rows travel through Raft, so only the leader needs the files. A download therefore only remembers
+// the request, and the ingest checks and reads the file. BR also reports a failed ingest within seconds,
+// but retries a failed download for minutes.
 
 import { type Env, IoError } from "@sampan/env";
 import { RateLimiter, Semaphore } from "@sampan/env/async";
@@ -84,16 +85,11 @@ export class Restorer {
       if (sst?.uuid.length !== uuidBytes || sst.range === null)
         throw invalid("the request has no UUID or range");
       if (!/_(write|default)\.sst$/.test(name)) throw invalid("it is not an SST file of a backup");
-      const bytes = await this.#withStorage(request, (storage) => storage.size(name));
-      if (bytes === null) throw missing();
-      if (sst.length !== 0n && BigInt(bytes) !== sst.length) {
-        throw new IoError("corrupt", `it has ${bytes} bytes instead of ${sst.length}`);
-      }
       this.#downloads.set(fileId(sst), { ...request, sst });
       // BR takes these for versions, and removes their timestamps.
       const asVersion = (key: Uint8Array) => Buffer.concat([key], key.length + timestampBytes);
       const range = { start: asVersion(sst.range.start), end: asVersion(sst.range.end) };
-      return { range, length: BigInt(bytes) };
+      return { range, length: sst.length };
     });
   }
 
@@ -165,7 +161,7 @@ export class Restorer {
   }
 
   #open(download: Download, signal: AbortSignal): Promise<SstReader> {
-    const { cipherInfo, name, sst } = download;
+    const { cipherInfo, name, sst, storageBackend } = download;
     const limiter = this.#limiter;
     async function* decrypted(storage: BackupStorage): AsyncIterable<Uint8Array> {
       const decrypt = createFileCipher(cipherInfo, sst.cipherIv);
@@ -176,21 +172,19 @@ export class Restorer {
         yield decrypt(piece);
       }
     }
-    return naming(name, () =>
-      this.#withStorage(download, (storage) => this.#deps.sstFiles.open(decrypted(storage))),
-    );
-  }
-
-  async #withStorage<T>(
-    { storageBackend }: DownloadRequest,
-    use: (storage: BackupStorage) => Promise<T>,
-  ): Promise<T> {
-    const storage = await this.#deps.openStorage(storageBackend);
-    try {
-      return await use(storage);
-    } finally {
-      storage.close();
-    }
+    return naming(name, async () => {
+      const storage = await this.#deps.openStorage(storageBackend);
+      try {
+        const bytes = await storage.size(name);
+        if (bytes === null) throw missing();
+        if (sst.length !== 0n && BigInt(bytes) !== sst.length) {
+          throw new IoError("corrupt", `it has ${bytes} bytes instead of ${sst.length}`);
+        }
+        return await this.#deps.sstFiles.open(decrypted(storage));
+      } finally {
+        storage.close();
+      }
+    });
   }
 }
 
