@@ -270,6 +270,7 @@ test("a replica-schedule-limit of 0 leaves the peers of an offline store where t
     const offline = async () => JSON.parse((await ask("GET", "regions/check/offline-peer")).body);
     await ask("POST", "config/schedule", '{"replica-schedule-limit":0}');
     await ask("DELETE", "store/1");
+    assert.equal((await ask("DELETE", "stores/remove-tombstone")).status, 409);
     await settle(10_000);
     assert.equal((await offline()).count, regionCount);
     await ask("POST", "config/schedule", '{"replica-schedule-limit":64}');

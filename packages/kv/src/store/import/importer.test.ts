@@ -259,6 +259,8 @@ test("a row that is as large as a write may be is imported", () =>
     const large = { ...pair("b"), value: Buffer.alloc(writeBytesMaxDefault - 1) };
     const before = { ...pair("a"), value: Buffer.alloc(100_000) };
     assert.equal(await ingest(world, await write(world, 10n, [before, large, pair("c")])), null);
+    // Lightning fails an import whose final compaction is not implemented.
+    assert.deepEqual(await world.store.importSst.Compact?.({}, { signal }), {});
     assert.equal((await scan(world, 20n)).length, 3);
     const larger = { ...large, key: Buffer.from("bb") };
     await assert.rejects(write(world, 11n, [larger]), /a row has 8388609 bytes/);
