@@ -171,6 +171,7 @@ const suites = [
   // Building TiDB takes too long for CI, which replays recorded requests instead.
   ...[
     "sql gc bank",
+    "sick recover",
     "faults upgrade backup",
     "undo bulk br lacks",
     "queries --count 100000",

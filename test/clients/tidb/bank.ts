@@ -1,4 +1,4 @@
-// Transfers between accounts through two TiDB servers, while stores and PD members are killed.
+// A bank in TiDB, whose transfers must keep the total through faults, and a check of it under kills.
 
 import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -7,14 +7,41 @@ import { createSimulatedRandom } from "@sampan/env/simulated";
 import { waitFor } from "../../harness/wait.ts";
 import type { Check } from "../client.ts";
 import { type StartedCluster, storeProcesses } from "../kv/store.ts";
-import { openSession, openWriter, type Site } from "./servers.ts";
-import { isError, type Session } from "./sql.ts";
+import {
+  type LastingSession,
+  openLastingSession,
+  openSession,
+  openWriter,
+  type Site,
+} from "./servers.ts";
+import type { Session } from "./sql.ts";
 
 export interface BankOptions {
   readonly seed: number;
   readonly kills: number;
 }
 
+export interface Bank {
+  /**
+   * Runs `work` while tellers transfer money and an auditor reads the total. Then checks that the ledger
+   * has every transfer that was ever acknowledged, and that it explains the balances.
+   */
+  during(work: (moreTransfers: MoreTransfers) => Promise<void>): Promise<void>;
+}
+
+/** Waits until every teller and the auditor have made progress. `when` is for the error of a timeout. */
+export type MoreTransfers = (when: string) => Promise<void>;
+
+interface Teller {
+  readonly random: Random;
+  commits: number;
+  write(sql: string): Promise<boolean>;
+}
+
+const tellerCount = 4;
+/** With this many transfers by each teller, a region that takes no writes would have stopped one. */
+const stepsMin = 5;
+const resumeMsMax = 120_000;
 const accountCount = 20;
 const openingBalance = 1_000;
 /** The cluster restarts a process after ten seconds. */
@@ -29,43 +56,75 @@ export function bankCheck(
   site: Site,
 ): Check {
   const run = async () => {
-    const auditor = await openSession(ports[0], site);
-    await openAccounts(auditor);
-    const committed: string[] = [];
-    let isOver = false;
-    const repeat = async (step: () => Promise<void>) => {
-      while (!isOver) await step().then(() => sleep(20));
-    };
-    const tellers = [...ports, ...ports].map(async (port, teller) => {
-      const write = await openWriter(port, site, { database: "bank" });
-      const random = createSimulatedRandom(seed, `teller ${teller}`);
-      await repeat(async () => {
-        const id = random.uuid();
-        if (await write(transfer(id, random))) committed.push(id);
-      });
-    });
-    const killer = async () => {
-      const random = createSimulatedRandom(seed, "kills");
-      for (let kill = 0; kill < kills && !isOver; kill += 1) {
-        const before = committed.length;
+    const bank = await openBank(ports, seed, site);
+    const random = createSimulatedRandom(seed, "kills");
+    await bank.during(async (moreTransfers) => {
+      for (let kill = 1; kill <= kills; kill += 1) {
         const victims = storeProcesses(cluster, "serve");
         const victim = victims[random.int(victims.length)];
         assert.ok(victim !== undefined, "the cluster has no process");
         process.kill(victim, "SIGKILL");
-        await sleep(killEveryMs);
-        await waitFor(
-          `a transfer to commit after kill ${kill + 1}`,
-          () => committed.length > before,
-          { timeoutMs: 120_000 },
-        );
+        await Promise.all([sleep(killEveryMs), moreTransfers(`after kill ${kill}`)]);
       }
-    };
-    const work = [...tellers, repeat(() => auditTotal(auditor)), killer()];
-    await Promise.all(work.map((each) => each.finally(() => (isOver = true))));
-    await auditLedger(auditor, committed);
-    console.log(`     ${committed.length} transfers`);
+    });
   };
   return { name: `keeps a bank's total through ${kills} kills`, run };
+}
+
+/** The tellers are spread over the TiDB servers at `ports`. */
+export async function openBank(
+  ports: readonly [number, ...number[]],
+  seed: number,
+  site: Site,
+): Promise<Bank> {
+  const login = { database: "bank" };
+  await openAccounts(await openSession(ports[0], site));
+  const read = await openLastingSession(ports[0], site, login);
+  const tellers: Teller[] = [];
+  for (let at = 0; at < tellerCount; at += 1) {
+    const write = await openWriter(ports[at % ports.length] ?? ports[0], site, login);
+    tellers.push({ write, random: createSimulatedRandom(seed, `teller ${at}`), commits: 0 });
+  }
+  const committed: string[] = [];
+
+  const during: Bank["during"] = async (work) => {
+    const over = new AbortController();
+    const { signal } = over;
+    const before = committed.length;
+    let audits = 0;
+    let committedAtMs = performance.now();
+    let pauseMs = 0;
+    const serve = async (teller: Teller) => {
+      const id = teller.random.uuid();
+      if (!(await teller.write(transfer(id, teller.random)))) return;
+      committed.push(id);
+      teller.commits += 1;
+      pauseMs = Math.max(pauseMs, performance.now() - committedAtMs);
+      committedAtMs = performance.now();
+    };
+    const audit = async () => {
+      if (await auditTotal(read)) audits += 1;
+    };
+    const moreTransfers: MoreTransfers = async (when) => {
+      const counts = () => [audits, ...tellers.map(({ commits }) => commits)];
+      const goals = counts().map((count) => count + stepsMin);
+      const isReached = () => counts().every((count, at) => count >= (goals[at] ?? 0));
+      await waitFor(`transfers and audits ${when}`, isReached, { timeoutMs: resumeMsMax, signal });
+    };
+    const repeat = async (step: () => Promise<void>) => {
+      while (!signal.aborted) await step().then(() => sleep(20));
+    };
+    const steps = [audit, ...tellers.map((teller) => () => serve(teller))];
+    const works = [...steps.map(repeat), work(moreTransfers)];
+    // The first failure is the reason, and the others end before the next check begins.
+    await Promise.all(works.map((each) => each.finally(() => over.abort()))).finally(() =>
+      Promise.allSettled(works),
+    );
+    await auditLedger(await openSession(ports[0], site, login), committed);
+    const pause = (pauseMs / 1000).toFixed(1);
+    console.log(`     ${committed.length - before} transfers; the longest pause was ${pause} s`);
+  };
+  return { during };
 }
 
 export async function openAccounts(session: Session): Promise<void> {
@@ -91,13 +150,14 @@ export function transfer(id: string, random: Random): string {
     commit`;
 }
 
-/** A read may fail during a kill, but it may not be wrong. */
-async function auditTotal(session: Session): Promise<void> {
+/** A read may fail during a fault, but it may not be wrong. Returns false if one has failed. */
+async function auditTotal(read: LastingSession): Promise<boolean> {
   for (const index of ["", "balance"]) {
-    const outcome = await session.attempt(`select sum(balance) from accounts use index (${index})`);
-    if (!isError(outcome))
-      assert.deepEqual(outcome[0]?.rows, [[`${accountCount * openingBalance}`]]);
+    const replies = await read(`select sum(balance) from accounts use index (${index})`);
+    if (replies === null) return false;
+    assert.deepEqual(replies[0]?.rows, [[`${accountCount * openingBalance}`]]);
   }
+  return true;
 }
 
 export async function auditLedger(session: Session, committed: readonly string[]): Promise<void> {

@@ -2,7 +2,9 @@
 
 import { existsSync } from "node:fs";
 import { parseArgs } from "node:util";
+import { whyNoNamespaces } from "../../crash/kv/network.ts";
 import { install } from "../install.ts";
+import { isOwnMachine, runOnOwnMachine } from "../own-machine.ts";
 import { runStages, type Stage } from "../stages.ts";
 import { backupChecks } from "./backup.ts";
 import { type BankOptions, bankCheck } from "./bank.ts";
@@ -15,6 +17,7 @@ import { pessimisticChecks } from "./go-tests.ts";
 import { javaChecks } from "./java-client.ts";
 import { type QueryOptions, queryChecks } from "./queries/queries.ts";
 import { recordCheck } from "./queries/record.ts";
+import { recoveryChecks } from "./recovery.ts";
 import { gcChecks, sqlChecks } from "./scenarios.ts";
 import {
   type Site,
@@ -24,6 +27,7 @@ import {
   tidbNeed,
   tidbProgram,
 } from "./servers.ts";
+import { sickChecks } from "./sick.ts";
 import { unsupportedCheck } from "./unsupported.ts";
 import { upgradeChecks } from "./upgrade.ts";
 
@@ -33,6 +37,9 @@ Parts (default: sql gc):
   sql      DDL, transactions, indexes, analyze and ADMIN CHECK TABLE, through two TiDB servers
   gc       a GC round; takes over ten minutes, because TiDB keeps old versions that long
   bank     transfers on three nodes, while stores and PD members are killed
+  sick     transfers through hung, slow and full disks and one-way partitions; needs root, and
+           moves the whole run into a network namespace
+  recover  transfers through the loss of PD's data, of two of three stores, and of both
   faults   kills during queries, DDL and index builds; splits and merges during a scan; a scatter
   upgrade  TiDB on a cluster of release 0.2.0, during and after its upgrade
   backup   an index build that GC overtakes; a backup, and TiDB with TLS on the restored store
@@ -48,7 +55,7 @@ Parts (default: sql gc):
 
   --install        build TiDB with Go, unless TIDB_SERVER gives the path of a tidb-server
   --nodes N        run sql, gc and bulk on N nodes; can be repeated; default: 1 and 3
-  --seed N         the seed of bank, queries and record; default: 1
+  --seed N         the seed of bank, sick, recover, queries and record; default: 1
   --kills N        default: 20
   --count N        the number of queries to compare; default: 2000
   --first N        the number of the first query; default: 0
@@ -74,7 +81,11 @@ async function main(options: Options): Promise<number> {
     console.error(`there is no ${tidbProgram()}; run with --install, or set TIDB_SERVER`);
     return 1;
   }
-  return runStages(stagesOf(options));
+  if (!options.parts.includes("sick") || isOwnMachine()) return runStages(stagesOf(options));
+  const why = whyNoNamespaces();
+  if (why === null) return runOnOwnMachine();
+  console.error(`cannot run the part sick: ${why}`);
+  return 1;
 }
 
 function stagesOf(options: Options): Stage[] {
@@ -96,6 +107,8 @@ function stagesOf(options: Options): Stage[] {
   const others: Readonly<Record<string, Stage["prepare"]>> = {
     record: async (site) => [await recordCheck(options.seed, site)],
     bank: async (site) => [bankCheck(await startTwoServers(3, site), options, site)],
+    sick: (site) => sickChecks(options.seed, site),
+    recover: (site) => recoveryChecks(options.seed, site),
     faults: faultChecks,
     upgrade: upgradeChecks,
     backup: backupChecks,
@@ -155,10 +168,7 @@ function readOptions(): Options {
       process.stdout.write(usage);
       process.exit(0);
     }
-    const parts =
-      "sql gc bank faults upgrade backup br undo bulk lacks queries files locks java record".split(
-        " ",
-      );
+    const parts = [...usage.matchAll(/^ {2}([a-z]+) /gm)].map(([, part]) => part);
     const unknown = positionals.find((part) => !parts.includes(part));
     if (unknown !== undefined) throw new Error(`there is no part ${unknown}`);
     return {

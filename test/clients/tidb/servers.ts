@@ -6,10 +6,11 @@ import { join } from "node:path";
 import { freeAddress, freePort } from "@sampan/env/testing/ports";
 import { startDaemon } from "../../harness/command.ts";
 import { root } from "../../harness/root.ts";
+import { eventually } from "../../harness/wait.ts";
 import { ownProgram, programFolder } from "../built-programs.ts";
 import type { BuiltNeed, Workspace } from "../client.ts";
 import { type StartedCluster, start } from "../kv/store.ts";
-import { connect, isError, type Login, type Session } from "./sql.ts";
+import { connect, isError, type Login, type Reply, type Session } from "./sql.ts";
 
 export type Site = Workspace;
 
@@ -71,10 +72,20 @@ export interface TidbOptions {
   readonly environment?: Readonly<Record<string, string>>;
 }
 
+export interface TidbServer {
+  /** The SQL port, which stays the same after a restart. */
+  readonly port: number;
+  restart(): Promise<void>;
+}
+
 const bootstrapMsMax = 600_000;
 
 /** Returns the SQL port, once the server accepts connections. */
 export async function startTidb(options: TidbOptions, site: Site): Promise<number> {
+  return (await startTidbServer(options, site)).port;
+}
+
+export async function startTidbServer(options: TidbOptions, site: Site): Promise<TidbServer> {
   const port = await freePort(2);
   const folder = join(site.folder, `tidb-${port}`);
   await mkdir(folder);
@@ -102,19 +113,27 @@ export async function startTidb(options: TidbOptions, site: Site): Promise<numbe
     "-path",
     options.pd ?? join(folder, "data"),
   ];
-  const daemon = startDaemon(tidbProgram(), args, {
-    directory: folder,
-    environment: { TMPDIR: folder, ...options.environment },
-    logFile: tidbLog(port, site),
-  });
-  site.atEnd(daemon.stop);
-  const session = await daemon.waitFor("TiDB to accept connections", () => connect(port), {
-    timeoutMs: bootstrapMsMax,
-    pollMs: 250,
-    retryErrors: true,
-  });
-  await session.close();
-  return port;
+  const launch = async () => {
+    const daemon = startDaemon(tidbProgram(), args, {
+      directory: folder,
+      environment: { TMPDIR: folder, ...options.environment },
+      logFile: tidbLog(port, site),
+    });
+    site.atEnd(daemon.stop);
+    const session = await daemon.waitFor("TiDB to accept connections", () => connect(port), {
+      timeoutMs: bootstrapMsMax,
+      pollMs: 250,
+      retryErrors: true,
+    });
+    await session.close();
+    return daemon;
+  };
+  let running = await launch();
+  const restart = async () => {
+    await running.stop();
+    running = await launch();
+  };
+  return { port, restart };
 }
 
 /** Returns the path of the log of the TiDB at this port. */
@@ -129,20 +148,36 @@ export async function openSession(port: number, site: Site, login: Login = {}): 
   return session;
 }
 
-/**
- * Returns a function that runs a write, and returns false if it failed or its outcome is unknown. TiDB
- * reports an unknown outcome by closing the connection, so the function then opens another.
- */
+/** Runs SQL. Returns null if it failed or its outcome is unknown. */
+export type LastingSession = (sql: string) => Promise<readonly Reply[] | null>;
+
+/** Connects again if the connection closes, which is also how TiDB reports an unknown outcome. */
+export async function openLastingSession(
+  port: number,
+  site: Site,
+  login: Login,
+): Promise<LastingSession> {
+  let session = await openSession(port, site, login);
+  return async (sql) => {
+    try {
+      const outcome = await session.attempt(sql);
+      if (!isError(outcome)) return outcome;
+      await session.rows("rollback");
+    } catch {
+      await session.close();
+      const open = () => openSession(port, site, login);
+      session = await eventually("TiDB to accept connections", open, { pollMs: 250 });
+    }
+    return null;
+  };
+}
+
+/** Returns a function that runs a write, and returns false if it failed or its outcome is unknown. */
 export async function openWriter(
   port: number,
   site: Site,
   login: Login,
 ): Promise<(sql: string) => Promise<boolean>> {
-  let session = await openSession(port, site, login);
-  return async (sql) => {
-    const outcome = await session.attempt(sql).catch(() => null);
-    if (outcome === null) session = await openSession(port, site, login);
-    else if (isError(outcome)) await session.rows("rollback");
-    return outcome !== null && !isError(outcome);
-  };
+  const run = await openLastingSession(port, site, login);
+  return async (sql) => (await run(sql)) !== null;
 }

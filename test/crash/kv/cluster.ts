@@ -50,6 +50,7 @@ export interface ClusterStore {
 export interface ClusterPdMember {
   readonly host: Host;
   readonly name: string;
+  readonly data: string;
   readonly port: number;
   /** Null while the member is down. */
   server: Server | null;
@@ -90,19 +91,16 @@ export class LocalCluster {
   readonly stores: readonly ClusterStore[];
   /** Applies to the nodes that start from now on. */
   release: Release = {};
-  readonly #directory: string;
   readonly #replicas: number;
   readonly #storeEnvironment: Readonly<Record<string, string>>;
 
   private constructor(
-    directory: string,
     pdMembers: readonly ClusterPdMember[],
     stores: readonly ClusterStore[],
     { replicas = replicasDefault, storeEnvironment = storeEnvironmentDefault }: StartOptions,
   ) {
     this.#replicas = replicas;
     this.#storeEnvironment = storeEnvironment;
-    this.#directory = directory;
     this.pdMembers = pdMembers;
     this.stores = stores;
   }
@@ -128,9 +126,16 @@ export class LocalCluster {
     const pdMembers: ClusterPdMember[] = [];
     for (let at = 1; at <= pdMemberCount; at += 1) {
       const host = hosts[at - 1] ?? loopback;
-      pdMembers.push({ host, name: `pd-${at}`, port: await freePort(), server: null });
+      const name = `pd-${at}`;
+      pdMembers.push({
+        host,
+        name,
+        data: join(directory, name),
+        port: await freePort(),
+        server: null,
+      });
     }
-    const cluster = new LocalCluster(directory, pdMembers, stores, options);
+    const cluster = new LocalCluster(pdMembers, stores, options);
     cluster.release = release;
     mkdirSync(directory, { recursive: true });
     try {
@@ -195,9 +200,9 @@ export class LocalCluster {
   }
 
   /** Gets a path under `/pd/api/v1/`, as pd-ctl does. It outlasts an election in PD. */
-  async page(path: string): Promise<unknown> {
+  async page(path: string, asked = this.pdMembers): Promise<unknown> {
     const read = () => {
-      const up = this.pdMembers.find(({ server }) => server !== null) ?? this.pdMembers[0];
+      const up = asked.find(({ server }) => server !== null) ?? asked[0];
       return pageOf(up === undefined ? "" : addressOf(up), path);
     };
     return await eventually(`PD's ${path}`, read, { timeoutMs: pageRetryMs, pollMs });
@@ -212,9 +217,9 @@ export class LocalCluster {
     return answer.ok;
   }
 
-  /** Returns the PD leader. */
-  async pdLeader(): Promise<ClusterPdMember> {
-    const { name } = (await this.page("leader")) as { readonly name: string };
+  /** Returns the PD leader, according to the first of `asked` that is up. */
+  async pdLeader(asked = this.pdMembers): Promise<ClusterPdMember> {
+    const { name } = (await this.page("leader", asked)) as { readonly name: string };
     const leading = this.pdMembers.find((pd) => pd.name === name);
     if (leading === undefined) throw new Error(`${name} is not a PD member`);
     return leading;
@@ -239,9 +244,8 @@ export class LocalCluster {
 
   /** Starts the member and waits for its health endpoint to respond. */
   async startPd(pd: ClusterPdMember): Promise<void> {
-    const { host, name } = pd;
+    const { data, host, name } = pd;
     const listen = addressOf(pd);
-    const data = join(this.#directory, name);
     const members = this.pdMembers.map((each) => `${each.name}=${addressOf(each)}`);
     pd.server = startProgram({
       ...this.release,

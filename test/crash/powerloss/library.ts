@@ -1,14 +1,9 @@
-// Compiles the power-loss preload library on first use and caches it by the hash of its sources.
+// The power-loss preload library, and the environment that loads it.
 
-import { createHash } from "node:crypto";
-import { existsSync, mkdirSync, readFileSync, renameSync } from "node:fs";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { runSync, tryRunSync } from "../../harness/command.ts";
+import { tryRunSync } from "../../harness/command.ts";
+import { compiler, preloadLibrary } from "../../harness/preload.ts";
 import { root } from "../../harness/root.ts";
-
-const sources = ["model.c", "hooks.c"];
-const inputs = [...sources, "model.h"];
 
 /** The library needs Linux's `LD_PRELOAD` and a C compiler. */
 export function isPowerLossSupported(): boolean {
@@ -17,19 +12,11 @@ export function isPowerLossSupported(): boolean {
 
 /** Returns the path of the shared object. Throws with the compiler's output if the build fails. */
 export function powerLossLibrary(): string {
-  const directory = join(root, "test", "crash", "powerloss");
-  const hash = createHash("sha256");
-  for (const name of inputs) hash.update(readFileSync(join(directory, name)));
-  const cache = join(tmpdir(), "sampan-powerloss");
-  const library = join(cache, `${hash.digest("hex").slice(0, 16)}.so`);
-  if (existsSync(library)) return library;
-  mkdirSync(cache, { recursive: true });
-  const unfinished = `${library}.${process.pid}`;
-  const flags = ["-shared", "-fPIC", "-O2", "-std=gnu11", "-Wall", "-Wextra", "-Werror"];
-  const args = [...flags, "-o", unfinished, ...sources, "-ldl"];
-  runSync(compiler(), args, { directory });
-  renameSync(unfinished, library);
-  return library;
+  return preloadLibrary(join(root, "test", "crash", "powerloss"), [
+    "model.c",
+    "hooks.c",
+    "model.h",
+  ]);
 }
 
 export interface PowerLossPaths {
@@ -55,8 +42,4 @@ export function powerLossEnvironment(
     // The library cannot intercept io_uring.
     UV_USE_IO_URING: "0",
   };
-}
-
-function compiler(): string {
-  return process.env["CC"] ?? "cc";
 }
