@@ -42,7 +42,8 @@ const tellerCount = 4;
 /** With this many transfers by each teller, a region that takes no writes would have stopped one. */
 const stepsMin = 5;
 const resumeMsMax = 120_000;
-const accountCount = 20;
+/** With few accounts, transfers often wait for each other's locks, which hides the pause of a fault. */
+export const accountCounts = { contended: 20, calm: 400 } as const;
 const openingBalance = 1_000;
 /** The cluster restarts a process after ten seconds. */
 const killEveryMs = 15_000;
@@ -56,7 +57,7 @@ export function bankCheck(
   site: Site,
 ): Check {
   const run = async () => {
-    const bank = await openBank(ports, seed, site);
+    const bank = await openBank(ports, { accountCount: accountCounts.contended, seed }, site);
     const random = createSimulatedRandom(seed, "kills");
     await bank.during(async (moreTransfers) => {
       for (let kill = 1; kill <= kills; kill += 1) {
@@ -74,11 +75,11 @@ export function bankCheck(
 /** The tellers are spread over the TiDB servers at `ports`. */
 export async function openBank(
   ports: readonly [number, ...number[]],
-  seed: number,
+  { accountCount, seed }: { readonly accountCount: number; readonly seed: number },
   site: Site,
 ): Promise<Bank> {
   const login = { database: "bank" };
-  await openAccounts(await openSession(ports[0], site));
+  await openAccounts(await openSession(ports[0], site), accountCount);
   const read = await openLastingSession(ports[0], site, login);
   const tellers: Teller[] = [];
   for (let at = 0; at < tellerCount; at += 1) {
@@ -96,14 +97,14 @@ export async function openBank(
     let pauseMs = 0;
     const serve = async (teller: Teller) => {
       const id = teller.random.uuid();
-      if (!(await teller.write(transfer(id, teller.random)))) return;
+      if (!(await teller.write(transfer(id, teller.random, accountCount)))) return;
       committed.push(id);
       teller.commits += 1;
       pauseMs = Math.max(pauseMs, performance.now() - committedAtMs);
       committedAtMs = performance.now();
     };
     const audit = async () => {
-      if (await auditTotal(read)) audits += 1;
+      if (await auditTotal(read, accountCount)) audits += 1;
     };
     const moreTransfers: MoreTransfers = async (when) => {
       const counts = () => [audits, ...tellers.map(({ commits }) => commits)];
@@ -120,24 +121,32 @@ export async function openBank(
     await Promise.all(works.map((each) => each.finally(() => over.abort()))).finally(() =>
       Promise.allSettled(works),
     );
-    await auditLedger(await openSession(ports[0], site, login), committed);
+    await auditLedger(await openSession(ports[0], site, login), committed, accountCount);
     const pause = (pauseMs / 1000).toFixed(1);
     console.log(`     ${committed.length - before} transfers; the longest pause was ${pause} s`);
   };
   return { during };
 }
 
-export async function openAccounts(session: Session): Promise<void> {
+export async function openAccounts(
+  session: Session,
+  accountCount: number = accountCounts.contended,
+): Promise<void> {
   const accounts = Array.from({ length: accountCount }, (_, id) => `(${id}, ${openingBalance})`);
+  const splits = [1, 2, 3].map((quarter) => `(${(accountCount * quarter) / 4})`);
   await session.rows(`drop database if exists bank; create database bank; use bank;
     create table accounts (id int primary key, balance int, key (balance));
     create table ledger (id char(36) primary key, payer int, payee int, amount int);
     insert into accounts values ${accounts.join(", ")};
-    split table accounts by (5), (10), (15)`);
+    split table accounts by ${splits.join(", ")}`);
 }
 
 /** Returns the SQL of a transfer. */
-export function transfer(id: string, random: Random): string {
+export function transfer(
+  id: string,
+  random: Random,
+  accountCount: number = accountCounts.contended,
+): string {
   const [payer, payee, amount] = [
     random.int(accountCount),
     random.int(accountCount),
@@ -151,7 +160,7 @@ export function transfer(id: string, random: Random): string {
 }
 
 /** A read may fail during a fault, but it may not be wrong. Returns false if one has failed. */
-async function auditTotal(read: LastingSession): Promise<boolean> {
+async function auditTotal(read: LastingSession, accountCount: number): Promise<boolean> {
   for (const index of ["", "balance"]) {
     const replies = await read(`select sum(balance) from accounts use index (${index})`);
     if (replies === null) return false;
@@ -160,7 +169,11 @@ async function auditTotal(read: LastingSession): Promise<boolean> {
   return true;
 }
 
-export async function auditLedger(session: Session, committed: readonly string[]): Promise<void> {
+export async function auditLedger(
+  session: Session,
+  committed: readonly string[],
+  accountCount: number = accountCounts.contended,
+): Promise<void> {
   const recorded = new Set((await session.rows("select id from ledger")).map(([id]) => id));
   const lost = committed.filter((id) => !recorded.has(id));
   assert.deepEqual(lost, [], "committed transfers are lost");

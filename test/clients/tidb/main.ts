@@ -107,8 +107,8 @@ function stagesOf(options: Options): Stage[] {
   const others: Readonly<Record<string, Stage["prepare"]>> = {
     record: async (site) => [await recordCheck(options.seed, site)],
     bank: async (site) => [bankCheck(await startTwoServers(3, site), options, site)],
-    sick: (site) => sickChecks(options.seed, site),
     recover: (site) => recoveryChecks(options.seed, site),
+    sick: (site) => sickChecks(options.seed, site),
     faults: faultChecks,
     upgrade: upgradeChecks,
     backup: backupChecks,

@@ -9,7 +9,7 @@ import { launcher } from "../../crash/registry/server.ts";
 import { run } from "../../harness/command.ts";
 import { waitFor } from "../../harness/wait.ts";
 import type { Check } from "../client.ts";
-import { type MoreTransfers, openBank } from "./bank.ts";
+import { accountCounts, type MoreTransfers, openBank } from "./bank.ts";
 import { openSession, type Site, startTidbServer, type TidbServer } from "./servers.ts";
 
 interface Scene {
@@ -23,7 +23,7 @@ export async function recoveryChecks(seed: number, site: Site): Promise<Check[]>
   site.atEnd(() => cluster.end());
   await cluster.placed();
   const tidb = await startTidbServer({ pd: cluster.endpoints.join(",") }, site);
-  const bank = await openBank([tidb.port], seed, site);
+  const bank = await openBank([tidb.port], { accountCount: accountCounts.calm, seed }, site);
   const losses = { "PD's data": losePd, "two of three stores": loseStores, both: loseBoth };
   return Object.entries(losses).map(([what, lose], at) => ({
     name: `keeps a bank's total through the loss of ${what}`,

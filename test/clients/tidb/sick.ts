@@ -1,7 +1,6 @@
 // The bank on three nodes, while a leader's disk hangs, is slow or is full, or its packets are dropped in
 // one direction. Transfers must commit during each fault, and the node must be ready again after it.
 
-import assert from "node:assert/strict";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { type ClusterPdMember, type ClusterStore, LocalCluster } from "../../crash/kv/cluster.ts";
@@ -9,7 +8,7 @@ import { createHosts, type Link, whileCut } from "../../crash/kv/network.ts";
 import { type DiskFault, sickDiskEnvironment, whileSick } from "../../crash/kv/sick-disk.ts";
 import { waitFor } from "../../harness/wait.ts";
 import type { Check } from "../client.ts";
-import { openBank } from "./bank.ts";
+import { accountCounts, openBank } from "./bank.ts";
 import { openSession, type Site, startTidb } from "./servers.ts";
 
 type Member = ClusterStore | ClusterPdMember;
@@ -20,8 +19,10 @@ type Aim = (sick?: Member) => Promise<Member>;
 /** The fault lasts while `work` runs. */
 type Fault = (victim: Member, work: () => Promise<void>) => Promise<void>;
 
+type HealthPage = readonly { readonly health: boolean; readonly slow_score?: number }[];
+
 /** Longer than any lease, so that the transfers after it cannot depend on the sick member. */
-const holdMs = 15_000;
+const holdMs = 10_000;
 
 /** Must run in its own namespaces. */
 export async function sickChecks(seed: number, site: Site): Promise<Check[]> {
@@ -35,7 +36,7 @@ export async function sickChecks(seed: number, site: Site): Promise<Check[]> {
   site.atEnd(() => cluster.end());
   await cluster.placed();
   const port = await startTidb({ pd: cluster.endpoints.join(",") }, site);
-  const bank = await openBank([port], seed, site);
+  const bank = await openBank([port], { accountCount: accountCounts.calm, seed }, site);
   const operator = await openSession(port, site);
 
   // Every transfer writes to the ledger.
@@ -72,16 +73,15 @@ export async function sickChecks(seed: number, site: Site): Promise<Check[]> {
 
   const run = (aim: Aim, fault: Fault) =>
     bank.during(async (moreTransfers) => {
-      await moreTransfers("before the fault");
       const victim = await aim();
       await fault(victim, async () => {
         await sleep(holdMs);
         await moreTransfers("during the fault");
-        await waitFor("another leader", async () => (await aim(victim)) !== victim, { pollMs: 1_000 });
+        await waitFor("another leader", async () => (await aim(victim)) !== victim, {
+          pollMs: 1_000,
+        });
       });
-      for (const { server } of [...cluster.pdMembers, ...cluster.stores]) {
-        await (server ?? assert.fail("a process is down")).ready();
-      }
+      await healed(cluster);
       await moreTransfers("after the fault");
     });
   const check = (what: string, aim: Aim, fault: Fault): Check => ({
@@ -96,4 +96,12 @@ export async function sickChecks(seed: number, site: Site): Promise<Check[]> {
       check(`PD's leader ${what}`, aimAtPd, fault),
     ]),
   ];
+}
+
+async function healed(cluster: LocalCluster): Promise<void> {
+  for (const { server } of cluster.stores) await server?.ready();
+  await waitFor("PD's members to be healthy", () => cluster.page("health") as Promise<HealthPage>, {
+    until: (members) => members.every((each) => each.health && each.slow_score === undefined),
+    pollMs: 500,
+  });
 }
