@@ -50,7 +50,7 @@ async function loseStores(scene: Scene): Promise<void> {
   const lost = await killMajority(scene);
   const status = () => sampanKv(cluster, ["cluster", "status"]);
   await waitFor("the status to show the loss", status, {
-    until: (text) => text.match(/^ *\d+ .* Up\b/gm)?.length === 1,
+    until: (text) => text.match(/^\d+ +\S+ +Up\b/gm)?.length === 1,
     pollMs: 2_000,
   });
   assert.match(await recover(cluster, lost), /writes that store \d+ lacks/);
