@@ -37,6 +37,7 @@ import { benchDeletion } from "./registry/deletion.ts";
 import { benchHarborImport } from "./registry/harbor-import.ts";
 import { benchManagement } from "./registry/management.ts";
 import { benchPortal } from "./registry/portal.ts";
+import { benchProduction } from "./registry/production/production.ts";
 import { benchProfile } from "./registry/profile.ts";
 import { benchRegistry } from "./registry/registry.ts";
 import { benchReplication } from "./registry/replication.ts";
@@ -69,6 +70,7 @@ const benches: Record<string, (options: BenchOptions) => Promise<Row[]>> = {
   "p2p-simulated": benchSimulatedSwarm,
   "p2p-small": benchSmall,
   portal: benchPortal,
+  production: benchProduction,
   profile: benchProfile,
   registry: benchRegistry,
   "registry-size": benchRegistrySize,
@@ -114,6 +116,9 @@ const usage = `usage: npm run bench -- NAME [--peers a,b] [--rounds N] [--json F
   p2p-simulated  swarms of 1,000 to 10,000 nodes with faults, compared with the lower bound
   p2p-small      1 KB through an agent; a supernode with 5,000 nodes, and 1,000 concurrent requests
   portal         time until the portal's lists show, on the data of management (needs chromium)
+  production     two registries on PostgreSQL and SeaweedFS at a distance: requests, pushes, pulls, GC;
+                 peers: 0.3.0 (default), harbor (default if HARBOR_URL is set; see registry), none
+                 (--quick: only one client's requests, with their kinds, and no default peers)
   profile        CPU profile of the registry (needs perf)
   replication    a first copy, a changed layer and the delay after a push, compared with skopeo sync
   retention      a dry run and a real run during pulls (SAMPAN_BENCH_DATA=DIR reuses the data)
@@ -125,19 +130,21 @@ const usage = `usage: npm run bench -- NAME [--peers a,b] [--rounds N] [--json F
                  (--only cost: CPU time of pushes and deletions, beside 0.1.0)
 
   --peers a,b  also measure these programs, in the same rounds
-  --rounds N   number of rounds; the results are medians (3)
-  --warm-up SECONDS  unmeasured load on every server before its first workload (${warmUpSecondsDefault});
-               later workloads get a sixth of it; for kv, kv-cluster, kv-profile, kv-wire, kv-ycsb,
-               management, p2p-small, profile, registry, registry-size, rocksdb, tidb, trust and undo
+  --rounds N   number of rounds; the results are medians (3; production: 1)
+  --warm-up SECONDS  unmeasured load on every server before its first workload (${warmUpSecondsDefault};
+               production: 6); later workloads get a sixth of it; for kv, kv-cluster, kv-profile,
+               kv-wire, kv-ycsb, management, p2p-small, production, profile, registry, registry-size,
+               rocksdb, tidb, trust and undo
   --only TEXT  run only workloads whose names contain TEXT; for registry, deletion, kv, kv-cluster,
                kv-ycsb, management, p2p, p2p-files, p2p-large, p2p-simulated, p2p-small, portal,
-               replication, scan, tidb and undo
+               production, replication, scan, tidb and undo
+  --seconds N  for production: duration of each load (10)
   --nodes N, --size MB, --rate MBIT  for p2p and p2p-files: number of nodes (16 and 8),
                blob size (100), link rate (50)
   --size MIB   for p2p-large: file size (1024); it needs four times as much disk space
   --images N, --image-size MIB  for replication: small images (1000), size of the large one (1024)
-  --artifacts N  for backup, retention, deletion, harbor-import and undo: number of artifacts
-               (100000; deletion: 5000; harbor-import: 2000; undo: 10000)
+  --artifacts N  for backup, retention, deletion, harbor-import, production and undo: number of
+               artifacts (100000; deletion: 5000; harbor-import: 2000; production: 400; undo: 10000)
   --rows N     for tidb: rows of the large table (1000000); the other table has a tenth
   --json FILE  write the results as JSON
   --plot FILE  plot the ratios as SVG
@@ -151,8 +158,10 @@ function readArguments() {
       allowPositionals: true,
       options: {
         peers: { type: "string", default: "" },
-        rounds: { type: "string", default: "3" },
-        "warm-up": { type: "string", default: `${warmUpSecondsDefault}` },
+        rounds: { type: "string" },
+        "warm-up": { type: "string" },
+        seconds: { type: "string", default: "10" },
+        quick: { type: "boolean", default: false },
         only: { type: "string", default: "" },
         nodes: { type: "string" },
         size: { type: "string" },
@@ -175,7 +184,7 @@ function readArguments() {
 const { values, positionals } = readArguments();
 const name = positionals[0] ?? "";
 const bench = benches[name];
-const rounds = Number(values.rounds);
+const rounds = Number(values.rounds ?? (name === "production" ? 1 : 3));
 const swarm = {
   nodes: Number(values.nodes ?? (name === "p2p-files" ? 8 : 16)),
   bytes:
@@ -187,15 +196,21 @@ const replication = {
   largeImageMiB: Number(values["image-size"]),
 };
 const artifacts = Number(
-  values.artifacts ?? { deletion: 5_000, "harbor-import": 2_000, undo: 10_000 }[name] ?? 100_000,
+  values.artifacts ??
+    { deletion: 5_000, "harbor-import": 2_000, production: 400, undo: 10_000 }[name] ??
+    100_000,
 );
 const tableRows = Number(values.rows);
-const warmUpSeconds = Number(values["warm-up"]);
+const warmUpSeconds = Number(
+  values["warm-up"] ?? (name === "production" ? 6 : warmUpSecondsDefault),
+);
+const production = { seconds: Number(values.seconds), isQuick: values.quick };
 const counts = [
   warmUpSeconds,
   rounds,
   artifacts,
   tableRows,
+  production.seconds,
   ...Object.values(swarm),
   ...Object.values(replication),
 ];
@@ -217,6 +232,7 @@ try {
     tableRows,
     swarm,
     replication,
+    production,
   });
   console.log(renderTable(rows));
   const run = runOf(name, rows, { rocksdb, warmUpSeconds: warmUp.seconds });

@@ -19,13 +19,19 @@ export async function prepareReleasedSampan(
   version: ReleasedVersion,
   settings: Readonly<Record<string, string>>,
 ): Promise<Contender> {
-  const missing = await prepareReleasedNodes(version);
-  if (missing !== null) throw new BenchRefusal(missing);
+  const program = await prepareReleasedProgram(version);
   // The inherited variable names this tree's addon, which does not fit another release.
   const addon = "SAMPAN_ROCKSDB_ADDON" in process.env && {
     SAMPAN_ROCKSDB_ADDON: await compileAddon(version),
   };
-  return createSampan("none", { ...settings, ...addon }, releasedProgram(version));
+  return createSampan("none", { ...settings, ...addon }, program);
+}
+
+/** Builds the release on first use, and returns the path of its `sampan`. */
+export async function prepareReleasedProgram(version: ReleasedVersion): Promise<string> {
+  const missing = await prepareReleasedNodes(version);
+  if (missing !== null) throw new BenchRefusal(missing);
+  return releasedProgram(version);
 }
 
 /** A peer that has the release's version as its name, and is built when it starts. */

@@ -34,6 +34,15 @@ export interface BenchOptions {
   readonly tableRows: number;
   readonly swarm: SwarmOptions;
   readonly replication: ReplicationOptions;
+  readonly production: ProductionOptions;
+}
+
+/** Options of the production benchmark. */
+export interface ProductionOptions {
+  /** The duration of each load. */
+  readonly seconds: number;
+  /** Only counts the requests of one client, and prints their kinds. */
+  readonly isQuick: boolean;
 }
 
 /** Options of the replication benchmark. */
@@ -70,10 +79,16 @@ export function row(
 ): Row {
   const mine = median(ours);
   const theirs = peer === null ? null : median(peer.figures);
-  const ratio = theirs === null ? null : what.better === "more" ? mine / theirs : theirs / mine;
+  const ratio = theirs === null ? null : ratioOf(what.better, mine, theirs);
   const { work, unit, rounds } = what;
   const bar = theirs === null ? null : (what.bar ?? null);
   return { work, unit, ours: mine, peer: theirs, peerName: peer?.name ?? null, ratio, bar, rounds };
+}
+
+/** Equal figures have a ratio of 1, so that a target of zero can be met. */
+function ratioOf(better: Better, mine: number, theirs: number): number {
+  if (mine === theirs) return 1;
+  return better === "more" ? mine / theirs : theirs / mine;
 }
 
 export function median(figures: readonly number[]): number {

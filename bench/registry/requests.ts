@@ -1,10 +1,11 @@
 // A low-overhead HTTP client with keep-alive connections, for filling a registry and for fixed-rate
 // loads.
 
-import { Agent, request } from "node:http";
+import { Agent, type IncomingHttpHeaders, request } from "node:http";
 
 export interface Answer {
   readonly status: number;
+  readonly headers: IncomingHttpHeaders;
   readonly body: Buffer;
 }
 
@@ -17,13 +18,15 @@ export interface Client {
 export interface Sent {
   readonly headers?: Readonly<Record<string, string>>;
   readonly body?: Uint8Array;
+  /** Statuses of 400 or higher that are returned, not thrown. */
+  readonly accepts?: readonly number[];
 }
 
 /** Returns a client for the registry at `url` that opens at most `connections` connections. */
 export function createClient(url: string, connections: number): Client {
   const { hostname, port } = new URL(url);
   const agent = new Agent({ keepAlive: true, maxSockets: connections });
-  const send = (method: string, path: string, { headers = {}, body }: Sent = {}) =>
+  const send = (method: string, path: string, { headers = {}, body, accepts = [] }: Sent = {}) =>
     new Promise<Answer>((resolve, reject) => {
       const length = { "Content-Length": String(body?.byteLength ?? 0) };
       const options = { hostname, port, path, method, agent, headers: { ...headers, ...length } };
@@ -33,8 +36,8 @@ export function createClient(url: string, connections: number): Client {
         response.on("error", reject);
         response.on("end", () => {
           const status = response.statusCode ?? 0;
-          const answer = { status, body: Buffer.concat(parts) };
-          if (status < 400) resolve(answer);
+          const answer = { status, headers: response.headers, body: Buffer.concat(parts) };
+          if (status < 400 || accepts.includes(status)) resolve(answer);
           else reject(new Error(`${method} ${path}: ${status} ${answer.body}`));
         });
       });

@@ -1,0 +1,54 @@
+// The figures of the production benchmark, with their targets.
+
+import type { Better } from "../../harness/result.ts";
+
+export interface Figure {
+  readonly work: string;
+  readonly unit: string;
+  readonly better: Better;
+  /** The absolute target. */
+  readonly target?: number;
+  /** The target ratio to `baseline`. */
+  readonly bar?: number;
+}
+
+/** The release that relative targets refer to. */
+export const baseline = "0.3.0";
+export const pushersCount = 200;
+export const pullersCount = 64;
+export const tagsCount = 1_000;
+
+export const works = {
+  push: "one client: a push, with a quota",
+  pull: "one client: a pull of that image again",
+  idle: "one client: seconds after the last push",
+  crowd: `${pushersCount} clients push to one project`,
+  quota: `${pushersCount} clients push to one project, with a quota`,
+  tags: `${pullersCount} clients pull ${tagsCount.toLocaleString("en")} tags, with a token for each`,
+  gc: "GC of deleted images",
+} as const;
+
+export const figures = {
+  pushS3: { work: works.push, unit: "S3 requests", better: "less", target: 8 },
+  pushSql: { work: works.push, unit: "SQL requests", better: "less", target: 70 },
+  pushMs: { work: works.push, unit: "ms", better: "less", bar: 3 },
+  pullS3: { work: works.pull, unit: "S3 requests", better: "less", target: 0 },
+  pullSql: { work: works.pull, unit: "SQL requests", better: "less" },
+  idleSql: { work: works.idle, unit: "SQL requests/s", better: "less", target: 15 },
+  crowdRate: { work: works.crowd, unit: "/s", better: "more", bar: 3 },
+  crowdMs: { work: works.crowd, unit: "ms, p50", better: "less" },
+  crowdCpu: { work: works.crowd, unit: "CPU ms/push", better: "less" },
+  quotaRate: { work: works.quota, unit: "/s", better: "more" },
+  quotaMs: { work: works.quota, unit: "ms, p50", better: "less" },
+  quotaCpu: { work: works.quota, unit: "CPU ms/push", better: "less" },
+  quotaShare: { work: works.quota, unit: "of the rate without", better: "more", target: 0.8 },
+  tagsRate: { work: works.tags, unit: "/s", better: "more" },
+  tagsMs: { work: works.tags, unit: "ms, p99", better: "less" },
+  tagsCpu: { work: works.tags, unit: "CPU ms/pull", better: "less" },
+  gcRate: { work: works.gc, unit: "objects/s", better: "more", target: 300 },
+} as const satisfies Record<string, Figure>;
+
+export type FigureName = keyof typeof figures;
+
+/** What one round measured on one site. */
+export type Seen = Partial<Record<FigureName, number>>;
