@@ -16,13 +16,14 @@ import {
 } from "../txn/txn.ts";
 import type { Commit } from "./commits.ts";
 import { type HeldLocks, type HotLocks, pollMs } from "./hot-locks.ts";
+import type { Reads } from "./reads.ts";
 import type { Timestamps } from "./timestamps.ts";
-import type { ViewAt } from "./views.ts";
+import { transactionView } from "./views.ts";
 
 export interface AttemptDeps {
   readonly clock: Clock;
   readonly timestamps: Timestamps;
-  readonly viewAt: ViewAt;
+  readonly reads: Reads;
   readonly hotLocks: HotLocks;
   readonly commit: Commit;
 }
@@ -34,11 +35,11 @@ export interface Conflict {
 }
 
 export async function attempt<T>(
-  { clock, timestamps, viewAt, hotLocks, commit }: AttemptDeps,
+  { clock, timestamps, reads, hotLocks, commit }: AttemptDeps,
   fn: (transaction: Transaction) => Promise<T>,
 ): Promise<Outcome<T> | Conflict> {
   const startAt = (readTs: Timestamp): Start<StoredView> => ({
-    view: viewAt(readTs),
+    view: transactionView({ reads, timestamps }, readTs),
     expiresMs: clock.monotonic() + transactionAgeMsMax,
   });
   const beginTs = await timestamps.unique();
@@ -49,7 +50,7 @@ export async function attempt<T>(
     async waitInLine(keys, goOn) {
       const held = await hotLocks.take(beginTs, keys);
       try {
-        const readTs = await timestamps.unique();
+        const readTs = held.startTs ?? (await timestamps.unique());
         goOn(() => startAt(readTs));
         locks.held = held;
       } catch (error) {

@@ -17,6 +17,8 @@ const waitMsMax = transactionGoneMs;
 const pollMsMax = 20;
 
 export interface HeldLocks {
+  /** A start timestamp from after the wait, or null if the store's clock must move first. */
+  readonly startTs: Timestamp | null;
   /** Lets the next in the queue go. `isFreed` says that a commit has freed the database's part. */
   release(isFreed: boolean): Promise<void>;
 }
@@ -47,12 +49,19 @@ export class HotLocks {
         // The lease ends by itself.
         if (!(error instanceof IoError)) throw error;
       });
+    let startTs: Timestamp | null;
     try {
+      const { schema } = this.#database;
       const literal = bytesArrayLiteral([...distinct.values()]);
-      const queue = `queue(${owner}, ${literal}, ${waiterLeaseMs}, ${holderLeaseMs})`;
+      const queue = `SELECT is_first, CASE WHEN is_first THEN ${schema}.issue(1, false) END AS ts
+        FROM ${schema}.queue(${owner}, ${literal}, ${waiterLeaseMs}, ${holderLeaseMs}) is_first`;
       for (let polls = 0; ; polls++) {
         if (this.#clock.monotonic() > endMs) throw transactionTooOld();
-        if (await this.#database.call<boolean>(queue)) break;
+        const [row] = await this.#database.query<{ is_first: boolean; ts: string | null }>(queue);
+        if (row?.is_first) {
+          startTs = row.ts === null ? null : BigInt(row.ts);
+          break;
+        }
         await this.#clock.sleep(pollMs(polls));
       }
     } catch (error) {
@@ -62,6 +71,7 @@ export class HotLocks {
     }
     const expiry = this.#clock.timer(holderLeaseMs, leaveProcess);
     return {
+      startTs,
       async release(isFreed) {
         if (!isFreed) await leaveDatabase();
         expiry.cancel();

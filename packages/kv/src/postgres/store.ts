@@ -23,9 +23,10 @@ import { createCommit } from "./commits.ts";
 import type { PostgresStore } from "./contract.ts";
 import type { Database } from "./database.ts";
 import { HotLocks } from "./hot-locks.ts";
+import { collected, createReads } from "./reads.ts";
 import type { Identity } from "./schema.ts";
 import { createTimestamps, physicalMs } from "./timestamps.ts";
-import { collected, createViews } from "./views.ts";
+import { snapshotView } from "./views.ts";
 
 /** The limit of open transactions. More return `contended`. */
 const transactionsOpenMax = 10_000;
@@ -38,7 +39,7 @@ export function createPostgresStore(
 ): PostgresStore {
   const { clock } = env;
   const timestamps = createTimestamps(clock, database);
-  const viewAt = createViews(clock, database);
+  const reads = createReads(clock, database);
   const commit = createCommit(env, database);
   const retries = new KeyedMutex(clock);
   const transactions = new Set<Promise<unknown>>();
@@ -49,7 +50,7 @@ export function createPostgresStore(
   const deps: AttemptDeps = {
     clock,
     timestamps,
-    viewAt,
+    reads,
     hotLocks: new HotLocks(clock, database),
     commit: (request) => (mayCommit ? commit(request) : Promise.reject(closed())),
   };
@@ -69,11 +70,15 @@ export function createPostgresStore(
     return outcome;
   }
 
-  function openSnapshot(readTs: Timestamp, lifeMs: number, onRelease?: () => void): Snapshot {
+  function openSnapshot(
+    readTs: Timestamp | null,
+    lifeMs: number,
+    onRelease?: () => void,
+  ): Snapshot {
     snapshotsOpen += 1;
     return new OpenSnapshot({
       clock,
-      view: viewAt(readTs),
+      view: snapshotView(deps, readTs),
       expiresMs: clock.monotonic() + lifeMs,
       isClosed: () => closing !== null,
       onRelease() {
@@ -122,10 +127,10 @@ export function createPostgresStore(
         transactions.delete(outcome);
       }
     },
-    async snapshot(at) {
+    async snapshot(at, options) {
       checkOpen();
       if (at !== undefined) return snapshotAt(at);
-      return openSnapshot(await timestamps.now(), snapshotAgeMsMax);
+      return openSnapshot(options?.isLazy ? null : await timestamps.now(), snapshotAgeMsMax);
     },
     async longSnapshot() {
       checkOpen();

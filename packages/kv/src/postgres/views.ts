@@ -1,106 +1,114 @@
-// Reads at a timestamp. A view holds no connection, and point reads of all views share round trips.
+// Reads at one timestamp. A view holds no connection.
 
-import { type Clock, errorCode, IoError } from "@sampan/env";
 import { withLists } from "../txn/lists-by-scan.ts";
-import type { ListedView } from "../txn/open-snapshot.ts";
-import {
-  type Entry,
-  type Key,
-  keyBytesMax,
-  type Range,
-  StoreError,
-  type Timestamp,
-} from "../txn/txn.ts";
-import { Batcher } from "./batcher.ts";
-import type { Database } from "./database.ts";
-import { bytesArrayLiteral, bytesLiteral } from "./literals.ts";
-import { collectedState } from "./schema-sql.ts";
+import { type ListedView, timestampUnknown } from "../txn/open-snapshot.ts";
+import type { StoredView } from "../txn/open-transaction.ts";
+import type { Entry, Key, Range, ScanOptions, Timestamp } from "../txn/txn.ts";
+import { keyName } from "../txn/write-buffer.ts";
+import { type Answer, type Reads, type ShortRead, shortScanMax } from "./reads.ts";
+import type { Timestamps } from "./timestamps.ts";
 
-export type ViewAt = (readTs: Timestamp) => ListedView;
-
-interface PointReads {
-  readonly keys: readonly Key[];
-  readonly readTs: Timestamp;
+export interface ViewDeps {
+  readonly reads: Reads;
+  readonly timestamps: Pick<Timestamps, "now">;
 }
 
-interface Found {
-  readonly is_retained: boolean;
-  readonly value: Uint8Array | null;
-}
+/** A transaction remembers this many values of up to this size. It reads others again. */
+const rememberedKeysMax = 256;
+const rememberedValueBytesMax = 4096;
 
-const batchKeysMax = 1_000;
-const noBytes = new Uint8Array(0);
-const afterAllKeys = Buffer.alloc(keyBytesMax + 1, 0xff);
-
-export function createViews(clock: Clock, database: Database): ViewAt {
-  // A standby may lack commits below the timestamp, which came from the primary. `now_ts` fails there.
-  const refuseStandby = `SELECT ${database.schema}.now_ts() WHERE pg_is_in_recovery()`;
-  const select = <Row>(invocation: string) =>
-    database.query<Row>(`${refuseStandby}; SELECT * FROM ${database.schema}.${invocation}`);
-  const pointReads = new Batcher<PointReads, Found[]>(clock, database, {
-    batchesInFlightMax: 2,
-    weightMax: batchKeysMax,
-    async send(requests) {
-      const keys = bytesArrayLiteral(requests.flatMap((request) => request.keys));
-      const timestamps = requests.flatMap((request) => request.keys.map(() => request.readTs));
-      const rows = await select<Found>(`get(${keys}, '{${timestamps.join(",")}}')`);
-      return requests.map((request) => rows.splice(0, request.keys.length));
+/** Without a timestamp, the first read to finish chooses one. */
+export function snapshotView(deps: ViewDeps, readTs: Timestamp | null): ListedView {
+  const view = new View(deps, readTs);
+  const { get, getMany, scan, scanLatin1, scanJoined } = withLists(view);
+  return {
+    get readTs() {
+      return view.readTs;
     },
-  });
+    get,
+    getMany,
+    scan,
+    scanLatin1,
+    scanJoined,
+    count: async (range, options) => deps.reads.count(await view.chooseTs(), range, options),
+  };
+}
 
-  async function getMany(keys: readonly Key[], readTs: Timestamp): Promise<(Uint8Array | null)[]> {
-    if (keys.length === 0) return [];
-    const rows = await pointReads.add({ keys, readTs }, keys.length);
-    if (rows[0]?.is_retained !== true) throw collected(readTs);
-    return rows.map(({ value }) => value);
+/** The steps of a transaction often read the same keys, so its view remembers their values. */
+export function transactionView(deps: ViewDeps, readTs: Timestamp): StoredView {
+  const view = new View(deps, readTs);
+  const remembered = new Map<string, Uint8Array | null>();
+
+  async function getMany(keys: readonly Key[]): Promise<(Uint8Array | null)[]> {
+    const names = keys.map(keyName);
+    const known = names.map((name) => remembered.get(name));
+    const others = await view.getMany(keys.filter((_, index) => known[index] === undefined));
+    let next = 0;
+    return names.map((name, index) => {
+      const before = known[index];
+      if (before !== undefined) return before;
+      const value = others[next++] ?? null;
+      const isSmall = (value?.length ?? 0) <= rememberedValueBytesMax;
+      if (isSmall && remembered.size < rememberedKeysMax) remembered.set(name, value);
+      return value;
+    });
   }
 
-  async function readRange<Row>(
-    name: string,
-    readTs: Timestamp,
-    range: Range,
-    rest: readonly (string | number | boolean)[],
-  ): Promise<Row[]> {
-    const bounds = [range.start, range.end ?? afterAllKeys].map(bytesLiteral);
-    const values = [readTs, ...bounds, ...rest].join(", ");
-    try {
-      return await select<Row>(`${name}(${values})`);
-    } catch (error) {
-      const isCollected = error instanceof IoError && errorCode(error.cause) === collectedState;
-      throw isCollected ? collected(readTs) : error;
-    }
-  }
-
-  return (readTs) => ({
-    ...withLists({
-      readTs,
-      get: async (key) => (await getMany([key], readTs))[0] ?? null,
-      getMany: (keys) => getMany(keys, readTs),
-      scan: (range, { limit, reverse = false, keysOnly = false }) =>
-        readRange<Entry>("scan", readTs, range, [limit, reverse, keysOnly]),
-    }),
-    async count(range, { skip, limit, keyPart, valueStart }) {
-      // The first row has the total, and the others have the keys.
-      const [first, ...page] = await readRange<{ total: string; key: Key }>(
-        "count_keys",
-        readTs,
-        range,
-        [
-          skip,
-          limit,
-          bytesLiteral(keyPart?.bytes ?? noBytes),
-          Math.min(keyPart?.from ?? 0, keyBytesMax),
-          bytesLiteral(valueStart ?? noBytes),
-        ],
-      );
-      return { total: Number(first?.total), keys: page.map(({ key }) => key) };
-    },
-  });
+  return {
+    readTs,
+    get: async (key) => (await getMany([key]))[0] ?? null,
+    getMany,
+    scan: (range, options) => view.scan(range, options),
+  };
 }
 
-export function collected(readTs: Timestamp): StoreError {
-  return new StoreError(
-    "snapshot-too-old",
-    `cannot read at timestamp ${readTs}: its versions may have been garbage collected`,
-  );
+class View implements StoredView {
+  readonly #deps: ViewDeps;
+  #readTs: Timestamp | null;
+
+  constructor(deps: ViewDeps, readTs: Timestamp | null) {
+    this.#deps = deps;
+    this.#readTs = readTs;
+  }
+
+  get readTs(): Timestamp {
+    if (this.#readTs === null) throw timestampUnknown();
+    return this.#readTs;
+  }
+
+  async chooseTs(): Promise<Timestamp> {
+    await this.getMany([]);
+    return this.readTs;
+  }
+
+  async get(key: Key): Promise<Uint8Array | null> {
+    return (await this.#read({ keys: [key] })).values[0] ?? null;
+  }
+
+  async getMany(keys: readonly Key[]): Promise<(Uint8Array | null)[]> {
+    if (keys.length === 0 && this.#readTs !== null) return [];
+    return (await this.#read({ keys })).values;
+  }
+
+  /** Most scans find little, whatever their limit, so each begins in a shared message. */
+  async scan(range: Range, options: ScanOptions): Promise<Entry[]> {
+    const limit = Math.min(options.limit, shortScanMax);
+    const { entries } = await this.#read({ range, options: { ...options, limit } });
+    const last = entries[limit - 1];
+    if (last === undefined || limit === options.limit) return entries;
+    const rest = options.reverse
+      ? { start: range.start, end: last.key }
+      : { start: Buffer.concat([last.key, Uint8Array.of(0)]), end: range.end };
+    const more = { ...options, limit: options.limit - limit };
+    return entries.concat(await this.#deps.reads.scan(this.readTs, rest, more));
+  }
+
+  async #read(read: ShortRead): Promise<Answer> {
+    const { reads, timestamps } = this.#deps;
+    const answer = await reads.short(read, this.#readTs);
+    const offered = answer.readTs ?? (await timestamps.now());
+    this.#readTs ??= offered;
+    // Concurrent first reads may have travelled in different messages.
+    return answer.readTs === this.#readTs ? answer : reads.short(read, this.#readTs);
+  }
 }

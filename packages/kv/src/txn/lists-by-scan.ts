@@ -7,7 +7,9 @@ import { keyName } from "./write-buffer.ts";
 
 export function withLists(view: StoredView): ListedView {
   return {
-    readTs: view.readTs,
+    get readTs() {
+      return view.readTs;
+    },
     get: (key) => view.get(key),
     getMany: (keys) => view.getMany(keys),
     scan: (range, options) => view.scan(range, options),

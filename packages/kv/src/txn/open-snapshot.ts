@@ -35,15 +35,17 @@ export interface OpenSnapshotDeps {
 
 // hot path
 export class OpenSnapshot implements Snapshot {
-  readonly startTs: Timestamp;
   readonly expiresMs: number;
   readonly #deps: OpenSnapshotDeps;
   #isReleased = false;
 
   constructor(deps: OpenSnapshotDeps) {
     this.#deps = deps;
-    this.startTs = deps.view.readTs;
     this.expiresMs = deps.expiresMs;
+  }
+
+  get startTs(): Timestamp {
+    return this.#deps.view.readTs;
   }
 
   async get(key: Key): Promise<Uint8Array | null> {
@@ -97,4 +99,8 @@ export class OpenSnapshot implements Snapshot {
       `the snapshot expired: the limit is ${snapshotAgeMsMax} ms`,
     );
   }
+}
+
+export function timestampUnknown(): StoreError {
+  return new StoreError("order", "a lazy snapshot has no timestamp until a read has finished");
 }

@@ -20,34 +20,41 @@ export function strictSnapshot(
   inner: Snapshot,
   meetLock: MeetLock,
   onRelease: () => void,
+  isLazy: boolean,
 ): Snapshot {
   let isReleased = false;
+  let hasTimestamp = !isLazy;
+  const beforeRead = async () => {
+    await meetLock();
+    hasTimestamp = true;
+  };
   return {
     get startTs() {
+      assert(hasTimestamp, "a lazy snapshot was asked for its timestamp before its first read");
       return inner.startTs;
     },
     get: async (key) => {
-      await meetLock();
+      await beforeRead();
       return inner.get(key);
     },
     getMany: async (keys) => {
-      await meetLock();
+      await beforeRead();
       return inner.getMany(keys);
     },
     scan: async (range, options) => {
-      await meetLock();
+      await beforeRead();
       return inner.scan(range, options);
     },
     scanLatin1: async (range, options) => {
-      await meetLock();
+      await beforeRead();
       return inner.scanLatin1(range, options);
     },
     scanJoined: async (range, options) => {
-      await meetLock();
+      await beforeRead();
       return inner.scanJoined(range, options);
     },
     count: async (range, options) => {
-      await meetLock();
+      await beforeRead();
       return inner.count(range, options);
     },
     release: () => {

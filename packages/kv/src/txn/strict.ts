@@ -15,6 +15,7 @@ import {
   type LongSnapshots,
   type Outcome,
   type Snapshot,
+  type SnapshotOptions,
   type Store,
   StoreError,
   type Timestamp,
@@ -141,9 +142,9 @@ class StrictStore implements Store, LongSnapshots {
     }
   }
 
-  async snapshot(at?: Timestamp): Promise<Snapshot> {
+  async snapshot(at?: Timestamp, options?: SnapshotOptions): Promise<Snapshot> {
     this.#checkOutsideFn();
-    const inner = await this.#inner.snapshot(at);
+    const inner = await this.#inner.snapshot(at, options);
     if (at !== undefined && this.#draw(this.#rates.snapshotTooOld)) {
       inner.release();
       throw new StoreError(
@@ -151,7 +152,7 @@ class StrictStore implements Store, LongSnapshots {
         "injected: the versions may have been garbage collected",
       );
     }
-    return this.#track(inner);
+    return this.#track(inner, at === undefined && options?.isLazy === true);
   }
 
   async longSnapshot(): Promise<Snapshot> {
@@ -160,12 +161,12 @@ class StrictStore implements Store, LongSnapshots {
     return this.#track(await this.#inner.longSnapshot());
   }
 
-  #track(inner: Snapshot): Snapshot {
+  #track(inner: Snapshot, isLazy = false): Snapshot {
     this.#snapshotsOpen += 1;
     const onRelease = (): void => {
       this.#snapshotsOpen -= 1;
     };
-    return strictSnapshot(inner, () => this.#meetLock(), onRelease);
+    return strictSnapshot(inner, () => this.#meetLock(), onRelease, isLazy);
   }
 
   /** A cluster cannot list the transactions in flight, so it waits for their maximum lifetime. */

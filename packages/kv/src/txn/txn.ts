@@ -40,7 +40,7 @@ export interface Store {
    * of the state at `at`. Fails with `snapshot-too-old` if those versions may have been garbage
    * collected, and with `snapshot-too-new` if `at` is in the future. The caller must release it.
    */
-  snapshot(at?: Timestamp): Promise<Snapshot>;
+  snapshot(at?: Timestamp, options?: SnapshotOptions): Promise<Snapshot>;
 
   /**
    * Resolves when no transaction that started before the call can still commit, after
@@ -53,6 +53,15 @@ export interface Store {
    * nothing. Later calls fail with `closed`. Is idempotent.
    */
   close(): Promise<void>;
+}
+
+export interface SnapshotOptions {
+  /**
+   * Lets the store choose the latest state as late as the first read, which saves a round trip.
+   * Until a read has finished, `startTs` may then fail with `order`. Afterwards it may be some
+   * seconds behind the wall clock.
+   */
+  readonly isLazy?: boolean;
 }
 
 /** For backups, which may read for longer than `snapshotAgeMsMax`. */
@@ -224,7 +233,10 @@ export type StoreErrorCode =
   | "key-empty"
   /** A scan's limit, or the number of keys in a read, is out of range. */
   | "limit"
-  /** A pessimistic lock was not the first operation, or was not awaited. */
+  /**
+   * A pessimistic lock was not the first operation, or was not awaited. Or a lazy snapshot was asked
+   * for its timestamp too early.
+   */
   | "order"
   /** The store is closed, the snapshot was released, or the transaction has ended. */
   | "closed"

@@ -147,8 +147,8 @@ interface Found {
  */
 async function findRows(store: Store, fromTs: Timestamp, limit: number): Promise<Found> {
   return withSnapshot(store, async (snapshot) => {
-    const { startTs } = snapshot;
     const entries = await snapshot.scan(outboxRange(fromTs), { limit, keysOnly: true });
+    const { startTs } = snapshot;
     return { keys: entries.map(({ key }) => key), isAll: entries.length < limit, startTs };
   });
 }

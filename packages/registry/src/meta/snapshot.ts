@@ -1,13 +1,29 @@
 // Consistent reads outside a transaction.
 
-import type { Reader, Snapshot, Store } from "@sampan/kv/txn";
+import type { Reader, Snapshot, Store, Timestamp } from "@sampan/kv/txn";
 
-/** Runs `read` on a snapshot of the latest committed state, and releases the snapshot afterwards. */
+/**
+ * Opens a snapshot that includes everything committed before the call. The store may choose its
+ * timestamp with the first read, so `startTs` is valid only after that. The caller must release it.
+ */
+export function openSnapshot(store: Store): Promise<Snapshot> {
+  return store.snapshot(undefined, { isLazy: true });
+}
+
+/** Returns a timestamp at or above that of every transaction that has started or committed. */
+export async function currentTimestamp(store: Store): Promise<Timestamp> {
+  const snapshot = await store.snapshot();
+  const { startTs } = snapshot;
+  snapshot.release();
+  return startTs;
+}
+
+/** Runs `read` on a snapshot from `openSnapshot`, and releases the snapshot afterwards. */
 export async function withSnapshot<T>(
   store: Store,
   read: (snapshot: Snapshot) => Promise<T>,
 ): Promise<T> {
-  const snapshot = await store.snapshot();
+  const snapshot = await openSnapshot(store);
   try {
     return await read(snapshot);
   } finally {

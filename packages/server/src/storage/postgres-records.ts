@@ -84,7 +84,7 @@ function withTlsSettings(url: string, { parameters }: PostgresLocation, config: 
 function asRecordStore(store: PostgresStore): RecordStore {
   return {
     transact: (fn) => store.transact(fn),
-    snapshot: (at) => store.snapshot(at),
+    snapshot: (at, options) => store.snapshot(at, options),
     longSnapshot: () => store.longSnapshot(),
     outlive: () => store.outlive(),
     close: () => store.close(),

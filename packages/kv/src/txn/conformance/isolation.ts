@@ -59,6 +59,18 @@ function views(name: string, create: WithStore): void {
     });
   });
 
+  test(`${name}: a lazy snapshot sees all earlier commits, and none after its first read`, async () => {
+    await create(async ({ store }) => {
+      const commitTs = await commit(store, "a=1 b=1");
+      const lazy = await store.snapshot(undefined, { isLazy: true });
+      assert.deepEqual(await Promise.all([get(lazy, "a"), scan(lazy, "b..")]), ["1", "b=1"]);
+      const laterTs = await commit(store, "a=2 b");
+      assert.equal(await scan(lazy, ".."), "a=1 b=1");
+      assert.ok(commitTs <= lazy.startTs && lazy.startTs < laterTs);
+      lazy.release();
+    });
+  });
+
   test(`${name}: what a snapshot saw is seen again at its timestamp`, async () => {
     await create(async ({ store }) => {
       const writing = Array.from({ length: 40 }, (_, index) =>

@@ -14,6 +14,7 @@ import {
   type FoundBlob,
   findBlob,
 } from "../../content/blobs/blob-links.ts";
+import { openSnapshot } from "../../meta/snapshot.ts";
 import type { DistributionContext } from "../context.ts";
 import {
   bareReply,
@@ -35,7 +36,7 @@ const blobType = "application/octet-stream";
 export async function getBlob(context: DistributionContext, call: Call): Promise<Reply> {
   const digest = parseDigest(call.argument);
   if (!digest.ok) return failureReply(digest.error, { detail: { digest: call.argument } });
-  const reader = await context.store.snapshot();
+  const reader = await openSnapshot(context.store);
   let blob: FoundBlob | null;
   try {
     blob = await findBlob(reader, call.repository, digest.value);

@@ -29,7 +29,7 @@ import {
 import { readConfiguration } from "../../features/configuration/configuration.store.ts";
 import { statUndamagedManifest } from "../../features/storage/damage.store.ts";
 import type { CommitFailure } from "../../meta/outcome.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
+import { openSnapshot, withSnapshot } from "../../meta/snapshot.ts";
 import type { DistributionContext } from "../context.ts";
 import {
   bareReply,
@@ -48,7 +48,7 @@ import { carriedCauseOf, carriedVersionOf, versionHeadersOf } from "./tag-versio
 export async function getManifest(context: DistributionContext, call: Call): Promise<Reply> {
   const reference = parseReference(call.argument);
   if (!reference.ok) return badReference(call, reference.error);
-  const reader = await context.store.snapshot();
+  const reader = await openSnapshot(context.store);
   let found: FoundManifest | null;
   let isCounted = headerOf(call.request, uncountedHeader) === null;
   try {
@@ -89,7 +89,7 @@ export async function headManifest(context: DistributionContext, call: Call): Pr
     const of = { repository: call.repository, digest: reference.value.digest };
     await renewUntagged(context.store, of, context.env.clock.now());
   }
-  const reader = await context.store.snapshot();
+  const reader = await openSnapshot(context.store);
   let found: ManifestStat | null;
   try {
     found = await statUndamagedManifest(reader, call.repository, reference.value);

@@ -12,7 +12,7 @@ import { checkBlobLocation, newBlobLocation } from "../../blobs/location.ts";
 import { createMemoryBlobs } from "../../blobs/memory.ts";
 import { readBlobBody } from "../../blobs/whole-body.ts";
 import { bytes, formatKey, sequencerLeaseKey } from "../../meta/keys.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
+import { currentTimestamp, withSnapshot } from "../../meta/snapshot.ts";
 import { entriesOf } from "../../meta/testing/invariants.ts";
 import { failure, overlapped, undeterminedOnce, value } from "../../meta/testing/meta-world.ts";
 import { install, isInstalled } from "../system/installation.store.ts";
@@ -174,7 +174,7 @@ test("allowing missing blobs skips a damaged blob, but not one that is only unre
 
 test("a store that is a little behind the backup is waited for; one far behind is reported", () =>
   withEmptyStore(async (env, store) => {
-    const now = () => withSnapshot(store, async ({ startTs }) => startTs);
+    const now = () => currentTimestamp(store);
     const soon = (await now()) + (20_000n << 18n);
     assert.equal(await waitForTimestamp(env, store, { timestamp: soon, signal }), 0);
     assert.ok((await now()) > soon);

@@ -9,6 +9,7 @@ import { type Store, transactionBytesMax, transactionKeysMax } from "@sampan/kv/
 import type { BlobStore } from "../../blobs/blobs.ts";
 import { checkBlobLocation } from "../../blobs/location.ts";
 import { formatKey } from "../../meta/keys.ts";
+import { currentTimestamp } from "../../meta/snapshot.ts";
 import { isBackedUp } from "./backup-keys.store.ts";
 import { putRestoredRecords, type RestoreMarker, saveRestoreProgress } from "./restore.store.ts";
 
@@ -59,9 +60,7 @@ export async function waitForTimestamp(
   const deadlineMs = env.clock.monotonic() + clockWaitMsMax;
   // The first timestamp of an idle store may be old.
   for (let isFirst = true; ; isFirst = false) {
-    const snapshot = await store.snapshot();
-    const { startTs } = snapshot;
-    snapshot.release();
+    const startTs = await currentTimestamp(store);
     if (startTs > timestamp) return 0;
     const behindMs = Number((timestamp - startTs) >> 18n) + 1;
     if (!isFirst && env.clock.monotonic() + behindMs > deadlineMs) return behindMs;

@@ -1,8 +1,8 @@
 // The routes of the import ledger.
 
-import type { Timestamp } from "@sampan/kv/txn";
 import { commitFailed } from "../../management/failure.ts";
 import { type ApiRequest, type Route, read, reply } from "../../management/route.ts";
+import { currentTimestamp } from "../../meta/snapshot.ts";
 import {
   type ApiImportLedger,
   importBacklogSchema,
@@ -47,11 +47,10 @@ export const ledgerRoutes: readonly Route[] = [
       query: { type: "object", properties: { before: importBacklogSchema.properties.before } },
       reply: importBacklogSchema,
     },
-    handle: (context, { query }: ApiRequest<unknown, { readonly before?: string }>) =>
-      read(context, async (snapshot) => {
-        const before = BigInt(query.before ?? snapshot.startTs) as Timestamp;
-        const pending = await hasUnloggedEvents(snapshot, before);
-        return reply(200, { before: String(before), pending });
-      }),
+    async handle(context, { query }: ApiRequest<unknown, { readonly before?: string }>) {
+      const before = BigInt(query.before ?? (await currentTimestamp(context.store)));
+      const pending = await read(context, (snapshot) => hasUnloggedEvents(snapshot, before));
+      return reply(200, { before: String(before), pending });
+    },
   },
 ];

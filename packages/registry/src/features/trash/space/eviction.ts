@@ -6,7 +6,7 @@ import { type Reader, type Store, transactionGoneMs } from "@sampan/kv/txn";
 import type { BlobStore } from "../../../blobs/blobs.ts";
 import { readWork } from "../../../content/gc/work-queue.ts";
 import { isPaused } from "../../../jobs/queues.ts";
-import { withSnapshot } from "../../../meta/snapshot.ts";
+import { currentTimestamp, withSnapshot } from "../../../meta/snapshot.ts";
 import { listHolds } from "../../backup/holds.store.ts";
 import { readConfiguration } from "../../configuration/configuration.store.ts";
 import { garbageCollection } from "../../gc/collect.job.ts";
@@ -56,7 +56,7 @@ export function createEviction(env: Env, { store, blobs }: SpaceDeps, signal: Ab
   /** Waits for the bytes of the latest removals, of any process. Returns false if they stay. */
   async function awaitCollector(): Promise<boolean> {
     const deadlineMs = clock.monotonic() + collectorWaitMsMax;
-    const startTs = await withSnapshot(store, async (snapshot) => snapshot.startTs);
+    const startTs = await currentTimestamp(store);
     let hasWaited = false;
     for (const stage of ["freed", "condemned"] as const) {
       const keys = await read((reader) => listUrgentWork(reader, stage, collectedTs));
