@@ -6,9 +6,9 @@ import { listRepositoryNames } from "../../content/repositories/repositories.ts"
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { readMinimums } from "../system-policy/policy.store.ts";
 import { isEmptied, rulesFor } from "./evaluation.core.ts";
+import { type Evaluator, evaluatePart, pause } from "./part.ts";
 import type { Rule } from "./policy.core.ts";
 import { findPolicy } from "./records.store.ts";
-import { type Evaluator, evaluatePart, pause } from "./repository.ts";
 
 const namesMax = 10_000;
 const itemsMax = 100_000;
@@ -84,15 +84,18 @@ async function wouldEmpty(
   const sums = { total: 0, retained: 0, tags: 0, deletedTags: 0 };
   for (let after: Digest | null = null; ; ) {
     run.signal.throwIfAborted();
-    const { part, kept } = await evaluatePart(run, of, after);
-    for (const item of part.items) {
-      const stays = kept.get(item) === "RETAIN" || item.tags.some((tag) => part.immutable.has(tag));
-      sums.total += 1;
-      sums.tags += item.tags.length;
-      if (stays) sums.retained += 1;
-      else sums.deletedTags += item.tags.length;
+    const part = await evaluatePart(run, of, after);
+    for await (const { items, kept } of part.pages()) {
+      for (const item of items) {
+        const stays =
+          kept.get(item) === "RETAIN" || item.tags.some((tag) => part.immutable.has(tag));
+        sums.total += 1;
+        sums.tags += item.tags.length;
+        if (stays) sums.retained += 1;
+        else sums.deletedTags += item.tags.length;
+      }
+      count(items.length);
     }
-    count(part.items.length);
     if (part.next === null || sums.deletedTags < sums.tags) return isEmptied(sums);
     after = part.next;
   }

@@ -5,7 +5,7 @@ import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
 import type { TagVersion } from "../../core/loose-version.ts";
 import { parseSelector } from "../../core/selector.ts";
 import { isRange, type PolicyFields, type Rule, type Selector } from "./policy.core.ts";
-import { highestOf, rangeTestOf, versionBy } from "./versions.core.ts";
+import { contendersAmong, highestOf, rangeTestOf, versionBy } from "./versions.core.ts";
 
 /** An artifact that the rules apply to. Times are milliseconds since the epoch. */
 export interface Candidate {
@@ -91,39 +91,96 @@ export function selectorOf(rule: Rule): (item: Item) => boolean {
 
 const dayMs = 24 * 60 * 60 * 1_000;
 
+export interface Circumstances {
+  readonly nowMs: number;
+  /** True if the items come from only a part of the repository. */
+  readonly isPartial: boolean;
+  readonly loss: PullLoss | null;
+}
+
+/** The times by which the templates that retain the K latest items rank them. */
+const rankedTimes: Partial<Record<Rule["template"], (item: Item) => number>> = {
+  latestPushedK: ({ pushedMs }) => pushedMs,
+  latestPulledN: ({ candidate }) => candidate.pulledMs,
+  latestActiveK: ({ candidate, pushedMs }) => Math.max(candidate.pulledMs, pushedMs),
+};
+
 /**
- * Returns the items that the rule's template retains, of those that the rule has selected. `isPartial` is
- * true if they come from only a part of the repository.
+ * Applies a rule's template to the items that the rule has selected. Add all of them, in any number of
+ * pages, before asking about one. The memory depends on the rule's amount, not on the number of items.
  */
-export function retainedBy(
-  rule: Rule,
-  selected: readonly Item[],
-  nowMs: number,
-  isPartial = false,
-): readonly Item[] {
-  const sinceMs = nowMs - rule.amount * dayMs;
-  const latest = (timeOf: (item: Item) => number) =>
-    selected.toSorted((a, b) => timeOf(b) - timeOf(a) || newestFirst(a, b)).slice(0, rule.amount);
-  switch (rule.template) {
-    case "always":
-      return selected;
-    case "latestPushedK":
-      return latest(({ pushedMs }) => pushedMs);
-    case "latestVersionK":
-      return highestVersions(rule, selected, isPartial);
-    case "latestPulledN":
-      return latest(({ candidate }) => candidate.pulledMs);
-    case "latestActiveK":
-      return latest(({ candidate, pushedMs }) => Math.max(candidate.pulledMs, pushedMs));
-    case "nDaysSinceLastPush":
-    case "lastXDays":
-      // A replicated artifact has the push time of its source, but its days count from its arrival.
-      return selected.filter(
-        ({ pushedMs, candidate: { createdMs, repushedMs } }) =>
-          pushedMs >= sinceMs || (repushedMs > createdMs && repushedMs >= sinceMs),
-      );
-    case "nDaysSinceLastPull":
-      return selected.filter(({ candidate: { pulledMs } }) => pulledMs > 0 && pulledMs >= sinceMs);
+export class Ranking {
+  readonly rule: Rule;
+  readonly #given: Circumstances;
+  readonly #versionsOf: (item: Item) => TagVersion[];
+  /** The latest items so far, in order. */
+  readonly #latest: Item[] = [];
+  #versions: readonly TagVersion[] = [];
+  #isHighest: ((version: TagVersion) => boolean) | undefined;
+  /** The number of items that rank above any lost pull. */
+  #afterLoss = 0;
+
+  constructor(rule: Rule, given: Circumstances) {
+    this.rule = rule;
+    this.#given = given;
+    this.#versionsOf = versionsBy(rule);
+  }
+
+  add(selected: readonly Item[]): void {
+    const { rule } = this;
+    if (rule.template === "latestVersionK") {
+      const versions = [...this.#versions, ...selected.flatMap(this.#versionsOf)];
+      this.#versions = contendersAmong(rule, versions);
+    }
+    const timeOf = rankedTimes[rule.template];
+    if (timeOf === undefined) return;
+    for (const item of selected) {
+      this.#latest.push(item);
+      if (timeOf(item) > (this.#given.loss?.untilMs ?? 0)) this.#afterLoss += 1;
+    }
+    this.#latest.sort((a, b) => latestFirst(timeOf, a, b)).splice(rule.amount);
+  }
+
+  retains(item: Item): boolean {
+    const { template, amount } = this.rule;
+    const { createdMs, repushedMs, pulledMs } = item.candidate;
+    const sinceMs = this.#given.nowMs - amount * dayMs;
+    switch (template) {
+      case "always":
+        return true;
+      case "latestVersionK":
+        return this.#hasHighestVersion(item);
+      case "latestPushedK":
+      case "latestPulledN":
+      case "latestActiveK": {
+        const [timeOf, last] = [rankedTimes[template], this.#latest.at(-1)];
+        return timeOf !== undefined && last !== undefined && latestFirst(timeOf, item, last) <= 0;
+      }
+      case "nDaysSinceLastPush":
+      case "lastXDays":
+        // A replicated artifact has the push time of its source, but its days count from its arrival.
+        return item.pushedMs >= sinceMs || (repushedMs > createdMs && repushedMs >= sinceMs);
+      case "nDaysSinceLastPull":
+        return pulledMs > 0 && pulledMs >= sinceMs;
+    }
+  }
+
+  /** Returns true if the rule might retain the item if no pull had been lost. */
+  isUncertain({ candidate }: Item): boolean {
+    const { rule } = this;
+    const { loss, nowMs } = this.#given;
+    if (loss === null || !dependsOnPulls(rule) || nowMs > lossEndsMs(rule, loss)) return false;
+    if (rule.template !== "nDaysSinceLastPull" && this.#afterLoss >= rule.amount) return false;
+    return candidate.createdMs <= loss.untilMs;
+  }
+
+  /** An item without a version cannot be ranked, so it stays. */
+  #hasHighestVersion(item: Item): boolean {
+    this.#isHighest ??= highestOf(this.rule, this.#versions);
+    const versions = this.#versionsOf(item);
+    // The release that retains a suffixed tag may be in another part.
+    const mayStay = this.#given.isPartial && versions.some(({ suffix }) => suffix !== "");
+    return versions.length === 0 || mayStay || versions.some(this.#isHighest);
   }
 }
 
@@ -134,17 +191,6 @@ function versionsBy(rule: Rule): (item: Item) => TagVersion[] {
     tags
       .filter((tag) => tests.every((test) => test(tag)))
       .flatMap((tag) => versionBy(rule, tag) ?? []);
-}
-
-/** An item without a version cannot be ranked, so it stays. */
-function highestVersions(rule: Rule, selected: readonly Item[], isPartial: boolean): Item[] {
-  const versions = selected.map(versionsBy(rule));
-  const isHighest = highestOf(rule, versions.flat());
-  // The release that retains a suffixed tag may be in another part.
-  const stays = (each: TagVersion) => isHighest(each) || (isPartial && each.suffix !== "");
-  return selected.filter(
-    (_, index) => versions[index]?.length === 0 || versions[index]?.some(stays),
-  );
 }
 
 /** Returns true if a repository loses all its tags or, if it has none, all its artifacts. */
@@ -197,25 +243,13 @@ export function lossEndsMs({ template, amount }: Rule, { untilMs }: PullLoss): n
   return untilMs + (template === "nDaysSinceLastPull" ? amount * dayMs : countedLossMs);
 }
 
-/** Returns the selected items that the rule might retain if no pull had been lost. */
-export function uncertainBy(
-  rule: Rule,
-  selected: readonly Item[],
-  { loss, nowMs }: { readonly loss: PullLoss; readonly nowMs: number },
-): readonly Item[] {
-  if (!dependsOnPulls(rule) || nowMs > lossEndsMs(rule, loss)) return [];
-  if (rule.template !== "nDaysSinceLastPull") {
-    const isLater = ({ candidate, pushedMs }: Item): boolean =>
-      candidate.pulledMs > loss.untilMs ||
-      (rule.template === "latestActiveK" && pushedMs > loss.untilMs);
-    if (selected.filter(isLater).length >= rule.amount) return [];
-  }
-  return selected.filter(({ candidate }) => candidate.createdMs <= loss.untilMs);
-}
-
 /** A total order, so that a dry run, a real run and a repeated run all retain the same items. */
-function newestFirst(a: Item, b: Item): number {
-  if (a.pushedMs !== b.pushedMs) return b.pushedMs - a.pushedMs;
-  if (a.candidate !== b.candidate) return a.candidate.digest < b.candidate.digest ? 1 : -1;
-  return (a.tags[0] ?? "") < (b.tags[0] ?? "") ? 1 : -1;
+function latestFirst(timeOf: (item: Item) => number, a: Item, b: Item): number {
+  const descending = (x = "", y = "") => Number(x < y) - Number(x > y);
+  return (
+    timeOf(b) - timeOf(a) ||
+    b.pushedMs - a.pushedMs ||
+    descending(a.candidate.digest, b.candidate.digest) ||
+    descending(a.tags[0], b.tags[0])
+  );
 }

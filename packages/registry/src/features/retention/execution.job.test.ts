@@ -225,6 +225,9 @@ test("a repository that is evaluated in parts keeps the newest of each part", ()
     await setPolicy(meta, [ruleOf("latestPushedK", 2)]);
     const counts = await runPolicy(meta.env, { store: meta.store, isDryRun: true, partSizeMax: 1 });
     assert.deepEqual([counts?.total, counts?.retained], [260, 4]);
+    // The two pages of one part are ranked together.
+    const whole = await runPolicy(meta.env, { store: meta.store, isDryRun: true });
+    assert.deepEqual([whole?.total, whole?.retained, whole?.deletedTags], [260, 2, 258]);
   }));
 
 function startWorker(world: JobWorld) {

@@ -12,6 +12,7 @@ import { withSnapshot } from "../../meta/snapshot.ts";
 import { readMinimums } from "../system-policy/policy.store.ts";
 import { isEmptied, rulesFor } from "./evaluation.core.ts";
 import { deleteHistory, History } from "./history.ts";
+import { pause } from "./part.ts";
 import type { Policy, Rule } from "./policy.core.ts";
 import {
   type Counts,
@@ -23,7 +24,7 @@ import {
   vendorOf,
 } from "./records.store.ts";
 import { type RetentionDeps, whyToEnd } from "./removal.ts";
-import { applyRules, type Progress, pause, type Run } from "./repository.ts";
+import { applyRules, type Progress, type Run } from "./repository.ts";
 import { whyNotToRun } from "./rule-problems.store.ts";
 import { newRowBudget, type RowBudget, TaskLog } from "./task-log.core.ts";
 

@@ -56,7 +56,7 @@ export interface Removal extends RetentionDeps, RunParameters {
   /** The loss of pulls that the evaluation allowed for. */
   readonly loss: PullLoss | null;
   /** The artifacts that get a verdict of their own, and so never go with an index. */
-  readonly evaluated: ReadonlySet<Digest>;
+  readonly evaluated: Pick<ReadonlySet<Digest>, "has">;
   /** The repository's indexes, children and subjects, or null if not all are known. */
   readonly related: ReadonlySet<Digest> | null;
   /** The manifests that a dry run would have deleted so far. */

@@ -7,10 +7,11 @@ import { fuzz } from "@sampan/oci/testing/fuzz";
 import { selects } from "../../core/selector.ts";
 import { value } from "../../meta/testing/meta-world.ts";
 import { type ApiRetentionRule, withStoredVersions } from "../../schema/index.ts";
-import { type Item, itemsOf, retainedBy, selectorOf } from "./evaluation.core.ts";
+import { type Item, itemsOf, Ranking, selectorOf } from "./evaluation.core.ts";
 import { apiRules, type Rule, type Selector } from "./policy.core.ts";
 import { parseRules } from "./rules.api.ts";
 import { ruleOf } from "./testing/retention-world.ts";
+import { highestOf, versionBy } from "./versions.core.ts";
 
 /** Each artifact is a list of tags with commas, and is newer than those before it. */
 function itemsFrom(artifacts: readonly string[], unit: "artifact" | "tag" = "artifact"): Item[] {
@@ -21,8 +22,29 @@ function itemsFrom(artifacts: readonly string[], unit: "artifact" | "tag" = "art
   });
 }
 
-const retained = (rule: Rule, items: readonly Item[]) =>
-  retainedBy(rule, items.filter(selectorOf(rule)), 0);
+/** Ranks the items in pages of one. */
+function retained(rule: Rule, items: readonly Item[]): Item[] {
+  const ranking = new Ranking(rule, { nowMs: 0, isPartial: false, loss: null });
+  const selected = items.filter(selectorOf(rule));
+  for (const item of selected) ranking.add([item]);
+  return selected.filter((item) => ranking.retains(item));
+}
+
+fuzz({ name: "ranking in pages retains the highest of all versions", rounds: 300 }, (random) => {
+  const [rule] = value(parseRules([ruleOf("latestVersionK", 1 + random.int(2))]));
+  assert.ok(rule);
+  const tags = Array.from({ length: 80 }, () => {
+    const rest = Array.from({ length: random.int(4) }, () => random.int(2));
+    return `v${[96 + random.int(12), ...rest].join(".")}${random.int(3) === 0 ? "-rc" : ""}`;
+  });
+  const versionOf = (tag = "") => versionBy(rule, tag) ?? assert.fail(tag);
+  const isHighest = highestOf(rule, tags.map(versionOf));
+  const items = itemsFrom(tags);
+  assert.deepEqual(
+    retained(rule, items),
+    items.filter((item) => isHighest(versionOf(item.tags[0]))),
+  );
+});
 
 test("a new rule reads versions as people mean them, and retains what it cannot rank", () => {
   // The rule retains two versions, and deletes the artifacts that are marked with a hyphen.

@@ -46,8 +46,32 @@ function schemeOf({ numbers }: TagVersion): number {
 }
 
 function highestFirst({ numbers: a }: TagVersion, { numbers: b }: TagVersion): number {
-  const index = [0, 1, 2, 3].find((each) => a[each] !== b[each]) ?? 0;
+  let index = 0;
+  while (index < a.length && a[index] === b[index]) index += 1;
   return (b[index] ?? -1) - (a[index] ?? -1);
+}
+
+/**
+ * In a scheme, `highestOf` passes over at most three prefixes of each version that it counts, and one of
+ * each that it counts in another scheme.
+ */
+const contendersPerCounted = 5;
+
+/** Drops the versions that cannot affect `highestOf`, whichever are added later. */
+export function contendersAmong(rule: Rule, all: readonly TagVersion[]): TagVersion[] {
+  const releases = new Map<number, TagVersion[]>();
+  const others = new Map<number, TagVersion[]>();
+  return all.toSorted(highestFirst).filter((version) => {
+    const schemes = version.suffix === "" ? releases : others;
+    const scheme = rule.looseVersions ? schemeOf(version) : 0;
+    const own = schemes.get(scheme) ?? [];
+    schemes.set(scheme, own);
+    const last = own.at(-1);
+    if (last !== undefined && highestFirst(last, version) === 0) return false;
+    if (own.length === contendersPerCounted * rule.amount) return false;
+    own.push(version);
+    return true;
+  });
 }
 
 /**

@@ -1,0 +1,218 @@
+// Evaluates the rules on one part of a repository. The artifacts are read from one snapshot and packed.
+// A first pass shows them to each rule's ranking, and a second decides on them, both a page at a time.
+
+import type { Env } from "@sampan/env";
+import type { Reader } from "@sampan/kv/txn";
+import type { Digest, RepositoryName } from "@sampan/oci/model";
+import { withSnapshot } from "../../meta/snapshot.ts";
+import { readImmutableTags } from "../immutability/immutable-tags.store.ts";
+import { readPullLoss } from "../pulls/counters.store.ts";
+import { listCandidates } from "./candidates.store.ts";
+import {
+  type Candidate,
+  explainExpiry,
+  explainerOf,
+  type Item,
+  itemsOf,
+  Ranking,
+  rulesFor,
+  selectorOf,
+} from "./evaluation.core.ts";
+import { readExpiry } from "./expiry.ts";
+import { PackedPages } from "./packed-pages.core.ts";
+import { labelNamesOf, type PolicyFields, type Rule } from "./policy.core.ts";
+import type { Removal } from "./removal.ts";
+import { withLabels } from "./rule-labels.store.ts";
+import type { Verdict } from "./task-log.core.ts";
+
+/** The part of a run that reads and evaluates. */
+export interface Evaluator extends Pick<Removal, "store" | "localRepository" | "actor"> {
+  readonly env: Env;
+  readonly signal: AbortSignal;
+  readonly unit: PolicyFields["unit"];
+  /** The rules of the system, which only retain. */
+  readonly minimums: readonly Rule[];
+  /** The artifacts and tags that are held in memory at once. */
+  readonly partSizeMax: number;
+  /** What the log calls the rule. */
+  nameOf(rule: Rule): string;
+}
+
+export interface Part extends Pick<Removal, "immutable" | "related" | "loss" | "evaluated"> {
+  readonly nowMs: number;
+  /** The digest after which the next part starts, or null if this is the last. */
+  readonly next: Digest | null;
+  /** Yields the items in order, with the verdicts of those that the rules and minimums keep. */
+  pages(): AsyncGenerator<{ readonly items: Item[]; readonly kept: Map<Item, Verdict> }>;
+}
+
+/** The run pauses after this many steps, so that requests are not starved. */
+export const readsTogether = 100;
+const selectionsTogether = 500;
+const pauseMs = 1;
+/** A reason of this length names no further rule. */
+const reasonCharsMax = 100;
+/** With more indexes, children and subjects than this, a run looks up each artifact's own. */
+const relatedMax = 200_000;
+
+/** Reads and ranks the part that follows `after`. */
+export async function evaluatePart(
+  run: Evaluator,
+  { repository, rules }: { readonly repository: RepositoryName; readonly rules: readonly Rule[] },
+  after: Digest | null,
+): Promise<Part> {
+  const labelsCount = rules.some((rule) => labelNamesOf(rule).length > 0);
+  const { candidates, ...part } = await withSnapshot(run.store, (at) =>
+    readPart(at, run, { repository, labelsCount }, after),
+  );
+  const nowMs = run.env.clock.now();
+  const isPartial = after !== null || part.next !== null;
+  const expiryOf = expiryReader(run, repository);
+  const rankings = (of: readonly Rule[]) =>
+    of.map((rule) => new Ranking(rule, { nowMs, isPartial, loss: part.loss }));
+  const own = createJudge(run, rankings(rules), { nowMs, expiryOf });
+  const minimums = createJudge(run, rankings(rulesFor(run.minimums, repository)), {
+    nowMs,
+    expiryOf,
+  });
+  // The minimums count whole artifacts, since a project could otherwise shrink them by counting tags.
+  const wholesOf = (page: readonly Candidate[]) =>
+    new Map(page.map((each) => [each, itemsOf(each, "artifact")[0] as Item]));
+
+  for (const page of candidates) {
+    await own.rank(page.flatMap((each) => itemsOf(each, run.unit)));
+    await minimums.rank([...wholesOf(page).values()]);
+  }
+
+  async function* pages() {
+    for (const page of candidates) {
+      const items = page.flatMap((each) => itemsOf(each, run.unit));
+      const kept = await own.decide(items);
+      const wholes = wholesOf(page);
+      const verdicts = await minimums.decide([...wholes.values()]);
+      for (const item of items) {
+        const whole = wholes.get(item.candidate) as Item;
+        const verdict = verdicts.get(whole);
+        if (verdict === undefined || kept.get(item) === "RETAIN") continue;
+        kept.set(item, verdict);
+        item.reason = whole.reason ?? "";
+      }
+      yield { items, kept };
+    }
+  }
+  return { ...part, nowMs, pages };
+}
+
+async function readPart(
+  reader: Reader,
+  run: Evaluator,
+  of: { readonly repository: RepositoryName; readonly labelsCount: boolean },
+  after: Digest | null,
+) {
+  const { repository, labelsCount } = of;
+  const immutable = await readImmutableTags(reader, repository);
+  const loss = await readPullLoss(reader);
+  const candidates = new PackedPages<Candidate>();
+  /** The digests of each page, in order and joined, which takes far less memory than a set. */
+  const digests: { readonly last: Digest; readonly joined: Buffer }[] = [];
+  const evaluated = {
+    has: (digest: Digest) =>
+      digests.find(({ last }) => digest <= last)?.joined.includes(digest) === true,
+  };
+  const related = new Set<Digest>();
+  let size = 0;
+  for (let next = after; ; ) {
+    const page = await listCandidates(reader, repository, next);
+    candidates.add(
+      labelsCount ? await withLabels(reader, repository, page.candidates) : page.candidates,
+    );
+    const own = page.candidates.map(({ digest }) => digest);
+    if (own.length > 0)
+      digests.push({ last: own.at(-1) as Digest, joined: Buffer.from(own.join()) });
+    for (const { tags } of page.candidates) size += Math.max(tags.length, 1);
+    if (related.size <= relatedMax) for (const digest of page.related) related.add(digest);
+    next = page.next;
+    if (next === null || size >= run.partSizeMax) {
+      const isKnown = next === null && after === null && related.size <= relatedMax;
+      return { candidates, evaluated, next, immutable, loss, related: isKnown ? related : null };
+    }
+    await pause(run);
+  }
+}
+
+type ExpiryOf = (candidate: Candidate) => Promise<number | null>;
+
+/** `rank` must get all items before `decide` gets the first. */
+function createJudge(
+  run: Evaluator,
+  rankings: readonly Ranking[],
+  { nowMs, expiryOf }: { readonly nowMs: number; readonly expiryOf: ExpiryOf },
+) {
+  const rules = rankings.map((ranking) => ({
+    ranking,
+    name: run.nameOf(ranking.rule),
+    selects: selectorOf(ranking.rule),
+    explain: explainerOf(ranking.rule),
+  }));
+  let selections = 0;
+
+  /** Separates the selected items that have an expiry from those that the template applies to. */
+  async function select({ ranking, selects }: (typeof rules)[number], items: readonly Item[]) {
+    const selected: Item[] = [];
+    const expiring = new Map<Item, number>();
+    for (const item of items) {
+      selections += 1;
+      if (selections % selectionsTogether === 0) await pause(run);
+      if (!selects(item)) continue;
+      const expiresMs = ranking.rule.expiry ? await expiryOf(item.candidate) : null;
+      if (expiresMs === null) selected.push(item);
+      else expiring.set(item, expiresMs);
+    }
+    return { selected, expiring };
+  }
+
+  return {
+    async rank(items: readonly Item[]): Promise<void> {
+      for (const rule of rules) rule.ranking.add((await select(rule, items)).selected);
+    },
+    async decide(items: readonly Item[]): Promise<Map<Item, Verdict>> {
+      const kept = new Map<Item, Verdict>();
+      for (const rule of rules) {
+        const { ranking, name, explain } = rule;
+        const decide = (item: Item, isRetained: boolean, why: string) => {
+          if (kept.get(item) === "RETAIN") return;
+          if (isRetained) kept.set(item, "RETAIN");
+          const reason = `${name}: ${why}`;
+          if (isRetained || item.reason === undefined) item.reason = reason;
+          else if (item.reason.length < reasonCharsMax) item.reason += `; ${reason}`;
+        };
+        const { selected, expiring } = await select(rule, items);
+        for (const [item, expiresMs] of expiring)
+          decide(item, expiresMs > nowMs, explainExpiry(expiresMs, nowMs));
+        for (const item of selected) {
+          const isRetained = ranking.retains(item);
+          decide(item, isRetained, explain(item, isRetained));
+          if (!kept.has(item) && ranking.isUncertain(item)) kept.set(item, "UNCERTAIN");
+        }
+      }
+      return kept;
+    },
+  };
+}
+
+/** Reads the expiry of each artifact at most once, so both passes see the same. */
+function expiryReader(run: Evaluator, repository: RepositoryName): ExpiryOf {
+  const known = new Map<Digest, number | null>();
+  return async (candidate) => {
+    const { digest } = candidate;
+    if (!known.has(digest)) {
+      known.set(digest, await readExpiry(run.localRepository(repository, run.actor), candidate));
+      if (known.size % readsTogether === 0) await pause(run);
+    }
+    return known.get(digest) ?? null;
+  };
+}
+
+export function pause({ env, signal }: Pick<Evaluator, "env" | "signal">): Promise<void> {
+  return env.clock.sleep(pauseMs, signal);
+}
