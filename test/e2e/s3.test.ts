@@ -178,10 +178,11 @@ test("while S3 is unavailable requests return 503, and an earlier upload can res
     const path = await begin(first);
     s3.fault = () => ({ type: "refuse", status: 503, code: "SlowDown" });
     const url = new URL(path, first.base).href;
-    const answer = await expect(503, url, { method: "PATCH", body: Buffer.from("abc") });
+    const body = Buffer.alloc(100_000, "abc");
+    const answer = await expect(503, url, { method: "PATCH", body });
     assert.equal(answer.headers.get("retry-after"), "1");
     s3.fault = () => null;
-    const digest = computeDigest(Buffer.from("abc"));
-    await expect(201, `${url}?digest=${digest}`, { method: "PUT", body: Buffer.from("abc") });
+    const digest = computeDigest(body);
+    await expect(201, `${url}?digest=${digest}`, { method: "PUT", body });
   });
 });

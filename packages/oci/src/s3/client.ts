@@ -12,7 +12,7 @@ import {
   type SdkRequest,
   viaHttpProxy,
 } from "../remote/index.ts";
-import { createRetries, type RetryPauses } from "./retries.ts";
+import { createRetries, type RetryOptions } from "./retries.ts";
 
 const connectTimeoutMs = 5_000;
 /** Per client. A pull holds one connection for as long as it lasts. */
@@ -38,8 +38,7 @@ export interface S3Target {
   readonly credentials: S3Credentials | null;
 }
 
-export interface ClientOptions {
-  readonly pauses: RetryPauses;
+export interface ClientOptions extends RetryOptions {
   readonly idleTimeoutMs: number;
 }
 
@@ -48,7 +47,7 @@ export function createClient(env: Env, target: S3Target, options: ClientOptions)
   const client = new S3Client({
     region,
     forcePathStyle: pathStyle,
-    retryStrategy: createRetries(env.random, options.pauses),
+    retryStrategy: createRetries(env, options),
     ...(endpoint === null ? {} : { endpoint }),
     ...(credentials === null ? {} : { credentials: { ...credentials } }),
     // Each write chooses its own checksum (objects.ts). Readers verify the blob's digest.
@@ -118,6 +117,6 @@ interface OutgoingRequest extends SdkRequest {
   readonly body?: unknown;
 }
 
-function isRequest(value: unknown): value is OutgoingRequest {
+export function isRequest(value: unknown): value is OutgoingRequest {
   return typeof value === "object" && value !== null && "method" in value && "headers" in value;
 }

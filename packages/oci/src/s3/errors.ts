@@ -70,6 +70,12 @@ export function mayRejectFeature(error: unknown): boolean {
   return status === 501 || ((status === 400 || status === 403) && rejectionNames.includes(name));
 }
 
+/** Returns true if the service may lack the operation, as Google lacks `DeleteObjects`. */
+export function mayLackOperation(error: unknown): boolean {
+  const status = statusOf(error);
+  return status !== null && [400, 403, 404, 405, 501].includes(status);
+}
+
 function statusOf(error: unknown): number | null {
   if (typeof error !== "object" || error === null || !("$metadata" in error)) return null;
   const metadata = error.$metadata;

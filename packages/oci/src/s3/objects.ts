@@ -9,6 +9,7 @@ import {
   CompleteMultipartUploadCommand,
   CreateMultipartUploadCommand,
   DeleteObjectCommand,
+  DeleteObjectsCommand,
   GetObjectCommand,
   HeadObjectCommand,
   ListMultipartUploadsCommand,
@@ -19,10 +20,11 @@ import {
   UploadPartCommand,
 } from "@aws-sdk/client-s3";
 import { getSignedUrl } from "@aws-sdk/s3-request-presigner";
-import { type Env, IoError } from "@sampan/env";
-import { createClient, type S3Target } from "./client.ts";
-import { isAbsent, s3Error } from "./errors.ts";
-import { type RetryPauses, retryPauses } from "./retries.ts";
+import { type Env, errorCode, IoError } from "@sampan/env";
+import { forEachConcurrently } from "@sampan/env/async";
+import { createClient, isRequest, type S3Target } from "./client.ts";
+import { isAbsent, mayLackOperation, s3Error } from "./errors.ts";
+import { type RetryOptions, retryPauses } from "./retries.ts";
 import { type Feature, type FeatureMode, WriteFeatures } from "./write-features.ts";
 
 export type { S3Credentials, S3Target } from "./client.ts";
@@ -36,10 +38,10 @@ const largeWriteBytes = 1024 * 1024;
 const largeWriteTimeoutFactor = 4;
 /** S3 returns at most this many keys at once. */
 const namesPerPageMax = 1_000;
+/** The concurrency of `deleteAll` on a service that cannot delete in batches. */
+const deletionsAtOnce = 32;
 
-export interface S3RequestOptions {
-  /** Pauses between the attempts of a request. The default suits AWS. */
-  readonly pauses?: RetryPauses;
+export interface S3RequestOptions extends Partial<RetryOptions> {
   /** A request is retried after its connection was idle for this long. Default: 30 s. */
   readonly idleTimeoutMs?: number;
   /** Whether writes carry a CRC32 checksum instead of `Content-MD5`. Default: `auto`. */
@@ -80,14 +82,16 @@ export class S3Objects {
   /** For large writes and for completing multipart uploads: it has a longer idle timeout. */
   readonly #largeWriteClient: S3Client;
   readonly #features: WriteFeatures;
+  #deletesBatches = true;
 
   constructor(env: Env, target: S3Target, options: S3RequestOptions = {}) {
     const { pauses = retryPauses, idleTimeoutMs = defaultIdleTimeoutMs } = options;
     const { checksums = "auto", conditionalWrites = "auto" } = options;
+    const retries = { ...options, pauses };
     this.#target = target;
-    this.#client = createClient(env, target, { pauses, idleTimeoutMs });
+    this.#client = createClient(env, target, { ...retries, idleTimeoutMs });
     this.#largeWriteClient = createClient(env, target, {
-      pauses,
+      ...retries,
       idleTimeoutMs: idleTimeoutMs * largeWriteTimeoutFactor,
     });
     this.#features = new WriteFeatures(env.log, { checksums, conditionalWrites });
@@ -150,6 +154,48 @@ export class S3Objects {
     await absentAsDone("delete", async () => {
       await this.#client.send(new DeleteObjectCommand(this.#at(key)));
     });
+  }
+
+  /**
+   * Deletes up to 1,000 objects, with one request if the service can. It continues after failures
+   * other than `unavailable`, then throws the first failure. Idempotent.
+   */
+  async deleteAll(keys: readonly string[]): Promise<void> {
+    if (keys.length === 0) return;
+    const left = this.#deletesBatches ? await this.#deleteBatch(keys) : null;
+    const failures: unknown[] = [];
+    await forEachConcurrently(left ?? keys, deletionsAtOnce, async (key) => {
+      if (failures.some((failure) => errorCode(failure) === "unavailable")) return;
+      await this.delete(key).catch((error: unknown) => failures.push(error));
+    });
+    if (failures.length > 0) throw failures[0];
+    // The single requests have succeeded, so a rejection of the batch was not about permissions.
+    if (left === null) this.#deletesBatches = false;
+  }
+
+  /** Returns the keys that were not deleted, or null if the service rejects the request. */
+  async #deleteBatch(keys: readonly string[]): Promise<string[] | null> {
+    const command = new DeleteObjectsCommand({
+      Bucket: this.#target.bucket,
+      Delete: { Objects: keys.map((Key) => ({ Key })), Quiet: true },
+    });
+    command.middlewareStack.add(
+      (next) => (args) => {
+        replaceChecksumWithMd5(args.request);
+        return next(args);
+      },
+      { step: "build", priority: "low", name: "contentMd5" },
+    );
+    try {
+      const { Errors: errors = [] } = await this.#client.send(command);
+      const failed = new Set(errors.map(({ Key }) => Key));
+      const left = keys.filter((key) => failed.has(key));
+      // If an error names no key of the request, any of them may be left.
+      return left.length < failed.size ? [...keys] : left;
+    } catch (error) {
+      if (mayLackOperation(error)) return null;
+      throw s3Error("delete objects", error);
+    }
   }
 
   /**
@@ -279,7 +325,22 @@ type BodyFields = Pick<
 function bodyFields(bytes: Uint8Array, enabled: readonly Feature[]): BodyFields {
   const body = { Body: bytes, ContentLength: bytes.byteLength };
   if (enabled.includes("checksums")) return { ...body, ChecksumAlgorithm: "CRC32" };
-  return { ...body, ContentMD5: createHash("md5").update(bytes).digest("base64") };
+  return { ...body, ContentMD5: md5Of(bytes) };
+}
+
+/** The SDK sends a CRC32 with `DeleteObjects`, but many services insist on `Content-MD5`. */
+function replaceChecksumWithMd5(request: unknown): void {
+  if (!isRequest(request)) return;
+  const { headers, body } = request;
+  if (typeof body !== "string" && !(body instanceof Uint8Array)) return;
+  for (const name of Object.keys(headers)) {
+    if (/^x-amz-(sdk-)?checksum-/i.test(name)) delete headers[name];
+  }
+  headers["content-md5"] = md5Of(body);
+}
+
+function md5Of(content: Uint8Array | string): string {
+  return createHash("md5").update(content).digest("base64");
 }
 
 function conditionFields(enabled: readonly Feature[]): { IfNoneMatch?: string } {

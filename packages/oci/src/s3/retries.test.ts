@@ -19,13 +19,19 @@ test("only what may pass is tried again, and not for ever", async () => {
   const check = async (
     errorType: "THROTTLING" | "TRANSIENT" | "CLIENT_ERROR",
     expected: number,
+    attemptMs = 0,
   ) => {
-    const { random } = createSimulatedWorld(1).env;
-    const retries = createRetries(random, { failureMs: 1, throttleMs: 1 });
+    const { random, clock } = createSimulatedWorld(1).env;
+    let nowMs = 0;
+    const retries = createRetries(
+      { random, clock: { ...clock, monotonic: () => nowMs } },
+      { pauses: { failureMs: 1, throttleMs: 1 }, retryWindowMs: 20_000 },
+    );
     let token = await retries.acquireInitialRetryToken("");
     let tries = 1;
     try {
       for (; tries < 100; tries += 1) {
+        nowMs += attemptMs;
         token = await retries.refreshRetryTokenForRetry(token, { errorType });
       }
     } catch {}
@@ -34,4 +40,6 @@ test("only what may pass is tried again, and not for ever", async () => {
   await check("THROTTLING", 7);
   await check("TRANSIENT", 7);
   await check("CLIENT_ERROR", 1);
+  await check("TRANSIENT", 2, 30_000);
+  await check("TRANSIENT", 6, 5_000);
 });

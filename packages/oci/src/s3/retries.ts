@@ -2,7 +2,7 @@
 // were throttled together do not retry together.
 
 import type { S3ClientConfig } from "@aws-sdk/client-s3";
-import { IoError, type Random } from "@sampan/env";
+import { type Env, IoError } from "@sampan/env";
 import { backoffMs } from "@sampan/env/backoff";
 
 /**
@@ -30,8 +30,19 @@ type RetryStrategy = Extract<
 >;
 type RetryToken = Awaited<ReturnType<RetryStrategy["acquireInitialRetryToken"]>>;
 
-/** The SDK classifies errors as retryable; this strategy sets the backoff and the attempt limit. */
-export function createRetries(random: Random, pauses: RetryPauses): RetryStrategy {
+export interface RetryOptions {
+  /** Pauses between the attempts of a request. `retryPauses` suits AWS. */
+  readonly pauses: RetryPauses;
+  /** A request that fails later than this after its first failure is not retried. Default: no limit. */
+  readonly retryWindowMs?: number;
+}
+
+/** The SDK classifies errors as retryable; this strategy sets the backoff and the limits. */
+export function createRetries(
+  { random, clock }: Pick<Env, "random" | "clock">,
+  { pauses, retryWindowMs = Number.POSITIVE_INFINITY }: RetryOptions,
+): RetryStrategy {
+  const firstFailuresMs = new WeakMap<RetryToken, number>();
   const token = (failures: number, delayMs: number): RetryToken => ({
     getRetryCount: () => failures,
     getRetryDelay: () => delayMs,
@@ -42,11 +53,15 @@ export function createRetries(random: Random, pauses: RetryPauses): RetryStrateg
       const attempt = last.getRetryCount() + 1;
       const { error, errorType } = failure;
       const mayPass = errorType === "THROTTLING" || errorType === "TRANSIENT";
+      const firstFailureMs = firstFailuresMs.get(last) ?? clock.monotonic();
+      const isLate = clock.monotonic() - firstFailureMs > retryWindowMs;
       // The SDK throws the original error, regardless of what is thrown here.
-      if (!mayPass || attempt >= attemptsMax)
+      if (!mayPass || isLate || attempt >= attemptsMax)
         throw error ?? new IoError("io", "the request was aborted");
       const firstMs = errorType === "THROTTLING" ? pauses.throttleMs : pauses.failureMs;
-      return token(attempt, retryPauseMs(firstMs, attempt, random.fraction()));
+      const next = token(attempt, retryPauseMs(firstMs, attempt, random.fraction()));
+      firstFailuresMs.set(next, firstFailureMs);
+      return next;
     },
     recordSuccess: () => undefined,
   };

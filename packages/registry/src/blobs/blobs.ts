@@ -19,6 +19,8 @@ export const uploadConflict = "upload-conflict";
 export interface BlobStore {
   /** The name of the equivalent storage driver in Harbor. The default is `filesystem`. */
   readonly provider?: string;
+  /** Each call costs requests over a network, so the registry stages small uploads elsewhere. */
+  readonly isRemote?: boolean;
   /** Starts an empty upload at a new location. Creates the file but does not sync it. */
   create(): Promise<BlobUpload>;
   /**
@@ -43,7 +45,7 @@ export interface BlobStore {
   delete(location: BlobLocation): Promise<void>;
   /**
    * Deletes up to `deletedTogetherMax` blobs. It continues after failures other than `unavailable`,
-   * then throws the first failure.
+   * then throws the first failure. An upload that was not committed may stay, for the sweep.
    */
   deleteAll(locations: readonly BlobLocation[]): Promise<void>;
   /**
@@ -95,7 +97,8 @@ export interface BlobStat {
  * A power failure may lose uncommitted bytes, even in the middle of the upload, so a writer that
  * resumes afterwards must hash the stored bytes. After `append`, `commit` or `close` fails, the
  * content on disk is unknown (a failed write-back is reported only once), and the location may only
- * be deleted.
+ * be deleted. The exception is `unavailable`: the upload keeps at least the bytes of its last
+ * successful `close`, and can be opened again.
  */
 export interface BlobUpload {
   readonly location: BlobLocation;

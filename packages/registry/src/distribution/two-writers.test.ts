@@ -1,10 +1,11 @@
 // A request that shares its upload with a writer in another registry. That writer uses the blob store
-// directly, as the other registry's endpoint would.
+// directly, as the other registry's endpoint would. No upload is staged here.
 
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { computeDigest } from "@sampan/oci/model";
 import type { BlobLocation, BlobStore } from "../blobs/blobs.ts";
+import { overriding } from "../blobs/overriding.ts";
 import type { TestS3Server } from "../blobs/testing/s3-server.ts";
 import { resumeUpload, startS3World } from "../blobs/testing/s3-world.ts";
 import { RegistryWorld } from "./testing/registry-world.ts";
@@ -34,7 +35,9 @@ async function beginScene(t: TestContext): Promise<Scene> {
     await pending.pop()?.();
     return upload;
   };
-  const world = new RegistryWorld("unused", { wrapBlobs: () => blobs });
+  const world = new RegistryWorld("unused", {
+    wrapBlobs: () => overriding(blobs, { isRemote: false }),
+  });
   await world.start();
   t.after(() => world.stop());
   const path = await world.begin(repository);

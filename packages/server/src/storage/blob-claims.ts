@@ -226,6 +226,7 @@ function holdClaim(env: Env, deps: ClaimDeps, name: string, first: string): Held
 export function guardDeletions(blobs: BlobStore, claim: HeldClaim): BlobStore {
   return {
     ...(blobs.provider === undefined ? {} : { provider: blobs.provider }),
+    ...(blobs.isRemote === undefined ? {} : { isRemote: blobs.isRemote }),
     ...(blobs.createAt === undefined ? {} : { createAt: blobs.createAt.bind(blobs) }),
     create: () => blobs.create(),
     open: (location) => blobs.open(location),

@@ -21,6 +21,8 @@ const format = "sampan-blobs";
 const formatVersion = 1;
 /** One page. There is one claim for each copy of an installation. */
 const claimsMax = 1_000;
+/** Clients wait for most requests. If S3 hangs, they get their 503 after two idle timeouts. */
+const retryWindowMs = 20_000;
 
 export interface OpenS3Options extends S3BlobsOptions, S3RequestOptions {
   readonly place: S3Target;
@@ -41,7 +43,7 @@ export async function openS3Blobs(
   env: Env,
   options: OpenS3Options,
 ): Promise<Result<S3Blobs, string>> {
-  const objects = new S3Objects(env, options.place, options);
+  const objects = new S3Objects(env, options.place, { retryWindowMs, ...options });
   const blobs = createS3Blobs(env, { objects }, options);
   const claims = bucketClaims(objects, `${options.prefix}${claimsName}/`);
   let isOpen = false;

@@ -80,5 +80,6 @@ async function* checked(content: ObjectContent, wanted: number): AsyncGenerator<
 
 function broken(left: number, cause: unknown): IoError {
   const why = cause === null ? "its responses ended early" : errorMessage(cause);
-  return new IoError("io", `cannot read the last ${left} bytes from S3: ${why}`, cause);
+  const code = errorCode(cause) === "unavailable" ? "unavailable" : "io";
+  return new IoError(code, `cannot read the last ${left} bytes from S3: ${why}`, cause);
 }

@@ -59,8 +59,7 @@ test("bytes of more than a part go up as parts and read back, ranges across them
 test("a few bytes become an object by one request that carries them", async () => {
   await inBucket(async ({ s3, blobs }) => {
     await store(blobs, noise(4_000_000), 65_536);
-    assert.equal(s3.counts.get("PutObject"), 1);
-    assert.equal(s3.counts.get("CreateMultipartUpload"), undefined);
+    assert.deepEqual([...s3.counts], [["PutObject", 1]]);
   });
 });
 
@@ -210,6 +209,46 @@ test("deleting leaves nothing of an upload that a crash left, whatever it was ab
   });
 });
 
+test("blobs are deleted with one request, and those that it leaves one by one", async () => {
+  await inBucket(async ({ s3, blobs }) => {
+    const locations = await storeThree(blobs);
+    s3.fault = () => ({ type: "keep-key", key: `${prefix}blobs/${locations[1]}` });
+    await blobs.deleteAll(locations);
+    assert.equal(s3.bucket.objects.size, 0);
+    const counts = Object.fromEntries(s3.counts);
+    assert.deepEqual(counts, { PutObject: 3, DeleteObjects: 1, DeleteObject: 1 });
+  });
+});
+
+test("a service that cannot delete in batches is asked once, unless it refuses every deletion", async () => {
+  await inBucket(async ({ s3, blobs }) => {
+    const locations = await storeThree(blobs);
+    s3.fault = () => forbidden;
+    await assert.rejects(blobs.deleteAll(locations), { code: "io", message: /AccessDenied/ });
+    s3.fault = ({ operation }) =>
+      operation === "DeleteObjects"
+        ? { type: "refuse", status: 501, code: "NotImplemented" }
+        : null;
+    await blobs.deleteAll(locations);
+    await blobs.deleteAll(await storeThree(blobs));
+    assert.equal(s3.bucket.objects.size, 0);
+    assert.equal(s3.counts.get("DeleteObjects"), 2);
+  });
+});
+
+test("a throttled batch of deletions fails without turning into many requests", async () => {
+  await inBucket(async ({ s3, blobs }) => {
+    const locations = await storeThree(blobs);
+    s3.fault = () => throttled;
+    await assert.rejects(blobs.deleteAll(locations), { code: "unavailable" });
+    assert.equal(s3.counts.get("DeleteObject"), undefined);
+  });
+});
+
+function storeThree(blobs: BlobStore): Promise<BlobLocation[]> {
+  return Promise.all([1, 2, 3].map((bytes) => store(blobs, Buffer.alloc(bytes), bytes)));
+}
+
 const throttled: S3Fault = { type: "refuse", status: 503, code: "SlowDown" };
 const failing: S3Fault = { type: "refuse", status: 500, code: "InternalError" };
 
@@ -277,7 +316,7 @@ test("a push fails, and says why, when S3 never takes its bytes", async () => {
 test("a commit that S3 took wrongly is no commit", async () => {
   await inBucket(async ({ s3, blobs }) => {
     const upload = await blobs.create();
-    await upload.append(noise(100));
+    await upload.append(noise(partBytesMin));
     s3.fault = ({ operation }) => {
       if (operation !== "HeadObject") return null;
       for (const key of s3.bucket.objects.keys()) s3.bucket.put(key, Buffer.alloc(7), {});
@@ -285,7 +324,7 @@ test("a commit that S3 took wrongly is no commit", async () => {
     };
     await assert.rejects(upload.commit(), {
       code: "corrupt",
-      message: /100 bytes were uploaded, but S3 has 7/,
+      message: /5242880 bytes were uploaded, but S3 has 7/,
     });
   });
 });

@@ -7,13 +7,13 @@
 // upload.ts describes what a crash can leave.
 
 import { type Env, errorMessage, IoError } from "@sampan/env";
-import { Semaphore } from "@sampan/env/async";
 import type { ObjectStat, S3Objects } from "@sampan/oci/s3";
 import type { BlobBody, BlobLocation, BlobStat, BlobStore, BlobUpload } from "../blobs.ts";
 import { checkBlobLocation, newBlobLocation, parseBlobLocation } from "../location.ts";
 import { claimInfix } from "./claims.ts";
 import { parseNote } from "./note.ts";
 import { PartMemory } from "./part-buffer.ts";
+import { PartSlots } from "./part-slots.ts";
 import { openObject } from "./reading.ts";
 import { S3Upload, type StoredUpload, uploadedBytesField } from "./upload.ts";
 
@@ -26,8 +26,6 @@ const partsOnTheWayMax = 16;
 const noteEnding = ".upload";
 /** Sorts after the keys of a note and of claims. SeaweedFS would read a slash as a directory. */
 const afterUploadKeys = "~";
-/** The concurrency of `deleteAll`. */
-const deletionsAtOnce = 16;
 const namesPerPage = 1_000;
 
 export interface S3BlobsOptions {
@@ -52,12 +50,13 @@ export function createS3Blobs(
 
 class S3BlobStore implements BlobStore {
   readonly provider = "s3";
+  readonly isRemote = true;
   readonly #env: Env;
   readonly #objects: S3Objects;
   readonly #root: string;
   readonly #redirectSeconds: number | null;
   readonly #partBytes: number | null;
-  readonly #slots = new Semaphore(partsOnTheWayMax);
+  readonly #slots = new PartSlots(partsOnTheWayMax);
   readonly #memory = new PartMemory();
   /** The uploads open in this process, whose latest bytes are not in a note yet. */
   readonly #uploads = new Map<BlobLocation, S3Upload>();
@@ -150,17 +149,12 @@ class S3BlobStore implements BlobStore {
     });
   }
 
+  /** Deletes only the objects. `list` still finds a location that has a note or a claim. */
   async deleteAll(locations: readonly BlobLocation[]): Promise<void> {
-    const failures: unknown[] = [];
-    const rest = locations.values();
-    const lane = async (): Promise<void> => {
-      for (const location of rest) {
-        if (failures.some(isUnavailable)) return;
-        await this.delete(location).catch((error: unknown) => failures.push(error));
-      }
-    };
-    await Promise.all(Array.from({ length: deletionsAtOnce }, lane));
-    if (failures.length > 0) throw failures[0];
+    const valid = locations.filter((location) => parseBlobLocation(location) !== null);
+    for (const location of valid) this.#uploads.delete(location);
+    await this.#objects.deleteAll(valid.map((location) => this.#keysOf(location).object));
+    for (const location of locations) checkBlobLocation(location);
   }
 
   async list(after: BlobLocation | null, limit: number): Promise<BlobLocation[]> {
@@ -261,8 +255,4 @@ async function about<T>(verb: string, location: BlobLocation, work: () => Promis
     if (!(error instanceof IoError)) throw error;
     throw new IoError(error.code, `${verb} blob ${location}: ${error.message}`, error);
   }
-}
-
-function isUnavailable(error: unknown): boolean {
-  return error instanceof IoError && error.code === "unavailable";
 }

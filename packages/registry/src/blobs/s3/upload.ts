@@ -11,12 +11,12 @@
 // If the object exists, only the object counts. A note or claim next to it is a leftover.
 
 import { assert, errorCode, errorMessage, IoError, type Log } from "@sampan/env";
-import type { Semaphore } from "@sampan/env/async";
 import type { S3Objects } from "@sampan/oci/s3";
 import { type BlobLocation, type BlobUpload, uploadConflict } from "../blobs.ts";
 import { claimForBytes, claimForParts, claimObject } from "./claims.ts";
 import { encodeNote, noteBytes, type StoredPart, type UploadNote } from "./note.ts";
 import { PartBuffer, type PartMemory } from "./part-buffer.ts";
+import type { PartSlots } from "./part-slots.ts";
 import { partBytes, partBytesMin, partsInFlightMax, partsMax } from "./parts.ts";
 
 export interface UploadDeps {
@@ -27,8 +27,7 @@ export interface UploadDeps {
   readonly keys: { readonly object: string; readonly note: string };
   /** What S3 held when the upload was opened: nothing, a note or the complete object. */
   readonly stored: StoredUpload;
-  /** Limits the parts in flight across all uploads. */
-  readonly slots: Semaphore;
+  readonly slots: PartSlots;
   readonly memory: PartMemory;
   /** The configured size of all parts, or null for the default (parts.ts). */
   readonly partBytes: number | null;
@@ -213,16 +212,18 @@ export class S3Upload implements BlobUpload {
     what: { readonly uploadId: string; readonly number: number; readonly bytes: Buffer },
   ): Promise<void> {
     const { objects, keys, memory, slots } = this.#outside;
+    let failure: unknown = null;
     try {
       part.etag = await objects.putPart(keys.object, what);
       // After a failure the buffer is not reused, because an abandoned request may still read it.
       memory.give(what.bytes);
     } catch (error) {
+      failure = error;
       const isGone = errorCode(error) === "not-found";
       const gone = "its multipart upload was completed or aborted by another request";
       this.#fail("append", isGone ? new IoError(uploadConflict, gone, error) : error);
     } finally {
-      slots.release();
+      slots.release(failure);
     }
   }
 
@@ -279,13 +280,19 @@ export class S3Upload implements BlobUpload {
     if (this.#uploadId === null) {
       const bytes = this.#tail.take();
       await this.#claim(() => claimForBytes(keys.object, bytes));
-      await this.#unlessAlreadyDone(() => objects.put(keys.object, bytes, { onlyNew: true }));
+      // The service has verified the checksum of what it accepts, so a success needs no check.
+      await objects
+        .put(keys.object, bytes, { onlyNew: true })
+        .catch((error: unknown) => this.#checkObject(error));
     } else {
       const uploadId = this.#uploadId;
       if (this.#tail.bytes > 0) await this.#sendPart();
       const parts = await this.#sentParts();
       await this.#claim(() => claimForParts(keys.object, uploadId, parts));
-      await this.#unlessAlreadyDone(() => this.#completeMultipart(uploadId, parts));
+      await this.#completeMultipart(uploadId, parts).then(
+        () => this.#checkObject(null),
+        (error: unknown) => this.#checkObject(error),
+      );
       await this.#abortStrays(uploadId);
     }
     this.#complete = true;
@@ -326,14 +333,10 @@ export class S3Upload implements BlobUpload {
    * If a response was lost, the request may have succeeded and its retry is rejected (404, 412). So
    * the stored object decides. Its length is enough, because the claim excludes other content.
    */
-  async #unlessAlreadyDone(work: () => Promise<void>): Promise<void> {
+  async #checkObject(failure: unknown): Promise<void> {
     const { objects, keys } = this.#outside;
-    let failure: unknown = null;
-    try {
-      await work();
-    } catch (error) {
-      failure = error;
-    }
+    // Another request would double the client's wait for its 503.
+    if (errorCode(failure) === "unavailable") throw failure;
     const found = await objects.head(keys.object);
     if (found?.bytes === this.bytes) return;
     if (failure !== null) throw failure;

@@ -19,6 +19,7 @@ export type S3Operation =
   | "GetObject"
   | "HeadObject"
   | "DeleteObject"
+  | "DeleteObjects"
   | "ListObjectsV2"
   | "CreateMultipartUpload"
   | "UploadPart"
@@ -43,6 +44,8 @@ export type S3Fault =
   | { readonly type: "short-body"; readonly bytes: number }
   /** GetObject only: ignores the range. */
   | { readonly type: "whole-body" }
+  /** DeleteObjects only: keeps this key, and reports an error for it. */
+  | { readonly type: "keep-key"; readonly key: string }
   | { readonly type: "slow"; readonly ms: number }
   /** The request is executed only once the promise resolves. */
   | { readonly type: "hold"; readonly until: Promise<unknown> };
@@ -138,6 +141,7 @@ interface Answer {
 }
 
 function operationOf(method: string, key: string, query: URLSearchParams): S3Operation {
+  if (query.has("delete")) return "DeleteObjects";
   if (key === "") return query.has("uploads") ? "ListMultipartUploads" : "ListObjectsV2";
   if (method === "POST") {
     return query.has("uploads") ? "CreateMultipartUpload" : "CompleteMultipartUpload";
@@ -218,6 +222,16 @@ const answers: Record<S3Operation, (bucket: Bucket, call: Call) => Answer | Refu
     bucket.objects.delete(key);
     return empty(204, {});
   },
+  DeleteObjects(bucket, { request, body, fault }) {
+    if (request.headers["content-md5"] === undefined)
+      return { status: 400, code: "InvalidRequest" };
+    const keys = [...body.toString().matchAll(/<Key>(.*?)<\/Key>/gs)].map(([, key = ""]) => key);
+    if (keys.length === 0 || keys.length > 1000) return { status: 400, code: "MalformedXML" };
+    const kept = keys.filter((key) => fault?.type === "keep-key" && key === fault.key);
+    for (const key of keys) if (!kept.includes(key)) bucket.objects.delete(unescapeXml(key));
+    const errors = kept.map((key) => `<Error><Key>${key}</Key><Code>InternalError</Code></Error>`);
+    return xml(`<DeleteResult>${errors.join("")}</DeleteResult>`);
+  },
   ListObjectsV2(bucket, { url }) {
     const query = url.searchParams;
     const limit = Math.min(Number(query.get("max-keys") ?? 1000), 1000);
@@ -286,6 +300,10 @@ function errorXml(code: string): string {
 
 function escapeXml(text: string): string {
   return text.replaceAll("&", "&amp;").replaceAll("<", "&lt;").replaceAll('"', "&quot;");
+}
+
+function unescapeXml(text: string): string {
+  return text.replaceAll("&quot;", '"').replaceAll("&lt;", "<").replaceAll("&amp;", "&");
 }
 
 function sendError(response: ServerResponse, { status, code }: Refusal): void {

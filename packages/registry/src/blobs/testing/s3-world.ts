@@ -13,6 +13,7 @@ const env = createNodeEnv({ service: "test", log: quiet });
 
 export interface S3World {
   readonly s3: TestS3Server;
+  readonly place: OpenS3Options["place"];
   /** Throws the message for the operator if the store cannot be opened. */
   open(options?: Partial<OpenS3Options>): Promise<BlobStore>;
   /** Returns the bytes of the blob's object, read from the bucket directly. */
@@ -28,11 +29,19 @@ export async function startS3World(context: TestContext): Promise<S3World> {
   const s3 = await startTestS3(env.clock, { bucket, accessKeyId, ignoresConditions: true });
   context.after(() => s3.close());
   const credentials = { accessKeyId, secretAccessKey: "secret" };
+  const place = {
+    bucket,
+    region: "us-east-1",
+    endpoint: s3.endpoint,
+    pathStyle: true,
+    credentials,
+  };
   return {
     s3,
+    place,
     async open(options = {}): Promise<BlobStore> {
       const opened = await openS3Blobs(env, {
-        place: { bucket, region: "us-east-1", endpoint: s3.endpoint, pathStyle: true, credentials },
+        place,
         prefix: "",
         owner: "test",
         redirectSeconds: null,

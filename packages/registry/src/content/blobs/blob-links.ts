@@ -225,7 +225,9 @@ function ownsUpload(commit: BlobCommit, value: Uint8Array | null): boolean {
   if (commit.uploadId === null) return true;
   if (value === null) return false;
   const upload = decodeUpload(commit.uploadId, value);
-  return upload.repository === commit.repository && upload.location === commit.location;
+  // Each request that finishes a staged upload writes to a location of its own.
+  const isItsLocation = upload.staged !== undefined || upload.location === commit.location;
+  return upload.repository === commit.repository && isItsLocation;
 }
 
 /** Writes the link live. A manifest that awaits the blob as a foreign layer references it at once. */

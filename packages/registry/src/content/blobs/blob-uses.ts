@@ -1,5 +1,6 @@
 // Finds the repositories that use a blob, through a link or through a manifest that references it.
 
+import { forEachConcurrently } from "@sampan/env/async";
 import type { Reader } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
 import { readKey, referenceKinds, referencesRange } from "../../meta/keys.ts";
@@ -21,13 +22,17 @@ export interface BlobUses {
 /** Most blobs have fewer references. For the others, more are read only when needed. */
 const usesPage = 16;
 const linksPage = 256;
+/** Concurrent scans hide a remote store's latency. PostgreSQL has 10 connections by default. */
+export const scansAtOnce = 8;
 
 export async function readBlobUses(
   reader: Reader,
   digests: Iterable<Digest>,
 ): Promise<Map<Digest, BlobUses>> {
   const uses = new Map<Digest, BlobUses>();
-  for (const digest of digests) uses.set(digest, await readUses(reader, digest));
+  await forEachConcurrently([...digests], scansAtOnce, async (digest) => {
+    uses.set(digest, await readUses(reader, digest));
+  });
   return uses;
 }
 

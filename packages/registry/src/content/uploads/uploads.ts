@@ -1,9 +1,12 @@
 // Records of upload sessions in progress. The record owns the location of the bytes, which protects
 // them from the orphan sweep. Only the blob store tracks the offset, so a PATCH writes no metadata.
+//
+// A staged upload (ADR 0040) has its bytes in the record instead. Nothing is ever stored at its location,
+// so a registry that does not know the field takes the upload for unknown.
 
 import type { Result } from "@sampan/env";
 import { err, ok } from "@sampan/env";
-import type { Reader, Store } from "@sampan/kv/txn";
+import type { Reader, Store, Transaction } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
 import type { BlobLocation } from "../../blobs/blobs.ts";
 import { projectOf } from "../../core/project-name.ts";
@@ -27,22 +30,42 @@ export interface Upload {
   readonly actor: string;
   /** The project had a storage limit when the upload was read. Not stored. */
   readonly isLimited?: boolean;
+  readonly staged?: StagedBytes;
+}
+
+export interface StagedBytes {
+  readonly bytes: Uint8Array;
+  /** Wall clock of the last append, milliseconds since the epoch. */
+  readonly modifiedMs: number;
+}
+
+interface UploadFields extends Omit<Upload, "id" | "isLimited" | "staged"> {
+  readonly staged?: { readonly base64: string; readonly modifiedMs: number };
 }
 
 function encodeUpload(upload: Upload): Uint8Array {
-  const { id: _, isLimited: __, ...fields } = upload;
-  return encodeJson(uploadVersion, fields);
+  const { id: _, isLimited: __, staged, ...fields } = upload;
+  if (staged === undefined) return encodeJson(uploadVersion, fields);
+  const base64 = Buffer.from(staged.bytes).toString("base64");
+  return encodeJson(uploadVersion, {
+    ...fields,
+    staged: { base64, modifiedMs: staged.modifiedMs },
+  });
 }
 
 export function decodeUpload(id: string, bytes: Uint8Array): Upload {
-  const fields = decodeJson<Omit<Upload, "id">>(bytes, uploadVersion);
-  const { repository, location, startedMs: started, actor } = fields;
-  return { id, repository, location, startedMs: started, actor };
+  const fields = decodeJson<UploadFields>(bytes, uploadVersion);
+  const { repository, location, startedMs, actor, staged } = fields;
+  const upload = { id, repository, location, startedMs, actor };
+  if (staged === undefined) return upload;
+  const { base64, modifiedMs } = staged;
+  return { ...upload, staged: { bytes: Buffer.from(base64, "base64"), modifiedMs } };
 }
 
 /**
- * Records a new upload. `id` must be fresh (`env.random.uuid()`) and the location must exist in the
- * blob store. After any failure other than `undetermined`, no record references the location.
+ * Records a new upload. `id` must be fresh (`env.random.uuid()`). Unless the upload is staged, the
+ * location must exist in the blob store. After any failure other than `undetermined`, no record
+ * references the location.
  */
 export function createUpload(
   store: Store,
@@ -54,12 +77,40 @@ export function createUpload(
     const [quota = null, ...admission] = await transaction.getMany(keys);
     const refusal = refusalIn(admission);
     if (refusal !== null) return unlessDone(err(refusal), attempt);
-    transaction.put(uploadKey(upload.id), encodeUpload(upload));
-    transaction.put(
-      locationKey(upload.location),
-      encodeLocation({ type: "upload", id: upload.id }),
-    );
+    putUpload(transaction, upload);
     return ok(withLimit(upload, quota));
+  });
+}
+
+function putUpload(transaction: Transaction, upload: Upload): void {
+  const { id, location, staged } = upload;
+  transaction.put(uploadKey(id), encodeUpload(upload));
+  if (staged !== undefined) return;
+  transaction.put(locationKey(location), encodeLocation({ type: "upload", id }));
+}
+
+/** The upload's new bytes, or the location that has them from now on. */
+export type StagedChange = { readonly staged: StagedBytes } | { readonly location: BlobLocation };
+
+/** Applies the change only if the upload still has the staged bytes of `from`. */
+export function changeStagedUpload(
+  store: Store,
+  from: { readonly id: string; readonly bytes: Uint8Array },
+  change: StagedChange,
+): Promise<Result<null, { readonly code: "upload-changed" } | CommitFailure>> {
+  const changed = err({ code: "upload-changed" as const });
+  return runTransaction(store, async (transaction, attempt) => {
+    const value = await transaction.get(uploadKey(from.id));
+    if (value === null) return changed;
+    const { staged, ...upload } = decodeUpload(from.id, value);
+    const has = (bytes: Uint8Array): boolean =>
+      staged !== undefined && Buffer.compare(staged.bytes, bytes) === 0;
+    const isDone =
+      "staged" in change ? has(change.staged.bytes) : upload.location === change.location;
+    if (isDone && attempt.mayBeDone) return ok(null);
+    if (!has(from.bytes)) return changed;
+    putUpload(transaction, { ...upload, ...change });
+    return ok(null);
   });
 }
 

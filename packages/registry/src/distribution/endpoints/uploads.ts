@@ -13,13 +13,15 @@ import {
   parseDigest,
 } from "@sampan/oci/model";
 import { actorOf } from "../../auth/auth.ts";
-import { type BlobUpload, uploadConflict } from "../../blobs/blobs.ts";
-import { commitBlob } from "../../content/blobs/blob-links.ts";
+import { uploadConflict } from "../../blobs/blobs.ts";
+import { newBlobLocation } from "../../blobs/location.ts";
+import { commitBlob, type FoundBlob } from "../../content/blobs/blob-links.ts";
 import { withReleasedQuota } from "../../content/repositories/repository-removal.ts";
 import { createUpload, findUpload, type Upload } from "../../content/uploads/uploads.ts";
 import { projectOf } from "../../core/project-name.ts";
 import type { QuotaExcess } from "../../features/quotas/quota.core.ts";
 import { noteRefusal } from "../../features/quotas/quotas.store.ts";
+import { readBlobRecord } from "../../features/storage/damage.store.ts";
 import { clientOf } from "../../http/client-address.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import type { DistributionContext } from "../context.ts";
@@ -47,15 +49,17 @@ import {
 } from "../uploads/upload.core.ts";
 import {
   digestOfStored,
+  discardCopy,
   discardUpload,
   isBlobFailure,
+  keepsUpload,
+  openUpload,
+  statUpload,
   tryDiscard,
+  type UploadFile,
 } from "../uploads/upload-files.ts";
 import { mount } from "./mount.ts";
 import { isBlobWhole } from "./whole.ts";
-
-/** Only ids in the format that the registry issues are looked up. */
-const uploadId = /^[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}$/;
 
 export async function postUpload(context: DistributionContext, call: Call): Promise<Reply> {
   const query = queryOf(call.request);
@@ -84,17 +88,11 @@ function parseOptionalDigest(text: string | null) {
   return text === null ? null : parseDigest(text);
 }
 
-/**
- * The location is created before its record, so a record never references a location that never
- * existed.
- */
 async function begin(context: DistributionContext, call: Call): Promise<Upload | Reply> {
-  const file = await context.blobs.create();
-  await file.close();
   const record = {
+    ...(await placeNewUpload(context)),
     id: context.env.random.uuid(),
     repository: call.repository,
-    location: file.location,
     startedMs: context.env.clock.now(),
     actor: actorOf(call.identity),
   };
@@ -102,7 +100,9 @@ async function begin(context: DistributionContext, call: Call): Promise<Upload |
   if (created.ok) return created.value;
   const { code } = created.error;
   // After an undetermined commit a record may reference the bytes, so they are left to the sweep.
-  if (code !== "undetermined") await context.blobs.delete(file.location);
+  if (code !== "undetermined" && record.staged === undefined) {
+    await context.blobs.delete(record.location);
+  }
   switch (code) {
     case "project-unknown":
       return projectUnknownReply(call.repository, created.error);
@@ -110,6 +110,20 @@ async function begin(context: DistributionContext, call: Call): Promise<Upload |
     case "undetermined":
       return tryAgainReply("the project is being modified concurrently; try again");
   }
+}
+
+/** Stages the upload, or else creates its location, which must exist before a record references it. */
+async function placeNewUpload({
+  env,
+  blobs,
+}: DistributionContext): Promise<Pick<Upload, "location" | "staged">> {
+  if (blobs.isRemote === true) {
+    const staged = { bytes: new Uint8Array(0), modifiedMs: env.clock.now() };
+    return { location: newBlobLocation(env.random), staged };
+  }
+  const file = await blobs.create();
+  await file.close();
+  return { location: file.location };
 }
 
 /**
@@ -138,17 +152,21 @@ async function pushWhole(
 ): Promise<Reply> {
   let reply: Reply | null = null;
   try {
+    const { digest } = what;
+    const existing = await withSnapshot(context.store, (reader) => readBlobRecord(reader, digest));
     reply = await withUpload(context, call, what.upload, (target) =>
-      finish(context, call, { ...target, digest: what.digest }),
+      finish(context, call, { ...target, digest, existing }),
     );
-    return await orFound(context, call, { reply, digest: what.digest });
+    return await orFound(context, call, { reply, digest });
   } finally {
     if (reply?.status !== 201) await tryDiscard(context.env, context, what.upload);
   }
 }
 
 export async function patchUpload(context: DistributionContext, call: Call): Promise<Reply> {
-  return await onUpload(context, call, async (target) => {
+  const upload = await find(context, call);
+  if (upload === null) return unknownUpload(call.argument);
+  return await withUpload(context, call, upload, async (target) => {
     const refusal = await receive(context, call, { ...target, digest: null });
     if (refusal !== null) return refusal;
     // Close before responding, so that a failed background write is never acknowledged.
@@ -163,9 +181,18 @@ export async function putUpload(context: DistributionContext, call: Call): Promi
     return failureReply("digest-invalid", { message: "the digest query parameter is missing" });
   const digest = parseDigest(text);
   if (!digest.ok) return failureReply(digest.error, { detail: { digest: text } });
-  const reply = await onUpload(context, call, (target) =>
-    finish(context, call, { ...target, digest: digest.value }),
+  const [upload, existing] = await withSnapshot(context.store, (reader) =>
+    Promise.all([
+      findUpload(reader, call.repository, call.argument),
+      readBlobRecord(reader, digest.value),
+    ]),
   );
+  const reply =
+    upload === null
+      ? unknownUpload(call.argument)
+      : await withUpload(context, call, upload, (target) =>
+          finish(context, call, { ...target, digest: digest.value, existing }),
+        );
   return await orFound(context, call, { reply, digest: digest.value });
 }
 
@@ -186,7 +213,7 @@ async function orFound(
 
 export async function getUpload(context: DistributionContext, call: Call): Promise<Reply> {
   const upload = await find(context, call);
-  const stat = upload === null ? null : await context.blobs.stat(upload.location);
+  const stat = upload === null ? null : await statUpload(context.blobs, upload);
   if (upload === null || stat === null) return unknownUpload(call.argument);
   return bareReply(204, progress(call, upload.id, stat.bytes));
 }
@@ -214,25 +241,19 @@ export async function deleteUpload(context: DistributionContext, call: Call): Pr
 interface Target {
   readonly upload: Upload;
   readonly session: UploadSession;
-  readonly file: BlobUpload;
+  readonly file: UploadFile;
+}
+
+interface FinalTarget extends Target {
+  readonly digest: Digest;
+  /** The stored copy of the blob when the request began. */
+  readonly existing: FoundBlob | null;
 }
 
 async function find(context: DistributionContext, call: Call): Promise<Upload | null> {
-  if (!uploadId.test(call.argument)) return null;
   return await withSnapshot(context.store, (reader) =>
     findUpload(reader, call.repository, call.argument),
   );
-}
-
-async function onUpload(
-  context: DistributionContext,
-  call: Call,
-  work: (target: Target) => Promise<Reply>,
-): Promise<Reply> {
-  const upload = await find(context, call);
-  return upload === null
-    ? unknownUpload(call.argument)
-    : await withUpload(context, call, upload, work);
 }
 
 /**
@@ -258,7 +279,7 @@ async function withUpload(
       findUpload(reader, upload.repository, upload.id),
     );
     if (current === null) return unknownUpload(upload.id);
-    return await refuseSecondWriter(context, call, upload);
+    return await refuseSecondWriter(context, call, current);
   } finally {
     context.uploadBodies.leave(who);
     if (session !== null) context.sessions.leave(session);
@@ -279,7 +300,7 @@ async function refuseSecondWriter(
   call: Call,
   upload: Upload,
 ): Promise<Reply> {
-  const stored = (await context.blobs.stat(upload.location))?.bytes ?? 0;
+  const stored = (await statUpload(context.blobs, upload))?.bytes ?? 0;
   return failureReply("chunk-out-of-order", {
     message: "another request is writing to this upload",
     headers: progress(call, upload.id, stored),
@@ -292,7 +313,7 @@ async function withFile(
   work: (target: Target) => Promise<Reply>,
 ): Promise<Reply> {
   const { upload, session } = held;
-  const file = await context.blobs.open(upload.location);
+  const file = await openUpload(context, upload);
   if (file === null) return unknownUpload(upload.id);
   // Another registry may have stored other bytes of the same length since the last request.
   if (file.bytes > 0 && file.revision !== session.revision) context.sessions.dropHash(session);
@@ -301,11 +322,10 @@ async function withFile(
     await file.close();
     return reply;
   } catch (error) {
-    // After a disk failure the stored bytes are unknown, so the client must restart the upload.
     const closeError = await closeErrorOf(file);
     if (closeError === null && !isBlobFailure(error)) throw error;
-    // After a conflict the upload belongs to the other writer, which may still finish it.
-    if (errorCode(closeError ?? error) === uploadConflict) context.sessions.dropHash(session);
+    // After a disk failure the stored bytes are unknown, so the client must restart the upload.
+    if (keepsUpload(closeError ?? error)) context.sessions.dropHash(session);
     else await discard(context, held);
     throw error;
   } finally {
@@ -314,7 +334,7 @@ async function withFile(
 }
 
 /** Closes the file. Returns the error if that fails, or else null. */
-async function closeErrorOf(file: BlobUpload): Promise<unknown> {
+async function closeErrorOf(file: UploadFile): Promise<unknown> {
   try {
     await file.close();
     return null;
@@ -400,6 +420,7 @@ async function refuseGrant(
 }
 
 async function closeAndDiscard(context: DistributionContext, target: Target): Promise<void> {
+  target.file.forgetAppended?.();
   await target.file.close();
   await discard(context, target);
 }
@@ -418,12 +439,15 @@ async function denyForQuota(
 async function finish(
   context: DistributionContext,
   call: Call,
-  target: Target & { readonly digest: Digest },
+  target: FinalTarget,
 ): Promise<Reply> {
   const { session, file, digest } = target;
   const { verified } = session;
   // A retry after the record could not be written. Its body is already stored.
-  const again = verified?.digest === digest && verified.bytes === file.bytes;
+  const again =
+    verified?.digest === digest &&
+    verified.location === file.location &&
+    verified.bytes === file.bytes;
   if (!again) {
     const refusal = await receive(context, call, target);
     if (refusal !== null) return refusal;
@@ -435,7 +459,7 @@ async function finish(
   }
   const bytes = file.bytes;
   await file.commit();
-  session.verified = { digest, bytes };
+  session.verified = { digest, location: file.location, bytes };
   return await commit(context, call, { ...target, bytes });
 }
 
@@ -443,11 +467,12 @@ async function finish(
 async function commit(
   context: DistributionContext,
   call: Call,
-  target: Target & { readonly digest: Digest; readonly bytes: number },
+  target: FinalTarget & { readonly bytes: number },
 ): Promise<Reply> {
   const { upload, session, digest, bytes } = target;
-  const { repository, location, id: uploadId } = upload;
-  const isStored = await verifyExistingBlob(context, digest, location);
+  const { repository, id: uploadId } = upload;
+  const { location } = target.file;
+  const isStored = await verifyExistingBlob(context, target, location);
   const nowMs = context.env.clock.now();
   const record = { repository, digest, location, bytes, uploadId, isStored, nowMs };
   const committed = await withReleasedQuota(context.store, repository, () =>
@@ -459,18 +484,19 @@ async function commit(
     if (surplus !== null) await context.blobs.delete(surplus);
     return blobCreated(call, digest);
   }
-  switch (committed.error.code) {
+  const failure = committed.error;
+  if (failure.code === "contended" || failure.code === "undetermined") {
+    return tryAgainReply("the blob is being modified concurrently; try again");
+  }
+  if (failure.code !== "upload-unknown") await discard(context, target);
+  if (upload.staged !== undefined) await discardCopy(context, upload, location);
+  switch (failure.code) {
     case "upload-unknown":
       return unknownUpload(uploadId);
     case "project-unknown":
-      await discard(context, target);
-      return projectUnknownReply(repository, committed.error);
+      return projectUnknownReply(repository, failure);
     case "quota-exceeded":
-      await discard(context, target);
-      return await denyForQuota(context, call, committed.error);
-    case "contended":
-    case "undetermined":
-      return tryAgainReply("the blob is being modified concurrently; try again");
+      return await denyForQuota(context, call, failure);
   }
 }
 

@@ -11,11 +11,11 @@ import { grantUploadBytes } from "../../features/quotas/upload-allowance.store.t
 import type { CommitFailure } from "../../meta/outcome.ts";
 import type { RequestBody, TakeChunk } from "../request.ts";
 import { isAbandoned } from "./upload.core.ts";
-import { tryDiscard } from "./upload-files.ts";
+import { statUpload, tryDiscard } from "./upload-files.ts";
 
 /** If the allowance is used up, uploads that received nothing for this long expire early. */
 export const evictionIdleMs = 10 * 60_000;
-/** Uploads that one refused request checks for eviction. Each check is a call to the blob store. */
+/** Uploads that one refused request checks for eviction. Each check may be a call to the blob store. */
 const evictionChecksMax = 16;
 
 export interface AllowanceDeps {
@@ -79,7 +79,7 @@ export class UploadAllowance {
     const { env, blobs } = this.#deps;
     let hasEvicted = false;
     for (const upload of uploads.slice(0, evictionChecksMax)) {
-      const modifiedMs = (await blobs.stat(upload.location))?.modifiedMs ?? null;
+      const modifiedMs = (await statUpload(blobs, upload))?.modifiedMs ?? null;
       const age = { startedMs: upload.startedMs, modifiedMs };
       if (!isAbandoned(age, env.clock.now(), evictionIdleMs)) continue;
       if (await tryDiscard(env, this.#deps, upload)) hasEvicted = true;

@@ -10,29 +10,28 @@ import type { ManifestContent } from "../../content/manifests/content-records.ts
 import {
   isSameCopy,
   markDamage,
-  readBlobRecord,
   readStoredManifest,
   replaceManifestContent,
 } from "../../features/storage/damage.store.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import type { DistributionContext } from "../context.ts";
-import { isWhole } from "../endpoints/whole.ts";
 import { hashStored } from "./stored-hash.ts";
 
 /**
- * Verifies the existing copy of a blob that was just uploaded to `own`, and returns `isStored` for
- * `commitBlob`. Hashing happens here because it can take longer than a transaction may.
+ * Verifies the copy of a blob that existed before it was uploaded to `own`, and returns `isStored` for
+ * `commitBlob`. It never calls the blob store, which can take longer than a transaction may: a copy at
+ * any other location has just been stored and verified by another push.
  */
 export async function verifyExistingBlob(
   context: DistributionContext,
-  digest: Digest,
+  { digest, existing }: { readonly digest: Digest; readonly existing: FoundBlob | null },
   own: BlobLocation,
 ): Promise<(blob: FoundBlob) => Promise<boolean>> {
-  const existing = await withSnapshot(context.store, (reader) => readBlobRecord(reader, digest));
-  if (existing === null || existing.location === own) return (blob) => isWhole(context, blob);
-  const isGood = await isIntact(context, { ...existing, digest });
-  return async (blob) =>
-    blob.location === existing.location ? isGood : await isWhole(context, blob);
+  const isGood =
+    existing === null ||
+    existing.location === own ||
+    (await isIntact(context, { ...existing, digest }));
+  return async (blob) => (blob.location === existing?.location ? isGood : blob.isDamaged !== true);
 }
 
 export interface PushedContent {

@@ -4,6 +4,7 @@
 
 import { assert, type Env } from "@sampan/env";
 import type { Digest, DigestAlgorithm } from "@sampan/oci/model";
+import type { BlobLocation } from "../../blobs/blobs.ts";
 import type { HashPool, StreamHash } from "./hash-pool.ts";
 
 /** The limit of hashes that wait for an upload's next request. The longest idle is evicted. */
@@ -28,6 +29,7 @@ export interface UploadSession {
 
 export interface Verified {
   readonly digest: Digest;
+  readonly location: BlobLocation;
   readonly bytes: number;
 }
 

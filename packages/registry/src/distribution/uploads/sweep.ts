@@ -12,7 +12,7 @@ import { isReadOnly } from "../../features/configuration/configuration.store.ts"
 import { withSnapshot } from "../../meta/snapshot.ts";
 import type { UploadSessions } from "./sessions.ts";
 import { isAbandoned } from "./upload.core.ts";
-import { tryDiscard } from "./upload-files.ts";
+import { statUpload, tryDiscard } from "./upload-files.ts";
 
 export interface SweepOptions {
   /** An upload that receives no data for this long is discarded. */
@@ -104,7 +104,7 @@ async function isLeft(
   upload: Upload,
   time: { readonly nowMs: number; readonly expiryMs: number },
 ): Promise<boolean> {
-  const stat = await deps.blobs.stat(upload.location);
+  const stat = await statUpload(deps.blobs, upload);
   const age = { startedMs: upload.startedMs, modifiedMs: stat?.modifiedMs ?? null };
   return isAbandoned(age, time.nowMs, time.expiryMs);
 }

@@ -1,15 +1,40 @@
-// Computes the digest of an upload's stored bytes, and discards uploads. The handlers in
-// endpoints/uploads.ts turn the results into responses.
+// Opens, measures, hashes and discards uploads, whether their bytes are staged or in the blob store. The
+// handlers in endpoints/uploads.ts turn the results into responses.
 
-import { type Env, errorMessage, IoError } from "@sampan/env";
+import { type Env, errorCode, errorMessage, IoError } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
 import { type Digest, digestAlgorithm } from "@sampan/oci/model";
-import type { BlobStore, BlobUpload } from "../../blobs/blobs.ts";
-import { deleteUpload, type Upload } from "../../content/uploads/uploads.ts";
+import {
+  type BlobLocation,
+  type BlobStat,
+  type BlobStore,
+  type BlobUpload,
+  uploadConflict,
+} from "../../blobs/blobs.ts";
+import { findLocations } from "../../content/blobs/locations.ts";
+import { deleteUpload, findUpload, type Upload } from "../../content/uploads/uploads.ts";
+import { withSnapshot } from "../../meta/snapshot.ts";
 import type { BufferPool } from "../buffer-pool.ts";
 import type { HashPool } from "./hash-pool.ts";
 import type { UploadSession } from "./sessions.ts";
+import { StagedUpload, type StagingDeps } from "./staged-upload.ts";
 import { hashStored } from "./stored-hash.ts";
+
+export type UploadFile = BlobUpload & Partial<Pick<StagedUpload, "held" | "forgetAppended">>;
+
+/** Returns null if the upload's bytes are gone. */
+export async function openUpload(deps: StagingDeps, upload: Upload): Promise<UploadFile | null> {
+  const { staged, location } = upload;
+  if (staged === undefined) return await deps.blobs.open(location);
+  return new StagedUpload(deps, upload, staged.bytes);
+}
+
+/** Returns null if the upload's bytes are gone. */
+export async function statUpload(blobs: BlobStore, upload: Upload): Promise<BlobStat | null> {
+  const { staged, location } = upload;
+  if (staged === undefined) return await blobs.stat(location);
+  return { bytes: staged.bytes.byteLength, modifiedMs: staged.modifiedMs };
+}
 
 export interface UploadFilesDeps {
   readonly store: Store;
@@ -24,7 +49,7 @@ export interface UploadFilesDeps {
  */
 export async function digestOfStored(
   deps: UploadFilesDeps,
-  upload: { readonly session: UploadSession; readonly file: BlobUpload },
+  upload: { readonly session: UploadSession; readonly file: UploadFile },
   expected: Digest,
 ): Promise<Digest> {
   const { session, file } = upload;
@@ -36,6 +61,8 @@ export async function digestOfStored(
     if (hex !== null) return `${algorithm}:${hex}` as Digest;
   }
   hash?.abandon();
+  const bytes = file.held?.() ?? null;
+  if (bytes !== null) return await hashStored(deps, { type: "bytes", bytes }, algorithm);
   const body = deps.blobs.body(file.location, { start: 0, end: file.bytes });
   return await hashStored(deps, body, algorithm);
 }
@@ -56,8 +83,25 @@ export async function discardUpload(
 ): ReturnType<typeof deleteUpload> {
   const { repository, id } = upload;
   const deleted = await deleteUpload(deps.store, { repository, id });
-  if (deleted.ok) await deps.blobs.delete(deleted.value.location);
+  if (deleted.ok && deleted.value.staged === undefined) {
+    await deps.blobs.delete(deleted.value.location);
+  }
   return deleted;
+}
+
+/**
+ * Deletes the copy that a request wrote to finish a staged upload, after its transaction was refused.
+ * Once the upload is no longer staged, a location without an owner never gets one.
+ */
+export async function discardCopy(
+  deps: DiscardDeps,
+  { repository, id }: Upload,
+  location: BlobLocation,
+): Promise<void> {
+  const [upload, [owner]] = await withSnapshot(deps.store, (reader) =>
+    Promise.all([findUpload(reader, repository, id), findLocations(reader, [location])]),
+  );
+  if (upload?.staged === undefined && owner === null) await deps.blobs.delete(location);
 }
 
 /**
@@ -78,7 +122,16 @@ export async function tryDiscard(env: Env, deps: DiscardDeps, upload: Upload): P
  */
 const bodyFailures: readonly string[] = ["aborted", "stalled", "too-large"];
 
-/** Returns true for a failure after which the content of the location is unknown. */
+/** Returns true if the writer's bytes may not be what the upload holds. */
 export function isBlobFailure(error: unknown): boolean {
   return error instanceof IoError && !bodyFailures.includes(error.code);
+}
+
+/**
+ * Returns true for a failure that leaves the acknowledged bytes intact. After a conflict the other
+ * writer may still finish the upload, and after an outage its client may.
+ */
+export function keepsUpload(error: unknown): boolean {
+  const code = errorCode(error);
+  return code === uploadConflict || code === "unavailable";
 }

@@ -2,6 +2,7 @@
 // records. Everything is read before the first write, so that reads can be batched and no scan has
 // to merge the transaction's own writes.
 
+import { forEachConcurrently } from "@sampan/env/async";
 import type { Reader, Transaction } from "@sampan/kv/txn";
 import type { Digest } from "@sampan/oci/model";
 import type { BlobOf } from "../../content/blobs/blob-links.ts";
@@ -11,7 +12,7 @@ import {
   decodeBlob,
   decodeBlobLink,
 } from "../../content/blobs/blob-records.ts";
-import { type BlobUses, readBlobUses } from "../../content/blobs/blob-uses.ts";
+import { type BlobUses, readBlobUses, scansAtOnce } from "../../content/blobs/blob-uses.ts";
 import { adoptBlobs } from "../../content/blobs/optional-blobs.ts";
 import { encodeWork, type WorkItem, type WorkRow } from "../../content/gc/work-queue.ts";
 import { type ContentRecord, decodeContent } from "../../content/manifests/content-records.ts";
@@ -131,9 +132,9 @@ async function readNeededContents(
   digests: ReadonlySet<Digest>,
 ): Promise<Set<Digest>> {
   const needed = new Set<Digest>();
-  for (const digest of digests) {
+  await forEachConcurrently([...digests], scansAtOnce, async (digest) => {
     const range = referencesRange(digest, "content", null);
     if ((await reader.scan(range, { limit: 1, keysOnly: true })).length > 0) needed.add(digest);
-  }
+  });
   return needed;
 }
