@@ -78,7 +78,7 @@ export function verdict(ratio: number): string {
 }
 
 export function isCompared(entry: Row): entry is Compared {
-  return entry.peer !== null && entry.ratio !== null && entry.ratio > 0;
+  return entry.peer !== null && entry.ratio !== null && entry.ratio > 0 && entry.ratio < Infinity;
 }
 
 /** Groups rows by workload and unit, preserving their order. */

@@ -104,7 +104,9 @@ export function renderTable(rows: readonly Row[]): string {
     entry.unit,
     figure(entry.ours),
     entry.peer === null ? "–" : `${figure(entry.peer)} (${entry.peerName})`,
-    entry.ratio === null ? "–" : `${entry.ratio.toFixed(2)}×`,
+    entry.ratio === null || entry.ratio === Number.POSITIVE_INFINITY
+      ? "–"
+      : `${entry.ratio.toFixed(2)}×`,
     entry.bar === null ? "" : `${entry.bar.toFixed(2)}×${isMet(entry) ? "" : " MISSED"}`,
   ]);
   const table = [["workload", "unit", "sampan", "peer", "ratio", "target"], ...lines];

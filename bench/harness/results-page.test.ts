@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { root } from "#harness/root";
 import { isCompared, renderPlot } from "./plot.ts";
-import { type Row, type Run, readRun, row } from "./result.ts";
+import { isMet, type Row, type Run, readRun, row } from "./result.ts";
 import { renderRows, runNames, withRun, withText } from "./results-page.ts";
 import { renderHeadlines, selectHeadlines } from "./results-page-headlines.ts";
 
@@ -102,6 +102,14 @@ test("a figure appears once, beside each peer and without targets or earlier rel
     "| --- | --- | --: | --: | --: |",
     "| pull | MB/s | 300 | 200 |  |",
   ]);
+});
+
+test("a zero that is the target meets it, and is shown", () => {
+  const what = { work: "pull", unit: "requests", better: "less", bar: 1, rounds: 1 } as const;
+  const target = { name: "target", figures: [0] };
+  assert.equal(isMet(row(what, [3], target)), false);
+  assert.equal(isMet(row(what, [0], target)), true);
+  assert.match(renderRows([row(what, [0], target)]), /\| pull \| requests \| 0 \|$/);
 });
 
 test("workloads with the same units get a column for each unit", () => {

@@ -48,8 +48,13 @@ export function renderRows(all: readonly Row[]): string {
   const peers = distinct(rows.flatMap(({ peerName }) => peerName ?? [])).filter(
     (peer) => !hiddenPeers.test(peer) && !earlierRelease.test(peer),
   );
-  const ours = (work: string, unit: string) =>
-    cell(rows.find((row) => row.work === work && row.unit === unit)?.ours);
+  const ours = (work: string, unit: string) => {
+    const same = rows.filter((row) => row.work === work && row.unit === unit);
+    const meetsZero = same.some(
+      (row) => row.peerName === "target" && row.peer === 0 && row.ours === 0,
+    );
+    return meetsZero ? "0" : cell(same[0]?.ours);
+  };
   const theirs = (work: string, unit: string, peer: string) =>
     cell(rows.find((row) => row.work === work && row.unit === unit && row.peerName === peer)?.peer);
 
@@ -79,7 +84,7 @@ export function renderRows(all: readonly Row[]): string {
   return table(["Workload", "Unit"], ["Sampan", ...peers], lines);
 }
 
-/** A zero means that the figure was not measured. */
+/** A zero means that the figure was not measured, unless zero is its target. */
 function cell(value: number | null | undefined): string {
   if (!value) return "";
   return value < 10 && Number.isInteger(value) ? String(value) : figure(value);

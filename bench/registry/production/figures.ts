@@ -20,6 +20,7 @@ export const tagsCount = 1_000;
 
 export const works = {
   push: "one client: a push, with a quota",
+  hops: "one client: that push, with each request to the other registry",
   pull: "one client: a pull of that image again",
   idle: "one client: seconds after the last push",
   crowd: `${pushersCount} clients push to one project`,
@@ -32,6 +33,9 @@ export const figures = {
   pushS3: { work: works.push, unit: "S3 requests", better: "less", target: 8 },
   pushSql: { work: works.push, unit: "SQL requests", better: "less", target: 70 },
   pushMs: { work: works.push, unit: "ms", better: "less", bar: 3 },
+  hopsS3: { work: works.hops, unit: "S3 requests", better: "less" },
+  hopsSql: { work: works.hops, unit: "SQL requests", better: "less" },
+  hopsMs: { work: works.hops, unit: "ms", better: "less" },
   pullS3: { work: works.pull, unit: "S3 requests", better: "less", target: 0 },
   pullSql: { work: works.pull, unit: "SQL requests", better: "less" },
   idleSql: { work: works.idle, unit: "SQL requests/s", better: "less", target: 15 },

@@ -3,58 +3,75 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { median } from "../../harness/result.ts";
 import { type Seen, works } from "./figures.ts";
-import type { Relay } from "./relays.ts";
+import { claimsCheck, type Relay } from "./relays.ts";
 import { type Balancer, newImage } from "./session.ts";
+import { withoutDelays } from "./site.ts";
 
-const pushesCount = 6;
+const pushesCount = 4;
 const pullsCount = 4;
 /** The time from the last push until the registries count as idle. */
-const settleMs = 3_000;
-const idleSeconds = 5;
+const settleMs = 2_000;
+const idleSeconds = 4;
 
 /** Requests by kind. */
 type Counts = ReadonlyMap<string, number>;
 
-/** Counts are means, and include the background work of both registries. */
+/** Counts are means. They include the background work of both registries, except `claimsCheck`. */
 export async function measureOneClient(balancer: Balancer, printsKinds: boolean): Promise<Seen> {
   const { urls, relays } = balancer.site;
-  const session = balancer.session(
-    await balancer.createProject({ hasQuota: true, repositories: 1 }),
-  );
-  const timesMs: number[] = [];
-  const image = newImage();
-  // A push and a pull have an odd number of requests, so each registry gets every step once.
-  for (const _ of urls) await session.push(newImage());
-  const pushSql = startCounting(relays?.sql);
-  const pushS3 = startCounting(relays?.s3);
-  for (let index = 1; index <= pushesCount; index += 1) {
-    const startMs = performance.now();
-    await session.push(index === pushesCount ? image : newImage(), `v${index}`);
-    timesMs.push(performance.now() - startMs);
-  }
-  const pushMs = median(timesMs);
-  if (relays === null) return { pushMs };
+  const project = await balancer.createProject({ hasQuota: true, repositories: 1 });
   const total = (title: string, counts: Counts): number => {
     if (printsKinds) console.error(`  ${title}: ${renderKinds(counts)}`);
-    return [...counts.values()].reduce((sum, count) => sum + count, 0);
+    return [...counts].reduce((sum, [kind, count]) => sum + (kind === claimsCheck ? 0 : count), 0);
   };
-  const seen: Seen = { pushMs, pushSql: total(`${works.push}, SQL`, pushSql(pushesCount)) };
-  await sleep(settleMs);
-  // A registry may clean up after it has responded.
-  seen.pushS3 = total(`${works.push}, S3`, pushS3(pushesCount));
+  const image = newImage();
+  const measurePushes = async (work: string, hops: boolean) => {
+    const timesMs: number[] = [];
+    const countSql = startCounting(relays?.sql);
+    const countS3 = startCounting(relays?.s3);
+    for (let index = 0; index < pushesCount; index += 1) {
+      const startMs = performance.now();
+      await balancer.session(project, 0, { hops }).push(newImage());
+      timesMs.push(performance.now() - startMs);
+    }
+    const sql = total(`${work}, SQL`, countSql(pushesCount));
+    // A registry may clean up after it has responded.
+    await sleep(settleMs);
+    return { ms: median(timesMs), sql, s3: total(`${work}, S3`, countS3(pushesCount)) };
+  };
+  // Each registry checks the robot's secret and compiles its code before the measurement.
+  await withoutDelays(balancer.site, async () => {
+    await balancer.session(project).push(image, "v1");
+    for (const _ of urls.slice(1)) await balancer.session(project).push(newImage());
+  });
+  const push = await measurePushes(works.push, false);
+  if (relays === null) return { pushMs: push.ms };
 
-  const idleSql = startCounting(relays.sql);
+  const countIdle = startCounting(relays.sql);
   const idleFromMs = performance.now();
   await sleep(idleSeconds * 1000);
-  seen.idleSql = total(`${works.idle}, SQL/s`, idleSql((performance.now() - idleFromMs) / 1000));
+  const idleSql = total(`${works.idle}, SQL/s`, countIdle((performance.now() - idleFromMs) / 1000));
 
-  for (const _ of urls) await session.pull(image, `v${pushesCount}`);
-  const pullSql = startCounting(relays.sql);
-  const pullS3 = startCounting(relays.s3);
-  for (let index = 0; index < pullsCount; index += 1) await session.pull(image, `v${pushesCount}`);
-  seen.pullSql = total(`${works.pull}, SQL`, pullSql(pullsCount));
-  seen.pullS3 = total(`${works.pull}, S3`, pullS3(pullsCount));
-  return seen;
+  const pull = () => balancer.session(project).pull(image, "v1");
+  for (const _ of urls) await pull();
+  const countSql = startCounting(relays.sql);
+  const countS3 = startCounting(relays.s3);
+  for (let index = 0; index < pullsCount; index += 1) await pull();
+  const pullSql = total(`${works.pull}, SQL`, countSql(pullsCount));
+  const pullS3 = total(`${works.pull}, S3`, countS3(pullsCount));
+
+  const hopping = await measurePushes(works.hops, true);
+  return {
+    pushMs: push.ms,
+    pushSql: push.sql,
+    pushS3: push.s3,
+    idleSql,
+    pullSql,
+    pullS3,
+    hopsMs: hopping.ms,
+    hopsSql: hopping.sql,
+    hopsS3: hopping.s3,
+  };
 }
 
 /** The returned function gives the requests since this call, divided by `divisor`. */

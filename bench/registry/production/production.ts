@@ -43,7 +43,7 @@ export async function benchProduction(options: BenchOptions): Promise<Row[]> {
   if (running !== null) peers.push(harborEntrant(running, options));
   console.error(
     `Each SQL request is delayed by ${sqlDelayMs} ms, and each S3 request by ${s3DelayMs} ms. ` +
-      "A client's requests alternate between the two registries, also within an upload.",
+      "Pushes and pulls go to the two registries in turn, and each stays on its registry.",
   );
   try {
     await withServices(async (services) => {
@@ -118,7 +118,7 @@ async function measureClients(site: Site, options: BenchOptions): Promise<Seen> 
   try {
     // One client is first, because the others leave background work behind.
     return {
-      ...(isChosen(options, works.push, works.pull, works.idle) &&
+      ...(isChosen(options, works.push, works.hops, works.pull, works.idle) &&
         (await measureOneClient(balancer, isQuick))),
       ...(isChosen(options, works.tags) && (await measurePulls(balancer, timing))),
       ...(isChosen(options, works.crowd, works.quota) && (await measurePushes(balancer, timing))),

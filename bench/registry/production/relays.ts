@@ -18,6 +18,9 @@ export interface S3Relay extends Relay {
   readonly objects: ReadonlySet<string>;
 }
 
+/** The kind of request by which each registry looks for copies of its installation every 10 s. */
+export const claimsCheck = "ListObjects of claims";
+
 const host = "127.0.0.1";
 /** The message of the simple query protocol, which is one round trip. */
 const queryType = "Q".charCodeAt(0);
@@ -100,6 +103,7 @@ function s3Kind({ method, headers }: IncomingMessage, { pathname, searchParams }
     case "HEAD":
       return isBucket ? "HeadBucket" : "HeadObject";
     case "GET":
+      if (searchParams.get("prefix")?.endsWith("claims/")) return claimsCheck;
       if (searchParams.has("uploads")) return "ListMultipartUploads";
       return isPart ? "ListParts" : isBucket ? "ListObjects" : "GetObject";
     case "PUT":

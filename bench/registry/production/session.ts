@@ -63,10 +63,13 @@ export class Balancer {
     this.clients = site.urls.map((url) => createClient(url, connectionsMax));
   }
 
-  /** Sessions start at the registries in turn. */
-  session(project: Project, index = 0): Session {
+  /** Sessions get the registries in turn. If `hops` is set, so do the requests of this session. */
+  session(project: Project, index = 0, { hops = false } = {}): Session {
     const repository = project.repositories[index % project.repositories.length] ?? "";
-    return new Session(this, { repository, login: project.login, turn: this.#sessionsCount++ });
+    let turn = this.#sessionsCount++;
+    return new Session(repository, project.login, (method, path, sent) =>
+      this.#send(hops ? turn++ : turn, method, path, sent),
+    );
   }
 
   /** Calls the management API as admin, and returns the body of the response. */
@@ -76,7 +79,7 @@ export class Balancer {
       "Content-Type": "application/json",
     };
     const body = Buffer.from(json === undefined ? "" : JSON.stringify(json));
-    return (await this.send(0, method, `/api/v2.0/${path}`, { headers, body })).body.toString();
+    return (await this.#send(0, method, `/api/v2.0/${path}`, { headers, body })).body.toString();
   }
 
   async createProject(options: { hasQuota: boolean; repositories: number }): Promise<Project> {
@@ -103,7 +106,7 @@ export class Balancer {
   }
 
   /** Waits for `Retry-After` and tries again while the registry is busy. */
-  async send(turn: number, method: string, path: string, sent: Sent): Promise<Answer> {
+  async #send(turn: number, method: string, path: string, sent: Sent): Promise<Answer> {
     const client = this.clients[turn % this.clients.length];
     if (client === undefined) throw new Error("the site has no registry");
     for (let attempt = 1; ; attempt += 1) {
@@ -120,18 +123,18 @@ export class Balancer {
   }
 }
 
-/** One client of one repository. It sends one request at a time, each to the next registry. */
+type Send = (method: string, path: string, sent: Sent) => Promise<Answer>;
+
+/** One client of one repository. It sends one request at a time. */
 export class Session {
-  readonly #balancer: Balancer;
   readonly #repository: string;
   readonly #login: string;
-  #turn: number;
+  readonly #send: Send;
 
-  constructor(balancer: Balancer, of: { repository: string; login: string; turn: number }) {
-    this.#balancer = balancer;
-    this.#repository = of.repository;
-    this.#login = of.login;
-    this.#turn = of.turn;
+  constructor(repository: string, login: string, send: Send) {
+    this.#repository = repository;
+    this.#login = login;
+    this.#send = send;
   }
 
   /** Gets a token, finds the base layer, uploads the other blobs, and puts the manifest. */
@@ -183,13 +186,9 @@ export class Session {
   send(method: string, path: string, sent: Sent): Promise<Answer> {
     return this.#send(method, `/v2/${this.#repository}/${path}`, sent);
   }
-
-  #send(method: string, path: string, sent: Sent): Promise<Answer> {
-    return this.#balancer.send(this.#turn++, method, path, sent);
-  }
 }
 
-/** Only the path and the query are used, because the next request goes to another registry. */
+/** Only the path and the query are used, because the next request may go to another registry. */
 function locationOf({ headers }: Answer): URL {
   return new URL(headers.location ?? "", "http://127.0.0.1");
 }
