@@ -29,7 +29,7 @@ export type Body<Value, Failure> = (
 ) => Promise<Result<Value, Failure>>;
 
 /** The maximum number of undetermined commits before the caller gets the failure. */
-const undeterminedRunsMax = 3;
+export const undeterminedRunsMax = 3;
 
 /**
  * Runs `body` in a transaction, and runs it again after an undetermined commit. The body must be
@@ -67,13 +67,13 @@ export async function runTransaction<Value, Failure>(
  */
 export function unlessDone<Value, Failure>(
   result: Result<Value, Failure>,
-  attempt: Attempt,
+  attempt: Pick<Attempt, "mayBeDone">,
 ): Result<Value, Failure | { readonly code: "undetermined" }> {
   return result.ok || !attempt.mayBeDone ? result : err({ code: "undetermined" });
 }
 
 /** A transaction that expired before its commit wrote nothing, so it is reported as contended. */
-async function transactInTime<T>(
+export async function transactInTime<T>(
   store: Store,
   fn: (transaction: Transaction) => Promise<T>,
 ): Promise<Outcome<T>> {

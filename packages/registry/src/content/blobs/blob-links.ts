@@ -6,7 +6,7 @@
 // the blob. Only that case costs a scan, and pushes that share a layer never conflict over its link.
 
 import type { Result } from "@sampan/env";
-import { err, ok } from "@sampan/env";
+import { assert, err, ok } from "@sampan/env";
 import type { Key, Range, Reader, Store, Transaction } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
 import type { BlobLocation } from "../../blobs/blobs.ts";
@@ -20,6 +20,7 @@ import {
   refreshPendingLinks,
   reserveBlob,
 } from "../../features/quotas/quota-reservations.store.ts";
+import { type GroupedWrite, runGrouped } from "../../meta/group-commit.ts";
 import { getGroups } from "../../meta/groups.ts";
 import {
   blobKey,
@@ -31,18 +32,18 @@ import {
   referencesRange,
   uploadKey,
 } from "../../meta/keys.ts";
-import type { Attempt, CommitFailure } from "../../meta/outcome.ts";
+import type { CommitFailure } from "../../meta/outcome.ts";
 import { runTransaction } from "../../meta/outcome.ts";
 import { readable } from "../../meta/record-bytes.ts";
 import type { RecordState } from "../../meta/record-state.ts";
 import { live } from "../../meta/record-state.ts";
-import { addWork, type WorkItem } from "../gc/work-queue.ts";
+import { addNewLink, addWork, type WorkItem } from "../gc/work-queue.ts";
 import { admissionKeys, type ProjectUnknown, refusalIn } from "../project-admission.ts";
 import { decodeUpload } from "../uploads/uploads.ts";
 import type { BlobLinkRecord, BlobRecord } from "./blob-records.ts";
 import { decodeBlob, decodeBlobLink, encodeBlob, encodeBlobLink } from "./blob-records.ts";
 import { encodeLocation } from "./locations.ts";
-import { adoptLinkedBlob } from "./optional-blob-adoption.ts";
+import { findAdopter, holdBlob } from "./optional-blob-adoption.ts";
 
 export interface FoundBlob {
   readonly location: BlobLocation;
@@ -110,9 +111,10 @@ export interface BlobCommit {
   readonly uploadId: string | null;
   /**
    * Returns whether an existing copy of the blob is intact. If it is not, the new bytes replace it,
-   * which is how a push repairs a damaged blob.
+   * which is how a push repairs a damaged blob. A promise is awaited between two transactions, so
+   * return an answer that is already known directly.
    */
-  readonly isStored: (blob: FoundBlob) => Promise<boolean>;
+  readonly isStored: (blob: FoundBlob) => boolean | Promise<boolean>;
   /** Wall clock, milliseconds since the epoch. */
   readonly nowMs: number;
 }
@@ -136,45 +138,98 @@ export type BlobCommitFailure =
  * Turns uploaded bytes into a blob of the repository. It is safe to retry after an undetermined
  * outcome: bytes that already belong to the blob are never returned as surplus.
  */
-export function commitBlob(
+export async function commitBlob(
   store: Store,
   commit: BlobCommit,
 ): Promise<Result<CommittedBlob, BlobCommitFailure | CommitFailure>> {
-  const contested: Contested = { quota: [] };
-  return runTransaction(store, (transaction, attempt) =>
-    runCommit(transaction, commit, attempt, contested),
-  );
+  const known: Known = { isLimited: false, mayBeDone: false, copies: new Map() };
+  for (let checks = 0; checks < copyChecksMax; checks += 1) {
+    const committed = await runLinking(store, commit, known, (transaction, attempt) => {
+      known.mayBeDone ||= attempt.mayBeDone;
+      return runCommit(transaction, commit, known);
+    });
+    if (committed.ok) return committed;
+    const { error } = committed;
+    if (error.code === "contended") break;
+    if (error.code !== "unchecked") return err(error);
+    known.copies.set(error.copy, await error.answer);
+  }
+  return err({ code: known.mayBeDone ? "undetermined" : "contended" });
 }
 
-/** The quota key, if an earlier run found a limit. A retry waits for it before it reads. */
-interface Contested {
-  quota: readonly Key[];
+/** A commit gives up if the blob's copy is replaced this often while it is being checked. */
+const copyChecksMax = 4;
+
+/** What earlier runs of a commit have found. */
+interface Known {
+  isLimited: boolean;
+  mayBeDone: boolean;
+  /** The answers of `isStored`. */
+  readonly copies: Map<string, boolean | Promise<boolean>>;
+}
+
+/** The blob store is being asked about the existing copy, which other pushes must not wait for. */
+interface Unchecked {
+  readonly code: "unchecked";
+  readonly copy: string;
+  readonly answer: Promise<boolean>;
+}
+
+function checkCopy(commit: BlobCommit, blob: BlobRecord, { copies }: Known): boolean | Unchecked {
+  const copy = `${blob.isDamaged === true} ${blob.location}`;
+  const answer = copies.get(copy) ?? commit.isStored(blob);
+  copies.set(copy, answer);
+  if (typeof answer === "boolean") return answer;
+  // Nobody awaits it if a later run of the transaction finds another copy.
+  answer.catch(() => {});
+  return { code: "unchecked", copy, answer };
+}
+
+/** About as many keys as a commit or a mount writes. */
+const linkWeight = 10;
+
+/** Runs a transaction that links a blob. In a project with a limit, it joins the group commit. */
+async function runLinking<Value, Failure>(
+  store: Store,
+  { repository, digest }: BlobOf,
+  met: { readonly isLimited: boolean },
+  body: GroupedWrite<Value, Failure>["body"],
+): Promise<Result<Value, Failure | ProjectUnknown | CommitFailure>> {
+  const project = projectOf(repository);
+  if (project === null) return err({ code: "project-unknown" });
+  return await runGrouped(store, {
+    key: quotaKey(project),
+    needsKey: () => met.isLimited,
+    contested: () => [blobKey(digest), blobLinkKey(repository, digest)],
+    weight: linkWeight,
+    body,
+  });
 }
 
 async function runCommit(
   transaction: Transaction,
   commit: BlobCommit,
-  attempt: Attempt,
-  contested: Contested,
-): Promise<Result<CommittedBlob, BlobCommitFailure>> {
+  known: Known,
+): Promise<Result<CommittedBlob, BlobCommitFailure | Unchecked>> {
   const { repository, digest, location } = commit;
-  if (attempt.isRetry) await transaction.lock([...contested.quota, blobKey(digest)], { hot: true });
   const seen = await readCommit(transaction, commit);
+  known.isLimited = seen.quota !== null;
   const blob = readable(seen.blob, decodeBlob);
   const isOurs = blob?.location === location;
   // The caller deletes the bytes after a refusal, so an earlier attempt that committed must not get one.
   if (seen.refusal !== null && isOurs) return ok({ location, surplus: null });
   if (seen.refusal !== null) return err(seen.refusal);
-  const isReused = blob !== null && (isOurs || (await commit.isStored(blob)));
+  const isIntact = blob !== null && (isOurs || checkCopy(commit, blob, known));
+  if (typeof isIntact !== "boolean") return err(isIntact);
+  const isReused = blob !== null && isIntact;
   if (!ownsUpload(commit, seen.upload)) {
-    const done = isOurs || (isReused && attempt.mayBeDone && seen.link);
+    const done = isOurs || (isReused && known.mayBeDone && seen.link);
     if (!done) return err({ code: "upload-unknown" });
   }
   // If the location is the blob's already, an earlier run was committed and made the reservation.
   const link = { repository, digest, bytes: commit.bytes };
-  const excess = isOurs ? null : await reserve(transaction, link, seen.quota, contested);
+  const excess = await linkBlob(transaction, link, isOurs ? null : seen.quota, commit.nowMs);
   if (excess !== null) return err({ code: "quota-exceeded", ...excess });
-  await linkBlob(transaction, link, commit.nowMs);
   if (commit.uploadId !== null) transaction.delete(uploadKey(commit.uploadId));
   if (!isReused) {
     const record: BlobRecord = { state: live, bytes: commit.bytes, location };
@@ -208,19 +263,6 @@ async function readCommit(transaction: Transaction, commit: BlobCommit) {
   return { refusal: refusalIn(values.project), quota, upload, blob, link: link !== null };
 }
 
-/** Counts a new link against the project's limit, if it has one. Returns null if the blob fits. */
-async function reserve(
-  transaction: Transaction,
-  link: BlobOf & { readonly bytes: number },
-  quota: Uint8Array | null,
-  contested: Contested,
-): Promise<QuotaExcess | null> {
-  const project = projectOf(link.repository);
-  if (quota === null || project === null) return null;
-  contested.quota = [quotaKey(project)];
-  return await reserveBlob(transaction, { ...link, project }, decodeQuota(quota));
-}
-
 function ownsUpload(commit: BlobCommit, value: Uint8Array | null): boolean {
   if (commit.uploadId === null) return true;
   if (value === null) return false;
@@ -230,20 +272,34 @@ function ownsUpload(commit: BlobCommit, value: Uint8Array | null): boolean {
   return upload.repository === commit.repository && isItsLocation;
 }
 
-/** Writes the link live. A manifest that awaits the blob as a foreign layer references it at once. */
+/**
+ * Writes the link live, and counts it against `quota` unless that is null. Returns the excess instead if the
+ * blob does not fit. A manifest that awaits the blob as a foreign layer references it at once.
+ */
 async function linkBlob(
   transaction: Transaction,
   blob: BlobOf & { readonly bytes: number },
+  quota: Uint8Array | null,
   linkedMs: number,
-): Promise<void> {
+): Promise<QuotaExcess | null> {
   const of = { repository: blob.repository, digest: blob.digest };
-  putLink(transaction, of, { state: live, linkedMs });
-  addWork(transaction, "linked", { atMs: linkedMs, items: [{ kind: "link", ...of }] });
   const project = projectOf(of.repository);
-  if (project !== null && (await adoptLinkedBlob(transaction, blob))) {
+  assert(project !== null, "the caller has found the project");
+  const pending = { ...blob, project };
+  const usage = quota === null ? null : decodeQuota(quota);
+  const [excess, adopter] = await Promise.all([
+    usage === null ? null : reserveBlob(transaction, pending, usage),
+    findAdopter(transaction, of),
+  ]);
+  if (excess !== null) return excess;
+  putLink(transaction, of, { state: live, linkedMs });
+  addNewLink(transaction, { kind: "link", ...of }, linkedMs);
+  if (adopter !== null) {
+    await holdBlob(transaction, blob, adopter);
     // The adoption has charged the blob, so its reservation ends.
-    await refreshPendingLinks(transaction, project, [{ ...blob, project }]);
+    await refreshPendingLinks(transaction, project, [pending]);
   }
+  return null;
 }
 
 export function putLink(transaction: Transaction, of: BlobOf, link: BlobLinkRecord): void {
@@ -279,9 +335,8 @@ export function mountBlob(
   mount: BlobMount,
 ): Promise<Result<FoundBlob, BlobMountFailure | CommitFailure>> {
   const { from, repository, digest } = mount;
-  const contested: Contested = { quota: [] };
-  return runTransaction<FoundBlob, BlobMountFailure>(store, async (transaction, attempt) => {
-    if (attempt.isRetry) await transaction.lock(contested.quota, { hot: true });
+  const met = { isLimited: false };
+  return runLinking<FoundBlob, BlobMountFailure>(store, mount, met, async (transaction) => {
     const project = projectOf(repository);
     if (project === null) return err({ code: "project-unknown" });
     const keys = [quotaKey(project), blobLinkKey(from, digest), blobKey(digest)];
@@ -289,6 +344,7 @@ export function mountBlob(
       ...keys,
       ...admissionKeys(project),
     ]);
+    met.isLimited = quota !== null;
     const refusal = refusalIn(admission);
     if (refusal !== null) return err(refusal);
     const blob = readable(value, decodeBlob);
@@ -296,10 +352,9 @@ export function mountBlob(
     const counts = await linkCounts(transaction, link, { repository: from, digest });
     if (!counts) return err({ code: "blob-unknown" });
     const added = { repository, digest, bytes: blob.bytes };
-    const excess = await reserve(transaction, added, quota, contested);
+    const excess = await linkBlob(transaction, added, quota, mount.nowMs);
     if (excess !== null) return err({ code: "quota-exceeded", ...excess });
     rescueBlob(transaction, digest, blob);
-    await linkBlob(transaction, added, mount.nowMs);
     return ok({ location: blob.location, bytes: blob.bytes });
   });
 }
@@ -338,11 +393,12 @@ export function deleteBlob(
   { repository, digest, nowMs }: BlobDeletion,
 ): Promise<Result<null, BlobDeletionFailure | CommitFailure>> {
   const of = { repository, digest };
-  const contested: Contested = { quota: [] };
+  /** The quota key, if an earlier run found a reservation. A retry waits for it before it reads. */
+  let contested: Key[] = [];
   return runTransaction<null, BlobDeletionFailure>(store, async (transaction, attempt) => {
     const project = projectOf(repository);
     if (project === null) return err({ code: "blob-unknown" });
-    if (attempt.isRetry) await transaction.lock(contested.quota, { hot: true });
+    if (attempt.isRetry) await transaction.lock(contested, { hot: true });
     const keys = [blobLinkKey(repository, digest), pendingLinkKey({ ...of, project })];
     const [value = null, pending = null] = await transaction.getMany(keys);
     const link = value === null ? null : decodeBlobLink(value);
@@ -354,7 +410,7 @@ export function deleteBlob(
     condemnLink(transaction, of, link);
     addWork(transaction, "freed", { atMs: nowMs, items: [{ kind: "link", ...of }] });
     if (pending !== null) {
-      contested.quota = [quotaKey(project)];
+      contested = [quotaKey(project)];
       await refreshPendingLinks(transaction, project, [
         { ...of, project, bytes: bytesIn(pending) },
       ]);

@@ -31,16 +31,6 @@ export async function findAdopter(
   return segments.digest();
 }
 
-/** Call it in a transaction that links the blob. Returns true if a manifest has adopted the blob. */
-export async function adoptLinkedBlob(
-  transaction: Transaction,
-  blob: BlobOf & { readonly bytes: number },
-): Promise<boolean> {
-  const manifest = await findAdopter(transaction, blob);
-  if (manifest !== null) await holdBlob(transaction, blob, manifest);
-  return manifest !== null;
-}
-
 /** The caller makes sure that the blob and its link are live. */
 export async function holdBlob(
   transaction: Transaction,

@@ -45,6 +45,18 @@ export interface WorkRow {
 
 type Work = Pick<WorkRow, "atMs" | "items" | "isUrgent">;
 
+/** The links that each transaction has queued. The writes of a group commit share one row. */
+const newLinks = new WeakMap<Transaction, Work>();
+
+/** Queues a link that was written at `linkedMs`. A transaction may call it for any number of links. */
+export function addNewLink(transaction: Transaction, item: LinkItem, linkedMs: number): void {
+  const { atMs, items } = newLinks.get(transaction) ?? { atMs: 0, items: [] };
+  // Garbage collection skips a link that is newer than its row.
+  const work = { atMs: Math.max(atMs, linkedMs), items: [...items, item] };
+  newLinks.set(transaction, work);
+  addWork(transaction, "linked", work);
+}
+
 /** Queues work. Call it at most once per stage in a transaction. */
 export function addWork(transaction: Transaction, stage: CollectionStage, work: Work): void {
   if (work.items.length === 0) return;

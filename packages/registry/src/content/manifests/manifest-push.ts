@@ -1,4 +1,5 @@
-// Pushes a manifest in one transaction, so that the push is atomic.
+// Pushes a manifest in one transaction, so that the push is atomic. Pushes into a project that would
+// conflict share that transaction (meta/group-commit.ts).
 //
 // Under snapshot isolation, records that a push only reads can change concurrently. Where that
 // matters:
@@ -7,7 +8,7 @@
 //   unreferenced;
 // - the project is locked if the repository is new, to conflict with a deletion of the project;
 // - condemned blobs and content are rewritten, to conflict with garbage collection;
-// - the quota record is written if the project has a limit (quota-charge.ts);
+// - the quota record is written if the project has a limit (quota-charge.store.ts);
 // - blob links and an existing repository are only read. Their deletion waits instead
 //   (blob-links.ts, repositories.ts), so that pushes to one repository do not conflict.
 
@@ -31,6 +32,7 @@ import { chargeQuota } from "../../features/quotas/quota-charge.store.ts";
 import { quotaKey } from "../../features/quotas/quota-keys.store.ts";
 import { noteRefusal } from "../../features/quotas/quotas.store.ts";
 import { minimumsKey } from "../../features/system-policy/policy.store.ts";
+import { runGrouped } from "../../meta/group-commit.ts";
 import type { Values } from "../../meta/groups.ts";
 import { getGroups } from "../../meta/groups.ts";
 import {
@@ -46,7 +48,7 @@ import {
   tagKey,
 } from "../../meta/keys.ts";
 import type { Attempt, CommitFailure } from "../../meta/outcome.ts";
-import { runTransaction, unlessDone } from "../../meta/outcome.ts";
+import { unlessDone } from "../../meta/outcome.ts";
 import { readable } from "../../meta/record-bytes.ts";
 import { live } from "../../meta/record-state.ts";
 import { decodeBlob } from "../blobs/blob-records.ts";
@@ -170,8 +172,7 @@ export async function putManifestIn(
   push: ManifestPush,
 ): Promise<Result<PushedManifest, ManifestPushFailure | AttemptFailure>> {
   const plan = planPush({ ...push, isCopy: true });
-  const attempt = { isRetry: false, mayBeDone: false, isOurs: () => false };
-  return plan.ok ? runPush(transaction, plan.value, attempt) : plan;
+  return plan.ok ? runPush(transaction, plan.value, { mayBeDone: false }) : plan;
 }
 
 function planPush(push: ManifestPush): Result<Plan, ManifestPushFailure> {
@@ -196,15 +197,29 @@ function planPush(push: ManifestPush): Result<Plan, ManifestPushFailure> {
   });
 }
 
+/** About as many keys as a push writes for the manifest, and for each of its blobs, children and tags. */
+const manifestWeight = 8;
+const referenceWeight = 3;
+
 /** A deleted repository is emptied before a push revives it. */
 async function commitPush(
   store: Store,
   plan: Plan,
 ): Promise<Result<PushedManifest, ManifestPushFailure | CommitFailure>> {
+  const { push, project, outline, met } = plan;
+  const named =
+    outline.blobs.length + (outline.optionalBlobs?.length ?? 0) + outline.children.length;
   for (;;) {
-    const pushed = await runTransaction(store, async (transaction, attempt) =>
-      unlessDone(await runPush(transaction, plan, attempt), attempt),
-    );
+    const pushed = await runGrouped(store, {
+      key: quotaKey(project),
+      needsKey: () => met.limited,
+      contested: () => contestedKeys(plan),
+      // A tag's history has one row for each transaction.
+      exclusive: push.tags.map((tag) => tagKey(push.repository, tag)),
+      weight: manifestWeight + referenceWeight * (named + push.tags.length),
+      body: async (transaction, attempt) =>
+        unlessDone(await runPush(transaction, plan, attempt), attempt),
+    });
     if (pushed.ok) return pushed;
     if (pushed.error.code !== "being-deleted") return err(pushed.error);
     const finished = await finishDeletion(store, plan.push.repository);
@@ -221,30 +236,28 @@ interface Plan {
   readonly outline: Outline;
   /** The manifest's encoded referrer record, or null if it has no subject. */
   readonly referrer: Uint8Array | null;
-  /** What the previous attempt found. It only decides which locks a retry waits for. */
+  /** What the previous attempt found. It only decides what a push waits for. */
   readonly met: { linked: boolean; limited: boolean };
 }
 
 /**
- * Returns the keys that concurrent pushes contend for, in lock order: the quota, the manifest link
- * (or the project, for a new manifest), then the tags.
+ * Returns the keys besides the quota that concurrent pushes contend for: the manifest link (or the
+ * project, for a new manifest) and the tags.
  */
 function contestedKeys({ push, project, met }: Plan): Key[] {
-  const quota = met.limited ? [quotaKey(project)] : [];
   const first = met.linked ? manifestKey(push.repository, push.digest) : projectKey(project);
-  const tags = push.tags.map((tag) => tagKey(push.repository, tag)).sort(Buffer.compare);
-  return [...quota, first, ...tags];
+  return [first, ...push.tags.map((tag) => tagKey(push.repository, tag))];
 }
 
 async function runPush(
   transaction: Transaction,
   planned: Plan,
-  attempt: Attempt,
+  attempt: Pick<Attempt, "mayBeDone">,
 ): Promise<Result<PushedManifest, ManifestPushFailure | AttemptFailure>> {
-  if (attempt.isRetry) await transaction.lock(contestedKeys(planned), { hot: true });
   const plan = await withOptionalBlobs(transaction, planned);
   const { push, outline } = plan;
   const read = await readPush(transaction, plan);
+  plan.met.limited = read.quota[0] !== null;
   const tags = push.tags.map((tag, index) =>
     repairTag(transaction, { repository: push.repository, tag }, read.tags[index] ?? null),
   );
@@ -354,11 +367,10 @@ function readPush(transaction: Transaction, { push, project, outline }: Plan) {
 /** Charges the push to the quota. The value is null if the project has no limit. */
 async function chargePush(
   transaction: Transaction,
-  { push, project, outline, met }: Plan,
+  { push, project, outline }: Plan,
   seen: Seen,
 ): Promise<Result<QuotaCharged | null, QuotaExcess>> {
   const value = seen.quota[0] ?? null;
-  met.limited = value !== null;
   if (value === null) return ok(null);
   const named: Named[] = [{ kind: "content", digest: push.digest, bytes: push.bytes }];
   for (const [index, digest] of outline.blobs.entries()) {

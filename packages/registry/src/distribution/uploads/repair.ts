@@ -26,12 +26,12 @@ export async function verifyExistingBlob(
   context: DistributionContext,
   { digest, existing }: { readonly digest: Digest; readonly existing: FoundBlob | null },
   own: BlobLocation,
-): Promise<(blob: FoundBlob) => Promise<boolean>> {
+): Promise<(blob: FoundBlob) => boolean> {
   const isGood =
     existing === null ||
     existing.location === own ||
     (await isIntact(context, { ...existing, digest }));
-  return async (blob) => (blob.location === existing?.location ? isGood : blob.isDamaged !== true);
+  return (blob) => (blob.location === existing?.location ? isGood : blob.isDamaged !== true);
 }
 
 export interface PushedContent {

@@ -16,7 +16,12 @@ import { blobKey, projectReferencesRange } from "../../meta/keys.ts";
 import { charge, type QuotaExcess, refund } from "./quota.core.ts";
 import { quotaKey } from "./quota-keys.store.ts";
 import { decodeQuota, encodeQuota, type QuotaRecord } from "./quota-records.store.ts";
-import { claimReservations, findExcess, restoreReservations } from "./quota-reservations.store.ts";
+import {
+  claimReservations,
+  findExcess,
+  prefetchReservations,
+  restoreReservations,
+} from "./quota-reservations.store.ts";
 
 /** A blob that a manifest references, or the manifest itself. */
 export interface Named {
@@ -50,7 +55,11 @@ export async function chargeQuota(
 ): Promise<Result<QuotaCharged, QuotaExcess>> {
   const before = decodeQuota(change.value);
   const { project, repository } = change;
-  const added = await findUnreferenced(transaction, change);
+  const manifest = { project, repository, blobs: change.named.filter(isBlob) };
+  const [added] = await Promise.all([
+    findUnreferenced(transaction, change),
+    prefetchReservations(transaction, manifest),
+  ]);
   const addedBytes = sumOf(added);
   const allowed = { ...before, hardBytes: before.hardBytes + overdraftBytes };
   const addition = { project, usage: allowed, addedBytes, blobs: added.filter(isBlob) };
@@ -67,7 +76,7 @@ export async function chargeQuota(
     updatedMs: change.nowMs,
   };
   transaction.put(quotaKey(change.project), encodeQuota(quota));
-  await claimReservations(transaction, { project, repository, blobs: change.named.filter(isBlob) });
+  await claimReservations(transaction, manifest);
   return ok({ quota, warns });
 }
 

@@ -1,5 +1,5 @@
 // The stored quota and usage of a project. A quota record exists only if the project has a limit:
-// all pushes into the project write this one key, which serializes them.
+// all pushes into the project write this one key, so those that wait share a transaction.
 
 import { decodeJson, encodeJson, RecordReader, RecordWriter } from "../../meta/record-bytes.ts";
 import type { Usage } from "./quota.core.ts";

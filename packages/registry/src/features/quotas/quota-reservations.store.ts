@@ -15,6 +15,7 @@
 
 import type { Result } from "@sampan/env";
 import { ok } from "@sampan/env";
+import { forEachConcurrently } from "@sampan/env/async";
 import type { Entry, Key, Range, Reader, Store, Transaction } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
 import { decodeBlobLink } from "../../content/blobs/blob-records.ts";
@@ -89,8 +90,12 @@ export async function reserveBlob(
 ): Promise<QuotaExcess | null> {
   const { project, digest, bytes } = link;
   await transaction.lock([quotaKey(project)]);
-  if (await isReferencedInRepository(transaction, link)) return null;
-  if (!(await isReferencedInProject(transaction, project, digest))) {
+  const [isPaid] = await Promise.all([
+    isReferencedInProject(transaction, project, digest),
+    prefetchReservations(transaction, { project, repository: link.repository, blobs: [link] }),
+  ]);
+  if (isPaid && (await isReferencedInRepository(transaction, link))) return null;
+  if (!isPaid) {
     const excess = await findExcess(transaction, {
       project,
       usage,
@@ -165,6 +170,19 @@ function withinKeyBudget<Item>(items: readonly Item[], { blobs }: ManifestBlobs)
   return items.slice(0, Math.max(0, Math.floor((blobKeysMax - blobs.length) / 2)));
 }
 
+/**
+ * Reads what reserving or claiming the blobs will need. A group commit caches its reads, so this turns
+ * several round trips into one, which the caller overlaps with its scans.
+ */
+export async function prefetchReservations(reader: Reader, manifest: ManifestBlobs): Promise<void> {
+  const { project, repository } = manifest;
+  const keys = withinKeyBudget(manifest.blobs, manifest).flatMap(({ digest }) => [
+    reservationKey(project, digest),
+    pendingLinkKey({ project, repository, digest }),
+  ]);
+  await reader.getMany([reservedBytesKey(project), ...keys]);
+}
+
 /** Ends the pending links and reservations of a new manifest's blobs, which its push charges. */
 export async function claimReservations(
   transaction: Transaction,
@@ -203,6 +221,8 @@ export async function restoreReservations(
 
 /** Pending links that one transaction refreshes. Each costs up to four reads and two writes. */
 const refreshPage = 128;
+/** Concurrent scans of a refresh, which may hold the lock that the project's pushes wait for. */
+const scansTogetherMax = 64;
 
 /**
  * Removes those of the project's `links` that are no longer pending, and corrects the reservations of
@@ -216,20 +236,26 @@ export async function refreshPendingLinks(
   const values = await transaction.getMany(
     links.map(({ repository, digest }) => blobLinkKey(repository, digest)),
   );
+  const stillPending = new Set<Digest>();
   let hasRemoved = false;
-  for (const [index, link] of links.entries()) {
-    const value = values[index] ?? null;
-    const isLive = readable(value, decodeBlobLink)?.state.type === "live";
-    if (isLive && !(await isReferencedInRepository(transaction, link))) continue;
-    transaction.delete(pendingLinkKey(link));
-    hasRemoved = true;
-  }
+  await forEachConcurrently(links, scansTogetherMax, async (link, index) => {
+    const isLive = readable(values[index], decodeBlobLink)?.state.type === "live";
+    if (isLive && !(await isReferencedInRepository(transaction, link))) {
+      stillPending.add(link.digest);
+    } else {
+      transaction.delete(pendingLinkKey(link));
+      hasRemoved = true;
+    }
+  });
   const wanted: SizedBlob[] = [];
-  for (const [digest, bytes] of new Map(links.map((link) => [link.digest, link.bytes]))) {
-    const isPending = await hasAny(transaction, under(pendingLinksPrefix(project, digest)));
+  const blobs = [...new Map(links.map((link) => [link.digest, link.bytes]))];
+  await forEachConcurrently(blobs, scansTogetherMax, async ([digest, bytes]) => {
+    const isPending =
+      stillPending.has(digest) ||
+      (await hasAny(transaction, under(pendingLinksPrefix(project, digest))));
     const isReserved = isPending && !(await isReferencedInProject(transaction, project, digest));
     wanted.push({ digest, bytes: isReserved ? bytes : 0 });
-  }
+  });
   const hasChanged = await setReservations(transaction, project, wanted);
   if (hasRemoved || hasChanged) await transaction.lock([quotaKey(project)]);
 }
