@@ -201,6 +201,7 @@ export function createApiFeatures(env: Env, deps: FeatureDeps, options: FeatureO
   const scanning = createScanning(env, { ...deps, advisories, selectScanner }, options);
   const sbomDeps = { ...deps, scans: scanning.scans, reports: scanning.reports };
   const signingDeps = { ...deps, verdicts: createVerdicts(env, deps) };
+  const artifacts = createArtifactsFeature(env, signingDeps);
   const features = [
     createSystemFeature(env, deps),
     createStorageFeature(env, deps, options),
@@ -216,14 +217,14 @@ export function createApiFeatures(env: Env, deps: FeatureDeps, options: FeatureO
     createRobotsFeature(),
     createAccountImportFeature(),
     createWorkloadIdentityFeature(),
-    createArtifactsFeature(env, signingDeps),
+    artifacts,
     scanning.createFeature(createSbomScans(env, sbomDeps)),
     createSbomFeature(env, sbomDeps, options),
     feed,
     createScannersFeature(),
     createSecurityHubFeature(env, { store: deps.store, reports: scanning.reports }),
     createLabelsFeature(),
-    createChartsFeature(env, deps),
+    createChartsFeature(env, { ...deps, listIndex: artifacts.listIndex }),
     createTagHistoryFeature(env, deps),
     createTrashFeature(env, deps),
     createImportedContentFeature(),

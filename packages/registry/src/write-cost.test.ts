@@ -128,8 +128,8 @@ check("a push and a deletion read and write a fixed number of keys", async ({ pu
   assert.deepEqual(
     [await count(() => push("v2")), await count(image.remove)],
     [
-      { gets: 37, scans: 2, rows: 0, writes: 28, commits: 5 },
-      { gets: 28, scans: 17, rows: 2, writes: 29, commits: 1 },
+      { gets: 39, scans: 2, rows: 0, writes: 30, commits: 5 },
+      { gets: 29, scans: 17, rows: 2, writes: 31, commits: 1 },
     ],
   );
 });

@@ -195,6 +195,32 @@ function testsOf(condition: Condition): readonly Test[] {
   }
 }
 
+function numberIn(text: string): number {
+  return momentOf(text) ?? (text === "" ? Number.NaN : Number(text));
+}
+
+/** Returns the range of whole numbers from 0 that match all conditions, or null if they are no range. */
+export function boundsOf(
+  conditions: readonly Condition[],
+): { readonly min: number; readonly max: number } | null {
+  let [min, max] = [0, Number.MAX_SAFE_INTEGER];
+  for (const condition of conditions) {
+    const { type } = condition;
+    if (type === "has" || type === "any" || type === "all") return null;
+    const [from, to] =
+      type === "between" ? [condition.from, condition.to] : [condition.value, condition.value];
+    if (from !== null && type !== "below") {
+      const number = numberIn(from);
+      min = Math.max(min, type === "above" ? Math.floor(number) + 1 : Math.ceil(number));
+    }
+    if (to !== null && type !== "above") {
+      const number = numberIn(to);
+      max = Math.min(max, type === "below" ? Math.ceil(number) - 1 : Math.floor(number));
+    }
+  }
+  return Number.isNaN(min) || Number.isNaN(max) ? null : { min, max };
+}
+
 export function containsIgnoringCase(text: string, part: string): boolean {
   return text.toLowerCase().includes(part.toLowerCase());
 }
@@ -204,7 +230,6 @@ export function containsIgnoringCase(text: string, part: string): boolean {
  * compared with something else. Numbers and times are compared as such, also if they are text.
  */
 function comparedWith(operand: string): (value: Value) => number {
-  const numberIn = (text: string) => momentOf(text) ?? (text === "" ? Number.NaN : Number(text));
   const right = numberIn(operand);
   return (value) => {
     if (typeof value === "boolean") return Number(value) - Number(parseBoolean(operand));

@@ -1,11 +1,11 @@
 // Lists of any length. The store holds each list in one order, in which it finds any page directly,
-// forwards or backwards, and it can search one field for a substring. Every other sort or filter scans
-// the list in batches and retains a bounded number of items (sorted-page.ts).
+// forwards or backwards, and it can search one field for a substring. A list may have indexes for more.
+// Every other sort or filter scans it in batches and retains a bounded number of items (sorted-page.ts).
 
 import type { Result } from "@sampan/env";
 import { err, ok } from "@sampan/env";
 import { failed } from "./failure.ts";
-import type { Condition, Filtered, SortFields } from "./filter.ts";
+import type { Condition, Filtered, SortFields, SortKey } from "./filter.ts";
 import { comparatorOf, matcherOf, parseFilter, parseSortKeys } from "./filter.ts";
 import type { PageQuery } from "./paging.ts";
 import type { ApiReply } from "./route.ts";
@@ -43,11 +43,18 @@ export interface Listing<Item> {
     conditions: readonly Condition[],
   ): readonly Filtered[] | Promise<readonly Filtered[]>;
   page(page: StorePage): Promise<Page<Item>>;
+  /** Returns the page that a scan would, or null if no index can. */
+  indexed?(request: IndexRequest): Promise<Page<Item> | null>;
   /**
    * Yields batches that include every matching item once, in a repeatable order. Without this, a scan
    * calls `page` repeatedly.
    */
   scan?(request: ScanRequest): AsyncIterable<readonly Item[]>;
+}
+
+export interface IndexRequest extends Omit<StorePage, "part"> {
+  readonly conditions: readonly Condition[];
+  readonly keys: readonly SortKey[];
 }
 
 export interface ScanRequest {
@@ -83,6 +90,8 @@ export async function listed<Item>(
     if (sort === order) return ok(await listing.page(page));
     if (sort === reversed(order)) return ok(await pageFromEnd(listing, page));
   }
+  const indexed = await listing.indexed?.({ conditions, keys, skip: page.skip, limit: page.limit });
+  if (indexed) return ok(indexed);
   const fields = new Set([...conditions, ...keys].map(({ field }) => field));
   const scan = () => scanMatching(listing, { part, conditions, fields });
   return ok(await sortedPage(scan, comparatorOf(`${sort},${order}`, sorts), page));

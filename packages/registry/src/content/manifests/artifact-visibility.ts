@@ -16,8 +16,7 @@ import { scanPages } from "../../meta/scan-pages.ts";
 import { oneSnapshot } from "../../meta/snapshot.ts";
 import { listTagsOf } from "../tags/tags.ts";
 import { decodeOutline, type Outline } from "./content-records.ts";
-import { decodeManifest } from "./manifest-records.ts";
-import { deletePushTime, putPushTime } from "./push-times.ts";
+import { deletePushTime, putPushTime, readListed } from "./push-times.ts";
 
 interface ManifestOf {
   readonly repository: RepositoryName;
@@ -25,7 +24,7 @@ interface ManifestOf {
 }
 
 /**
- * The most children that an index hides. Each takes four keys in the transaction, and no image has
+ * The most children that an index hides. Each takes up to eight keys in the transaction, and no image has
  * this many platforms.
  */
 export const hiddenChildrenMax = 500;
@@ -101,33 +100,31 @@ export async function unlistUntagged(transaction: Transaction, of: ManifestOf): 
   if (!(await isHidden(transaction, of))) return;
   const key = manifestKey(of.repository, of.digest);
   await transaction.lock([key]);
-  const link = readable(await transaction.get(key), decodeManifest);
-  if (link === null || (await hasTag(transaction, of))) return;
-  deletePushTime(transaction, { ...of, pushedMs: link.pushedMs });
+  const [listed] = await readListed(transaction, [of]);
+  if (listed && !(await hasTag(transaction, of))) await deletePushTime(transaction, listed);
 }
 
-/** The children of an index and their manifest links; a link is null if the repository lacks it. */
+/** The children of an index. The repository may lack some. */
 export interface Children {
   readonly repository: RepositoryName;
   readonly digests: readonly Digest[];
-  readonly links: readonly (Uint8Array | null)[];
 }
 
 /**
  * Unlists the untagged children. Call it in the transaction that links the index and locks them.
  */
 export async function unlistChildren(transaction: Transaction, children: Children): Promise<void> {
-  const { repository, digests, links } = children;
+  const { repository, digests } = children;
   if (!hidesChildren({ children: digests })) return;
-  const tags = await Promise.all(
-    digests.map((digest) => tagOf(transaction, { repository, digest })),
-  );
+  const manifests = digests.map((digest) => ({ repository, digest }));
+  const [listed, tags] = await Promise.all([
+    readListed(transaction, manifests),
+    Promise.all(manifests.map((each) => tagOf(transaction, each))),
+  ]);
   const kept = tags.filter((tag) => tag !== null);
   await transaction.lock(kept.map((tag) => tagKey(repository, tag)));
-  for (const [index, digest] of digests.entries()) {
-    const link = readable(links[index], decodeManifest);
-    if (link === null || (tags[index] ?? null) !== null) continue;
-    deletePushTime(transaction, { repository, digest, pushedMs: link.pushedMs });
+  for (const [index, each] of listed.entries()) {
+    if (each !== null && tags[index] === null) await deletePushTime(transaction, each);
   }
 }
 
@@ -143,13 +140,16 @@ export async function relistChildren(
   if (digests.length === 0 || !hidesChildren({ children: digests })) return;
   const keys = digests.map((digest) => manifestKey(repository, digest));
   await transaction.lock(keys);
-  const links = await transaction.getMany(keys);
+  const listed = await readListed(
+    transaction,
+    digests.map((digest) => ({ repository, digest })),
+  );
   const outlines = await transaction.getMany(digests.map(outlineKey));
   for (const [index, digest] of digests.entries()) {
-    const link = readable(links[index], decodeManifest);
+    const child = listed[index] ?? null;
     const outline = readable(outlines[index], decodeOutline);
-    if (link === null || outline === null || outline.isAccessory) continue;
+    if (child === null || outline === null || outline.isAccessory) continue;
     if (await isHidden(transaction, { repository, digest })) continue;
-    putPushTime(transaction, { repository, digest, pushedMs: link.pushedMs });
+    await putPushTime(transaction, child);
   }
 }

@@ -32,7 +32,8 @@ import { listTagsOf } from "../tags/tags.ts";
 import { listParents, manifestInReference } from "./artifact-visibility.ts";
 import { decodeTag, type ManifestOf } from "./manifest-records.ts";
 import { type ManifestDeletion, recordTagDeletion, tagsTogetherMax } from "./manifest-removal.ts";
-import { deletePushTime } from "./push-times.ts";
+import { chartKey } from "./list-rows.ts";
+import { salvagePushTime } from "./push-times.ts";
 
 const rowsPerStep = 32;
 /** The most references to one digest that a step checks. */
@@ -63,6 +64,7 @@ export async function dropManifest(
   }
   transaction.delete(manifestKey(repository, digest));
   transaction.delete(manifestPullKey(repository, digest));
+  transaction.delete(chartKey(what));
   transaction.delete(repushKey(repository, digest));
   transaction.delete(referenceKey(digest, "content", { repository, manifest: null }));
   for (const manifest of await listParents(transaction, what, referencesMax)) {
@@ -146,7 +148,7 @@ async function deleteIfOrphaned(
   const digest = segments.digest();
   if ((await transaction.get(manifestKey(repository, digest))) !== null) return;
   if (typeof pushedMsOrSubject !== "number") transaction.delete(key);
-  else deletePushTime(transaction, { repository, digest, pushedMs: pushedMsOrSubject });
+  else await salvagePushTime(transaction, { repository, digest, pushedMs: pushedMsOrSubject });
 }
 
 /**

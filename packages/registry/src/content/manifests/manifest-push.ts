@@ -73,6 +73,8 @@ import {
   encodeOutline,
   outlineOf,
 } from "./content-records.ts";
+import { putChartRow } from "./list-rows.ts";
+import { manifestPullKey } from "../../features/pulls/pull-keys.store.ts";
 import { decodeManifest, encodeManifest } from "./manifest-records.ts";
 import { manifestInlineBytesMax } from "./manifests.ts";
 import { lowerPushTime, putPushTime } from "./push-times.ts";
@@ -354,6 +356,7 @@ function readPush(transaction: Transaction, { push, project, outline }: Plan) {
     rules: [immutableTagsKey(project), minimumsKey],
     repository: [repositoryKey(repository)],
     manifest: [manifestKey(repository, digest)],
+    pull: [manifestPullKey(repository, digest)],
     content: [contentKey(digest)],
     outline: [outlineKey(digest)],
     tags: push.tags.map((tag) => tagKey(repository, tag)),
@@ -480,15 +483,17 @@ const totalBytesMax = 2 ** 52;
 async function listManifest(transaction: Transaction, plan: Plan, seen: Seen): Promise<void> {
   const { push, outline } = plan;
   const { repository, digest } = push;
-  const link = seen.manifest[0] ?? null;
-  const pushedMs = link === null ? (push.pushedMs ?? push.nowMs) : decodeManifest(link).pushedMs;
+  const isNew = seen.manifest[0] === null;
+  // A new link is read from the transaction's own writes.
+  const link = seen.manifest[0] ?? (await transaction.get(manifestKey(repository, digest)));
+  assert(link !== null, "the push has linked the manifest");
+  const listed = { repository, digest, link: decodeManifest(link), pull: seen.pull[0] ?? null };
   const isArtifact = !outline.isAccessory;
   if (isArtifact && (push.tags.length > 0 || (await isListed(transaction, push)))) {
-    putPushTime(transaction, { repository, digest, pushedMs });
-  }
-  if (link !== null || outline.children.length === 0) return;
-  const children = { repository, digests: outline.children, links: seen.children };
-  await unlistChildren(transaction, children);
+    await putPushTime(transaction, listed, { isNew });
+  } else putChartRow(transaction, listed);
+  if (!isNew || outline.children.length === 0) return;
+  await unlistChildren(transaction, { repository, digests: outline.children });
 }
 
 function addEvents(

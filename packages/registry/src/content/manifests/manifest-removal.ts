@@ -60,7 +60,8 @@ import { listTagsOf } from "../tags/tags.ts";
 import { hiddenChildrenMax, relistChildren, unlistUntagged } from "./artifact-visibility.ts";
 import { decodeOutline, type Outline } from "./content-records.ts";
 import { decodeManifest, decodeTag, describeManifest, type TagRecord } from "./manifest-records.ts";
-import { deletePushTime } from "./push-times.ts";
+import { chartKey, isChart } from "./list-rows.ts";
+import { deletePushTime, salvagePushTime } from "./push-times.ts";
 import { repairTag, type Salvaged } from "./salvage.ts";
 
 /** What all steps of one deletion share. */
@@ -187,13 +188,15 @@ export async function deleteManifestIn(
   const { repository, digest, met = { contested: [] } } = what;
   const project = projectOf(repository);
   if (project === null) return err({ code: "manifest-unknown" });
-  const [link = null, outline = null, quota = null, ...rules] = await transaction.getMany([
-    manifestKey(repository, digest),
-    outlineKey(digest),
-    quotaKey(project),
-    immutableTagsKey(project),
-    minimumsKey,
-  ]);
+  const [link = null, pull = null, outline = null, quota = null, ...rules] =
+    await transaction.getMany([
+      manifestKey(repository, digest),
+      manifestPullKey(repository, digest),
+      outlineKey(digest),
+      quotaKey(project),
+      immutableTagsKey(project),
+      minimumsKey,
+    ]);
   const references =
     what.salvaged?.outline ?? (link === null || outline === null ? null : decodeOutline(outline));
   // Indexes with the same children lock all of them, so a retry need only wait for the first.
@@ -250,15 +253,20 @@ export async function deleteManifestIn(
   }
   // After the refund, because a manifest that takes over a blob is charged for it.
   await adoptBlobs(transaction, links);
-  const { pushedMs } = what.salvaged ?? decodeManifest(link);
-  deletePushTime(transaction, { repository, digest, pushedMs });
+  if (what.salvaged) {
+    await salvagePushTime(transaction, { repository, digest, pushedMs: what.salvaged.pushedMs });
+  } else {
+    const listed = { repository, digest, link: decodeManifest(link), pull };
+    await deletePushTime(transaction, listed);
+    if (isChart(listed.link)) transaction.delete(chartKey(listed));
+  }
   outbox.add({ type: "artifact.deleted", repository, digest, tags });
   return ok("done");
 }
 
 /** A hidden child is also locked and listed again. */
 function keysOf({ blobs, children, optionalBlobs = [] }: Outline): number {
-  const perChild = children.length <= hiddenChildrenMax ? 4 : 1;
+  const perChild = children.length <= hiddenChildrenMax ? 8 : 1;
   return blobs.length + optionalBlobs.length + children.length * perChild;
 }
 

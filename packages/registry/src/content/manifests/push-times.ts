@@ -1,6 +1,6 @@
 // The index of artifacts by push time, newest first. artifact-visibility.ts decides which manifests are
 // artifacts. Every transaction keeps these rows in step with that rule, so any page of a list is a
-// range read.
+// range read. The rows of the other orders (list-rows.ts) are written and deleted with them.
 
 import type { Reader, Snapshot, Transaction } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
@@ -18,8 +18,19 @@ import {
   decodeManifest,
   describeManifest,
   encodeManifest,
+  type ManifestOf,
   type ManifestRecord,
 } from "./manifest-records.ts";
+import {
+  chartKey,
+  deleteOrderRow,
+  type Listed,
+  orders,
+  putListRows,
+  searchAndDelete,
+} from "./list-rows.ts";
+import { manifestPullKey } from "../../features/pulls/pull-keys.store.ts";
+import { getGroups } from "../../meta/groups.ts";
 import type { ListedManifest } from "./manifests.ts";
 import { presenceOf } from "./presence.ts";
 
@@ -32,12 +43,42 @@ export interface PushTime {
 
 const noBytes = Buffer.alloc(0);
 
-export function putPushTime(transaction: Transaction, of: PushTime): void {
-  for (const key of keysOf(of)) transaction.put(key, noBytes);
+/** In the order of `manifests`; null for one whose link is missing or unreadable. */
+export async function readListed(
+  reader: Reader,
+  manifests: readonly ManifestOf[],
+): Promise<(Listed | null)[]> {
+  const { links, pulls } = await getGroups(reader, {
+    links: manifests.map(({ repository, digest }) => manifestKey(repository, digest)),
+    pulls: manifests.map(({ repository, digest }) => manifestPullKey(repository, digest)),
+  });
+  return manifests.map(({ repository, digest }, index) => {
+    const link = readable(links[index], decodeManifest);
+    return link && { repository, digest, link, pull: pulls[index] ?? null };
+  });
 }
 
-export function deletePushTime(transaction: Transaction, of: PushTime): void {
-  for (const key of keysOf(of)) transaction.delete(key);
+/** Lists the manifest as an artifact. `isNew` is true if this transaction links it. */
+export async function putPushTime(
+  transaction: Transaction,
+  of: Listed,
+  { isNew = false } = {},
+): Promise<void> {
+  const { repository, digest, link } = of;
+  if (!isNew) await transaction.lock([manifestPullKey(repository, digest)]);
+  transaction.put(projectPushTimeKey(repository, link.pushedMs, digest), noBytes);
+  putListRows(transaction, of);
+}
+
+export async function deletePushTime(transaction: Transaction, of: Listed): Promise<void> {
+  for (const key of keysOf({ ...of, pushedMs: of.link.pushedMs })) transaction.delete(key);
+  for (const order of orders) await deleteOrderRow(transaction, order, of);
+}
+
+/** Like `deletePushTime`, for a manifest whose link is unreadable or gone. It scans the repository. */
+export async function salvagePushTime(transaction: Transaction, of: PushTime): Promise<void> {
+  for (const key of [...keysOf(of), chartKey(of)]) transaction.delete(key);
+  for (const order of orders) await searchAndDelete(transaction, order, of);
 }
 
 /** Moves the push time of a manifest back to `of.pushedMs`, unless it is already as early. */
@@ -57,9 +98,13 @@ export async function movePushTime(
   const { repository, digest, pushedMs } = of;
   const moved = { ...record, pushedMs, presence: presenceOf(record) };
   transaction.put(manifestKey(repository, digest), encodeManifest(moved));
-  if ((await transaction.get(pushTimeKey(repository, record.pushedMs, digest))) === null) return;
-  deletePushTime(transaction, { repository, digest, pushedMs: record.pushedMs });
-  putPushTime(transaction, of);
+  const [row = null, pull = null] = await transaction.getMany([
+    pushTimeKey(repository, record.pushedMs, digest),
+    manifestPullKey(repository, digest),
+  ]);
+  if (row === null) return;
+  await deletePushTime(transaction, { repository, digest, link: record, pull });
+  await putPushTime(transaction, { repository, digest, link: moved, pull });
 }
 
 function keysOf({ repository, digest, pushedMs }: PushTime) {

@@ -6,6 +6,7 @@ import type { Store } from "@sampan/kv/txn";
 import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
 import { byUser } from "../../core/cause.ts";
 import { projectOf } from "../../core/project-name.ts";
+import { manifestPullKey } from "../../features/pulls/pull-keys.store.ts";
 import { createOutbox } from "../../events/outbox.ts";
 import { decodeProject } from "../../features/projects/projects.store.ts";
 import { recordTagChange } from "../../features/tag-history/changes.store.ts";
@@ -46,11 +47,12 @@ export async function createTag(
     tagKey(repository, tag),
     outlineKey(digest),
     tombstoneKey(what),
+    manifestPullKey(repository, digest),
     ...admissionKeys(projectName),
   ];
   return runTransaction<null, TagCreationFailure>(store, async (transaction, attempt) => {
     if (attempt.isRetry) await transaction.lock([manifestKey(repository, digest)], { hot: true });
-    const [link = null, value = null, outline = null, tombstone = null, ...admission] =
+    const [link = null, value = null, outline = null, tombstone = null, pull = null, ...admission] =
       await transaction.getMany(keys);
     const isOurs = value !== null && attempt.mayBeDone && decodeTag(value).digest === digest;
     if (isOurs) return ok(null);
@@ -58,7 +60,8 @@ export async function createTag(
     if (link === null || refusalIn(admission) !== null) return err({ code: "manifest-unknown" });
     // Conflicts with a concurrent deletion of the manifest.
     await transaction.lock([manifestKey(repository, digest)]);
-    const { mediaType, bytes, pushedMs } = decodeManifest(link);
+    const record = decodeManifest(link);
+    const { mediaType, bytes } = record;
     const tagVersion = nextTagVersion(tagStateOf(null, tombstone), nowMs);
     putTag(transaction, what, { digest, mediaType, bytes, pushedMs: nowMs, tagVersion });
     const projectId = decodeProject(admission[0] as Uint8Array).id;
@@ -72,7 +75,7 @@ export async function createTag(
     if (tombstone !== null) transaction.delete(tombstoneKey(what));
     // A child of an index is listed from now on.
     const isAccessory = readable(outline, decodeOutline)?.isAccessory === true;
-    if (!isAccessory) putPushTime(transaction, { repository, digest, pushedMs });
+    if (!isAccessory) await putPushTime(transaction, { repository, digest, link: record, pull });
     const outbox = createOutbox(transaction, { actor, occurredMs: nowMs });
     outbox.add({ type: "artifact.pushed", repository, digest, mediaType, tags: [tag] });
     return ok(null);

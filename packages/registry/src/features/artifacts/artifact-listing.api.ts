@@ -22,8 +22,15 @@ import { sortedPage } from "../../management/sorted-page.ts";
 import { readPullTimesOf } from "../pulls/pulls.store.ts";
 import { withoutAccessories } from "./accessories/accessories.store.ts";
 import { typeOf } from "./artifact.api.ts";
-import type { ArtifactScope, ManifestOf, Visitor } from "./artifact-scan.store.ts";
-import { onlyListed, scanManifests, visitLabels, visitTags } from "./artifact-scan.store.ts";
+import { type ArtifactSource, findInRange, pageByIndex } from "./list-index/indexed-lists.api.ts";
+import type { ManifestOf, Visitor } from "./artifact-scan.store.ts";
+import {
+  findLabelled,
+  onlyListed,
+  scanManifests,
+  visitLabels,
+  visitTags,
+} from "./artifact-scan.store.ts";
 
 export interface ListedArtifact extends Artifact {
   /** Read only if the request sorts or filters by it. Null if the artifact was never pulled. */
@@ -46,11 +53,8 @@ const columns: Readonly<Record<string, Field>> = {
 
 const nameOf = ({ repository, digest }: ManifestOf) => `${repository}@${digest}`;
 
-export function artifactsOf(
-  reader: Snapshot,
-  scope: ArtifactScope,
-  projectId: number,
-): Listing<ListedArtifact> {
+export function artifactsOf(source: ArtifactSource, projectId: number): Listing<ListedArtifact> {
+  const { reader, scope } = source;
   const filters: Readonly<Record<string, (artifact: ListedArtifact) => Filtered[string]>> = {
     ...columns,
     id: (artifact) => numberOf(nameOf(artifact)),
@@ -79,7 +83,8 @@ export function artifactsOf(
       const { artifacts, total } = await listByPushTime(reader, scope, page);
       return { items: artifacts, total };
     },
-    scan: (request) => scanArtifacts(reader, scope, request),
+    indexed: (request) => pageByIndex(source, request),
+    scan: (request) => scanArtifacts(source, request),
   };
 }
 
@@ -100,21 +105,26 @@ export function withinRepositories(
   }
   const scanAll = () => scan({ part: null, conditions: [], fields: new Set() });
   const compare = comparatorOf(listing.order, listing.sorts);
-  return { ...listing, scan, page: (page) => sortedPage(scanAll, compare, page) };
+  return {
+    ...listing,
+    scan,
+    indexed: async () => null,
+    page: (page) => sortedPage(scanAll, compare, page),
+  };
 }
 
 async function* scanArtifacts(
-  reader: Snapshot,
-  scope: ArtifactScope,
+  source: ArtifactSource,
   { conditions, fields }: ScanRequest,
 ): AsyncGenerator<readonly ListedArtifact[]> {
+  const { reader, scope } = source;
   const tagConditions = conditions.filter(({ field }) => field === "tags");
   const isUntagged = (each: Condition) => each.type === "is" && each.value === "nil";
   const tagTests = tagConditions.filter((each) => !isUntagged(each)).flatMap(testsOf);
   const labelTests = conditions.filter(({ field }) => field === "labels").flatMap(testsOf);
   const found = "repository" in scope ? await lookUp(reader, scope.repository, conditions) : null;
 
-  for await (const manifests of found ?? scanManifests(reader, scope)) {
+  for await (const manifests of found ?? scanNarrowly(source, conditions)) {
     // `base=*` also lists the untagged children of indexes.
     let batch = await (fields.has("base") ? onlyNonAccessories : onlyListed)(reader, manifests);
     const tags = (visit: Visitor<string>) => visitTags(reader, batch, visit);
@@ -129,6 +139,35 @@ async function* scanArtifacts(
       ? batch
       : batch.map((artifact, index) => ({ ...artifact, pulledMs: pulls[index] ?? null }));
   }
+}
+
+/** The most artifacts that a label or a range selects for a scan. With more, it reads all. */
+const selectedMax = 10_000;
+
+/** Yields batches in the order of `scanManifests`, without what a label or a range rules out. */
+async function* scanNarrowly(
+  source: ArtifactSource,
+  conditions: readonly Condition[],
+): AsyncGenerator<readonly Artifact[]> {
+  const { reader, scope } = source;
+  const [label] = conditions.flatMap((each) => {
+    if (each.field !== "labels") return [];
+    const required = each.type === "is" ? [each.value] : each.type === "all" ? each.values : [];
+    return required.filter((id) => /^\d{1,9}$/.test(id));
+  });
+  let selected =
+    label !== undefined && "repository" in scope
+      ? await findLabelled(reader, scope.repository, { id: Number(label), limit: selectedMax })
+      : null;
+  // The ordered rows leave out the children of indexes.
+  if (!conditions.some(({ field }) => field === "base")) {
+    selected ??= await findInRange(source, conditions, selectedMax);
+  }
+  if (selected === null) return yield* scanManifests(reader, scope);
+  selected.sort((a, b) =>
+    (a.repository === b.repository ? a.digest < b.digest : a.repository < b.repository) ? -1 : 1,
+  );
+  while (selected.length > 0) yield await readArtifacts(reader, selected.splice(0, scanBatch));
 }
 
 async function onlyNonAccessories(

@@ -6,13 +6,15 @@ import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
 import { describeManifest } from "../../content/manifests/manifest-records.ts";
 import type { Artifact } from "../../content/manifests/push-times.ts";
 import type { ProjectName } from "../../core/project-name.ts";
-import type { KeyReader } from "../../meta/key-segments.ts";
+import { KeyReader, textSegment, u32Segment } from "../../meta/key-segments.ts";
 import {
   manifestsRange,
   manifestTagsRange,
   projectManifestsRange,
   pushTimeKey,
   readKey,
+  keyPrefixes,
+  under,
 } from "../../meta/keys.ts";
 import { scanPages } from "../../meta/scan-pages.ts";
 import { oneSnapshot } from "../../meta/snapshot.ts";
@@ -46,7 +48,7 @@ export async function* scanManifests(
   }
 }
 
-function manifestIn(segments: KeyReader): ManifestOf {
+export function manifestIn(segments: KeyReader): ManifestOf {
   return { repository: segments.text() as RepositoryName, digest: segments.digest() };
 }
 
@@ -71,6 +73,21 @@ export function visitTags(
 ): Promise<void> {
   const rangeOf = ({ repository, digest }: ManifestOf) => manifestTagsRange(repository, digest);
   return visitRows(reader, batch, rangeOf, (of, rest) => visit(of, rest.text() as Tag));
+}
+
+/** Returns the manifests of the repository that have the label, or null if there are more than `limit`. */
+export async function findLabelled(
+  reader: Reader,
+  repository: RepositoryName,
+  { id, limit }: { readonly id: number; readonly limit: number },
+): Promise<ManifestOf[] | null> {
+  const range = under(keyPrefixes.labelManifest + u32Segment(id) + textSegment(repository));
+  const rows = await reader.scan(range, { limit: limit + 1, keysOnly: true });
+  if (rows.length > limit) return null;
+  return rows.map(({ key }) => ({
+    repository,
+    digest: new KeyReader(key, range.start.length).digest(),
+  }));
 }
 
 /** Like `visitTags`, for the IDs of labels. */

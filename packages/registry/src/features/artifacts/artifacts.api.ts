@@ -35,6 +35,7 @@ import { checkedBlobsMax } from "../trash/entries/purge.store.ts";
 import type { ArtifactOptions, ArtifactReadContext } from "./artifact.api.ts";
 import { artifactOptions, artifactsJson } from "./artifact.api.ts";
 import type { ArtifactDetailsReader } from "./artifact-details.api.ts";
+import type { ListIndex } from "./list-index/list-index.job.ts";
 import { artifactsOf, withinRepositories } from "./artifact-listing.api.ts";
 import { deleteArtifact, manifestInUseMessage } from "./deletion/artifact-removal.store.ts";
 import type { ArtifactParams, RepositoryParams } from "./path-params.api.ts";
@@ -62,6 +63,7 @@ const projectQuery = {
 export interface ArtifactDeps {
   readonly details: ArtifactDetailsReader;
   readonly verdicts: Verdicts;
+  readonly listIndex: ListIndex;
 }
 
 export const artifactRoutes: readonly Route<ArtifactDeps>[] = [
@@ -114,7 +116,10 @@ async function list(
     if (!resolved.ok)
       return pageReply(context, { ...deps, reader }, { items: [], total: 0 }, request);
     const scope = { repository: resolved.value.repository.name };
-    const page = await listed(artifactsOf(reader, scope, project.id), request.query);
+    const page = await listed(
+      artifactsOf({ reader, scope, index: deps.listIndex }, project.id),
+      request.query,
+    );
     return page.ok ? pageReply(context, { ...deps, reader }, page.value, request) : page.error;
   });
 }
@@ -137,7 +142,7 @@ async function listOfProject(
     if (!emptied.ok) return commitFailed(emptied.error);
   }
   return read(context, async (reader) => {
-    const all = artifactsOf(reader, { project: name }, id);
+    const all = artifactsOf({ reader, scope: { project: name }, index: deps.listIndex }, id);
     const listing =
       isPaused || !repositories.all ? withinRepositories(reader, all, repositories) : all;
     const page = await (isLatest ? listLatest(listing, query) : listed(listing, query));

@@ -14,6 +14,7 @@ import { createArtifactDetails } from "./artifact-details.api.ts";
 import { artifactRoutes } from "./artifacts.api.ts";
 import { copyRoutes } from "./copy/copy.api.ts";
 import { iconRoutes } from "./icons/icons.api.ts";
+import { createListIndex, type ListIndex } from "./list-index/list-index.job.ts";
 import { repositoryRoutes } from "./repositories/repositories.api.ts";
 import { sizeRoute } from "./repositories/size.api.ts";
 import { createSearchRoute } from "./search/search.api.ts";
@@ -26,23 +27,25 @@ export { createPolicyViolationsFeature } from "./policy-violations.api.ts";
 export function createArtifactsFeature(
   env: Env,
   deps: { readonly store: Store; readonly blobs: BlobStore; readonly verdicts: Verdicts },
-): Feature {
+): Feature & { readonly listIndex: ListIndex } {
+  const listIndex = createListIndex(env, deps);
   const artifactContent = createArtifactContent(env, deps);
   return {
     routes: [
       ...repositoryRoutes,
       sizeRoute,
       createSearchRoute(),
-      ...withDeps({ details: createArtifactDetails(artifactContent), verdicts: deps.verdicts }, [
-        ...artifactRoutes,
-        ...repositoryTagRoutes,
-      ]),
+      ...withDeps(
+        { details: createArtifactDetails(artifactContent), verdicts: deps.verdicts, listIndex },
+        [...artifactRoutes, ...repositoryTagRoutes],
+      ),
       ...withDeps({ store: deps.store, artifactContent }, copyRoutes),
       ...tagRoutes,
       ...ruleMatchesRoutes,
       ...iconRoutes,
       ...withDeps({ artifactContent, charts: createChartReader() }, additionRoutes),
     ],
-    loops: [createDeletionLoop(env, deps.store)],
+    loops: [createDeletionLoop(env, deps.store), listIndex],
+    listIndex,
   };
 }

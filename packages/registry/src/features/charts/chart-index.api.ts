@@ -9,15 +9,22 @@ import type { Identity } from "../../auth/auth.ts";
 import { allowedRepositories } from "../../auth/permissions/permissions.ts";
 import type { ReachableProject } from "../../auth/permissions/visible-projects.ts";
 import type { BlobStore } from "../../blobs/blobs.ts";
-import { projectOf } from "../../core/project-name.ts";
+import { type ProjectName, projectOf } from "../../core/project-name.ts";
 import { isoTime } from "../../management/time.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { parseConfig } from "../artifacts/additions/config-json.api.ts";
 import { createArtifactContent } from "../artifacts/artifact-content.store.ts";
 import { findMembers, findSources } from "../routing/sources.store.ts";
+import type { ListIndex } from "../artifacts/list-index/list-index.job.ts";
 import { chartBlobsOf, isFullVersion } from "./chart.core.ts";
 import { contentLines, tagLines, yamlOf } from "./index-yaml.core.ts";
-import { type ChartVersion, type Page, pagePaths, pageVersions } from "./listing.store.ts";
+import {
+  type ChartVersion,
+  listFewVersions,
+  type Page,
+  pagePaths,
+  pageVersions,
+} from "./listing.store.ts";
 
 /** A chart with more metadata is listed without it. */
 const configBytesMax = 64 * 1024;
@@ -33,7 +40,7 @@ interface Described {
 
 export function createChartIndex(
   env: Env,
-  deps: { readonly store: Store; readonly blobs: BlobStore },
+  deps: { readonly store: Store; readonly blobs: BlobStore; readonly listIndex: ListIndex },
 ) {
   const content = createArtifactContent(env, deps);
   const reads = new Semaphore(readsMax);
@@ -72,6 +79,7 @@ export function createChartIndex(
   async function* entriesOf(
     name: string,
     sources: readonly RepositoryName[],
+    indexed: ReadonlySet<ProjectName | null>,
   ): AsyncGenerator<string> {
     let heading = `  ${yamlOf(name)}:\n`;
     const entryOf = async (listed: ChartVersion) => {
@@ -82,7 +90,12 @@ export function createChartIndex(
         return "";
       return tagLines(name, version, isoTime(pushedMs)) + described.lines;
     };
-    for await (const versions of pages((reader, after) => pageVersions(reader, sources, after))) {
+    // Among several sources, the tag of an image may hide that of a chart.
+    const [only] =
+      sources.length === 1 ? sources.filter((each) => indexed.has(projectOf(each))) : [];
+    const few = only && (await read((reader) => listFewVersions(reader, only)));
+    const all = few ? [few] : pages((reader, after) => pageVersions(reader, sources, after));
+    for await (const versions of all) {
       while (versions.length > 0) {
         const entries = (await Promise.all(versions.splice(0, readsMax).map(entryOf))).join("");
         if (entries === "") continue;
@@ -99,6 +112,10 @@ export function createChartIndex(
   ): AsyncGenerator<string> {
     const members = await read((reader) => membersFor(reader, identity, project));
     const projects = members.map(({ name }) => name);
+    const indexed = new Set<ProjectName>();
+    for (const name of projects) {
+      if (await read((reader) => deps.listIndex.hasCharts(reader, name))) indexed.add(name);
+    }
     const isAllowed = (source: RepositoryName) =>
       members.some(
         ({ name, repositories }) => name === projectOf(source) && repositories.has(source),
@@ -110,11 +127,15 @@ export function createChartIndex(
     let heading = "entries:\n";
     yield "apiVersion: v1\n";
     for await (const paths of pages((reader, after) =>
-      pagePaths(reader, projects, folder, after),
+      pagePaths(reader, { projects, indexed, folder }, after),
     )) {
       for (const path of paths.filter(project.repositories.hasPath)) {
         if (!members.some(({ repositories }) => repositories.hasPath(path))) continue;
-        for await (const entries of entriesOf(path.slice(folder.length), await sourcesOf(path))) {
+        for await (const entries of entriesOf(
+          path.slice(folder.length),
+          await sourcesOf(path),
+          indexed,
+        )) {
           yield heading + entries;
           heading = "";
         }

@@ -19,12 +19,14 @@ import { type Reply, replyHeader } from "../../distribution/reply.ts";
 import { authorize } from "../../management/authorization.ts";
 import { failed, unauthorized } from "../../management/failure.ts";
 import type { ApiReply, ApiRequest, Context } from "../../management/route.ts";
+import type { ListIndex } from "../artifacts/list-index/list-index.job.ts";
 import { type ChartFile, chartBlobsOf, parseChartFile } from "./chart.core.ts";
 import { createChartIndex } from "./chart-index.api.ts";
 
 export interface ChartDeps {
   readonly store: Store;
   readonly blobs: BlobStore;
+  readonly listIndex: ListIndex;
   /** Without it, there are no downloads. */
   readonly pullFor?: PullFor;
 }

@@ -1,5 +1,5 @@
 // Serves a project's OCI charts as a Helm chart repository, at the address that Harbor's ChartMuseum had.
-// It stores nothing, so pushes and deletions need not know of it.
+// It stores nothing, and finds the charts in the list index (content/manifests/list-rows.ts).
 
 import type { Env } from "@sampan/env";
 import type { Feature } from "../../management/feature.ts";

@@ -1,14 +1,26 @@
 // Pages through the repositories and chart versions of an index. A virtual project merges several lists.
 
-import type { Reader, Snapshot } from "@sampan/kv/txn";
-import type { RepositoryName } from "@sampan/oci/model";
+import type { Range, Reader, Snapshot } from "@sampan/kv/txn";
+import type { RepositoryName, Tag } from "@sampan/oci/model";
 import { decodeTag, describeManifest } from "../../content/manifests/manifest-records.ts";
 import type { ListedManifest } from "../../content/manifests/manifests.ts";
 import { findRepository, listRepositoryNames } from "../../content/repositories/repositories.ts";
 import type { ProjectName } from "../../core/project-name.ts";
-import { manifestKey, readKey, tagsRange } from "../../meta/keys.ts";
+import {
+  manifestKey,
+  readFeatureKey,
+  readKey,
+  tagKey,
+  tagsRange,
+  under,
+  underAfter,
+} from "../../meta/keys.ts";
 import { readable } from "../../meta/record-bytes.ts";
-import { helmTypePrefix, versionOf } from "./chart.core.ts";
+import { chartsPrefix, isChart } from "../../content/manifests/list-rows.ts";
+import { listTagsOf } from "../../content/tags/tags.ts";
+import { textSegment } from "../../meta/key-segments.ts";
+import { manifestIn } from "../artifacts/artifact-scan.store.ts";
+import { versionOf } from "./chart.core.ts";
 
 export interface Page<Item> {
   readonly items: readonly Item[];
@@ -33,24 +45,44 @@ function merge<Item>(
   return { items: first.map(([, item]) => item), after: first[limit - 1]?.[0] ?? null };
 }
 
-/** Lists the repositories in a folder of the projects, without the project. */
+export interface Folder {
+  readonly projects: readonly ProjectName[];
+  /** The projects whose charts all have a row in the list index. */
+  readonly indexed: ReadonlySet<ProjectName>;
+  readonly folder: string;
+}
+
+/** Lists the repositories in a folder of the projects that may have charts, without the project. */
 export async function pagePaths(
   reader: Snapshot,
-  projects: readonly ProjectName[],
-  folder: string,
+  { projects, indexed, folder }: Folder,
   after: string | null,
 ): Promise<Page<string>> {
   const pages = projects.map(async (project) => {
-    const { names } = await listRepositoryNames(reader, {
-      project,
-      after: `${project}/${after ?? folder}`,
-      limit,
-    });
+    const from = { project, after: `${project}/${after ?? folder}`, limit };
+    const names = indexed.has(project)
+      ? await listChartRepositories(reader, from)
+      : (await listRepositoryNames(reader, from)).names;
     return names
       .map((name) => name.slice(project.length + 1))
       .filter((path) => path.startsWith(folder));
   });
   return merge(await Promise.all(pages), (path) => path);
+}
+
+async function listChartRepositories(
+  reader: Reader,
+  { project, after }: { readonly project: ProjectName; readonly after: string },
+): Promise<string[]> {
+  const { end } = under(`${chartsPrefix}${project}/`);
+  const names: string[] = [];
+  while (names.length < limit) {
+    const { start } = underAfter(chartsPrefix, names.at(-1) ?? after);
+    const rows = await reader.scan({ start, end }, { limit, keysOnly: true });
+    names.push(...new Set(rows.map(({ key }) => readFeatureKey(key).text())));
+    if (rows.length < limit) break;
+  }
+  return names;
 }
 
 export interface ChartVersion extends ListedManifest {
@@ -72,7 +104,43 @@ export async function pageVersions(
     });
   });
   const page = merge(await Promise.all(pages), ({ tag }) => tag);
-  const tags = page.items.flatMap(({ repository, tag, value }) => {
+  return { ...page, items: await versionsAmong(reader, page.items) };
+}
+
+/** A repository with more charts, or fewer tags for each, is read tag by tag. */
+const fewChartsMax = 1_000;
+const tagsPerChartMin = 4;
+const tagsOfChartMax = 10;
+
+/** Lists all versions of a repository that has mostly other artifacts. Returns null for any other. */
+export async function listFewVersions(
+  reader: Reader,
+  repository: RepositoryName,
+): Promise<ChartVersion[] | null> {
+  const keysIn = (range: Range, most: number) =>
+    reader.scan(range, { limit: most + 1, keysOnly: true });
+  const charts = await keysIn(under(chartsPrefix + textSegment(repository)), fewChartsMax);
+  if (charts.length > fewChartsMax) return null;
+  const tagsMin = charts.length * tagsPerChartMin;
+  if ((await keysIn(tagsRange(repository, null), tagsMin)).length <= tagsMin) return null;
+  if ((await findRepository(reader, repository)) === null) return [];
+  const tags: Tag[] = [];
+  for (const { key } of charts) {
+    const { digest } = manifestIn(readFeatureKey(key));
+    const own = await listTagsOf(reader, repository, { digest, limit: tagsOfChartMax + 1 });
+    if (own.length > tagsOfChartMax) return null;
+    tags.push(...own);
+  }
+  const values = await reader.getMany(tags.sort().map((tag) => tagKey(repository, tag)));
+  const found = tags.map((tag, index) => ({ repository, tag, value: values[index] ?? null }));
+  return versionsAmong(reader, found);
+}
+
+async function versionsAmong(
+  reader: Reader,
+  found: readonly { repository: RepositoryName; tag: string; value: Uint8Array | null }[],
+): Promise<ChartVersion[]> {
+  const tags = found.flatMap(({ repository, tag, value }) => {
     const version = versionOf(tag);
     const record = readable(value, decodeTag);
     return version === null || record === null ? [] : { repository, version, ...record };
@@ -80,9 +148,8 @@ export async function pageVersions(
   const values = await reader.getMany(
     tags.map(({ repository, digest }) => manifestKey(repository, digest)),
   );
-  const items = tags.flatMap((tag, index) => {
+  return tags.flatMap((tag, index) => {
     const record = values[index] && describeManifest(values[index]);
-    return record?.artifactType?.startsWith(helmTypePrefix) ? { ...record, ...tag } : [];
+    return record && isChart(record) ? { ...record, ...tag } : [];
   });
-  return { ...page, items };
 }

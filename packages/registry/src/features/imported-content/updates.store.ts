@@ -32,7 +32,8 @@ import {
 } from "../labels/artifact-labels.store.ts";
 import { findLabels } from "../labels/labels.store.ts";
 import { manifestPullKey, repositoryPullsKey } from "../pulls/pull-keys.store.ts";
-import { decodeNumber, putNumber } from "../pulls/pulls.store.ts";
+import { decodeNumber, putNumber } from "../pulls/pull-records.store.ts";
+import { putPullTime } from "../pulls/pulls.store.ts";
 import {
   decodeImported,
   encodeImported,
@@ -117,7 +118,7 @@ export async function planArtifact(
   // Retention would otherwise count the artifact's days from its arrival, as for a replica.
   if (arrival !== null) writes.push((to) => to.delete(repushKey(repository, digest)));
   if (pulledMs > decodeNumber(pull)) {
-    writes.push((to) => putNumber(to, manifestPullKey(repository, digest), pulledMs));
+    writes.push((to) => putPullTime(to, { repository, digest }, pulledMs));
   }
   const pulled = source.tags.filter((each, index) => {
     const row = rows[index] ?? null;

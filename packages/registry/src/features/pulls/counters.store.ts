@@ -9,7 +9,7 @@ import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
 import { decodeJson, encodeJson } from "../../meta/record-bytes.ts";
 import type { PullLoss } from "../retention/evaluation.core.ts";
 import { counterKey, countersRange, flushRequestKey, pullLossKey } from "./pull-keys.store.ts";
-import { decodeNumber, putNumber } from "./pulls.store.ts";
+import { decodeNumber, putNumber } from "./pull-records.store.ts";
 
 const version = 1;
 /** More records than this are read in a later call, after the first have been removed. */
@@ -23,6 +23,8 @@ export interface CounterRecord {
   readonly writes: number;
   /** The process has written all pulls that it served before this flush request. */
   readonly request: number;
+  /** The process keeps the list index in step with its pulls. Release 0.3.0 does not. */
+  readonly movesRows?: true;
 }
 
 export interface CheckIn {

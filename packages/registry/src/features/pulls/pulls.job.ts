@@ -78,7 +78,13 @@ export function createPullCounter(
   const log = createPullLog(env, { store });
   const buffer = new PullBuffer(timesMax);
   const writes = new Mutex();
-  let record: CounterRecord = { instance, process: env.random.uuid(), writes: 0, request: 0 };
+  let record: CounterRecord = {
+    instance,
+    process: env.random.uuid(),
+    writes: 0,
+    request: 0,
+    movesRows: true,
+  };
   /** The record as it was last written. */
   let stored: CounterRecord | null = null;
   /** Undefined before the first attempt to write the record, and null after it. */

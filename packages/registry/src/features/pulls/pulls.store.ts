@@ -8,6 +8,9 @@
 import { ok, type Result } from "@sampan/env";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
 import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
+import { type Listed, movePullRows } from "../../content/manifests/list-rows.ts";
+import { readListed } from "../../content/manifests/push-times.ts";
+import { describeManifest, type ManifestOf } from "../../content/manifests/manifest-records.ts";
 import { decodeRepository } from "../../content/repositories/repositories.ts";
 import { putTagPulls, type TagPull } from "../../content/tags/tag-times.ts";
 import type { OutboxEvent } from "../../events/event.ts";
@@ -16,10 +19,9 @@ import { getGroups } from "../../meta/groups.ts";
 import { manifestKey, repositoryKey } from "../../meta/keys.ts";
 import type { CommitFailure } from "../../meta/outcome.ts";
 import { runTransaction } from "../../meta/outcome.ts";
-import { RecordReader, RecordWriter, readable } from "../../meta/record-bytes.ts";
+import { readable } from "../../meta/record-bytes.ts";
 import { manifestPullKey, repositoryPullsKey } from "./pull-keys.store.ts";
-
-const pullsVersion = 1;
+import { decodeNumber, parseNumber, putNumber } from "./pull-records.store.ts";
 
 export interface RepositoryPulls {
   readonly repository: RepositoryName;
@@ -29,8 +31,8 @@ export interface RepositoryPulls {
   readonly tags?: ReadonlyMap<Tag, TagPull>;
 }
 
-/** The number of keys that one `addPulls` may write: one per repository, manifest and tag. */
-export const pullsTogetherMax = 2_000;
+/** The most repositories, manifests and tags in one `addPulls`. A manifest takes three keys. */
+export const pullsTogetherMax = 1_500;
 
 /**
  * Adds the pulls, skipping deleted repositories and manifests. A pull time never goes back, so it can
@@ -57,6 +59,7 @@ export function addPulls(
     });
     const links = records.manifests.values();
     const times = records.times.values();
+    const later: (Listed & { readonly pulledMs: number })[] = [];
     for (const [index, { repository, count, pulledMs }] of pulls.entries()) {
       const record = records.repositories[index] ?? null;
       const isLive = record !== null && decodeRepository(record).state.type === "live";
@@ -64,14 +67,34 @@ export function addPulls(
       const isAdded = isLive && count > 0 && !attempt.mayBeDone;
       if (isAdded) putNumber(transaction, repositoryPullsKey(repository), before + count);
       for (const [digest, atMs] of pulledMs) {
-        const isThere = (links.next().value ?? null) !== null;
-        const isLater = atMs > decodeNumber(times.next().value ?? null);
-        if (isThere && isLater) putNumber(transaction, manifestPullKey(repository, digest), atMs);
+        const [link = null, pull = null] = [links.next().value, times.next().value];
+        if (link === null || atMs <= decodeNumber(pull)) continue;
+        later.push({ repository, digest, link: describeManifest(link), pull, pulledMs: atMs });
       }
     }
-    await putTagPulls(transaction, pulls);
+    await Promise.all([putPullTimes(transaction, later), putTagPulls(transaction, pulls)]);
     return ok(null);
   });
+}
+
+/** Sets the pull time of a manifest that is restored or imported. */
+export async function putPullTime(
+  transaction: Transaction,
+  of: ManifestOf,
+  pulledMs: number,
+): Promise<void> {
+  const [listed] = await readListed(transaction, [of]);
+  if (listed) await putPullTimes(transaction, [{ ...listed, pulledMs }]);
+}
+
+async function putPullTimes(
+  transaction: Transaction,
+  pulls: readonly (Listed & { readonly pulledMs: number })[],
+): Promise<void> {
+  for (const { repository, digest, pulledMs } of pulls) {
+    putNumber(transaction, manifestPullKey(repository, digest), pulledMs);
+  }
+  await movePullRows(transaction, pulls);
 }
 
 export type PullEvent = OutboxEvent & { readonly type: "artifact.pulled" };
@@ -93,20 +116,6 @@ export function logPulls(
     addEvents(transaction, pulls.filter(isThere));
     return ok(null);
   });
-}
-
-export function putNumber(transaction: Transaction, key: Uint8Array, value: number): void {
-  const writer = new RecordWriter(pullsVersion);
-  writer.varint(value);
-  transaction.put(key, writer.finish());
-}
-
-export function decodeNumber(value: Uint8Array | null): number {
-  return readable(value, parseNumber) ?? 0;
-}
-
-export function parseNumber(value: Uint8Array): number {
-  return new RecordReader(value, pullsVersion).varint();
 }
 
 /** In the order of `repositories`. */

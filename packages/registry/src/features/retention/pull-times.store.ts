@@ -9,7 +9,7 @@ import { decodeOutline } from "../../content/manifests/content-records.ts";
 import type { ManifestOf, ManifestRecord } from "../../content/manifests/manifest-records.ts";
 import { outlineKey } from "../../meta/keys.ts";
 import { manifestPullKey } from "../pulls/pull-keys.store.ts";
-import { parseNumber } from "../pulls/pulls.store.ts";
+import { parseNumber } from "../pulls/pull-records.store.ts";
 
 export type PushedManifest = { readonly digest: Digest } & Pick<
   ManifestRecord,

@@ -13,7 +13,9 @@ import { decodeTagTimes } from "../../content/tags/tag-times.ts";
 import { KeyReader } from "../../meta/key-segments.ts";
 import { featurePrefix, keyAfter, keyPrefixes, referencesRange, under } from "../../meta/keys.ts";
 import { decodeJson, isUnreadable } from "../../meta/record-bytes.ts";
-import { parseNumber } from "../pulls/pulls.store.ts";
+import { orderPrefixes } from "../../content/manifests/list-rows.ts";
+import { findLostRows } from "../artifacts/list-index/repair.store.ts";
+import { parseNumber } from "../pulls/pull-records.store.ts";
 import { decodeQuota } from "../quotas/quota-records.store.ts";
 import { scanPrefix } from "../scanning/records/scan-keys.store.ts";
 import { holderOf } from "../trash/entries/keys.store.ts";
@@ -196,8 +198,8 @@ const recordsPage = 128;
 /** These rows have no values to check, and there are many. */
 const skipped: readonly string[] = [
   keyPrefixes.eventTerm,
-  keyPrefixes.pushTime,
   keyPrefixes.projectPushTime,
+  ...Object.values(orderPrefixes),
 ];
 
 /** Checks one page of all records, from the key `from`. `next` is null after the last page. */
@@ -210,9 +212,16 @@ export async function findUnreadable(
   if (all.end !== null && Buffer.compare(start, all.end) >= 0) return { found: [], next: null };
   const entries = await reader.scan({ ...all, start }, { limit: recordsPage });
   const found: UnreadableRecord[] = [];
+  const pushTimes: Key[] = [];
+  let next = entries.length === recordsPage ? keyAfter((entries.at(-1) as Entry).key) : null;
   for (const entry of entries) {
     const text = Buffer.from(entry.key).toString("latin1");
-    if (skipped.includes(text.slice(0, 2))) return { found, next: under(text.slice(0, 2)).end };
+    const passed = skipped.find((prefix) => text.startsWith(prefix));
+    if (passed !== undefined) {
+      next = under(passed).end;
+      break;
+    }
+    if (text.startsWith(keyPrefixes.pushTime)) pushTimes.push(entry.key);
     const kind = kinds.find(({ prefix }) => text.startsWith(prefix)) ?? otherKind(entry);
     if (kind === undefined) continue;
     try {
@@ -226,6 +235,9 @@ export async function findUnreadable(
       found.push({ digest: owner.digest ?? null, detail });
     }
   }
-  const last = entries[recordsPage - 1];
-  return { found, next: last === undefined ? null : keyAfter(last.key) };
+  for (const { repository, digest } of await findLostRows(reader, pushTimes)) {
+    const remedy = "list its repository by pull time, which rebuilds the index";
+    found.push({ digest, detail: `the list index lacks ${repository}@${digest}; ${remedy}` });
+  }
+  return { found, next };
 }

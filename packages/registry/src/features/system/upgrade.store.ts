@@ -29,6 +29,7 @@ import { withSnapshot } from "../../meta/snapshot.ts";
 import { isSignatureTag } from "../artifacts/accessories/accessories.store.ts";
 import { projectsRange } from "../projects/project-keys.store.ts";
 import { decodeProject, putIsPublic } from "../projects/projects.store.ts";
+import { manifestPullKey } from "../pulls/pull-keys.store.ts";
 import { usersRange } from "../users/user-keys.store.ts";
 import { decodeUser, putLookAlikeKeys, putUserNumber } from "../users/users.store.ts";
 import { formatVersion } from "./installation.store.ts";
@@ -36,7 +37,13 @@ import { optionalBlobSteps } from "./upgrade-optional-blobs.store.ts";
 import type { UpgradeStep } from "./upgrade-step.store.ts";
 
 const steps: readonly UpgradeStep[] = [
-  { from: 1, name: "index artifacts by push time", range: allManifestsRange, upgrade: addPushTime },
+  {
+    from: 1,
+    name: "index artifacts by push time",
+    range: allManifestsRange,
+    upgrade: addPushTime,
+    rowKeysMax: 8,
+  },
   { from: 1, name: "index events by project", range: eventsAfter, upgrade: addProjectEvent },
   { from: 1, name: "index users by ID", range: usersAfter, upgrade: addUserNumber },
   { from: 1, name: "index public projects", range: projectsAfter, upgrade: addPublicProject },
@@ -176,7 +183,8 @@ async function addPushTime(
   }
   const isArtifact = outline !== null && !outline.isAccessory && !isSignature;
   if (isArtifact && (await isListed(transaction, { repository, digest }))) {
-    putPushTime(transaction, { repository, digest, pushedMs: describeManifest(value).pushedMs });
+    const pull = await transaction.get(manifestPullKey(repository, digest));
+    await putPushTime(transaction, { repository, digest, link: describeManifest(value), pull });
   }
   // Conflicts with a concurrent deletion of the manifest, which would orphan the new rows.
   await transaction.lock([key]);

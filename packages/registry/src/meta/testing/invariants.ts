@@ -11,6 +11,16 @@ import { awaitedBlobKey } from "../../content/gc/gc-keys.ts";
 import { isListed } from "../../content/manifests/artifact-visibility.ts";
 import { decodeContent, decodeOutline } from "../../content/manifests/content-records.ts";
 import { decodeManifest, decodeTag } from "../../content/manifests/manifest-records.ts";
+import {
+  chartKey,
+  chartsPrefix,
+  isChart,
+  isIndexed,
+  orderKey,
+  orderPrefixes,
+  orders,
+} from "../../content/manifests/list-rows.ts";
+import { manifestPullKey } from "../../features/pulls/pull-keys.store.ts";
 import { findRepository } from "../../content/repositories/repositories.ts";
 import { type ProjectName, projectOf } from "../../core/project-name.ts";
 import { labelKey, labelManifestKey } from "../../features/labels/label-keys.store.ts";
@@ -64,6 +74,7 @@ export async function brokenInvariants(reader: Reader): Promise<string[]> {
   await checkTags(context);
   await checkManifests(context);
   await checkPushTimes(context);
+  await checkListRows(context);
   await checkBlobs(context);
   await checkQuotas(context);
   await checkLabels(context);
@@ -279,6 +290,37 @@ async function checkPushTimes({ reader, check }: CheckContext): Promise<void> {
     const entries = (await entriesOf(reader, prefix)).length;
     check(entries === listed, `${entries} places in the order ${prefix} of ${listed} artifacts`);
   }
+}
+
+// The list index has exactly the rows of the artifacts that are marked as indexed.
+async function checkListRows({ reader, check }: CheckContext): Promise<void> {
+  const textOf = (key: Uint8Array) => Buffer.from(key).toString("latin1");
+  const keysOf = async (prefix: string) =>
+    (await entriesOf(reader, prefix)).map(({ key }) => textOf(key));
+  const rows = new Set<string>();
+  for (const prefix of [...Object.values(orderPrefixes), chartsPrefix]) {
+    for (const key of await keysOf(prefix)) rows.add(key);
+  }
+  const valuesOf = async (prefix: string) =>
+    new Map((await entriesOf(reader, prefix)).map(({ key, value }) => [textOf(key), value]));
+  const marks = await valuesOf(keyPrefixes.pushTime);
+  const pulls = await valuesOf(keyPrefixes.manifestPull);
+  for (const { key, value } of await entriesOf(reader, keyPrefixes.manifest)) {
+    const segments = readKey(key);
+    const [repository, digest] = [segments.text() as RepositoryName, segments.digest()];
+    const pull = pulls.get(textOf(manifestPullKey(repository, digest))) ?? null;
+    const of = { repository, digest, link: decodeManifest(value), pull };
+    const hasChartRow = isChart(of.link) && rows.delete(textOf(chartKey(of)));
+    if (!isIndexed(marks.get(textOf(pushTimeKey(repository, of.link.pushedMs, digest))))) continue;
+    check(hasChartRow === isChart(of.link), `${repository}@${digest} is not among the charts`);
+    for (const order of orders) {
+      check(
+        rows.delete(textOf(orderKey(order, of))),
+        `${repository}@${digest} has no row by ${order}`,
+      );
+    }
+  }
+  check(rows.size === 0, `the list index has ${rows.size} surplus rows`);
 }
 
 async function checkBlobs({ reader, check }: CheckContext): Promise<void> {

@@ -29,7 +29,7 @@ import {
 import { ignoreUnreadable, isUnreadable, readable } from "../../../meta/record-bytes.ts";
 import { labelIdsOf } from "../../labels/artifact-labels.store.ts";
 import { manifestPullKey } from "../../pulls/pull-keys.store.ts";
-import { decodeNumber } from "../../pulls/pulls.store.ts";
+import { decodeNumber } from "../../pulls/pull-records.store.ts";
 import { findSbomRecord } from "../../sbom/sbom-records.store.ts";
 import { scanKey } from "../../scanning/records/scan-keys.store.ts";
 import { byDigest, byTag, entryTagKey, holdKeys, indexKey, memberKey } from "./keys.store.ts";

@@ -23,8 +23,7 @@ import {
   writeArtifactLabel,
 } from "../../labels/artifact-labels.store.ts";
 import { findLabels } from "../../labels/labels.store.ts";
-import { manifestPullKey } from "../../pulls/pull-keys.store.ts";
-import { putNumber } from "../../pulls/pulls.store.ts";
+import { putPullTime } from "../../pulls/pulls.store.ts";
 import { isLeftToDockerHub } from "../../routing/sources.store.ts";
 import { putSbomRecord } from "../../sbom/sbom-records.store.ts";
 import type { TrashMember } from "../entries/records.store.ts";
@@ -75,7 +74,7 @@ export async function* memberWrites(
 
   const pushWrite = (page: readonly TagRestore[], mustExist: boolean): Write => ({
     keys:
-      25 +
+      30 +
       12 * page.length +
       (mustExist ? 0 : 6 * (blobs.length + outlineOf(manifest).children.length)),
     async run(transaction, result) {
@@ -107,8 +106,7 @@ export async function* memberWrites(
       await putTagPulls(transaction, [{ repository, tags: new Map(pulls) }]);
       if (!isMissing) return;
       if (digest === job.digest) result.isRevived = true;
-      if (member.pulledMs)
-        putNumber(transaction, manifestPullKey(repository, digest), member.pulledMs);
+      if (member.pulledMs) await putPullTime(transaction, of, member.pulledMs);
       if (member.sbom) putSbomRecord(transaction, of, member.sbom);
       if (member.formerSubject) recordFormerAccessory(transaction, of, member.formerSubject);
     },

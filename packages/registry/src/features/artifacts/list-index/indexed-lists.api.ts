@@ -1,0 +1,80 @@
+// Answers the sorts and filters of artifacts from ordered rows, where those are exact.
+
+import type { Snapshot } from "@sampan/kv/txn";
+import type { ManifestOf } from "../../../content/manifests/manifest-records.ts";
+import { type Artifact, readArtifacts } from "../../../content/manifests/push-times.ts";
+import { boundsOf, type Condition } from "../../../management/filter.ts";
+import type { IndexRequest, Page } from "../../../management/listing.ts";
+import { readPullTimesOf } from "../../pulls/pulls.store.ts";
+import type { ArtifactScope } from "../artifact-scan.store.ts";
+import type { ListIndex } from "./list-index.job.ts";
+import { type OrderedField, pageRows, type Selection } from "./pages.store.ts";
+
+export interface ArtifactSource {
+  readonly reader: Snapshot;
+  readonly scope: ArtifactScope;
+  readonly index: ListIndex;
+}
+
+const orderedFields: readonly OrderedField[] = ["push_time", "size", "pull_time"];
+
+/** Returns null if no rows select what the conditions on the field do. */
+async function selectionOf(
+  { reader, scope, index }: ArtifactSource,
+  field: OrderedField,
+  conditions: readonly Condition[],
+): Promise<Selection | null> {
+  const bounds = boundsOf(conditions);
+  if (bounds === null) return null;
+  const hasRows =
+    field === "push_time" ||
+    ("repository" in scope && (await index.hasOrder(reader, scope.repository, field)));
+  // An artifact that was never pulled matches no condition on its pull time.
+  const lowest = field === "pull_time" && conditions.length > 0 ? 1 : 0;
+  return hasRows ? { scope, field, min: Math.max(bounds.min, lowest), max: bounds.max } : null;
+}
+
+/** Serves a request that sorts and filters by one ordered field. Returns null for any other. */
+export async function pageByIndex(
+  source: ArtifactSource,
+  { conditions, keys, ...page }: IndexRequest,
+): Promise<Page<Artifact> | null> {
+  const { reader, scope, index } = source;
+  const [first = { field: "push_time", descending: true }, ...ties] = keys;
+  const field = orderedFields.find((each) => each === first.field);
+  if (field === undefined || conditions.some((each) => each.field !== field)) return null;
+  if (!ties.every((each) => each.field === "push_time" && each.descending)) return null;
+  const selection = await selectionOf(source, field, conditions);
+  if (selection === null) return null;
+  const { rows, total } = await pageRows(reader, selection, { ...page, ...first });
+  const items = await readArtifacts(reader, rows.map(manifestOf));
+  const pulls = field === "pull_time" ? await readPullTimesOf(reader, rows) : [];
+  // Scripts delete what a page shows, so each row is compared with the records that it follows from.
+  const isExact = rows.every(({ digest, pushedMs, value }, place) => {
+    const item = items[place];
+    const own = { push_time: pushedMs, size: item?.totalBytes, pull_time: pulls[place] ?? 0 };
+    return item?.digest === digest && item.pushedMs === pushedMs && own[field] === value;
+  });
+  if (isExact) return { items, total };
+  if ("repository" in scope) index.distrust(scope.repository);
+  return null;
+}
+
+const manifestOf = ({ repository, digest }: ManifestOf): ManifestOf => ({ repository, digest });
+
+/** Returns the artifacts in the range of some ordered field, or null if each range has more than `limit`. */
+export async function findInRange(
+  source: ArtifactSource,
+  conditions: readonly Condition[],
+  limit: number,
+): Promise<ManifestOf[] | null> {
+  for (const field of orderedFields) {
+    const own = conditions.filter((each) => each.field === field);
+    const selection = own.length === 0 ? null : await selectionOf(source, field, own);
+    if (selection === null) continue;
+    const page = { descending: true, skip: 0, limit: 0 };
+    if ((await pageRows(source.reader, selection, page)).total > limit) continue;
+    return (await pageRows(source.reader, selection, { ...page, limit })).rows.map(manifestOf);
+  }
+  return null;
+}

@@ -1,0 +1,81 @@
+// Reads pages of artifacts from the rows that order them by one number: the push time, the size or the
+// pull time. The rows are in descending order. Ties are in the same order in both directions, as in a scan.
+
+import type { Key, Range, Snapshot } from "@sampan/kv/txn";
+import type { RepositoryName } from "@sampan/oci/model";
+import { type Order, orderPrefix } from "../../../content/manifests/list-rows.ts";
+import type { PushTime } from "../../../content/manifests/push-times.ts";
+import { fallingSegment, KeyReader, textSegment } from "../../../meta/key-segments.ts";
+import { bytes, keyPrefixes, under } from "../../../meta/keys.ts";
+import type { ArtifactScope } from "../artifact-scan.store.ts";
+
+export type OrderedField = Order | "push_time";
+
+/** The artifacts whose field is from `min` to `max`. A project has only the order by push time. */
+export interface Selection {
+  readonly scope: ArtifactScope;
+  readonly field: OrderedField;
+  readonly min: number;
+  readonly max: number;
+}
+
+export interface OrderRow extends PushTime {
+  readonly value: number;
+}
+
+export function prefixOf({ scope, field }: Pick<Selection, "scope" | "field">): string {
+  if ("project" in scope) return keyPrefixes.projectPushTime + textSegment(scope.project);
+  return field === "push_time"
+    ? keyPrefixes.pushTime + textSegment(scope.repository)
+    : orderPrefix(field, scope.repository);
+}
+
+export function decodeRow(of: Pick<Selection, "scope" | "field">, key: Key): OrderRow {
+  const { scope, field } = of;
+  const segments = new KeyReader(key, prefixOf(of).length);
+  const value = segments.falling();
+  const pushedMs = field === "push_time" ? value : segments.falling();
+  const repository = "project" in scope ? (segments.text() as RepositoryName) : scope.repository;
+  return { repository, digest: segments.digest(), pushedMs, value };
+}
+
+/** Without bounds it equals the whole range, whose count the store may have cached. */
+function rangeOf(of: Selection): Range {
+  const prefix = prefixOf(of);
+  const start = of.max === Number.MAX_SAFE_INTEGER ? "" : fallingSegment(of.max);
+  return { start: bytes(prefix + start), end: under(prefix + fallingSegment(of.min)).end };
+}
+
+export async function pageRows(
+  reader: Snapshot,
+  of: Selection,
+  page: { readonly descending: boolean; readonly skip: number; readonly limit: number },
+): Promise<{ readonly rows: OrderRow[]; readonly total: number }> {
+  if (of.min > of.max) return { rows: [], total: 0 };
+  const count = async (bounds: Partial<Selection>, skip: number, limit: number) => {
+    const { total, keys } = await reader.count(rangeOf({ ...of, ...bounds }), { skip, limit });
+    return { total, rows: keys.map((key) => decodeRow(of, key)) };
+  };
+  if (page.descending) return count({}, page.skip, page.limit);
+
+  const { total } = await count({}, 0, 0);
+  const end = total - page.skip;
+  if (end <= 0) return { rows: [], total };
+  const start = Math.max(0, end - page.limit);
+  // These have the page's values, but the other end of the ties at both of its edges.
+  const mirrored = (await count({}, start, end - start)).rows;
+  const values = [...new Set(mirrored.map(({ value }) => value))].reverse();
+  const rows: OrderRow[] = [];
+  for (const [index, value] of values.entries()) {
+    const group = mirrored.filter((row) => row.value === value);
+    const ties = { ...of, min: value, max: value };
+    if (index === 0 && page.skip > 0) {
+      const lower = value === of.min ? 0 : (await count({ max: value - 1 }, 0, 0)).total;
+      rows.push(...(await count(ties, page.skip - lower, group.length)).rows);
+    } else if (index === 0 || index === values.length - 1) {
+      const first = await reader.scan(rangeOf(ties), { limit: group.length, keysOnly: true });
+      rows.push(...first.map(({ key }) => decodeRow(of, key)));
+    } else rows.push(...group);
+  }
+  return { rows, total };
+}
