@@ -42,6 +42,7 @@ import { benchProfile } from "./registry/profile.ts";
 import { benchRegistry } from "./registry/registry.ts";
 import { benchReplication } from "./registry/replication.ts";
 import { benchRetention } from "./registry/retention.ts";
+import { benchScale } from "./registry/scale.ts";
 import { benchRegistrySize } from "./registry/size.ts";
 import { benchTrust } from "./registry/trust.ts";
 import { benchUndo } from "./registry/undo.ts";
@@ -77,6 +78,7 @@ const benches: Record<string, (options: BenchOptions) => Promise<Row[]>> = {
   replication: benchReplication,
   retention: benchRetention,
   rocksdb: benchRocksdb,
+  scale: benchScale,
   scan: benchScan,
   tidb: benchTidb,
   trust: benchTrust,
@@ -123,6 +125,8 @@ const usage = `usage: npm run bench -- NAME [--peers a,b] [--rounds N] [--json F
   replication    a first copy, a changed layer and the delay after a push, compared with skopeo sync
   retention      a dry run and a real run during pulls (SAMPAN_BENCH_DATA=DIR reuses the data)
   rocksdb        the RocksDB addon alone
+  scale          lists, retention, GC and a backup with --artifacts N, a tenth of them in one repository
+                 (SAMPAN_BENCH_DATA=DIR reuses the data)
   scan           a first scan, a new advisory in 10,000 images, a large feed; peers: trivy
   tidb           sysbench and an aggregate through TiDB, compared with unistore (needs sysbench, TiDB)
   trust          manifest GETs with the signature gate on and off
@@ -143,7 +147,7 @@ const usage = `usage: npm run bench -- NAME [--peers a,b] [--rounds N] [--json F
                blob size (100), link rate (50)
   --size MIB   for p2p-large: file size (1024); it needs four times as much disk space
   --images N, --image-size MIB  for replication: small images (1000), size of the large one (1024)
-  --artifacts N  for backup, retention, deletion, harbor-import, production and undo: number of
+  --artifacts N  for backup, retention, scale, deletion, harbor-import, production and undo: number of
                artifacts (100000; deletion: 5000; harbor-import: 2000; production: 400; undo: 10000)
   --rows N     for tidb: rows of the large table (1000000); the other table has a tenth
   --json FILE  write the results as JSON

@@ -29,7 +29,7 @@
 //   St  repository:text tag:text               tag → digest, media type, size          hot
 //   ST  repository:text digest tag:text        a tag of a manifest: push and pull time
 //   Sm  repository:text digest                 manifest link: media type, size         hot
-//   Sy  repository:text ~ms:u64 digest         artifacts (artifact-visibility.ts), newest first; see list-rows.ts
+//   Sy  repository:text ~ms:u64 digest         artifacts (artifact-visibility.ts), newest first: a mark
 //   SY  project:text ~ms:u64 repository digest (empty) the same of all repositories of a project
 //   SR  repository:text subject:digest digest  referrer: the descriptor that is listed
 //   Sl  repository:text digest                 blob link: the repository has the blob  hot

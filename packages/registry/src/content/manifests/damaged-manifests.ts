@@ -30,9 +30,9 @@ import { addWork, type WorkItem } from "../gc/work-queue.ts";
 import { deletionVersion, putTombstones, tagStateOf } from "../tags/tag-versions.ts";
 import { listTagsOf } from "../tags/tags.ts";
 import { listParents, manifestInReference } from "./artifact-visibility.ts";
+import { chartKey } from "./list-rows.ts";
 import { decodeTag, type ManifestOf } from "./manifest-records.ts";
 import { type ManifestDeletion, recordTagDeletion, tagsTogetherMax } from "./manifest-removal.ts";
-import { chartKey } from "./list-rows.ts";
 import { salvagePushTime } from "./push-times.ts";
 
 const rowsPerStep = 32;

@@ -26,6 +26,7 @@ import { immutableTagsKey } from "../../features/immutability/immutable-keys.sto
 import type { TagImmutable } from "../../features/immutability/immutable-tags.store.ts";
 import { noteImportOf } from "../../features/imported-content/import-keys.store.ts";
 import { projectKey } from "../../features/projects/project-keys.store.ts";
+import { manifestPullKey } from "../../features/pulls/pull-keys.store.ts";
 import type { QuotaExcess } from "../../features/quotas/quota.core.ts";
 import type { Named, QuotaCharged } from "../../features/quotas/quota-charge.store.ts";
 import { chargeQuota } from "../../features/quotas/quota-charge.store.ts";
@@ -74,7 +75,6 @@ import {
   outlineOf,
 } from "./content-records.ts";
 import { putChartRow } from "./list-rows.ts";
-import { manifestPullKey } from "../../features/pulls/pull-keys.store.ts";
 import { decodeManifest, encodeManifest } from "./manifest-records.ts";
 import { manifestInlineBytesMax } from "./manifests.ts";
 import { lowerPushTime, putPushTime } from "./push-times.ts";

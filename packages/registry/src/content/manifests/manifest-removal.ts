@@ -59,8 +59,8 @@ import {
 import { listTagsOf } from "../tags/tags.ts";
 import { hiddenChildrenMax, relistChildren, unlistUntagged } from "./artifact-visibility.ts";
 import { decodeOutline, type Outline } from "./content-records.ts";
-import { decodeManifest, decodeTag, describeManifest, type TagRecord } from "./manifest-records.ts";
 import { chartKey, isChart } from "./list-rows.ts";
+import { decodeManifest, decodeTag, describeManifest, type TagRecord } from "./manifest-records.ts";
 import { deletePushTime, salvagePushTime } from "./push-times.ts";
 import { repairTag, type Salvaged } from "./salvage.ts";
 

@@ -5,6 +5,8 @@
 import type { Reader, Snapshot, Transaction } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
 import type { ProjectName } from "../../core/project-name.ts";
+import { manifestPullKey } from "../../features/pulls/pull-keys.store.ts";
+import { getGroups } from "../../meta/groups.ts";
 import {
   manifestKey,
   projectPushTimeKey,
@@ -15,13 +17,6 @@ import {
 } from "../../meta/keys.ts";
 import { readable } from "../../meta/record-bytes.ts";
 import {
-  decodeManifest,
-  describeManifest,
-  encodeManifest,
-  type ManifestOf,
-  type ManifestRecord,
-} from "./manifest-records.ts";
-import {
   chartKey,
   deleteOrderRow,
   type Listed,
@@ -29,8 +24,13 @@ import {
   putListRows,
   searchAndDelete,
 } from "./list-rows.ts";
-import { manifestPullKey } from "../../features/pulls/pull-keys.store.ts";
-import { getGroups } from "../../meta/groups.ts";
+import {
+  decodeManifest,
+  describeManifest,
+  encodeManifest,
+  type ManifestOf,
+  type ManifestRecord,
+} from "./manifest-records.ts";
 import type { ListedManifest } from "./manifests.ts";
 import { presenceOf } from "./presence.ts";
 

@@ -22,7 +22,6 @@ import { sortedPage } from "../../management/sorted-page.ts";
 import { readPullTimesOf } from "../pulls/pulls.store.ts";
 import { withoutAccessories } from "./accessories/accessories.store.ts";
 import { typeOf } from "./artifact.api.ts";
-import { type ArtifactSource, findInRange, pageByIndex } from "./list-index/indexed-lists.api.ts";
 import type { ManifestOf, Visitor } from "./artifact-scan.store.ts";
 import {
   findLabelled,
@@ -31,6 +30,7 @@ import {
   visitLabels,
   visitTags,
 } from "./artifact-scan.store.ts";
+import { type ArtifactSource, findInRange, pageByIndex } from "./list-index/indexed-lists.api.ts";
 
 export interface ListedArtifact extends Artifact {
   /** Read only if the request sorts or filters by it. Null if the artifact was never pulled. */

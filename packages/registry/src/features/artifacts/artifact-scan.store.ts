@@ -8,12 +8,12 @@ import type { Artifact } from "../../content/manifests/push-times.ts";
 import type { ProjectName } from "../../core/project-name.ts";
 import { KeyReader, textSegment, u32Segment } from "../../meta/key-segments.ts";
 import {
+  keyPrefixes,
   manifestsRange,
   manifestTagsRange,
   projectManifestsRange,
   pushTimeKey,
   readKey,
-  keyPrefixes,
   under,
 } from "../../meta/keys.ts";
 import { scanPages } from "../../meta/scan-pages.ts";

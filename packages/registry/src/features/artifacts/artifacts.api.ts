@@ -35,9 +35,9 @@ import { checkedBlobsMax } from "../trash/entries/purge.store.ts";
 import type { ArtifactOptions, ArtifactReadContext } from "./artifact.api.ts";
 import { artifactOptions, artifactsJson } from "./artifact.api.ts";
 import type { ArtifactDetailsReader } from "./artifact-details.api.ts";
-import type { ListIndex } from "./list-index/list-index.job.ts";
 import { artifactsOf, withinRepositories } from "./artifact-listing.api.ts";
 import { deleteArtifact, manifestInUseMessage } from "./deletion/artifact-removal.store.ts";
+import type { ListIndex } from "./list-index/list-index.job.ts";
 import type { ArtifactParams, RepositoryParams } from "./path-params.api.ts";
 import {
   artifactAt,

@@ -14,8 +14,8 @@ import { isoTime } from "../../management/time.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { parseConfig } from "../artifacts/additions/config-json.api.ts";
 import { createArtifactContent } from "../artifacts/artifact-content.store.ts";
-import { findMembers, findSources } from "../routing/sources.store.ts";
 import type { ListIndex } from "../artifacts/list-index/list-index.job.ts";
+import { findMembers, findSources } from "../routing/sources.store.ts";
 import { chartBlobsOf, isFullVersion } from "./chart.core.ts";
 import { contentLines, tagLines, yamlOf } from "./index-yaml.core.ts";
 import {

@@ -2,10 +2,13 @@
 
 import type { Range, Reader, Snapshot } from "@sampan/kv/txn";
 import type { RepositoryName, Tag } from "@sampan/oci/model";
+import { chartsPrefix, isChart } from "../../content/manifests/list-rows.ts";
 import { decodeTag, describeManifest } from "../../content/manifests/manifest-records.ts";
 import type { ListedManifest } from "../../content/manifests/manifests.ts";
 import { findRepository, listRepositoryNames } from "../../content/repositories/repositories.ts";
+import { listTagsOf } from "../../content/tags/tags.ts";
 import type { ProjectName } from "../../core/project-name.ts";
+import { textSegment } from "../../meta/key-segments.ts";
 import {
   manifestKey,
   readFeatureKey,
@@ -16,9 +19,6 @@ import {
   underAfter,
 } from "../../meta/keys.ts";
 import { readable } from "../../meta/record-bytes.ts";
-import { chartsPrefix, isChart } from "../../content/manifests/list-rows.ts";
-import { listTagsOf } from "../../content/tags/tags.ts";
-import { textSegment } from "../../meta/key-segments.ts";
 import { manifestIn } from "../artifacts/artifact-scan.store.ts";
 import { versionOf } from "./chart.core.ts";
 

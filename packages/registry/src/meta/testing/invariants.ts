@@ -10,7 +10,6 @@ import { heldBlobs } from "../../content/blobs/manifest-blobs.ts";
 import { awaitedBlobKey } from "../../content/gc/gc-keys.ts";
 import { isListed } from "../../content/manifests/artifact-visibility.ts";
 import { decodeContent, decodeOutline } from "../../content/manifests/content-records.ts";
-import { decodeManifest, decodeTag } from "../../content/manifests/manifest-records.ts";
 import {
   chartKey,
   chartsPrefix,
@@ -20,13 +19,14 @@ import {
   orderPrefixes,
   orders,
 } from "../../content/manifests/list-rows.ts";
-import { manifestPullKey } from "../../features/pulls/pull-keys.store.ts";
+import { decodeManifest, decodeTag } from "../../content/manifests/manifest-records.ts";
 import { findRepository } from "../../content/repositories/repositories.ts";
 import { type ProjectName, projectOf } from "../../core/project-name.ts";
 import { labelKey, labelManifestKey } from "../../features/labels/label-keys.store.ts";
 import { findLabel } from "../../features/labels/labels.store.ts";
 import { projectIdKey, projectKey } from "../../features/projects/project-keys.store.ts";
 import { decodeProject, listPublicProjects } from "../../features/projects/projects.store.ts";
+import { manifestPullKey } from "../../features/pulls/pull-keys.store.ts";
 import { decodeQuota } from "../../features/quotas/quota-records.store.ts";
 import {
   layerIndexKey,

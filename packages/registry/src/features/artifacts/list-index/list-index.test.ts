@@ -3,8 +3,8 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 import type { Key, Snapshot, Store } from "@sampan/kv/txn";
-import { overriding } from "../../../blobs/overriding.ts";
 import { createMemoryBlobs } from "../../../blobs/memory.ts";
+import { overriding } from "../../../blobs/overriding.ts";
 import { hiddenChildrenMax } from "../../../content/manifests/artifact-visibility.ts";
 import { orderPrefixes } from "../../../content/manifests/list-rows.ts";
 import { putManifest } from "../../../content/manifests/manifest-push.ts";

@@ -116,7 +116,7 @@ export async function findLostRows(
   return (await findLacking(reader, manifests, ["size"])).filter(({ mark }) => isIndexed(mark));
 }
 
-/** Writes the missing rows of a repository, and deletes the surplus ones. It awaits `pause` after each step. */
+/** Writes the missing rows of a repository, and deletes the surplus ones. Pauses after each step. */
 export async function repairRows(
   store: Store,
   repository: RepositoryName,
