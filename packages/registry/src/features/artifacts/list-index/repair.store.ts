@@ -143,7 +143,7 @@ export async function repairRows(
     for (const each of lacking) (each.mark === null ? putChartRow : putListRows)(transaction, each);
   });
 
-  // Whoever makes a surplus row valid again writes it, and so conflicts with its deletion.
+  // A transaction that makes a surplus row valid again writes it, and so conflicts with its deletion.
   for (const field of orders) {
     if (await withSnapshot(store, (reader) => isInStep(reader, repository, field))) continue;
     await eachStep(under(orderPrefix(field, repository)), async (transaction, keys) => {
