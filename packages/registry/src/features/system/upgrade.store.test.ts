@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 import { strictCalm, strictStorm } from "@sampan/kv/txn/strict";
+import { orderPrefixes } from "../../content/manifests/list-rows.ts";
 import { deleteManifest } from "../../content/manifests/manifest-removal.ts";
 import { listByPushTime } from "../../content/manifests/push-times.ts";
 import type { ProjectName } from "../../core/project-name.ts";
@@ -31,7 +32,8 @@ const library = "library" as ProjectName;
 /** Removes the records that format 1 did not have. */
 async function downgrade({ calm, read }: MetaWorld): Promise<void> {
   const { pushTime, projectPushTime, eventTerm, projectStart, publicProject } = keyPrefixes;
-  for (const prefix of [pushTime, projectPushTime, eventTerm, projectStart, publicProject]) {
+  const lists = [pushTime, projectPushTime, ...Object.values(orderPrefixes)];
+  for (const prefix of [...lists, eventTerm, projectStart, publicProject]) {
     const entries = await read((reader) => entriesOf(reader, prefix));
     await calm.transact(async (transaction) => {
       for (const { key } of entries) transaction.delete(key);
