@@ -194,6 +194,8 @@ blobs:
     existingSecretAccessKey: access-key
     # Key of the secret access key in that Secret.
     existingSecretSecretKey: secret-key
+    # Size of each pod's disk cache of large blobs, such as `20GiB`; off by default. It uses the node's ephemeral storage.
+    diskCache: ""
 
 backup:
   # Back up the registry to S3 on a schedule.

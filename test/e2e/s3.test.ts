@@ -25,6 +25,7 @@ const options = {
   uploadExpiryMs: 60_000,
   graceMs: 60_000,
   hashWorkers: 0,
+  blobCache: { memoryBytes: 64 * 1024 * 1024, disk: null },
 } as const;
 
 interface Registry {
@@ -140,6 +141,30 @@ test("an upload resumes on another instance, and either serves the blob in full 
     const left = [...s3.bucket.objects.keys()].filter((key) => key !== "sampan.json");
     assert.equal(left.length, 1);
     assert.equal(s3.bucket.multiparts.size, 0);
+  });
+});
+
+test("concurrent pulls of a small blob make one request to S3, and later pulls make none", async () => {
+  await inWorld(null, async ({ s3, first, second }) => {
+    const whole = randomBytes(2_000);
+    const digest = computeDigest(whole);
+    await expect(201, `${first.base}/blobs/uploads/?digest=${digest}`, {
+      method: "POST",
+      body: whole,
+    });
+    const requests: string[] = [];
+    s3.fault = ({ operation }) => {
+      requests.push(operation);
+      return null;
+    };
+    const url = `${second.base}/blobs/${digest}`;
+    const pull = async () => assert.deepEqual(await bytesOf(await expect(200, url)), whole);
+    await Promise.all([pull(), pull(), pull()]);
+    await expect(200, url, { method: "HEAD" });
+    await pull();
+    const part = await expect(206, url, { headers: { range: "bytes=7-9" } });
+    assert.deepEqual(await bytesOf(part), whole.subarray(7, 10));
+    assert.deepEqual(requests, ["GetObject"]);
   });
 });
 

@@ -16,6 +16,7 @@ import type { LongSnapshots, Store } from "@sampan/kv/txn";
 import { createManagement, type Management } from "./api-server.ts";
 import { createAuth } from "./auth/auth.ts";
 import type { BlobStore } from "./blobs/blobs.ts";
+import type { BlobCacheOptions } from "./blobs/cache/cache.ts";
 import type { OpenLocalRepository } from "./content/repositories/local-repository.ts";
 import { createDistributionServices } from "./distribution/create.ts";
 import type { Distribution } from "./distribution/distribution.ts";
@@ -115,6 +116,7 @@ import { createImportedIdsFeature } from "./features/imported-ids/index.ts";
 import { createSystemPolicyFeature } from "./features/system-policy/index.ts";
 
 export { pathOf, takeOriginForm } from "./http/target.ts";
+export { scaleCaches } from "./meta/cache-limit.ts";
 
 export interface RegistryDeps extends Pick<SystemDeps, "rootCertificate"> {
   readonly store: Store & Partial<LongSnapshots>;
@@ -152,6 +154,8 @@ export interface RegistryOptions extends AdvisoryOptions, ProxyCacheOptions, Web
   readonly sparseIndexes?: boolean;
   /** Also reports metrics under Harbor's names. Default: false. */
   readonly harborMetrics?: boolean;
+  /** The cache for pulls from a remote blob store. Default: none. */
+  readonly blobCache?: BlobCacheOptions | undefined;
 }
 
 export interface Registry extends HttpHandler {
@@ -310,9 +314,10 @@ export function createRegistry(env: Env, deps: RegistryDeps, options: RegistryOp
       uploadExpiryMs,
       hashWorkers: options.hashWorkers ?? null,
       sparseIndexes: options.sparseIndexes ?? false,
+      blobCache: options.blobCache,
     },
   );
-  const { distribution, edge, sweep } = services;
+  const { distribution, edge, sweep, blobCache } = services;
   const kinds = features.flatMap((feature) => feature.jobKinds ?? []);
   const jobs = createJobWorker(env, { store, kinds }, { owner: options.instance });
   const consumers = createEventConsumers(env, {
@@ -365,7 +370,7 @@ export function createRegistry(env: Env, deps: RegistryDeps, options: RegistryOp
     localRepository,
     handle,
     isWorking: (request: IncomingMessage) => edge.isWorking(request),
-    ready: () => management().ready(),
+    ready: () => Promise.all([management().ready(), blobCache?.load()]).then(() => undefined),
     endStreams(): void {
       for (const feature of features) feature.endStreams?.();
     },
@@ -386,7 +391,7 @@ export function createRegistry(env: Env, deps: RegistryDeps, options: RegistryOp
     },
     async runForPulls(signal: AbortSignal): Promise<void> {
       const loops = [pulls.counter, auth.failedLogins, proxyCache.unsentReports];
-      await Promise.all(loops.map((loop) => loop.run(signal)));
+      await Promise.all([blobCache?.load(), ...loops.map((loop) => loop.run(signal))]);
     },
     async close(): Promise<void> {
       pool.close();

@@ -190,6 +190,11 @@ const expectations: Readonly<Record<string, (manifests: readonly Manifest[]) => 
     assert.equal(variables["SAMPAN_STORE"], "postgres://sampan@db:5432/registry?schema=eu");
     assert.ok(variables["SAMPAN_STORE_PASSWORD_FILE"]);
     assert.ok(variables["SAMPAN_STORE_CA"]);
+    assert.equal(variables["SAMPAN_S3_CACHE_DISK"], "20GiB");
+    const mounts = workloadsOf(manifests).flatMap((it) =>
+      it.containers.flatMap((of) => of.volumeMounts ?? []),
+    );
+    assert.ok(mounts.some(({ mountPath }) => mountPath === variables["SAMPAN_S3_CACHE_DIRECTORY"]));
   },
   "p2p-alone.yaml": (manifests) => {
     const writers = workloadsOf(manifests)

@@ -32,6 +32,7 @@ export const refusals: readonly (readonly [values: string, says: RegExp])[] = [
   [`${external},store.external.existingSecret=s`, /no effect on TiKV/],
   ["store.type=external,store.external.url=postgres://u:p@db/registry", /contains a password/],
   ["blobs.type=s3", /set blobs.s3.bucket/],
+  ["blobs.s3.diskCache=20GiB", /diskCache has no effect/],
   ["blobs.s3.bucket=b", /set blobs.type to s3/],
   [`${s3},blobs.s3.accessKey=k`, /needs both keys/],
   ["backup.enabled=true", /set backup.s3.bucket/],

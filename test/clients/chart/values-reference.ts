@@ -52,6 +52,7 @@ const constraints: Readonly<Record<string, Schema>> = {
   "blobs.s3.bucket": { ...text, ...optional("[^/:\\s]+") },
   "blobs.s3.prefix": text,
   "blobs.s3.endpoint": url,
+  "blobs.s3.diskCache": optional("[0-9.]+ ?[MGTP]i?B?"),
   "blobs.s3.accessKey": text,
   "blobs.s3.secretKey": text,
   "kv.pd.replicas": { enum: [1, 3, 5] },

@@ -37,6 +37,8 @@
   {{- fail "blobs.type is s3: set blobs.s3.bucket" }}
 {{- else if and (ne .Values.blobs.type "s3") $s3.bucket }}
   {{- fail "blobs.s3.bucket has no effect: set blobs.type to s3" }}
+{{- else if and (ne .Values.blobs.type "s3") $s3.diskCache }}
+  {{- fail "blobs.s3.diskCache has no effect: set blobs.type to s3" }}
 {{- else if ne (empty $s3.accessKey) (empty $s3.secretKey) }}
   {{- fail "S3 needs both keys: set blobs.s3.accessKey and blobs.s3.secretKey" }}
 {{- else if and $s3.accessKey $s3.existingSecret }}

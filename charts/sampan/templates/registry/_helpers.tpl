@@ -162,6 +162,10 @@ blobs: {{ include "sampan.registry.blobs" . | quote }}
 {{- if eq .Values.blobs.type "s3" }}
 s3Region: {{ quote .Values.blobs.s3.region }}
 s3Endpoint: {{ quote .Values.blobs.s3.endpoint }}
+{{- with .Values.blobs.s3.diskCache }}
+s3CacheDisk: {{ quote . }}
+s3CacheDirectory: /var/cache/sampan
+{{- end }}
 {{- end }}
 {{- if hasKey $secrets "s3" }}
 s3AccessKeyFile: /etc/sampan/s3/access-key

@@ -71,6 +71,9 @@ spec:
           volumeMounts:
             - {name: data, mountPath: /var/lib/sampan}
             - {name: tmp, mountPath: /tmp}
+            {{- if $s3.diskCache }}
+            - {name: blob-cache, mountPath: /var/cache/sampan}
+            {{- end }}
             {{- range $volume, $_ := $secrets }}
             - {name: {{ $volume }}, mountPath: /etc/sampan/{{ $volume }}, readOnly: true}
             {{- end }}
@@ -86,6 +89,10 @@ spec:
           {{- end }}
         - name: tmp
           emptyDir: {}
+        {{- if $s3.diskCache }}
+        - name: blob-cache
+          emptyDir: {}
+        {{- end }}
         {{- range $volume, $secret := $secrets }}
         - name: {{ $volume }}
           secret:

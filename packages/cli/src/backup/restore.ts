@@ -18,7 +18,7 @@ import { restoreReport } from "./restore-report.ts";
 
 /** The settings that locate the target's data directory, metadata store and blob store. */
 const targetSettingNames = settingNames.filter((name) =>
-  /^(data$|blobs$|store|s3(?!Redirect))/.test(name),
+  /^(data$|blobs$|store|s3(?!Redirect|Cache))/.test(name),
 );
 
 export function addRestore(group: Command, terminal: Terminal): void {

@@ -3,7 +3,7 @@
 
 import { setFlagsFromString } from "node:v8";
 import type { NodeEnv } from "@sampan/env/node";
-import { type Config, readRegistrySecrets } from "@sampan/server/config";
+import { type Config, planMemory, readRegistrySecrets } from "@sampan/server/config";
 import type { RegistryReady } from "@sampan/server/roles/registry";
 import { CommandFailure } from "../failure.ts";
 import type { Terminal } from "../terminal.ts";
@@ -30,8 +30,7 @@ export async function runRegistryProcess(
   const withSecrets = await readRegistrySecrets(given);
   if (!withSecrets.ok) throw new CommandFailure(withSecrets.error, 2);
   const { config } = withSecrets.value;
-  // By default V8 lets the heap grow to four times its live size during a scan-all or a re-match.
-  setFlagsFromString("--heap-growing-percent=100");
+  setFlagsFromString(`--heap-growing-percent=${planMemory(config).heapGrowthPercent}`);
   const env = await createProcessEnv(terminal, config, "registry");
   for (const warning of [...warnings, ...withSecrets.value.warnings]) env.log.warn(warning);
 

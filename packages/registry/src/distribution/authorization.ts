@@ -1,12 +1,19 @@
 // Translates between /v2/ and the permission check.
 
 import type { AuthFailure, Caller } from "../auth/auth.ts";
+import type { DistributionContext } from "./context.ts";
 import { failureReply, type Reply, tryAgainReply } from "./reply.ts";
-import type { DistributionRequest } from "./request.ts";
+import type { Call, DistributionRequest } from "./request.ts";
 
 export function callerOf(request: DistributionRequest): Caller {
   const { headers, origin, clientAddress, noteUser } = request;
   return { authorization: headers.authorization ?? null, clientAddress, origin, noteUser };
+}
+
+export async function mayPush({ auth }: DistributionContext, call: Call): Promise<boolean> {
+  if (auth === null) return true;
+  if (!(await auth.may(call.identity, call.repository, "push"))) return false;
+  return !(await auth.configuration()).read_only;
 }
 
 export function authFailure(failure: AuthFailure): Reply {

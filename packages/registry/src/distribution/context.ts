@@ -5,6 +5,7 @@ import type { Store } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
 import type { Auth } from "../auth/auth.ts";
 import type { BlobStore } from "../blobs/blobs.ts";
+import type { BlobCache } from "../blobs/cache/cache.ts";
 import type { PullCounter } from "../features/pulls/pulls.job.ts";
 import type { BufferPool } from "./buffer-pool.ts";
 import type { ConcurrencyLimit, PerClientLimit } from "./concurrency-limit.ts";
@@ -26,6 +27,8 @@ export interface DistributionContext {
   readonly env: Env;
   readonly store: Store;
   readonly blobs: BlobStore;
+  /** Only for pulls (endpoints/cached.ts). If absent, they read the blob store. */
+  readonly blobCache?: BlobCache | undefined;
   /** Null disables authentication and authorization. */
   readonly auth: DistributionAuth | null;
   readonly pulls: Pick<PullCounter, "note"> & Partial<Pick<PullCounter, "open">>;

@@ -6,6 +6,8 @@ import type { Store } from "@sampan/kv/txn";
 import type { Digest, DigestAlgorithm } from "@sampan/oci/model";
 import type { Auth } from "../auth/auth.ts";
 import type { BlobBody, BlobStore } from "../blobs/blobs.ts";
+import { type BlobCache, type BlobCacheOptions, createBlobCache } from "../blobs/cache/cache.ts";
+import { createCacheMetrics } from "../blobs/cache/metrics.ts";
 import type { OpenLocalRepository } from "../content/repositories/local-repository.ts";
 import type { PullCounter } from "../features/pulls/pulls.job.ts";
 import type { OriginOf } from "../http/origin.ts";
@@ -54,6 +56,8 @@ export interface DistributionOptions {
   readonly hashWorkers: number | null;
   /** If true, an index may reference manifests that the repository lacks. */
   readonly sparseIndexes: boolean;
+  /** If absent, every pull reads the blob store. */
+  readonly blobCache?: BlobCacheOptions | undefined;
 }
 
 export interface DistributionServices {
@@ -62,6 +66,7 @@ export interface DistributionServices {
   readonly sweep: Sweep;
   readonly localRepository: OpenLocalRepository;
   readonly pullFor: PullFor;
+  readonly blobCache: BlobCache | undefined;
   /** Computes the digest of stored bytes. */
   hash(body: BlobBody, algorithm: DigestAlgorithm): Promise<Digest>;
   /** Stops the worker threads. Call it after the last request. */
@@ -82,10 +87,13 @@ export function createDistributionServices(
   const manifests = env.metrics.gauge("sampan_registry_manifests_open", {
     help: "Memory reserved for manifest pushes in progress, in units of 64 KiB.",
   });
+  const cacheDeps = { blobs: deps.blobs, metrics: createCacheMetrics(env.metrics) };
+  const blobCache = options.blobCache && createBlobCache(env, cacheDeps, options.blobCache);
   const context: DistributionContext = {
     env,
     store: deps.store,
     blobs: deps.blobs,
+    blobCache,
     auth: deps.auth,
     pulls: deps.pulls,
     pullPolicy: deps.pullPolicy ?? { check: () => null },
@@ -106,7 +114,11 @@ export function createDistributionServices(
   };
   const distribution = createDistribution(context);
   return {
-    close: () => hashes.close(),
+    close() {
+      blobCache?.close();
+      return hashes.close();
+    },
+    blobCache,
     distribution,
     localRepository: createLocalRepositories(env, context),
     pullFor: createPullFor(context),

@@ -18,6 +18,7 @@ export { type BucketLocation, formatBucketLocation } from "./blob-location.ts";
 export { readFileLayer } from "./file.ts";
 export { type Address, formatAddress } from "./kind.ts";
 export { type Environment, type Layer, readEnvironment, readFlags } from "./layer.ts";
+export { planMemory } from "./memory.ts";
 export type { ResolvedConfig } from "./resolved-config.ts";
 export { readRegistrySecrets, readSecretFile } from "./secret-file.ts";
 export { type Config, type SettingName, settingNames, settings } from "./settings.ts";

@@ -193,8 +193,8 @@ export const settings = {
     description:
       "Close a connection if a request or response body makes no progress for this long.",
   }),
-  cacheSize: setting(size({ min: "1MiB", max: "1TiB" }), {
-    default: "64MiB",
+  cacheSize: optional(size({ min: "1MiB", max: "1TiB" }), {
+    absent: "64 MiB; in a container, 1/16 of its memory limit, from 16 to 256 MiB",
     description: "Size of the embedded store's block cache. Memory is allocated on demand.",
   }),
   blobPageCache: setting(size({ min: "0B", max: "1TiB" }), {
@@ -296,6 +296,23 @@ export const settings = {
     description:
       "Redirect blob downloads to presigned S3 URLs that are valid for this long. Blob data " +
       "then bypasses the registry, so clients must be able to reach `s3Endpoint`.",
+  }),
+  s3CacheMemory: optional(size({ min: "0B", max: "1TiB" }), {
+    absent:
+      "64 MiB; in a container, 1/16 of each worker's share of its memory limit, from 16 to 256 MiB",
+    description:
+      "Memory that each worker uses to cache small blobs from S3. It is allocated on demand. " +
+      "`0B` turns this cache off.",
+  }),
+  s3CacheDisk: setting(orOff(size({ min: "64MiB", max: "1024TiB" })), {
+    default: "off",
+    description:
+      "Disk space for a cache of large blobs from S3. The least recently used blobs are evicted " +
+      "first. The cache survives a restart, and workers divide the space equally.",
+  }),
+  s3CacheDirectory: optional(directory, {
+    absent: "`blob-cache` in the data directory",
+    description: "Directory for the disk cache of blobs from S3. Each registry needs its own.",
   }),
   s3Checksums: setting(choice(["auto", "on", "off"]), {
     default: "auto",

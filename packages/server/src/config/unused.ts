@@ -51,6 +51,11 @@ export function unusedByRegistry(config: Config, withSupernode: boolean): string
       "backupTo is off",
     ),
     ...unused(config.blobs === null ? [] : ["blobPageCache"], "the blobs are in S3"),
+    ...unused(config.s3CacheDisk === null ? ["s3CacheDirectory"] : [], "s3CacheDisk is off"),
+    ...unused(
+      config.s3Redirect === null ? [] : ["s3CacheDisk"],
+      "s3Redirect sends blob downloads to S3",
+    ),
     ...unused(
       ["warn", "error"].includes(config.logLevel) ? ["accessLog"] : [],
       "logLevel is above info",

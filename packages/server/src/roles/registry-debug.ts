@@ -95,6 +95,7 @@ function describeSetting(config: Config, name: SettingName): string {
 const nullKeywords: Partial<Record<SettingName, string>> = {
   adminListen: "off",
   blobs: "filesystem",
+  s3CacheDisk: "off",
   s3Redirect: "off",
   sources: "any",
   store: "embedded",

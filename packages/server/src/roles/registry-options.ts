@@ -4,11 +4,13 @@ import { join } from "node:path";
 import { portalDirectory } from "@sampan/portal/files";
 import type { RegistryOptions } from "@sampan/registry";
 import type { Config } from "../config/config.ts";
+import { planMemory } from "../config/memory.ts";
 import type { Records } from "../storage/records.ts";
 
 export function registryOptions(
   { config, version }: { readonly config: Config; readonly version: string },
   { instance, directory }: Pick<Records, "instance" | "directory">,
+  worker = 1,
 ): RegistryOptions {
   return {
     version,
@@ -26,5 +28,22 @@ export function registryOptions(
     advisoryOptIn: config.advisoryOptIn,
     spoolDirectory: join(directory.path, "tmp"),
     instance,
+    blobCache: blobCacheOptions(config, directory.path, worker),
+  };
+}
+
+function blobCacheOptions(
+  config: Config,
+  dataPath: string,
+  worker: number,
+): RegistryOptions["blobCache"] {
+  if (config.blobs === null) return undefined;
+  const { s3CacheDisk, workers } = config;
+  const memoryBytes = planMemory(config).blobCacheBytes;
+  if (s3CacheDisk === null || config.s3Redirect !== null) return { memoryBytes, disk: null };
+  const directory = config.s3CacheDirectory ?? join(dataPath, "blob-cache");
+  return {
+    memoryBytes,
+    disk: { directory, bytesMax: Math.floor(s3CacheDisk / workers), worker, workers },
   };
 }

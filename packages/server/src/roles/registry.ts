@@ -12,7 +12,13 @@
 import type { Server, ServerResponse } from "node:http";
 import { err, ok, type Result } from "@sampan/env";
 import type { NodeEnv } from "@sampan/env/node";
-import { createAccessLog, createRegistry, type HttpHandler, type Registry } from "@sampan/registry";
+import {
+  createAccessLog,
+  createRegistry,
+  type HttpHandler,
+  type Registry,
+  scaleCaches,
+} from "@sampan/registry";
 import { createAdminServer } from "../admin/admin-server.ts";
 import { answerHealth } from "../admin/health.ts";
 import { createStateGauges } from "../admin/state-gauges.ts";
@@ -21,6 +27,7 @@ import type { ScheduledBackupDeps } from "../backup/scheduled-backups.ts";
 import { Closers } from "../closers.ts";
 import { formatBucketLocation } from "../config/blob-location.ts";
 import { type Address, type Config, isLoopback, localUrl, schemeOf } from "../config/config.ts";
+import { planMemory, readMemoryLimit } from "../config/memory.ts";
 import { followPreheatToken } from "../config/secret-file.ts";
 import { unusedByRegistry } from "../config/unused.ts";
 import { readBackupFiles } from "../data-directory/backup-files.ts";
@@ -81,6 +88,10 @@ export async function runRegistry(
   signal: AbortSignal,
 ): Promise<Result<null, string>> {
   for (const warning of unusedByRegistry(role.config, role.withSupernode)) env.log.warn(warning);
+  const limitBytes = readMemoryLimit();
+  const memory = planMemory(role.config, limitBytes);
+  if (limitBytes !== null) env.log.info("following the memory limit", { limitBytes, ...memory });
+  scaleCaches(memory.cacheFactor);
   const closers = new Closers(env.log);
   try {
     const data = { ...role.data, version: role.version };

@@ -2,6 +2,7 @@
 
 import type { Env, Result } from "@sampan/env";
 import type { Config } from "../config/config.ts";
+import { planMemory } from "../config/memory.ts";
 import type { DataDirectoryOptions } from "../data-directory/data-directory.ts";
 import { openLocalStore } from "./local-store.ts";
 import type { Records } from "./records.ts";
@@ -16,7 +17,9 @@ export async function openRecords(
   },
 ): Promise<Result<Records, string>> {
   const { data, config, signal } = options;
-  if (config.store === null) return openLocalStore(env, { data, cacheBytes: config.cacheSize });
+  if (config.store === null) {
+    return openLocalStore(env, { data, cacheBytes: planMemory(config).blockCacheBytes });
+  }
   // The clients are loaded on demand, to save memory and startup time with the other stores.
   if ("url" in config.store) {
     const { openPostgresRecords } = await import("./postgres-records.ts");

@@ -4,6 +4,7 @@ import { fork } from "node:child_process";
 import type { Server } from "node:net";
 import { fileURLToPath } from "node:url";
 import { type Env, err, errorMessage, ok, type Result } from "@sampan/env";
+import { planMemory, workerArguments } from "../config/memory.ts";
 import type { FromWorker, ToWorker, WorkerStart } from "./messages.ts";
 
 const program = fileURLToPath(new URL("./worker-process.js", import.meta.url));
@@ -28,6 +29,7 @@ export interface WorkerChild {
 /** Starts a worker, which shares the listening socket of `server`. */
 export function spawnWorker(env: Env, server: Server, start: WorkerStart): WorkerChild {
   const child = fork(program, [], {
+    execArgv: workerArguments(planMemory(start.config), process),
     stdio: ["ignore", "ignore", "inherit", "ipc"],
     serialization: "advanced",
   });

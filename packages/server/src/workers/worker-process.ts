@@ -5,6 +5,7 @@ import type { Server } from "node:net";
 import { setFlagsFromString } from "node:v8";
 import { keepNextTickFast } from "@sampan/env/next-tick";
 import { createNodeEnv, type NodeEnv } from "@sampan/env/node";
+import { planMemory } from "../config/memory.ts";
 import type { FromWorker, ToWorker, WorkerStart } from "./messages.ts";
 import { runWorker } from "./worker.ts";
 
@@ -42,8 +43,7 @@ function send(message: FromWorker): Promise<void> {
 }
 
 async function run(start: WorkerStart): Promise<void> {
-  // The main process has the same limit.
-  setFlagsFromString("--heap-growing-percent=100");
+  setFlagsFromString(`--heap-growing-percent=${planMemory(start.config).heapGrowthPercent}`);
   keepNextTickFast();
   const { logFormat, logLevel: level } = start.config;
   const color = process.stderr.isTTY === true;

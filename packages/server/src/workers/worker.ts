@@ -4,8 +4,9 @@
 import type { Server } from "node:net";
 import { err, ok, type Result } from "@sampan/env";
 import type { NodeEnv } from "@sampan/env/node";
-import { createAccessLog, createRegistry, type HttpHandler } from "@sampan/registry";
+import { createAccessLog, createRegistry, type HttpHandler, scaleCaches } from "@sampan/registry";
 import { Closers } from "../closers.ts";
+import { planMemory } from "../config/memory.ts";
 import { listenOn } from "../http/listener.ts";
 import { createRegistryServer } from "../http/registry-server.ts";
 import { createBackground, createLife, untilAborted } from "../roles/life.ts";
@@ -47,7 +48,8 @@ export async function runWorker(
     closers.add("blobs", async () => opened.value.close());
     const { blobs, watch } = opened.value;
     const instance = `${records.value.instance}/${role.worker}`;
-    const options = registryOptions({ config, version }, { directory, instance });
+    const options = registryOptions({ config, version }, { directory, instance }, role.worker);
+    scaleCaches(planMemory(config).cacheFactor);
     const registry = createRegistry(env, { store, blobs }, options);
     closers.add("registry", () => registry.close());
 

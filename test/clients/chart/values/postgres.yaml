@@ -8,4 +8,4 @@ store:
     caSecret: my-database-ca
 blobs:
   type: s3
-  s3: {bucket: images, existingSecret: my-s3}
+  s3: {bucket: images, existingSecret: my-s3, diskCache: 20GiB}

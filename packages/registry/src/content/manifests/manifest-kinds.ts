@@ -10,6 +10,7 @@ import type { Descriptor, Digest, ImageManifest, Manifest } from "@sampan/oci/mo
 import { bareMediaType, mediaTypes, parseManifest } from "@sampan/oci/model";
 import type { BlobStore } from "../../blobs/blobs.ts";
 import { readBlobBody } from "../../blobs/whole-body.ts";
+import { cacheLimit } from "../../meta/cache-limit.ts";
 import { blobKey } from "../../meta/keys.ts";
 import { decodeBlob } from "../blobs/blob-records.ts";
 import { mayBeArchive, mayBeImageConfig, tarBlockBytes } from "../blobs/runnable.core.ts";
@@ -48,7 +49,7 @@ export function hasAccessoryLayers(manifest: Manifest): boolean {
 
 export function createManifestKinds({ blobs }: { readonly blobs: BlobStore }): ManifestKinds {
   const cache = new BoundedCache<string, ManifestKind>({
-    max: cachedDigestsMax,
+    max: cacheLimit(cachedDigestsMax),
     sizeOf: (kind) => 1 + (kind.type === "index" ? kind.children.length : 0),
   });
 

@@ -25,8 +25,8 @@ import {
   tryAgainReply,
 } from "../reply.ts";
 import { type Call, headerOf } from "../request.ts";
+import { pulledBody, wasWhole } from "./cached.ts";
 import { etagOf, isKnownToClient, isRangeWanted } from "./conditions.ts";
-import { isWhole } from "./whole.ts";
 
 /** Content addressed by digest never changes, so it is cached for a year, as in distribution. */
 const cacheControl = "max-age=31536000";
@@ -45,16 +45,17 @@ export async function getBlob(context: DistributionContext, call: Call): Promise
   }
   if (blob === null) return unknownBlob(digest.value);
   // A client skips the upload after a 200, so a damaged blob must be reported as unknown.
-  if (call.request.method === "HEAD" && !(await isWhole(context, blob))) {
+  if (call.request.method === "HEAD" && !(await wasWhole(context, call, blob))) {
     context.env.log.error("a blob is missing, truncated or damaged in the blob store", {
       digest: digest.value,
     });
     return unknownBlob(digest.value);
   }
+  const stored = { digest: digest.value, location: blob.location, bytes: blob.bytes };
   return await blobReply(call, {
     digest: digest.value,
     bytes: blob.bytes,
-    body: (range) => context.blobs.body(blob.location, range),
+    body: (range) => pulledBody(context, call, stored, range),
   });
 }
 

@@ -30,6 +30,7 @@ import { readConfiguration } from "../../features/configuration/configuration.st
 import { statUndamagedManifest } from "../../features/storage/damage.store.ts";
 import type { CommitFailure } from "../../meta/outcome.ts";
 import { openSnapshot, withSnapshot } from "../../meta/snapshot.ts";
+import { mayPush } from "../authorization.ts";
 import type { DistributionContext } from "../context.ts";
 import {
   bareReply,
@@ -41,6 +42,7 @@ import {
   tryAgainReply,
 } from "../reply.ts";
 import { type Call, headerOf } from "../request.ts";
+import { pulledBody } from "./cached.ts";
 import { etagOf, isKnownToClient } from "./conditions.ts";
 import { pullDeniedReply } from "./pull-denial.ts";
 import { carriedCauseOf, carriedVersionOf, versionHeadersOf } from "./tag-versions.ts";
@@ -67,11 +69,16 @@ export async function getManifest(context: DistributionContext, call: Call): Pro
   context.pulls.note(call.repository, found.digest, { actor, tag, isCounted });
   const opening = context.pulls.open?.();
   if (opening) await opening;
-  const { content } = found;
+  const { content, digest, bytes } = found;
   const body =
     content.type === "inline"
       ? ({ type: "bytes", bytes: content.bytes } as const)
-      : context.blobs.body(content.location, { start: 0, end: found.bytes });
+      : pulledBody(
+          context,
+          call,
+          { digest, bytes, location: content.location },
+          { start: 0, end: bytes },
+        );
   return manifestReply(call, found, body);
 }
 
@@ -124,12 +131,6 @@ export async function pulledAgoMs(
 }
 
 const runtimeUserAgent = /^(?:containerd|docker)\//;
-
-async function mayPush({ auth }: DistributionContext, call: Call): Promise<boolean> {
-  if (auth === null) return true;
-  if (!(await auth.may(call.identity, call.repository, "push"))) return false;
-  return !(await auth.configuration()).read_only;
-}
 
 export function manifestReply(call: Call, found: ManifestStat, body: Reply["body"]): Reply {
   const headers = ["Docker-Content-Digest", found.digest, "ETag", etagOf(found.digest)];

@@ -18,6 +18,7 @@ import { computeDigest, type Digest } from "@sampan/oci/model";
 import type { Auth } from "../../auth/auth.ts";
 import { initialise } from "../../auth/first-start.ts";
 import type { BlobStore } from "../../blobs/blobs.ts";
+import type { BlobCacheOptions } from "../../blobs/cache/cache.ts";
 import { createFilesystemBlobs } from "../../blobs/filesystem.ts";
 import { createPullCounter, type PullCounter } from "../../features/pulls/pulls.job.ts";
 import { install } from "../../features/system/installation.store.ts";
@@ -38,6 +39,7 @@ export interface WorldOptions {
   readonly wrapStore?: (store: Store) => Store;
   /** Wraps the blob store, to make it fail. */
   readonly wrapBlobs?: (blobs: BlobStore) => BlobStore;
+  readonly blobCache?: BlobCacheOptions;
 }
 
 export const adminPassword = "test-password-1";
@@ -147,6 +149,7 @@ export class RegistryWorld {
       {
         uploadExpiryMs: 24 * 60 * 60_000,
         hashWorkers: 1,
+        blobCache: options.blobCache,
         sparseIndexes: options.sparseIndexes ?? false,
       },
     );

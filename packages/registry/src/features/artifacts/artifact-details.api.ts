@@ -10,6 +10,7 @@ import type { Descriptor, Manifest, Platform } from "@sampan/oci/model";
 import { mediaTypes } from "@sampan/oci/model";
 import type { Artifact } from "../../content/manifests/push-times.ts";
 import { numberOf } from "../../management/number.ts";
+import { cacheLimit } from "../../meta/cache-limit.ts";
 import type { ApiArtifactReference } from "../../schema/index.ts";
 import { type JsonObject, parseConfig } from "./additions/config-json.api.ts";
 import type { ArtifactContent } from "./artifact-content.store.ts";
@@ -39,7 +40,7 @@ interface Details {
 
 export function createArtifactDetails(content: ArtifactContent): ArtifactDetailsReader {
   const cache = new BoundedCache<string, Details>({
-    max: cacheBytesMax,
+    max: cacheLimit(cacheBytesMax),
     // A character takes up to two bytes.
     sizeOf: ({ listed }, key) => cacheEntryBytes + 2 * (key.length + listed.length),
   });

@@ -11,6 +11,7 @@ import type { ReachableProject } from "../../auth/permissions/visible-projects.t
 import type { BlobStore } from "../../blobs/blobs.ts";
 import { type ProjectName, projectOf } from "../../core/project-name.ts";
 import { isoTime } from "../../management/time.ts";
+import { cacheLimit } from "../../meta/cache-limit.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { parseConfig } from "../artifacts/additions/config-json.api.ts";
 import { createArtifactContent } from "../artifacts/artifact-content.store.ts";
@@ -47,7 +48,7 @@ export function createChartIndex(
   const read = <T>(body: (reader: Snapshot) => Promise<T>) =>
     reads.run(1, () => withSnapshot(deps.store, body));
   const byDigest = new BoundedCache<string, Described>({
-    max: cachedCharsMax,
+    max: cacheLimit(cachedCharsMax),
     sizeOf: ({ version, lines }, digest) => digest.length + version.length + lines.length,
   });
 

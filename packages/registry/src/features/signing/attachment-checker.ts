@@ -10,6 +10,7 @@ import type { Verdict } from "@sampan/trust/model";
 import { isBundleType, signatureFormatOf, verifySignatureManifest } from "@sampan/trust/verify";
 import type { ManifestOf } from "../../content/manifests/manifest-records.ts";
 import { findListedManifest } from "../../content/manifests/manifests.ts";
+import { cacheLimit } from "../../meta/cache-limit.ts";
 import type { ArtifactContent } from "../artifacts/artifact-content.store.ts";
 import { clip } from "../vulnerability-policy/policy.core.ts";
 import type { EffectiveSigners } from "./signers.store.ts";
@@ -57,7 +58,7 @@ const never = Number.POSITIVE_INFINITY;
 export function createAttachmentChecker(env: Env, content: ArtifactContent): AttachmentChecker {
   const { clock } = env;
   const cache = new BoundedCache<string, AttachmentResult>({
-    max: cachedMax,
+    max: cacheLimit(cachedMax),
     sizeOf: ({ signatures }) => 1 + signatures.length,
   });
   const verifications = env.metrics.counter("sampan_registry_signature_verifications_total", {

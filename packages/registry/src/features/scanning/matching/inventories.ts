@@ -15,6 +15,7 @@ import { locateBlobs } from "../../../content/manifests/batch-lookups.ts";
 import { outlineOf } from "../../../content/manifests/content-records.ts";
 import type { ManifestOf } from "../../../content/manifests/manifest-records.ts";
 import { findListedManifest } from "../../../content/manifests/manifests.ts";
+import { cacheLimit } from "../../../meta/cache-limit.ts";
 import { runTransaction } from "../../../meta/outcome.ts";
 import { withSnapshot } from "../../../meta/snapshot.ts";
 import type { ArtifactContent } from "../../artifacts/artifact-content.store.ts";
@@ -52,7 +53,7 @@ export function createInventories(
 ): Inventories {
   const { store, blobs, content } = deps;
   const cache = new BoundedCache<Digest, Loaded>({
-    max: cacheBytesMax,
+    max: cacheLimit(cacheBytesMax),
     sizeOf: ({ jsonBytes }) => jsonBytes + 200,
   });
   /** The layers that this process is indexing. */

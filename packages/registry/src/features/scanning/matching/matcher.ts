@@ -10,6 +10,7 @@ import {
   type Inventory,
   ScanError,
 } from "@sampan/scanner/model";
+import { cacheLimit } from "../../../meta/cache-limit.ts";
 import type { Advisories } from "../../advisories/advisories.job.ts";
 import {
   type FeedCoverage,
@@ -78,7 +79,7 @@ export function createMatcher(advisories: Explainer): Matcher {
 
 async function generationOf(reader: Reader, revision: number): Promise<Generation> {
   const results = new BoundedCache<string, PackageResult>({
-    max: cachedItemsMax,
+    max: cacheLimit(cachedItemsMax),
     sizeOf: ({ findings }) => findings.length + 1,
   });
   return { revision, coverage: await readCoverage(reader), results };

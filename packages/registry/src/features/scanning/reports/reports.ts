@@ -5,6 +5,7 @@ import type { Clock } from "@sampan/env";
 import { BoundedCache } from "@sampan/env/cache";
 import type { Reader } from "@sampan/kv/txn";
 import type { ManifestOf } from "../../../content/manifests/manifest-records.ts";
+import { cacheLimit } from "../../../meta/cache-limit.ts";
 import { readable } from "../../../meta/record-bytes.ts";
 import { readFeedRevision } from "../../advisories/advisories.store.ts";
 import type { ArtifactContent } from "../../artifacts/artifact-content.store.ts";
@@ -35,7 +36,7 @@ const externalFindingItems = 5;
 
 export function createReports({ content, inventories, matcher }: ReportsDeps): Reports {
   const cache = new BoundedCache<string, Report>({
-    max: cachedItemsMax,
+    max: cacheLimit(cachedItemsMax),
     sizeOf: ({ findings, inventory }) =>
       5 +
       (inventory === null
