@@ -29,7 +29,7 @@ import { createSweep, type Sweep } from "./uploads/sweep.ts";
 /** The limit of concurrent upload bodies. Further uploads get a 429. */
 export const uploadBodiesMax = 512;
 /** The same limit per user, or per address for anonymous clients. */
-export const uploadBodiesPerUserMax = 128;
+export const uploadBodiesPerUserMax = 256;
 /** Permits for manifests in memory: 32 of the maximum size, or 2,048 of typical size. */
 const manifestPermitsMax = 2_048;
 const hashWorkersMax = 2;

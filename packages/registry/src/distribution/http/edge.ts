@@ -10,11 +10,12 @@ import type { OriginOf } from "../../http/origin.ts";
 import type { BufferPool } from "../buffer-pool.ts";
 import type { Distribution } from "../distribution.ts";
 import type { Reply } from "../reply.ts";
-import { failureReply } from "../reply.ts";
+import { failureReply, tryAgainReply } from "../reply.ts";
 import { openBodyFile, sendFile, sendStream } from "./body-sender.ts";
 import { Exchange } from "./exchange.ts";
 import { createRequestBatches } from "./request-batch.ts";
 import { createRequestMetrics } from "./request-metrics.ts";
+import { WriteAdmission } from "./write-admission.ts";
 
 /** The status recorded for a client that disconnected before its response, as in nginx. */
 const statusGone = 499;
@@ -46,6 +47,7 @@ export function createHttpEdge(env: Env, deps: HttpEdgeDeps): HttpEdge {
   const metrics = createRequestMetrics(env.metrics);
   const chunks = createChunkRelease();
   const joinBatch = createRequestBatches();
+  const writes = new WriteAdmission();
 
   async function serve(
     request: IncomingMessage,
@@ -53,15 +55,17 @@ export function createHttpEdge(env: Env, deps: HttpEdgeDeps): HttpEdge {
     exchange: Exchange,
   ): Promise<void> {
     const startMs = env.clock.monotonic();
-    await joinBatch();
+    const isRead = exchange.method === "GET" || exchange.method === "HEAD";
+    const turn = isRead ? joinBatch() : writes.enter(exchange);
+    await turn;
     const match = distribution.match(exchange.method, exchange.path);
     const path = match.type === "route" ? match.route.path : "other";
     let status = statusGone;
     try {
-      const { headers } = request;
-      const reply = isCrossSite(exchange.method, headers, originOf)
-        ? crossSiteReply()
-        : await distribution.answer(match, exchange);
+      let reply: Reply;
+      if (turn === null) reply = overloadReply(response, exchange);
+      else if (isCrossSite(exchange.method, request.headers, originOf)) reply = crossSiteReply();
+      else reply = await distribution.answer(match, exchange);
       status = reply.status;
       await send(env, { request, response, exchange, reply }, pool);
       metrics.sent(reply);
@@ -71,6 +75,7 @@ export function createHttpEdge(env: Env, deps: HttpEdgeDeps): HttpEdge {
       giveUp(response, exchange, error);
     } finally {
       exchange.done = true;
+      if (!isRead) writes.leave(exchange);
     }
     const ms = env.clock.monotonic() - startMs;
     metrics.answered(path, exchange.method, status, ms);
@@ -120,6 +125,12 @@ export function createHttpEdge(env: Env, deps: HttpEdgeDeps): HttpEdge {
       return !exchange.waitsForClient;
     },
   };
+}
+
+function overloadReply(response: ServerResponse, exchange: Exchange): Reply {
+  // Pulls need connections too. With a body under way, closing could lose the response.
+  if (exchange.bytes === 0) response.shouldKeepAlive = false;
+  return tryAgainReply("too many pushes are in progress; try again");
 }
 
 /** A browser that has logged in adds the password to requests from any page (CSRF). */
