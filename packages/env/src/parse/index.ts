@@ -17,4 +17,4 @@ export { isObject, parseJson, tryParseJson, tryParseJsonObject } from "./json.ts
 export { looksLikeDate, parsePrintedDate } from "./printed-date.ts";
 export { separatorProblem } from "./separators.ts";
 export { parseSize, type SizeOptions } from "./size.ts";
-export { decodeText, parseSecret } from "./text.ts";
+export { decodeText, isWholePem, parseSecret } from "./text.ts";

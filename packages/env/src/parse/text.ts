@@ -30,3 +30,9 @@ export function parseSecret(text: string): Result<string, string> {
   while (end > start && (text[end - 1] === "\n" || text[end - 1] === "\r")) end -= 1;
   return end === start ? err("is empty") : ok(text.slice(start, end));
 }
+
+/** Returns false if the text has no PEM block or ends inside one, as a half-written file does. */
+export function isWholePem(text: string): boolean {
+  const last = text.lastIndexOf("-----BEGIN ");
+  return last >= 0 && /-----END [^-]+-----/.test(text.slice(last));
+}

@@ -9,15 +9,90 @@ import { rootCertificates } from "node:tls";
 import { inspect } from "node:util";
 import { commit } from "../txn/conformance/text.ts";
 import { resolveSettings } from "./connection-settings.ts";
-import { readPassword } from "./credentials.ts";
+import { createCredentials } from "./credentials.ts";
 import { startPostgres } from "./testing/server.ts";
-import { openForTest, skip } from "./testing/stores.ts";
+import { createTestEnv, openForTest, skip } from "./testing/stores.ts";
 
 function temporaryDirectory(t: TestContext): string {
   const directory = mkdtempSync(join(tmpdir(), "sampan-postgres-test-"));
   t.after(() => rmSync(directory, { recursive: true, force: true }));
   return directory;
 }
+
+function credentialsFor(url: string, variables: Record<string, string>) {
+  const settings = resolveSettings({ url, variables });
+  return createCredentials(createTestEnv(), settings, settings.servers[0] ?? assert.fail());
+}
+
+test("URLs are accepted in the forms that providers and cluster managers print", () => {
+  const cases: [string, Partial<ReturnType<typeof resolveSettings>>][] = [
+    [
+      "u:p@ep-a-pooler.test/d?sslmode=require&channel_binding=require&options=endpoint%3Dep-a",
+      { channelBinding: "require", serverOptions: "endpoint=ep-a" },
+    ],
+    [
+      "postgres.ref:p@pooler.test:6543/d?pgbouncer=true&connection_limit=1&supa=base-pooler.x",
+      { user: "postgres.ref" },
+    ],
+    ["u@server:p@db.test/d?ssl=true", { user: "u@server", password: "p", sslMode: "require" }],
+    ["u@db.test/d?sslmode=verify-full&ssl=true", { sslMode: "verify-full" }],
+    [
+      "u@db.test/d?sslmode=no-verify&gssencmode=disable&client_encoding=utf8",
+      { sslMode: "require" },
+    ],
+    [
+      "u@/d?host=/cloudsql/a:b:c",
+      { servers: [{ host: "/cloudsql/a:b:c", hostAddress: null, port: 5432 }] },
+    ],
+    [
+      "u@a:1,[fd00::1]:2,c/d?target_session_attrs=read-write&load_balance_hosts=random",
+      {
+        address: "postgres://a:1,[fd00::1]:2,c:5432/d?schema=sampan",
+        target: "read-write",
+        shufflesServers: true,
+      },
+    ],
+    ["u@/d?host=a,b&port=7", { address: "postgres://a:7,b:7/d?schema=sampan" }],
+    [
+      "u@a/d?sslrootcert=system&sslnegotiation=direct&ssl_min_protocol_version=TLSv1.3",
+      { sslMode: "verify-full", sslNegotiation: "direct", tlsVersionMin: "TLSv1.3" },
+    ],
+    ["u@a/d?keepalives=1&keepalives_idle=30&keepalives_count=3", { keepAliveMs: 30_000 }],
+  ];
+  for (const [rest, expected] of cases) {
+    const settings = resolveSettings({ url: `postgresql://${rest}` });
+    assert.deepEqual(settings, { ...settings, ...expected });
+  }
+});
+
+test("a store refuses to look for a standby", async (t) => {
+  const url = "postgres://u@127.0.0.1:1?target_session_attrs=standby";
+  await assert.rejects(openForTest(t, { url }), { code: "invalid", message: /needs the primary/ });
+});
+
+test("rotated files are used, and half-written or missing ones are not", async (t) => {
+  const directory = temporaryDirectory(t);
+  const variables = { PGPASSFILE: join(directory, "pgpass"), PGSSLROOTCERT: join(directory, "ca") };
+  const write = (password: string, ca: string) => {
+    writeFileSync(variables.PGPASSFILE, `*:*:*:*:${password}`, { mode: 0o600 });
+    writeFileSync(variables.PGSSLROOTCERT, ca);
+  };
+  const [one = "", two = ""] = rootCertificates;
+  const credentials = credentialsFor("postgres://u@db", variables);
+  const read = () => Promise.all([credentials.password(), credentials.tls()]);
+  write("one", one);
+  const [, first] = await read();
+  write("", `${two}\n${one.slice(0, 100)}`);
+  assert.deepEqual(await read(), ["one", first]);
+  assert.equal(await credentials.tls(), first);
+  write("two", two);
+  const [password, second] = await read();
+  assert.equal(password, "two");
+  assert.notEqual(second, first);
+  rmSync(directory, { recursive: true });
+  assert.equal(await credentials.password(), "two");
+  assert.equal(await credentials.tls(), second);
+});
 
 test("the URL overrides the variables, which fill in the rest", () => {
   const variables = { PGHOST: "db", PGPORT: "6432", PGUSER: "u", PGPASSWORD: "p", PGDATABASE: "d" };
@@ -44,8 +119,16 @@ test("bad settings are explained without showing the password", () => {
     ["postgres://u:12/hunter2@h/d", /percent-encode/],
     ["postgres://u:a#hunter2@h/d", /percent-encode/],
     ["postgres://u:1?hunter=2@h/d", /unsupported parameter;/],
-    ["postgres://u:hunter2@h:99999/d", /malformed/],
-    ["postgres://u:hunter2@a,b/d", /one host/],
+    ["postgres://u:hunter2@h:99999/d", /port must be/],
+    ["postgres://u:hunter2", /malformed/],
+    ["postgres://u:hunter2@a,b,c/d?port=1,2", /one for each host/],
+    ["postgres://u:hunter2@a,b/d?hostaddr=::1", /one hostaddr for each/],
+    ["postgres://u:hunter2@h?channel_binding=yes", /channel_binding must be one of/],
+    ["postgres://u:hunter2@h?require_auth=md5,!none", /cannot mix/],
+    ["postgres://u:hunter2@h?sslnegotiation=direct", /requires sslmode=require/],
+    ["postgres://u:hunter2@h?gssencmode=require", /gssencmode is not supported/],
+    ["postgres://u:hunter2@h?sslcrl=/revoked.pem", /sslcrl is not supported/],
+    ["postgres://u:hunter2@h?sslaccept=strict", /sslaccept is not supported/],
     ["postgres://u:hunter2@h?sslmod=require", /unsupported parameter "sslmod"/],
     ["postgres://u:hunter2@h?sslmode=true", /sslmode must be one of/],
     ["postgres://u:hunter2@h?sslmode=verify-ca", /requires sslrootcert/],
@@ -66,7 +149,7 @@ test("a variable that asks for an unsupported protection is refused", () => {
   const url = "postgres://u@h";
   for (const variables of [
     { PGSSLCRL: "/revoked.pem" },
-    { PGCHANNELBINDING: "require" },
+    { PGGSSENCMODE: "require" },
     { PGREQUIRESSL: "1" },
   ]) {
     assert.throws(() => resolveSettings({ url, variables }), /is not supported; unset it/);
@@ -79,8 +162,7 @@ test("the first matching line of a private password file gives the password", as
   const file = join(temporaryDirectory(t), "pgpass");
   const lines = ["\uFEFFdb:1:*:u:first", "# comment", "\\:\\:1:*:*:u:a\\:b\\\\", "*:*:d:*:any", ""];
   writeFileSync(file, lines.join("\r\n"), { mode: 0o600 });
-  const read = (url: string) =>
-    readPassword(resolveSettings({ url, variables: { PGPASSFILE: file } }));
+  const read = (url: string) => credentialsFor(url, { PGPASSFILE: file }).password();
   assert.equal(await read("postgres://u@db:1/d"), "first");
   assert.equal(await read("postgres://u@[::1]/d"), "a:b\\");
   assert.equal(await read("postgres://v@db:1/d"), "any");
@@ -123,6 +205,15 @@ test("each sslmode has libpq's meaning on a server that requires TLS", { skip },
   const variables = { PGSSLMODE: "verify-full", PGSSLROOTCERT: server.caFile ?? "" };
   await openForTest(t, { url, variables });
   await assert.rejects(openForTest(t, { url: byName, variables }), /altnames/);
+  const byAddress = `${url.replace("127.0.0.1", "other.test")}?hostaddr=127.0.0.1`;
+  await openForTest(t, { url: byAddress });
+  await assert.rejects(openForTest(t, { url: byAddress, variables }), /altnames/);
+  const system = `${url}?sslrootcert=system`;
+  await assert.rejects(openForTest(t, { url: system }), { code: "denied" });
+  await openForTest(t, {
+    url: system,
+    systemCas: () => [readFileSync(variables.PGSSLROOTCERT, "utf8")],
+  });
   await assert.rejects(openForTest(t, { url: `${url}?sslrootcert=${otherCa}x` }), /ENOENT/);
   await assert.rejects(openForTest(t, { url: `${url}?dbname=none` }), /create it first/);
 });

@@ -5,11 +5,16 @@ import type { LongSnapshots, Store } from "../txn/txn.ts";
 export interface PostgresOptions {
   /**
    * A libpq connection URL, `postgres://USER:PASSWORD@HOST:PORT/DATABASE?sslmode=…`, in which every
-   * part is optional. The extra parameter `schema` names the store's schema (default `sampan`).
+   * part is optional. It may list several hosts, of which the store uses the primary.
+   * The extra parameter `schema` names the store's schema (default `sampan`).
    */
   readonly url: string;
   /** The environment variables, for `PGHOST`, `PGPASSWORD` and the like. The URL overrides them. */
   readonly variables?: Readonly<Record<string, string | undefined>>;
+  /** Is asked at each login, so the password can be rotated. Unless null, it overrides the others. */
+  readonly readPassword?: () => Promise<string | null>;
+  /** Returns the CAs for `sslrootcert=system`, as PEM. The default is those that Node trusts. */
+  readonly systemCas?: () => readonly string[];
   /** The limit of connections from this store. The default is 10. */
   readonly connectionsMax?: number;
   /** The time limit of a request, and of the wait for a connection. The default is 10 s. */

@@ -2,12 +2,13 @@
 // the simple query protocol and its own SQL transaction. The server therefore never waits for this
 // process while it holds a lock, and no request depends on the state of a session.
 
-import { type Clock, type Env, errorCode, IoError } from "@sampan/env";
-import { Semaphore } from "@sampan/env/async";
-import pg from "pg";
+import { setMaxListeners } from "node:events";
+import { type Clock, type Env, errorCode, errorMessage, IoError } from "@sampan/env";
+import { Semaphore, unlessAborted } from "@sampan/env/async";
 import type { ConnectionSettings } from "./connection-settings.ts";
-import { readPassword, readTlsOptions } from "./credentials.ts";
-import { connectError, lacksTls, NoReplyError, queryError, readOnlyState } from "./errors.ts";
+import { type Connection, Connector, disconnect, within } from "./connector.ts";
+import { isTimeout, NoReplyError, queryError, readOnlyState } from "./errors.ts";
+import { HangDetector } from "./hang-detector.ts";
 
 export interface DatabaseOptions {
   readonly connectionsMax: number;
@@ -19,30 +20,32 @@ const waitingMax = 20_000;
 /** An older idle connection is not reused, since a firewall may have dropped it silently. */
 const idleMsMax = 60_000;
 
-class Timeout extends Error {}
-
 export class Database {
   readonly address: string;
   /** The quoted name of the store's schema. */
   readonly schema: string;
   readonly timeoutMs: number;
   readonly #clock: Clock;
-  readonly #settings: ConnectionSettings;
+  readonly #connector: Connector;
+  readonly #hangs: HangDetector;
   readonly #slots: Semaphore;
-  readonly #open = new Set<pg.Client>();
+  readonly #closing = new AbortController();
+  readonly #open = new Set<Connection>();
   /** The most recently used connection is last. */
-  #idle: { readonly client: pg.Client; readonly sinceMs: number }[] = [];
-  #isClosed = false;
+  #idle: { readonly connection: Connection; readonly sinceMs: number }[] = [];
+  #hasConnected = false;
 
   constructor(env: Env, settings: ConnectionSettings, options: DatabaseOptions) {
     this.address = settings.address;
     this.schema = `"${settings.schema}"`;
     this.timeoutMs = options.timeoutMs;
     this.#clock = env.clock;
-    this.#settings = settings;
+    this.#connector = new Connector(env, settings, options.timeoutMs);
+    this.#hangs = new HangDetector(env.clock, (signal) => this.#probe(signal));
     this.#slots = new Semaphore(options.connectionsMax, {
       queue: { max: waitingMax, error: () => this.unavailable("too many requests are waiting") },
     });
+    setMaxListeners(options.connectionsMax, this.#closing.signal);
   }
 
   get connectionsOpen(): number {
@@ -54,7 +57,7 @@ export class Database {
     try {
       return await this.runOnce<Row>([sql]);
     } catch (error) {
-      if (!(error instanceof NoReplyError) || error.cause instanceof Timeout) throw error;
+      if (!(error instanceof NoReplyError) || isTimeout(error)) throw error;
       return this.runOnce<Row>([sql]);
     }
   }
@@ -77,8 +80,14 @@ export class Database {
       if (this.#clock.monotonic() - queuedMs > this.timeoutMs) {
         throw this.unavailable(`no connection was free for ${this.timeoutMs} ms`);
       }
-      if (this.#isClosed) throw this.unavailable("the store is closed");
-      return this.#send<Row>(this.#takeIdle() ?? (await this.#connect()), statements);
+      if (await this.#hangs.isHung()) throw this.unavailable("the server is not responding");
+      if (this.#closing.signal.aborted) throw this.unavailable("the store is closed");
+      try {
+        return await this.#send<Row>(this.#takeIdle() ?? (await this.#connect()), statements);
+      } catch (error) {
+        if (isTimeout(error) && !this.#closing.signal.aborted) this.#hangs.suspect();
+        throw error;
+      }
     });
   }
 
@@ -86,24 +95,26 @@ export class Database {
     return new IoError("unavailable", `request to ${this.address} failed: ${reason}`);
   }
 
-  /** Requests in flight finish, and then close their connections. */
+  /** Requests that were sent finish, and then close their connections. */
   close(): void {
-    this.#isClosed = true;
+    this.#closing.abort();
+    this.#hangs.clear();
     this.#discardIdle();
   }
 
-  async #send<Row>(client: pg.Client, statements: readonly string[]): Promise<Row[]> {
+  async #send<Row>(connection: Connection, statements: readonly string[]): Promise<Row[]> {
     // The functions must see what was committed while they waited for the writers' lock.
     const sql = `SET TRANSACTION ISOLATION LEVEL READ COMMITTED;
       SET LOCAL statement_timeout = ${this.timeoutMs}; ${statements.join(";")}`;
     try {
-      const results = await this.#within(this.timeoutMs, client.query(sql));
-      if (this.#isClosed) this.#discard(client);
-      else this.#idle.push({ client, sinceMs: this.#clock.monotonic() });
+      const results = await within(this.#clock, this.timeoutMs, connection.client.query(sql));
+      this.#hangs.clear();
+      if (this.#closing.signal.aborted) this.#discard(connection);
+      else this.#idle.push({ connection, sinceMs: this.#clock.monotonic() });
       return [results].flat().flatMap((result) => result.rows);
     } catch (error) {
       const failure = queryError(this.address, error);
-      this.#discard(client);
+      this.#discard(connection);
       // The other connections lead to the same server, which may be gone or no longer the primary.
       if (failure instanceof NoReplyError || errorCode(error) === readOnlyState)
         this.#discardIdle();
@@ -111,71 +122,47 @@ export class Database {
     }
   }
 
-  #takeIdle(): pg.Client | null {
+  #takeIdle(): Connection | null {
     const oldestMs = this.#clock.monotonic() - idleMsMax;
-    for (const { client, sinceMs } of this.#idle) if (sinceMs < oldestMs) this.#discard(client);
-    return this.#idle.pop()?.client ?? null;
+    for (const { connection, sinceMs } of this.#idle) {
+      // A former primary may not know yet that it is one, so the pool never uses two servers.
+      if (sinceMs < oldestMs || !this.#connector.isCurrent(connection)) this.#discard(connection);
+    }
+    return this.#idle.pop()?.connection ?? null;
   }
 
-  async #connect(): Promise<pg.Client> {
-    const { sslMode } = this.#settings;
-    const usesTls = sslMode !== "disable" && sslMode !== "allow";
+  async #connect(): Promise<Connection> {
     try {
-      return await this.#connectOnce(usesTls);
+      const connection = await this.#connector.connect(this.#closing.signal);
+      connection.client.on("error", () => this.#discard(connection));
+      this.#open.add(connection);
+      this.#hasConnected = true;
+      return connection;
     } catch (error) {
-      // These two modes try the other way if the server or its pg_hba.conf rejects the first.
-      const mayChange = sslMode === "allow" || sslMode === "prefer";
-      if (!mayChange || !(lacksTls(error) || errorCode(error) === "28000")) {
-        throw connectError(this.address, error);
-      }
-      return this.#connectOnce(!usesTls).catch((second: unknown) => {
-        const isSecondVague = lacksTls(second) || errorCode(second) === "28000";
-        throw connectError(this.address, isSecondVague && !lacksTls(error) ? error : second);
-      });
+      if (!this.#hasConnected || !(error instanceof IoError)) throw error;
+      // The settings have worked, so a refusal is worth a retry: a password may be half rotated.
+      throw new IoError("unavailable", errorMessage(error), error.cause);
     }
   }
 
-  async #connectOnce(usesTls: boolean): Promise<pg.Client> {
-    const settings = this.#settings;
-    const client = new pg.Client({
-      host: settings.host,
-      port: settings.port,
-      user: settings.user,
-      database: settings.database,
-      password: () => readPassword(settings),
-      ssl: usesTls && (await readTlsOptions(settings)),
-      application_name: settings.applicationName,
-      options: settings.serverOptions ?? undefined,
-      enableChannelBinding: usesTls,
-    });
-    // A request in flight gets the error too.
-    client.on("error", () => this.#discard(client));
-    this.#open.add(client);
+  /** Sends a query too, because a pooler accepts logins while its server hangs. */
+  async #probe(signal: AbortSignal): Promise<boolean> {
     try {
-      await this.#within(settings.connectTimeoutMs ?? this.timeoutMs, client.connect());
-      return client;
+      const { client } = await this.#connector.connect(signal);
+      await unlessAborted(client.query("SELECT 1"), signal).finally(() => disconnect(client));
+      return true;
     } catch (error) {
-      this.#discard(client);
-      throw error;
+      return !isTimeout(error);
     }
-  }
-
-  #within<T>(ms: number, work: Promise<T>): Promise<T> {
-    return new Promise((resolve, reject) => {
-      const timer = this.#clock.timer(ms, () => reject(new Timeout(`no reply within ${ms} ms`)));
-      void work.then(resolve, reject).finally(() => timer.cancel());
-    });
   }
 
   #discardIdle(): void {
-    for (const { client } of this.#idle) this.#discard(client);
+    for (const { connection } of this.#idle) this.#discard(connection);
   }
 
-  /** Says goodbye, but does not wait for a server that may never answer. */
-  #discard(client: pg.Client): void {
-    if (!this.#open.delete(client)) return;
-    this.#idle = this.#idle.filter((each) => each.client !== client);
-    void client.end();
-    client.connection.stream.destroy();
+  #discard(connection: Connection): void {
+    if (!this.#open.delete(connection)) return;
+    this.#idle = this.#idle.filter((each) => each.connection !== connection);
+    disconnect(connection.client);
   }
 }

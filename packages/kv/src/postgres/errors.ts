@@ -9,6 +9,13 @@ export const readOnlyState = "25006";
 /** A request was sent and no result came back, so it may or may not take effect. */
 export class NoReplyError extends IoError {}
 
+/** The cause of an `IoError` if the server did not answer in time. */
+export class Timeout extends Error {}
+
+export function isTimeout(error: unknown): boolean {
+  return error instanceof IoError && error.cause instanceof Timeout;
+}
+
 export function connectError(address: string, error: unknown): IoError {
   if (error instanceof IoError) return error;
   const state = errorCode(error) ?? "";

@@ -6,6 +6,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { IoError } from "@sampan/env";
 import { commit, committed, contents, get, key, write } from "../txn/conformance/text.ts";
 import { type Store, StoreError } from "../txn/txn.ts";
+import { graceMs } from "./hang-detector.ts";
 import { startRelay } from "./testing/relay.ts";
 import { createTestEnv, openForTest, sharedServer, skip } from "./testing/stores.ts";
 
@@ -17,7 +18,9 @@ async function behindRelay(t: TestContext) {
   const relay = await startRelay(server.port);
   t.after(() => relay.close());
   const env = createTestEnv();
-  const { timer } = env.clock;
+  const { timer, sleep: wait } = env.clock;
+  // A busy machine must not look like a server that hangs.
+  env.clock.sleep = (ms, signal) => wait(ms === graceMs ? timeoutMs : ms, signal);
   let fireTimeout = (): void => undefined;
   env.clock.timer = (ms, fire) => {
     if (ms === timeoutMs) fireTimeout = fire;

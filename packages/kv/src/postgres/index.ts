@@ -1,7 +1,8 @@
 // The transaction interface on PostgreSQL 13 or later.
 
 import type { Env } from "@sampan/env";
-import { resolveSettings } from "./connection-settings.ts";
+import { type ConnectionSettings, resolveSettings, type Target } from "./connection-settings.ts";
+import { invalid } from "./connection-url.ts";
 import type { PostgresOptions, PostgresStore } from "./contract.ts";
 import { Database } from "./database.ts";
 import { openSchema } from "./schema.ts";
@@ -19,13 +20,21 @@ export async function openPostgresStore(
 ): Promise<PostgresStore> {
   const { connectionsMax = 10, timeoutMs = 10_000 } = options;
   const settings = resolveSettings(options);
-  const database = new Database(env, settings, { connectionsMax, timeoutMs });
+  const target = storeTarget(settings);
+  const database = new Database(env, { ...settings, target }, { connectionsMax, timeoutMs });
   try {
     return createPostgresStore(env, database, await openSchema(database, settings.schema));
   } catch (error) {
     database.close();
     throw error;
   }
+}
+
+/** Only the primary can serve a store. With one server, `openSchema` and each request check that. */
+function storeTarget({ target, servers }: ConnectionSettings): Target {
+  if (target === "any") return servers.length > 1 ? "primary" : "any";
+  if (target === "primary" || target === "read-write") return target;
+  throw invalid(`the store needs the primary; change target_session_attrs=${target} to read-write`);
 }
 
 /**

@@ -16,6 +16,7 @@ test("a PostgreSQL URL is accepted as people type it, and has a form without its
     ["postgres://db?password=pw&schema=s", null, "postgres://db?schema=s"],
     ["postgres://db?sslpassword=pw&%70asswd=pw", null, "postgres://db"],
     ["postgres://u@/app?host=/run/postgresql", null, null],
+    ["postgres://u:pw@a:1,[::1]:2,b/app", null, "postgres://u@a:1,[::1]:2,b/app"],
     ["postgres://", null, null],
   ] as const;
   for (const [text, url, shown] of cases) {
@@ -34,7 +35,7 @@ test("an error about the store's location explains it without quoting the passwo
     ["postgres://db?password=a&hunter2", /must be percent-encoded/],
     ["postgres://u:hunter2", /invalid host or port/],
     ["postgres://u:hunter2@db:70000", /invalid host or port/],
-    ["postgres://u:hunter2@a:5432,b:5432/app", /several hosts/],
+    ["postgres://u:hunter2@a:5432,b:0/app", /invalid host or port/],
     ["postgres://u:hunter2@db\n/app", /line break/],
     ["postgre://u:hunter2@db/app", /not a metadata store location; expected embedded, postgres:/],
     ["host=db password=hunter2", /not a metadata store location/],

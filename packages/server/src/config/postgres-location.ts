@@ -31,11 +31,7 @@ export function parsePostgresLocation(text: string): Result<PostgresLocation, st
         "& as %26, % as %25); a password in SAMPAN_STORE_PASSWORD needs no encoding",
     );
   }
-  if (host.includes(","))
-    return err("lists several hosts; give one name that leads to the primary");
-  const address = hostAndPort.exec(host);
-  const port = Number(address?.[1] ?? 5432);
-  if (address === null || port < 1 || port > 65_535) return err("has an invalid host or port");
+  if (!host.split(",").every(isHostAndPort)) return err("has an invalid host or port");
 
   const [user = "", ...rest] = credentials.split(":");
   const password = rest.join(":");
@@ -53,6 +49,12 @@ export function parsePostgresLocation(text: string): Result<PostgresLocation, st
     hasPassword: password !== "" || parameters.has("password"),
     parameters: new Map([...parameters].filter(([name]) => !secretParameter.test(name))),
   });
+}
+
+function isHostAndPort(text: string): boolean {
+  const address = hostAndPort.exec(text);
+  const port = Number(address?.[1] ?? 5432);
+  return address !== null && port >= 1 && port <= 65_535;
 }
 
 function isDecodable(text: string): boolean {

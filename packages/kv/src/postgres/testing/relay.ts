@@ -15,6 +15,8 @@ export interface Relay {
   readonly port: number;
   /** Resolves when the fault has happened. */
   inject(fault: Fault): Promise<void>;
+  /** Loses all requests until `redirect`, and closes nothing. Resolves at the first one. */
+  hang(): Promise<void>;
   /** Closes all connections, and leads new ones to this port. */
   redirect(port: number): void;
   close(): void;
@@ -24,6 +26,7 @@ export async function startRelay(firstPort: number): Promise<Relay> {
   let serverPort = firstPort;
   const sockets = new Set<Socket>();
   let next: Fault | null = null;
+  let onLoss: (() => void) | null = null;
   let onFault = (): void => undefined;
   const relay = createServer((client) => {
     const server = connect(serverPort, "127.0.0.1");
@@ -36,6 +39,7 @@ export async function startRelay(firstPort: number): Promise<Relay> {
       if (fault?.isSilent !== true) client.end();
     };
     client.on("data", (bytes: Buffer) => {
+      if (onLoss !== null) return onLoss();
       if (next !== null && bytes.includes(next.text)) {
         fault = next;
         next = null;
@@ -66,7 +70,12 @@ export async function startRelay(firstPort: number): Promise<Relay> {
         onFault = resolve;
       });
     },
+    hang: () =>
+      new Promise((resolve) => {
+        onLoss = resolve;
+      }),
     redirect(port) {
+      onLoss = null;
       serverPort = port;
       for (const socket of sockets) socket.destroy();
     },

@@ -1,0 +1,74 @@
+// Several hosts, hosts that hang, and a password that changes while the store is open.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { setTimeout as sleep } from "node:timers/promises";
+import { commit, contents } from "../txn/conformance/text.ts";
+import type { Store } from "../txn/txn.ts";
+import { startRelay } from "./testing/relay.ts";
+import { startPostgres } from "./testing/server.ts";
+import { createTestEnv, openForTest, skip } from "./testing/stores.ts";
+
+/** Reads until the result, or the error's message, matches. */
+async function readUntil(store: Store, wanted: RegExp): Promise<void> {
+  while (!wanted.test(await contents(store).catch(String))) await sleep(20);
+}
+
+test("a store follows the primary when it hangs and a standby is promoted", { skip }, async (t) => {
+  const primary = await startPostgres();
+  t.after(() => primary.close());
+  const direct = `postgres://postgres@127.0.0.1:${primary.port}/postgres`;
+  await commit(await openForTest(t, { url: direct }), "a=1");
+  const standby = await startPostgres({ standbyOf: primary });
+  t.after(() => standby.close());
+  const relay = await startRelay(primary.port);
+  t.after(() => relay.close());
+  const url = `postgres://postgres@127.0.0.1:${standby.port},127.0.0.1:${relay.port}/postgres`;
+  const timeoutMs = 60_001;
+  const env = createTestEnv();
+  const { timer } = env.clock;
+  let timeOut = (): void => undefined;
+  env.clock.timer = (ms, fire) => {
+    if (ms === timeoutMs) timeOut = fire;
+    return timer(ms, fire);
+  };
+  const store = await openForTest(t, { url: `${url}?sslmode=disable`, timeoutMs }, env);
+  assert.equal(await contents(store), "a=1");
+
+  const struck = relay.hang();
+  const reading = contents(store);
+  await struck;
+  timeOut();
+  await assert.rejects(reading, { code: "unavailable", message: /no reply within/ });
+  await assert.rejects(contents(store), { code: "unavailable", message: /is not responding/ });
+  await assert.rejects(commit(store, "a=0"), { code: "unavailable", message: /is not responding/ });
+
+  await standby.query("SELECT pg_promote()");
+  await readUntil(store, /^a=1$/);
+  await commit(store, "a=2");
+  // The old primary comes back without knowing that it was replaced.
+  relay.redirect(primary.port);
+  const snapshots = await Promise.all(Array.from({ length: 20 }, () => contents(store)));
+  assert.deepEqual(new Set(snapshots), new Set(["a=2"]));
+
+  await primary.stop();
+  await standby.stop();
+  await assert.rejects(openForTest(t, { url }), {
+    code: "unavailable",
+    message: new RegExp(`127.0.0.1:${standby.port}: .*; cannot connect to 127.0.0.1:${relay.port}`),
+  });
+});
+
+test("a new password is used without reopening the store", { skip }, async (t) => {
+  const server = await startPostgres({ password: "first" });
+  t.after(() => server.close());
+  let password = "first";
+  const url = (await server.createDatabase()).replace(":first", "");
+  const store = await openForTest(t, { url, readPassword: async () => password });
+  await commit(store, "a=1");
+  await server.query("ALTER ROLE postgres PASSWORD 'second'");
+  await server.restart();
+  await assert.rejects(contents(store), { code: "unavailable", message: /password/ });
+  password = "second";
+  assert.equal(await contents(store), "a=1");
+});
