@@ -42,8 +42,11 @@ export interface RpcConnection {
 export interface ConnectOptions {
   /** Compresses requests. */
   readonly gzip?: boolean;
-  /** If absent, the connection is not encrypted. */
-  readonly tls?: TlsIdentity;
+  /**
+   * If absent, the connection is not encrypted. A function is asked before each call, and returns
+   * the same object until the certificates are renewed. An established connection keeps the old ones.
+   */
+  readonly tls?: TlsIdentity | (() => TlsIdentity);
 }
 
 /** Contents of PEM files. */
@@ -62,17 +65,32 @@ export function connectRpc(
   { host, port }: RpcAddress,
   options: ConnectOptions = {},
 ): RpcConnection {
-  const connection = new Connection(`${host}:${port}`, credentialsOf(options.tls), {
-    "grpc.max_receive_message_length": responseBytesMax,
-    "grpc.enable_channelz": 0,
-    ...reconnects,
-    ...(options.gzip ? { "grpc.default_compression_algorithm": 2 } : {}),
+  const identity = () => (typeof options.tls === "function" ? options.tls() : options.tls);
+  const open = (tls: TlsIdentity | undefined) => ({
+    tls,
+    connection: new Connection(`${host}:${port}`, credentialsOf(tls), {
+      "grpc.max_receive_message_length": responseBytesMax,
+      "grpc.enable_channelz": 0,
+      ...reconnects,
+      ...(options.gzip ? { "grpc.default_compression_algorithm": 2 } : {}),
+    }),
   });
+  let current = open(identity());
+  const state = () => current.connection.getChannel().getConnectivityState(false);
+  // grpc-js would reconnect with the certificates that the channel was created with.
+  const connection = (): Connection => {
+    const tls = identity();
+    const { READY, SHUTDOWN } = connectivityState;
+    if (tls !== current.tls && state() !== READY && state() !== SHUTDOWN) {
+      current.connection.close();
+      current = open(tls);
+    }
+    return current.connection;
+  };
   return {
     client: (service) => clientOf(connection, service),
-    isConnecting: () =>
-      connection.getChannel().getConnectivityState(false) === connectivityState.CONNECTING,
-    close: () => connection.close(),
+    isConnecting: () => state() === connectivityState.CONNECTING,
+    close: () => current.connection.close(),
   };
 }
 
@@ -102,7 +120,7 @@ function credentialsOf(tls: TlsIdentity | undefined): ChannelCredentials {
 }
 
 function clientOf<Methods extends object>(
-  connection: Connection,
+  connection: () => Connection,
   service: Service<Methods>,
 ): Client<Methods> {
   const callers = methodsOf(service).map(({ name, path, method }) => {
@@ -114,11 +132,11 @@ function clientOf<Methods extends object>(
 
 type AnyMethod = Method<unknown, unknown>;
 
-function callOne(connection: Connection, path: string, { request, response }: AnyMethod) {
+function callOne(connection: () => Connection, path: string, { request, response }: AnyMethod) {
   return (value: object, { signal }: CallOptions = {}): Promise<unknown> =>
     new Promise((resolve, reject) => {
       const cancel = () => call.cancel();
-      const call = connection.makeUnaryRequest(
+      const call = connection().makeUnaryRequest(
         path,
         (draft: object) => request.encode(draft),
         (bytes) => decode(response, bytes),
@@ -135,12 +153,12 @@ function callOne(connection: Connection, path: string, { request, response }: An
     });
 }
 
-function callStream(connection: Connection, path: string, { request, response }: AnyMethod) {
+function callStream(connection: () => Connection, path: string, { request, response }: AnyMethod) {
   return (
     requests: AsyncIterable<object>,
     { signal }: CallOptions = {},
   ): AsyncIterable<unknown> => {
-    const stream = connection.makeBidiStreamRequest(
+    const stream = connection().makeBidiStreamRequest(
       path,
       (draft: object) => request.encode(draft),
       (bytes) => decode(response, bytes),

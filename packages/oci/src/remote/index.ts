@@ -84,3 +84,4 @@ export type BandwidthLimiter = Pick<RateLimiter, "throttle">;
 export function createBandwidthLimiter(env: Env, bytesPerSecond: number): BandwidthLimiter {
   return new RateLimiter(env.clock, bytesPerSecond);
 }
+export { systemCas } from "./connections/tls-settings.ts";

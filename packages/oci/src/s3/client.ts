@@ -13,6 +13,7 @@ import {
   viaHttpProxy,
 } from "../remote/index.ts";
 import { createRetries, type RetryOptions } from "./retries.ts";
+import { followSharedCredentials } from "./shared-credentials.ts";
 
 const connectTimeoutMs = 5_000;
 /** Per client. A pull holds one connection for as long as it lasts. */
@@ -36,6 +37,8 @@ export interface S3Target {
   readonly pathStyle: boolean;
   /** If null, the SDK looks in the environment, its files and the machine's role. */
   readonly credentials: S3Credentials | null;
+  /** If present, it replaces `credentials` and is asked for each request, so keys can be rotated. */
+  readonly readCredentials?: (() => Promise<S3Credentials>) | undefined;
 }
 
 export interface ClientOptions extends RetryOptions {
@@ -43,13 +46,14 @@ export interface ClientOptions extends RetryOptions {
 }
 
 export function createClient(env: Env, target: S3Target, options: ClientOptions): S3Client {
-  const { region, endpoint, pathStyle, credentials } = target;
+  const { region, endpoint, pathStyle } = target;
+  const credentials = credentialsOf(target);
   const client = new S3Client({
     region,
     forcePathStyle: pathStyle,
     retryStrategy: createRetries(env, options),
     ...(endpoint === null ? {} : { endpoint }),
-    ...(credentials === null ? {} : { credentials: { ...credentials } }),
+    ...(credentials === null ? { ignoreCache: true } : { credentials }),
     // Each write chooses its own checksum (objects.ts). Readers verify the blob's digest.
     requestChecksumCalculation: "WHEN_REQUIRED",
     responseChecksumValidation: "WHEN_REQUIRED",
@@ -63,6 +67,7 @@ export function createClient(env: Env, target: S3Target, options: ClientOptions)
     customUserAgent: defaultUserAgent(),
     logger: silent,
   });
+  if (credentials === null) followSharedCredentials(env, client);
   // TLS and the checksum already protect the body. Hashing every part again for the signature would
   // be most of the cost of a push.
   if (endpoint === null || endpoint.startsWith("https:")) {
@@ -95,6 +100,13 @@ export function createClient(env: Env, target: S3Target, options: ClientOptions)
     { step: "deserialize", priority: "low", name: "httpProxy" },
   );
   return client;
+}
+
+function credentialsOf(target: S3Target): S3Credentials | (() => Promise<S3Credentials>) | null {
+  const { credentials, readCredentials } = target;
+  if (readCredentials === undefined) return credentials && { ...credentials };
+  // The SDK asks again only for credentials that have expired.
+  return async () => ({ ...(await readCredentials()), expiration: new Date(0) });
 }
 
 function* chunks(bytes: Uint8Array): Generator<Uint8Array> {

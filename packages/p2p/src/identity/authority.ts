@@ -6,6 +6,7 @@ import { generateKeyPair, type KeyObject, X509Certificate } from "node:crypto";
 import { mkdir } from "node:fs/promises";
 import { promisify } from "node:util";
 import { type Env, err, errorMessage, IoError, ok, type Result } from "@sampan/env";
+import { Reloadable } from "@sampan/env/async";
 import type { MessageOf, NodeId } from "../wire/messages.ts";
 import { fingerprintOf, isIssuedBy, nodeIdOf, publicKeyBytes } from "./certificate.ts";
 import { evictionReason, readEvicted } from "./evictions.ts";
@@ -41,7 +42,7 @@ export interface Cluster extends Registrar {
   identity(): NodeIdentity;
   /** Creates a token that admits any number of agents until it expires. */
   createToken(lifeMs: number): JoinToken;
-  /** Polls the eviction list until the signal aborts, and calls `changed` when it changes. */
+  /** Polls the eviction list and the join key until the signal aborts. `changed` is for the list. */
   followEvictions(changed: () => void, signal: AbortSignal): Promise<void>;
 }
 
@@ -132,6 +133,7 @@ async function drawCluster(env: Env): Promise<ClusterFiles> {
 }
 
 interface ClusterKeys {
+  readonly keysDirectory: string;
   readonly authority: KeyPair;
   readonly authorityPem: string;
   readonly certificate: X509Certificate;
@@ -148,14 +150,21 @@ function readClusterKeys(directory: string, files: ClusterFiles): ClusterKeys {
     const joinKey = Buffer.from(files["join.key"], "base64");
     const fault = keyFault({ authority, certificate, signingKey, joinKey });
     if (fault !== null) throw new Error(fault);
-    return { authority, authorityPem, certificate, signingKey, joinKey };
+    return { keysDirectory: directory, authority, authorityPem, certificate, signingKey, joinKey };
   } catch (error) {
     const what = `invalid cluster keys in ${directory}: ${errorMessage(error)}`;
     throw new IoError("corrupt", `${what}; copy it from another supernode`, error);
   }
 }
 
-function keyFault(keys: Omit<ClusterKeys, "authorityPem">): string | null {
+async function readJoinKey(directory: string): Promise<Result<Buffer, string>> {
+  const files = await readFiles(directory, ["join.key"]);
+  const key = Buffer.from(files?.["join.key"] ?? "", "base64");
+  if (key.length === joinKeyBytes) return ok(key);
+  return err(`join.key in ${directory} must contain ${joinKeyBytes} bytes`);
+}
+
+function keyFault(keys: Omit<ClusterKeys, "authorityPem" | "keysDirectory">): string | null {
   const { authority, certificate, signingKey, joinKey } = keys;
   if (!certificate.checkPrivateKey(authority.privateKey)) {
     return "authority.key does not match authority.crt";
@@ -187,6 +196,7 @@ class OpenCluster implements Cluster {
   readonly #deps: OpenClusterDeps;
   readonly #fingerprint: Buffer;
   readonly #signingKeyPem: string;
+  readonly #joinKey: Reloadable<Buffer>;
   #identity: NodeIdentity | null = null;
   #evicted: ReadonlySet<NodeId>;
 
@@ -194,6 +204,8 @@ class OpenCluster implements Cluster {
     this.#env = env;
     this.#deps = deps;
     this.#evicted = deps.evicted;
+    const read = () => readJoinKey(deps.keysDirectory);
+    this.#joinKey = new Reloadable(env, { noun: "join key", first: deps.joinKey, read });
     this.#fingerprint = fingerprintOf(deps.certificate);
     const { privateKey, publicKey } = deps.signingKey;
     this.#signingKeyPem = publicKey.export({ type: "spki", format: "pem" }).toString();
@@ -211,12 +223,12 @@ class OpenCluster implements Cluster {
   }
 
   createToken(lifeMs: number): JoinToken {
-    const { joinKey: key } = this.#deps;
+    const key = this.#joinKey.current;
     return writeJoinToken(this.#env, { lifeMs, authority: this.#fingerprint, key });
   }
 
   admit(join: MessageOf<"join">): Result<MessageOf<"joined">, string> {
-    const cluster = { authority: this.#fingerprint, key: this.#deps.joinKey };
+    const cluster = { authority: this.#fingerprint, key: this.#joinKey.current };
     const fault = tokenFault(join.token, cluster, this.#env.clock.now());
     if (fault !== null) return err(fault);
     const key = readNodeKey(join.publicKey);
@@ -260,6 +272,7 @@ class OpenCluster implements Cluster {
         if (reason !== failure) log.warn("cannot read the list of evicted nodes", { reason });
         failure = reason;
       }
+      await this.#joinKey.latest();
       await clock.sleep(evictionPollMs, signal).catch(() => undefined);
     }
   }

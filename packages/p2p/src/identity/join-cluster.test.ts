@@ -138,6 +138,20 @@ test("join keys admit a node after its certificate expired, and to a new cluster
   assert.equal((await joinCluster(env, there)).identity().node, expired.node);
 });
 
+test("a new join key shuts out the holders of the old one without a restart", async (context) => {
+  const { cluster, directory, server, agentDirectory } = await homeFor(context);
+  const joinWith = (token: string) =>
+    joinCluster(env, { address: server.address, token, directory: agentDirectory });
+  const old = cluster.createToken(hourMs);
+  await writeFile(join(directory, "join.key"), Buffer.alloc(32, 7).toString("base64"));
+  const stopping = new AbortController();
+  const following = cluster.followEvictions(() => undefined, stopping.signal);
+  stopping.abort();
+  await following;
+  await assert.rejects(joinWith(old), /token/);
+  await joinWith(cluster.createToken(hourMs));
+});
+
 test("missing and damaged join keys are reported", async (context) => {
   const home = await homeFor(context);
   const options = { address: home.server.address, token: null, directory: home.agentDirectory };

@@ -2,11 +2,13 @@
 
 import { readFile } from "node:fs/promises";
 import { type Env, err, errorMessage, ok, type Result } from "@sampan/env";
+import { Reloadable } from "@sampan/env/async";
 import type { FileSource } from "@sampan/p2p/files";
 import { createProxy, type Interceptor, openInterceptor } from "@sampan/p2p/proxy";
 import type { Closers } from "../closers.ts";
 import type { AgentConfig } from "../config/agent-settings.ts";
 import { type Address, formatAddress, isLoopback } from "../config/config.ts";
+import { watchFilesUntilClosed } from "../file-watch.ts";
 import { listen } from "../http/listener.ts";
 
 export interface ProxyPortDeps {
@@ -28,7 +30,7 @@ export async function openProxyPort(
       `${loop} names the agent's own proxy, so requests would loop; unset it for the agent`,
     );
   }
-  const interceptor = await readAuthority(env, config);
+  const interceptor = await followAuthority(env, config, closers);
   if (!interceptor.ok) return interceptor;
   const proxy = createProxy(
     env,
@@ -66,18 +68,33 @@ export function variableThatNames(
   });
 }
 
-async function readAuthority(
+async function followAuthority(
   env: Env,
   { proxyCaCert, proxyCaKey }: AgentConfig,
+  closers: Closers,
 ): Promise<Result<Interceptor | null, string>> {
   if (proxyCaCert === null || proxyCaKey === null) return ok(null);
+  const read = () => readAuthority(env, proxyCaCert, proxyCaKey);
+  const first = await read();
+  if (!first.ok) return first;
+  const credential = new Reloadable(env, { noun: "CA of the proxy", first: first.value, read });
+  watchFilesUntilClosed(env, { paths: [proxyCaCert, proxyCaKey], credential }, closers);
+  return ok({ contextFor: (host) => credential.current.contextFor(host) });
+}
+
+/** The result includes the certificate, by which a change is recognized. */
+async function readAuthority(
+  env: Env,
+  certificateFile: string,
+  keyFile: string,
+): Promise<Result<Interceptor & { readonly certificate: string }, string>> {
   const failure = (cause: string) =>
     err(`cannot use the proxy's CA: ${cause}; check --proxy-ca-cert and --proxy-ca-key`);
   try {
-    const certificate = await readFile(proxyCaCert, "utf8");
-    const key = await readFile(proxyCaKey, "utf8");
+    const certificate = await readFile(certificateFile, "utf8");
+    const key = await readFile(keyFile, "utf8");
     const opened = await openInterceptor(env, { certificate, key });
-    return opened.ok ? opened : failure(opened.error);
+    return opened.ok ? ok({ ...opened.value, certificate }) : failure(opened.error);
   } catch (error) {
     return failure(errorMessage(error));
   }

@@ -5,8 +5,14 @@ import { type Env, err, ok, type Result } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
 import type { Registry } from "@sampan/registry";
 import { type CronExpression, parseCron } from "@sampan/registry/jobs";
-import { type BackupLocation, checkBackupDestination, readBackupAccess } from "../config/backup.ts";
+import {
+  type BackupAccess,
+  type BackupLocation,
+  checkBackupDestination,
+  readBackupAccess,
+} from "../config/backup.ts";
 import type { Config } from "../config/config.ts";
+import { followS3Keys, followSecrets } from "../config/secret-file.ts";
 import { type BackupSchedule, createBackupSchedule } from "./schedule.ts";
 
 export interface ScheduledBackupDeps {
@@ -37,10 +43,19 @@ export async function openScheduledBackups(
         "set --backup-passphrase-file",
     );
   }
-  const options = { passphrase, keep: config.backupKeep };
+  const place = await withRotatingKeys(env, config, access.value.destination);
+  if (!place.ok) return place;
+  const passphrases = await followSecrets(
+    env,
+    { ...config, backupPassphrase: passphrase },
+    { noun: "backup passphrase", names: ["backupPassphrase"] },
+  );
+  if (!passphrases.ok) return passphrases;
 
   const backUp = async (signal: AbortSignal) => {
-    const destination = await openDestination(env, access.value.destination);
+    const [latest = null] = await passphrases.value.latest();
+    const options = { passphrase: latest, keep: config.backupKeep };
+    const destination = await openDestination(env, place.value);
     try {
       const source = registry.backupSource;
       const created = await createBackup(env, { source, destination }, options, signal);
@@ -60,6 +75,19 @@ export async function openScheduledBackups(
   return ok(
     createBackupSchedule(env, { store, backUp }, { destination: name, cron: cron.value, shown }),
   );
+}
+
+async function withRotatingKeys(
+  env: Env,
+  config: Config,
+  place: BackupAccess["destination"],
+): Promise<Result<Parameters<typeof openDestination>[1], string>> {
+  if (!("s3" in place) || place.s3.credentials === null) return ok(place);
+  const { accessKeyId: backupS3AccessKey, secretAccessKey: backupS3SecretKey } =
+    place.s3.credentials;
+  const filled = { ...config, backupS3AccessKey, backupS3SecretKey };
+  const keys = await followS3Keys(env, filled, "backups");
+  return keys.ok ? ok({ s3: { ...place.s3, readCredentials: keys.value } }) : keys;
 }
 
 function parseSchedule(text: string, nowMs: number): Result<CronExpression, string> {

@@ -82,7 +82,8 @@ and dates in the arguments of other commands have the same forms.
 - **secret**: Trailing line endings and a leading byte order mark (BOM) are removed. Spaces are part
   of the secret. Every secret can be read from a file instead: add \`_FILE\` to the variable or
   \`File\` to the name, or use the flag that ends in \`-file\`. The file has one line and at most
-  16 KiB, and is read at startup. Giving both the secret and its file is an error.
+  16 KiB, and most can be [rotated without a restart](credentials.md). Giving both the secret and its file
+  is an error.
 
 The configuration file (at most 1 MiB) and PEM files (at most 16 MiB) may be UTF-8, with or without a
 BOM, or UTF-16 with a BOM, and may have any line ending. In the configuration file, YAML anchors and

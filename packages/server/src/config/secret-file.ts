@@ -1,8 +1,10 @@
 // Reads secrets from files, such as those that Kubernetes, Docker and systemd mount.
 
 import { stat } from "node:fs/promises";
-import { assert, err, ok, type Result } from "@sampan/env";
+import { assert, type Env, err, ok, type Result } from "@sampan/env";
+import { Reloadable } from "@sampan/env/async";
 import { parseSecret } from "@sampan/env/parse";
+import type { S3Credentials } from "@sampan/oci/s3";
 import { readTextFile } from "../text-file.ts";
 import type { ResolvedConfig } from "./resolved-config.ts";
 import { type Config, settings } from "./settings.ts";
@@ -58,24 +60,74 @@ export async function readSecretSetting(
 }
 
 /**
- * Returns a function that reads the preheat token again, so that registries and supernodes agree after
- * their Secret changes. While the file is unusable, the last token stays in force.
+ * Reads secret settings that belong together, and reads their files again on demand, so that they can
+ * be rotated. The values are in the order of `names`. `noun` names them in the log.
  */
+export async function followSecrets(
+  env: Env,
+  config: Config,
+  { noun, names }: { readonly noun: string; readonly names: readonly SecretName[] },
+): Promise<Result<Reloadable<(string | null)[]>, string>> {
+  let source = config;
+  for (const name of names) {
+    const path = config[`${name}File`];
+    if (path === null || (await stat(path).catch(() => null))?.isFile()) continue;
+    // A pipe can be read only once, which `readRegistrySecrets` may have done.
+    const once = config[name] === null ? await readSecretSetting(config, name) : ok(config[name]);
+    if (!once.ok) return once;
+    source = { ...source, [name]: once.value, [`${name}File`]: null };
+  }
+  const read = async (): Promise<Result<(string | null)[], string>> => {
+    const values: (string | null)[] = [];
+    for (const name of names) {
+      const secret = await readSecretSetting(source, name);
+      if (!secret.ok) return secret;
+      values.push(secret.value);
+    }
+    return ok(values);
+  };
+  const first = await read();
+  if (!first.ok) return first;
+  return ok(new Reloadable(env, { noun, first: first.value, read, mustSettle: true }));
+}
+
+/** Each use reads the file, so that registries and supernodes agree after their Secret changes. */
 export async function followPreheatToken(
+  env: Env,
   config: Config,
 ): Promise<Result<() => Promise<string>, string>> {
-  const first = await readSecretSetting(config, "preheatToken");
-  if (!first.ok) return first;
-  assert(first.value !== null, "the configuration's rules require a preheat token");
-  let token = first.value;
-  // A pipe can be read only once.
-  const path = config.preheatTokenFile;
-  const file = path === null ? null : await stat(path).catch(() => null);
-  if (!file?.isFile()) return ok(async () => token);
+  const token = await followSecrets(env, config, {
+    noun: "preheat token",
+    names: ["preheatToken"],
+  });
+  if (!token.ok) return token;
   return ok(async () => {
-    const read = await readSecretSetting(config, "preheatToken");
-    if (read.ok && read.value !== null) token = read.value;
-    return token;
+    const [value] = await token.value.latest();
+    assert(typeof value === "string", "the configuration's rules require a preheat token");
+    return value;
+  });
+}
+
+const s3KeyNames = {
+  blobs: ["s3AccessKey", "s3SecretKey"],
+  backups: ["backupS3AccessKey", "backupS3SecretKey"],
+} as const;
+/** How long S3 keys are used before their files are read again. */
+const s3KeysAgeMsMax = 1_000;
+
+/** The value is undefined unless both keys are set. */
+export async function followS3Keys(
+  env: Env,
+  config: Config,
+  bucket: keyof typeof s3KeyNames,
+): Promise<Result<(() => Promise<S3Credentials>) | undefined, string>> {
+  const noun = `S3 key for ${bucket}`;
+  const keys = await followSecrets(env, config, { noun, names: s3KeyNames[bucket] });
+  if (!keys.ok) return keys;
+  if (keys.value.current.includes(null)) return ok(undefined);
+  return ok(async () => {
+    const [accessKeyId, secretAccessKey] = await keys.value.latest(s3KeysAgeMsMax);
+    return { accessKeyId: accessKeyId ?? "", secretAccessKey: secretAccessKey ?? "" };
   });
 }
 

@@ -231,7 +231,8 @@ export const settings = {
   }),
   storePasswordFile: optional(file, {
     absent: "none",
-    description: "File that contains the password of the PostgreSQL user. It is read at startup.",
+    description:
+      "File that contains the password of the PostgreSQL user. A change needs no restart.",
   }),
   storeCa: optional(file, {
     absent: "no TLS to a cluster; `sslmode` decides for PostgreSQL",
@@ -280,7 +281,7 @@ export const settings = {
   }),
   s3AccessKeyFile: optional(file, {
     absent: "none",
-    description: "File that contains the access key ID for S3. It is read at startup.",
+    description: "File that contains the access key ID for S3. A change needs no restart.",
   }),
   s3SecretKey: optional(secret({ min: 1, max: 1_024 }), {
     absent: "as for `s3AccessKey`",
@@ -289,7 +290,7 @@ export const settings = {
   }),
   s3SecretKeyFile: optional(file, {
     absent: "none",
-    description: "File that contains the secret access key for S3. It is read at startup.",
+    description: "File that contains the secret access key for S3. A change needs no restart.",
   }),
   s3Redirect: setting(orOff(duration({ min: "1m", max: "7d" })), {
     default: "off",

@@ -1,18 +1,11 @@
-// Reloads the TLS certificate while the server runs. A renewal writes two files in turn, or swaps a
-// symlink (Kubernetes), so changes are debounced. If the new pair is invalid, the old one stays in
+// Reloads the TLS certificate while the server runs. If the new pair is invalid, the old one stays in
 // use.
 
-import { type FSWatcher, watch } from "node:fs";
-import { dirname } from "node:path";
-import { type Env, errorMessage } from "@sampan/env";
-import { sleepUnlessAborted } from "@sampan/env/async";
+import type { Env, Result } from "@sampan/env";
+import { Reloadable } from "@sampan/env/async";
 import type { KeyPair } from "@sampan/registry";
+import { watchFiles } from "../file-watch.ts";
 import { type KeyPairFiles, readKeyPair, urlForCertificate, warningOf } from "./key-pair.ts";
-
-/** Polling detects changes on file systems without notifications, such as NFS. */
-const pollMs = 30_000;
-/** The delay after a change, which allows the second file to be written. */
-const quietMs = 500;
 
 export interface CertificateReload {
   /** Returns the origin `url` with a host that the current certificate is valid for. */
@@ -32,65 +25,28 @@ export interface CertificateReloadDeps {
 }
 
 export function createCertificateReload(env: Env, deps: CertificateReloadDeps): CertificateReload {
-  const { replace, files } = deps;
-  let current = deps.pair;
-  let problem = "";
-
-  async function reload(): Promise<void> {
-    const read = await readKeyPair(files);
-    if (!read.ok) {
-      // Each problem is logged once, not on every poll.
-      if (read.error !== problem) {
-        env.log.error(`${read.error}; the old TLS certificate stays in use`);
-      }
-      problem = read.error;
-      return;
-    }
-    problem = "";
-    const { certificate, key } = read.value;
-    if (certificate === current.certificate && key === current.key) return;
-    replace(read.value);
-    current = read.value;
-    env.log.info("reloaded the TLS certificate", { file: files.certificate });
-    const warning = warningOf(current, env.clock.now());
-    if (warning !== null) env.log.warn(warning);
-  }
-
+  const { files, pair, replace } = deps;
+  const credential = reloadablePair(env, { first: pair, read: () => readKeyPair(files), replace });
+  const paths = [files.certificate, files.key];
   return {
-    urlFor: (url) => urlForCertificate(current, url),
-    reload,
-    async run(signal: AbortSignal): Promise<void> {
-      let wake = new AbortController();
-      const watchers = watchDirectories(env, files, () => wake.abort());
-      try {
-        while (!signal.aborted) {
-          const either = AbortSignal.any([signal, wake.signal]);
-          await sleepUnlessAborted(env.clock, pollMs, either);
-          if (wake.signal.aborted) await sleepUnlessAborted(env.clock, quietMs, signal);
-          wake = new AbortController();
-          if (!signal.aborted) await reload();
-        }
-      } finally {
-        for (const watcher of watchers) watcher.close();
-      }
-    },
+    urlFor: (url) => urlForCertificate(credential.current, url),
+    reload: async () => void (await credential.latest()),
+    run: (signal) => watchFiles(env, { paths, credential }, signal),
   };
 }
 
-/** Watches the directories, because the files are replaced rather than modified. */
-function watchDirectories(env: Env, files: KeyPairFiles, onChange: () => void): FSWatcher[] {
-  const watchers: FSWatcher[] = [];
-  for (const path of new Set([dirname(files.certificate), dirname(files.key)])) {
-    try {
-      const watcher = watch(path, onChange);
-      watcher.on("error", () => watcher.close());
-      watchers.push(watcher);
-    } catch (error) {
-      env.log.debug("cannot watch the directory; polling instead", {
-        path,
-        error: errorMessage(error),
-      });
-    }
-  }
-  return watchers;
+/** Warns if a new certificate has expired or is about to. */
+export function reloadablePair<Pair extends KeyPair>(
+  env: Env,
+  source: { first: Pair; read(): Promise<Result<Pair, string>>; replace(pair: Pair): void },
+): Reloadable<Pair> {
+  return new Reloadable<Pair>(env, {
+    ...source,
+    noun: "TLS certificate",
+    replace(pair) {
+      source.replace(pair);
+      const warning = warningOf(pair, env.clock.now());
+      if (warning !== null) env.log.warn(warning);
+    },
+  });
 }

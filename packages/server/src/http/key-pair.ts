@@ -5,6 +5,7 @@ import { isIP } from "node:net";
 import { hostname } from "node:os";
 import { createSecureContext } from "node:tls";
 import { err, errorMessage, ok, type Result } from "@sampan/env";
+import { isWholePem } from "@sampan/env/parse";
 import type { KeyPair } from "@sampan/registry";
 import { readTextFile } from "../text-file.ts";
 
@@ -65,7 +66,16 @@ const pemBytesMax = 16 * 1024 * 1024;
 /** Reads a PEM file and normalizes its encoding and line endings for OpenSSL. */
 export async function readPem(path: string): Promise<Result<string, string>> {
   const file = await readTextFile(path, { noun: "PEM file", bytesMax: pemBytesMax });
-  return file.ok ? ok(file.value.text) : file;
+  if (!file.ok) return file;
+  const { text } = file.value;
+  const isCut = text.includes("-----BEGIN ") && !isWholePem(text);
+  return isCut ? err(`${path}: ends in the middle of a PEM block`) : ok(text);
+}
+
+export async function readAuthorities(path: string): Promise<Result<string, string>> {
+  const pem = await readPem(path);
+  if (!pem.ok || /-----BEGIN (TRUSTED )?CERTIFICATE-----/.test(pem.value)) return pem;
+  return err(`${path}: contains no PEM certificate`);
 }
 
 function problemOf({ certificate, key }: KeyPair, files: KeyPairFiles): string | null {

@@ -1,5 +1,5 @@
 // The outbound HTTP client's CAs and client certificates, against TLS servers on loopback.
-// Runs in its own process, because a process reads the system's CAs only once.
+// Runs in its own process, because it replaces the environment variables.
 
 import assert from "node:assert/strict";
 import { once } from "node:events";
@@ -32,7 +32,6 @@ const own = makeKeyPair({ name: "own.test" });
 const ann = makeKeyPair({ name: "ann" });
 const damaged = "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n";
 
-// The store is read once per process, at the first request.
 process.env = {
   SSL_CERT_FILE: write("bundle.pem", damaged + inBundle.certificate),
   SSL_CERT_DIR: `${root}/missing:${dirname(write("store/1a2b3c4d.0", inDirectory.certificate))}`,

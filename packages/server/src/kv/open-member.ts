@@ -66,5 +66,5 @@ export async function openMember(
 function connectTo(url: string, identity: KvIdentity | null): RpcConnection {
   const place = parseAddress(url, { allowUrl: true });
   const target = place.ok ? place.value : { host: "", port: 0 };
-  return connectRpc(target, identity === null ? {} : { tls: tlsOf(identity) });
+  return connectRpc(target, tlsOf(identity));
 }

@@ -4,7 +4,7 @@ import { type Env, IoError } from "@sampan/env";
 import { parseAddress } from "@sampan/env/parse";
 import { createGrpcTransport, createLockCleaner, openPdClient } from "@sampan/kv/client";
 import type { Engine } from "@sampan/kv/engine";
-import { connectRpc, type RpcConnection, type TlsIdentity } from "@sampan/kv/rpc/client";
+import { type ConnectOptions, connectRpc, type RpcConnection } from "@sampan/kv/rpc/client";
 import {
   type AgentDeps,
   type ApiVersion,
@@ -49,10 +49,7 @@ export function agentDepsOf(
   endpoints: readonly string[],
   identity: KvIdentity | null,
 ): AgentDeps {
-  // The certificate may be renewed, so each connection uses the current one.
-  const connect = (address: string) =>
-    createGrpcTransport(identity === null ? {} : { tls: tlsOf(identity) }).connect(address);
-  return { engine, endpoints, transport: { connect } };
+  return { engine, endpoints, transport: createGrpcTransport(tlsOf(identity)) };
 }
 
 /** Connects to another store at the address that PD currently has for it. */
@@ -63,7 +60,7 @@ export async function connectStore(
 ): Promise<RpcConnection> {
   const parsed = parseAddress((await placement.addressOf(store)) ?? "");
   if (!parsed.ok) throw new IoError("unknown-store", `PD has no address for store ${store}`);
-  return connectRpc(parsed.value, identity === null ? {} : { tls: tlsOf(identity) });
+  return connectRpc(parsed.value, tlsOf(identity));
 }
 
 /** Returns the client with which the store resolves abandoned locks. `pd` is a list of addresses. */
@@ -72,19 +69,10 @@ export function lockCleanerOf(
   node: Pick<RemotePdDeps, "identity"> & { readonly pd: string; readonly apiVersion: ApiVersion },
 ): ReturnType<typeof createLockCleaner> {
   const { apiVersion, identity, pd } = node;
-  return (locks, signal) => {
-    // The certificate may have been renewed since the last call.
-    const transport = createGrpcTransport(identity === null ? {} : { tls: tlsOf(identity) });
-    const options = { endpoints: pd.split(","), apiVersion };
-    return createLockCleaner(env, transport, options)(locks, signal);
-  };
+  const options = { endpoints: pd.split(","), apiVersion };
+  return createLockCleaner(env, createGrpcTransport(tlsOf(identity)), options);
 }
 
-/** Returns the client side of mutual TLS, which uses the same certificate as the server side. */
-export function tlsOf({ current }: KvIdentity): TlsIdentity {
-  const { certificate, key, clientAuthorities } = current;
-  const own = { certificate: Buffer.from(certificate), key: Buffer.from(key) };
-  return clientAuthorities === null
-    ? { own }
-    : { own, authorities: Buffer.from(clientAuthorities) };
+export function tlsOf(identity: KvIdentity | null): ConnectOptions {
+  return identity === null ? {} : { tls: identity.asClient };
 }

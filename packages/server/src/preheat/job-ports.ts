@@ -66,7 +66,7 @@ export async function openJobPorts(env: Env, deps: JobPortsDeps, closers: Closer
   }
 
   if (config.preheatListen === null) return;
-  const token = await followPreheatToken(config);
+  const token = await followPreheatToken(env, config);
   if (!token.ok) throw new IoError("config", token.error);
   const handler = handlerFor(token.value);
   const server = await createPublicServer(env, { config, handler }, closers);

@@ -112,7 +112,7 @@ export async function runRegistry(
     closers.add("blobs", async () => opened.value.close());
     const { blobs, watch } = opened.value;
     const urls = role.config.supernodeUrls;
-    const token = urls.length === 0 ? ok(null) : await followPreheatToken(role.config);
+    const token = urls.length === 0 ? ok(null) : await followPreheatToken(env, role.config);
     if (!token.ok) return token;
     const infrastructure = {
       ...(token.value && { remoteSupernodes: { urls, readToken: token.value } }),

@@ -16,6 +16,7 @@ import { createFilesystemBlobs } from "@sampan/registry/blobs/filesystem";
 import type { OpenS3Options, S3Blobs } from "@sampan/registry/blobs/s3";
 import { readBlobOwnership } from "@sampan/registry/meta";
 import { type BucketLocation, type Config, formatBucketLocation } from "../config/config.ts";
+import { followS3Keys } from "../config/secret-file.ts";
 import type { DataDirectory } from "../data-directory/data-directory.ts";
 import { writeFileDurably } from "../data-directory/durable-file.ts";
 import {
@@ -191,6 +192,8 @@ async function openBucket(
   claim: Pick<OpenS3Options, "owner" | "inspect">,
 ): Promise<Result<S3Blobs, string>> {
   const { config } = start;
+  const keys = await followS3Keys(env, config, "blobs");
+  if (!keys.ok) return keys;
   const { openS3Blobs } = await loadS3();
   return await openS3Blobs(env, {
     place: {
@@ -198,7 +201,8 @@ async function openBucket(
       region: config.s3Region,
       endpoint: config.s3Endpoint,
       pathStyle: config.s3PathStyle ?? config.s3Endpoint !== null,
-      credentials: credentialsOf(config),
+      credentials: null,
+      readCredentials: keys.value,
     },
     prefix: start.place.prefix,
     redirectSeconds: config.s3Redirect === null ? null : Math.floor(config.s3Redirect / 1000),
@@ -223,11 +227,6 @@ async function loadS3(): Promise<typeof import("@sampan/registry/blobs/s3")> {
 function checksumsOf({ s3Checksums }: Config): Config["s3Checksums"] {
   const isOff = process.env["AWS_REQUEST_CHECKSUM_CALCULATION"]?.toUpperCase() === "WHEN_REQUIRED";
   return s3Checksums === "auto" && isOff ? "off" : s3Checksums;
-}
-
-function credentialsOf({ s3AccessKey, s3SecretKey }: Config) {
-  if (s3AccessKey === null || s3SecretKey === null) return null;
-  return { accessKeyId: s3AccessKey, secretAccessKey: s3SecretKey };
 }
 
 interface Remembered {

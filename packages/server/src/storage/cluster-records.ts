@@ -2,12 +2,14 @@
 // the local state: keys, caches, and blobs unless they are in S3.
 
 import { type Env, err, errorMessage, IoError, ok, type Result } from "@sampan/env";
+import { Reloadable } from "@sampan/env/async";
 import {
   type ClusterStore,
   createGrpcTransport,
   type KvClient,
   openClient,
   type TlsIdentity,
+  type Transport,
 } from "@sampan/kv/client";
 import { Closers } from "../closers.ts";
 import {
@@ -17,7 +19,8 @@ import {
   formatClusterLocation,
 } from "../config/config.ts";
 import { type DataDirectoryOptions, openDataDirectory } from "../data-directory/data-directory.ts";
-import { readPem } from "../http/key-pair.ts";
+import { watchFilesUntilClosed } from "../file-watch.ts";
+import { readAuthorities, readKeyPair } from "../http/key-pair.ts";
 import { nameOfCluster } from "./cluster-note.ts";
 import type { RecordStore, Records } from "./records.ts";
 import { openWhenUp, recordSharedStore } from "./shared-store.ts";
@@ -47,7 +50,8 @@ export async function openClusterRecords(
   closers.add("data directory", () => directory.value.release());
   try {
     const wait = { kind: "cluster", waitMs: config.storeWait, signal } as const;
-    const client = await openWhenUp(env, wait, () => connectAndProbe(env, config, place));
+    const transport = await followTls(env, config, closers);
+    const client = await openWhenUp(env, wait, () => connectAndProbe(env, transport, place));
     closers.add("connections to the cluster", () => client.close());
     const store = client.store();
     closers.add("store", () => store.close());
@@ -80,10 +84,10 @@ export async function openClusterRecords(
 /** Reads a key, so that an unusable cluster is not recorded in the directory. */
 async function connectAndProbe(
   env: Env,
-  config: Config,
+  transport: Transport,
   place: ClusterLocation,
 ): Promise<KvClient> {
-  const client = await connect(env, config, place);
+  const client = await connect(env, transport, place);
   try {
     await probeStore(client.store());
     return client;
@@ -93,9 +97,7 @@ async function connectAndProbe(
   }
 }
 
-async function connect(env: Env, config: Config, place: ClusterLocation): Promise<KvClient> {
-  const tls = await readTls(config);
-  const transport = createGrpcTransport(tls === null ? {} : { tls });
+function connect(env: Env, transport: Transport, place: ClusterLocation): Promise<KvClient> {
   return openClient(
     env,
     { transport },
@@ -108,23 +110,29 @@ async function connect(env: Env, config: Config, place: ClusterLocation): Promis
   );
 }
 
-async function readTls({
-  storeCa,
-  storeCertificate,
-  storeKey,
-}: Config): Promise<TlsIdentity | null> {
-  if (storeCa === null) return null;
-  const authorities = await readPemBytes(storeCa);
-  if (storeCertificate === null || storeKey === null) return { authorities };
-  const certificate = await readPemBytes(storeCertificate);
-  const key = await readPemBytes(storeKey);
-  return { authorities, own: { certificate, key } };
-}
-
-async function readPemBytes(path: string): Promise<Buffer> {
-  const pem = await readPem(path);
-  if (!pem.ok) throw new IoError("unreadable-file", pem.error);
-  return Buffer.from(pem.value);
+/** Throws if the files are unusable at the start. Later, it follows them until the closers run. */
+async function followTls(env: Env, config: Config, closers: Closers): Promise<Transport> {
+  const { storeCa, storeCertificate, storeKey } = config;
+  if (storeCa === null) return createGrpcTransport();
+  const read = async (): Promise<Result<TlsIdentity, string>> => {
+    const cas = await readAuthorities(storeCa);
+    if (!cas.ok) return cas;
+    const authorities = Buffer.from(cas.value);
+    if (storeCertificate === null || storeKey === null) return ok({ authorities });
+    const pair = await readKeyPair({ certificate: storeCertificate, key: storeKey });
+    if (!pair.ok) return pair;
+    const { certificate, key } = pair.value;
+    return ok({
+      authorities,
+      own: { certificate: Buffer.from(certificate), key: Buffer.from(key) },
+    });
+  };
+  const first = await read();
+  if (!first.ok) throw new IoError("unreadable-file", first.error);
+  const noun = "TLS configuration of the store";
+  const credential = new Reloadable(env, { noun, first: first.value, read });
+  watchFilesUntilClosed(env, { paths: [storeCa, storeCertificate, storeKey], credential }, closers);
+  return createGrpcTransport({ tls: () => credential.current });
 }
 
 function asRecordStore(store: ClusterStore, gcLifeTimeMs: number | null): RecordStore {

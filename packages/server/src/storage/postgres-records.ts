@@ -4,10 +4,11 @@
 import { resolve } from "node:path";
 import { type Env, err, errorMessage, ok, type Result } from "@sampan/env";
 import { openPostgresStore, type PostgresStore } from "@sampan/kv/postgres";
+import { systemCas } from "@sampan/oci/remote";
 import { Closers } from "../closers.ts";
 import type { Config } from "../config/config.ts";
 import type { PostgresLocation } from "../config/postgres-location.ts";
-import { readSecretSetting } from "../config/secret-file.ts";
+import { followSecrets } from "../config/secret-file.ts";
 import { type DataDirectoryOptions, openDataDirectory } from "../data-directory/data-directory.ts";
 import type { RecordStore, Records } from "./records.ts";
 import { openWhenUp, recordSharedStore } from "./shared-store.ts";
@@ -25,11 +26,16 @@ export async function openPostgresRecords(
   env: Env,
   { data, config, location, signal }: PostgresRecordsOptions,
 ): Promise<Result<Records, string>> {
-  const password = await readSecretSetting(config, "storePassword");
+  const password = await followSecrets(env, config, {
+    noun: "database password",
+    names: ["storePassword"],
+  });
   if (!password.ok) return password;
   const options = {
     url: withTlsSettings(location.url, location, config),
-    variables: { ...process.env, ...(password.value !== null && { PGPASSWORD: password.value }) },
+    variables: process.env,
+    readPassword: async () => (await password.value.latest())[0] ?? null,
+    systemCas: () => systemCas().cas,
   };
   const place = location.withoutPassword;
   const closers = new Closers(env.log);

@@ -4,6 +4,7 @@
 import { readdirSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { errorCode, errorMessage, IoError } from "@sampan/env";
+import { isWholePem } from "@sampan/env/parse";
 import { pemFileBytesMax } from "./system-cas.ts";
 
 /** A certificate chain and its unencrypted private key, both as PEM. */
@@ -78,6 +79,6 @@ function readPem(directory: string, name: string): string {
     throw new Error(`${name} is not a file of at most ${pemFileBytesMax} bytes`);
   }
   const text = readFileSync(path, "latin1");
-  if (!text.includes("-----BEGIN ")) throw new Error(`${name} is not a PEM file`);
+  if (!isWholePem(text)) throw new Error(`${name} is not a PEM file`);
   return text;
 }

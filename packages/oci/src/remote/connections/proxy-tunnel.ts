@@ -35,9 +35,6 @@ export class TunnelAgent extends HttpsProxyAgent<string> {
   constructor(server: ProxyServer, options: TunnelOptions) {
     const { connectionsMax: maxSockets } = options;
     super(server.url, { keepAlive: true, maxSockets, headers: server.headers });
-    if (server.url.protocol === "https:") {
-      Object.assign(this.connectOpts, { secureContext: systemContext() });
-    }
     this.protocol = options.protocol;
     this.#server = server;
     this.#options = options;
@@ -47,6 +44,9 @@ export class TunnelAgent extends HttpsProxyAgent<string> {
     request: ClientRequest,
     options: ConnectOptions & Cancellable,
   ): Promise<Socket> {
+    if (this.#server.url.protocol === "https:") {
+      Object.assign(this.connectOpts, { secureContext: systemContext() });
+    }
     const name = options.host ?? "";
     const target = {
       ...options,

@@ -4,6 +4,7 @@
 import { readdirSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { rootCertificates } from "node:tls";
+import { isWholePem } from "@sampan/env/parse";
 
 /** Only the first of these that exists is read. */
 const bundleFiles: readonly string[] = [
@@ -24,10 +25,9 @@ const directoryFilesMax = 2_048;
  * that cannot be read is skipped.
  */
 export function readSystemCas(variables: NodeJS.ProcessEnv = process.env): string[] {
-  const { SSL_CERT_FILE, SSL_CERT_DIR, NODE_EXTRA_CA_CERTS, NODE_OPTIONS = "" } = variables;
-  const bundle = SSL_CERT_FILE || bundleFiles.find(isSmallFile);
+  const { SSL_CERT_DIR, NODE_OPTIONS = "" } = variables;
   const files = (SSL_CERT_DIR ? SSL_CERT_DIR.split(":") : directories).flatMap(filesIn);
-  const paths = new Set([bundle, NODE_EXTRA_CA_CERTS, ...files]);
+  const paths = new Set([...bundlesOf(variables), ...files]);
   // With this option, the operator has told Node not to trust its built-in CAs.
   const isSystemOnly = [...process.execArgv, NODE_OPTIONS].join().includes("--use-openssl-ca");
   const texts = [...(isSystemOnly ? [] : rootCertificates), ...[...paths].map(readOrEmpty)];
@@ -36,6 +36,42 @@ export function readSystemCas(variables: NodeJS.ProcessEnv = process.env): strin
     unique.set(certificate.replace(/\s+/g, ""), certificate);
   }
   return [...unique.values()];
+}
+
+function bundlesOf({ SSL_CERT_FILE, NODE_EXTRA_CA_CERTS }: NodeJS.ProcessEnv): string[] {
+  const bundle = SSL_CERT_FILE || bundleFiles.find(isSmallFile);
+  return [bundle, NODE_EXTRA_CA_CERTS].flatMap((path) => path || []);
+}
+
+export interface SystemCas {
+  /** Rises with each change. */
+  readonly version: number;
+  readonly cas: readonly string[];
+}
+
+/**
+ * Returns a function that returns the system's CAs, and reads them again when a bundle has changed.
+ * While a changed bundle is missing or half written, the last CAs stay in force.
+ */
+export function followSystemCas(): (variables?: NodeJS.ProcessEnv) => SystemCas {
+  let known: (SystemCas & { readonly stamps: ReadonlyMap<string, string> }) | null = null;
+  return (variables = process.env) => {
+    const stamps = new Map(bundlesOf(variables).map((path) => [path, stampOf(path)]));
+    const changed = [...stamps.keys()].filter((at) => stamps.get(at) !== known?.stamps.get(at));
+    if (known === null || (changed.length > 0 && changed.map(readOrEmpty).every(isWholePem))) {
+      known = { version: (known?.version ?? 0) + 1, cas: readSystemCas(variables), stamps };
+    }
+    return known;
+  };
+}
+
+function stampOf(path: string): string {
+  try {
+    const { ino, size, mtimeMs } = statSync(path);
+    return `${ino} ${size} ${mtimeMs}`;
+  } catch {
+    return "";
+  }
 }
 
 /** OpenSSL stops at the first damaged certificate of a text, so each is passed to it separately. */

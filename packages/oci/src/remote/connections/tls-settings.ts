@@ -14,7 +14,7 @@ import {
   readHostDirectory,
   standardCertsDirs,
 } from "./certs-directory.ts";
-import { readSystemCas } from "./system-cas.ts";
+import { followSystemCas } from "./system-cas.ts";
 
 export interface TlsOptions {
   /**
@@ -66,7 +66,14 @@ export function createContextFor(clock: Pick<Clock, "monotonic">, options: TlsOp
   return (url) => {
     const known = hosts.get(url.host);
     if (known !== undefined && clock.monotonic() < known.expiresAt) return known.context;
-    const context = sharedContext(settingsFor(url, options), url.host);
+    let context: TlsContext;
+    try {
+      context = sharedContext(settingsFor(url, options), url.host);
+    } catch (error) {
+      // The files may be in the middle of a renewal.
+      if (known === undefined) throw error;
+      context = known.context;
+    }
     hosts.set(url.host, { context, expiresAt: clock.monotonic() + rereadMs });
     return context;
   };
@@ -98,17 +105,22 @@ function settingsFor(url: URL, options: TlsOptions): ContextSettings {
   return { system: !isRegistry, cas: isPinned ? [ca] : [ca, ...found.cas], clientCertificate };
 }
 
+/** Returns the CAs that this machine trusts now. */
+export const systemCas = followSystemCas();
 const contexts = new BoundedCache<string, SecureContext>({ max: contextsMax });
 
 function sharedContext(settings: ContextSettings, host: string): TlsContext {
-  const key = createHash("sha256").update(JSON.stringify(settings)).digest("hex").slice(0, 32);
-  const context = contexts.get(key) ?? buildContext(settings, host);
+  const system = settings.system ? systemCas() : { version: 0, cas: [] };
+  const identity = JSON.stringify([settings, system.version]);
+  const key = createHash("sha256").update(identity).digest("hex").slice(0, 32);
+  const cas = [...system.cas, ...settings.cas];
+  const context = contexts.get(key) ?? buildContext({ ...settings, cas }, host);
   contexts.set(key, context);
   return { secureContext: context, sessionIdContext: key };
 }
 
-function buildContext(settings: ContextSettings, host: string): SecureContext {
-  const ca = [...(settings.system ? readSystemCas() : []), ...settings.cas];
+function buildContext(settings: HostCertificates, host: string): SecureContext {
+  const ca = [...settings.cas];
   try {
     return createSecureContext({ ca, ...settings.clientCertificate });
   } catch (error) {
