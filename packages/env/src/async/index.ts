@@ -8,4 +8,5 @@ export { RateLimiter } from "./rate-limiter.ts";
 export { Reloadable, type ReloadableOptions } from "./reloadable.ts";
 export { Semaphore } from "./semaphore.ts";
 export { SingleFlight } from "./single-flight.ts";
+export { onTicks } from "./ticks.ts";
 export { unlessAborted } from "./unless-aborted.ts";

@@ -5,7 +5,7 @@
 
 import type { Env } from "@sampan/env";
 import { errorMessage } from "@sampan/env";
-import { sleepUnlessAborted } from "@sampan/env/async";
+import { forEachConcurrently, onTicks, sleepUnlessAborted } from "@sampan/env/async";
 import { backoffMs } from "@sampan/env/backoff";
 import { type Reader, type Store, StoreError, type Transaction } from "@sampan/kv/txn";
 import { isStoreFailure } from "../meta/outcome.ts";
@@ -70,6 +70,8 @@ const pollMs = 2_000;
 /** How long the stored cursor may stay behind events that the consumer does not want. */
 const flushMs = 2_000;
 const flushedTogetherMax = 64;
+/** Fewer than the attempts of a transaction, so all commit even if they all conflict. */
+const handlersTogetherMax = 6;
 /** A cursor that was created while the log grew starts behind it, and is found within this time. */
 const recheckMs = 30_000;
 const backoff = { firstMs: 250, maxMs: 30_000 };
@@ -83,6 +85,14 @@ interface Progress {
   batchEvents: number;
   failures: number;
   retryAtMs: number;
+  /** Whether the handler wrote anything for its last batch. */
+  hasWritten: boolean;
+}
+
+interface Work {
+  readonly consumer: EventConsumer;
+  readonly progress: Progress;
+  readonly span: Span;
 }
 
 /** The events after `after` and up to `last`. Those that are absent were purged. */
@@ -136,7 +146,7 @@ class ConsumerLoop implements EventConsumers {
       } catch (error) {
         this.logStoreFailure(error);
       }
-      if (waitMs > 0) await sleepUnlessAborted(this.env.clock, waitMs, this.woken.signal);
+      if (waitMs > 0) await sleepUnlessAborted(onTicks(this.env.clock), waitMs, this.woken.signal);
     }
     signal.removeEventListener("abort", wake);
   }
@@ -153,9 +163,13 @@ class ConsumerLoop implements EventConsumers {
       return isIdle ? null : { head, work: await this.readWork(snapshot, head) };
     });
     if (found === null) return pollMs;
-    for (const { consumer, progress, span } of found.work) {
-      await this.advance(consumer, progress, span);
-    }
+    // Handlers that only read share their round trips. Those that write take turns, because they
+    // would conflict on the numbers of jobs.
+    const advance = (work: Work) => this.advance(work.consumer, work.progress, work.span);
+    const writing = found.work.filter(({ progress }) => progress.hasWritten);
+    const reading = found.work.filter(({ progress }) => !progress.hasWritten);
+    await forEachConcurrently(reading, handlersTogetherMax, advance);
+    for (const work of writing) await advance(work);
     await this.flush();
     const nowMs = this.env.clock.monotonic();
     const dueTimes = [...this.progress.values()].flatMap(({ seq, flushAtMs, retryAtMs }) => {
@@ -168,15 +182,21 @@ class ConsumerLoop implements EventConsumers {
 
   /** Reads the next events of each consumer. Consumers at the same position share one read. */
   private async readWork(reader: Reader, head: number) {
-    const consumers: EventConsumer[] = [];
-    for (const each of this.deps.consumers) {
-      consumers.push(...("name" in each ? [each] : await each.list(reader)));
-    }
+    const groups = await Promise.all(
+      this.deps.consumers.map(async (each) => {
+        const members = "name" in each ? [each] : await each.list(reader);
+        return Promise.all(
+          members.map(async (consumer) => ({
+            consumer,
+            stored: await findCursor(reader, consumer.name),
+          })),
+        );
+      }),
+    );
     const current = new Map<string, Progress>();
     const spans = new Map<number, Span>();
-    const work: { consumer: EventConsumer; progress: Progress; span: Span }[] = [];
-    for (const consumer of consumers) {
-      const stored = await findCursor(reader, consumer.name);
+    const work: Work[] = [];
+    for (const { consumer, stored } of groups.flat()) {
       if (stored === null) continue;
       const progress = this.progress.get(consumer.name) ?? progressAt(stored);
       if (stored >= progress.seq) {
@@ -217,6 +237,7 @@ class ConsumerLoop implements EventConsumers {
       }
       progress.seq = span.last;
       progress.flushAtMs = outcome.value === "unchanged" ? nowMs : null;
+      progress.hasWritten = outcome.value === "handled" || outcome.value === "gap";
       progress.failures = 0;
       progress.batchEvents = Math.min(batchEventsMax, progress.batchEvents * 2);
       if (outcome.value === "gap") {
@@ -252,8 +273,9 @@ class ConsumerLoop implements EventConsumers {
     while (behind.length > 0) {
       const page = behind.splice(0, flushedTogetherMax);
       const outcome = await this.deps.store.transact(async (transaction) => {
-        for (const [name, { seq }] of page) {
-          const stored = await findCursor(transaction, name);
+        const cursors = await Promise.all(page.map(([name]) => findCursor(transaction, name)));
+        for (const [index, [name, { seq }]] of page.entries()) {
+          const stored = cursors[index] ?? null;
           if (stored !== null && stored < seq) putCursor(transaction, name, seq);
         }
       });
@@ -272,7 +294,14 @@ class ConsumerLoop implements EventConsumers {
 }
 
 function progressAt(seq: number): Progress {
-  return { seq, flushAtMs: null, batchEvents: batchEventsMax, failures: 0, retryAtMs: 0 };
+  return {
+    seq,
+    flushAtMs: null,
+    batchEvents: batchEventsMax,
+    failures: 0,
+    retryAtMs: 0,
+    hasWritten: false,
+  };
 }
 
 async function readSpan(reader: Reader, after: number, head: number): Promise<Span> {

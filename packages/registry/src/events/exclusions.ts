@@ -23,16 +23,15 @@ export function putExclusions(transaction: Transaction, exclusions: Exclusions):
   putSetting(transaction, exclusionsSetting, exclusions);
 }
 
-/** Returns the exclusions for the events from `seq` on, or null if none were ever set. */
-export async function exclusionsFrom(
-  transaction: Transaction,
-  seq: number,
-): Promise<Exclusions | null> {
-  const exclusions = await findSetting<Exclusions>(transaction, exclusionsSetting);
-  if (exclusions !== null && (await findListingStart(transaction)) === null) {
+/** Returns null if no exclusions were ever set. */
+export function findExclusions(reader: Reader): Promise<Exclusions | null> {
+  return findSetting<Exclusions>(reader, exclusionsSetting);
+}
+
+/** Call it before marking the events from `seq` on. */
+export async function startListing(transaction: Transaction, seq: number): Promise<void> {
+  if ((await findListingStart(transaction)) === null)
     putSetting(transaction, listingSetting, { seq });
-  }
-  return exclusions;
 }
 
 /**

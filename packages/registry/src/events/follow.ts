@@ -3,7 +3,7 @@
 
 import type { Env } from "@sampan/env";
 import { errorMessage, IoError } from "@sampan/env";
-import { sleepUnlessAborted } from "@sampan/env/async";
+import { onTicks, sleepUnlessAborted } from "@sampan/env/async";
 import type { Store } from "@sampan/kv/txn";
 import { StoreError } from "@sampan/kv/txn";
 import { withSnapshot } from "../meta/snapshot.ts";
@@ -41,7 +41,7 @@ export function createEventFollower(env: Env, deps: { readonly store: Store }): 
         return before;
       });
       if (head !== before) for (const wake of waiting) wake();
-      await env.clock.sleep(pollMs);
+      await onTicks(env.clock).sleep(pollMs);
     }
     isPolling = false;
   }

@@ -6,7 +6,7 @@
 
 import type { Counter, Env } from "@sampan/env";
 import { errorMessage } from "@sampan/env";
-import { sleepUnlessAborted } from "@sampan/env/async";
+import { onTicks, sleepUnlessAborted } from "@sampan/env/async";
 import { backoffMs } from "@sampan/env/backoff";
 import type { Entry, Key, Store, Timestamp, Transaction } from "@sampan/kv/txn";
 import { StoreError } from "@sampan/kv/txn";
@@ -15,7 +15,7 @@ import { isStoreFailure } from "../meta/outcome.ts";
 import { decodeJson, encodeJson } from "../meta/record-bytes.ts";
 import { withSnapshot } from "../meta/snapshot.ts";
 import { indexEvent } from "./event-index.ts";
-import { exclusionsFrom, markEvent } from "./exclusions.ts";
+import { findExclusions, markEvent, startListing } from "./exclusions.ts";
 import { appendEvents, readHead } from "./log.ts";
 import { decodeEvent, encodeEvent } from "./outbox.ts";
 import type { Floor, Watch } from "./sequencing.core.ts";
@@ -96,7 +96,7 @@ async function runSequencer(state: SequencerState, signal: AbortSignal): Promise
       });
       waitMs = backoffMs(backoff, failures++);
     }
-    if (waitMs > 0) await sleepUnlessAborted(env.clock, waitMs, signal);
+    if (waitMs > 0) await sleepUnlessAborted(onTicks(env.clock), waitMs, signal);
   }
   await letGo(state);
 }
@@ -169,9 +169,12 @@ async function observe(
     readonly nowMs: number;
   },
 ): Promise<Looked> {
-  const owner = await readOwner(transaction);
-  const head = await readHead(transaction);
-  const values = await transaction.getMany(given.keys);
+  const [owner, head, values, exclusions] = await Promise.all([
+    readOwner(transaction),
+    readHead(transaction),
+    transaction.getMany(given.keys),
+    findExclusions(transaction),
+  ]);
   const entries = given.keys.flatMap((key, index) => {
     const value = values[index] ?? null;
     return value === null ? [] : [{ key, value }];
@@ -184,7 +187,7 @@ async function observe(
   );
   if (turn.type === "watch") return { watch: turn.watch, taken: 0, areTaken: !rows };
   const page = withinBytes(entries);
-  const exclusions = await exclusionsFrom(transaction, head.seq + 1);
+  if (exclusions !== null) await startListing(transaction, head.seq + 1);
   const payloads: Uint8Array[] = [];
   for (const [index, { key, value }] of page.entries()) {
     const row = decodeEvent(value);

@@ -3,6 +3,7 @@
 // writes nothing.
 
 import { type Counter, type Env, errorMessage, type Result } from "@sampan/env";
+import { onTicks } from "@sampan/env/async";
 import type { Reader, Snapshot, Store } from "@sampan/kv/txn";
 import { type CommitFailure, isStoreFailure } from "../meta/outcome.ts";
 import { withSnapshot } from "../meta/snapshot.ts";
@@ -74,6 +75,7 @@ class QueueWorker implements JobWorker {
   readonly #freed = new Set<JobKind>();
   /** Monotonic time. `wake` resets it. */
   #nextPollMs = Number.NEGATIVE_INFINITY;
+  #wasQueueUsed = false;
   readonly #alarm: Alarm;
   #failure: { readonly error: unknown } | null = null;
 
@@ -83,7 +85,7 @@ class QueueWorker implements JobWorker {
     owner: string,
   ) {
     this.#env = env;
-    this.#alarm = new Alarm(env.clock);
+    this.#alarm = new Alarm(onTicks(env.clock));
     this.#store = deps.store;
     this.#jobs = deps.kinds;
     this.owner = owner;
@@ -149,8 +151,7 @@ class QueueWorker implements JobWorker {
     const kinds = [...this.#freed];
     this.#freed.clear();
     for (const kind of kinds) {
-      const running = [...this.#runs.values()].filter((run) => run.kind === kind);
-      for (let free = kind.runsMax - running.length; free > 0; free -= 1) {
+      for (let free = kind.runsMax - this.#runsOf(kind); free > 0; free -= 1) {
         if (!(await this.#begin(kind, signal))) return false;
       }
     }
@@ -170,22 +171,32 @@ class QueueWorker implements JobWorker {
     }
   }
 
-  async #poll() {
-    const snapshot = await this.#store.snapshot();
-    const nowMs = this.#env.clock.now();
-    const waiting = new Set<JobKind>();
-    try {
-      const queue = await snapshot.scan(queueRange(), { limit: 1, keysOnly: true });
-      if (queue.length === 0) return { leases: [], waiting, moments: [] };
-      const leases = await listLeases(snapshot);
-      for (const kind of this.#jobs) {
-        const running = leases.filter((lease) => lease.kind === kind.name).length;
-        if (running < kind.runsMax && (await isWaiting(snapshot, kind, nowMs))) waiting.add(kind);
+  /** While the queue has entries, such as schedules, all its parts are read together. */
+  #poll() {
+    return withSnapshot(this.#store, async (snapshot) => {
+      const nowMs = this.#env.clock.now();
+      const isQueueUsed = async () =>
+        (await snapshot.scan(queueRange(), { limit: 1, keysOnly: true })).length > 0;
+      if (!this.#wasQueueUsed && !(await isQueueUsed())) {
+        return { leases: [], waiting: new Set<JobKind>(), moments: [] };
       }
-      return { leases, waiting, moments: await listMoments(snapshot, nowMs) };
-    } finally {
-      snapshot.release();
-    }
+      const kinds = this.#jobs.filter((kind) => this.#runsOf(kind) < kind.runsMax);
+      const [isUsed, leases, moments, areWaiting] = await Promise.all([
+        !this.#wasQueueUsed || isQueueUsed(),
+        listLeases(snapshot),
+        listMoments(snapshot, nowMs),
+        Promise.all(kinds.map((kind) => isWaiting(snapshot, kind, nowMs))),
+      ]);
+      this.#wasQueueUsed = isUsed;
+      const hasRoom = ({ name, runsMax }: JobKind) =>
+        leases.filter((lease) => lease.kind === name).length < runsMax;
+      const waiting = new Set(kinds.filter((kind, index) => areWaiting[index] && hasRoom(kind)));
+      return { leases, waiting, moments };
+    });
+  }
+
+  #runsOf(kind: JobKind): number {
+    return [...this.#runs.values()].filter((run) => run.kind === kind).length;
   }
 
   /** Requeues the tasks of dead processes, including this one's from before a restart. */

@@ -58,8 +58,10 @@ async function mayUseByProject(
   const name = projectOf(repository);
   if (name === null || (onlyRepositoryOf(identity) ?? repository) !== repository) return false;
   return withSnapshot(store, async (snapshot) => {
-    const project = await findProject(snapshot, name);
-    const subject = await subjectIn(snapshot, identity, name);
+    const [project, subject] = await Promise.all([
+      findProject(snapshot, name),
+      subjectIn(snapshot, identity, name),
+    ]);
     return actions.every((action) => mayUseRepository(subject, project, action, repository));
   });
 }
@@ -134,8 +136,10 @@ export async function withinPermissions(
       continue;
     }
     const name = projectOf(entry.name as RepositoryName);
-    const project = name === null ? null : await findProject(reader, name);
-    const subject = await subjectIn(reader, person, name);
+    const [project, subject] = await Promise.all([
+      name === null ? null : findProject(reader, name),
+      subjectIn(reader, person, name),
+    ]);
     const may = (action: string) =>
       mayUseRepository(subject, project, action as RepositoryAction, entry.name);
     within.push({ ...entry, actions: entry.actions.filter(may) });
@@ -153,9 +157,9 @@ export async function grantedOf(
     return { type: "registry", name: "catalog", actions: ["*"] };
   }
   const { repository } = scope;
-  const actions: RepositoryAction[] = [];
-  for (const action of scope.actions) {
-    if (await mayUse(store, identity, { repository, actions: [action] })) actions.push(action);
-  }
+  const granted = await Promise.all(
+    scope.actions.map((action) => mayUse(store, identity, { repository, actions: [action] })),
+  );
+  const actions = scope.actions.filter((_, index) => granted[index]);
   return { type: "repository", name: repository, actions };
 }

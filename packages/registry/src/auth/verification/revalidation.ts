@@ -77,8 +77,10 @@ async function identityOn(
       return holds ? accountIdentity(user, credentialRef) : null;
     }
     case "access-token": {
-      const user = await findUserById(reader, credentialRef.userId);
-      const token = await findAccessToken(reader, credentialRef.userId, credentialRef.tokenId);
+      const [user, token] = await Promise.all([
+        findUserById(reader, credentialRef.userId),
+        findAccessToken(reader, credentialRef.userId, credentialRef.tokenId),
+      ]);
       const holds = user !== null && !user.disabled && token !== null && !hasEnded(token, nowMs);
       return holds ? tokenIdentity(user, token) : null;
     }
@@ -87,10 +89,13 @@ async function identityOn(
       return scannerIdentity(reader, credentialRef, nowMs);
     case "robot": {
       if ("expiresMs" in credentialRef) return workloadIdentity(reader, credentialRef, nowMs);
-      const robot = await findRobot(reader, credentialRef.robotId);
+      const [robot, configuration] = await Promise.all([
+        findRobot(reader, credentialRef.robotId),
+        readConfiguration(reader),
+      ]);
       const holds = robot !== null && secretFingerprint(robot.secretHash) === credentialRef.stamp;
       if (!holds || endedOf(robot, nowMs) !== null) return null;
-      return robotIdentity(robot, (await readConfiguration(reader)).robot_name_prefix);
+      return robotIdentity(robot, configuration.robot_name_prefix);
     }
   }
 }

@@ -1,7 +1,7 @@
 // Loads an ecosystem when a scan first needs it, and keeps those that were needed up to date.
 
 import { type Env, errorMessage } from "@sampan/env";
-import { Mutex, sleepUnlessAborted } from "@sampan/env/async";
+import { Mutex, onTicks, sleepUnlessAborted } from "@sampan/env/async";
 import type { Store } from "@sampan/kv/txn";
 import type { FeedProgress } from "@sampan/scanner/feed";
 import { optInEcosystems, ScanError } from "@sampan/scanner/model";
@@ -185,7 +185,11 @@ export function createAdvisories(
       } catch (error) {
         retryLater(error, signal);
       }
-      await sleepUnlessAborted(env.clock, Math.min(checkMs, updateIntervalMs), woken.signal);
+      await sleepUnlessAborted(
+        onTicks(env.clock),
+        Math.min(checkMs, updateIntervalMs),
+        woken.signal,
+      );
     }
     await Promise.all(started.values());
   }

@@ -3,7 +3,7 @@
 
 import { hostname } from "node:os";
 import { type Env, errorMessage } from "@sampan/env";
-import { sleepUnlessAborted } from "@sampan/env/async";
+import { onTicks, sleepUnlessAborted } from "@sampan/env/async";
 import { backoffMs } from "@sampan/env/backoff";
 import type { Reader, Store } from "@sampan/kv/txn";
 import type { LogEvent } from "../../events/event.ts";
@@ -62,7 +62,7 @@ export function createAuditForwarder(env: Env, deps: AuditForwarderDeps): AuditF
     // The pause doubles with each failure. There is none while events are waiting.
     for (let pauses = 1; ; ) {
       await sleepUnlessAborted(
-        env.clock,
+        onTicks(env.clock),
         pauses === 0 ? 0 : backoffMs(backoff, pauses - 1),
         signal,
       );

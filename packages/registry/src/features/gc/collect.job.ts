@@ -9,8 +9,8 @@
 // in read-only mode.
 
 import { type Counter, type Env, errorMessage } from "@sampan/env";
-import { Mutex, sleepUnlessAborted } from "@sampan/env/async";
-import type { Store } from "@sampan/kv/txn";
+import { Mutex, onTicks, sleepUnlessAborted } from "@sampan/env/async";
+import type { Reader, Store } from "@sampan/kv/txn";
 import { transactionGoneMs } from "@sampan/kv/txn";
 import type { BlobStore } from "../../blobs/blobs.ts";
 import { listWork, listWorkKeys, readWork, type WorkRow } from "../../content/gc/work-queue.ts";
@@ -23,6 +23,7 @@ import { withSnapshot } from "../../meta/snapshot.ts";
 import { resumeDeletion } from "../artifacts/deletion/artifact-removal.store.ts";
 import { listPendingDeletions } from "../artifacts/deletion/pending-deletions.store.ts";
 import { isReadOnly } from "../configuration/configuration.store.ts";
+import { unlistedRange } from "../trash/entries/keys.store.ts";
 import { removeUnlistedEntries } from "../trash/entries/removal.store.ts";
 import { isRipe } from "./collection.core.ts";
 import { CollectionAgenda } from "./collection-agenda.core.ts";
@@ -67,6 +68,8 @@ export const graceMsMin = 10_000;
 const seenMsMin = transactionGoneMs + 2_000;
 
 const idleMs = 1_000;
+/** A round also runs this often without work, to raise the floor of its scans. */
+const roundEveryMs = 30_000;
 const resumeEveryMs = 5_000;
 const failedMs = 10_000;
 /** Delay before rows are retried after a conflict; other rows are processed meanwhile. */
@@ -120,6 +123,7 @@ class QueueCollector implements Collector {
   /** All rows below it have been seen, so those that wait for their grace period cost no scans. */
   #floor = bottom;
   #fullScanAtMs = Number.NEGATIVE_INFINITY;
+  #roundAtMs = Number.NEGATIVE_INFINITY;
   #resumeAtMs = Number.NEGATIVE_INFINITY;
   #watchedMs = Number.NEGATIVE_INFINITY;
   /** Serializes rounds, which share the agendas and `#seen`. */
@@ -146,12 +150,16 @@ class QueueCollector implements Collector {
   }
 
   async run(signal: AbortSignal): Promise<void> {
-    while (!signal.aborted) {
-      let waitMs = idleMs;
+    for (let waitMs = idleMs; !signal.aborted; ) {
+      const wasBusy = waitMs === breathMs;
+      waitMs = idleMs;
+      if (!wasBusy) this.#watchedMs = Number.NEGATIVE_INFINITY;
       try {
         // An operator who pauses the queue expects that nothing is collected.
-        const isHeld = await withSnapshot(this.#store, (at) => isPaused(at, garbageCollection));
-        if (!isHeld && (await this.round(signal))) waitMs = breathMs;
+        const [isHeld, hasWork] = await withSnapshot(this.#store, (reader) =>
+          Promise.all([isPaused(reader, garbageCollection), wasBusy || this.#hasWork(reader)]),
+        );
+        if (!isHeld && hasWork && (await this.round(signal))) waitMs = breathMs;
       } catch (error) {
         if (!isStoreFailure(error)) throw error;
         this.#env.log.warn("garbage collection failed; retrying later", {
@@ -159,7 +167,7 @@ class QueueCollector implements Collector {
         });
         waitMs = failedMs;
       }
-      await sleepUnlessAborted(this.#env.clock, waitMs, signal);
+      await sleepUnlessAborted(onTicks(this.#env.clock), waitMs, signal);
     }
   }
 
@@ -167,7 +175,39 @@ class QueueCollector implements Collector {
     return this.#rounds.run(() => this.#round(signal));
   }
 
+  /** Unlike a round, it reads all queues together, so an idle collector needs one round trip. */
+  async #hasWork(reader: Reader): Promise<boolean> {
+    const nowMs = this.#env.clock.monotonic();
+    if (nowMs >= this.#roundAtMs || this.#ripeKeys().length > 0) return true;
+    const after = collectionKey("condemned", this.#floor.fromTs);
+    const found = await Promise.all([
+      this.#hasDueRows(reader, "freed"),
+      this.#hasDueRows(reader, "linked"),
+      listWorkKeys(reader, "condemned", { after, limit: keysPage }).then(
+        (keys) => keys.length === keysPage || keys.some((key) => !this.#seen.has(nameOf(key))),
+      ),
+      nowMs >= this.#resumeAtMs && hasInterruptedDeletions(reader),
+    ]);
+    return found.includes(true);
+  }
+
+  async #hasDueRows(reader: Reader, stage: "freed" | "linked"): Promise<boolean> {
+    const { clock } = this.#env;
+    const agenda = this.#agendas[stage];
+    const last = agenda.size - 1;
+    if (agenda.next(0, clock.monotonic()) !== last) return true;
+    const rows = await listWork(reader, stage, { ...agenda.stretch(last), limit: rowsPage });
+    return rows.length === rowsPage || this.#sort(stage, rows).due.length > 0;
+  }
+
+  /** Freed rows are due immediately, regardless of the clock of the process that queued them. */
+  #sort(stage: "freed" | "linked", rows: WorkRow[]): Sorted {
+    if (stage === "freed") return { due: rows, waitMs: Number.POSITIVE_INFINITY };
+    return sortRows(rows, this.#env.clock.now(), this.#graceMs);
+  }
+
   async #round(signal: AbortSignal): Promise<boolean> {
+    this.#roundAtMs = this.#env.clock.monotonic() + roundEveryMs;
     if (await isReadOnly(this.#store)) return false;
     await this.#resumeDeletions(signal);
     const freed = await this.#markPhase("freed", signal);
@@ -204,17 +244,12 @@ class QueueCollector implements Collector {
   async #markPhase(stage: "freed" | "linked", signal: AbortSignal): Promise<boolean> {
     const agenda = this.#agendas[stage];
     const { clock } = this.#env;
-    // Freed rows are due immediately, regardless of the clock of the process that queued them.
-    const sort = (rows: WorkRow[]): Sorted =>
-      stage === "freed"
-        ? { due: rows, waitMs: Number.POSITIVE_INFINITY }
-        : sortRows(rows, clock.now(), this.#graceMs);
     let index = agenda.next(0, clock.monotonic());
     let rowsDue = 0;
     for (let pages = 0; index !== null && pages < pagesMax && !signal.aborted; pages += 1) {
       const page = { ...agenda.stretch(index), limit: rowsPage };
       const rows = await withSnapshot(this.#store, (reader) => listWork(reader, stage, page));
-      const { due, waitMs } = sort(rows);
+      const { due, waitMs } = this.#sort(stage, rows);
       const allCommitted = await this.#inTransactions(due, signal, async (group) => {
         const options = { nowMs: clock.now(), itemsMax: this.#itemsMax };
         return (await condemnUnneeded(this.#store, group, options)).ok;
@@ -422,4 +457,12 @@ function itemsOf(rows: readonly WorkRow[]): number {
 
 function nameOf(key: Uint8Array): string {
   return Buffer.from(key.buffer, key.byteOffset, key.byteLength).toString("latin1");
+}
+
+async function hasInterruptedDeletions(reader: Reader): Promise<boolean> {
+  const found = await Promise.all([
+    listPendingDeletions(reader, 1),
+    reader.scan(unlistedRange(null), { limit: 1, keysOnly: true }),
+  ]);
+  return found.some(({ length }) => length > 0);
 }

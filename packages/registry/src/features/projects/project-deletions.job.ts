@@ -1,7 +1,7 @@
 // Finishes the deletions of projects whose request has failed, or whose registry has stopped.
 
 import { type Env, errorMessage } from "@sampan/env";
-import { runPeriodically } from "@sampan/env/async";
+import { onTicks, runPeriodically } from "@sampan/env/async";
 import type { Store } from "@sampan/kv/txn";
 import type { ProjectName } from "../../core/project-name.ts";
 import { isStoreFailure } from "../../meta/outcome.ts";
@@ -44,6 +44,6 @@ export function createProjectDeletionLoop(env: Env, store: Store) {
 
   return {
     run: (signal: AbortSignal) =>
-      runPeriodically(env.clock, { intervalMs: pollMs, run: () => round(signal) }, signal),
+      runPeriodically(onTicks(env.clock), { intervalMs: pollMs, run: () => round(signal) }, signal),
   };
 }

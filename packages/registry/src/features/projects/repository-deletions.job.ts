@@ -2,7 +2,7 @@
 // loop pauses in read-only mode.
 
 import { type Env, errorMessage, ok, type Result } from "@sampan/env";
-import { runPeriodically } from "@sampan/env/async";
+import { onTicks, runPeriodically } from "@sampan/env/async";
 import type { Store } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
 import {
@@ -86,6 +86,6 @@ export function createDeletionLoop(env: Env, store: Store) {
 
   return {
     run: (signal: AbortSignal) =>
-      runPeriodically(env.clock, { intervalMs: pollMs, run: () => drain(signal) }, signal),
+      runPeriodically(onTicks(env.clock), { intervalMs: pollMs, run: () => drain(signal) }, signal),
   };
 }

@@ -5,7 +5,7 @@
 // deletion checks again in its transaction, so they need no lease.
 
 import { AssertionError, type Env, errorMessage } from "@sampan/env";
-import { sleepUnlessAborted } from "@sampan/env/async";
+import { onTicks, sleepUnlessAborted } from "@sampan/env/async";
 import type { Reader, Store } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
 import type { ManifestOf } from "../../content/manifests/manifest-records.ts";
@@ -204,7 +204,7 @@ export function createEviction(env: Env, { store, flushPulls }: EvictionDeps): E
   return {
     evict,
     async run(signal) {
-      while (await sleepUnlessAborted(env.clock, intervalMs, signal)) {
+      while (await sleepUnlessAborted(onTicks(env.clock), intervalMs, signal)) {
         await evict(signal).catch(logFailure({}));
       }
     },

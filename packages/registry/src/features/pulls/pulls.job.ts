@@ -3,7 +3,7 @@
 // (counters.store.ts), and retention allows for it.
 
 import { type Env, errorMessage, IoError, type Result } from "@sampan/env";
-import { Mutex, sleepUnlessAborted } from "@sampan/env/async";
+import { Mutex, onTicks, sleepUnlessAborted } from "@sampan/env/async";
 import type { Store } from "@sampan/kv/txn";
 import { StoreError } from "@sampan/kv/txn";
 import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
@@ -216,11 +216,12 @@ export function createPullCounter(
         });
         if (env.clock.monotonic() - startMs > writeMs) noteOutage();
         const isRequested = request !== 0 && request !== stored?.request;
-        if (!isRequested && env.clock.monotonic() - writtenMs < writeMs) return;
+        // The poll that is nearest to the interval writes.
+        if (!isRequested && env.clock.monotonic() - writtenMs < writeMs - pollMs / 2) return;
         writtenMs = env.clock.monotonic();
         await write({ request });
       };
-      while (await sleepUnlessAborted(env.clock, pollMs, signal)) await orLog(poll());
+      while (await sleepUnlessAborted(onTicks(env.clock), pollMs, signal)) await orLog(poll());
       isStopping = true;
       await orLog(write({ isLast: true }));
     },

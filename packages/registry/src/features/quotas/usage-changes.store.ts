@@ -20,12 +20,20 @@ const positionSetting = "usage-position";
 /** Events per transaction. */
 const eventsPage = 1_000;
 
+/** Returns true if `noteChangedUsages` has events to read. */
+export async function hasUnnotedEvents(reader: Reader): Promise<boolean> {
+  const [after, head] = await Promise.all([readPosition(reader), readHead(reader)]);
+  return head.seq !== after;
+}
+
+async function readPosition(reader: Reader): Promise<number> {
+  return (await findSetting<{ readonly seq: number }>(reader, positionSetting))?.seq ?? 0;
+}
+
 /** Reads the next page of the log and queues the counts. Returns true if there is more to read. */
 export function noteChangedUsages(store: Store): Promise<Result<boolean, CommitFailure>> {
   return runTransaction<boolean, never>(store, async (transaction) => {
-    const position = await findSetting<{ readonly seq: number }>(transaction, positionSetting);
-    const after = position?.seq ?? 0;
-    const head = await readHead(transaction);
+    const [after, head] = await Promise.all([readPosition(transaction), readHead(transaction)]);
     if (head.seq === after) return ok(false);
     const { events, more } = await readEvents(transaction, { after, limit: eventsPage });
     const seq = more ? (events.at(-1)?.seq ?? after) : head.seq;

@@ -3,13 +3,13 @@
 // of blobs that were garbage collected (quota-reservations.store.ts). Any number of processes may run it.
 
 import { type Env, errorMessage } from "@sampan/env";
-import { sleepUnlessAborted } from "@sampan/env/async";
+import { onTicks, sleepUnlessAborted } from "@sampan/env/async";
 import type { Key, Store } from "@sampan/kv/txn";
 import { transactionGoneMs } from "@sampan/kv/txn";
 import { isStoreFailure } from "../../meta/outcome.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { refreshReservations } from "./quota-reservations.store.ts";
-import { noteChangedUsages } from "./usage-changes.store.ts";
+import { hasUnnotedEvents, noteChangedUsages } from "./usage-changes.store.ts";
 import { type DueCount, type ListedCount, listDueCounts, storeCount } from "./usage-count.store.ts";
 
 export interface UsageCounter {
@@ -83,17 +83,21 @@ class LoopingCounter implements UsageCounter {
         this.#env.log.warn("cannot update project storage usage; retrying later", fields);
         waitMs = failedMs;
       }
-      await sleepUnlessAborted(this.#env.clock, waitMs, signal);
+      await sleepUnlessAborted(onTicks(this.#env.clock), waitMs, signal);
     }
   }
 
   async #round(signal: AbortSignal): Promise<void> {
-    for (let more = true; more && !signal.aborted; ) {
+    const [hasEvents, waiting] = await withSnapshot(this.#store, (reader) =>
+      Promise.all([hasUnnotedEvents(reader), listDueCounts(reader, { after: null, limit: 1 })]),
+    );
+    for (let more = hasEvents; more && !signal.aborted; ) {
       const noted = await noteChangedUsages(this.#store);
       more = noted.ok && noted.value;
     }
     await this.#refreshReservations();
-    const due = await this.#listDue();
+    const isIdle = !hasEvents && waiting.length === 0 && this.#after === null;
+    const due = isIdle ? [] : await this.#listDue();
     for (const count of due.filter((one) => one.isLimited && this.#isRipe(one))) {
       if (!signal.aborted) await storeCount(this.#store, count);
     }

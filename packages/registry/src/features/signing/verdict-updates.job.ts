@@ -2,7 +2,7 @@
 // trusted signers change. The gate does not depend on this work, since it verifies on demand too.
 
 import { type Env, errorMessage, ok } from "@sampan/env";
-import { runPeriodically } from "@sampan/env/async";
+import { onTicks, runPeriodically } from "@sampan/env/async";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
 import { decodeOutline } from "../../content/manifests/content-records.ts";
@@ -125,7 +125,7 @@ export function createVerdictRefresher(
     run(signal) {
       const run = () => refreshAll(signal);
       return runPeriodically(
-        env.clock,
+        onTicks(env.clock),
         { intervalMs: refreshPollMs, delayMs: refreshPollMs, run },
         signal,
       );

@@ -5,6 +5,7 @@
 // lease (jobs/jobs.core.ts), so a claim is never renewed.
 
 import { AssertionError, type Counter, type Env, errorMessage, type Gauge } from "@sampan/env";
+import { onTicks } from "@sampan/env/async";
 import type { Reader, Store } from "@sampan/kv/txn";
 import type { IsWithin } from "../../http/networks.ts";
 import { Alarm } from "../../jobs/alarm.ts";
@@ -49,7 +50,7 @@ export class Sender {
     this.#env = env;
     this.#deps = deps;
     this.#owner = owner;
-    this.#alarm = new Alarm(env.clock);
+    this.#alarm = new Alarm(onTicks(env.clock));
     this.#attempts = env.metrics.counter("sampan_webhook_attempts_total", {
       help: "Webhook requests of this process, by outcome: success, rejected or unavailable.",
       labels: ["outcome"],

@@ -2,6 +2,7 @@
 // this loop. While no policy has work, it reads one empty range per poll and writes nothing.
 
 import { AssertionError, type Env, errorMessage, withAnySignal } from "@sampan/env";
+import { onTicks } from "@sampan/env/async";
 import { Alarm } from "../../../jobs/alarm.ts";
 import { judgeLease, type LeaseWatch } from "../../../jobs/jobs.core.ts";
 import { isStoreFailure } from "../../../meta/outcome.ts";
@@ -39,7 +40,7 @@ export class Supervisor {
     this.#env = env;
     this.#deps = deps;
     this.#owner = owner;
-    this.#alarm = new Alarm(env.clock);
+    this.#alarm = new Alarm(onTicks(env.clock));
     this.#counters = {
       references: env.metrics.counter("sampan_replication_references_total", {
         help: "Tags and untagged artifacts that this process has tried to replicate, by outcome.",

@@ -5,7 +5,7 @@
 // current costs nothing more than its read.
 
 import { type Env, errorCode, errorMessage, IoError, ok } from "@sampan/env";
-import { runPeriodically } from "@sampan/env/async";
+import { onTicks, runPeriodically } from "@sampan/env/async";
 import type { Entry, Reader, Store, Transaction } from "@sampan/kv/txn";
 import { ScanError } from "@sampan/scanner/model";
 import type { ManifestOf } from "../../../content/manifests/manifest-records.ts";
@@ -54,7 +54,7 @@ export function createRematchLoop(deps: RematchDeps): { run(signal: AbortSignal)
           if (!isStoreFailure(error)) throw error;
           log.warn("cannot update scan summaries; retrying", { error: errorMessage(error) });
         });
-      return runPeriodically(clock, { intervalMs: pollMs, run }, signal);
+      return runPeriodically(onTicks(clock), { intervalMs: pollMs, run }, signal);
     },
   };
 }
@@ -62,12 +62,10 @@ export function createRematchLoop(deps: RematchDeps): { run(signal: AbortSignal)
 /** Brings all summaries up to the feed's revision. Returns the number of images that it matched. */
 export async function rematch(deps: RematchDeps, signal: AbortSignal): Promise<number> {
   const { env, store } = deps;
-  const isCurrent = await withSnapshot(
-    store,
-    async (reader) =>
-      (await readMatchedRevision(reader)).revision === (await readFeedRevision(reader)),
+  const [{ revision }, feedRevision] = await withSnapshot(store, (reader) =>
+    Promise.all([readMatchedRevision(reader), readFeedRevision(reader)]),
   );
-  if (isCurrent) return 0;
+  if (revision === feedRevision) return 0;
   const startMs = env.clock.monotonic();
   const { matched, target } = await commit(store, async (transaction) => {
     const found = await readMatchedRevision(transaction);

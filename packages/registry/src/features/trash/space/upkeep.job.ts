@@ -1,7 +1,7 @@
 // The background loops that bound the recycle bin in time and in space, and report its size.
 
 import { type Env, errorMessage } from "@sampan/env";
-import { sleepUnlessAborted } from "@sampan/env/async";
+import { onTicks, sleepUnlessAborted } from "@sampan/env/async";
 import type { Store } from "@sampan/kv/txn";
 import { isStoreFailure } from "../../../meta/outcome.ts";
 import type { DiskGuard } from "./disk-guard.ts";
@@ -19,7 +19,10 @@ const pauseMsMax = 60_000;
 function loop(env: Env, name: string, round: (signal: AbortSignal) => Promise<number>) {
   return {
     async run(signal: AbortSignal): Promise<void> {
-      for (let waitMs = reserveEveryMs; await sleepUnlessAborted(env.clock, waitMs, signal); ) {
+      for (
+        let waitMs = reserveEveryMs;
+        await sleepUnlessAborted(onTicks(env.clock), waitMs, signal);
+      ) {
         waitMs = await round(signal).catch((error: unknown) => {
           if (!isStoreFailure(error)) throw error;
           env.log.warn(`cannot ${name}; retrying later`, { error: errorMessage(error) });
