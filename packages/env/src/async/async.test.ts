@@ -5,6 +5,7 @@ import {
   Channel,
   forEachConcurrently,
   Mutex,
+  onTicks,
   RateLimiter,
   runPeriodically,
   Semaphore,
@@ -86,6 +87,20 @@ test("a periodic task pauses between runs and stops as soon as it is aborted", a
   await world.drive(runPeriodically(clock, { delayMs: 50, intervalMs: 100, run }, stop.signal));
   assert.deepEqual(starts, [50, 160, 270]);
   assert.equal(elapsed(), 300);
+});
+
+test("waits on ticks end together and never late, and a cancelled one leaves the others", async () => {
+  const { world, clock } = simulated();
+  await world.drive(clock.sleep(5_000 - (clock.monotonic() % 5_000) + 100));
+  const tickMs = clock.monotonic() - 100;
+  const wait = async (afterMs: number, ms: number) => {
+    await clock.sleep(afterMs);
+    onTicks(clock).timer(ms, assert.fail).cancel();
+    await onTicks(clock).sleep(ms);
+    return Math.floor((clock.monotonic() - tickMs) / 10 + 0.5) * 10;
+  };
+  const waits = [wait(0, 1_000), wait(300, 1_000), wait(700, 250), wait(0, 2_500), wait(0, 30)];
+  assert.deepEqual(await world.drive(Promise.all(waits)), [1_000, 1_000, 1_000, 2_000, 130]);
 });
 
 test("an error of a periodic task ends the loop", async () => {

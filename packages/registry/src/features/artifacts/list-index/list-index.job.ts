@@ -5,7 +5,7 @@
 // rows with the pull times itself, and only while it watches that no older registry is running.
 
 import { type Env, errorMessage, ok } from "@sampan/env";
-import { runPeriodically } from "@sampan/env/async";
+import { onTicks, runPeriodically } from "@sampan/env/async";
 import { BoundedCache } from "@sampan/env/cache";
 import type { Reader, Snapshot, Store, Timestamp } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
@@ -140,7 +140,7 @@ export function createListIndex(
           env.log.debug("cannot update the list index", { error: errorMessage(error) });
         },
       );
-    return runPeriodically(clock, { intervalMs: tickMs, run }, signal);
+    return runPeriodically(onTicks(clock), { intervalMs: tickMs, run }, signal);
   }
 
   return {
