@@ -42,7 +42,7 @@ test("an error names the invalid file", async () => {
   equal(await refusal(pair.key, pair.key), "tls.crt: contains no PEM certificate");
   equal(
     await refusal(pair.certificate.slice(0, 300), pair.key),
-    "tls.crt: contains no PEM certificate",
+    "tls.crt: ends in the middle of a PEM block",
   );
   equal(await refusal(pair.certificate, ""), "tls.key: contains no PEM private key");
   match(await refusal(pair.certificate, other.key), /^tls.key: does not match the first/);
