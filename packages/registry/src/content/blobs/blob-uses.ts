@@ -22,8 +22,8 @@ export interface BlobUses {
 /** Most blobs have fewer references. For the others, more are read only when needed. */
 const usesPage = 16;
 const linksPage = 256;
-/** Concurrent scans hide a remote store's latency. PostgreSQL has 10 connections by default. */
-export const scansAtOnce = 8;
+/** A remote store answers concurrent scans in one round trip. */
+const scansAtOnce = 64;
 
 export async function readBlobUses(
   reader: Reader,

@@ -269,10 +269,14 @@ class QueueCollector implements Collector {
     await this.#watch(signal);
     const before = this.#env.clock.monotonic();
     const keys = this.#ripeKeys();
+    const pages = Math.ceil(keys.length / rowsPage);
+    // Collectors that began with the same page would conflict in every transaction.
+    const firstPage = pages > 1 ? this.#env.random.int(pages) : 0;
     let bytes = 0;
     let rowsDue = 0;
     try {
-      for (let from = 0; from < keys.length && !signal.aborted; from += rowsPage) {
+      for (let done = 0; done < pages && !signal.aborted; done += 1) {
+        const from = ((firstPage + done) % pages) * rowsPage;
         const page = keys.slice(from, from + rowsPage);
         const rows = await withSnapshot(this.#store, (reader) =>
           readWork(reader, "condemned", page),

@@ -2,7 +2,6 @@
 // records. Everything is read before the first write, so that reads can be batched and no scan has
 // to merge the transaction's own writes.
 
-import { forEachConcurrently } from "@sampan/env/async";
 import type { Reader, Transaction } from "@sampan/kv/txn";
 import type { Digest } from "@sampan/oci/model";
 import type { BlobOf } from "../../content/blobs/blob-links.ts";
@@ -12,7 +11,7 @@ import {
   decodeBlob,
   decodeBlobLink,
 } from "../../content/blobs/blob-records.ts";
-import { type BlobUses, readBlobUses, scansAtOnce } from "../../content/blobs/blob-uses.ts";
+import { type BlobUses, readBlobUses } from "../../content/blobs/blob-uses.ts";
 import { adoptBlobs } from "../../content/blobs/optional-blobs.ts";
 import { encodeWork, type WorkItem, type WorkRow } from "../../content/gc/work-queue.ts";
 import { type ContentRecord, decodeContent } from "../../content/manifests/content-records.ts";
@@ -99,17 +98,21 @@ export async function findItems(reader: Reader, items: readonly TakenItem[]): Pr
     else blobs.add(item.digest);
     if (item.kind === "link") linksOf.set(linkName(item), item);
   }
-  const values = await getGroups(reader, {
-    links: [...linksOf.values()].map((of) => blobLinkKey(of.repository, of.digest)),
-    blobs: [...blobs].map(blobKey),
-    contents: [...contents].map(contentKey),
-  });
+  const [values, uses, neededContents] = await Promise.all([
+    getGroups(reader, {
+      links: [...linksOf.values()].map((of) => blobLinkKey(of.repository, of.digest)),
+      blobs: [...blobs].map(blobKey),
+      contents: [...contents].map(contentKey),
+    }),
+    readBlobUses(reader, blobs),
+    readNeededContents(reader, [...contents]),
+  ]);
   return {
     links: stored(linksOf.keys(), values.links, decodeBlobLink),
     blobs: stored(blobs, values.blobs, decodeBlob),
-    uses: await readBlobUses(reader, blobs),
+    uses,
     contents: stored(contents, values.contents, decodeContent),
-    neededContents: await readNeededContents(reader, contents),
+    neededContents,
   };
 }
 
@@ -129,12 +132,11 @@ function stored<Name, Stored>(
 
 async function readNeededContents(
   reader: Reader,
-  digests: ReadonlySet<Digest>,
+  digests: readonly Digest[],
 ): Promise<Set<Digest>> {
-  const needed = new Set<Digest>();
-  await forEachConcurrently([...digests], scansAtOnce, async (digest) => {
-    const range = referencesRange(digest, "content", null);
-    if ((await reader.scan(range, { limit: 1, keysOnly: true })).length > 0) needed.add(digest);
-  });
-  return needed;
+  const first = { limit: 1, keysOnly: true };
+  const references = await Promise.all(
+    digests.map((digest) => reader.scan(referencesRange(digest, "content", null), first)),
+  );
+  return new Set(digests.filter((_, index) => references[index]?.length === 1));
 }

@@ -108,17 +108,16 @@ async function verdictsOf(
   items: readonly TakenItem[],
   found: Found,
 ): Promise<Judged[]> {
-  const judged: Judged[] = [];
-  for (const { item, row } of items) {
+  const judge = async ({ item, row }: TakenItem): Promise<Judged[]> => {
     const state = stateOf(item, found);
-    if (state === null) continue;
+    if (state === null) return [];
     const isSame = isCondemnedAt(state, row.startTs);
     // Checked only if it affects the verdict, because it may need a scan.
     const isNeeded = isSame && (await isItemNeeded(transaction, item, found));
     const type = state.type === "live" ? "live" : "condemned";
-    judged.push({ item, verdict: decideDeletion({ state: type, isSame, isNeeded }) });
-  }
-  return judged;
+    return [{ item, verdict: decideDeletion({ state: type, isSame, isNeeded }) }];
+  };
+  return (await Promise.all(items.map(judge))).flat();
 }
 
 function stateOf(item: WorkItem, { links, blobs, contents }: Found): RecordState | null {

@@ -125,12 +125,11 @@ async function linksToCondemn(
   items: readonly TakenItem[],
   { links, uses }: Found,
 ): Promise<Map<string, FoundLink>> {
-  const chosen = new Map<string, FoundLink>();
-  for (const { item, row } of items) {
-    if (item.kind !== "link" || chosen.has(linkName(item))) continue;
+  const judge = async ({ item, row }: TakenItem): Promise<[string, FoundLink][]> => {
+    if (item.kind !== "link") return [];
     const link = links.get(linkName(item));
     const blobUses = uses.get(item.digest);
-    if (link === undefined) continue;
+    if (link === undefined) return [];
     assert(blobUses !== undefined, "the uses of every item's blob are read");
     // A marked link is already queued for the delete phase, unless a client condemned it.
     const isNoted = link.state.type === "unused" || row.stage === "linked";
@@ -139,9 +138,9 @@ async function linksToCondemn(
       isNeeded: await isNamedBy(transaction, blobUses, item),
       isYoung: link.linkedMs > row.atMs,
     } as const;
-    if (shouldCondemn(found)) chosen.set(linkName(item), { of: item, link });
-  }
-  return chosen;
+    return shouldCondemn(found) ? [[linkName(item), { of: item, link }]] : [];
+  };
+  return new Map((await Promise.all(items.map(judge))).flat());
 }
 
 /** Checks the blob items, and the blobs that may lose their last link in this transaction. */
