@@ -200,7 +200,7 @@ function planPush(push: ManifestPush): Result<Plan, ManifestPushFailure> {
 }
 
 /** About as many keys as a push writes for the manifest, and for each of its blobs, children and tags. */
-const manifestWeight = 8;
+const manifestWeight = 10;
 const referenceWeight = 3;
 
 /** A deleted repository is emptied before a push revives it. */
@@ -209,8 +209,9 @@ async function commitPush(
   plan: Plan,
 ): Promise<Result<PushedManifest, ManifestPushFailure | CommitFailure>> {
   const { push, project, outline, met } = plan;
+  // A child that the index hides takes twice the keys of a blob.
   const named =
-    outline.blobs.length + (outline.optionalBlobs?.length ?? 0) + outline.children.length;
+    outline.blobs.length + (outline.optionalBlobs?.length ?? 0) + 2 * outline.children.length;
   for (;;) {
     const pushed = await runGrouped(store, {
       key: quotaKey(project),
