@@ -12,6 +12,7 @@ import { withSnapshot } from "../../meta/snapshot.ts";
 import { readMinimums } from "../system-policy/policy.store.ts";
 import { isEmptied, rulesFor } from "./evaluation.core.ts";
 import { deleteHistory, History } from "./history.ts";
+import { PackedManifests } from "./packed-manifests.core.ts";
 import { pause } from "./part.ts";
 import type { Policy, Rule } from "./policy.core.ts";
 import {
@@ -67,7 +68,7 @@ export async function runExecution(
     cause: { type: "retention", executionId: id },
     unit: policy.unit,
     minimums: (await withSnapshot(store, readMinimums)).retention,
-    gone: new Set(),
+    gone: new PackedManifests(),
     nameOf: (rule) =>
       policy.rules.includes(rule) ? `rule ${policy.rules.indexOf(rule) + 1}` : "a system minimum",
     history: new History(store, policy, id),

@@ -30,6 +30,7 @@ import { readSparedUntil } from "../trash/restore/restored.store.ts";
 import { hasChanged } from "./candidates.store.ts";
 import type { Candidate, Item, PullLoss } from "./evaluation.core.ts";
 import { addBlobSizes } from "./freed-bytes.store.ts";
+import type { PackedManifests } from "./packed-manifests.core.ts";
 import type { Rule } from "./policy.core.ts";
 import { lockPulls, readLastPulls } from "./pull-times.store.ts";
 import { findPolicy, type RunParameters } from "./records.store.ts";
@@ -60,7 +61,7 @@ export interface Removal extends RetentionDeps, RunParameters {
   /** The repository's indexes, children and subjects, or null if not all are known. */
   readonly related: ReadonlySet<Digest> | null;
   /** The manifests that a dry run would have deleted so far. */
-  readonly gone: Set<string>;
+  readonly gone: PackedManifests;
   /** The work of garbage collection that hides the blobs of the deleted manifests. */
   readonly unmarked: Key[];
   /** The blobs of the deleted manifests, with their sizes. */

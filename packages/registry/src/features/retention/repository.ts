@@ -18,6 +18,7 @@ import {
   rulesFor,
 } from "./evaluation.core.ts";
 import { userOf } from "./freed-bytes.store.ts";
+import type { PackedManifests } from "./packed-manifests.core.ts";
 import { PackedPages } from "./packed-pages.core.ts";
 import { type Evaluator, evaluatePart, type Part, pause, readsTogether } from "./part.ts";
 import type { Rule } from "./policy.core.ts";
@@ -34,7 +35,7 @@ import type { Verdict } from "./task-log.core.ts";
 export interface Run extends RetentionDeps, RunParameters, Evaluator {
   readonly cause: Cause;
   /** The manifests that a dry run would have deleted so far, in all repositories. */
-  readonly gone: Set<string>;
+  readonly gone: PackedManifests;
 }
 
 /** Receives the results as they are known. */
