@@ -7,8 +7,8 @@ import type { Store } from "@sampan/kv/txn";
 import type { Auth } from "../auth/auth.ts";
 import { revalidateMs } from "../auth/verification/credential-cache.ts";
 import type { ProjectName } from "../core/project-name.ts";
-import { findProject, type Project } from "../features/projects/projects.store.ts";
-import { effectiveProject } from "../features/system-policy/policy.store.ts";
+import type { Project } from "../features/projects/projects.store.ts";
+import { findEffectiveProject } from "../features/system-policy/policy.store.ts";
 import { withSnapshot } from "../meta/snapshot.ts";
 
 /** Returns null for an unknown project, and a promise only while the project is being read. */
@@ -36,10 +36,7 @@ export function createProjectCache<Value>(
   const entries = new BoundedCache<ProjectName, Entry<Value>>({ max: projectsMax });
 
   async function read(name: ProjectName): Promise<Value | null> {
-    const project = await withSnapshot(store, async (reader) => {
-      const stored = await findProject(reader, name);
-      return stored && effectiveProject(reader, stored);
-    });
+    const project = await withSnapshot(store, (reader) => findEffectiveProject(reader, name));
     if (project !== null) return derive(project);
     // Another process may create the project at any moment.
     entries.delete(name);

@@ -89,6 +89,11 @@ interface Progress {
   hasWritten: boolean;
 }
 
+interface Cursor {
+  readonly consumer: EventConsumer;
+  readonly stored: number | null;
+}
+
 interface Work {
   readonly consumer: EventConsumer;
   readonly progress: Progress;
@@ -152,15 +157,24 @@ class ConsumerLoop implements EventConsumers {
   }
 
   wake(): void {
+    this.settled = { seq: 0, untilMs: 0 };
     this.woken.abort();
   }
 
   /** Advances each consumer by one batch. Returns the time to wait before the next poll. */
   private async poll(): Promise<number> {
     const found = await withSnapshot(this.deps.store, async (snapshot) => {
-      const head = (await readHead(snapshot)).seq;
-      const isIdle = head === this.settled.seq && this.env.clock.monotonic() < this.settled.untilMs;
-      return isIdle ? null : { head, work: await this.readWork(snapshot, head) };
+      const { seq, untilMs } = this.settled;
+      const mayBeIdle = this.env.clock.monotonic() < untilMs;
+      const [{ seq: head }, cursors] = await Promise.all([
+        readHead(snapshot),
+        mayBeIdle ? null : this.readCursors(snapshot),
+      ]);
+      if (mayBeIdle && head === seq) return null;
+      return {
+        head,
+        work: await this.readWork(snapshot, head, cursors ?? (await this.readCursors(snapshot))),
+      };
     });
     if (found === null) return pollMs;
     // Handlers that only read share their round trips. Those that write take turns, because they
@@ -180,8 +194,7 @@ class ConsumerLoop implements EventConsumers {
     return Math.min(pollMs, ...dueTimes.map((dueMs) => dueMs - nowMs));
   }
 
-  /** Reads the next events of each consumer. Consumers at the same position share one read. */
-  private async readWork(reader: Reader, head: number) {
+  private async readCursors(reader: Reader): Promise<Cursor[]> {
     const groups = await Promise.all(
       this.deps.consumers.map(async (each) => {
         const members = "name" in each ? [each] : await each.list(reader);
@@ -193,10 +206,15 @@ class ConsumerLoop implements EventConsumers {
         );
       }),
     );
+    return groups.flat();
+  }
+
+  /** Reads the next events of each consumer. Consumers at the same position share one read. */
+  private async readWork(reader: Reader, head: number, cursors: readonly Cursor[]) {
     const current = new Map<string, Progress>();
     const spans = new Map<number, Span>();
     const work: Work[] = [];
-    for (const { consumer, stored } of groups.flat()) {
+    for (const { consumer, stored } of cursors) {
       if (stored === null) continue;
       const progress = this.progress.get(consumer.name) ?? progressAt(stored);
       if (stored >= progress.seq) {

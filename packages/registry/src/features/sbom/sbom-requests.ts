@@ -14,7 +14,6 @@ import { findTask, type Trigger } from "../../jobs/records.ts";
 import { readLog } from "../../jobs/runs.ts";
 import { manifestKey } from "../../meta/keys.ts";
 import { runTransaction } from "../../meta/outcome.ts";
-import { findProject } from "../projects/projects.store.ts";
 import { isInProgress } from "../scanning/scan.core.ts";
 import type { Reports, SbomScans, ScanRefusal } from "../scanning/scan-services.ts";
 import { emitScanFinished } from "../scanning/scans/finished-event.store.ts";
@@ -108,8 +107,7 @@ export function createSbomOnPush(env: Env, { reports }: SbomRequestDeps): EventC
         const { repository, digest } = event;
         const name = projectOf(repository);
         if (name === null || disabled.has(name)) continue;
-        const project = await findProject(transaction, name);
-        if (!(await isOnFor(transaction, project, "auto_sbom_generation"))) {
+        if (!(await isOnFor(transaction, name, "auto_sbom_generation"))) {
           disabled.add(name);
           continue;
         }

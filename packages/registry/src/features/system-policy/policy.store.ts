@@ -2,6 +2,7 @@
 
 import { ok, type Result } from "@sampan/env";
 import type { Reader, Store } from "@sampan/kv/txn";
+import type { ProjectName } from "../../core/project-name.ts";
 import { createOutbox } from "../../events/outbox.ts";
 import { settingKey } from "../../meta/keys.ts";
 import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
@@ -10,7 +11,7 @@ import type { PolicySetting } from "../../schema/project-settings.ts";
 import { initialPolicySettings, projectSetting } from "../../schema/project-settings.ts";
 import { isEnforced, type SystemPolicyName } from "../../schema/system-policy.ts";
 import type { ImmutableRule } from "../immutability/immutability.core.ts";
-import type { Project, ProjectMetadata } from "../projects/projects.store.ts";
+import { findProject, type Project, type ProjectMetadata } from "../projects/projects.store.ts";
 import type { Rule } from "../retention/policy.core.ts";
 
 export interface SystemPolicy {
@@ -40,7 +41,19 @@ export const decodeMinimums = (value: Uint8Array | null) =>
 
 /** Returns the project as pull checks need it: with its `minimum`, if the system has one. */
 export async function effectiveProject(reader: Reader, project: Project): Promise<Project> {
-  const { metadata } = await readMinimums(reader);
+  return withMinimums(project, await readMinimums(reader));
+}
+
+/** Like `effectiveProject`, but it reads the project in the same round trip. */
+export async function findEffectiveProject(
+  reader: Reader,
+  name: ProjectName,
+): Promise<Project | null> {
+  const [project, minimums] = await Promise.all([findProject(reader, name), readMinimums(reader)]);
+  return project && withMinimums(project, minimums);
+}
+
+function withMinimums(project: Project, { metadata }: SystemPolicy): Project {
   if (Object.keys(metadata).length === 0) return project;
   return { ...project, minimum: { ...project, metadata: minimumFor(metadata, project.metadata) } };
 }
@@ -57,13 +70,12 @@ function minimumFor(minimums: ProjectMetadata, own: ProjectMetadata): ProjectMet
 /** Returns true if the project or the minimums turn the setting on. */
 export async function isOnFor(
   reader: Reader,
-  project: Project | null,
+  name: ProjectName,
   key: PolicySetting,
 ): Promise<boolean> {
+  const [project, minimums] = await Promise.all([findProject(reader, name), readMinimums(reader)]);
   if (project === null) return false;
-  return (
-    projectSetting(project.metadata, key) === true || isEnforced(await readMinimums(reader), key)
-  );
+  return projectSetting(project.metadata, key) === true || isEnforced(minimums, key);
 }
 
 export function changeSystemPolicy(

@@ -10,7 +10,6 @@ import { projectOf } from "../../../core/project-name.ts";
 import type { EventConsumer } from "../../../events/consumer.ts";
 import { outlineKey } from "../../../meta/keys.ts";
 import { readable } from "../../../meta/record-bytes.ts";
-import { findProject } from "../../projects/projects.store.ts";
 import { isOnFor } from "../../system-policy/policy.store.ts";
 import { indexesOf } from "../../vulnerability-policy/exemptions.store.ts";
 import { findScanRecords, type ImageRecord } from "../records/scan-records.store.ts";
@@ -55,8 +54,7 @@ function isScanned(record: ImageRecord | null): boolean {
 
 async function scansOnPush(reader: Reader, repository: RepositoryName): Promise<boolean> {
   const name = projectOf(repository);
-  const project = name === null ? null : await findProject(reader, name);
-  return isOnFor(reader, project, "auto_scan");
+  return name !== null && isOnFor(reader, name, "auto_scan");
 }
 
 async function hasScannedChild(
