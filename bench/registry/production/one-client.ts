@@ -16,13 +16,15 @@ const idleSeconds = 4;
 /** Requests by kind. */
 type Counts = ReadonlyMap<string, number>;
 
-/** Counts are means. They include the background work of both registries, except `claimsCheck`. */
+/** Counts are means. They include both registries' background work, except the periodic `claimsCheck`. */
 export async function measureOneClient(balancer: Balancer, printsKinds: boolean): Promise<Seen> {
   const { urls, relays } = balancer.site;
   const project = await balancer.createProject({ hasQuota: true, repositories: 1 });
   const total = (title: string, counts: Counts): number => {
     if (printsKinds) console.error(`  ${title}: ${renderKinds(counts)}`);
-    return [...counts].reduce((sum, [kind, count]) => sum + (kind === claimsCheck ? 0 : count), 0);
+    // Deletions list the claims too. Fewer than one listing for each operation are the periodic ones.
+    const counted = [...counts].filter(([kind, count]) => kind !== claimsCheck || count >= 1);
+    return counted.reduce((sum, [, count]) => sum + count, 0);
   };
   const image = newImage();
   const measurePushes = async (work: string, hops: boolean) => {
