@@ -104,11 +104,15 @@ test("--store-ca verifies the server, and the password can come from a file", {
   const registry = await spawnRegistry(t, data, { ...variables, SAMPAN_STORE_CA: ca });
   await registry.ready();
   await registry.addProject("encrypted");
+  await server.query("ALTER ROLE postgres PASSWORD 'rotated'");
+  writeFileSync(passwordFile, "rotated\n");
+  await server.restart();
+  await waitFor("the new password", async () => (await registry.api("/projects")).ok);
   await registry.stop();
 
   // A command that finds the database in the directory verifies it too.
   const reset = () =>
-    sampan(["user", "reset-password", "admin", "--data", data], { PGPASSWORD: password });
+    sampan(["user", "reset-password", "admin", "--data", data], { PGPASSWORD: "rotated" });
   match((await reset()).stdout, /admin has a new password/);
   copyFileSync(stranger.caFile ?? "", ca);
   match((await reset()).stderr, /self.signed certificate/);
