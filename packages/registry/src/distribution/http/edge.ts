@@ -63,7 +63,7 @@ export function createHttpEdge(env: Env, deps: HttpEdgeDeps): HttpEdge {
     let status = statusGone;
     try {
       let reply: Reply;
-      if (turn === null) reply = overloadReply(response, exchange);
+      if (turn === null) reply = overloadReply();
       else if (isCrossSite(exchange.method, request.headers, originOf)) reply = crossSiteReply();
       else reply = await distribution.answer(match, exchange);
       status = reply.status;
@@ -79,7 +79,8 @@ export function createHttpEdge(env: Env, deps: HttpEdgeDeps): HttpEdge {
     }
     const ms = env.clock.monotonic() - startMs;
     metrics.answered(path, exchange.method, status, ms);
-    log(exchange, status, ms);
+    // A storm's refusals are only counted, because a line for each would flood the log.
+    if (turn !== null) log(exchange, status, ms);
   }
 
   /** Handles a failure to transfer a request or response body. */
@@ -127,9 +128,8 @@ export function createHttpEdge(env: Env, deps: HttpEdgeDeps): HttpEdge {
   };
 }
 
-function overloadReply(response: ServerResponse, exchange: Exchange): Reply {
-  // Pulls need connections too. With a body under way, closing could lose the response.
-  if (exchange.bytes === 0) response.shouldKeepAlive = false;
+/** The connection stays open, because reconnecting clients would fill the accept queue ahead of pulls. */
+function overloadReply(): Reply {
   return tryAgainReply("too many pushes are in progress; try again");
 }
 

@@ -66,7 +66,10 @@ test("in a storm of pushes, another push gets 503 and a pull is served", async (
   });
 
   const { statusCode, headers } = await ask("POST");
-  assert.deepEqual([statusCode, headers["retry-after"], headers.connection], [503, "1", "close"]);
+  assert.deepEqual(
+    [statusCode, headers["retry-after"], headers.connection],
+    [503, "1", "keep-alive"],
+  );
   assert.equal((await ask("GET")).statusCode, 200);
   release();
   await Promise.all(storm);
