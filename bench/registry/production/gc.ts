@@ -23,7 +23,8 @@ export async function measureCollection(site: SampanSite, imagesCount: number): 
   await withoutDelays(site, () => pushAndDelete(site, imagesCount));
   await site.start({ SAMPAN_GC_GRACE: "10s" });
   const { objects } = site.relays.s3;
-  const garbageCount = imagesCount * (layersCount + 1);
+  // The shared base layer is garbage too.
+  const garbageCount = imagesCount * (layersCount + 1) + 1;
   // The time starts at the last moment at which no record was known to be deleted.
   let before = { atMs: performance.now(), objects: objects.size };
   const hasStarted = async () => {

@@ -21,7 +21,7 @@ export async function measureOneClient(balancer: Balancer, printsKinds: boolean)
   const { urls, relays } = balancer.site;
   const project = await balancer.createProject({ hasQuota: true, repositories: 1 });
   const total = (title: string, counts: Counts): number => {
-    if (printsKinds) console.error(`  ${title}: ${renderKinds(counts)}`);
+    if (printsKinds && relays !== null) console.error(`  ${title}: ${renderKinds(counts)}`);
     // Deletions list the claims too. Fewer than one listing for each operation are the periodic ones.
     const counted = [...counts].filter(([kind, count]) => kind !== claimsCheck || count >= 1);
     return counted.reduce((sum, [, count]) => sum + count, 0);
