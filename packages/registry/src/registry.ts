@@ -58,6 +58,7 @@ import {
   type ProxyCacheOptions,
 } from "./features/proxy-cache/index.ts";
 import { createPullsFeature } from "./features/pulls/index.ts";
+import { watchOlderRegistries } from "./features/pulls/older-registries.job.ts";
 import { createQuotasFeature } from "./features/quotas/index.ts";
 import { type Connect, createConnect } from "./features/registries/connection.ts";
 import { createRegistriesFeature } from "./features/registries/index.ts";
@@ -254,6 +255,23 @@ export function createApiFeatures(env: Env, deps: FeatureDeps, options: FeatureO
   return [...features, preheat, createPolicyViolationsFeature(deps, features)];
 }
 
+/** Creates the loops that run the features' jobs and event consumers. */
+function createWorkers(
+  env: Env,
+  { store, features }: { readonly store: Store; readonly features: readonly Feature[] },
+  owner: string,
+) {
+  const kinds = features.flatMap((feature) => feature.jobKinds ?? []);
+  const jobs = createJobWorker(env, { store, kinds }, { owner });
+  const consumers = createEventConsumers(env, {
+    store,
+    consumers: features.flatMap((feature) => feature.consumers ?? []),
+    onHandled: () => jobs.wake(),
+  });
+  const sequencer = createSequencer(env, { store, onLogged: () => consumers.wake() }, { owner });
+  return { jobs, consumers, sequencer };
+}
+
 export function createRegistry(env: Env, deps: RegistryDeps, options: RegistryOptions): Registry {
   const { store } = deps;
   const { version, externalUrl, uploadExpiryMs } = options;
@@ -298,6 +316,7 @@ export function createRegistry(env: Env, deps: RegistryDeps, options: RegistryOp
   const checks = features.flatMap((feature) => feature.pullChecks ?? []);
   const proxyDeps = { store, blobs, auth, checks, flushPulls };
   const proxyCache = createProxyCacheFeature(env, proxyDeps, options);
+  const older = blobs.isRemote === true ? watchOlderRegistries(env, { store }, options) : null;
   const services = createDistributionServices(
     env,
     {
@@ -306,6 +325,7 @@ export function createRegistry(env: Env, deps: RegistryDeps, options: RegistryOp
       auth: options.auth === "none" ? null : auth,
       originOf: createOriginOf(externalUrl),
       pulls: pulls.counter,
+      mayStage: () => older?.mayBeRunning() === false,
       pullPolicy: createPullPolicy(env, { store, blobs, auth, checks }),
       findMissHandler: proxyCache.findMissHandler,
       ...createNameRouting(env, { store, auth }),
@@ -318,18 +338,7 @@ export function createRegistry(env: Env, deps: RegistryDeps, options: RegistryOp
     },
   );
   const { distribution, edge, sweep, blobCache } = services;
-  const kinds = features.flatMap((feature) => feature.jobKinds ?? []);
-  const jobs = createJobWorker(env, { store, kinds }, { owner: options.instance });
-  const consumers = createEventConsumers(env, {
-    store,
-    consumers: features.flatMap((feature) => feature.consumers ?? []),
-    onHandled: () => jobs.wake(),
-  });
-  const sequencer = createSequencer(
-    env,
-    { store, onLogged: () => consumers.wake() },
-    { owner: options.instance },
-  );
+  const { jobs, consumers, sequencer } = createWorkers(env, { store, features }, options.instance);
   const routes = features.flatMap((feature) => feature.routes);
   const harborMetrics = options.harborMetrics
     ? createHarborMetrics(env, { store, jobs, version })
@@ -370,7 +379,8 @@ export function createRegistry(env: Env, deps: RegistryDeps, options: RegistryOp
     localRepository,
     handle,
     isWorking: (request: IncomingMessage) => edge.isWorking(request),
-    ready: () => Promise.all([management().ready(), blobCache?.load()]).then(() => undefined),
+    ready: () =>
+      Promise.all([management().ready(), blobCache?.load(), older?.check()]).then(() => undefined),
     endStreams(): void {
       for (const feature of features) feature.endStreams?.();
     },
@@ -384,6 +394,7 @@ export function createRegistry(env: Env, deps: RegistryDeps, options: RegistryOp
         auth.failedLogins,
         proxyCache.eviction,
         proxyCache.unsentReports,
+        ...(older === null ? [] : [older]),
         ...(harborMetrics === null ? [] : [harborMetrics]),
         ...features.flatMap((feature) => feature.loops ?? []),
       ];

@@ -98,7 +98,7 @@ export interface BlobStat {
  * resumes afterwards must hash the stored bytes. After `append`, `commit` or `close` fails, the
  * content on disk is unknown (a failed write-back is reported only once), and the location may only
  * be deleted. The exception is `unavailable`: the upload keeps at least the bytes of its last
- * successful `close`, and can be opened again.
+ * successful `close`, and can be opened again, unless it `isStranded`.
  */
 export interface BlobUpload {
   readonly location: BlobLocation;
@@ -110,6 +110,10 @@ export interface BlobUpload {
    * only ever appends, so that the length is enough.
    */
   readonly revision?: string;
+  /** True if the bytes are final, so that appending would fail. */
+  readonly isComplete?: boolean;
+  /** True after an `unavailable` that no later writer can recover from. */
+  readonly isStranded?: boolean;
   /** Appends the chunk. The caller may reuse the buffer once the promise resolves. */
   append(chunk: Uint8Array): Promise<void>;
   /** Makes the appended bytes and the directory entry durable, then closes the upload. */

@@ -128,6 +128,10 @@ class MemoryUpload implements BlobUpload {
     this.#world = world;
   }
 
+  get isComplete(): boolean {
+    return this.#blob.durable !== null;
+  }
+
   async append(chunk: Uint8Array): Promise<void> {
     this.#check();
     if (chunk.byteLength === 0) return;

@@ -1,4 +1,4 @@
-// How one store creates and destroys its peer of a region, and starts new ones. The tests play the other stores.
+// How one store creates and destroys its peer of a region, and starts new ones. Tests play the other stores.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -112,6 +112,13 @@ export class S3Upload implements BlobUpload {
     return this.#complete;
   }
 
+  /** The claim names a multipart upload that the note does not, so a retry would contest it forever. */
+  get isStranded(): boolean {
+    const { stored } = this.#outside;
+    if (this.#failure?.code !== "unavailable" || this.#claimKey === null) return false;
+    return stored.type === "note" && stored.note.uploadId !== this.#uploadId;
+  }
+
   /** Turns the appended bytes into a readable object. The upload stays open. */
   async complete(): Promise<void> {
     // Clients may pull a complete blob while a retry of its last upload request is being handled.

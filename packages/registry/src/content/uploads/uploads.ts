@@ -103,15 +103,17 @@ export function changeStagedUpload(
     const value = await transaction.get(uploadKey(from.id));
     if (value === null) return changed;
     const { staged, ...upload } = decodeUpload(from.id, value);
-    const has = (bytes: Uint8Array): boolean =>
-      staged !== undefined && Buffer.compare(staged.bytes, bytes) === 0;
     const isDone =
-      "staged" in change ? has(change.staged.bytes) : upload.location === change.location;
+      "staged" in change ? holds(staged, change.staged.bytes) : upload.location === change.location;
     if (isDone && attempt.mayBeDone) return ok(null);
-    if (!has(from.bytes)) return changed;
+    if (!holds(staged, from.bytes)) return changed;
     putUpload(transaction, { ...upload, ...change });
     return ok(null);
   });
+}
+
+function holds(staged: StagedBytes | undefined, bytes: Uint8Array): boolean {
+  return staged !== undefined && Buffer.compare(staged.bytes, bytes) === 0;
 }
 
 function withLimit(upload: Upload, quota: Uint8Array | null): Upload {
@@ -138,11 +140,16 @@ export async function findUpload(
 /**
  * Deletes the upload's record. The caller then deletes the bytes at its location, which no record
  * references or ever will. After a failure the caller must not delete them: an unknown upload may
- * have become a blob at the same location since it was looked up.
+ * have become a blob at the same location since it was looked up. With `ifStaged`, an upload that no
+ * longer has these staged bytes counts as unknown.
  */
 export function deleteUpload(
   store: Store,
-  what: { readonly repository: RepositoryName; readonly id: string },
+  what: {
+    readonly repository: RepositoryName;
+    readonly id: string;
+    readonly ifStaged?: Uint8Array;
+  },
 ): Promise<Result<Upload, { readonly code: "upload-unknown" } | CommitFailure>> {
   let deleted: Upload | null = null;
   return runTransaction(store, async (transaction, attempt) => {
@@ -150,6 +157,9 @@ export function deleteUpload(
     if (upload === null) {
       const done = attempt.mayBeDone ? deleted : null;
       if (done !== null && !(await isNamed(transaction, done))) return ok(done);
+      return err({ code: "upload-unknown" as const });
+    }
+    if (what.ifStaged !== undefined && !holds(upload.staged, what.ifStaged)) {
       return err({ code: "upload-unknown" as const });
     }
     transaction.delete(uploadKey(upload.id));

@@ -50,6 +50,7 @@ import {
 import {
   digestOfStored,
   discardCopy,
+  discardStaged,
   discardUpload,
   isBlobFailure,
   keepsUpload,
@@ -116,8 +117,9 @@ async function begin(context: DistributionContext, call: Call): Promise<Upload |
 async function placeNewUpload({
   env,
   blobs,
+  mayStage,
 }: DistributionContext): Promise<Pick<Upload, "location" | "staged">> {
-  if (blobs.isRemote === true) {
+  if (blobs.isRemote === true && mayStage?.() !== false) {
     const staged = { bytes: new Uint8Array(0), modifiedMs: env.clock.now() };
     return { location: newBlobLocation(env.random), staged };
   }
@@ -256,6 +258,12 @@ async function find(context: DistributionContext, call: Call): Promise<Upload | 
   );
 }
 
+async function findAgain(context: DistributionContext, upload: Upload): Promise<Upload | null> {
+  return await withSnapshot(context.store, (reader) =>
+    findUpload(reader, upload.repository, upload.id),
+  );
+}
+
 /**
  * Runs `work` as the upload's only writer in this process, within the limit on concurrent uploads.
  */
@@ -269,15 +277,17 @@ async function withUpload(
   const entry = context.uploadBodies.enter(who);
   if (entry === "no-share") return tooBusyReply("too many concurrent uploads from this client");
   if (entry === "full") return tooBusyReply("too many concurrent uploads");
+  // The request that holds the session may change the staged bytes.
+  const isStale = upload.staged !== undefined && context.sessions.isBusy(upload.id);
   const session = await context.sessions.enter(upload.id);
   try {
-    if (session === null) return await refuseSecondWriter(context, call, upload);
-    return await withFile(context, { upload, session }, work);
+    const current = isStale ? await findAgain(context, upload) : upload;
+    if (current === null) return unknownUpload(upload.id);
+    if (session === null) return await refuseSecondWriter(context, call, current);
+    return await withFile(context, { upload: current, session }, work);
   } catch (error) {
     if (errorCode(error) !== uploadConflict) throw error;
-    const current = await withSnapshot(context.store, (reader) =>
-      findUpload(reader, upload.repository, upload.id),
-    );
+    const current = await findAgain(context, upload);
     if (current === null) return unknownUpload(upload.id);
     return await refuseSecondWriter(context, call, current);
   } finally {
@@ -325,7 +335,8 @@ async function withFile(
     const closeError = await closeErrorOf(file);
     if (closeError === null && !isBlobFailure(error)) throw error;
     // After a disk failure the stored bytes are unknown, so the client must restart the upload.
-    if (keepsUpload(closeError ?? error)) context.sessions.dropHash(session);
+    if (keepsUpload(closeError ?? error) && file.isStranded !== true)
+      context.sessions.dropHash(session);
     else await discard(context, held);
     throw error;
   } finally {
@@ -442,18 +453,12 @@ async function finish(
   target: FinalTarget,
 ): Promise<Reply> {
   const { session, file, digest } = target;
-  const { verified } = session;
-  // A retry after the record could not be written. Its body is already stored.
-  const again =
-    verified?.digest === digest &&
-    verified.location === file.location &&
-    verified.bytes === file.bytes;
-  if (!again) {
+  if (!(await isAlreadyStored(context, call, target))) {
     const refusal = await receive(context, call, target);
     if (refusal !== null) return refusal;
     const computed = await digestOfStored(context, { session, file }, digest);
     if (computed !== digest) {
-      await closeAndDiscard(context, target);
+      await discardMismatch(context, target);
       return failureReply("digest-mismatch", { detail: { expected: digest, computed } });
     }
   }
@@ -461,6 +466,35 @@ async function finish(
   await file.commit();
   session.verified = { digest, location: file.location, bytes };
   return await commit(context, call, { ...target, bytes });
+}
+
+/** Recognises the retry of a request that stored its body but did not write the record. */
+async function isAlreadyStored(
+  context: DistributionContext,
+  call: Call,
+  target: FinalTarget,
+): Promise<boolean> {
+  const { session, file, digest } = target;
+  const { verified } = session;
+  if (
+    verified?.digest === digest &&
+    verified.location === file.location &&
+    verified.bytes === file.bytes
+  ) {
+    return true;
+  }
+  // Without a body, the caller hashes the stored bytes anyway.
+  if (file.isComplete !== true || call.request.body.bytes === 0) return false;
+  return (await digestOfStored(context, target, digest)) === digest;
+}
+
+/** Keeps an upload whose staged bytes have changed since this request read them: they may be right. */
+async function discardMismatch(context: DistributionContext, target: Target): Promise<void> {
+  const { upload, file } = target;
+  const hasMoved = file.location !== upload.location;
+  if (upload.staged === undefined || hasMoved) return await closeAndDiscard(context, target);
+  file.forgetAppended?.();
+  await discardStaged(context.store, upload, upload.staged.bytes);
 }
 
 /** The blob exists only once this transaction has committed. */

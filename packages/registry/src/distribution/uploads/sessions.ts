@@ -56,6 +56,11 @@ export class UploadSessions {
     return this.#sessions.size;
   }
 
+  /** Returns true if `enter` would have to wait. */
+  isBusy(id: string): boolean {
+    return this.#sessions.get(id)?.busy === true;
+  }
+
   /**
    * Locks the upload's session for one request. Returns null if another request still holds it
    * after a second. The caller must call `leave` afterwards.

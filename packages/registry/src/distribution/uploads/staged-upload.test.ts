@@ -15,7 +15,9 @@ import { listUploadsOlder, type Upload } from "../../content/uploads/uploads.ts"
 import type { ProjectName } from "../../core/project-name.ts";
 import { createProject } from "../../features/projects/projects.store.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
+import type { Answer } from "../testing/http-client.ts";
 import { manifestOf, ociManifest, RegistryWorld } from "../testing/registry-world.ts";
+import { UploadSessions } from "./sessions.ts";
 import { heldBytesMax, stagedBytesMax } from "./staged-upload.ts";
 
 const repository = "library/app";
@@ -209,7 +211,7 @@ test("a chunk is stored once if the outcome of its transaction was unknown", asy
   await world.expect(201, "PUT", finishing(path, ...parts));
 });
 
-test("a digest that a failed request verified does not vouch for bytes staged later", async (t) => {
+test("a digest that a failed request verified is not trusted for bytes staged later", async (t) => {
   const { world } = await beginScene(t);
   const [first, second] = [randomBytes(9), randomBytes(9)];
   const path = await world.begin(repository);
@@ -251,6 +253,70 @@ test("an upload keeps its acknowledged bytes while S3 throttles its writes", asy
     bucket.s3.fault = () => null;
     await world.expect(201, "PUT", finishing(path, first, second), { body: second });
     await expectBlob(world, first, second);
+  }
+});
+
+test("an upload whose retry could never complete it is discarded", async (t) => {
+  const { world, bucket } = await beginScene(t);
+  const body = Buffer.alloc(20_000_000, "a");
+  const path = finishing(await world.begin(repository), body);
+  bucket.s3.fault = ({ operation }) => (operation === "CompleteMultipartUpload" ? throttled : null);
+  await world.expect(503, "PUT", path, { body });
+  await world.expect(404, "PUT", path);
+  assert.deepEqual(bucket.keys(), []);
+});
+
+test("a last request with a body can be retried after S3's response was lost", async (t) => {
+  const { world, bucket } = await beginScene(t);
+  const [first, body, wrong] = [randomBytes(stagedBytesMax + 1), randomBytes(9), randomBytes(9)];
+  const path = await world.begin(repository);
+  await world.expect(202, "PATCH", path, { body: first });
+  bucket.s3.fault = ({ operation, key }) =>
+    operation === "PutObject" && !key.includes(".upload") ? { type: "done-but-500" } : null;
+  await world.expect(503, "PUT", finishing(path, first, body), { body });
+  bucket.s3.fault = () => null;
+  await world.expect(416, "PUT", finishing(path, first, wrong), { body: wrong });
+  await world.expect(201, "PUT", finishing(path, first, body), { body });
+  await expectBlob(world, first, body);
+});
+
+test("a request that waits for a chunk sees that chunk", async (t) => {
+  const { world } = await beginScene(t);
+  const body = randomBytes(9);
+  const path = await world.begin(repository);
+  // The wait for the session must not time out on a slow machine.
+  const timer = world.env.clock.timer.bind(world.env.clock);
+  t.mock.method(world.env.clock, "timer", (ms: number, fire: () => void) =>
+    timer(ms === 1_000 ? 60_000 : ms, fire),
+  );
+  let finished: Promise<Answer> | undefined;
+  interceptTransaction(world.store, async (transact) => {
+    await new Promise<void>((resolve) => {
+      const once = t.mock.method(
+        UploadSessions.prototype,
+        "enter",
+        function (this: UploadSessions, id: string) {
+          once.mock.restore();
+          resolve();
+          return this.enter(id);
+        },
+      );
+      finished = world.send("PUT", finishing(path, body));
+    });
+    return await transact();
+  });
+  await world.expect(202, "PATCH", path, { body });
+  assert.equal((await finished)?.status, 201);
+});
+
+test("a wrong digest of stale bytes does not delete what another registry has added", async (t) => {
+  const scene = await beginScene(t);
+  const { world } = scene;
+  for (const body of [randomBytes(9), randomBytes(stagedBytesMax + 1)]) {
+    const path = await world.begin(repository);
+    await raceWith(t, scene, (other) => other.expect(202, "PATCH", path, { body }));
+    await world.expect(416, "PUT", finishing(path, body));
+    await world.expect(201, "PUT", finishing(path, body));
   }
 });
 

@@ -64,6 +64,10 @@ export class StagedUpload implements BlobUpload {
     return this.#file === null ? computeDigest(this.#staged) : (this.#file.revision ?? "");
   }
 
+  get isStranded(): boolean {
+    return this.#file?.isStranded === true;
+  }
+
   /** Returns all bytes of the upload, or null if they are in the blob store. */
   held(): Uint8Array | null {
     return this.#file === null ? Buffer.concat([this.#staged, ...this.#appended]) : null;
@@ -157,6 +161,6 @@ export class StagedUpload implements BlobUpload {
   }
 }
 
-function changedByAnother(): IoError {
+export function changedByAnother(): IoError {
   return new IoError(uploadConflict, "another request has changed the upload");
 }

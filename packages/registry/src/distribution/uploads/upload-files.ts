@@ -17,7 +17,7 @@ import { withSnapshot } from "../../meta/snapshot.ts";
 import type { BufferPool } from "../buffer-pool.ts";
 import type { HashPool } from "./hash-pool.ts";
 import type { UploadSession } from "./sessions.ts";
-import { StagedUpload, type StagingDeps } from "./staged-upload.ts";
+import { changedByAnother, StagedUpload, type StagingDeps } from "./staged-upload.ts";
 import { hashStored } from "./stored-hash.ts";
 
 export type UploadFile = BlobUpload & Partial<Pick<StagedUpload, "held" | "forgetAppended">>;
@@ -87,6 +87,20 @@ export async function discardUpload(
     await deps.blobs.delete(deleted.value.location);
   }
   return deleted;
+}
+
+/** Discards a staged upload. Throws `uploadConflict` if another request has changed its bytes. */
+export async function discardStaged(
+  store: Store,
+  upload: Upload,
+  ifStaged: Uint8Array,
+): Promise<void> {
+  const deleted = await deleteUpload(store, {
+    repository: upload.repository,
+    id: upload.id,
+    ifStaged,
+  });
+  if (!deleted.ok && deleted.error.code === "upload-unknown") throw changedByAnother();
 }
 
 /**

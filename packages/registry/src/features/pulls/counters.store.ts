@@ -23,7 +23,7 @@ export interface CounterRecord {
   readonly writes: number;
   /** The process has written all pulls that it served before this flush request. */
   readonly request: number;
-  /** The process keeps the list index in step with its pulls. Release 0.3.0 does not. */
+  /** The process keeps the list index in step with its pulls and reads staged uploads, unlike 0.3.0. */
   readonly movesRows?: true;
 }
 

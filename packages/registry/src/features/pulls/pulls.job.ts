@@ -64,8 +64,8 @@ export interface PullCounterOptions {
 
 const writeMs = 10_000;
 /** How often a process looks for a flush request, and how long it has to answer one. */
-const pollMs = 2_000;
-const answerMs = 15_000;
+export const pollMs = 2_000;
+export const answerMs = 15_000;
 const answerPollMs = 200;
 /** Two of the intervals at which a cache retries its reports. */
 const reportsWaitMs = 20_000;
@@ -228,7 +228,7 @@ export function createPullCounter(
   };
 }
 
-function isFailureOfStore(error: unknown): boolean {
+export function isFailureOfStore(error: unknown): boolean {
   return error instanceof IoError || error instanceof StoreError;
 }
 

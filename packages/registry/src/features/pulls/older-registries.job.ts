@@ -1,0 +1,69 @@
+// Tells whether a registry of 0.3.0 runs on the store, from the records of the pull counters (ADR 0040).
+// A crash leaves such a record behind, so a process counts only until it ignores a flush request.
+
+import { type Env, errorMessage } from "@sampan/env";
+import { onTicks, sleepUnlessAborted } from "@sampan/env/async";
+import type { Store } from "@sampan/kv/txn";
+import { withSnapshot } from "../../meta/snapshot.ts";
+import { type CounterRecord, listCounters, requestFlush } from "./counters.store.ts";
+import { answerMs, isFailureOfStore, type PullCounterOptions, pollMs } from "./pulls.job.ts";
+
+export interface OlderRegistries {
+  /** True until a check has shown otherwise. Reads nothing. */
+  mayBeRunning(): boolean;
+  /** After a failure of the store, the last result stands. */
+  check(): Promise<void>;
+  run(signal: AbortSignal): Promise<void>;
+}
+
+/** A flush request, and the processes that had a record when it was made. */
+interface Probe {
+  readonly request: number;
+  readonly askedMs: number;
+  readonly processes: ReadonlySet<string>;
+}
+
+const probeIntervalMs = 60_000;
+
+export function watchOlderRegistries(
+  env: Env,
+  { store }: { readonly store: Store },
+  { instance }: Pick<PullCounterOptions, "instance">,
+): OlderRegistries {
+  let mayBeRunning = true;
+  let probe: Probe | null = null;
+
+  function isSilent({ process, request }: CounterRecord, nowMs: number): boolean {
+    if (probe === null || nowMs - probe.askedMs < answerMs) return false;
+    return probe.processes.has(process) && request < probe.request;
+  }
+
+  async function look(): Promise<void> {
+    const nowMs = env.clock.monotonic();
+    const counters = await withSnapshot(store, listCounters);
+    const older = counters.filter((each) => each.movesRows !== true && each.instance !== instance);
+    mayBeRunning = older.some((each) => !isSilent(each, nowMs));
+    if (!mayBeRunning || (probe !== null && nowMs - probe.askedMs < probeIntervalMs)) return;
+    const requested = await requestFlush(store);
+    if (!requested.ok) return;
+    const processes = new Set(older.map((each) => each.process));
+    probe = { request: requested.value, askedMs: env.clock.monotonic(), processes };
+  }
+
+  async function check(): Promise<void> {
+    try {
+      await look();
+    } catch (error) {
+      if (!isFailureOfStore(error)) throw error;
+      env.log.debug("cannot check for registries of 0.3.0", { error: errorMessage(error) });
+    }
+  }
+
+  return {
+    mayBeRunning: () => mayBeRunning,
+    check,
+    async run(signal) {
+      while (await sleepUnlessAborted(onTicks(env.clock), pollMs, signal)) await check();
+    },
+  };
+}
