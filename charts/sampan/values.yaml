@@ -327,6 +327,8 @@ p2p:
   preheatSecret: ""
   # Settings of both supernodes and agents, such as `upstreams` or `plainHttp`.
   settings: {}
+  # More environment variables of both, as in a container's `env`.
+  extraEnv: []
   # More volumes of both, such as client certificates for `certsDir`.
   extraVolumes: []
   # Where to mount them.

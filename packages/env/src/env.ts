@@ -1,11 +1,15 @@
 // The interfaces for time, randomness, logging and metrics. Components take an Env as their first
 // argument; node/ implements it for production and simulated/ for deterministic tests.
 
+import type { Tracer } from "./tracing.ts";
+
 export interface Env {
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Log;
   readonly metrics: Metrics;
+  /** Absent unless tracing is on. */
+  readonly tracer?: Tracer;
   /**
    * Occasionally returns true in a simulation, at sites that the seed enables; always false
    * otherwise. Production code uses it to trigger rare but legal behaviour (FoundationDB's

@@ -24,3 +24,4 @@ export {
   unreachable,
 } from "./errors.ts";
 export { err, ok, type Result } from "./result.ts";
+export { errorTypeOf, inSpan, type Span, type SpanAttributes, type Tracer } from "./tracing.ts";

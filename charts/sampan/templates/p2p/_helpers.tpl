@@ -50,6 +50,7 @@ Returns nothing if there is no registry, or if the user's settings configure tha
 {{- include "sampan.settingsEnv" $managed }}
 {{- include "sampan.settingsEnv" $given }}
 {{- include "sampan.outboundEnv" $ }}
+{{- with $.Values.p2p.extraEnv }}{{ include "sampan.extraEnv" . }}{{ end }}
 {{- end }}
 
 {{/* The fields of a container that changes the node's files, as root. */}}

@@ -68,6 +68,7 @@ export async function runRegistryProcess(
     // On a terminal and without a certificate, SIGHUP means that the terminal closed, so stop.
     terminal.stopSignal(terminal.logIsRead && !hasCertificate ? null : onHangUp),
   );
+  await env.tracer?.close();
   if (ended.ok) env.log.info("stopped");
   env.flush();
   if (!ended.ok) throw new CommandFailure(ended.error);
@@ -97,5 +98,9 @@ export async function createProcessEnv(
     env.log.error("exiting because of an uncaught error", { error });
     env.flush();
   });
-  return env;
+  if (!tracedServices.includes(service)) return env;
+  const { withTracing } = await import("@sampan/server/tracing");
+  return withTracing(env, { service, version: readVersion() });
 }
+
+const tracedServices = ["registry", "supernode", "agent"];

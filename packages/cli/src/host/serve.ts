@@ -118,6 +118,7 @@ async function runSupernodeProcess(terminal: Terminal, options: SettingsOptions)
   const data = dataPath(config.data, terminal.environment);
   const role = { config, data, version: readVersion() };
   const ended = await runSupernode(env, role, terminal.stopSignal());
+  await env.tracer?.close();
   if (ended.ok) env.log.info("stopped");
   env.flush();
   if (!ended.ok) throw new CommandFailure(ended.error);

@@ -52,6 +52,7 @@ export async function runAgentProcess(
     return;
   }
   const ended = await runAgent(env, role, signal);
+  await env.tracer?.close();
   if (ended.ok) env.log.info("stopped");
   env.flush();
   if (!ended.ok) throw new CommandFailure(ended.error);

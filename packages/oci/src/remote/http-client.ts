@@ -7,7 +7,7 @@ import { once } from "node:events";
 import http from "node:http";
 import https from "node:https";
 import { isIP, type LookupFunction } from "node:net";
-import type { Clock, Timer } from "@sampan/env";
+import type { Clock, Timer, Tracer } from "@sampan/env";
 import { assert, errorCode, errorMessage, IoError } from "@sampan/env";
 import {
   hostOf,
@@ -26,6 +26,7 @@ import {
   type TlsContext,
   type TlsOptions,
 } from "./connections/tls-settings.ts";
+import { traceSend } from "./connections/tracing.ts";
 import { defaultUserAgent } from "./connections/user-agent.ts";
 
 export interface HttpRequest {
@@ -95,6 +96,7 @@ export interface HttpEnv {
   /** A simulated network. Every client of this Env uses it and opens no socket. */
   readonly network?: HttpClient;
   readonly clock: Pick<Clock, "monotonic" | "timer">;
+  readonly tracer?: Tracer;
 }
 
 const discardedBytesMax = 64 * 1024;
@@ -172,7 +174,7 @@ export function createHttpClient(env: HttpEnv, options: HttpClientOptions): Http
   };
 
   return {
-    send: async (request) => {
+    send: traceSend(env.tracer, async (request: HttpRequest) => {
       const { url } = request;
       if (options.mayReach !== undefined) checkLiteral(url, options.mayReach);
       const route = mayUseProxy(url) ? await proxyRoute(url) : directRoute(url);
@@ -190,7 +192,7 @@ export function createHttpClient(env: HttpEnv, options: HttpClientOptions): Http
         }
         return rethrow(request, route)(error);
       }
-    },
+    }),
     close: () => {
       for (const agent of [plain, secure, secureProxy, ...tunnels.values()]) agent.destroy();
     },

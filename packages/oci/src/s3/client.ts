@@ -4,7 +4,7 @@
 
 import { Readable } from "node:stream";
 import { S3Client } from "@aws-sdk/client-s3";
-import type { Env } from "@sampan/env";
+import { type Env, inSpan, type Tracer } from "@sampan/env";
 import { createHttpAgent } from "../remote/connections/sdk-transport.ts";
 import {
   createHttpsAgent,
@@ -99,6 +99,7 @@ export function createClient(env: Env, target: S3Target, options: ClientOptions)
     },
     { step: "deserialize", priority: "low", name: "httpProxy" },
   );
+  if (env.tracer !== undefined) traceAttempts(client, env.tracer, target.bucket);
   return client;
 }
 
@@ -107,6 +108,23 @@ function credentialsOf(target: S3Target): S3Credentials | (() => Promise<S3Crede
   if (readCredentials === undefined) return credentials && { ...credentials };
   // The SDK asks again only for credentials that have expired.
   return async () => ({ ...(await readCredentials()), expiration: new Date(0) });
+}
+
+/** Gives each attempt a span, which ends with the response's headers. */
+function traceAttempts(client: S3Client, tracer: Tracer, bucket: string): void {
+  client.middlewareStack.add(
+    (next, { commandName = "" }) =>
+      (args) => {
+        const name = `S3 ${commandName.replace(/Command$/, "")}`;
+        const span = tracer.startClient(name, { "aws.s3.bucket": bucket });
+        return inSpan(span, async () => {
+          const result = await next(args);
+          span?.set({ "http.response.status_code": Number(Object(result.response).statusCode) });
+          return result;
+        });
+      },
+    { step: "deserialize", priority: "low", name: "tracing" },
+  );
 }
 
 function* chunks(bytes: Uint8Array): Generator<Uint8Array> {

@@ -2,7 +2,7 @@
 // requests. A supernode can hang with its link still open, so one that sends nothing during a
 // request is marked silent until its next message.
 
-import { assert, type Env, errorCode, errorMessage } from "@sampan/env";
+import { assert, type Env, errorCode, errorMessage, inSpan } from "@sampan/env";
 import { unlessAborted } from "@sampan/env/async";
 import { backoffMs } from "@sampan/env/backoff";
 import { linkedTwice } from "../exchange/peers.ts";
@@ -125,9 +125,14 @@ export class SupernodeConnection {
     const request = this.#lastRequest;
     const reply = new Promise<Reply | null>((resolve) => this.#waiting.set(request, resolve));
     const timeout = this.#watch(link);
+    const attributes = { "server.address": this.address };
+    const span = this.#env.tracer?.startClient(`supernode ${query.type}`, attributes);
+    if (span && link.supports("trace")) {
+      link.send({ type: "trace", request, traceparent: span.traceparent });
+    }
     link.send({ ...query, request });
     try {
-      return await unlessAborted(Promise.race([reply, timeout.over]), signal);
+      return await inSpan(span, () => unlessAborted(Promise.race([reply, timeout.over]), signal));
     } finally {
       timeout.cancel();
       this.#waiting.delete(request);

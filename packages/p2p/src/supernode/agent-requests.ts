@@ -1,7 +1,17 @@
 // Handles agents' requests outside swarms: authorization and manifest lookups. Every request gets
 // a response, if only an error.
 
-import { type Env, err, errorCode, errorMessage, IoError, ok, type Result } from "@sampan/env";
+import {
+  type Env,
+  err,
+  errorCode,
+  errorMessage,
+  IoError,
+  inSpan,
+  ok,
+  type Result,
+  type Span,
+} from "@sampan/env";
 import { type Digest, parseDigest, verifyDigest } from "@sampan/oci/model";
 import { redactUrl, refusal } from "../files/file-request.ts";
 import type { Trust } from "../identity/identity.ts";
@@ -63,6 +73,8 @@ export class AgentRequests {
   readonly #manifests: Manifests;
   readonly #small: SharedContents;
   readonly #open = new Map<NodeId, number>();
+  /** The last `trace` message on each link. */
+  readonly #traces = new WeakMap<Link, MessageOf<"trace">>();
   readonly #answered;
 
   /** `signal` aborts when the supernode stops. */
@@ -85,6 +97,7 @@ export class AgentRequests {
 
   handleMessage(link: Link, message: Message): void {
     if (message.type === "read-position") this.#leases.report(link.node, message);
+    if (message.type === "trace") this.#traces.set(link, message);
     if (!isRequest(message)) return;
     const open = this.#open.get(link.node) ?? 0;
     if (open >= requestsMax) {
@@ -114,7 +127,7 @@ export class AgentRequests {
       const reply =
         query.type !== "find-segment" && isElsewhere(host, link)
           ? err(elsewhere(host))
-          : await this.#replyTo(link, query);
+          : await inSpan(this.#startSpan(link, query), () => this.#replyTo(link, query));
       if (!reply.ok) this.#refuse(link, query, reply.error);
       else {
         this.#answered.add(1, { about: query.type, answer: "yes" });
@@ -134,6 +147,12 @@ export class AgentRequests {
       if (open > 1) this.#open.set(link.node, open - 1);
       else this.#open.delete(link.node);
     }
+  }
+
+  #startSpan(link: Link, { request, type }: AgentRequest): Span | undefined {
+    const trace = this.#traces.get(link);
+    const parent = trace?.request === request ? trace.traceparent : null;
+    return this.#env.tracer?.startServer(`supernode ${type}`, parent, { "sampan.node": link.node });
   }
 
   #logFailure(query: AgentRequest, error: string): void {

@@ -127,6 +127,7 @@ const forms: Forms<ControlMessage> = {
     message: truncatedText(4096),
   }),
   waits: form(25, { request }),
+  trace: form(27, { request, traceparent: text(nameBytesMax) }),
 
   enter: form(30, { channel, digest: swarmId, bytes: u48, ticket, have: bytes(pieceSetBytesMax) }),
   ticket: form(31, { channel, ticket }),

@@ -34,6 +34,8 @@ export const allFeatures = [
   "upstreams",
   /** A supernode signs that a list of piece hashes belongs to a digest. */
   "signed-digest",
+  /** An agent names the trace that a request belongs to. */
+  "trace",
 ] as const;
 
 export type Feature = (typeof allFeatures)[number];

@@ -118,6 +118,8 @@ export type Message =
   | { readonly type: "upstreams"; readonly upstreams: readonly UpstreamFields[] }
 
   // Requests from an agent to a supernode, and their responses.
+  /** Precedes a request, with its W3C trace context. It needs the feature of the same name. */
+  | { readonly type: "trace"; readonly request: RequestNumber; readonly traceparent: string }
   | ({ readonly type: "find"; readonly request: RequestNumber } & BlobRequest)
   | {
       readonly type: "found";

@@ -11,6 +11,7 @@ import {
   replaceKeyPair,
 } from "@sampan/registry";
 import type { Config } from "../config/config.ts";
+import { traceRequests } from "../tracing/requests.ts";
 import { type CertificateReload, createCertificateReload } from "./certificate-reload.ts";
 import { type KeyPairFiles, readKeyPair, warningOf } from "./key-pair.ts";
 
@@ -23,9 +24,13 @@ export interface RegistryServer {
 /** The server is not listening yet. The error is one line for the operator. */
 export async function createRegistryServer(
   env: Env,
-  handler: HttpHandler,
+  untraced: HttpHandler,
   config: Config,
 ): Promise<Result<RegistryServer, string>> {
+  const handler: HttpHandler = {
+    handle: traceRequests(env, untraced.handle.bind(untraced)),
+    isWorking: (request) => untraced.isWorking(request),
+  };
   const options: HttpServerOptions = {
     stallMs: config.stallTimeout,
     connectionsMax: config.connectionsMax,

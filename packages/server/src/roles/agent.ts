@@ -14,6 +14,7 @@ import { createAdminServer } from "../admin/admin-server.ts";
 import { createAgentGauges } from "../agent/agent-gauges.ts";
 import { statusOf } from "../agent/agent-status.ts";
 import { describeAgent } from "../agent/describe-agent.ts";
+import { traceRequests } from "../tracing/requests.ts";
 import { clientStallMs, createMirrorServer } from "../agent/mirror-server.ts";
 import { openAgent, type RunningAgent } from "../agent/open-agent.ts";
 import { readSupernodeList, saveSupernodeList } from "../agent/supernode-list.ts";
@@ -261,7 +262,8 @@ async function openPorts(
     adminListen = admin.value.address;
   }
   const { agent, probes } = parts.running;
-  const server = createMirrorServer(probes.intercept(agent.handle), { stallMs: clientStallMs });
+  const handle = probes.intercept(traceRequests(env, agent.handle));
+  const server = createMirrorServer(handle, { stallMs: clientStallMs });
   const mirror = await listen(env, server, { address: config.listen, flag: "--listen" });
   if (!mirror.ok) return mirror;
   closers.add("mirror port", () => mirror.value.drain(config.drainTimeout));

@@ -6,6 +6,7 @@ import { setFlagsFromString } from "node:v8";
 import { keepNextTickFast } from "@sampan/env/next-tick";
 import { createNodeEnv, type NodeEnv } from "@sampan/env/node";
 import { planMemory } from "../config/memory.ts";
+import { withTracing } from "../tracing/tracing.ts";
 import type { FromWorker, ToWorker, WorkerStart } from "./messages.ts";
 import { runWorker } from "./worker.ts";
 
@@ -54,7 +55,7 @@ async function run(start: WorkerStart): Promise<void> {
     log: { level, format, color },
   });
   const log = plain.log.with({ worker: start.worker });
-  env = { ...plain, log };
+  env = await withTracing({ ...plain, log }, { service: "registry", version: start.version });
   process.on("uncaughtException", (error) => {
     log.error("exiting because of an uncaught error", { error });
     plain.flush();
@@ -75,6 +76,7 @@ async function run(start: WorkerStart): Promise<void> {
     },
     stopping.signal,
   );
+  await env.tracer?.close();
   if (!ended.ok) await send({ type: "failed", error: ended.error });
   plain.flush();
   process.exit(ended.ok ? 0 : 1);

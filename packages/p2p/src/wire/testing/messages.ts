@@ -110,6 +110,7 @@ export const sampleMessages: { readonly [Type in MessageType]: MessageOf<Type> }
     ticket: bytes,
   },
   void: { type: "void", channel },
+  trace: { type: "trace", request: 7, traceparent: `00-${"1".repeat(32)}-${"2".repeat(16)}-01` },
   "ask-digest": { type: "ask-digest", channel },
   "signed-digest": { type: "signed-digest", channel, signature: bytes },
   want: { type: "want", channel, first: piece, count: 2, only: true },
