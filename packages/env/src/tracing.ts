@@ -36,5 +36,5 @@ export function inSpan<T>(span: Span | null | undefined, work: () => Promise<T>)
 }
 
 export function errorTypeOf(error: unknown): string {
-  return errorCode(error) ?? (error instanceof Error ? error.name : "_OTHER");
+  return errorCode(error) ?? "_OTHER";
 }

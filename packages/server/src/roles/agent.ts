@@ -14,7 +14,6 @@ import { createAdminServer } from "../admin/admin-server.ts";
 import { createAgentGauges } from "../agent/agent-gauges.ts";
 import { statusOf } from "../agent/agent-status.ts";
 import { describeAgent } from "../agent/describe-agent.ts";
-import { traceRequests } from "../tracing/requests.ts";
 import { clientStallMs, createMirrorServer } from "../agent/mirror-server.ts";
 import { openAgent, type RunningAgent } from "../agent/open-agent.ts";
 import { readSupernodeList, saveSupernodeList } from "../agent/supernode-list.ts";
@@ -29,6 +28,7 @@ import {
   openDataDirectory,
 } from "../data-directory/data-directory.ts";
 import { listen } from "../http/listener.ts";
+import { traceRequests } from "../tracing/requests.ts";
 import { createBackground, createLife, type Life, untilAborted } from "./life.ts";
 import { describeProcess } from "./registry-debug.ts";
 

@@ -25,9 +25,9 @@ export function traceStore<Traced extends Store>(
         return outcome;
       });
     },
-    async snapshot(at) {
+    async snapshot(...args) {
       const span = start("read");
-      const snapshot = await store.snapshot(at).catch((error: unknown) => {
+      const snapshot = await store.snapshot(...args).catch((error: unknown) => {
         span?.end(errorTypeOf(error));
         throw error;
       });
