@@ -4,10 +4,14 @@
 import { IoError } from "@sampan/env";
 import { parse } from "pg-connection-string";
 
-/** The parameters that are implemented, each with the variable that is its default. */
+/**
+ * The parameters that are implemented, each with the variable that is its default. Some of libpq's
+ * variables are left out here and below, because they must not stop an installation of 0.3.0, which
+ * ignored them.
+ */
 const parameters = {
   host: "PGHOST",
-  hostaddr: "PGHOSTADDR",
+  hostaddr: null,
   port: "PGPORT",
   user: "PGUSER",
   password: "PGPASSWORD",
@@ -18,12 +22,12 @@ const parameters = {
   sslcert: "PGSSLCERT",
   sslkey: "PGSSLKEY",
   sslpassword: null,
-  sslnegotiation: "PGSSLNEGOTIATION",
+  sslnegotiation: null,
   ssl_min_protocol_version: "PGSSLMINPROTOCOLVERSION",
   ssl_max_protocol_version: "PGSSLMAXPROTOCOLVERSION",
   channel_binding: "PGCHANNELBINDING",
   require_auth: "PGREQUIREAUTH",
-  target_session_attrs: "PGTARGETSESSIONATTRS",
+  target_session_attrs: null,
   load_balance_hosts: "PGLOADBALANCEHOSTS",
   application_name: "PGAPPNAME",
   fallback_application_name: null,
@@ -38,9 +42,9 @@ export type Parameter = keyof typeof parameters;
 /** Protections that are not implemented: the variable, and the values that ask for nothing. */
 const unsupported: Readonly<Record<string, readonly [string | null, RegExp]>> = {
   gssencmode: ["PGGSSENCMODE", /^(disable|prefer|)$/],
-  requirepeer: ["PGREQUIREPEER", /^$/],
+  requirepeer: [null, /^$/],
   requiressl: ["PGREQUIRESSL", /^(?!1)/],
-  sslcertmode: ["PGSSLCERTMODE", /^(allow|)$/],
+  sslcertmode: [null, /^(allow|)$/],
   sslcrl: ["PGSSLCRL", /^$/],
   sslcrldir: ["PGSSLCRLDIR", /^$/],
   sslsni: [null, /^1?$/],
@@ -74,10 +78,15 @@ export function readParameters(
       throw invalid(`${source} is not supported; unset it, and use sslmode=verify-full`);
     }
   }
-  return (name) => {
+  const lookup: Lookup = (name) => {
     const variable = parameters[name];
     return given.get(name) || (variable !== null && variables[variable]) || null;
   };
+  // `ssl=true` is JDBC's spelling, which libpq accepts too. It must not weaken a stricter setting.
+  const isStricter =
+    /^\s*verify/i.test(lookup("sslmode") ?? "") || lookup("sslrootcert") === "system";
+  if (given.has("ssl") && !isStricter) given.set("sslmode", "require");
+  return lookup;
 }
 
 function parseUrl(url: string): Map<string, string> {
@@ -104,10 +113,8 @@ function parseUrl(url: string): Map<string, string> {
   for (const [name = "", ...rest] of pairs) {
     const value = rest.join("=");
     if (name === "" || ignored.has(name)) continue;
-    if (name === "ssl" && value === "true") {
-      // JDBC's spelling, which libpq accepts too. It must not weaken an earlier sslmode.
-      if (!given.get("sslmode")?.startsWith("verify")) given.set("sslmode", "require");
-    } else if (Object.hasOwn(parameters, name) || Object.hasOwn(unsupported, name)) {
+    const isSsl = name === "ssl" && value === "true";
+    if (isSsl || Object.hasOwn(parameters, name) || Object.hasOwn(unsupported, name)) {
       given.set(name, value);
     } else {
       // What follows an unencoded question mark in a password must not be shown.

@@ -65,6 +65,21 @@ test("URLs are accepted in the forms that providers and cluster managers print",
   }
 });
 
+test("ssl=true weakens nothing, and variables that 0.3.0 ignored are still ignored", () => {
+  const url = "postgres://u@db/d?ssl=true";
+  const variables = { PGSSLMODE: "verify-full" };
+  assert.equal(resolveSettings({ url, variables }).sslMode, "verify-full");
+  assert.equal(resolveSettings({ url: `${url}&sslmode=VERIFY-FULL` }).sslMode, "verify-full");
+  const ignored = {
+    PGHOSTADDR: "192.0.2.1",
+    PGREQUIREPEER: "postgres",
+    PGSSLCERTMODE: "disable",
+    PGSSLNEGOTIATION: "direct",
+    PGTARGETSESSIONATTRS: "prefer-standby",
+  };
+  assert.deepEqual(resolveSettings({ url, variables: ignored }), resolveSettings({ url }));
+});
+
 test("a store refuses to look for a standby", async (t) => {
   const url = "postgres://u@127.0.0.1:1?target_session_attrs=standby";
   await assert.rejects(openForTest(t, { url }), { code: "invalid", message: /needs the primary/ });

@@ -92,6 +92,7 @@ class View implements StoredView {
 
   /** Most scans find little, whatever their limit, so each begins in a shared message. */
   async scan(range: Range, options: ScanOptions): Promise<Entry[]> {
+    if (options.mayBeSlow) return this.#deps.reads.scan(await this.chooseTs(), range, options);
     const limit = Math.min(options.limit, shortScanMax);
     const { entries } = await this.#read({ range, options: { ...options, limit } });
     const last = entries[limit - 1];

@@ -21,6 +21,13 @@ export interface Draft<T> {
 /** The underlying transaction checks the age at each read and at its commit. */
 const stoppedClock = { monotonic: () => 0 };
 
+const origins = new WeakMap<Transaction, Transaction>();
+
+/** Returns the transaction that a draft is of. Any other transaction is its own origin. */
+export function originOf(transaction: Transaction): Transaction {
+  return origins.get(transaction) ?? transaction;
+}
+
 export class Drafts {
   readonly #transaction: Transaction;
   readonly #view: CachedView;
@@ -39,6 +46,7 @@ export class Drafts {
       waitInLine: () =>
         Promise.reject(new StoreError("order", "a draft takes no pessimistic locks")),
     });
+    origins.set(draft, this.#transaction);
     const apply = async (): Promise<void> => {
       const locked: Key[] = [];
       for (const { type, key, value } of draft.writes.sorted()) {

@@ -125,6 +125,8 @@ export interface ScanOptions {
   readonly reverse?: boolean;
   /** Returns empty values. */
   readonly keysOnly?: boolean;
+  /** The range may have many deleted keys to step over, so no other read should wait for this one. */
+  readonly mayBeSlow?: boolean;
 }
 
 export interface Entry {

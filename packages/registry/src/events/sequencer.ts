@@ -147,7 +147,8 @@ interface Found {
  */
 async function findRows(store: Store, fromTs: Timestamp, limit: number): Promise<Found> {
   return withSnapshot(store, async (snapshot) => {
-    const entries = await snapshot.scan(outboxRange(fromTs), { limit, keysOnly: true });
+    const options = { limit, keysOnly: true, mayBeSlow: fromTs === bottom.fromTs };
+    const entries = await snapshot.scan(outboxRange(fromTs), options);
     const { startTs } = snapshot;
     return { keys: entries.map(({ key }) => key), isAll: entries.length < limit, startTs };
   });

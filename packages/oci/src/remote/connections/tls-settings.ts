@@ -55,27 +55,36 @@ export type ContextFor = (url: URL) => TlsContext;
 
 /** A host's directory is read again after this long, so a renewed certificate needs no restart. */
 const rereadMs = 10_000;
+/** For this long, a directory that cannot be read may be in the middle of a renewal. */
+const renewalMsMax = 60_000;
 /** The sizes of the two caches. */
 const hostsMax = 256;
 const contextsMax = 32;
 
+interface HostContext {
+  readonly context: TlsContext;
+  readonly expiresAt: number;
+  /** Set while the directory cannot be read. */
+  readonly failedAt?: number;
+}
+
 export function createContextFor(clock: Pick<Clock, "monotonic">, options: TlsOptions): ContextFor {
-  const hosts = new BoundedCache<string, { context: TlsContext; expiresAt: number }>({
-    max: hostsMax,
-  });
+  const hosts = new BoundedCache<string, HostContext>({ max: hostsMax });
   return (url) => {
     const known = hosts.get(url.host);
     if (known !== undefined && clock.monotonic() < known.expiresAt) return known.context;
-    let context: TlsContext;
+    const now = clock.monotonic();
     try {
-      context = sharedContext(settingsFor(url, options), url.host);
+      const context = sharedContext(settingsFor(url, options), url.host);
+      hosts.set(url.host, { context, expiresAt: now + rereadMs });
+      return context;
     } catch (error) {
-      // The files may be in the middle of a renewal.
-      if (known === undefined) throw error;
-      context = known.context;
+      // The old context must not last, because it may trust a CA that has been removed.
+      const failedAt = known?.failedAt ?? now;
+      if (known === undefined || now - failedAt > renewalMsMax) throw error;
+      hosts.set(url.host, { context: known.context, expiresAt: now + rereadMs, failedAt });
+      return known.context;
     }
-    hosts.set(url.host, { context, expiresAt: clock.monotonic() + rereadMs });
-    return context;
   };
 }
 

@@ -7,7 +7,7 @@
 //          2 ‖ digest                       the blob
 //          3 ‖ digest                       the manifest's content
 
-import type { Entry, Range, Reader, Timestamp, Transaction } from "@sampan/kv/txn";
+import type { Entry, Range, Reader, ScanOptions, Timestamp, Transaction } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
 import type { CollectableKind } from "../../features/gc/collection.core.ts";
 import {
@@ -83,10 +83,13 @@ export async function listWork(
 export async function listWorkKeys(
   reader: Reader,
   stage: CollectionStage,
-  page: { readonly after: Uint8Array | null; readonly limit: number },
+  {
+    after,
+    ...page
+  }: Pick<ScanOptions, "limit" | "mayBeSlow"> & { readonly after: Uint8Array | null },
 ): Promise<Uint8Array[]> {
-  const range: Range = collectionRange(stage, page.after);
-  const options = { limit: page.limit, keysOnly: true };
+  const range: Range = collectionRange(stage, after);
+  const options = { ...page, keysOnly: true };
   return (await reader.scan(range, options)).map(({ key }) => key);
 }
 

@@ -1,7 +1,6 @@
 // Repositories, artifacts, tags and accessories in the management API.
 
 import type { Env } from "@sampan/env";
-import type { Store } from "@sampan/kv/txn";
 import type { BlobStore } from "../../blobs/blobs.ts";
 import type { Feature } from "../../management/feature.ts";
 import { withDeps } from "../../management/route.ts";
@@ -14,7 +13,11 @@ import { createArtifactDetails } from "./artifact-details.api.ts";
 import { artifactRoutes } from "./artifacts.api.ts";
 import { copyRoutes } from "./copy/copy.api.ts";
 import { iconRoutes } from "./icons/icons.api.ts";
-import { createListIndex, type ListIndex } from "./list-index/list-index.job.ts";
+import {
+  createListIndex,
+  type ListIndex,
+  type ListIndexDeps,
+} from "./list-index/list-index.job.ts";
 import { repositoryRoutes } from "./repositories/repositories.api.ts";
 import { sizeRoute } from "./repositories/size.api.ts";
 import { createSearchRoute } from "./search/search.api.ts";
@@ -26,7 +29,7 @@ export { createPolicyViolationsFeature } from "./policy-violations.api.ts";
 
 export function createArtifactsFeature(
   env: Env,
-  deps: { readonly store: Store; readonly blobs: BlobStore; readonly verdicts: Verdicts },
+  deps: ListIndexDeps & { readonly blobs: BlobStore; readonly verdicts: Verdicts },
 ): Feature & { readonly listIndex: ListIndex } {
   const listIndex = createListIndex(env, deps);
   const artifactContent = createArtifactContent(env, deps);

@@ -370,7 +370,11 @@ class QueueCollector implements Collector {
       );
       while (after !== undefined) {
         if (signal.aborted || this.#seen.size >= watchedMax) return;
-        const keys = await listWorkKeys(reader, "condemned", { after, limit: keysPage });
+        const keys: Uint8Array[] = await listWorkKeys(reader, "condemned", {
+          after,
+          limit: keysPage,
+          mayBeSlow: isFull,
+        });
         for (const name of keys.map(nameOf).filter((each) => !this.#seen.has(each))) {
           this.#seen.set(name, { sinceMs: nowMs, dueMs: nowMs });
           added.push(name);

@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 import type { Store } from "@sampan/kv/txn";
+import { Drafts } from "@sampan/kv/txn/drafts";
 import { strictStorm } from "@sampan/kv/txn/strict";
 import { overriding } from "../../blobs/overriding.ts";
 import { commitBlob } from "../../content/blobs/blob-links.ts";
@@ -30,6 +31,7 @@ import {
 import { brokenReservations } from "../../meta/testing/reservations.ts";
 import { createProject } from "../projects/projects.store.ts";
 import { unlimitedBytes } from "./quota.core.ts";
+import { findExcess } from "./quota-reservations.store.ts";
 import { readQuota } from "./quotas.store.ts";
 import { grantUploadBytes } from "./upload-allowance.store.ts";
 
@@ -189,4 +191,27 @@ test("a crowd's grants share a transaction, and read each upload's record at mos
     assert.equal((await count(() => grant("second"))).roundTrips, 1);
     const counts = await count(() => Promise.all(crowd.map((number) => grant(`upload ${number}`))));
     assert.ok(counts.runs <= 2 && counts.keys <= crowd.length + 4, JSON.stringify(counts));
+  }));
+
+test("the refused writes of a group look for outdated reservations only once", () =>
+  withMeta({}, async (meta) => {
+    await addProject(meta, plenty);
+    await uploadBlobs(meta.calm, app, imageOf(0).blobs);
+    const usage = { hardBytes: 1, usedBytes: 0, warned: false, refused: false };
+    const addition = { project, usage, addedBytes: 2, blobs: [] };
+    const scanners = new Set<number>();
+    await meta.calm.transact(async (transaction) => {
+      const drafts = new Drafts(transaction);
+      const refuse = (number: number) =>
+        drafts.run(async (draft) => {
+          const scan = draft.scan.bind(draft);
+          draft.scan = (range, options) => {
+            scanners.add(number);
+            return scan(range, options);
+          };
+          assert.notEqual(await findExcess(draft, addition), null);
+        });
+      await Promise.all(crowd.map(refuse));
+    });
+    assert.equal(scanners.size, 1);
   }));

@@ -17,6 +17,7 @@ import type { Result } from "@sampan/env";
 import { ok } from "@sampan/env";
 import { forEachConcurrently } from "@sampan/env/async";
 import type { Entry, Key, Range, Reader, Store, Transaction } from "@sampan/kv/txn";
+import { originOf } from "@sampan/kv/txn/drafts";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
 import { decodeBlobLink } from "../../content/blobs/blob-records.ts";
 import type { ProjectName } from "../../core/project-name.ts";
@@ -128,10 +129,28 @@ export async function findExcess(
 ): Promise<QuotaExcess | null> {
   const excess = await readExcess(transaction, addition);
   if (excess === null) return null;
-  const range = under(pendingLinkPrefix + textSegment(addition.project));
-  const links = (await transaction.scan(range, { limit: refreshPage })).map(decodePendingLink);
-  await refreshPendingLinks(transaction, addition.project, links);
-  return await readExcess(transaction, addition);
+  const hasReleased = await releaseOutdated(transaction, addition.project);
+  return hasReleased ? await readExcess(transaction, addition) : excess;
+}
+
+/** Whether the last refresh in a transaction, or in one of its drafts, changed anything. */
+const refreshes = new WeakMap<Transaction, Map<ProjectName, Promise<boolean>>>();
+
+/** A group can hold hundreds of refused writes. If one has found nothing, the others do not look. */
+async function releaseOutdated(transaction: Transaction, project: ProjectName): Promise<boolean> {
+  const origin = originOf(transaction);
+  const byProject = refreshes.get(origin) ?? new Map<ProjectName, Promise<boolean>>();
+  refreshes.set(origin, byProject);
+  const earlier = byProject.get(project);
+  if (earlier !== undefined && !(await earlier)) return false;
+  const refresh = transaction
+    .scan(under(pendingLinkPrefix + textSegment(project)), { limit: refreshPage })
+    .then((page) => refreshPendingLinks(transaction, project, page.map(decodePendingLink)));
+  byProject.set(
+    project,
+    refresh.catch(() => true),
+  );
+  return await refresh;
 }
 
 async function readExcess(reader: Reader, addition: Addition): Promise<QuotaExcess | null> {
@@ -226,13 +245,13 @@ const scansTogetherMax = 64;
 
 /**
  * Removes those of the project's `links` that are no longer pending, and corrects the reservations of
- * their blobs. Writes nothing if all are up to date.
+ * their blobs. Writes nothing, and returns false, if all are up to date.
  */
 export async function refreshPendingLinks(
   transaction: Transaction,
   project: ProjectName,
   links: readonly PendingLink[],
-): Promise<void> {
+): Promise<boolean> {
   const values = await transaction.getMany(
     links.map(({ repository, digest }) => blobLinkKey(repository, digest)),
   );
@@ -258,6 +277,7 @@ export async function refreshPendingLinks(
   });
   const hasChanged = await setReservations(transaction, project, wanted);
   if (hasRemoved || hasChanged) await transaction.lock([quotaKey(project)]);
+  return hasRemoved || hasChanged;
 }
 
 /**

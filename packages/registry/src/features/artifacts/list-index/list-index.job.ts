@@ -43,10 +43,16 @@ const repositoriesPage = 100;
 /** A smaller installation is checked at every start. */
 const builtArtifactsMin = 1_000;
 
+export interface ListIndexDeps {
+  readonly store: Store;
+  /** See `PullCounter.flushAll`. It also forgets the registries that do not answer. */
+  readonly flushPulls?: (sinceMs: number) => Promise<void>;
+}
+
 /** A repository with fewer than `artifactsMin` artifacts is scanned, which takes fewer requests. */
 export function createListIndex(
   env: Env,
-  { store }: { readonly store: Store },
+  { store, flushPulls }: ListIndexDeps,
   { artifactsMin = 100 }: { readonly artifactsMin?: number } = {},
 ): ListIndex {
   const { clock } = env;
@@ -111,8 +117,10 @@ export function createListIndex(
       const page = await withSnapshot(store, (reader) => listRepositoryNames(reader, cursor));
       for (const repository of page.names) {
         const isDone = await withSnapshot(store, async (reader) => {
-          artifacts += await countArtifacts(reader, repository);
-          return isComplete(reader, { repository });
+          const count = await countArtifacts(reader, repository);
+          artifacts += count;
+          // Accessories are not counted, and one of them may be a chart.
+          return count > 0 && isComplete(reader, { repository });
         });
         if (!isDone) await repair(repository, signal);
         await drain(dueRepositories, (each) => repair(each, signal));
@@ -164,8 +172,13 @@ export function createListIndex(
     },
     async run(signal) {
       let buildMs = clock.monotonic() + restMs;
+      let askedMs = clock.monotonic();
       const watching = everyTick(signal, async () => {
-        if (clock.monotonic() < watchEndsMs) await withSnapshot(store, look);
+        if (clock.monotonic() >= watchEndsMs || (await withSnapshot(store, look))) return;
+        // An older registry that was killed has left its record behind.
+        if (clock.monotonic() - askedMs < restMs) return;
+        askedMs = clock.monotonic();
+        await flushPulls?.(askedMs);
       });
       const repairing = everyTick(signal, async () => {
         const isBuildDue = clock.monotonic() >= buildMs;

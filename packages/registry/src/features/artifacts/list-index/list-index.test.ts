@@ -30,7 +30,7 @@ import {
   withMeta,
 } from "../../../meta/testing/meta-world.ts";
 import { listFewVersions, pagePaths } from "../../charts/listing.store.ts";
-import { checkIn } from "../../pulls/counters.store.ts";
+import { checkIn, giveUpOn } from "../../pulls/counters.store.ts";
 import { addPulls } from "../../pulls/pulls.store.ts";
 import { createStoreCheck } from "../../storage/check.ts";
 import { artifactsOf } from "../artifact-listing.api.ts";
@@ -97,7 +97,10 @@ function counting(reader: Snapshot, counts: { rows: number }): Snapshot {
 }
 
 function createScene(meta: MetaWorld) {
-  const index = createListIndex(meta.env, { store: meta.calm }, { artifactsMin: 0 });
+  const flushPulls = async () => {
+    value(await giveUpOn(meta.calm, "killed", { request: 1, nowMs }));
+  };
+  const index = createListIndex(meta.env, { store: meta.calm, flushPulls }, { artifactsMin: 0 });
   /** Compares a page with that of a full scan, and returns the number of rows that it has read. */
   const rowsOf = (sort: string, q = "", page = 1, scope: ArtifactScope = { repository: app }) =>
     meta.read(async (reader) => {
@@ -225,6 +228,14 @@ check(
     await pass(3);
     value(await checkIn(store, { ...given, isLast: true }));
     assert.equal(await isIndexed("-pull_time"), false);
+    await pass(65);
+    assert.equal(await isIndexed("-pull_time"), true);
+
+    const killed = { ...given, record: { ...record, instance: "killed" }, isLast: false };
+    value(await checkIn(store, killed));
+    assert.equal(await isIndexed("-pull_time"), false);
+    await pass(65);
+    await isIndexed("-pull_time");
     await pass(65);
     assert.equal(await isIndexed("-pull_time"), true);
 
