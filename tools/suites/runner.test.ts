@@ -146,6 +146,7 @@ test("CI starts with npm test and leaves only the listed suites to soak", () => 
       "stalls",
       "stalls-logins",
       "tidb-sql",
+      "tidb-sick",
       "tidb-faults",
       "tidb-undo",
       "tidb-queries",

@@ -46,6 +46,8 @@ export interface Sequencer {
 /** The interval at which the outbox is polled. */
 const pollMs = 250;
 const backoff = { firstMs: 2 * pollMs, maxMs: 30_000 };
+/** After a scan of the outbox that took longer, the next one shares no request with other reads. */
+const slowScanMs = 100;
 /** Rows per transaction. Each takes up to eight keys, including its index entries. */
 const rowsMax = 512;
 /** Bytes of rows per transaction, well below the transaction size limit. */
@@ -73,6 +75,8 @@ interface Memory {
   watch: Watch | null;
   floor: Floor;
   fullScanAtMs: number;
+  /** How long the last scan of the outbox took. */
+  scanMs: number;
   /**
    * The batch size of the next transaction. It is halved after a store error, such as a timeout.
    */
@@ -81,7 +85,7 @@ interface Memory {
 
 async function runSequencer(state: SequencerState, signal: AbortSignal): Promise<void> {
   const { env } = state;
-  const memory: Memory = { watch: null, floor: bottom, fullScanAtMs: 0, rows: rowsMax };
+  const memory: Memory = { watch: null, floor: bottom, fullScanAtMs: 0, scanMs: 0, rows: rowsMax };
   let failures = 0;
   while (!signal.aborted) {
     let waitMs = 0;
@@ -110,7 +114,9 @@ async function takeTurn(state: SequencerState, memory: Memory): Promise<boolean>
     memory.fullScanAtMs = nowMs + fullScanMs;
   }
   const { floor, watch } = memory;
-  const found = await findRows(store, floor.fromTs, memory.rows);
+  const mayBeSlow = memory.floor === bottom || memory.scanMs > slowScanMs;
+  const found = await findRows(store, floor.fromTs, { limit: memory.rows, mayBeSlow });
+  memory.scanMs = env.clock.monotonic() - nowMs;
   if (found.keys.length === 0) {
     // The outbox is empty, so the lease need not be watched: an idle registry does one scan per
     // poll.
@@ -145,9 +151,13 @@ interface Found {
  * Scans a snapshot, outside the transaction that moves the rows. The scan steps over the tombstones
  * of all rows above the floor, which on a slow store can take longer than a transaction may live.
  */
-async function findRows(store: Store, fromTs: Timestamp, limit: number): Promise<Found> {
+async function findRows(
+  store: Store,
+  fromTs: Timestamp,
+  { limit, mayBeSlow }: { readonly limit: number; readonly mayBeSlow: boolean },
+): Promise<Found> {
   return withSnapshot(store, async (snapshot) => {
-    const options = { limit, keysOnly: true, mayBeSlow: fromTs === bottom.fromTs };
+    const options = { limit, keysOnly: true, mayBeSlow };
     const entries = await snapshot.scan(outboxRange(fromTs), options);
     const { startTs } = snapshot;
     return { keys: entries.map(({ key }) => key), isAll: entries.length < limit, startTs };
