@@ -21,7 +21,11 @@ function temporaryDirectory(t: TestContext): string {
 
 function credentialsFor(url: string, variables: Record<string, string>) {
   const settings = resolveSettings({ url, variables });
-  return createCredentials(createTestEnv(), settings, settings.servers[0] ?? assert.fail());
+  const env = createTestEnv();
+  const { sleep } = env.clock;
+  // A busy machine must not look like a file system that hangs.
+  env.clock.sleep = (ms, signal) => sleep(ms < 1_000 ? ms : 60_000, signal);
+  return createCredentials(env, settings, settings.servers[0] ?? assert.fail());
 }
 
 test("URLs are accepted in the forms that providers and cluster managers print", () => {

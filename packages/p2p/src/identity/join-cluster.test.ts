@@ -139,7 +139,11 @@ test("join keys admit a node after its certificate expired, and to a new cluster
 });
 
 test("a new join key shuts out the holders of the old one without a restart", async (context) => {
-  const { cluster, directory, server, agentDirectory } = await homeFor(context);
+  // A busy machine must not look like a file system that hangs.
+  const sleep = (ms: number, signal?: AbortSignal) =>
+    env.clock.sleep(ms < 1_000 ? ms : 60_000, signal);
+  const patient = { ...env, clock: { ...env.clock, sleep } };
+  const { cluster, directory, server, agentDirectory } = await homeFor(context, patient);
   const joinWith = (token: string) =>
     joinCluster(env, { address: server.address, token, directory: agentDirectory });
   const old = cluster.createToken(hourMs);

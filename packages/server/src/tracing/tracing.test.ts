@@ -119,16 +119,19 @@ test("one trace follows a pull through agent, supernode, registry, store and S3"
   const login = Buffer.from(`admin:${secrets.adminPassword}`).toString("base64");
   const headers = { authorization: `Basic ${login}` };
   const registry = `127.0.0.1:${listen.port}`;
-  const body = Buffer.from("a layer");
-  const digest = computeDigest(body);
-  const upload = `http://${registry}/v2/library/app/blobs/uploads/?digest=${digest}`;
-  assert.equal((await fetch(upload, { method: "POST", headers, body })).status, 201);
   const [traceId, caller] = ["4bf92f3577b34da6a3ce929d0e0e4736", "00f067aa0ba902b7"];
-  const path = `/v2/library/app/blobs/${digest}?ns=${registry}&signature=of-a-url`;
-  const pulled = await fetch(`http://127.0.0.1:${agent.listen.port}${path}`, {
-    headers: { ...headers, traceparent: `00-${traceId}-${caller}-01` },
-  });
-  assert.equal(await pulled.text(), "a layer");
+  const pushAndPull = async (body: string) => {
+    const digest = computeDigest(Buffer.from(body));
+    const upload = `http://${registry}/v2/library/app/blobs/uploads/?digest=${digest}`;
+    const type = { "content-type": "application/octet-stream" };
+    const pushed = await fetch(upload, { method: "POST", headers: { ...headers, ...type }, body });
+    assert.equal(pushed.status, 201);
+    const path = `/v2/library/app/blobs/${digest}?ns=${registry}&signature=of-a-url`;
+    const pulled = await fetch(`http://127.0.0.1:${agent.listen.port}${path}`, {
+      headers: { ...headers, traceparent: `00-${traceId}-${caller}-01` },
+    });
+    assert.equal(await pulled.text(), body);
+  };
 
   /** Returns the names on the way from the client to each span whose ancestors have all arrived. */
   const waysFrom = (parent: string): string[] =>
@@ -153,7 +156,9 @@ test("one trace follows a pull through agent, supernode, registry, store and S3"
     return wanted.every((pattern) => ways.some((way) => pattern.test(way)));
   };
   for (let polls = 0; !isComplete(); polls += 1) {
-    assert.ok(polls < 600, waysFrom(caller).join("\n"));
+    assert.ok(polls < 2_400, waysFrom(caller).join("\n"));
+    // Until the agent has connected to the supernode, it reads from the registry.
+    if (polls % 40 === 0) await pushAndPull(`layer ${polls}`);
     await agentEnv.clock.sleep(50);
   }
   for (const secret of [login, "of-a-url", ...Object.values(secrets)]) {

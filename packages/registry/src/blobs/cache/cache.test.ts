@@ -40,6 +40,12 @@ function gate(): { readonly opened: Promise<void>; readonly open: () => void } {
   return { opened, open };
 }
 
+/** The tests must not depend on how full this machine's disk is. */
+function withAmpleSpace(disk: CacheDisk): CacheDisk {
+  const ample = { totalBytes: 2 ** 40, freeBytes: 2 ** 39 };
+  return { ...disk, space: () => disk.space().then(() => ample) };
+}
+
 /** A bucket that counts its reads, and a real directory. Time passes only in `advance`. */
 class World {
   readonly objects = new Map<BlobLocation, Buffer>();
@@ -69,7 +75,7 @@ class World {
     const disk =
       diskBytes === undefined ? null : { directory, bytesMax: diskBytes, worker, workers };
     const openDisk = (path: string): CacheDisk =>
-      new Proxy(createCacheDisk(path), {
+      new Proxy(withAmpleSpace(createCacheDisk(path)), {
         get: (real, name: keyof CacheDisk) =>
           this.diskFaults[name] ??
           ((...given: unknown[]) => {
