@@ -180,7 +180,7 @@ function checkCopy(commit: BlobCommit, blob: BlobRecord, { copies }: Known): boo
   const answer = copies.get(copy) ?? commit.isStored(blob);
   copies.set(copy, answer);
   if (typeof answer === "boolean") return answer;
-  // Nobody awaits it if a later run of the transaction finds another copy.
+  // This prevents an unhandled rejection if a later run finds another copy and drops this answer.
   answer.catch(() => {});
   return { code: "unchecked", copy, answer };
 }
