@@ -38,6 +38,7 @@ function tracedEnv(service: string, logged: string[] = []) {
 }
 
 const endpoint = { OTEL_EXPORTER_OTLP_ENDPOINT: "http://127.0.0.1:1" };
+const sampled = { ...endpoint, OTEL_TRACES_SAMPLER: "parentbased_traceidratio" };
 for (const [variables, isOn, warning] of [
   [{}, false, /^$/],
   [{ OTEL_EXPORTER_OTLP_ENDPOINT: " " }, false, /^$/],
@@ -45,6 +46,13 @@ for (const [variables, isOn, warning] of [
   [{ ...endpoint, OTEL_TRACES_EXPORTER: "none" }, false, /^$/],
   [{ ...endpoint, OTEL_TRACES_EXPORTER: "zipkin" }, false, /must be otlp or none/],
   [{ ...endpoint, OTEL_EXPORTER_OTLP_PROTOCOL: "thrift" }, false, /must be http\/protobuf/],
+  [{ OTEL_EXPORTER_OTLP_ENDPOINT: "127.0.0.1:1" }, false, /must be a URL/],
+  [{ ...endpoint, OTEL_EXPORTER_OTLP_TRACES_ENDPOINT: "localhost:1" }, false, /must be a URL/],
+  [{ ...endpoint, OTEL_TRACES_SAMPLER: "ratio" }, false, /SAMPLER must be one of/],
+  [{ ...sampled, OTEL_TRACES_SAMPLER_ARG: "1%" }, false, /from 0 to 1/],
+  [{ ...sampled, OTEL_TRACES_SAMPLER_ARG: "10" }, false, /from 0 to 1/],
+  [{ ...sampled, OTEL_TRACES_SAMPLER_ARG: "0.01" }, true, /^$/],
+  [{ OTEL_EXPORTER_OTLP_ENDPOINT: "127.0.0.1:1", OTEL_EXPORTER_OTLP_PROTOCOL: "grpc" }, true, /^$/],
   [endpoint, true, /^$/],
   [{ ...endpoint, OTEL_EXPORTER_OTLP_TRACES_PROTOCOL: "grpc" }, true, /^$/],
 ] as const) {
