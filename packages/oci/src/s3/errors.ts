@@ -29,10 +29,17 @@ export function readS3Failure(error: unknown): S3Failure {
 export function s3Error(what: string, error: unknown): IoError {
   if (error instanceof IoError) return error;
   const failure = readS3Failure(error);
-  const said = failure.message === "" ? failure.name : `${failure.name}: ${failure.message}`;
   const { status } = failure;
   const who = status === null ? "cannot reach S3" : `S3 returned status ${status}`;
-  return new IoError(codeOf(failure), `${what}: ${who}: ${said}`, error);
+  return new IoError(codeOf(failure), `${what}: ${who}${detailOf(failure)}`, error);
+}
+
+function detailOf({ name, status, message }: S3Failure): string {
+  // This is the SDK's message for a response without a body, as to every HEAD request.
+  if (message === "UnknownError") {
+    return status === 403 ? "; check the access key, the secret key and their permissions" : "";
+  }
+  return message === "" ? `: ${name}` : `: ${name}: ${message}`;
 }
 
 /** Each service has its own error name for full storage. AWS has none. */
