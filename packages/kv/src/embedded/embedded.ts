@@ -122,7 +122,12 @@ export async function openEmbeddedStore(
     },
   );
   const newest = new NewestValues(options.valueCacheBytes ?? defaults.valueCacheBytes);
-  const counts = new CountedRanges();
+  const counts = new CountedRanges((startTs) => {
+    if (startTs < collector.safePoint) return null;
+    const reader = { startTs, expiresMs: Number.POSITIVE_INFINITY };
+    live.addSnapshot(reader);
+    return () => live.removeSnapshot(reader);
+  });
   return new OpenStore(env, { engine, writer, oracle, live, collector, newest, counts });
 }
 

@@ -167,14 +167,19 @@ export class RecentCommits {
   }
 }
 
-function bytesOf(names: readonly string[]): number {
+export function bytesOf(names: readonly string[]): number {
   let bytes = 0;
   for (const name of names) bytes += name.length;
   return bytes;
 }
 
 /** Returns the first name at or after `start` in a sorted list. */
-export function firstFrom(names: readonly string[], start: string): string | null {
+function firstFrom(names: readonly string[], start: string): string | null {
+  return names[indexFrom(names, start)] ?? null;
+}
+
+/** Returns the number of names before `start` in a sorted list. */
+export function indexFrom(names: readonly string[], start: string): number {
   let low = 0;
   let high = names.length;
   while (low < high) {
@@ -183,5 +188,5 @@ export function firstFrom(names: readonly string[], start: string): string | nul
     if (name < start) low = middle + 1;
     else high = middle;
   }
-  return names[low] ?? null;
+  return low;
 }

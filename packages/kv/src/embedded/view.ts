@@ -153,12 +153,17 @@ export class View {
 
   async count(range: Range, options: CountOptions): Promise<CountedKeys> {
     if (this.#sources.recent.pending > 0) await this.#waitForRange(range);
-    const { readTs } = this;
-    const { counts } = this.#sources;
-    return counts.count({ range, options, readTs }, async (each, walk) => {
-      const counted = visibleCount(this.#sources, each, { readTs, options: walk });
-      return counted ?? countByScan((page, limits) => this.scan(page, limits), each, walk);
-    });
+    const sources = this.#sources;
+    return sources.counts.count(
+      { range, options, readTs: this.readTs },
+      async (each, walk, readTs) => {
+        const counted = visibleCount(sources, each, { readTs, options: walk });
+        return (
+          counted ??
+          countByScan((page, limits) => new View(sources, readTs).scan(page, limits), each, walk)
+        );
+      },
+    );
   }
 
   async #lookUpLongs({ keys, values, longs }: Latin1Rows): Promise<void> {
