@@ -8,14 +8,24 @@
 // writes. An index push locks its children and the tags that keep them listed. A transaction that
 // removes a child's last tag locks the child.
 
-import type { Reader, Transaction } from "@sampan/kv/txn";
+import type { Range, Reader, Transaction } from "@sampan/kv/txn";
 import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
-import { manifestKey, outlineKey, readKey, referencesRange, tagKey } from "../../meta/keys.ts";
+import {
+  manifestKey,
+  manifestTagKey,
+  manifestTagsRange,
+  outlineKey,
+  pushTimeKey,
+  readKey,
+  referencesRange,
+  tagKey,
+} from "../../meta/keys.ts";
 import { readable } from "../../meta/record-bytes.ts";
 import { scanPages } from "../../meta/scan-pages.ts";
 import { oneSnapshot } from "../../meta/snapshot.ts";
 import { listTagsOf } from "../tags/tags.ts";
 import { decodeOutline, type Outline } from "./content-records.ts";
+import { putUntaggedRow } from "./list-rows.ts";
 import { deletePushTime, putPushTime, readListed } from "./push-times.ts";
 
 interface ManifestOf {
@@ -24,7 +34,7 @@ interface ManifestOf {
 }
 
 /**
- * The most children that an index hides. Each takes up to eight keys in the transaction, and no image has
+ * The most children that an index hides. Each takes up to nine keys in the transaction, and no image has
  * this many platforms.
  */
 export const hiddenChildrenMax = 500;
@@ -95,13 +105,33 @@ async function tagOf(reader: Reader, { repository, digest }: ManifestOf): Promis
   return tag;
 }
 
-/** Unlists a hidden child that has no tag left. Call it in the transaction that removed a tag. */
-export async function unlistUntagged(transaction: Transaction, of: ManifestOf): Promise<void> {
-  if (!(await isHidden(transaction, of))) return;
-  const key = manifestKey(of.repository, of.digest);
-  await transaction.lock([key]);
+/**
+ * Call it in the transaction that removed a tag. If it was the last, a hidden child is unlisted, and any
+ * other artifact is listed as untagged.
+ */
+export async function noteTagRemoval(
+  transaction: Transaction,
+  of: ManifestOf,
+  removed: Tag,
+): Promise<void> {
+  const { repository, digest } = of;
+  const tags = manifestTagsRange(repository, digest);
+  const later = { start: manifestTagKey(repository, digest, removed), end: tags.end };
+  const first = (range: Range) => transaction.scan(range, { limit: 1, keysOnly: true });
+  const [hidden, next, any] = await Promise.all([
+    isHidden(transaction, of),
+    first(later),
+    first(tags),
+  ]);
+  if (hidden) await transaction.lock([manifestKey(repository, digest)]);
+  // The tag that stays must not be removed meanwhile. Taking the next one spreads the conflicts.
+  const staying = next[0] ?? any[0];
+  if (staying !== undefined) return transaction.lock([staying.key]);
   const [listed] = await readListed(transaction, [of]);
-  if (listed && !(await hasTag(transaction, of))) await deletePushTime(transaction, listed);
+  if (!listed) return;
+  if (hidden) return deletePushTime(transaction, listed);
+  const row = await transaction.get(pushTimeKey(repository, listed.link.pushedMs, digest));
+  if (row !== null) putUntaggedRow(transaction, listed);
 }
 
 /** The children of an index. The repository may lack some. */

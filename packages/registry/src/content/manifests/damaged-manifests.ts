@@ -27,6 +27,7 @@ import { decodeBlobLink } from "../blobs/blob-records.ts";
 import { manifestCleanups } from "../cleanup.ts";
 import { repushKey } from "../gc/gc-keys.ts";
 import { addWork, type WorkItem } from "../gc/work-queue.ts";
+import { deleteTagRow } from "../tags/tag-rows.ts";
 import { deletionVersion, putTombstones, tagStateOf } from "../tags/tag-versions.ts";
 import { listTagsOf } from "../tags/tags.ts";
 import { listParents, manifestInReference } from "./artifact-visibility.ts";
@@ -49,14 +50,17 @@ export async function dropManifest(
   const tags = await listTagsOf(transaction, repository, { digest, limit: tagsTogetherMax });
   const records = await transaction.getMany(tags.map((tag) => tagKey(repository, tag)));
   const project = await findProjectOf(transaction, repository);
+  const previous = records.map((record) => unlessUnreadable(() => record && decodeTag(record)));
   const tombstones = tags.map((tag, index) => {
-    const previous = unlessUnreadable(() => (records[index] ? decodeTag(records[index]) : null));
-    recordTagDeletion(transaction, { ...what, project }, tag, previous);
+    recordTagDeletion(transaction, { ...what, project }, tag, previous[index] ?? null);
     transaction.delete(tagKey(repository, tag));
     transaction.delete(manifestTagKey(repository, digest, tag));
     const state = unlessUnreadable(() => tagStateOf(records[index] ?? null, null));
     return { repository, tag, version: deletionVersion(state), deletedMs: nowMs };
   });
+  for (const [index, tag] of tags.entries()) {
+    await deleteTagRow(transaction, { repository, tag }, previous[index] ?? null);
+  }
   await putTombstones(transaction, tombstones);
   if (tags.length === tagsTogetherMax) {
     for (const tag of tags) outbox.add({ type: "tag.deleted", repository, digest, tag });

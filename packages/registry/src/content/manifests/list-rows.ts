@@ -1,12 +1,16 @@
-// The list index: rows that order a repository's artifacts by size and by pull time, and that name its
-// charts (ADR 0008). The keys follow `featurePrefix("lists", kind)`, and have no values:
+// The list index: rows that order a repository's artifacts by size and by pull time, that name its charts
+// and its untagged artifacts, and that order its tags (ADR 0008). The keys follow
+// `featurePrefix("lists", kind)`. Those up to 5 have no values:
 //
 //   1  repository:text ~bytes:u64 ~pushedMs:u64 digest      by size
 //   2  repository:text ~pulledMs:u64 ~pushedMs:u64 digest   by pull time, which is 0 before the first pull
 //   3  repository:text digest                               the charts, listed or not
 //   4                                                       the artifacts of older releases have rows
+//   5  repository:text ~pushedMs:u64 digest                 the artifacts without a tag
+//   6  repository:text ~pushedMs:u64 tag:text               the tags (tags/tag-rows.ts)
+//   7  name:text                                            when a list last needed these rows compared
 //
-// The value of an artifact's push-time row is `indexedMark` if these rows were written with it. Older
+// The value of an artifact's push-time row is `indexedMark` if rows 1 to 3 were written with it. Older
 // releases write an empty value and leave these rows alone, so counts show what they have pushed or deleted.
 //
 // A transaction that lists an existing manifest locks its pull time, and one that unlists it deletes the
@@ -32,6 +36,18 @@ export const orders = Object.keys(orderPrefixes) as readonly Order[];
 
 export const chartsPrefix = featurePrefix("lists", 3);
 export const listsBuiltKey = (): Key => bytes(featurePrefix("lists", 4));
+export const untaggedPrefix = featurePrefix("lists", 5);
+export const wantedPrefix = featurePrefix("lists", 7);
+
+export function untaggedKey({ repository, digest }: ManifestOf, pushedMs: number): Key {
+  return bytes(
+    untaggedPrefix + textSegment(repository) + fallingSegment(pushedMs) + digestSegment(digest),
+  );
+}
+
+export function putUntaggedRow(transaction: Transaction, of: Listed): void {
+  transaction.put(untaggedKey(of, of.link.pushedMs), noBytes);
+}
 
 export const indexedMark = Uint8Array.of(1);
 export const isIndexed = (pushTimeRow: Uint8Array | null | undefined): boolean =>

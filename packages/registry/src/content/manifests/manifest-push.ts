@@ -305,7 +305,12 @@ async function runPush(
     linkManifest(transaction, plan, children);
   }
   await noteImportOf(transaction, push, { isNew: !linked });
-  const { moved, raised } = await moveTags(transaction, push, { ...seen, project });
+  const { moved, raised } = await moveTags(
+    transaction,
+    push,
+    { ...seen, project },
+    plan.outline.isAccessory,
+  );
   if (linked && moved.length > 0) {
     await transaction.lock([manifestKey(push.repository, push.digest)]);
   }
@@ -491,7 +496,7 @@ async function listManifest(transaction: Transaction, plan: Plan, seen: Seen): P
   const listed = { repository, digest, link: decodeManifest(link), pull: seen.pull[0] ?? null };
   const isArtifact = !outline.isAccessory;
   if (isArtifact && (push.tags.length > 0 || (await isListed(transaction, push)))) {
-    await putPushTime(transaction, listed, { isNew });
+    await putPushTime(transaction, listed, { isNew, isTagged: push.tags.length > 0 });
   } else putChartRow(transaction, listed);
   if (!isNew || outline.children.length === 0) return;
   await unlistChildren(transaction, { repository, digests: outline.children });

@@ -49,6 +49,7 @@ import { manifestCleanups } from "../cleanup.ts";
 import { awaitedBlobKey, childBucketKey, repushKey } from "../gc/gc-keys.ts";
 import { addWork, type LinkItem, type WorkItem } from "../gc/work-queue.ts";
 import { forgetFormerSubjects, recordTagLoss } from "../tags/accessory-tags.ts";
+import { deleteTagRow } from "../tags/tag-rows.ts";
 import {
   deletionVersion,
   putTombstones,
@@ -57,7 +58,7 @@ import {
   tagStateOf,
 } from "../tags/tag-versions.ts";
 import { listTagsOf } from "../tags/tags.ts";
-import { hiddenChildrenMax, relistChildren, unlistUntagged } from "./artifact-visibility.ts";
+import { hiddenChildrenMax, noteTagRemoval, relistChildren } from "./artifact-visibility.ts";
 import { decodeOutline, type Outline } from "./content-records.ts";
 import { chartKey, isChart } from "./list-rows.ts";
 import { decodeManifest, decodeTag, describeManifest, type TagRecord } from "./manifest-records.ts";
@@ -105,7 +106,7 @@ export const tagsTogetherMax = 256;
 /** The keys of a transaction that are left for references, tags and the recycle bin. */
 const keysMax = transactionKeysMax - 670;
 /** A tag's records, tombstones, history, event and copy in the recycle bin. */
-const keysPerTag = 10;
+const keysPerTag = 11;
 
 /**
  * Removes the manifest from the repository, with its tags, labels, references and referrer entry.
@@ -227,7 +228,7 @@ export async function deleteManifestIn(
   const outbox = createOutbox(transaction, { actor: what.actor, occurredMs: what.nowMs });
   if (onlyTags) {
     for (const tag of tags) outbox.add({ type: "tag.deleted", repository, digest, tag });
-    await unlistUntagged(transaction, what);
+    await noteTagRemoval(transaction, what, tags[0] as Tag);
     return ok("more");
   }
   if (references === null)
@@ -266,7 +267,7 @@ export async function deleteManifestIn(
 
 /** A hidden child is also locked and listed again. */
 function keysOf({ blobs, children, optionalBlobs = [] }: Outline): number {
-  const perChild = children.length <= hiddenChildrenMax ? 8 : 1;
+  const perChild = children.length <= hiddenChildrenMax ? 9 : 1;
   return blobs.length + optionalBlobs.length + children.length * perChild;
 }
 
@@ -326,7 +327,12 @@ interface TagOf {
   readonly tag: Tag;
 }
 
-function removeTag(transaction: Transaction, { repository, digest, tag }: TagOf): void {
+async function removeTag(
+  transaction: Transaction,
+  { repository, digest, tag }: TagOf,
+  record: { readonly pushedMs: number } | null,
+): Promise<void> {
+  await deleteTagRow(transaction, { repository, tag }, record);
   transaction.delete(tagKey(repository, tag));
   transaction.delete(manifestTagKey(repository, digest, tag));
 }
@@ -353,7 +359,9 @@ async function removeTags(
     const version = deletionVersion(tagStateOf(value, null));
     return { repository, tag, version, deletedMs: nowMs };
   });
-  for (const tag of tags) removeTag(transaction, { repository, digest, tag });
+  for (const [index, tag] of tags.entries()) {
+    await removeTag(transaction, { repository, digest, tag }, readable(values[index], decodeTag));
+  }
   if (!isEviction(actor)) await putTombstones(transaction, tombstones);
 }
 
@@ -410,12 +418,12 @@ export async function deleteTagUnless(
     const kept = await keep(transaction, step, { kind: "tag", tags: [tag], spareKeys: keysMax });
     if (kept === "unfinished") return ok("more");
     recordTagDeletion(transaction, step, tag, record);
-    removeTag(transaction, { repository, digest, tag });
+    await removeTag(transaction, { repository, digest, tag }, record);
     if (!isEviction(actor)) {
       await putTombstones(transaction, [{ repository, tag, version, deletedMs: nowMs }]);
     }
     await recordTagLoss(transaction, repository, { ...record, tag });
-    await unlistUntagged(transaction, { repository, digest });
+    await noteTagRemoval(transaction, { repository, digest }, tag);
     createOutbox(transaction, { actor, occurredMs: nowMs }).add({
       type: "tag.deleted",
       repository,

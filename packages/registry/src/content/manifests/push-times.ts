@@ -9,6 +9,7 @@ import { manifestPullKey } from "../../features/pulls/pull-keys.store.ts";
 import { getGroups } from "../../meta/groups.ts";
 import {
   manifestKey,
+  manifestTagsRange,
   projectPushTimeKey,
   projectPushTimesRange,
   pushTimeKey,
@@ -22,7 +23,9 @@ import {
   type Listed,
   orders,
   putListRows,
+  putUntaggedRow,
   searchAndDelete,
+  untaggedKey,
 } from "./list-rows.ts";
 import {
   decodeManifest,
@@ -58,16 +61,22 @@ export async function readListed(
   });
 }
 
-/** Lists the manifest as an artifact. `isNew` is true if this transaction links it. */
+/** Lists the manifest as an artifact. `isNew` and `isTagged` say that this transaction links or tags it. */
 export async function putPushTime(
   transaction: Transaction,
   of: Listed,
-  { isNew = false } = {},
+  { isNew = false, isTagged = false } = {},
 ): Promise<void> {
   const { repository, digest, link } = of;
   if (!isNew) await transaction.lock([manifestPullKey(repository, digest)]);
   transaction.put(projectPushTimeKey(repository, link.pushedMs, digest), noBytes);
   putListRows(transaction, of);
+  const tags = manifestTagsRange(repository, digest);
+  const hasTag =
+    isTagged || (!isNew && (await transaction.scan(tags, { limit: 1, keysOnly: true })).length > 0);
+  // Either write conflicts with the removal of the last tag.
+  if (!hasTag) putUntaggedRow(transaction, of);
+  else if (!isNew) transaction.delete(untaggedKey(of, link.pushedMs));
 }
 
 export async function deletePushTime(transaction: Transaction, of: Listed): Promise<void> {
@@ -111,6 +120,7 @@ function keysOf({ repository, digest, pushedMs }: PushTime) {
   return [
     pushTimeKey(repository, pushedMs, digest),
     projectPushTimeKey(repository, pushedMs, digest),
+    untaggedKey({ repository, digest }, pushedMs),
   ];
 }
 

@@ -13,9 +13,10 @@ import { recordTagChange } from "../../features/tag-history/changes.store.ts";
 import type { Values } from "../../meta/groups.ts";
 import { manifestTagKey } from "../../meta/keys.ts";
 import { readable } from "../../meta/record-bytes.ts";
-import { unlistUntagged } from "../manifests/artifact-visibility.ts";
+import { noteTagRemoval } from "../manifests/artifact-visibility.ts";
 import { decodeTag, type TagRecord } from "../manifests/manifest-records.ts";
 import { recordTagLoss } from "./accessory-tags.ts";
+import { deleteTagRow } from "./tag-rows.ts";
 import { decodeTagTimes, putTagPulls } from "./tag-times.ts";
 import { nextTagVersion, type TagName, tagStateOf, tombstoneKey } from "./tag-versions.ts";
 import { putTag } from "./tags.ts";
@@ -87,6 +88,7 @@ export async function moveTags(
   transaction: Transaction,
   push: TagsPush,
   stored: StoredTags & { readonly project: Uint8Array },
+  isAccessory: boolean,
 ): Promise<TagChanges> {
   const { repository, digest, actor, cause = byPush, nowMs: atMs } = push;
   const { mediaType } = push.manifest;
@@ -103,11 +105,13 @@ export async function moveTags(
     const record = { digest, mediaType, bytes: push.bytes, pushedMs, isReplicated };
     if (before?.digest === digest) {
       if (!updatesTag({ ...push, pushedMs: carriedMs }, before)) continue;
-      await rewriteTag(transaction, { repository, tag }, { ...record, tagVersion });
+      await deleteTagRow(transaction, { repository, tag }, before);
+      await rewriteTag(transaction, { repository, tag }, { ...record, tagVersion }, isAccessory);
       raised.push(tag);
       continue;
     }
-    putTag(transaction, { repository, tag }, { ...record, tagVersion });
+    if (before !== null) await deleteTagRow(transaction, { repository, tag }, before);
+    putTag(transaction, { repository, tag }, { ...record, tagVersion }, isAccessory);
     const projectId = decodeProject(stored.project).id;
     const change = { projectId, repository, tag, digest, previous: before, actor, cause, atMs };
     recordTagChange(transaction, change);
@@ -115,7 +119,7 @@ export async function moveTags(
     if (before !== null) {
       transaction.delete(manifestTagKey(repository, before.digest, tag));
       await recordTagLoss(transaction, repository, { ...before, tag });
-      await unlistUntagged(transaction, { repository, digest: before.digest });
+      await noteTagRemoval(transaction, { repository, digest: before.digest }, tag);
     }
     moved.push(tag);
   }
@@ -139,12 +143,17 @@ function updatesTag({ tagVersion, pushedMs }: TagsPush, stored: TagRecord): bool
 }
 
 /** Replaces the records of a tag that keeps its digest, and therefore its pull time. */
-async function rewriteTag(transaction: Transaction, name: TagName, record: TagRecord) {
+async function rewriteTag(
+  transaction: Transaction,
+  name: TagName,
+  record: TagRecord,
+  isAccessory: boolean,
+) {
   const { repository, tag } = name;
   const { digest } = record;
   const row = await transaction.get(manifestTagKey(repository, digest, tag));
   const pulledMs = readable(row, decodeTagTimes)?.pulledMs ?? null;
-  putTag(transaction, name, record);
+  putTag(transaction, name, record, isAccessory);
   if (pulledMs === null) return;
   await putTagPulls(transaction, [{ repository, tags: new Map([[tag, { digest, pulledMs }]]) }]);
 }

@@ -63,7 +63,13 @@ export async function createTag(
     const record = decodeManifest(link);
     const { mediaType, bytes } = record;
     const tagVersion = nextTagVersion(tagStateOf(null, tombstone), nowMs);
-    putTag(transaction, what, { digest, mediaType, bytes, pushedMs: nowMs, tagVersion });
+    const isAccessory = readable(outline, decodeOutline)?.isAccessory === true;
+    putTag(
+      transaction,
+      what,
+      { digest, mediaType, bytes, pushedMs: nowMs, tagVersion },
+      isAccessory,
+    );
     const projectId = decodeProject(admission[0] as Uint8Array).id;
     recordTagChange(transaction, {
       ...what,
@@ -74,8 +80,12 @@ export async function createTag(
     });
     if (tombstone !== null) transaction.delete(tombstoneKey(what));
     // A child of an index is listed from now on.
-    const isAccessory = readable(outline, decodeOutline)?.isAccessory === true;
-    if (!isAccessory) await putPushTime(transaction, { repository, digest, link: record, pull });
+    if (!isAccessory)
+      await putPushTime(
+        transaction,
+        { repository, digest, link: record, pull },
+        { isTagged: true },
+      );
     const outbox = createOutbox(transaction, { actor, occurredMs: nowMs });
     outbox.add({ type: "artifact.pushed", repository, digest, mediaType, tags: [tag] });
     return ok(null);

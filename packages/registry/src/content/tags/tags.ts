@@ -22,6 +22,7 @@ import {
 } from "../manifests/manifest-records.ts";
 import { countArtifacts } from "../manifests/push-times.ts";
 import { findRepository } from "../repositories/repositories.ts";
+import { tagRowKey, tagRowValue } from "./tag-rows.ts";
 import { decodeTagTimes } from "./tag-times.ts";
 
 /** The separator of two tags in a JSON array. Tags contain no character that JSON escapes. */
@@ -208,12 +209,15 @@ async function tagTimes(
   );
 }
 
-/** Writes both records of a tag. When moving a tag, the caller deletes the old manifest's row. */
+/** Writes the record and the rows of a tag. If the tag exists, the caller first deletes its old rows. */
 export function putTag(
   transaction: Transaction,
   { repository, tag }: { readonly repository: RepositoryName; readonly tag: Tag },
   record: TagRecord,
+  isAccessory: boolean,
 ): void {
+  const { pushedMs } = record;
+  transaction.put(tagRowKey({ repository, tag, pushedMs }), tagRowValue(tag, isAccessory));
   transaction.put(tagKey(repository, tag), encodeTag(record));
   transaction.put(manifestTagKey(repository, record.digest, tag), encodeTagTime(record));
 }

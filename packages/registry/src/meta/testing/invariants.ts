@@ -18,9 +18,12 @@ import {
   orderKey,
   orderPrefixes,
   orders,
+  untaggedKey,
+  untaggedPrefix,
 } from "../../content/manifests/list-rows.ts";
 import { decodeManifest, decodeTag } from "../../content/manifests/manifest-records.ts";
 import { findRepository } from "../../content/repositories/repositories.ts";
+import { tagRowKey, tagRowsPrefix } from "../../content/tags/tag-rows.ts";
 import { type ProjectName, projectOf } from "../../core/project-name.ts";
 import { labelKey, labelManifestKey } from "../../features/labels/label-keys.store.ts";
 import { findLabel } from "../../features/labels/labels.store.ts";
@@ -298,13 +301,30 @@ async function checkListRows({ reader, check }: CheckContext): Promise<void> {
   const keysOf = async (prefix: string) =>
     (await entriesOf(reader, prefix)).map(({ key }) => textOf(key));
   const rows = new Set<string>();
-  for (const prefix of [...Object.values(orderPrefixes), chartsPrefix]) {
+  for (const prefix of [
+    ...Object.values(orderPrefixes),
+    chartsPrefix,
+    untaggedPrefix,
+    tagRowsPrefix,
+  ]) {
     for (const key of await keysOf(prefix)) rows.add(key);
   }
   const valuesOf = async (prefix: string) =>
     new Map((await entriesOf(reader, prefix)).map(({ key, value }) => [textOf(key), value]));
   const marks = await valuesOf(keyPrefixes.pushTime);
   const pulls = await valuesOf(keyPrefixes.manifestPull);
+  /** For each tagged manifest, whether all of its tags have their row. */
+  const tagged = new Map<string, boolean>();
+  for (const { key, value } of await entriesOf(reader, keyPrefixes.tag)) {
+    const segments = readKey(key);
+    const [repository, tag] = [segments.text() as RepositoryName, segments.text() as Tag];
+    const { digest, pushedMs } = decodeTag(value);
+    const hasRow = rows.delete(textOf(tagRowKey({ repository, tag, pushedMs })));
+    tagged.set(
+      `${repository}@${digest}`,
+      hasRow && tagged.get(`${repository}@${digest}`) !== false,
+    );
+  }
   for (const { key, value } of await entriesOf(reader, keyPrefixes.manifest)) {
     const segments = readKey(key);
     const [repository, digest] = [segments.text() as RepositoryName, segments.digest()];
@@ -313,6 +333,11 @@ async function checkListRows({ reader, check }: CheckContext): Promise<void> {
     const hasChartRow = isChart(of.link) && rows.delete(textOf(chartKey(of)));
     if (!isIndexed(marks.get(textOf(pushTimeKey(repository, of.link.pushedMs, digest))))) continue;
     check(hasChartRow === isChart(of.link), `${repository}@${digest} is not among the charts`);
+    check(
+      tagged.get(`${repository}@${digest}`) ??
+        rows.delete(textOf(untaggedKey(of, of.link.pushedMs))),
+      `${repository}@${digest} lacks the row of a tag, or of an untagged artifact`,
+    );
     for (const order of orders) {
       check(
         rows.delete(textOf(orderKey(order, of))),

@@ -1,8 +1,9 @@
 // Decides whether a list may use the list index, and rebuilds the index in the background where it may not.
 //
-// Counts in the list's own snapshot show whether an older release has pushed or deleted something. Its pulls
-// leave no such trace. So a process uses a repository's order by pull time only after it has compared the
-// rows with the pull times itself, and only while it watches that no older registry is running.
+// Counts in the list's own snapshot show whether an older release has pushed or deleted an artifact. Its
+// pulls, its accessories and some changes of tags leave no such trace. So a process uses the rows that depend
+// on those only after it has compared them with the records itself, and only while it watches that no older
+// registry is running. It compares them again from time to time, because the watch can miss one.
 
 import { type Env, errorMessage, ok } from "@sampan/env";
 import { onTicks, runPeriodically } from "@sampan/env/async";
@@ -17,11 +18,21 @@ import { isStoreFailure, runTransaction } from "../../../meta/outcome.ts";
 import { withSnapshot } from "../../../meta/snapshot.ts";
 import { isReadOnly } from "../../configuration/configuration.store.ts";
 import { listCounters } from "../../pulls/counters.store.ts";
-import { isComplete, isInStep, repairRows } from "./repair.store.ts";
+import {
+  areTagsInStep,
+  isComplete,
+  isInStep,
+  projectReferrersRange,
+  repairReferringCharts,
+  repairRows,
+} from "./repair.store.ts";
+import { type ListName, listWanted, setWanted } from "./wanted.store.ts";
 
 export interface ListIndex {
   /** Returns true if the rows of the order are exact in this snapshot. Otherwise it plans their repair. */
   hasOrder(reader: Snapshot, repository: RepositoryName, order: Order): Promise<boolean>;
+  /** Like `hasOrder`, for the rows of tags and of untagged artifacts. */
+  hasTags(reader: Snapshot, repository: RepositoryName): Promise<boolean>;
   /** Returns true if each chart of the project has its row. Otherwise it plans their repair. */
   hasCharts(reader: Snapshot, project: ProjectName): Promise<boolean>;
   /** Reports a row that differs from its artifact. */
@@ -32,8 +43,8 @@ export interface ListIndex {
 const tickMs = 2_000;
 /** An older registry may have come and gone in a longer gap between two looks. */
 const gapMsMax = 10_000;
-/** The watch ends if no list has been ordered by pull time for this long. */
-const watchMs = 60 * 60_000;
+/** Rows are no longer compared if no list has needed that for this long. A weekly script still does. */
+const wantedMs = 8 * 24 * 60 * 60_000;
 /** The first build leaves the start of the process alone, and a repair is repeated no sooner. */
 const restMs = 60_000;
 const pauseMs = 5;
@@ -49,43 +60,98 @@ export interface ListIndexDeps {
   readonly flushPulls?: (sinceMs: number) => Promise<void>;
 }
 
-/** A repository with fewer than `artifactsMin` artifacts is scanned, which takes fewer requests. */
+export interface ListIndexOptions {
+  /** A repository with fewer artifacts is scanned, which takes fewer requests. */
+  readonly artifactsMin?: number;
+  /** The time between two comparisons of the same rows. */
+  readonly compareEveryMs?: number;
+}
+
+interface Comparison {
+  /** The rows are exact from this timestamp on. */
+  readonly since: Timestamp;
+  readonly endedMs: number;
+}
+
+const isRepository = (name: ListName): name is RepositoryName => name.includes("/");
+
 export function createListIndex(
   env: Env,
   { store, flushPulls }: ListIndexDeps,
-  { artifactsMin = 100 }: { readonly artifactsMin?: number } = {},
+  { artifactsMin = 100, compareEveryMs = 6 * 60 * 60_000 }: ListIndexOptions = {},
 ): ListIndex {
   const { clock } = env;
   const dueRepositories = new Set<RepositoryName>();
   const dueProjects = new Set<ProjectName>();
   const repairedMs = new BoundedCache<string, number>({ max: namesMax });
-  /** From when each order by pull time is exact. A new map replaces it if a pull may have been missed. */
-  let verified = new Map<RepositoryName, Timestamp>();
+  /** When a list last needed each comparison, by the wall clock. */
+  const wanted = new Map<ListName, number>();
+  /** A new map replaces it if a write of an older registry may have been missed. */
+  let verified = new Map<ListName, Comparison>();
   let lookedMs = Number.NEGATIVE_INFINITY;
-  let watchEndsMs = Number.NEGATIVE_INFINITY;
+  let isSafe = false;
 
-  function plan<Name extends string>(due: Set<Name>, name: Name): false {
+  function plan(name: ListName): false {
+    const due: Set<ListName> = isRepository(name) ? dueRepositories : dueProjects;
     if (due.size < namesMax) due.add(name);
     return false;
   }
 
-  /** Returns true if every running registry moves the rows of its pulls. */
+  /** Returns true if every running registry writes the rows. */
   async function look(reader: Reader): Promise<boolean> {
-    const isSafe = (await listCounters(reader)).every(({ movesRows }) => movesRows === true);
+    const counters = await listCounters(reader);
+    isSafe = counters.every(({ movesRows }) => movesRows === true);
     if (!isSafe || clock.monotonic() - lookedMs > gapMsMax) verified = new Map();
     lookedMs = clock.monotonic();
     return isSafe;
   }
 
-  async function repair(repository: RepositoryName, signal: AbortSignal): Promise<void> {
-    const isWatched = clock.monotonic() < watchEndsMs && (await withSnapshot(store, look));
+  async function isVerified(reader: Snapshot, name: ListName): Promise<boolean> {
+    if (wanted.size >= namesMax && !wanted.has(name)) return false;
+    wanted.set(name, Math.floor(clock.now()));
+    if (!(await look(reader))) return false;
+    const since = verified.get(name)?.since;
+    return since === undefined ? plan(name) : reader.startTs >= since;
+  }
+
+  /** Runs a repair, which counts as a comparison if no older registry is seen meanwhile. */
+  async function compare(name: ListName, repairAll: () => Promise<void>): Promise<void> {
+    const usedMs = wanted.get(name);
+    const isWatched = usedMs !== undefined && (await withSnapshot(store, look));
     const known = verified;
-    await repairRows(store, repository, () => clock.sleep(pauseMs, signal));
+    await repairAll();
     if (!isWatched) return;
     await withSnapshot(store, async (reader) => {
       await look(reader);
-      if (known.size < namesMax) known.set(repository, reader.startTs);
+      const since = known.get(name)?.since ?? reader.startTs;
+      known.set(name, { since, endedMs: clock.monotonic() });
     });
+    await setWanted(store, name, usedMs);
+  }
+
+  function repair(repository: RepositoryName, signal: AbortSignal): Promise<void> {
+    return compare(repository, () =>
+      repairRows(store, repository, () => clock.sleep(pauseMs, signal)),
+    );
+  }
+
+  async function repairCharts(project: ProjectName, signal: AbortSignal): Promise<void> {
+    await compare(project, () =>
+      repairReferringCharts(store, project, () => clock.sleep(pauseMs, signal)),
+    );
+    if (!(await withSnapshot(store, (reader) => isComplete(reader, { project }))))
+      await complete(project, signal);
+  }
+
+  /** Plans the comparisons that are missing or old. Returns the names that no list needs any more. */
+  function planWanted(): ListName[] {
+    const unused: ListName[] = [];
+    for (const [name, usedMs] of wanted) {
+      const endedMs = verified.get(name)?.endedMs ?? Number.NEGATIVE_INFINITY;
+      if (clock.now() - usedMs > wantedMs) unused.push(name);
+      else if (isSafe && clock.monotonic() - endedMs > compareEveryMs) plan(name);
+    }
+    return unused;
   }
 
   /** Skips the names that were repaired a short while ago. */
@@ -154,39 +220,56 @@ export function createListIndex(
   return {
     async hasOrder(reader, repository, order) {
       if ((await countArtifacts(reader, repository)) < artifactsMin) return false;
-      if (order === "pull_time") {
-        watchEndsMs = clock.monotonic() + watchMs;
-        if (!(await look(reader))) return false;
-        const since = verified.get(repository);
-        if (since === undefined) return plan(dueRepositories, repository);
-        if (reader.startTs < since) return false;
-      }
-      return (await isInStep(reader, repository, order)) || plan(dueRepositories, repository);
+      if (order === "pull_time" && !(await isVerified(reader, repository))) return false;
+      return (await isInStep(reader, repository, order)) || plan(repository);
+    },
+    async hasTags(reader, repository) {
+      if ((await countArtifacts(reader, repository)) < artifactsMin) return false;
+      if (!(await isVerified(reader, repository))) return false;
+      const checks = [isInStep(reader, repository, "size"), areTagsInStep(reader, repository)];
+      return !(await Promise.all(checks)).includes(false) || plan(repository);
     },
     async hasCharts(reader, project) {
-      return (await isComplete(reader, { project })) || plan(dueProjects, project);
+      if (!(await isComplete(reader, { project }))) return plan(project);
+      const referrers = await reader.scan(projectReferrersRange(project), {
+        limit: 1,
+        keysOnly: true,
+      });
+      return referrers.length === 0 || isVerified(reader, project);
     },
     distrust(repository) {
       verified.delete(repository);
-      plan(dueRepositories, repository);
+      plan(repository);
     },
     async run(signal) {
       let buildMs = clock.monotonic() + restMs;
       let askedMs = clock.monotonic();
+      let hasLoaded = false;
       const watching = everyTick(signal, async () => {
-        if (clock.monotonic() >= watchEndsMs || (await withSnapshot(store, look))) return;
+        if (wanted.size === 0 || (await withSnapshot(store, look))) return;
         // An older registry that was killed has left its record behind.
         if (clock.monotonic() - askedMs < restMs) return;
         askedMs = clock.monotonic();
         await flushPulls?.(askedMs);
       });
       const repairing = everyTick(signal, async () => {
+        if (!hasLoaded) {
+          const stored = await withSnapshot(store, (reader) => listWanted(reader, namesMax));
+          for (const [name, usedMs] of stored) if (!wanted.has(name)) wanted.set(name, usedMs);
+          hasLoaded = true;
+        }
+        const unused = planWanted();
         const isBuildDue = clock.monotonic() >= buildMs;
-        if (!isBuildDue && dueRepositories.size + dueProjects.size === 0) return;
+        if (!isBuildDue && dueRepositories.size + dueProjects.size + unused.length === 0) return;
         if (isBuildDue) buildMs = clock.monotonic() + restMs;
         if (await isReadOnly(store)) return;
+        for (const name of unused) {
+          wanted.delete(name);
+          verified.delete(name);
+          await setWanted(store, name, null);
+        }
         await drain(dueRepositories, (repository) => repair(repository, signal));
-        await drain(dueProjects, (project) => complete(project, signal));
+        await drain(dueProjects, (project) => repairCharts(project, signal));
         if (!isBuildDue) return;
         await build(signal);
         buildMs = Number.POSITIVE_INFINITY;

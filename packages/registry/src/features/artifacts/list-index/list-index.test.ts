@@ -10,6 +10,7 @@ import { orderPrefixes } from "../../../content/manifests/list-rows.ts";
 import { putManifest } from "../../../content/manifests/manifest-push.ts";
 import { deleteManifest, deleteTag } from "../../../content/manifests/manifest-removal.ts";
 import { createTag } from "../../../content/tags/tag-creation.ts";
+import { scanTimedTags } from "../../../content/tags/tags.ts";
 import type { ProjectName } from "../../../core/project-name.ts";
 import { listed } from "../../../management/listing.ts";
 import { featurePrefix, keyPrefixes } from "../../../meta/keys.ts";
@@ -36,6 +37,7 @@ import { createStoreCheck } from "../../storage/check.ts";
 import { artifactsOf } from "../artifact-listing.api.ts";
 import type { ArtifactScope } from "../artifact-scan.store.ts";
 import { createListIndex } from "./list-index.job.ts";
+import { pageTagsByIndex } from "./tag-pages.store.ts";
 
 const library = "library" as ProjectName;
 const app = repository("library/app");
@@ -96,11 +98,13 @@ function counting(reader: Snapshot, counts: { rows: number }): Snapshot {
   });
 }
 
+const options = { artifactsMin: 0, compareEveryMs: 600_000 };
+
 function createScene(meta: MetaWorld) {
   const flushPulls = async () => {
     value(await giveUpOn(meta.calm, "killed", { request: 1, nowMs }));
   };
-  const index = createListIndex(meta.env, { store: meta.calm, flushPulls }, { artifactsMin: 0 });
+  const index = createListIndex(meta.env, { store: meta.calm, flushPulls }, options);
   /** Compares a page with that of a full scan, and returns the number of rows that it has read. */
   const rowsOf = (sort: string, q = "", page = 1, scope: ArtifactScope = { repository: app }) =>
     meta.read(async (reader) => {
@@ -110,9 +114,15 @@ function createScene(meta: MetaWorld) {
         artifactsOf({ reader: counting(reader, counts), scope, index }, 1),
         query,
       );
-      const plain = artifactsOf({ reader, scope, index }, 1);
+      const plain = artifactsOf(
+        { reader, scope, index: overriding(index, { hasTags: async () => false }) },
+        1,
+      );
       const scan: NonNullable<typeof plain.scan> = (request) =>
-        plain.scan?.({ ...request, conditions: [] }) ?? assert.fail();
+        plain.scan?.({
+          ...request,
+          conditions: request.conditions.filter(({ field }) => field === "tags"),
+        }) ?? assert.fail();
       const scanned = await listed({ ...plain, indexed: async () => null, scan }, query);
       const [actual, expected] = [found, scanned].map((each) => {
         assert.ok(each.ok);
@@ -123,11 +133,29 @@ function createScene(meta: MetaWorld) {
     });
   /** A scan reads each artifact twice at least. */
   const isIndexed = async (sort: string) => (await rowsOf(sort)) < 2 * imagesCount - 10;
+  /** Like `rowsOf`, for the tags. Returns null if they have to be scanned. */
+  const tagRowsOf = (descending = true, skip = 0) =>
+    meta.read(async (reader) => {
+      const counts = { rows: 0 };
+      const compareNames = new Intl.Collator("en", { numeric: true }).compare;
+      const request = { repository: app, descending, compareNames, skip, limit: 4 };
+      const page = await pageTagsByIndex({ reader: counting(reader, counts), index }, request);
+      if (page === null) return null;
+      const all = (await Array.fromAsync(scanTimedTags(reader, app, 100)))
+        .flat()
+        .filter(({ tag }) => !tag.endsWith(".sig"))
+        .sort(
+          (a, b) => (descending ? -1 : 1) * (a.pushedMs - b.pushedMs) || compareNames(a.tag, b.tag),
+        );
+      assert.deepEqual(page, { items: all.slice(skip, skip + 4), total: all.length });
+      return counts.rows;
+    });
   const pass = (seconds: number) => meta.env.clock.sleep(seconds * 1_000);
-  return { ...meta, index, rowsOf, isIndexed, pass };
+  return { ...meta, index, rowsOf, tagRowsOf, isIndexed, pass };
 }
 
 const imagesCount = 24;
+const chartType = "application/vnd.cncf.helm.config.v1+json";
 
 function check(name: string, body: (scene: ReturnType<typeof createScene>) => Promise<void>): void {
   test(name, () =>
@@ -180,6 +208,104 @@ check("every page equals that of a scan, and a first page reads only itself", as
   assert.ok((await rowsOf("digest", `pull_time=[${timeOf(30)}~]`)) <= 4);
   assert.ok((await rowsOf("push_time", `push_time=${timeOf(1)}`, 1, { project: library })) <= 12);
   await rowsOf("size", "size=large");
+});
+
+async function pushSignature(store: Store, subject: TestManifest): Promise<void> {
+  await pushImage(store, app, testImage("signature", { subject }), [
+    `${subject.digest.replace(":", "-")}.sig`,
+  ]);
+}
+
+for (const release of ["this", "an older"]) {
+  check(
+    `tags and untagged artifacts that ${release} release wrote are range reads`,
+    async (scene) => {
+      const { rowsOf, tagRowsOf, pass } = scene;
+      const image = await fill(scene.store);
+      await tagRowsOf();
+      await pass(65);
+      const store = release === "this" ? scene.store : olderRelease(scene.store);
+      for (const number of [3, 4, 9, 10, 14, 20])
+        value(await deleteTag(store, { ...by, tag: tag(`v${number}`) }));
+      value(await createTag(store, { ...by, digest: image(10).digest, tag: tag("again") }));
+      value(await pushManifest(store, app, image(1), ["v2", `sha256-${"a".repeat(64)}`]));
+      value(await deleteManifest(store, { ...by, digest: image(7).digest }));
+      await pushSignature(store, image(0));
+      if (store !== scene.store) {
+        assert.equal(await tagRowsOf(), null);
+        await pass(5);
+      }
+      for (const descending of [true, false]) {
+        assert.ok(((await tagRowsOf(descending)) ?? 99) <= 24);
+        for (let skip = 1; skip < imagesCount; skip += 2)
+          assert.notEqual(await tagRowsOf(descending, skip), null);
+      }
+      assert.ok((await rowsOf("push_time", "tags=nil")) <= 14);
+      assert.ok((await rowsOf("size", "tags=nil")) < 45);
+      for (const q of ["tags=nil", "tags=*", `tags=*,push_time=[~${timeOf(3)}]`]) {
+        assert.ok((await rowsOf("", q)) <= 32, q);
+        for (const page of [2, 3, 5, 6]) await rowsOf("", q, page);
+      }
+    },
+  );
+}
+
+check("overlapping changes of an artifact's tags leave the rows exact", async ({ calm, read }) => {
+  const image = await push(calm, 0);
+  const untag = (name: string) => (store: Store) => deleteTag(store, { ...by, tag: tag(name) });
+  const retag = (store: Store) => pushManifest(store, app, image, ["a", "b"]);
+  for (const [outer, inner] of [
+    [untag("v0"), retag],
+    [untag("a"), untag("b")],
+    [retag, retag],
+    [untag("b"), untag("a")],
+  ] as const) {
+    assert.ok((await outer(overlapped(calm, async () => assert.ok((await inner(calm)).ok)))).ok);
+    assert.deepEqual(await read(brokenInvariants), []);
+  }
+});
+
+check("a pull that no watch has seen is in the order after the next comparison", async (scene) => {
+  const { store, isIndexed, pass } = scene;
+  const image = await fill(store);
+  await isIndexed("-pull_time");
+  await pass(5);
+  await pull(olderRelease(store), image(1), 50);
+  await pass(610);
+  assert.equal(await isIndexed("-pull_time"), true);
+});
+
+check(
+  "after a start, the orders that were in use are compared without a request",
+  async (scene) => {
+    const image = await fill(scene.store);
+    await scene.isIndexed("-pull_time");
+    await scene.pass(5);
+    await pull(olderRelease(scene.store), image(1), 50);
+    const next = createScene(scene);
+    const stop = new AbortController();
+    const running = next.index.run(stop.signal);
+    await scene.pass(8);
+    const isIndexed = await next.isIndexed("-pull_time").finally(() => stop.abort());
+    await running;
+    assert.equal(isIndexed, true);
+  },
+);
+
+check("a chart with a subject that an older release pushed gets its row", async (scene) => {
+  const { store, index, read, pass } = scene;
+  const subject = await push(store, 0);
+  await pushImage(
+    olderRelease(store),
+    app,
+    testImage("chart", { artifactType: chartType, subject }),
+    ["1.0.0"],
+  );
+  assert.equal(await read((reader) => index.hasCharts(reader, library)), false);
+  await pass(5);
+  assert.equal(await read((reader) => index.hasCharts(reader, library)), true);
+  const folder = { projects: [library], indexed: new Set([library]), folder: "" };
+  assert.deepEqual((await read((reader) => pagePaths(reader, folder, null))).items, ["app"]);
 });
 
 check("the artifacts of an older release get their rows without a request", async (scene) => {
@@ -286,8 +412,6 @@ test("the largest index that hides its children fits in a push and in a deletion
     value(await pushManifest(calm, app, index, tags));
     value(await deleteManifest(calm, { ...by, digest: index.digest }));
   }));
-
-const chartType = "application/vnd.cncf.helm.config.v1+json";
 
 check("a chart index reads the charts, and none of the images", async (scene) => {
   const { store, index, read, pass } = scene;

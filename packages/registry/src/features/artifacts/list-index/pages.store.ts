@@ -3,7 +3,12 @@
 
 import type { Key, Range, Snapshot } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
-import { type Order, orderPrefix } from "../../../content/manifests/list-rows.ts";
+import {
+  type Order,
+  orderPrefix,
+  untaggedKey,
+  untaggedPrefix,
+} from "../../../content/manifests/list-rows.ts";
 import type { PushTime } from "../../../content/manifests/push-times.ts";
 import { fallingSegment, KeyReader, textSegment } from "../../../meta/key-segments.ts";
 import { bytes, keyPrefixes, under } from "../../../meta/keys.ts";
@@ -17,20 +22,25 @@ export interface Selection {
   readonly field: OrderedField;
   readonly min: number;
   readonly max: number;
+  /** Selects only the artifacts without a tag. A repository has them in the order by push time. */
+  readonly isUntagged?: boolean;
 }
+
+type Rows = Omit<Selection, "min" | "max">;
 
 export interface OrderRow extends PushTime {
   readonly value: number;
 }
 
-export function prefixOf({ scope, field }: Pick<Selection, "scope" | "field">): string {
+export function prefixOf({ scope, field, isUntagged }: Rows): string {
   if ("project" in scope) return keyPrefixes.projectPushTime + textSegment(scope.project);
+  if (isUntagged) return untaggedPrefix + textSegment(scope.repository);
   return field === "push_time"
     ? keyPrefixes.pushTime + textSegment(scope.repository)
     : orderPrefix(field, scope.repository);
 }
 
-export function decodeRow(of: Pick<Selection, "scope" | "field">, key: Key): OrderRow {
+export function decodeRow(of: Rows, key: Key): OrderRow {
   const { scope, field } = of;
   const segments = new KeyReader(key, prefixOf(of).length);
   const value = segments.falling();
@@ -76,6 +86,38 @@ export async function pageRows(
       const first = await reader.scan(rangeOf(ties), { limit: group.length, keysOnly: true });
       rows.push(...first.map(({ key }) => decodeRow(of, key)));
     } else rows.push(...group);
+  }
+  return { rows, total };
+}
+
+const batchMax = 1_000;
+
+/** Passes over the untagged artifacts, newest first, until the page is full. `of` is by push time. */
+export async function pageTaggedRows(
+  reader: Snapshot,
+  of: Selection,
+  { skip, limit }: { readonly skip: number; readonly limit: number },
+): Promise<{ readonly rows: OrderRow[]; readonly total: number }> {
+  const none = { descending: true, skip: 0, limit: 0 };
+  const [all, untagged] = await Promise.all([
+    pageRows(reader, of, none),
+    pageRows(reader, { ...of, isUntagged: true }, none),
+  ]);
+  const total = all.total - untagged.total;
+  const end = Math.min(skip + limit, total);
+  const rows: OrderRow[] = [];
+  let { start } = rangeOf(of);
+  for (let passed = 0, size = end; skip < end && passed < end; size *= 2) {
+    const options = { limit: Math.min(size, batchMax), keysOnly: true };
+    const entries = await reader.scan({ start, end: rangeOf(of).end }, options);
+    const last = entries.at(-1);
+    if (last === undefined) break;
+    start = Buffer.concat([last.key, Uint8Array.of(0)]);
+    const batch = entries.map(({ key }) => decodeRow(of, key));
+    const marks = await reader.getMany(batch.map((row) => untaggedKey(row, row.pushedMs)));
+    const tagged = batch.filter((_, index) => marks[index] === null);
+    rows.push(...tagged.slice(Math.max(0, skip - passed), end - passed));
+    passed += tagged.length;
   }
   return { rows, total };
 }

@@ -1,9 +1,10 @@
 // Lists the tags of a whole repository, each with its artifact. Harbor lists tags only per artifact.
-// No index holds the tags by time, so each request scans the repository's tags.
+// The order by push time has an index. Any other order, and any filter, scans the repository's tags.
 
 import type { Snapshot } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
 import { type Artifact, readArtifacts } from "../../../content/manifests/push-times.ts";
+import { hasDigestName } from "../../../content/tags/tag-rows.ts";
 import { scanTimedTags, type TimedTag } from "../../../content/tags/tags.ts";
 import { failed } from "../../../management/failure.ts";
 import {
@@ -24,6 +25,7 @@ import { reportTypeOf } from "../../scanning/reports/scan-overview.api.ts";
 import { type ArtifactOptions, artifactOptions, artifactsJson, tagIn } from "../artifact.api.ts";
 import { onlyListed, visitLabels } from "../artifact-scan.store.ts";
 import type { ArtifactDeps } from "../artifacts.api.ts";
+import { pageTagsByIndex } from "../list-index/tag-pages.store.ts";
 import type { RepositoryParams } from "../path-params.api.ts";
 import { repositoryParams, repositoryPath, resolveRepository } from "../path-params.api.ts";
 
@@ -82,11 +84,21 @@ async function list(
     if (!resolved.ok) return resolved.error;
     const repository = resolved.value.repository.name;
     const projectId = resolved.value.project.id;
-    const { items, total } = await sortedPage(
-      () => scanRows(reader, repository, filter.value, key.field === "size"),
-      (a, b) => sign * order(a, b) || orders.name(a, b),
-      { skip: (query.page - 1) * query.page_size, limit: query.page_size },
-    );
+    const page = { skip: (query.page - 1) * query.page_size, limit: query.page_size };
+    const indexed =
+      key.field === "push_time" && filter.value.length === 0
+        ? await pageTagsByIndex(
+            { reader, index: deps.listIndex },
+            { ...page, repository, descending: key.descending, compareNames: versions.compare },
+          )
+        : null;
+    const { items, total } =
+      indexed ??
+      (await sortedPage(
+        () => scanRows(reader, repository, filter.value, key.field === "size"),
+        (a, b) => sign * order(a, b) || orders.name(a, b),
+        page,
+      ));
     const immutable =
       query.with_immutable_status === true ? await readImmutableTags(reader, repository) : null;
     const reportType = reportTypeOf(request.headers);
@@ -141,12 +153,11 @@ async function withoutAccessoryTags(
   repository: RepositoryName,
   tags: readonly TimedTag[],
 ): Promise<readonly TimedTag[]> {
-  const hasDigestName = ({ tag }: TimedTag) => /^sha(?:256|512)-[0-9a-f]{64}/.test(tag);
-  const candidates = tags.filter(hasDigestName);
+  const candidates = tags.filter(({ tag }) => hasDigestName(tag));
   if (candidates.length === 0) return tags;
   const listed = await onlyListed(reader, await artifactsOfTags(reader, repository, candidates));
   const digests = new Set(listed.map(({ digest }) => digest));
-  return tags.filter((tag) => !hasDigestName(tag) || digests.has(tag.digest));
+  return tags.filter((tag) => !hasDigestName(tag.tag) || digests.has(tag.digest));
 }
 
 function manifestsOf(repository: RepositoryName, tags: readonly TimedTag[]) {
