@@ -10,7 +10,7 @@ import { orderPrefixes } from "../../../content/manifests/list-rows.ts";
 import { putManifest } from "../../../content/manifests/manifest-push.ts";
 import { deleteManifest, deleteTag } from "../../../content/manifests/manifest-removal.ts";
 import { createTag } from "../../../content/tags/tag-creation.ts";
-import { scanTimedTags } from "../../../content/tags/tags.ts";
+import { scanTimedTags, type TimedTag } from "../../../content/tags/tags.ts";
 import type { ProjectName } from "../../../core/project-name.ts";
 import { listed } from "../../../management/listing.ts";
 import { featurePrefix, keyPrefixes } from "../../../meta/keys.ts";
@@ -141,8 +141,9 @@ function createScene(meta: MetaWorld) {
       const request = { repository: app, descending, compareNames, skip, limit: 4 };
       const page = await pageTagsByIndex({ reader: counting(reader, counts), index }, request);
       if (page === null) return null;
-      const all = (await Array.fromAsync(scanTimedTags(reader, app, 100)))
-        .flat()
+      const scanned: TimedTag[] = [];
+      for await (const batch of scanTimedTags(reader, app, 100)) scanned.push(...batch);
+      const all = scanned
         .filter(({ tag }) => !tag.endsWith(".sig"))
         .sort(
           (a, b) => (descending ? -1 : 1) * (a.pushedMs - b.pushedMs) || compareNames(a.tag, b.tag),
