@@ -37,7 +37,7 @@ import { createStoreCheck } from "../../storage/check.ts";
 import { artifactsOf } from "../artifact-listing.api.ts";
 import type { ArtifactScope } from "../artifact-scan.store.ts";
 import { createListIndex } from "./list-index.job.ts";
-import { pageTagsByIndex } from "./tag-pages.store.ts";
+import { pageTagsByIndex } from "./tag-pages.api.ts";
 
 const library = "library" as ProjectName;
 const app = repository("library/app");

@@ -25,7 +25,7 @@ import { reportTypeOf } from "../../scanning/reports/scan-overview.api.ts";
 import { type ArtifactOptions, artifactOptions, artifactsJson, tagIn } from "../artifact.api.ts";
 import { onlyListed, visitLabels } from "../artifact-scan.store.ts";
 import type { ArtifactDeps } from "../artifacts.api.ts";
-import { pageTagsByIndex } from "../list-index/tag-pages.store.ts";
+import { pageTagsByIndex } from "../list-index/tag-pages.api.ts";
 import type { RepositoryParams } from "../path-params.api.ts";
 import { repositoryParams, repositoryPath, resolveRepository } from "../path-params.api.ts";
 
