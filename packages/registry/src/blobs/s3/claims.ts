@@ -14,7 +14,6 @@
 
 import { createHash } from "node:crypto";
 import type { S3Objects } from "@sampan/oci/s3";
-import type { StoredPart } from "./note.ts";
 
 /** Follows the blob's key in the key of a claim. */
 export const claimInfix = ".upload.";
@@ -24,13 +23,27 @@ export function claimForBytes(objectKey: string, bytes: Uint8Array): string {
   return `${objectKey}${claimInfix}b${sha256(bytes)}`;
 }
 
+/** A part is identified by the hash of its bytes, or else by its ETag. */
+export interface ClaimedPart {
+  readonly etag: string | null;
+  readonly hash?: string;
+}
+
+/**
+ * Identifies a part that a retry may send again. Its ETag would not do: with SSE-KMS, the same bytes
+ * get another one each time, and the retry would contest the claim of the first attempt.
+ */
+export function hashOfPart(bytes: Uint8Array): string {
+  return sha256(bytes);
+}
+
 /** The key of the claim to complete a multipart upload. The service checks the parts' ETags. */
 export function claimForParts(
   objectKey: string,
   uploadId: string,
-  parts: readonly StoredPart[],
+  parts: readonly ClaimedPart[],
 ): string {
-  const content = JSON.stringify([uploadId, parts.map((part) => part.etag)]);
+  const content = JSON.stringify([uploadId, parts.map((part) => part.hash ?? part.etag)]);
   return `${objectKey}${claimInfix}p${sha256(content)}`;
 }
 

@@ -13,7 +13,7 @@
 import { assert, errorCode, errorMessage, IoError, type Log } from "@sampan/env";
 import type { S3Objects } from "@sampan/oci/s3";
 import { type BlobLocation, type BlobUpload, uploadConflict } from "../blobs.ts";
-import { claimForBytes, claimForParts, claimObject } from "./claims.ts";
+import { claimForBytes, claimForParts, claimObject, hashOfPart } from "./claims.ts";
 import { encodeNote, noteBytes, type StoredPart, type UploadNote } from "./note.ts";
 import { PartBuffer, type PartMemory } from "./part-buffer.ts";
 import type { PartSlots } from "./part-slots.ts";
@@ -45,6 +45,7 @@ export type StoredUpload =
 interface SentPart {
   readonly bytes: number;
   etag: string | null;
+  hash?: string;
 }
 
 /** The metadata field of a note that holds the upload's size, so that a HEAD can read it. */
@@ -207,6 +208,9 @@ export class S3Upload implements BlobUpload {
     await this.#outside.slots.acquire();
     const bytes = this.#tail.take();
     const part: SentPart = { bytes: bytes.byteLength, etag: null };
+    const { stored } = this.#outside;
+    // A retry continues only the multipart upload that the note names.
+    if (stored.type === "note" && stored.note.uploadId === uploadId) part.hash = hashOfPart(bytes);
     this.#parts.push(part);
     const sending = this.#putPart(part, { uploadId, number, bytes });
     this.#onTheWay.add(sending);
@@ -295,7 +299,7 @@ export class S3Upload implements BlobUpload {
       const uploadId = this.#uploadId;
       if (this.#tail.bytes > 0) await this.#sendPart();
       const parts = await this.#sentParts();
-      await this.#claim(() => claimForParts(keys.object, uploadId, parts));
+      await this.#claim(() => claimForParts(keys.object, uploadId, this.#parts));
       await this.#completeMultipart(uploadId, parts).then(
         () => this.#checkObject(null),
         (error: unknown) => this.#checkObject(error),

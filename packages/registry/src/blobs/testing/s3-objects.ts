@@ -29,8 +29,11 @@ export class Bucket {
   readonly multiparts = new Map<string, Multipart>();
   /** Whether all parts except the last must have one size, as on Cloudflare R2. */
   requiresEqualParts = false;
+  /** Whether a part gets another ETag each time it is sent, as with SSE-KMS. */
+  hasOpaqueEtags = false;
   readonly #clock: Clock;
   #multipartsMade = 0;
+  #partsMade = 0;
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -53,7 +56,8 @@ export class Bucket {
     const multipart = this.multiparts.get(id);
     if (multipart === undefined) return noSuchUpload;
     if (!(number >= 1 && number <= 10_000)) return { status: 400, code: "InvalidArgument" };
-    const etag = etagOf(bytes);
+    this.#partsMade += 1;
+    const etag = etagOf(this.hasOpaqueEtags ? Buffer.from(String(this.#partsMade)) : bytes);
     multipart.parts.set(number, { bytes, etag });
     return etag;
   }

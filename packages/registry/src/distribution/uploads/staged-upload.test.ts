@@ -8,6 +8,7 @@ import { computeDigest } from "@sampan/oci/model";
 import { S3Objects } from "@sampan/oci/s3";
 import type { BlobStore } from "../../blobs/blobs.ts";
 import { overriding } from "../../blobs/overriding.ts";
+import { partBytesMin } from "../../blobs/s3/parts.ts";
 import { createS3Blobs } from "../../blobs/s3/s3.ts";
 import type { S3Fault, S3Operation } from "../../blobs/testing/s3-server.ts";
 import { type S3World, startS3World } from "../../blobs/testing/s3-world.ts";
@@ -264,6 +265,33 @@ test("an upload whose retry could never complete it is discarded", async (t) => 
   await world.expect(503, "PUT", path, { body });
   await world.expect(404, "PUT", path);
   assert.deepEqual(bucket.keys(), []);
+});
+
+test("a throttled completion can be retried where ETags do not follow from the content", async (t) => {
+  const { world, bucket } = await beginScene(t);
+  bucket.s3.bucket.hasOpaqueEtags = true;
+  for (const size of [0, partBytesMin]) {
+    const [first, body] = [randomBytes(partBytesMin + 9), randomBytes(size)];
+    const path = await world.begin(repository);
+    await world.expect(202, "PATCH", path, { body: first });
+    bucket.s3.fault = ({ operation }) =>
+      operation === "CompleteMultipartUpload" ? throttled : null;
+    await world.expect(503, "PUT", finishing(path, first, body), { body });
+    bucket.s3.fault = () => null;
+    await world.expect(201, "PUT", finishing(path, first, body), { body });
+    await expectBlob(world, first, body);
+  }
+});
+
+test("other content cannot take over the claim of a throttled completion", async (t) => {
+  const { world, bucket } = await beginScene(t);
+  const [first, body, other] = [randomBytes(partBytesMin), randomBytes(9), randomBytes(9)];
+  const path = await world.begin(repository);
+  await world.expect(202, "PATCH", path, { body: first });
+  bucket.s3.fault = ({ operation }) => (operation === "CompleteMultipartUpload" ? throttled : null);
+  await world.expect(503, "PUT", finishing(path, first, body), { body });
+  bucket.s3.fault = () => null;
+  await world.expect(416, "PUT", finishing(path, first, other), { body: other });
 });
 
 test("a last request with a body can be retried after S3's response was lost", async (t) => {
