@@ -14,6 +14,7 @@ import { noteUserOf } from "./http/access-log.ts";
 import { isCrossSite } from "./http/cross-site.ts";
 import { clientAddressOf } from "./http/forwarding.ts";
 import { createOriginOf } from "./http/origin.ts";
+import { overloadMessage, type WriteAdmission } from "./http/write-admission.ts";
 import { createAllowedMethods } from "./management/allowed-methods.ts";
 import { authorize } from "./management/authorization.ts";
 import { headersFor, identifyCaller } from "./management/caller.ts";
@@ -51,16 +52,26 @@ const paramCharsMax = 1024;
 /** Terraform's provider ends some paths with a slash. */
 const routerOptions = { maxParamLength: paramCharsMax, ignoreTrailingSlash: true };
 
+export interface ManagementDeps extends Pick<Context, "store" | "auth" | "jobs"> {
+  readonly routes: readonly Route[];
+  /** If absent, the token requests of pushes are neither paced nor refused. */
+  readonly writes?: WriteAdmission;
+}
+
 export function createManagement(
   env: Env,
-  deps: Pick<Context, "store" | "auth" | "jobs"> & { readonly routes: readonly Route[] },
+  deps: ManagementDeps,
   options: ManagementOptions,
 ): Management {
   const { store, auth, jobs } = deps;
   const originOf = createOriginOf(options.externalUrl);
   const context: Context = { env, store, auth, jobs, originOf, version: options.version };
   const routes: readonly Route[] = [...deps.routes, openApiRoute(() => routes)];
-  const limits = { anonymous: new ResponseLimits(), authenticated: new ResponseLimits() };
+  const limits: Limits = {
+    anonymous: new ResponseLimits(),
+    authenticated: new ResponseLimits(),
+    writes: deps.writes,
+  };
   const app = fastify({
     logger: false,
     bodyLimit: bodyBytesMax,
@@ -148,7 +159,11 @@ function formOf(body: string): Record<string, string | string[]> {
   return Object.fromEntries(entries);
 }
 
-type Limits = Readonly<Record<"anonymous" | "authenticated", ResponseLimits>>;
+interface Limits {
+  readonly anonymous: ResponseLimits;
+  readonly authenticated: ResponseLimits;
+  readonly writes: WriteAdmission | undefined;
+}
 
 function addRoute(app: FastifyInstance, context: Context, route: Route, limits: Limits): void {
   const { params, query, body } = route.schema;
@@ -165,8 +180,26 @@ function addRoute(app: FastifyInstance, context: Context, route: Route, limits: 
       if (query !== undefined) request.query = normalizeQuery(query, request.query);
       done();
     },
-    handler: async (_request, reply) => send(reply, await serve(context, route, reply, limits)),
+    handler: async (request, reply) => {
+      const { writes } = limits;
+      const run = () => serve(context, route, reply, limits);
+      const isPush = writes !== undefined && route.startsPush?.(request) === true;
+      return send(reply, await (isPush ? asNewPush(writes, run) : run()));
+    },
   });
+}
+
+/** Waits for a turn or refuses, before a password is checked, the store is read or a token is signed. */
+async function asNewPush(writes: WriteAdmission, run: () => Promise<ApiReply>): Promise<ApiReply> {
+  const write = { method: "POST", waitsForClient: false };
+  const turn = writes.enter(write);
+  if (turn === null) return failed("unavailable", overloadMessage, { "Retry-After": "1" });
+  try {
+    await turn;
+    return await run();
+  } finally {
+    writes.leave(write);
+  }
 }
 
 /**

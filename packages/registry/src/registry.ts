@@ -348,7 +348,7 @@ export function createRegistry(env: Env, deps: RegistryDeps, options: RegistryOp
   const management = () => {
     created ??= createManagement(
       env,
-      { store, auth, jobs, routes },
+      { store, auth, jobs, routes, writes: edge.writes },
       { version, externalUrl, onRoute: harborMetrics?.onRoute },
     );
     return created;

@@ -1,10 +1,12 @@
-// Limits a server's connections, in total and per client. A connection over the limit is closed
-// before anything is read, which is cheap. The client sees a reset and retries.
+// Limits a server's connections, in total and per client. At a limit, a new connection replaces the one
+// that has been idle for longest, so that clients who wait to retry cannot lock others out. If none is
+// idle, the new one is closed before anything is read, which is cheap. The client sees a reset and retries.
 
 import type { Server } from "node:http";
 import type { Socket } from "node:net";
 import type { Env } from "@sampan/env";
 import { clientOf, plainAddress } from "./client-address.ts";
+import type { Connections } from "./connections.ts";
 import { createIsWithin, type Network } from "./networks.ts";
 
 export interface ConnectionLimits {
@@ -14,31 +16,40 @@ export interface ConnectionLimits {
   readonly trustedProxies: readonly Network[];
 }
 
-/** Call it before the server has other connection listeners. */
-export function limitConnections(env: Env, server: Server, limits: ConnectionLimits): void {
+export function limitConnections(
+  env: Env,
+  { server, connections }: { readonly server: Server; readonly connections: Connections },
+  limits: ConnectionLimits,
+): void {
   const refused = env.metrics.counter("sampan_http_connections_refused_total", {
     help: "Connections rejected because the total or per-client connection limit was reached.",
     labels: ["limit"],
   });
   const isProxy = createIsWithin(limits.trustedProxies);
   const counts = new Map<string, number>();
-  server.maxConnections = limits.max;
-  server.on("drop", () => refused.add(1, { limit: "all" }));
+  let total = 0;
+  const count = (client: string | null, by: number): void => {
+    total += by;
+    if (client === null) return;
+    const open = (counts.get(client) ?? 0) + by;
+    if (open === 0) counts.delete(client);
+    else counts.set(client, open);
+  };
+  const reachedLimit = (client: string | null): "address" | "all" | null => {
+    if (client !== null && (counts.get(client) ?? 0) >= limits.perAddressMax) return "address";
+    return total >= limits.max ? "all" : null;
+  };
   server.prependListener("connection", (socket: Socket) => {
     const { remoteAddress } = socket;
-    if (remoteAddress === undefined || isProxy(plainAddress(remoteAddress))) return;
-    const client = clientOf(remoteAddress);
-    const count = (counts.get(client) ?? 0) + 1;
-    if (count > limits.perAddressMax) {
-      refused.add(1, { limit: "address" });
+    const isExempt = remoteAddress === undefined || isProxy(plainAddress(remoteAddress));
+    const client = isExempt ? null : clientOf(remoteAddress);
+    const limit = reachedLimit(client);
+    if (limit !== null && !connections.destroyLongestIdle(limit === "address" ? client : null)) {
+      refused.add(1, { limit });
       socket.destroy();
       return;
     }
-    counts.set(client, count);
-    socket.once("close", () => {
-      const left = (counts.get(client) ?? 1) - 1;
-      if (left === 0) counts.delete(client);
-      else counts.set(client, left);
-    });
+    count(client, 1);
+    socket.once("close", () => count(client, -1));
   });
 }

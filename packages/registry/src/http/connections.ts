@@ -5,6 +5,7 @@
 import type { IncomingMessage, Server, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
 import { Server as TlsServer } from "node:tls";
+import { clientOf } from "./client-address.ts";
 
 export interface Exchange {
   readonly request: IncomingMessage;
@@ -15,19 +16,29 @@ interface Queue {
   /** True until the connection's first request. */
   isFresh: boolean;
   readonly exchanges: Exchange[];
+  readonly client: string;
+  /** Orders the connections by the end of their last response. */
+  lastUse: number;
+  readonly noteUse: () => void;
 }
 
 export class Connections {
   readonly #queues = new Map<Socket, Queue>();
   /** Connections whose TLS handshake has not finished, by remote address and port. */
   readonly #handshaking = new Map<string, Socket>();
+  #uses = 0;
 
   /** Construct it after the server's listeners are attached and before it listens. */
   constructor(server: Server) {
     const isSecure = server instanceof TlsServer;
     server.on(isSecure ? "secureConnection" : "connection", (socket: Socket) => {
       if (isSecure) this.#handshaking.delete(otherEnd(socket));
-      const queue: Queue = { isFresh: true, exchanges: [] };
+      const noteUse = (): void => {
+        this.#uses += 1;
+        queue.lastUse = this.#uses;
+      };
+      const client = clientOf(socket.remoteAddress ?? null);
+      const queue: Queue = { isFresh: true, exchanges: [], client, lastUse: 0, noteUse };
       this.#queues.set(socket, queue);
       socket.once("close", () => {
         this.#queues.delete(socket);
@@ -41,6 +52,7 @@ export class Connections {
       dropOver(queue.exchanges);
       queue.isFresh = false;
       queue.exchanges.push({ request, response });
+      response.on("close", queue.noteUse);
     };
     server.prependListener("request", enter);
     // Node sends `100 Continue` itself unless this event has a listener, so do not add the first.
@@ -71,6 +83,24 @@ export class Connections {
       if (isFresh && options.sparesFresh) continue;
       if (this.current(socket) === null) socket.destroy();
     }
+  }
+
+  /**
+   * Closes the keep-alive connection that has been idle for longest, among those of `client` unless that
+   * is null. Returns false if every connection is busy or has yet to send its first request.
+   */
+  destroyLongestIdle(client: string | null): boolean {
+    let longest: Socket | null = null;
+    let lastUse = Number.POSITIVE_INFINITY;
+    for (const [socket, queue] of this.#queues) {
+      if (queue.isFresh || queue.lastUse >= lastUse) continue;
+      if (client !== null && queue.client !== client) continue;
+      if (socket.destroyed || this.current(socket) !== null) continue;
+      longest = socket;
+      lastUse = queue.lastUse;
+    }
+    longest?.destroy();
+    return longest !== null;
   }
 
   #shakeHands(socket: Socket): void {

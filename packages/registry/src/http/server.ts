@@ -32,7 +32,7 @@ export interface HttpServerOptions {
   readonly stallMs: number;
   /** The time limit for the request headers, from the opening of the connection. */
   readonly headMs?: number;
-  /** The maximum number of open connections. Further ones are closed immediately. */
+  /** The maximum number of open connections. A further one replaces an idle one, or is closed. */
   readonly connectionsMax?: number;
   /** The limit per client. It does not apply to a trusted proxy, which serves many clients. */
   readonly connectionsPerAddressMax?: number;
@@ -128,11 +128,6 @@ interface Equipment {
 function equip(env: Env, server: Server, { handler, options }: Equipment): void {
   const trustedProxies = options.trustedProxies ?? [];
   server.timeout = options.stallMs;
-  limitConnections(env, server, {
-    max: options.connectionsMax ?? connectionsMaxDefault,
-    perAddressMax: options.connectionsPerAddressMax ?? connectionsPerAddressMaxDefault,
-    trustedProxies,
-  });
   const resolveForwarding = createResolveForwarding(env, trustedProxies);
   const onRequest = (
     request: IncomingMessage,
@@ -147,6 +142,12 @@ function equip(env: Env, server: Server, { handler, options }: Equipment): void 
   server.on("request", (request, response) => onRequest(request, response, false));
   server.on("checkContinue", (request, response) => onRequest(request, response, true));
   const connections = new Connections(server);
+  const limits = {
+    max: options.connectionsMax ?? connectionsMaxDefault,
+    perAddressMax: options.connectionsPerAddressMax ?? connectionsPerAddressMaxDefault,
+    trustedProxies,
+  };
+  limitConnections(env, { server, connections }, limits);
   server.on("timeout", (socket) => {
     const exchange = connections.current(socket);
     if (exchange === null || !isWorking(handler, exchange)) socket.destroy();

@@ -105,6 +105,8 @@ export interface Route<Deps = void> {
   readonly takesForm?: true;
   /** The route is allowed while the registry is read-only. */
   readonly evenReadOnly?: true;
+  /** Returns true if the request is the first of a push, which gives way to pulls (write-admission.ts). */
+  startsPush?(request: Pick<ApiRequest, "query" | "body">): boolean;
   /** JSON Schemas. The handler's request types are derived from the same schemas. */
   readonly schema: {
     readonly params?: object;

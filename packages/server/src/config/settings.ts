@@ -115,9 +115,9 @@ export const settings = {
   connectionsMax: setting(count({ min: 1, max: 65_536 }), {
     default: "4096",
     description:
-      "Maximum number of open connections to the registry. Further connections are closed " +
-      "immediately. Each can use 64 KiB of memory and two file descriptors during a blob " +
-      "transfer.",
+      "Maximum number of open connections to the registry. A further connection replaces the " +
+      "one that has been idle for longest, or is closed if none is idle. Each can use 64 KiB of " +
+      "memory and two file descriptors during a blob transfer.",
   }),
   connectionsPerClient: setting(count({ min: 1, max: 65_536 }), {
     default: "1024",

@@ -20,6 +20,12 @@ export interface ListenOptions {
 }
 
 /**
+ * Connections that wait to be accepted. Beyond Node's default of 511, the kernel would drop those of a
+ * burst, and their clients would try again only after 1, 3 and 7 seconds.
+ */
+const backlog = 4096;
+
+/**
  * The server's request handlers must already be attached. The error is one line for the operator.
  */
 export async function listen(
@@ -31,7 +37,7 @@ export async function listen(
   const connections = new Connections(server);
   const failure = await new Promise<unknown>((resolve) => {
     server.once("error", resolve);
-    server.listen({ port, ...(host === "" ? {} : { host }) }, () => {
+    server.listen({ port, backlog, ...(host === "" ? {} : { host }) }, () => {
       server.off("error", resolve);
       resolve(null);
     });
@@ -49,7 +55,7 @@ export async function listen(
 /** Takes over a listening socket that another process has sent. Returns the `drain` function. */
 export function listenOn(env: Env, server: Server, socket: NetServer): Listener["drain"] {
   const connections = new Connections(server);
-  server.listen(socket);
+  server.listen(socket, backlog);
   return (timeoutMs) => drain(env, { server, connections }, timeoutMs);
 }
 

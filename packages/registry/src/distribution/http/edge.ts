@@ -7,6 +7,7 @@ import { createChunkRelease } from "@sampan/env/chunk-release";
 import { distributionErrors, statusTextWith } from "@sampan/oci/model";
 import { isCrossSite } from "../../http/cross-site.ts";
 import type { OriginOf } from "../../http/origin.ts";
+import { overloadMessage, WriteAdmission } from "../../http/write-admission.ts";
 import type { BufferPool } from "../buffer-pool.ts";
 import type { Distribution } from "../distribution.ts";
 import type { Reply } from "../reply.ts";
@@ -15,7 +16,6 @@ import { openBodyFile, sendFile, sendStream } from "./body-sender.ts";
 import { Exchange } from "./exchange.ts";
 import { createRequestBatches } from "./request-batch.ts";
 import { createRequestMetrics } from "./request-metrics.ts";
-import { WriteAdmission } from "./write-admission.ts";
 
 /** The status recorded for a client that disconnected before its response, as in nginx. */
 const statusGone = 499;
@@ -34,6 +34,8 @@ export interface HttpEdge {
   handle(request: IncomingMessage, response: ServerResponse, expectsContinue: boolean): void;
   /** See `HttpHandler.isWorking`. Returns null for a request outside /v2/. */
   isWorking(request: IncomingMessage): boolean | null;
+  /** The token service shares it, because a push begins there. */
+  readonly writes: WriteAdmission;
 }
 
 export interface HttpEdgeDeps {
@@ -108,6 +110,7 @@ export function createHttpEdge(env: Env, deps: HttpEdgeDeps): HttpEdge {
   }
 
   return {
+    writes,
     handle(request: ServedRequest, response: ServerResponse, expectsContinue: boolean): void {
       const exchange = new Exchange(request, response, {
         clock: env.clock,
@@ -130,7 +133,7 @@ export function createHttpEdge(env: Env, deps: HttpEdgeDeps): HttpEdge {
 
 /** The connection stays open, because reconnecting clients would fill the accept queue ahead of pulls. */
 function overloadReply(): Reply {
-  return tryAgainReply("too many pushes are in progress; try again");
+  return tryAgainReply(overloadMessage);
 }
 
 /** A browser that has logged in adds the password to requests from any page (CSRF). */

@@ -5,10 +5,15 @@ import type { AddressInfo } from "node:net";
 import { test } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { createNodeEnv } from "@sampan/env/node";
+import {
+  startsPerTurn,
+  uploadStartsMax,
+  WriteAdmission,
+  writesMax,
+} from "../../http/write-admission.ts";
 import { BufferPool } from "../buffer-pool.ts";
 import type { Distribution } from "../distribution.ts";
 import { createHttpEdge } from "./edge.ts";
-import { startsPerTurn, uploadStartsMax, WriteAdmission, writesMax } from "./write-admission.ts";
 
 const write = (method: string) => ({ method, waitsForClient: false });
 

@@ -44,6 +44,7 @@ export const tokenRoutes: readonly Route[] = [
     path,
     access: "anyone",
     schema: { query: tokenQuery, reply: tokenSchema },
+    startsPush: ({ query }) => asksToPush((query as XStatic<typeof tokenQuery>).scope),
     handle: getToken,
   },
   {
@@ -54,6 +55,7 @@ export const tokenRoutes: readonly Route[] = [
     takesForm: true,
     evenReadOnly: true,
     schema: { body: tokenForm, reply: tokenSchema },
+    startsPush: ({ body }) => asksToPush((body as XStatic<typeof tokenForm>).scope),
     handle: postToken,
   },
 ];
@@ -61,6 +63,12 @@ export const tokenRoutes: readonly Route[] = [
 function textsOf(value: string | string[] | undefined): string[] {
   if (value === undefined) return [];
   return typeof value === "string" ? [value] : value;
+}
+
+function asksToPush(scopes: string | string[] | undefined): boolean {
+  return parseScopes(textsOf(scopes)).some(
+    (scope) => scope.type === "repository" && scope.actions.includes("push"),
+  );
 }
 
 async function getToken(

@@ -10,6 +10,7 @@ import type { AuthWorld } from "../../auth/testing/auth-world.ts";
 import { adminPassword, basic, withAuth } from "../../auth/testing/auth-world.ts";
 import type { BlobStore } from "../../blobs/blobs.ts";
 import { createMemoryBlobs } from "../../blobs/memory.ts";
+import { WriteAdmission } from "../../http/write-admission.ts";
 import { createJobWorker } from "../../jobs/worker.ts";
 import { answerFaults } from "./answer-faults.ts";
 import { createTestFeatures, testOptions } from "./features.ts";
@@ -35,6 +36,7 @@ export interface Api extends AuthWorld {
   readonly blobs: BlobStore;
   /** For tests that need a connection of their own. */
   readonly server: Server;
+  readonly writes: WriteAdmission;
   /** `GET /path`, by the administrator unless `authorization` is given. */
   call(what: string, given?: Given): Promise<Answer>;
   /** Opens server-sent events. */
@@ -69,7 +71,8 @@ export function check(
       const working = jobs.run(stop.signal).catch((error: unknown) => {
         if (errorCode(error) !== "closed") throw error;
       });
-      const management = createManagement(env, { store, auth, jobs, routes }, testOptions);
+      const writes = new WriteAdmission();
+      const management = createManagement(env, { store, auth, jobs, routes, writes }, testOptions);
       await management.ready();
       const server = createServer((request, response) => management.routing(request, response));
       // On a busy machine, the idle timeout could close a connection just as the test reuses it.
@@ -79,7 +82,7 @@ export function check(
       try {
         const call: Api["call"] = (what, given) => send(base, what, given);
         const open: Api["open"] = (path, authorization) => openStream(base + path, authorization);
-        await body({ ...world, blobs, server, call, open });
+        await body({ ...world, blobs, server, writes, call, open });
       } finally {
         for (const feature of features) feature.endStreams?.();
         server.closeAllConnections();

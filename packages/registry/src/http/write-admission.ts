@@ -15,6 +15,8 @@ export const writesMax = 2_048;
 /** Turns follow each other at once while the process is idle, so this limits no rate. */
 export const startsPerTurn = 8;
 
+export const overloadMessage = "too many pushes are in progress; try again";
+
 export class WriteAdmission {
   readonly #writes = new Set<Write>();
   readonly #queue: (() => void)[] = [];
