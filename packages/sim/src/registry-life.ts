@@ -2,12 +2,14 @@
 // from.
 
 import type { Env } from "@sampan/env";
-import { createSimulatedWorld } from "@sampan/env/simulated";
+import { createSimulatedWorld, type SimulatedWorld } from "@sampan/env/simulated";
 import { openEmbeddedStore } from "@sampan/kv/embedded";
 import { createMemoryEngine, type MemoryEngine } from "@sampan/kv/engine/memory";
 import type { Store } from "@sampan/kv/txn";
 import { createRegistry, initialise } from "@sampan/registry";
 import type { BlobStore } from "@sampan/registry/blobs";
+import { createMemoryBlobs, type MemoryBlobs } from "@sampan/registry/blobs/memory";
+import { overriding } from "@sampan/registry/blobs/overriding";
 import type { SimulatedStore } from "./embedded-store.ts";
 import type { Opened } from "./lives.ts";
 import type { Distribution } from "./workloads/registry-client.ts";
@@ -30,6 +32,14 @@ export async function installRegistry(
   await store.close();
   await engine.checkpoint(installedName);
   return engine;
+}
+
+const remoteEvery = 5;
+
+/** In some seeds the blob store counts as remote, so the registry stages uploads as on S3 (ADR 0040). */
+export function createBlobsOfSeed({ env, seed }: SimulatedWorld): MemoryBlobs {
+  const blobs = createMemoryBlobs(env);
+  return seed % remoteEvery === 0 ? overriding(blobs, { isRemote: true }) : blobs;
 }
 
 export interface LifeOptions {

@@ -6,11 +6,10 @@ import type { Env } from "@sampan/env";
 import type { SimulatedWorld } from "@sampan/env/simulated";
 import type { MemoryEngine } from "@sampan/kv/engine/memory";
 import type { Store } from "@sampan/kv/txn";
-import { createMemoryBlobs } from "@sampan/registry/blobs/memory";
 import { calmStore, drawStoreSettings, openSimulatedStore } from "../embedded-store.ts";
 import type { Faults } from "../faults/faults.ts";
 import { drawLives, type LivesParts, type Opened, runLives } from "../lives.ts";
-import { installedName, installRegistry, openRegistry } from "../registry-life.ts";
+import { createBlobsOfSeed, installedName, installRegistry, openRegistry } from "../registry-life.ts";
 import type { Simulation, SimulationReport } from "../simulation.ts";
 import { checkEvents } from "../workloads/push-pull/events.ts";
 import { PushPull } from "../workloads/push-pull/push-pull.ts";
@@ -47,7 +46,7 @@ async function runPushPull(
   const drawn = drawLives(world.env);
   const settings = drawStoreSettings(world.env);
   const engineOptions = { readsPerWait: world.env.random.int(20) };
-  const blobs = createMemoryBlobs(world.env);
+  const blobs = createBlobsOfSeed(world);
   const retainsUnreferenced = world.env.random.int(2) === 0;
   // The run is long enough for several mark and delete phases.
   const durationMs = drawn.durationMs + (retainsUnreferenced ? 0 : collectingMs);

@@ -7,12 +7,11 @@ import { assert, type Env } from "@sampan/env";
 import type { SimulatedWorld } from "@sampan/env/simulated";
 import type { MemoryEngine } from "@sampan/kv/engine/memory";
 import type { Store } from "@sampan/kv/txn";
-import { createMemoryBlobs } from "@sampan/registry/blobs/memory";
 import { createProject } from "@sampan/registry/meta";
 import { calmStore, drawStoreSettings, openSimulatedStore } from "../embedded-store.ts";
 import type { Faults } from "../faults/faults.ts";
 import { drawLives, type LivesMin, type LivesParts, runLives } from "../lives.ts";
-import { installedName, installRegistry, openRegistry } from "../registry-life.ts";
+import { createBlobsOfSeed, installedName, installRegistry, openRegistry } from "../registry-life.ts";
 import type { Simulation, SimulationReport } from "../simulation.ts";
 import { Artifacts } from "../workloads/artifacts/artifacts.ts";
 import { graceMs } from "../workloads/artifacts/model.ts";
@@ -67,7 +66,7 @@ async function runArtifacts(
   const options = drawLives(world.env, runLength);
   const settings = drawStoreSettings(world.env);
   const engineOptions = { readsPerWait: random.int(20) };
-  const blobs = createMemoryBlobs(world.env);
+  const blobs = createBlobsOfSeed(world);
   let store: Store | null = null;
   const workload = new Artifacts(world.env.clock, {
     // A quota serializes the writes of its project, which would hide races if every seed had one.
