@@ -40,6 +40,7 @@ import { type Call, headerOf, queryOf } from "../request.ts";
 import { UploadAllowance } from "../uploads/allowance.ts";
 import { verifyExistingBlob } from "../uploads/repair.ts";
 import type { UploadSession } from "../uploads/sessions.ts";
+import { UnrecordedError } from "../uploads/staged-upload.ts";
 import {
   type ChunkRefusal,
   chunkBytesMin,
@@ -286,6 +287,7 @@ async function withUpload(
     if (session === null) return await refuseSecondWriter(context, call, current);
     return await withFile(context, { upload: current, session }, work);
   } catch (error) {
+    if (error instanceof UnrecordedError) return tryAgainReply("the metadata store is busy; try again");
     if (errorCode(error) !== uploadConflict) throw error;
     const current = await findAgain(context, upload);
     if (current === null) return unknownUpload(upload.id);

@@ -212,6 +212,18 @@ test("a chunk is stored once if the outcome of its transaction was unknown", asy
   await world.expect(201, "PUT", finishing(path, ...parts));
 });
 
+test("a chunk whose transaction is contended gets 503, logs no error and can be sent again", async (t) => {
+  const { world } = await beginScene(t);
+  const body = randomBytes(9);
+  const path = await world.begin(repository);
+  const logged = t.mock.method(world.env.log, "error");
+  interceptTransaction(world.store, async () => ({ type: "contended" }));
+  await world.expect(503, "PATCH", path, { body });
+  assert.equal(logged.mock.callCount(), 0);
+  await world.expect(202, "PATCH", path, { body });
+  await world.expect(201, "PUT", finishing(path, body));
+});
+
 test("a digest that a failed request verified is not trusted for bytes staged later", async (t) => {
   const { world } = await beginScene(t);
   const [first, second] = [randomBytes(9), randomBytes(9)];

@@ -156,8 +156,14 @@ export class StagedUpload implements BlobUpload {
     const changed = await changeStagedUpload(this.#deps.store, from, change);
     if (changed.ok) return;
     if (changed.error.code === "upload-changed") throw changedByAnother();
-    const outcome = changed.error.code;
-    throw new IoError("unavailable", `cannot record upload ${from.id}: the commit was ${outcome}`);
+    throw new UnrecordedError(from.id, changed.error.code);
+  }
+}
+
+/** The metadata store was too busy to commit. Unlike an outage of the blob store, this is routine. */
+export class UnrecordedError extends IoError {
+  constructor(id: string, outcome: string) {
+    super("unavailable", `cannot record upload ${id}: the commit was ${outcome}`);
   }
 }
 
