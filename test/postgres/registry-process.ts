@@ -26,17 +26,24 @@ export function sampan(args: readonly string[], environment: Variables) {
 }
 
 /** Returns at once; the registry stops when the test ends. */
-export async function spawnRegistry(t: TestContext, data: string, variables: Variables) {
+export async function spawnRegistry(
+  t: TestContext,
+  data: string,
+  variables: Variables,
+  launcher = program,
+) {
   const [listen, admin] = [await freeAddress(), await freeAddress()];
   const logFile = join(newFolder(), "log");
   const args = ["serve", "registry", "--data", data, "--listen", listen, "--admin-listen", admin];
   const environment = {
+    // Another release must load its own addon.
+    ...(launcher !== program && { SAMPAN_ROCKSDB_ADDON: undefined }),
     SAMPAN_ADMIN_PASSWORD: adminPassword,
     SAMPAN_ADVISORY_FEED: "off",
     SAMPAN_LOG_LEVEL: "debug",
     ...variables,
   };
-  const daemon = startDaemon(process.execPath, [program, ...args], { environment, logFile });
+  const daemon = startDaemon(process.execPath, [launcher, ...args], { environment, logFile });
   t.after(() => daemon.stop());
   const log = daemon.output;
   const probe = (path: string) =>

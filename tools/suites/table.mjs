@@ -129,6 +129,8 @@ const suites = [
     command: "npm run --silent postgres --",
     ci: "registry/src/distribution/races registry/src/features/tag-history",
     soak: "packages/registry",
+    // Also runs release 0.3.0 beside this code, on one database and one bucket.
+    soakEnvironment: { SAMPAN_TEST_UPGRADE: "1" },
   },
   // On the release's Node and RocksDB. Skipped without micromamba.
   {
