@@ -9,7 +9,12 @@ import type { Store } from "@sampan/kv/txn";
 import { calmStore, drawStoreSettings, openSimulatedStore } from "../embedded-store.ts";
 import type { Faults } from "../faults/faults.ts";
 import { drawLives, type LivesParts, type Opened, runLives } from "../lives.ts";
-import { createBlobsOfSeed, installedName, installRegistry, openRegistry } from "../registry-life.ts";
+import {
+  createBlobsOfSeed,
+  installedName,
+  installRegistry,
+  openRegistry,
+} from "../registry-life.ts";
 import type { Simulation, SimulationReport } from "../simulation.ts";
 import { checkEvents } from "../workloads/push-pull/events.ts";
 import { PushPull } from "../workloads/push-pull/push-pull.ts";

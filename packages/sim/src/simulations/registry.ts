@@ -11,7 +11,12 @@ import { createProject } from "@sampan/registry/meta";
 import { calmStore, drawStoreSettings, openSimulatedStore } from "../embedded-store.ts";
 import type { Faults } from "../faults/faults.ts";
 import { drawLives, type LivesMin, type LivesParts, runLives } from "../lives.ts";
-import { createBlobsOfSeed, installedName, installRegistry, openRegistry } from "../registry-life.ts";
+import {
+  createBlobsOfSeed,
+  installedName,
+  installRegistry,
+  openRegistry,
+} from "../registry-life.ts";
 import type { Simulation, SimulationReport } from "../simulation.ts";
 import { Artifacts } from "../workloads/artifacts/artifacts.ts";
 import { graceMs } from "../workloads/artifacts/model.ts";

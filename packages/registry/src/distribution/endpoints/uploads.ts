@@ -287,7 +287,8 @@ async function withUpload(
     if (session === null) return await refuseSecondWriter(context, call, current);
     return await withFile(context, { upload: current, session }, work);
   } catch (error) {
-    if (error instanceof UnrecordedError) return tryAgainReply("the metadata store is busy; try again");
+    if (error instanceof UnrecordedError)
+      return tryAgainReply("the metadata store is busy; try again");
     if (errorCode(error) !== uploadConflict) throw error;
     const current = await findAgain(context, upload);
     if (current === null) return unknownUpload(upload.id);
