@@ -145,12 +145,13 @@ const quietMs = 3_000;
 const quietCpuShare = 1 / 30;
 const quietMsMax = 120_000;
 
-/** Waits until background work, such as event sequencing and compaction, has finished. */
-export async function untilQuiet(server: Running, forMs = quietMs): Promise<void> {
+/** Waits until background work, such as compaction, has finished. Returns false if it gives up. */
+export async function untilQuiet(server: Running, forMs = quietMs): Promise<boolean> {
   for (const endMs = performance.now() + quietMsMax; performance.now() < endMs; ) {
     const before = server.cpuSeconds();
     await new Promise((resolve) => setTimeout(resolve, forMs));
     const share = ((server.cpuSeconds() - before) * 1000) / forMs;
-    if (Number.isNaN(share) || share < quietCpuShare) return;
+    if (Number.isNaN(share) || share < quietCpuShare) return true;
   }
+  return false;
 }

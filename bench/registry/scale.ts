@@ -1,10 +1,12 @@
 // Measures a registry with `--artifacts` artifacts, a tenth of them in one repository: the first page of each
 // list, beside a registry of a tenth of the size, and then retention, GC and a backup during pulls.
 
-import { cpSync, mkdtempSync, rmSync } from "node:fs";
+import { cpSync, linkSync, mkdirSync, mkdtempSync, readdirSync, rmSync, statSync } from "node:fs";
+import { copyFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout } from "node:timers/promises";
+import { forEachConcurrently } from "@sampan/env/async";
 import { waitFor } from "#harness/wait";
 import { adminPassword, sampanProgram } from "../contenders/sampan.ts";
 import { measureCommand, type Running, untilQuiet } from "../harness/process.ts";
@@ -14,7 +16,7 @@ import { largeRepository, type Shape } from "./management-seed.ts";
 import { manifestType } from "./push.ts";
 import { type Client, callApi, eachAtOnce } from "./requests.ts";
 import { createPolicy, ruleOf } from "./retention.ts";
-import { contender, seedOnce, withClient } from "./seeded-registry.ts";
+import { contender, dataIn, seedOnce, withClient } from "./seeded-registry.ts";
 import { pushSmallImage, smallImage } from "./small-images.ts";
 
 const slowerMax = 2;
@@ -24,8 +26,9 @@ const pullsPerSecond = 200;
 /** The tags of the large repository that are pulled. */
 const pulledTags = 100;
 const samples = 9;
-/** Pull times are written, and the order by pull time is checked, within this time. */
-const settleMs = 12_000;
+const copiesAtOnce = 16;
+/** A registry begins to build or check its list index a minute after its start. Pull times are written sooner. */
+const indexStartMs = 63_000;
 const polling = { timeoutMs: 3_600_000, pollMs: 250 };
 
 const [project, repository] = largeRepository.split("/");
@@ -48,17 +51,30 @@ export async function benchScale({ artifacts }: BenchOptions): Promise<Row[]> {
   if (artifacts < 10_000 || artifacts % 10_000 !== 0) {
     throw new BenchRefusal("scale needs --artifacts with a multiple of 10000");
   }
-  const smaller = await withRegistry(artifacts / 10, timeLists);
-  return withRegistry(artifacts, async (client, server, directory) => {
-    const name = `${(artifacts / 10).toLocaleString("en")} artifacts`;
-    const pages = [...(await timeLists(client, server))].map(([work, figures]) =>
-      row({ work, unit: "ms", better: "less", bar: 1 / slowerMax, rounds: samples }, figures, {
-        name,
-        figures: smaller.get(work) ?? [],
+  // Both start together, so that they wait for their indexes at the same time.
+  return withData(artifacts / 10, (smallData) =>
+    withData(artifacts, (directory) =>
+      withRegistry(directory, async (client, server) => {
+        const smaller = await withRegistry(smallData, async (smallClient, smallServer) => {
+          await Promise.all([untilIndexed(client, server), untilIndexed(smallClient, smallServer)]);
+          return timeLists(smallClient, artifacts / 10);
+        });
+        const name = `${(artifacts / 10).toLocaleString("en")} artifacts`;
+        const pages = [...(await timeLists(client, artifacts))].map(([work, figures]) =>
+          row({ work, unit: "ms", better: "less", bar: 1 / slowerMax, rounds: samples }, figures, {
+            name,
+            figures: smaller.get(work) ?? [],
+          }),
+        );
+        return [...pages, ...(await measureUpkeep(client, server, directory))];
       }),
-    );
-    return [...pages, ...(await measureUpkeep(client, server, directory))];
-  });
+    ),
+  );
+}
+
+/** An interrupted run keeps the figures that it has printed. */
+function tell(work: string, figure: number, unit: string): void {
+  console.error(`${work}: ${figure.toFixed(1)} ${unit}`);
 }
 
 /** Ten projects share the other nine tenths, in repositories of 90 artifacts. */
@@ -73,23 +89,47 @@ function shapeOf(artifacts: number): Shape {
   };
 }
 
-async function withRegistry<T>(
-  artifacts: number,
-  use: (client: Client, server: Running, directory: string) => Promise<T>,
-): Promise<T> {
+async function withData<T>(artifacts: number, use: (directory: string) => Promise<T>): Promise<T> {
   const directory = mkdtempSync(join(tmpdir(), "sampan-bench-"));
   try {
     const reused = process.env["SAMPAN_BENCH_DATA"];
     const seeded = reused === undefined ? directory : join(reused, `scale-${artifacts}`);
     await seedOnce(seeded, shapeOf(artifacts));
-    if (reused !== undefined) cpSync(seeded, directory, { recursive: true });
-    const server = await contender.start(directory);
-    return await withClient(server, (client) => use(client, server, directory)).finally(
-      server.stop,
-    );
+    if (reused !== undefined) await copySeed(seeded, directory);
+    return await use(directory);
   } finally {
+    console.error(`removing ${directory}`);
     rmSync(directory, { recursive: true, force: true });
   }
+}
+
+/** Blob files never change, so they are linked if both directories are on one file system. */
+async function copySeed(seeded: string, directory: string): Promise<void> {
+  const startMs = performance.now();
+  const from = join(dataIn(seeded), "blobs");
+  const to = join(dataIn(directory), "blobs");
+  cpSync(seeded, directory, { recursive: true, filter: (path) => path !== from });
+  const canLink = statSync(from).dev === statSync(directory).dev;
+  for (const entry of readdirSync(from, { withFileTypes: true })) {
+    const [source, target] = [join(from, entry.name), join(to, entry.name)];
+    if (!/^[0-9a-f]{2}$/.test(entry.name)) {
+      cpSync(source, target, { recursive: true });
+      continue;
+    }
+    mkdirSync(target, { recursive: true });
+    const copy = async (name: string) =>
+      (canLink ? linkSync : copyFile)(`${source}/${name}`, `${target}/${name}`);
+    await forEachConcurrently(readdirSync(source), copiesAtOnce, copy);
+  }
+  tell(`${canLink ? "linking" : "copying"} ${seeded}`, (performance.now() - startMs) / 1000, "s");
+}
+
+async function withRegistry<T>(
+  directory: string,
+  use: (client: Client, server: Running) => Promise<T>,
+): Promise<T> {
+  const server = await contender.start(directory);
+  return await withClient(server, (client) => use(client, server)).finally(server.stop);
 }
 
 function pull(client: Client, index: number): Promise<unknown> {
@@ -97,12 +137,17 @@ function pull(client: Client, index: number): Promise<unknown> {
   return client.send("GET", path, { headers: { Accept: manifestType } });
 }
 
-/** A push makes the store count the list again, so each list is also timed after one. */
-async function timeLists(client: Client, server: Running): Promise<Map<string, number[]>> {
+/** Asks for each list once, which plans the check of its order, and waits until no such work is left. */
+async function untilIndexed(client: Client, server: Running): Promise<void> {
+  const started = setTimeout(indexStartMs);
   await eachAtOnce(pulledTags, 1, (index) => pull(client, index));
   for (const path of Object.values(lists)) await client.send("GET", path);
-  await setTimeout(settleMs);
-  await untilQuiet(server);
+  await started;
+  while (!(await untilQuiet(server))) console.error("the registry is still busy");
+}
+
+/** A push makes the store count the list again, so each list is also timed after one. */
+async function timeLists(client: Client, artifacts: number): Promise<Map<string, number[]>> {
   const times = new Map<string, number[]>();
   let pushes = 0;
   for (const [name, path] of Object.entries(lists)) {
@@ -116,6 +161,10 @@ async function timeLists(client: Client, server: Running): Promise<Map<string, n
       await pushSmallImage(client, largeRepository, [tag], smallImage(tag));
       await time(`${name}, after a push`);
       await time(name);
+    }
+    for (const work of [`${name}, after a push`, name]) {
+      const among = `${work}, among ${artifacts.toLocaleString("en")}`;
+      tell(among, percentileOf(times.get(work) ?? [], 50), "ms");
     }
   }
   return times;
@@ -165,23 +214,23 @@ async function measureUpkeep(client: Client, server: Running, directory: string)
     console.error(work);
     server.startRecentPeak();
     const startMs = performance.now();
+    const startCpuSeconds = server.cpuSeconds();
     const load = startSteadyLoad(pullsPerSecond, (index) => pull(client, index));
     await run().finally(load.stop);
     const what = { work, better: "less", bar: 1, rounds: 1 } as const;
     const target = (figure: number) => ({ name: "target", figures: [figure] });
+    const add = (unit: string, figure: number, limit: number | null) => {
+      tell(work, figure, unit);
+      rows.push(row({ ...what, unit }, [figure], limit === null ? null : target(limit)));
+    };
     const latencies = load.timed.map(({ ms }) => ms);
-    rows.push(
-      row({ ...what, unit: "s" }, [(performance.now() - startMs) / 1000], null),
-      row(
-        { ...what, unit: "MB, peak of the registry" },
-        [server.memory().recent],
-        target(megabytesTarget),
-      ),
-      row(
-        { ...what, unit: "ms per pull, p99" },
-        [percentileOf(latencies, 99)],
-        target(pullMsTarget),
-      ),
+    add("s", (performance.now() - startMs) / 1000, null);
+    add("MB, peak of the registry", server.memory().recent, megabytesTarget);
+    add("ms per pull, p99", percentileOf(latencies, 99), pullMsTarget);
+    tell(
+      work,
+      server.cpuSeconds() - startCpuSeconds,
+      "CPU seconds of the registry, with the pulls",
     );
   }
   return rows;

@@ -17908,6 +17908,54 @@ paths:
           description: Error.
       security:
         - password: []
+  /api/v2.0/system/backups/{backup}/blobs:
+    post:
+      description: Requires system permission `configuration:update`.
+      operationId: sampanReadBackupBlobs
+      parameters:
+        - in: path
+          name: backup
+          required: true
+          schema:
+            maxLength: 64
+            pattern: ^[0-9A-Za-z-]+$
+            type: string
+      requestBody:
+        content:
+          application/json:
+            schema:
+              properties:
+                blobs:
+                  items:
+                    properties:
+                      bytes:
+                        maximum: 65536
+                        minimum: 0
+                        type: integer
+                      location:
+                        maxLength: 128
+                        type: string
+                    required:
+                      - location
+                      - bytes
+                    type: object
+                  maxItems: 128
+                  type: array
+              required:
+                - blobs
+              type: object
+        required: true
+      responses:
+        2XX:
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
   /api/v2.0/system/backups/{backup}/blobs/{digest}:
     get:
       description: Requires system permission `configuration:update`.

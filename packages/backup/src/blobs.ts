@@ -1,12 +1,23 @@
 // Checks the content of blobs, reads them from a destination, and works on many at once.
 
 import { assert, IoError, withAnySignal } from "@sampan/env";
-import { createDigester, digestAlgorithm, parseDigest } from "@sampan/oci/model";
+import {
+  computeDigest,
+  createDigester,
+  type Digest,
+  digestAlgorithm,
+  parseDigest,
+} from "@sampan/oci/model";
 import type { Destination } from "./destinations/destination.ts";
 import { blobPath, damagePath } from "./layout.ts";
 import type { BlobItem, Item } from "./source.ts";
 
 const blobsInFlightMax = 16;
+/** The limits of a batch. The first two are also those of a registry's route. */
+const smallBytesMax = 64 * 1024;
+const batchBlobsMax = 128;
+const batchBytesMax = 1024 * 1024;
+const batchesInFlightMax = 4;
 
 /**
  * Passes the content on, but keeps back its last piece until the digest has matched, so that no
@@ -33,6 +44,14 @@ export async function* checkBlob(
   if (bytes < blob.bytes) await fail(`has ${bytes} bytes instead of ${blob.bytes}`);
   if (digester.finish() !== blob.digest) await fail("does not match its digest");
   if (last !== null) yield last;
+}
+
+export function isContentOf(
+  blob: BlobItem,
+  content: Uint8Array | null | undefined,
+): content is Uint8Array {
+  if (content?.byteLength !== blob.bytes) return false;
+  return computeDigest(content, digestAlgorithm(blob.digest as Digest)) === blob.digest;
 }
 
 /** Throws `not-found`, or `corrupt` while the result is read. */
@@ -65,6 +84,42 @@ export async function markDamaged(destination: Destination, digest: string): Pro
 export async function* blobsIn(batches: AsyncIterable<readonly Item[]>): AsyncGenerator<BlobItem> {
   for await (const batch of batches) {
     for (const item of batch) if (item.type === "blob") yield item;
+  }
+}
+
+/**
+ * Gives the small blobs to `work` in batches, a few at once. Yields the large blobs, and those that
+ * `work` returns because they need a closer look. It ends only when no call of `work` is running.
+ */
+export async function* afterBatches(
+  blobs: AsyncIterable<BlobItem>,
+  work: (batch: readonly BlobItem[]) => Promise<readonly BlobItem[]>,
+): AsyncGenerator<BlobItem> {
+  const running: Promise<readonly BlobItem[]>[] = [];
+  let batch: BlobItem[] = [];
+  let bytes = 0;
+  function start(): void {
+    const rest = work(batch);
+    // A failure is thrown when the batch's turn comes.
+    rest.catch(() => undefined);
+    running.push(rest);
+    batch = [];
+    bytes = 0;
+  }
+  try {
+    for await (const blob of blobs) {
+      if (blob.bytes > smallBytesMax) {
+        yield blob;
+        continue;
+      }
+      bytes += blob.bytes;
+      if (batch.push(blob) === batchBlobsMax || bytes >= batchBytesMax) start();
+      if (running.length === batchesInFlightMax) yield* (await running.shift()) ?? [];
+    }
+    if (batch.length > 0) start();
+    for (const rest of running) yield* await rest;
+  } finally {
+    await Promise.allSettled(running);
   }
 }
 

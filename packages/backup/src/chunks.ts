@@ -7,7 +7,7 @@ import { errorMessage, IoError } from "@sampan/env";
 import { computeDigest } from "@sampan/oci/model";
 import { type Destination, readWhole } from "./destinations/destination.ts";
 import type { Keys } from "./encryption.ts";
-import { decodeItems, encodeEnd, encodeItem } from "./items.ts";
+import { decodeItems, encodeBatch, encodedBytes, encodeEnd } from "./items.ts";
 import { backupFolder } from "./layout.ts";
 import type { Item } from "./source.ts";
 
@@ -16,6 +16,8 @@ export const chunkTargetBytes = 2 * 1024 * 1024;
 /** Stored or decompressed. It leaves room for the largest item after the target size. */
 export const chunkBytesMax = 20 * 1024 * 1024;
 export const chunksMax = 100_000;
+/** Each piece of output costs a trip through the thread pool. */
+const zlibChunkBytes = 512 * 1024;
 
 export interface Chunk {
   readonly bytes: number;
@@ -31,35 +33,40 @@ export interface Series {
 }
 
 export interface ChunkWriter {
-  add(item: Item): Promise<void>;
+  add(items: readonly Item[]): Promise<void>;
   finish(): Promise<Chunk[]>;
 }
 
 export function createChunkWriter(series: Series, targetBytes: number): ChunkWriter {
   const chunks: Chunk[] = [];
   let frames: Buffer[] = [];
+  let count = 0;
   let bytes = 0;
 
   async function flush(): Promise<void> {
     if (chunks.length === chunksMax) {
       throw new IoError("invalid", `the store exceeds a backup's limit of ${chunksMax} chunks`);
     }
-    const plain = Buffer.concat([...frames, encodeEnd(frames.length)]);
+    const plain = Buffer.concat([...frames, encodeEnd(count)]);
     frames = [];
+    count = 0;
     bytes = 0;
     const number = chunks.length + 1;
-    const compressed = await promisify(gzip)(plain, { level: 3 });
+    const compressed = await promisify(gzip)(plain, { level: 3, chunkSize: zlibChunkBytes });
     const stored = series.keys?.encrypt(number, compressed) ?? compressed;
     await series.destination.write(chunkPath(series, number), stored);
     chunks.push({ bytes: stored.length, digest: computeDigest(stored) });
   }
 
   return {
-    async add(item) {
-      const frame = encodeItem(item);
-      frames.push(frame);
-      bytes += frame.length;
-      if (bytes >= targetBytes) await flush();
+    async add(items) {
+      for (let start = 0, end = 0; start < items.length; start = end) {
+        do bytes += encodedBytes(items[end++] as Item);
+        while (end < items.length && bytes < targetBytes);
+        frames.push(encodeBatch(items.slice(start, end)));
+        count += end - start;
+        if (bytes >= targetBytes) await flush();
+      }
     },
     async finish() {
       if (frames.length > 0) await flush();
@@ -84,7 +91,10 @@ export async function* readChunk(
   const stored = await readStoredChunk(series, number, chunk);
   try {
     const compressed = series.keys?.decrypt(number, stored) ?? stored;
-    const plain = await promisify(gunzip)(compressed, { maxOutputLength: chunkBytesMax });
+    const plain = await promisify(gunzip)(compressed, {
+      maxOutputLength: chunkBytesMax,
+      chunkSize: zlibChunkBytes,
+    });
     for await (const batch of decodeItems([plain])) {
       if (batch.some(({ type }) => (type === "blob") !== (series.kind === "blobs"))) {
         throw new IoError("corrupt", "it has an item of the wrong type");

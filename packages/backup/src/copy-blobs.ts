@@ -2,8 +2,8 @@
 
 import { errorCode, errorMessage, IoError } from "@sampan/env";
 import { Semaphore } from "@sampan/env/async";
-import { checkBlob, forEachBlob } from "./blobs.ts";
-import type { Destination } from "./destinations/destination.ts";
+import { afterBatches, checkBlob, forEachBlob, isContentOf } from "./blobs.ts";
+import { batchesOf, type Destination } from "./destinations/destination.ts";
 import { blobPath, damagePath } from "./layout.ts";
 import { missingBlobsMax } from "./manifest.ts";
 import type { Meter } from "./progress.ts";
@@ -35,6 +35,7 @@ export async function copyBlobs(
   const repaired: string[] = [];
   const lost = new Map<string, string>();
   const turns = new Semaphore(Number.POSITIVE_INFINITY, { perKeyMax: 1 });
+  const batches = await batchesOf(destination);
   const weights = new Semaphore(weightInFlightMax);
 
   async function* read(blob: BlobItem, stopped: AbortSignal): AsyncGenerator<Uint8Array> {
@@ -61,10 +62,13 @@ export async function copyBlobs(
     }
   }
 
+  const isStored = ({ digest, bytes }: BlobItem, size: number | null | undefined): boolean =>
+    size === bytes && !damaged.has(damagePath(digest));
+
   async function copy(blob: BlobItem, stopped: AbortSignal): Promise<void> {
     const { digest, bytes } = blob;
     const path = blobPath(digest);
-    if (!damaged.has(damagePath(digest)) && (await destination.size(path)) === bytes) return;
+    if (isStored(blob, await destination.size(path))) return;
     try {
       await weights.run(Math.min(bytes, blobWeightMax), () =>
         destination.write(path, { bytes, stream: read(blob, stopped) }),
@@ -75,6 +79,10 @@ export async function copyBlobs(
       const problem = `the source has lost more than ${missingBlobsMax} blobs, such as ${digest}`;
       throw new IoError("missing-blobs", `${problem}; check that its blob storage is available`);
     }
+    countCopied(blob);
+  }
+
+  function countCopied({ digest, bytes }: BlobItem): void {
     // Another location of the same content may have failed earlier.
     lost.delete(digest);
     if (damaged.delete(damagePath(digest))) repaired.push(damagePath(digest));
@@ -84,12 +92,53 @@ export async function copyBlobs(
 
   async function copyInTurn(blob: BlobItem, stopped: AbortSignal): Promise<void> {
     await turns.run(1, () => copy(blob, stopped), { key: blob.digest });
-    counts.doneBlobs += 1;
-    counts.doneBytes += blob.bytes;
+    countDone([blob]);
+  }
+
+  function countDone(done: readonly BlobItem[]): void {
+    counts.doneBlobs += done.length;
+    for (const { bytes } of done) counts.doneBytes += bytes;
     meter.report("blobs");
   }
 
-  await forEachBlob(blobs, copyInTurn, signal);
+  /** Returns the blobs that the source did not supply intact. */
+  async function copyTogether(batch: readonly BlobItem[]): Promise<BlobItem[]> {
+    const sizes = await batches.sizes(batch.map(({ digest }) => blobPath(digest)));
+    const wanted = batch.filter((blob, index) => !isStored(blob, sizes[index]));
+    signal.throwIfAborted();
+    const contents = wanted.length === 0 ? [] : await session.readSmallBlobs?.(wanted);
+    const rest = new Set(wanted);
+    const files = wanted.flatMap((blob, index) => {
+      const content = contents?.[index];
+      if (!isContentOf(blob, content)) return [];
+      rest.delete(blob);
+      return [{ blob, path: blobPath(blob.digest), content }];
+    });
+    if (files.length > 0) await batches.write(files);
+    for (const { blob } of files) countCopied(blob);
+    countDone(batch.filter((blob) => !rest.has(blob)));
+    return [...rest];
+  }
+
+  /** Also returns the blobs whose content is being copied from another location. */
+  async function copyBatch(batch: readonly BlobItem[]): Promise<BlobItem[]> {
+    signal.throwIfAborted();
+    const own: BlobItem[] = [];
+    const busy: BlobItem[] = [];
+    for (const blob of batch) {
+      const isFree = turns.hasRoom(1, blob.digest);
+      if (isFree) void turns.acquire(1, { key: blob.digest });
+      (isFree ? own : busy).push(blob);
+    }
+    try {
+      return [...(await copyTogether(own)), ...busy];
+    } finally {
+      for (const { digest } of own) turns.release(1, digest);
+    }
+  }
+
+  const singles = session.readSmallBlobs === undefined ? blobs : afterBatches(blobs, copyBatch);
+  await forEachBlob(singles, copyInTurn, signal);
   await destination.sync();
   for (const path of repaired) await destination.remove(path);
   return lost;

@@ -141,8 +141,9 @@ async function write(
   meter.report("records");
   for await (const batch of session.items()) {
     signal.throwIfAborted();
+    await recordWriter.add(batch.filter(({ type }) => type !== "blob"));
+    await blobWriter.add(batch.filter(({ type }) => type === "blob"));
     for (const item of batch) {
-      await (item.type === "blob" ? blobWriter : recordWriter).add(item);
       if (item.type === "record") counts.records += 1;
       if (item.type === "file") files += 1;
       if (item.type === "blob") {

@@ -25,13 +25,29 @@ export async function* encodeItems(
   let count = 0;
   for await (const batch of batches) {
     count += batch.length;
-    if (batch.length > 0) yield Buffer.concat(batch.map(encodeItem));
+    if (batch.length > 0) yield encodeBatch(batch);
   }
   yield encodeEnd(count);
 }
 
 /** Throws `IoError` with the code `invalid` for an item that `decodeItems` would reject. */
 export function encodeItem(item: Item): Buffer {
+  return encodeBatch([item]);
+}
+
+/** Like `encodeItem` for each item, in one buffer. */
+export function encodeBatch(items: readonly Item[]): Buffer {
+  return encodeFrames(items.map(frameOf));
+}
+
+/** Returns the size of the item's frame. */
+export function encodedBytes(item: Item): number {
+  if (item.type === "record") return headerBytes + item.key.length + item.value.length;
+  if (item.type === "file") return headerBytes + Buffer.byteLength(item.path) + item.content.length;
+  return headerBytes + item.digest.length + 8 + Buffer.byteLength(item.location);
+}
+
+function frameOf(item: Item): Frame {
   const problem = problemOf(item);
   if (problem !== null) throw new IoError("invalid", `cannot back up an item: ${problem}`);
   switch (item.type) {
@@ -49,12 +65,13 @@ export function encodeItem(item: Item): Buffer {
 }
 
 export function encodeEnd(count: number): Buffer {
-  return frame(frameTypes.end, nothing, uint64(count));
+  return encodeFrames([frame(frameTypes.end, nothing, uint64(count))]);
 }
 
 /** Ends a response that failed after its status was sent. `decodeItems` throws the message. */
 export function encodeFailure(message: string): Buffer {
-  return frame(frameTypes.failure, nothing, Buffer.from(message.slice(0, failureCharsMax)));
+  const text = Buffer.from(message.slice(0, failureCharsMax));
+  return encodeFrames([frame(frameTypes.failure, nothing, text)]);
 }
 
 /**
@@ -73,29 +90,31 @@ export async function* decodeItems(
     pending.push(piece);
     pendingBytes += piece.byteLength;
     if (pendingBytes < neededBytes) continue;
-    let rest =
+    const bytes =
       pending.length === 1
         ? Buffer.from(piece.buffer, piece.byteOffset, piece.byteLength)
         : Buffer.concat(pending);
     let batch: Item[] = [];
-    for (neededBytes = frameBytes(rest); !ended && rest.length >= neededBytes; ) {
-      const nameEnd = headerBytes + rest.readUInt32BE(1);
-      const type = rest.readUInt8(0);
-      const content = rest.subarray(nameEnd, neededBytes);
+    let at = 0;
+    for (neededBytes = frameBytes(bytes, at); !ended && bytes.length - at >= neededBytes; ) {
+      const nameEnd = at + headerBytes + bytes.readUInt32BE(at + 1);
+      const type = bytes.readUInt8(at);
+      const content = bytes.subarray(nameEnd, at + neededBytes);
       if (type === frameTypes.end) {
         if (!content.equals(uint64(count))) throw corrupt("its end marker has the wrong count");
         ended = true;
       } else {
-        batch.push(decodeItem(type, rest.subarray(headerBytes, nameEnd), content));
+        batch.push(decodeItem(type, bytes.subarray(at + headerBytes, nameEnd), content));
         count += 1;
       }
-      rest = rest.subarray(neededBytes);
-      neededBytes = ended ? 1 : frameBytes(rest);
+      at += neededBytes;
+      neededBytes = ended ? 1 : frameBytes(bytes, at);
       if (batch.length === batchItemsMax) {
         yield batch;
         batch = [];
       }
     }
+    const rest = bytes.subarray(at);
     if (ended && rest.length > 0) throw corrupt("it has data after its end marker");
     if (batch.length > 0) yield batch;
     pending = rest.length === 0 ? [] : [rest];
@@ -104,11 +123,11 @@ export async function* decodeItems(
   if (!ended) throw corrupt(`it ends after ${count} items without an end marker`);
 }
 
-/** Returns the size of the frame that starts the buffer, or of a header if that is incomplete. */
-function frameBytes(bytes: Buffer): number {
-  if (bytes.length < headerBytes) return headerBytes;
-  const nameBytes = bytes.readUInt32BE(1);
-  const contentBytes = bytes.readUInt32BE(5);
+/** Returns the size of the frame at an offset, or of a header if that is incomplete. */
+function frameBytes(bytes: Buffer, at: number): number {
+  if (bytes.length - at < headerBytes) return headerBytes;
+  const nameBytes = bytes.readUInt32BE(at + 1);
+  const contentBytes = bytes.readUInt32BE(at + 5);
   if (nameBytes > nameBytesMax || contentBytes > contentBytesMax) {
     throw corrupt("an item exceeds the size limit");
   }
@@ -146,22 +165,40 @@ function problemOf(item: Item): string | null {
 
 /** A restore joins paths and locations to a directory, which they must not be able to leave. */
 function staysInside(path: string): boolean {
-  if (/[\\\p{Cc}]|^[a-z]:/iu.test(path)) return false;
-  return path.split("/").every((part) => part !== "" && part !== "." && part !== "..");
+  const hasBadPart = /(?:^|\/)\.{0,2}(?:\/|$)/.test(path);
+  return !hasBadPart && !/[\\\p{Cc}]|^[a-z]:/iu.test(path);
 }
 
-function frame(type: number, name: Uint8Array, content: Uint8Array): Buffer {
+interface Frame {
+  readonly type: number;
+  readonly name: Uint8Array;
+  readonly content: Uint8Array;
+}
+
+function frame(type: number, name: Uint8Array, content: Uint8Array): Frame {
   if (name.byteLength > nameBytesMax || content.byteLength > contentBytesMax) {
     const what = quoted(Buffer.from(name).toString());
     const limits = `${nameBytesMax} bytes for a key and ${contentBytesMax} for its content`;
     throw new IoError("invalid", `cannot back up ${what}: it exceeds the limit of ${limits}`);
   }
-  const bytes = Buffer.allocUnsafe(headerBytes + name.byteLength + content.byteLength);
-  bytes.writeUInt8(type, 0);
-  bytes.writeUInt32BE(name.byteLength, 1);
-  bytes.writeUInt32BE(content.byteLength, 5);
-  bytes.set(name, headerBytes);
-  bytes.set(content, headerBytes + name.byteLength);
+  return { type, name, content };
+}
+
+function bytesOf({ name, content }: Frame): number {
+  return headerBytes + name.length + content.length;
+}
+
+function encodeFrames(frames: readonly Frame[]): Buffer {
+  const bytes = Buffer.allocUnsafe(frames.reduce((sum, each) => sum + bytesOf(each), 0));
+  let at = 0;
+  for (const each of frames) {
+    bytes[at] = each.type;
+    bytes.writeUInt32BE(each.name.length, at + 1);
+    bytes.writeUInt32BE(each.content.length, at + 5);
+    bytes.set(each.name, at + headerBytes);
+    bytes.set(each.content, at + headerBytes + each.name.length);
+    at += bytesOf(each);
+  }
   return bytes;
 }
 

@@ -15,6 +15,11 @@ export interface BackupSession {
    * Throws `IoError` with the code `not-found` if the source has lost it.
    */
   readBlob(blob: BlobItem): Promise<AsyncIterable<Uint8Array>>;
+  /**
+   * Reads a batch of small blobs, at less cost than `readBlob`. Returns null for any that it does not
+   * supply, whatever the reason. The caller checks the contents, and asks `readBlob` for the rest.
+   */
+  readSmallBlobs?(blobs: readonly BlobItem[]): Promise<(Uint8Array | null)[]>;
   /** Idempotent. */
   close(): Promise<void>;
 }

@@ -1,10 +1,18 @@
 // Reads the whole of a backup and reports everything that is missing or damaged.
 
 import { type Env, IoError } from "@sampan/env";
-import { blobsIn, forEachBlob, markDamaged, readStoredBlob } from "./blobs.ts";
+import {
+  afterBatches,
+  blobsIn,
+  forEachBlob,
+  isContentOf,
+  markDamaged,
+  readStoredBlob,
+} from "./blobs.ts";
 import { findBackup } from "./catalog.ts";
 import { readChunk, readStoredChunk, type Series } from "./chunks.ts";
 import type { Destination } from "./destinations/destination.ts";
+import { blobPath } from "./layout.ts";
 import { type BackupInfo, describe } from "./manifest.ts";
 import { createMeter, type OnProgress } from "./progress.ts";
 import { lockForReading, type OpenOptions } from "./reader.ts";
@@ -103,7 +111,23 @@ export async function verifyBackup(
         }
       }
     }
-    await forEachBlob(listedBlobs(), verifyBlob, signal);
+    const batches = await destination.batches?.();
+    /** Returns the blobs that are not intact. */
+    async function verifyBatch(batch: readonly BlobItem[]): Promise<BlobItem[]> {
+      signal.throwIfAborted();
+      const files = batch.map(({ digest, bytes }) => ({ path: blobPath(digest), bytes }));
+      const contents = await batches?.read?.(files);
+      const rest: BlobItem[] = [];
+      for (const [index, blob] of batch.entries()) {
+        if (isContentOf(blob, contents?.[index])) {
+          counts.doneBlobs += 1;
+          counts.doneBytes += blob.bytes;
+        } else rest.push(blob);
+      }
+      report("blobs");
+      return rest;
+    }
+    await forEachBlob(afterBatches(listedBlobs(), verifyBatch), verifyBlob, signal);
     problems.sort();
     return { backup: describe(manifest), problems, problemCount, authenticated: keys !== null };
   } finally {

@@ -2,6 +2,9 @@
 // the code `disk-full` if there is no space.
 
 import { IoError } from "@sampan/env";
+import { forEachConcurrently, Semaphore } from "@sampan/env/async";
+
+const callsAtOnce = 16;
 
 export interface Destination {
   /** The directory or `s3://` URL, for messages. */
@@ -20,7 +23,40 @@ export interface Destination {
   sync(): Promise<void>;
   /** Frees the space of interrupted writes. Only writes of empty files may run at the same time. */
   removePartialWrites(): Promise<void>;
+  /** Returns null unless the destination has a cheaper way to handle many small files. */
+  batches?(): Promise<Batches | null>;
   close(): void;
+}
+
+export interface Batches {
+  /** Like `size` for each path. */
+  sizes(paths: readonly string[]): Promise<(number | null)[]>;
+  /** Like `write` for each file. After a failure, some of them may have been written. */
+  write(files: readonly { readonly path: string; readonly content: Uint8Array }[]): Promise<void>;
+  /** Returns null for a file that cannot be read or has another size. */
+  read?(
+    files: readonly { readonly path: string; readonly bytes: number }[],
+  ): Promise<(Uint8Array | null)[]>;
+}
+
+/** Returns the destination's own batches, or ones that make a call for each file. */
+export async function batchesOf(destination: Destination): Promise<Batches> {
+  const calls = new Semaphore(callsAtOnce);
+  return (
+    (await destination.batches?.()) ?? {
+      async sizes(paths) {
+        const sizes: (number | null)[] = paths.map(() => null);
+        await forEachConcurrently(paths, callsAtOnce, async (path, index) => {
+          sizes[index] = await calls.run(1, () => destination.size(path));
+        });
+        return sizes;
+      },
+      write: (files) =>
+        forEachConcurrently(files, callsAtOnce, ({ path, content }) =>
+          calls.run(1, () => destination.write(path, content)),
+        ),
+    }
+  );
 }
 
 export interface SizedStream {

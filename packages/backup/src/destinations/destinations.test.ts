@@ -3,12 +3,16 @@ import { mkdir, mkdtemp, readdir, rename, rm, stat, symlink, writeFile } from "n
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
-import { backUp, restore } from "../testing/fixtures.ts";
+import { blobPath } from "../layout.ts";
+import type { BackupSource, BlobItem } from "../source.ts";
+import { backUp, createTestEnv, digestOf, restore, signal } from "../testing/fixtures.ts";
 import {
   createMemoryDestination,
   createMemorySource,
   destinationConformance,
+  type MemorySource,
 } from "../testing/index.ts";
+import { verifyBackup } from "../verify.ts";
 import { createDirectoryDestination } from "./directory.ts";
 
 async function temporaryFolder(t: TestContext): Promise<string> {
@@ -62,4 +66,56 @@ test("a directory with other files is refused and left as it was", async (t) => 
     message: /part of the path is a file/,
   });
   assert.deepEqual(await readdir(folder), ["notes.txt"]);
+});
+
+/** Its batches omit the blob "omitted" and alter the blob "altered". */
+function inBatches(source: MemorySource, sizes: number[] = []): BackupSource {
+  const readSmallBlobs = async (blobs: readonly BlobItem[]) => {
+    sizes.push(blobs.length);
+    return blobs.map(({ digest, location }) => {
+      if (digest === digestOf("altered")) return Buffer.from("ALTERED");
+      return digest === digestOf("omitted") ? null : (source.contents.get(location) ?? null);
+    });
+  };
+  return { open: async (stop) => ({ ...(await source.open(stop)), readSmallBlobs }) };
+}
+
+for (const kind of ["memory", "directory"]) {
+  test(`${kind}: small blobs go in batches, and alone if a batch does not supply them`, async (t) => {
+    const destination =
+      kind === "memory"
+        ? createMemoryDestination()
+        : createDirectoryDestination(await temporaryFolder(t));
+    const alone = ["omitted", "altered", "x".repeat(65_537)];
+    const many = Array.from({ length: 130 }, (_, index) => `blob ${index}`);
+    const blobs = ["", "twice", "twice", ...alone, ...many, "twice"];
+    const source = createMemorySource({ blobs });
+    const sizes: number[] = [];
+    const first = await backUp(inBatches(source, sizes), destination);
+    assert.equal(first.copiedBlobs, new Set(blobs).size);
+    assert.deepEqual(source.reads.sort(), alone.map(digestOf).sort());
+    assert.equal(sizes.length, 2);
+    assert.deepEqual((await restore(destination)).blobs, blobs);
+
+    await destination.write(blobPath(digestOf("blob 1")), Buffer.from("BLOB 1"));
+    await destination.write(blobPath(digestOf("blob 2")), Buffer.from("blob 2 and more"));
+    await destination.remove(blobPath(digestOf("blob 4")));
+    const problems = async () =>
+      (await verifyBackup(createTestEnv(), destination, {}, signal)).problemCount;
+    assert.equal(await problems(), 3);
+    assert.equal((await backUp(inBatches(source), destination)).copiedBlobs, 3);
+    assert.equal(await problems(), 0);
+  });
+}
+
+test("a batch that cannot be written fails the backup and leaves no partial files", async (t) => {
+  const folder = await temporaryFolder(t);
+  const destination = createDirectoryDestination(folder);
+  await backUp(createMemorySource(), destination);
+  await symlink(join(folder, "absent", "volume"), join(folder, "blobs"));
+  await assert.rejects(backUp(inBatches(createMemorySource({ blobs: ["a", "b"] })), destination), {
+    code: "io",
+    message: /cannot write /,
+  });
+  assert.deepEqual(await readdir(join(folder, ".partial")), []);
 });

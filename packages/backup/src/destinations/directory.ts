@@ -5,7 +5,8 @@ import { mkdir, open, opendir, rename, rm, rmdir, stat, writeFile } from "node:f
 import { dirname, join, resolve } from "node:path";
 import { errorCode, errorMessage, IoError } from "@sampan/env";
 import { isBackupId } from "../layout.ts";
-import type { Destination, SizedStream } from "./destination.ts";
+import { isOnLocalDisk, SmallFiles } from "../small-files.ts";
+import type { Batches, Destination, SizedStream } from "./destination.ts";
 
 const partialFolder = ".partial";
 /** File systems and file servers create these at the top of a volume. */
@@ -111,8 +112,24 @@ export function createDirectoryDestination(directory: string): Destination {
     return work.catch((error: unknown) => Promise.reject(explain(operation, path, error)));
   }
 
+  const smallFiles = new SmallFiles();
+  const batches: Batches = {
+    sizes: (paths) =>
+      explained("read", "", smallFiles.sizes(paths.map((path) => `${root}/${path}`))),
+    read: (files) =>
+      smallFiles.read(files.map(({ path, bytes }) => ({ path: `${root}/${path}`, bytes }))),
+    write(files) {
+      const prefix = join(root, partialFolder, randomUUID());
+      const placed = files.map(({ path, content }, index) => {
+        return { path: `${root}/${path}`, partial: `${prefix}-${index}`, content };
+      });
+      return explained("write", "", smallFiles.write(placed));
+    },
+  };
+
   return {
     name: root,
+    batches: async () => ((await isOnLocalDisk(root)) ? batches : null),
     write: (path, content) => explained("write", path, write(path, content)),
     read: (path) => explained("read", path, read(path)),
     size: async (path) =>

@@ -40,7 +40,8 @@ async function open(context: TestContext, script: Partial<Record<string, Reply[]
   };
   const seen: string[] = [];
   const server = createServer(({ method = "", url = "" }, response) => {
-    const name = method === "GET" ? (url.endsWith("/items") ? "items" : "blob") : method;
+    const other = url.endsWith("/blobs") ? "batch" : method;
+    const name = method === "GET" ? (url.endsWith("/items") ? "items" : "blob") : other;
     const list = replies[name] ?? [];
     seen.push(name);
     ((list.length > 1 ? list.shift() : list[0]) ?? hang)(response);
@@ -73,6 +74,20 @@ test("a blob read continues after a cut, a reset and errors of a proxy", async (
   const whole: Reply = (response) => response.end("0123456789");
   const { read } = await open(context, { blob: [cut, reset, status(503), status(404), whole] });
   assert.equal(await read(), "0123456789");
+});
+
+test("a failed batch supplies nothing, and a registry without batches is not asked for long", async (context) => {
+  const content = Buffer.from("0123456789");
+  const file = encodeItem({ type: "file", path: blob.location, content });
+  const whole = items(Buffer.concat([file, encodeEnd(1)]));
+  const { session, seen } = await open(context, {
+    batch: [reset, status(503), whole, status(404)],
+  });
+  const read = () => session.readSmallBlobs?.([{ ...blob, location: "aa/2" }, blob]);
+  assert.deepEqual([await read(), await read()].flat(), [null, null, null, null]);
+  assert.deepEqual(await read(), [null, content]);
+  for (let count = 0; count < 10; count += 1) assert.deepEqual(await read(), [null, null]);
+  assert.equal(seen.filter((name) => name === "batch").length, 3 + 8);
 });
 
 test("a blob read gives up if the registry stays away", async (context) => {

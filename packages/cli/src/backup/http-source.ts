@@ -25,6 +25,9 @@ import {
 const retryForMs = 300_000;
 const backoff = { firstMs: 250, maxMs: 10_000 };
 const releaseTimeoutMs = 5_000;
+/** After this many in a row, no registry behind the URL is taken to have the route for batches. */
+const batchRefusalsMax = 8;
+const batchBytesMax = 16 * 1024 * 1024;
 
 export interface HttpSourceDeps {
   readonly clock: Clock;
@@ -78,6 +81,7 @@ async function openSession(deps: HttpSourceDeps, signal: AbortSignal): Promise<B
       origin: originOf(server, response),
       items: () => readItems(server, response, ended.signal),
       readBlob: async (blob) => readBlob(deps, { path, blob }, ended.signal),
+      readSmallBlobs: smallBlobReader(server, path, ended.signal),
       close,
     };
   } catch (error) {
@@ -133,6 +137,32 @@ async function* readItems(
       error,
     );
   }
+}
+
+/** Any failure leaves the blobs to `readBlob`, which retries and reports it. */
+function smallBlobReader(
+  server: ServerClient,
+  path: string,
+  signal: AbortSignal,
+): NonNullable<BackupSession["readSmallBlobs"]> {
+  let refusals = 0;
+  return async (wanted) => {
+    const contents = new Map<string, Uint8Array>();
+    const blobs = wanted.map(({ location, bytes }) => ({ location, bytes }));
+    try {
+      if (refusals >= batchRefusalsMax) return wanted.map(() => null);
+      const response = await server.download(`${path}/blobs`, signal, { blobs });
+      const body = await response.bytes(batchBytesMax);
+      if (response.status === 200) refusals = 0;
+      else if (response.status < 500 && response.status !== 429) refusals += 1;
+      for await (const items of response.status === 200 ? decodeItems([body]) : []) {
+        for (const item of items) if (item.type === "file") contents.set(item.path, item.content);
+      }
+    } catch {
+      signal.throwIfAborted();
+    }
+    return wanted.map(({ location }) => contents.get(location) ?? null);
+  };
 }
 
 /** After a failure, this requests the blob again and skips the bytes that it has yielded. */

@@ -6,6 +6,10 @@
 //   DELETE /system/backups/ID                   200, also if it is gone
 //   GET    /system/backups/ID/items             200, the item stream of @sampan/backup/items
 //   GET    /system/backups/ID/blobs/DIGEST?location=…&bytes=…    200, the content; 404 if it is lost
+//   POST   /system/backups/ID/blobs             200, an item stream with a file for each small blob
+//
+// The last takes `{"blobs": [{"location", "bytes"}]}`, and names each file by its location. It leaves out
+// the blobs that it cannot read. Registries before 0.4.0 lack it.
 //
 // Once a hold has lapsed, the routes that need it respond with 412. An item stream that fails ends
 // without its end marker. Each request may reach a different registry of the installation.

@@ -56,8 +56,11 @@ export interface ServerClient {
   ): Promise<ApiResponse>;
   /** Streams the body as text until `signal` aborts or the server closes it. Throws unless 2xx. */
   stream(path: string, signal: AbortSignal): Promise<AsyncIterable<string>>;
-  /** Starts a GET of any size. Returns the response whatever its status. Throws if none arrives. */
-  download(path: string, signal: AbortSignal): Promise<HttpResponse>;
+  /**
+   * Starts a GET of any size, or a POST if there is a body. Returns the response whatever its status.
+   * Throws if none arrives.
+   */
+  download(path: string, signal: AbortSignal, body?: object): Promise<HttpResponse>;
   /** Converts an error response into the failure to throw. */
   refused(answer: ApiResponse): CommandFailure;
 }
@@ -104,8 +107,10 @@ export function createServerClient(
     );
   };
   const streaming = createTransport(streamStallMs);
-  const download: ServerClient["download"] = (path, signal) =>
-    reached(url, () => request(streaming, path, { method: "GET", headers: {}, signal }));
+  const download: ServerClient["download"] = (path, signal, body) => {
+    const method = body === undefined ? "GET" : "POST";
+    return reached(url, () => request(streaming, path, { method, body, headers: {}, signal }));
+  };
   return {
     url,
     user,

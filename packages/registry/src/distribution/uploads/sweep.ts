@@ -37,6 +37,8 @@ export const unnamedGraceMs = 60 * 60_000;
 const bytesIntervalMs = 30 * 60_000;
 const uploadsPage = 256;
 const locationsPage = 2_048;
+/** The embedded store answers them without yielding, so requests wait meanwhile. */
+const lookupsTogether = 256;
 /** The limit of orphaned locations that are tracked. Further ones wait for a later pass. */
 const watchedMax = 100_000;
 
@@ -121,7 +123,12 @@ async function sweepBytes(env: Env, deps: SweepDeps, { unnamed, signal }: Watch)
   let after: BlobLocation | null = null;
   while (!signal.aborted) {
     const page: BlobLocation[] = await deps.blobs.list(after, locationsPage);
-    const owners = await withSnapshot(deps.store, (reader) => findLocations(reader, page));
+    const owners: unknown[] = [];
+    for (let start = 0; start < page.length; start += lookupsTogether) {
+      if (start > 0) await env.clock.sleep(0);
+      const some = page.slice(start, start + lookupsTogether);
+      owners.push(...(await withSnapshot(deps.store, (reader) => findLocations(reader, some))));
+    }
     for (const [index, location] of page.entries()) {
       if (owners[index] !== null || seen.size >= watchedMax) continue;
       const sinceMs = unnamed.get(location) ?? nowMs;

@@ -46,8 +46,13 @@ const omittedPrefixes: readonly string[] = [
 
 /** Returns false for a record that is meaningful only in the installation that wrote it. */
 export function isBackedUp({ key, value }: Entry): boolean {
-  const start = String.fromCharCode(...key.subarray(0, 3));
-  if (start.startsWith(keyPrefixes.location))
+  if (hasPrefix(key, keyPrefixes.location))
     return readable(value, decodeLocation)?.type !== "upload";
-  return !omittedPrefixes.some((prefix) => start.startsWith(prefix));
+  return !omittedPrefixes.some((prefix) => hasPrefix(key, prefix));
+}
+
+/** It allocates nothing, because a backup calls it several times for every record. */
+export function hasPrefix(key: Key, prefix: string): boolean {
+  for (let at = 0; at < prefix.length; at += 1) if (key[at] !== prefix.charCodeAt(at)) return false;
+  return true;
 }

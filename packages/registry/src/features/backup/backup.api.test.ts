@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { request } from "node:http";
 import type { AddressInfo } from "node:net";
-import { decodeItems } from "@sampan/backup/items";
+import { decodeItems, encodeEnd, encodeItem } from "@sampan/backup/items";
 import type { Item } from "@sampan/backup/source";
 import { computeDigest } from "@sampan/oci/model";
 import { basic } from "../../auth/testing/auth-world.ts";
@@ -65,7 +65,19 @@ check("a backup is read through its hold, also in read-only mode, and is audited
     codeOf(await api.call(`GET ${hold}/blobs/x?location=../x&bytes=7`)),
     "404 NOT_FOUND",
   );
+  const absent = location.replace(/.$/, (last) => (last === "0" ? "1" : "0"));
+  const blobs = ["../x", absent, location].map((each) => ({ location: each, bytes: 7 }));
+  const readBlobs = (body: object) => api.call(`POST ${hold}/blobs`, { body });
+  const batch = await readBlobs({ blobs });
+  assert.equal(
+    batch.text,
+    String(Buffer.concat([encodeItem({ type: "file", path: location, content }), encodeEnd(1)])),
+  );
+  for (const tooMuch of [Array(129).fill(blobs[2]), [{ location, bytes: 65_537 }]]) {
+    assert.match(codeOf(await readBlobs({ blobs: tooMuch })), /^4(00|22) /);
+  }
   assert.equal((await api.call(`DELETE ${hold}`)).status, 200);
+  assert.equal(codeOf(await readBlobs({ blobs })), "412 PRECONDITION");
 
   await api.call("PUT /api/v2.0/configurations", { body: { read_only: false } });
   for (const what of [`PUT ${hold}`, `GET ${hold}/items`, getBlob]) {

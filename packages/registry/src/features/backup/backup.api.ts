@@ -8,11 +8,13 @@ import { denyIfExpiring } from "../../management/delegation.ts";
 import { commitFailed, failed } from "../../management/failure.ts";
 import type { ApiReply, ApiRequest, Context, Route } from "../../management/route.ts";
 import { reply } from "../../management/route.ts";
+import { withSnapshot } from "../../meta/snapshot.ts";
 import type { ApiBackupHold } from "../../schema/index.ts";
 import { backupHoldSchema, backupOriginHeader, backupsPath } from "../../schema/index.ts";
 import {
   createHold,
   deleteHold,
+  hasHold,
   holdLifeMs,
   holdRenewMs,
   holdsMax,
@@ -21,10 +23,12 @@ import {
   tooManyMessage,
 } from "./holds.store.ts";
 import type { BackupDeps, Reading } from "./reading.ts";
+import type { ReadSmallBlobs } from "./small-blobs.ts";
 
 export interface BackupRouteDeps extends BackupDeps {
   /** The item streams that this process is sending. Each has a snapshot, so they are limited. */
   readonly streams: Set<Readable>;
+  readonly readSmallBlobs: ReadSmallBlobs;
 }
 
 /**
@@ -46,6 +50,23 @@ const blobQuery = {
   properties: {
     location: { type: "string", maxLength: 128 },
     bytes: { type: "integer", minimum: 0 },
+  },
+} as const;
+const smallBlobsBody = {
+  type: "object",
+  required: ["blobs"],
+  properties: {
+    blobs: {
+      type: "array",
+      maxItems: 128,
+      items: {
+        ...blobQuery,
+        properties: {
+          ...blobQuery.properties,
+          bytes: { type: "integer", minimum: 0, maximum: 64 * 1024 },
+        },
+      },
+    },
   },
 } as const;
 
@@ -94,6 +115,15 @@ const routes: readonly Route<BackupRouteDeps>[] = [
     access,
     schema: { params: blobParams, query: blobQuery },
     handle: getBlob,
+  },
+  {
+    operation: "sampanReadBackupBlobs",
+    method: "POST",
+    path: `${backupsPath}/:backup/blobs`,
+    access,
+    evenReadOnly: true,
+    schema: { params: holdParams, body: smallBlobsBody },
+    handle: readBlobs,
   },
 ];
 
@@ -197,6 +227,30 @@ async function getBlob(
   } catch (error) {
     return readFailed(error);
   }
+}
+
+async function readBlobs(
+  { store }: Context,
+  request: ApiRequest<
+    { readonly backup: string },
+    unknown,
+    { readonly blobs: Parameters<ReadSmallBlobs>[0] }
+  >,
+  deps: BackupRouteDeps,
+): Promise<ApiReply> {
+  const id = request.params.backup;
+  if (!(await withSnapshot(store, (reader) => hasHold(reader, id)))) {
+    return failed("precondition", lapsedMessage(id));
+  }
+  const { encodeBatch, encodeEnd } = await import("@sampan/backup/items");
+  const { blobs } = request.body;
+  const contents = await deps.readSmallBlobs(blobs);
+  const files = blobs.flatMap(({ location }, index) => {
+    const content = contents[index];
+    return content ? [{ type: "file", path: location, content } as const] : [];
+  });
+  const body = Buffer.concat([encodeBatch(files), encodeEnd(files.length)]);
+  return { status: 200, headers: binary, body };
 }
 
 /** Rethrows an unexpected error. */

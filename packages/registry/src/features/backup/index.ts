@@ -9,6 +9,7 @@ import { withDeps } from "../../management/route.ts";
 import { backupRoutes } from "./backup.api.ts";
 import { deferringBlobs, runDeferredDeletions } from "./deferred-deletions.job.ts";
 import type { BackupDeps } from "./reading.ts";
+import type { ReadSmallBlobs } from "./small-blobs.ts";
 import { backupStatusRoutes } from "./status.api.ts";
 
 export type { BackupHost } from "./reading.ts";
@@ -21,9 +22,14 @@ export interface BackupFeature extends Feature {
 
 export function createBackupFeature(env: Env, deps: BackupDeps): BackupFeature {
   const streams = new Set<Readable>();
+  let reader: Promise<ReadSmallBlobs> | undefined;
+  const readSmallBlobs: ReadSmallBlobs = async (wanted) => {
+    reader ??= import("./small-blobs.ts").then((each) => each.createSmallBlobReader(deps.blobs));
+    return (await reader)(wanted);
+  };
   return {
     routes: [
-      ...withDeps({ ...deps, streams }, backupRoutes),
+      ...withDeps({ ...deps, streams, readSmallBlobs }, backupRoutes),
       ...withDeps(deps, backupStatusRoutes),
     ],
     loops: [{ run: (signal) => runDeferredDeletions(env, deps, signal) }],
@@ -33,7 +39,7 @@ export function createBackupFeature(env: Env, deps: BackupDeps): BackupFeature {
     source: {
       async open(signal) {
         const { openSession } = await import("./source.ts");
-        return openSession(env, deps, signal);
+        return { ...(await openSession(env, deps, signal)), readSmallBlobs };
       },
     },
     blobs: deferringBlobs(env, deps),

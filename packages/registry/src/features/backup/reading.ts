@@ -19,7 +19,7 @@ import { withSnapshot } from "../../meta/snapshot.ts";
 import type { ApiBackupOrigin, ApiBackupSchedule } from "../../schema/index.ts";
 import { readConfiguration } from "../configuration/configuration.store.ts";
 import { formatVersion } from "../system/installation.store.ts";
-import { isBackedUp } from "./backup-keys.store.ts";
+import { hasPrefix, isBackedUp } from "./backup-keys.store.ts";
 import { hasHold, holdRenewMs, lapsedMessage } from "./holds.store.ts";
 import { millisecondsOf, readIds } from "./origin.store.ts";
 
@@ -53,7 +53,7 @@ export interface Reading {
 
 /** The number of records in a page adapts to stay near `pageBytes`, because some are large. */
 const pageRecordsFirst = 64;
-const pageRecordsMax = 256;
+const pageRecordsMax = 1_024;
 const pageBytes = 1024 * 1024;
 
 /** Fixes the backup's point in time. Throws `IoError` with the code `lapsed` without the hold. */
@@ -130,6 +130,7 @@ async function* readRecords(env: Env, snapshot: Reader, blobs: BlobStore): Async
     const items: Item[] = [];
     for (const entry of entries.filter(isBackedUp)) {
       items.push({ type: "record", key: entry.key, value: entry.value });
+      if (!mayNameBlob(entry)) continue;
       const blob = await blobOf(entry, blobs);
       if (blob !== null) items.push(blob);
     }
@@ -144,10 +145,13 @@ async function* readRecords(env: Env, snapshot: Reader, blobs: BlobStore): Async
   }
 }
 
+function mayNameBlob({ key }: Entry): boolean {
+  return hasPrefix(key, keyPrefixes.blob) || hasPrefix(key, keyPrefixes.content);
+}
+
 /** Condemned content is included, because a push can still revive it. An unreadable record names no bytes. */
 async function blobOf({ key, value }: Entry, blobs: BlobStore): Promise<BlobItem | null> {
-  const prefix = String.fromCharCode(...key.subarray(0, 2));
-  if (prefix === keyPrefixes.blob) {
+  if (hasPrefix(key, keyPrefixes.blob)) {
     const blob = readable(value, decodeBlob);
     return (
       blob && {
@@ -158,7 +162,6 @@ async function blobOf({ key, value }: Entry, blobs: BlobStore): Promise<BlobItem
       }
     );
   }
-  if (prefix !== keyPrefixes.content) return null;
   const content = readable(value, decodeContent)?.content;
   if (content?.type !== "location") return null;
   // A manifest's record has no size. If its bytes are lost, reading them reports that.

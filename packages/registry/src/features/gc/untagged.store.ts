@@ -50,6 +50,31 @@ export async function isManifestNeeded(
   return (await reader.get(manifestKey(repository, subject))) !== null;
 }
 
+/** Tags per scan of `mayBeUntagged`. */
+const tagsMax = 1_000;
+
+/**
+ * Leaves out the manifests that one scan shows to have a tag, which saves a scan for each. They must be
+ * in key order and close together.
+ */
+export async function mayBeUntagged<Manifest extends { readonly digest: Digest }>(
+  reader: Reader,
+  repository: RepositoryName,
+  manifests: readonly Manifest[],
+): Promise<Manifest[]> {
+  const [first, last] = [manifests[0], manifests.at(-1)];
+  if (first === undefined || last === undefined) return [];
+  const { start } = manifestTagsRange(repository, first.digest);
+  const { end } = manifestTagsRange(repository, last.digest);
+  const tagged = new Set<Digest>();
+  for (const { key } of await reader.scan({ start, end }, { limit: tagsMax, keysOnly: true })) {
+    const segments = readKey(key);
+    segments.text();
+    tagged.add(segments.digest());
+  }
+  return manifests.filter(({ digest }) => !tagged.has(digest));
+}
+
 /** Returns true if an index of the repository that is not in `gone` lists the manifest. */
 export function hasParent(reader: Reader, of: ManifestOf, gone: ManifestSet): Promise<boolean> {
   return hasOther(reader, { digest: of.digest, kind: "child", repository: of.repository }, gone);

@@ -18,7 +18,13 @@ import { isReadOnly } from "../configuration/configuration.store.ts";
 import { readImmutableTags } from "../immutability/immutable-tags.store.ts";
 import { hasTrash } from "../trash/entries/capture.store.ts";
 import { readSparedUntil } from "../trash/restore/restored.store.ts";
-import { isManifestNeeded, type ManifestSet, manifestName, ownBlobs } from "./untagged.store.ts";
+import {
+  isManifestNeeded,
+  type ManifestSet,
+  manifestName,
+  mayBeUntagged,
+  ownBlobs,
+} from "./untagged.store.ts";
 
 export interface UntaggedWalk {
   /** Manifests pushed since then stay. Wall clock, milliseconds since the epoch. */
@@ -167,7 +173,7 @@ async function eachUnneeded(
     const page = await withSnapshot(store, async (reader) => {
       const { manifests, more } = await listManifests(reader, repository, cursor);
       const old = manifests.filter(({ pushedMs }) => pushedMs < of.sinceMs);
-      const unneeded = await unneededOf(reader, old, of);
+      const unneeded = await unneededOf(reader, await mayBeUntagged(reader, repository, old), of);
       return { unneeded, last: manifests.at(-1)?.digest ?? null, more };
     });
     for (const manifest of page.unneeded) {

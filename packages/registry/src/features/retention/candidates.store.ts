@@ -30,7 +30,8 @@ import { readSparedUntil } from "../trash/restore/restored.store.ts";
 import type { Candidate } from "./evaluation.core.ts";
 import { type PushedManifest, readLastPulls } from "./pull-times.store.ts";
 
-const manifestsPage = 250;
+/** Each costs six reads, which the embedded store may answer without yielding to requests. */
+const manifestsPage = 100;
 const tagsPage = 2_000;
 /** A page of manifests with more tags than this fails the repository's task. */
 const pageTagsMax = 200_000;

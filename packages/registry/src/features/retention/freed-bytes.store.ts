@@ -1,7 +1,7 @@
 // Counts the bytes that deletions free. A blob counts once, and only if no manifest that remains, in any
 // repository of any project, references it.
 
-import type { Key, Reader } from "@sampan/kv/txn";
+import type { Entry, Key, Reader } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
 import { decodeBlob } from "../../content/blobs/blob-records.ts";
 import { heldBlobs } from "../../content/blobs/manifest-blobs.ts";
@@ -63,16 +63,20 @@ export async function userOf(
 
 async function isReferenced(reader: Reader, blob: Digest, gone: ManifestSet): Promise<boolean> {
   let range = { ...referencesRange(blob, "blob", null), end: holdsRange(blob).start };
+  const remains = ({ key }: Entry): boolean => {
+    const segments = readKey(key);
+    segments.digest();
+    segments.u8();
+    const repository = segments.text() as RepositoryName;
+    return !gone.has(manifestName({ repository, digest: segments.digest() }));
+  };
+  // Most blobs have few references, and a forward scan costs less.
+  const first = await reader.scan(range, { limit: firstReferencesPage, keysOnly: true });
+  if (first.length < firstReferencesPage) return first.some(remains);
   for (let limit = firstReferencesPage; ; limit = referencesPage) {
     // A run visits repositories in key order, so a reference that remains is most likely at the end.
     const entries = await reader.scan(range, { limit, reverse: true, keysOnly: true });
-    for (const { key } of entries) {
-      const segments = readKey(key);
-      segments.digest();
-      segments.u8();
-      const repository = segments.text() as RepositoryName;
-      if (!gone.has(manifestName({ repository, digest: segments.digest() }))) return true;
-    }
+    if (entries.some(remains)) return true;
     const last = entries[limit - 1];
     if (last === undefined) return false;
     range = { start: range.start, end: Buffer.from(last.key) };

@@ -57,6 +57,7 @@ const samples: Readonly<Record<string, (targets: Targets) => Sample>> = {
   sampanDeleteImportedContent: () => ({ body: { repository: "library/none" } }),
   sampanUpdateImportLedger: () => ({ body: { entries: [] } }),
   sampanGetBackupBlob: () => ({ query: "location=none&bytes=0" }),
+  sampanReadBackupBlobs: () => ({ body: { blobs: [] } }),
   ListWebhookJobs: () => ({ query: "policy_id=1" }),
   headProject: () => ({ query: "project_name=none" }),
   sampanSearchArtifacts: () => ({ query: "q=v" }),

@@ -1,0 +1,118 @@
+// The thread of small-files.ts. It is JavaScript because Node 20 gives worker threads no loader, so the
+// same file runs from source and when built.
+
+import fs from "node:fs";
+import { dirname } from "node:path";
+import { promisify } from "node:util";
+import { parentPort } from "node:worker_threads";
+
+/** @typedef {import("./small-files-messages.ts").Answer} Answer */
+/** @typedef {import("./small-files-messages.ts").NewFile} NewFile */
+/** @typedef {import("./small-files-messages.ts").Request} Request */
+/** @typedef {import("./small-files-messages.ts").SizedFile} SizedFile */
+
+/** Concurrent syncs share the file system's commits. They leave a part of the thread pool to others. */
+const syncsAtOnce = 12;
+const fsync = promisify(fs.fsync);
+/** @type {Promise<unknown>} */
+let lastSyncs = Promise.resolve();
+
+/**
+ * Fills `content` with one file after the other. Returns which of them could be read.
+ * @param {readonly SizedFile[]} files
+ * @param {Uint8Array} content
+ */
+function read(files, content) {
+  let offset = 0;
+  return files.map(({ path, bytes }) => {
+    const start = offset;
+    offset += bytes;
+    try {
+      const fd = fs.openSync(path, "r");
+      try {
+        // The extra byte reveals a longer file. The next file overwrites it.
+        return fs.readSync(fd, content, start, bytes + 1, 0) === bytes;
+      } finally {
+        fs.closeSync(fd);
+      }
+    } catch {
+      return false;
+    }
+  });
+}
+
+/**
+ * @param {readonly NewFile[]} files
+ * @param {Uint8Array} content
+ */
+async function write(files, content) {
+  /** @type {number[]} */
+  const descriptors = [];
+  try {
+    try {
+      let offset = 0;
+      for (const { partial, bytes } of files) {
+        const fd = inFolder(partial, () => fs.openSync(partial, "wx", 0o600));
+        descriptors.push(fd);
+        for (const end = offset + bytes; offset < end; ) {
+          offset += fs.writeSync(fd, content, offset, end - offset);
+        }
+      }
+      const syncs = lastSyncs.then(() => syncAll(descriptors));
+      lastSyncs = syncs.catch(() => undefined);
+      await syncs;
+    } finally {
+      for (const fd of descriptors) fs.closeSync(fd);
+    }
+    for (const { partial, path } of files) inFolder(path, () => fs.renameSync(partial, path));
+  } catch (error) {
+    for (const { partial } of files) fs.rmSync(partial, { force: true });
+    throw error;
+  }
+}
+
+/**
+ * Waits for every sync, also after a failure, because the caller then closes the descriptors.
+ * @param {readonly number[]} descriptors
+ */
+async function syncAll(descriptors) {
+  const remaining = descriptors.values();
+  const lanes = Array.from({ length: syncsAtOnce }, async () => {
+    for (const fd of remaining) await fsync(fd);
+  });
+  await Promise.allSettled(lanes);
+  await Promise.all(lanes);
+}
+
+/**
+ * @template T
+ * @param {string} path
+ * @param {() => T} create
+ */
+function inFolder(path, create) {
+  try {
+    return create();
+  } catch (error) {
+    if (/** @type {NodeJS.ErrnoException} */ (error).code !== "ENOENT") throw error;
+    fs.mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
+    return create();
+  }
+}
+
+/** @param {Request} request */
+async function perform(request) {
+  if (request.type === "write") return await write(request.files, request.content);
+  if (request.type === "sizes") {
+    return request.paths.map((path) => fs.statSync(path, { throwIfNoEntry: false })?.size ?? null);
+  }
+  const content = new Uint8Array(request.files.reduce((sum, { bytes }) => sum + bytes, 1));
+  return { content, areRead: read(request.files, content) };
+}
+
+parentPort?.on("message", (/** @type {{ id: number, request: Request }} */ { id, request }) => {
+  const send = (/** @type {Answer} */ answer) => parentPort?.postMessage(answer);
+  perform(request).then(
+    (value) => send({ id, value }),
+    ({ message, code, syscall }) => send({ id, failure: { message, code, syscall } }),
+  );
+});
