@@ -27,7 +27,7 @@ const pullsPerSecond = 200;
 const pulledTags = 100;
 const samples = 9;
 const copiesAtOnce = 16;
-/** A registry begins to build or check its list index a minute after its start. Pull times are written sooner. */
+/** A registry begins to build or check its list index a minute after its start. */
 const indexStartMs = 63_000;
 const polling = { timeoutMs: 3_600_000, pollMs: 250 };
 

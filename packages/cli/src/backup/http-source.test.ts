@@ -76,7 +76,7 @@ test("a blob read continues after a cut, a reset and errors of a proxy", async (
   assert.equal(await read(), "0123456789");
 });
 
-test("a failed batch supplies nothing, and a registry without batches is not asked for long", async (context) => {
+test("a failed batch supplies nothing, and repeated refusals end the batches", async (context) => {
   const content = Buffer.from("0123456789");
   const file = encodeItem({ type: "file", path: blob.location, content });
   const whole = items(Buffer.concat([file, encodeEnd(1)]));

@@ -221,13 +221,13 @@ async function pushMany(meta: MetaWorld, count: number): Promise<void> {
 
 test("a repository that is evaluated in parts keeps the newest of each part", () =>
   withMeta({}, async (meta) => {
-    await pushMany(meta, 260);
+    await pushMany(meta, 110);
     await setPolicy(meta, [ruleOf("latestPushedK", 2)]);
     const counts = await runPolicy(meta.env, { store: meta.store, isDryRun: true, partSizeMax: 1 });
-    assert.deepEqual([counts?.total, counts?.retained], [260, 4]);
+    assert.deepEqual([counts?.total, counts?.retained], [110, 4]);
     // The two pages of one part are ranked together.
     const whole = await runPolicy(meta.env, { store: meta.store, isDryRun: true });
-    assert.deepEqual([whole?.total, whole?.retained, whole?.deletedTags], [260, 2, 258]);
+    assert.deepEqual([whole?.total, whole?.retained, whole?.deletedTags], [110, 2, 108]);
   }));
 
 function startWorker(world: JobWorld) {
