@@ -5,10 +5,10 @@
 import { setMaxListeners } from "node:events";
 import { type Clock, type Env, errorCode, errorMessage, IoError } from "@sampan/env";
 import { Semaphore, unlessAborted } from "@sampan/env/async";
+import { HangDetector } from "../txn/hang-detector.ts";
 import type { ConnectionSettings } from "./connection-settings.ts";
 import { type Connection, Connector, disconnect, within } from "./connector.ts";
 import { isTimeout, NoReplyError, queryError, readOnlyState } from "./errors.ts";
-import { HangDetector } from "./hang-detector.ts";
 
 export interface DatabaseOptions {
   readonly connectionsMax: number;

@@ -5,8 +5,8 @@ import { type TestContext, test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { IoError } from "@sampan/env";
 import { commit, committed, contents, get, key, write } from "../txn/conformance/text.ts";
+import { graceMs } from "../txn/hang-detector.ts";
 import { type Store, StoreError } from "../txn/txn.ts";
-import { graceMs } from "./hang-detector.ts";
 import { startRelay } from "./testing/relay.ts";
 import { createTestEnv, openForTest, sharedServer, skip } from "./testing/stores.ts";
 

@@ -43,6 +43,8 @@ export interface S3Target {
 
 export interface ClientOptions extends RetryOptions {
   readonly idleTimeoutMs: number;
+  /** Wraps each attempt, up to the response's headers. An `IoError` that it throws is not retried. */
+  readonly aroundAttempt?: <T>(attempt: () => Promise<T>) => Promise<T>;
 }
 
 export function createClient(env: Env, target: S3Target, options: ClientOptions): S3Client {
@@ -99,6 +101,14 @@ export function createClient(env: Env, target: S3Target, options: ClientOptions)
     },
     { step: "deserialize", priority: "low", name: "httpProxy" },
   );
+  const { aroundAttempt } = options;
+  if (aroundAttempt !== undefined) {
+    client.middlewareStack.add((next) => (args) => aroundAttempt(() => next(args)), {
+      step: "deserialize",
+      priority: "low",
+      name: "aroundAttempt",
+    });
+  }
   if (env.tracer !== undefined) traceAttempts(client, env.tracer, target.bucket);
   return client;
 }

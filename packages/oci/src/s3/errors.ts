@@ -23,8 +23,8 @@ export function readS3Failure(error: unknown): S3Failure {
 }
 
 /**
- * `what` names the operation, like `put blob ab/…`. Throttling and an unreachable service map to
- * `unavailable`, so the client may retry.
+ * `what` names the operation, like `put blob ab/…`. Throttling, an unreachable service and a
+ * rejected key map to `unavailable`, so the client may retry.
  */
 export function s3Error(what: string, error: unknown): IoError {
   if (error instanceof IoError) return error;
@@ -34,9 +34,11 @@ export function s3Error(what: string, error: unknown): IoError {
   return new IoError(codeOf(failure), `${what}: ${who}${detailOf(failure)}`, error);
 }
 
+/** The SDK's message for a response without a body, as to every HEAD request. */
+const noBodyMessage = "UnknownError";
+
 function detailOf({ name, status, message }: S3Failure): string {
-  // This is the SDK's message for a response without a body, as to every HEAD request.
-  if (message === "UnknownError") {
+  if (message === noBodyMessage) {
     return status === 403 ? "; check the access key, the secret key and their permissions" : "";
   }
   return message === "" ? `: ${name}` : `: ${name}: ${message}`;
@@ -45,12 +47,21 @@ function detailOf({ name, status, message }: S3Failure): string {
 /** Each service has its own error name for full storage. AWS has none. */
 const fullNames = ["QuotaExceeded", "XMinioStorageFull", "InsufficientStorage", "StorageFull"];
 
-function codeOf({ name, status }: S3Failure): string {
+/** A key may be rejected only until its rotation is complete. */
+const rejectedKeyNames = [
+  "InvalidAccessKeyId",
+  "SignatureDoesNotMatch",
+  "ExpiredToken",
+  "InvalidToken",
+];
+
+function codeOf({ name, status, message }: S3Failure): string {
   if (status === 404 && absentNames.includes(name)) return "not-found";
   if (status === 416) return "corrupt";
   if (status === 507 || fullNames.includes(name)) return "disk-full";
   if (status === null || status === 429 || status >= 500) return "unavailable";
-  return "io";
+  if (status === 401 || rejectedKeyNames.includes(name)) return "unavailable";
+  return status === 403 && message === noBodyMessage ? "unavailable" : "io";
 }
 
 /** A HEAD response has no body, so its error is named after the status. */

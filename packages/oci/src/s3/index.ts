@@ -2,6 +2,7 @@
 
 export { readS3Failure, type S3Failure, s3Error } from "./errors.ts";
 export {
+  defaultIdleTimeoutMs,
   type ObjectContent,
   type ObjectKeys,
   type ObjectStat,

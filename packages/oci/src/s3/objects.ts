@@ -22,14 +22,14 @@ import {
 import { getSignedUrl } from "@aws-sdk/s3-request-presigner";
 import { type Env, errorCode, IoError } from "@sampan/env";
 import { forEachConcurrently } from "@sampan/env/async";
-import { createClient, isRequest, type S3Target } from "./client.ts";
+import { type ClientOptions, createClient, isRequest, type S3Target } from "./client.ts";
 import { isAbsent, mayLackOperation, s3Error } from "./errors.ts";
-import { type RetryOptions, retryPauses } from "./retries.ts";
+import { retryPauses } from "./retries.ts";
 import { type Feature, type FeatureMode, WriteFeatures } from "./write-features.ts";
 
 export type { S3Credentials, S3Target } from "./client.ts";
 
-const defaultIdleTimeoutMs = 30_000;
+export const defaultIdleTimeoutMs = 30_000;
 /**
  * Socket buffers accept megabytes at once, and the sender cannot see them drain. A large write on a
  * slow link therefore looks idle after its last chunk, and gets a multiple of the idle timeout.
@@ -41,7 +41,7 @@ const namesPerPageMax = 1_000;
 /** The concurrency of `deleteAll` on a service that cannot delete in batches. */
 const deletionsAtOnce = 32;
 
-export interface S3RequestOptions extends Partial<RetryOptions> {
+export interface S3RequestOptions extends Partial<ClientOptions> {
   /** A request is retried after its connection was idle for this long. Default: 30 s. */
   readonly idleTimeoutMs?: number;
   /** Whether writes carry a CRC32 checksum instead of `Content-MD5`. Default: `auto`. */
@@ -138,9 +138,10 @@ export class S3Objects {
     }
   }
 
-  async head(key: string): Promise<ObjectStat | null> {
+  async head(key: string, abortSignal?: AbortSignal): Promise<ObjectStat | null> {
     try {
-      const got = await this.#client.send(new HeadObjectCommand(this.#at(key)));
+      const options = abortSignal === undefined ? {} : { abortSignal };
+      const got = await this.#client.send(new HeadObjectCommand(this.#at(key)), options);
       const modifiedMs = got.LastModified?.getTime() ?? 0;
       return { bytes: got.ContentLength ?? 0, modifiedMs, metadata: got.Metadata ?? {} };
     } catch (error) {

@@ -35,12 +35,14 @@ export interface RetryOptions {
   readonly pauses: RetryPauses;
   /** A request that fails later than this after its first failure is not retried. Default: no limit. */
   readonly retryWindowMs?: number;
+  /** The total number of attempts. Default: 7. */
+  readonly attempts?: number;
 }
 
 /** The SDK classifies errors as retryable; this strategy sets the backoff and the limits. */
 export function createRetries(
   { random, clock }: Pick<Env, "random" | "clock">,
-  { pauses, retryWindowMs = Number.POSITIVE_INFINITY }: RetryOptions,
+  { pauses, attempts = attemptsMax, retryWindowMs = Number.POSITIVE_INFINITY }: RetryOptions,
 ): RetryStrategy {
   const firstFailuresMs = new WeakMap<RetryToken, number>();
   const token = (failures: number, delayMs: number): RetryToken => ({
@@ -56,7 +58,7 @@ export function createRetries(
       const firstFailureMs = firstFailuresMs.get(last) ?? clock.monotonic();
       const isLate = clock.monotonic() - firstFailureMs > retryWindowMs;
       // The SDK throws the original error, regardless of what is thrown here.
-      if (!mayPass || isLate || attempt >= attemptsMax)
+      if (!mayPass || isLate || attempt >= attempts)
         throw error ?? new IoError("io", "the request was aborted");
       const firstMs = errorType === "THROTTLING" ? pauses.throttleMs : pauses.failureMs;
       const next = token(attempt, retryPauseMs(firstMs, attempt, random.fraction()));

@@ -14,7 +14,13 @@ import type {
 } from "./context.ts";
 import { createMatcher, type Match } from "./matcher.ts";
 import { dispatch } from "./miss-handler.ts";
-import { diskFullReply, failureReply, type Reply, tryAgainReply } from "./reply.ts";
+import {
+  diskFullReply,
+  failureReply,
+  type Reply,
+  storageUnavailableReply,
+  tryAgainReply,
+} from "./reply.ts";
 import type { DistributionRequest } from "./request.ts";
 import { type RegistryRoute, routes } from "./routes.ts";
 
@@ -126,7 +132,7 @@ function replyToFailure(env: Env, request: DistributionRequest, error: unknown):
   }
   if (code === "unavailable") {
     env.log.error(`request failed because storage is unavailable: ${errorMessage(error)}`, fields);
-    return tryAgainReply("the registry's storage is busy or unreachable; try again");
+    return storageUnavailableReply();
   }
   if (code === "disk-full") {
     env.log.error("no space is left in the blob store", fields);

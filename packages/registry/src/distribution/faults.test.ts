@@ -6,10 +6,12 @@ import { once } from "node:events";
 import { truncate } from "node:fs/promises";
 import { request } from "node:http";
 import type { Socket } from "node:net";
+import { setTimeout } from "node:timers/promises";
 import { IoError } from "@sampan/env";
 import { type StrictRates, strictStorm } from "@sampan/kv/txn/strict";
 import { computeDigest } from "@sampan/oci/model";
 import type { BlobLocation, BlobStore, BlobUpload } from "../blobs/blobs.ts";
+import { overriding } from "../blobs/overriding.ts";
 import { errorCodes } from "./testing/http-client.ts";
 import {
   manifestOf,
@@ -281,5 +283,29 @@ worldTest(
       assert.equal(got.body.toString(), "01234567");
     }
     await w.check();
+  },
+);
+
+/** Every read fails, after hanging for longer than a client may stall. */
+function hangingReads(blobs: BlobStore): BlobStore {
+  return overriding(blobs, {
+    body: (_location, range) => ({
+      type: "stream",
+      bytes: range.end - range.start,
+      async open() {
+        await setTimeout(stallMs * 1.5);
+        throw new IoError("unavailable", "cannot reach S3");
+      },
+    }),
+  });
+}
+
+worldTest(
+  "a pull gets 503 if the blob store hangs",
+  { stallMs, wrapBlobs: hangingReads },
+  async (world) => {
+    const digest = await world.pushBlob(repository, Buffer.from("a layer"));
+    const answer = await world.expect(503, "GET", `${base}/blobs/${digest}`);
+    assert.ok(answer.headers["retry-after"]);
   },
 );

@@ -140,6 +140,10 @@ export function tryAgainReply(message: string): Reply {
   return failureReply("unavailable", { message, headers: ["Retry-After", String(retryAfterS)] });
 }
 
+export function storageUnavailableReply(): Reply {
+  return tryAgainReply("the registry's storage is busy or unreachable; try again");
+}
+
 export function diskFullReply(): Reply {
   const headers = ["Retry-After", String(diskFullRetryAfterS)];
   const message = "no space is left in the registry's storage";

@@ -51,6 +51,7 @@ import { describeRegistry } from "./registry-debug.ts";
 import { createRegistryLife } from "./registry-life.ts";
 import { registryOptions } from "./registry-options.ts";
 import { prepareRecords } from "./registry-preparation.ts";
+import { withoutRepeatedWarnings } from "./repeated-warnings.ts";
 
 export { trimAllocator } from "@sampan/kv/engine/rocksdb";
 
@@ -129,7 +130,11 @@ export async function runRegistry(
     };
     const rootCertificate = () => readRootCertificate(role.config.tlsCertificate);
     const deps = { store, blobs, infrastructure, swarm, backupHost, rootCertificate };
-    const registry = createRegistry(env, deps, registryOptions(role, local.value));
+    const registry = createRegistry(
+      withoutRepeatedWarnings(env),
+      deps,
+      registryOptions(role, local.value),
+    );
     closers.add("registry", () => registry.close());
     await registry.ready();
 

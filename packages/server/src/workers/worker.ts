@@ -11,6 +11,7 @@ import { listenOn } from "../http/listener.ts";
 import { createRegistryServer } from "../http/registry-server.ts";
 import { createBackground, createLife, untilAborted } from "../roles/life.ts";
 import { registryOptions } from "../roles/registry-options.ts";
+import { withoutRepeatedWarnings } from "../roles/repeated-warnings.ts";
 import { openBlobStore } from "../storage/blob-store.ts";
 import { openRecords } from "../storage/open-records.ts";
 import type { WorkerStart } from "./messages.ts";
@@ -50,7 +51,7 @@ export async function runWorker(
     const instance = `${records.value.instance}/${role.worker}`;
     const options = registryOptions({ config, version }, { directory, instance }, role.worker);
     scaleCaches(planMemory(config).cacheFactor);
-    const registry = createRegistry(env, { store, blobs }, options);
+    const registry = createRegistry(withoutRepeatedWarnings(env), { store, blobs }, options);
     closers.add("registry", () => registry.close());
 
     const handler = pullsOrRelay(env, registry, role);

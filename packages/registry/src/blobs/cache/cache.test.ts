@@ -361,6 +361,14 @@ test("the cache leaves a twentieth of the disk free", async (context) => {
   assert.deepEqual([await world.pull(first), await world.pull(first)], [1, 1]);
 });
 
+test("a blob that does not fit the disk does not keep smaller ones out", async (context) => {
+  const world = await startWorld(context, { ...onDisk, memoryBytes: 0 });
+  const [large, small] = [world.add(3 * MiB), world.add(1_000)];
+  world.diskFaults = { space: async () => ({ totalBytes: 100 * MiB, freeBytes: 6 * MiB }) };
+  assert.deepEqual([await world.pull(large), await world.pull(large)], [1, 1]);
+  assert.deepEqual([await world.pull(small), await world.pull(small)], [1, 0]);
+});
+
 for (const operation of ["read", "write", "space"] as const) {
   test(`while ${operation} hangs on the disk, pulls go to S3 and take few threads`, async (context) => {
     const world = await startWorld(context, onDisk);

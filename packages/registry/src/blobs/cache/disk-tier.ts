@@ -181,9 +181,9 @@ export class DiskTier {
   }
 
   async #fill(entry: Entry, blob: StoredBlob): Promise<void> {
-    const succeeds = (work: Promise<void>): Promise<boolean> =>
+    const succeeds = (work: Promise<unknown>): Promise<boolean> =>
       work.then(
-        () => true,
+        (result) => result !== false,
         (error: unknown) => {
           if (this.#has(entry)) this.#pause(error);
           return false;
@@ -208,8 +208,8 @@ export class DiskTier {
     }
   }
 
-  /** Makes room on the disk itself for what the fills have yet to write. */
-  async #freeSpace(): Promise<void> {
+  /** Makes room on the disk itself for what the fills have yet to write. Returns false if it cannot. */
+  async #freeSpace(): Promise<boolean> {
     await this.#removeGarbage();
     const { totalBytes, freeBytes } = await this.#guard.run(() => this.#deps.disk.space());
     let neededBytes = Math.min(totalBytes / 20, reserveBytesMax);
@@ -217,9 +217,12 @@ export class DiskTier {
       neededBytes += fileBytes(bytes) - blockPosition(writtenBlocks);
     }
     if (!this.#evict(neededBytes - freeBytes)) {
-      throw new IoError("disk-full", `only ${freeBytes} bytes are free on the disk`);
+      // A smaller blob may still fit, so this is no reason to pause.
+      this.#report(new IoError("disk-full", `only ${freeBytes} bytes are free on the disk`));
+      return false;
     }
     await this.#removeGarbage();
+    return true;
   }
 
   /** Drops the least recently used complete files. Drops none and returns false if they are too few. */

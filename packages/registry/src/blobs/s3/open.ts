@@ -8,6 +8,7 @@
 import { type Env, err, IoError, ok, type Result } from "@sampan/env";
 import { tryParseJsonObject } from "@sampan/env/parse";
 import {
+  defaultIdleTimeoutMs,
   readS3Failure,
   type S3Failure,
   S3Objects,
@@ -15,14 +16,17 @@ import {
   type S3Target,
 } from "@sampan/oci/s3";
 import { type BlobStore, type ClaimList, claimsName, isClaimId } from "../blobs.ts";
+import { HangWatch } from "./hang-watch.ts";
 import { createS3Blobs, type S3BlobsOptions } from "./s3.ts";
 
 const format = "sampan-blobs";
 const formatVersion = 1;
 /** One page. There is one claim for each copy of an installation. */
 const claimsMax = 1_000;
-/** Clients wait for most requests. If S3 hangs, they get their 503 after two idle timeouts. */
+/** Clients wait for most requests, so one whose connections hang fails after two idle timeouts. */
 const retryWindowMs = 20_000;
+/** A request that has waited for this share of the idle timeout starts probes. */
+const suspectShare = 1 / 6;
 
 export interface OpenS3Options extends S3BlobsOptions, S3RequestOptions {
   readonly place: S3Target;
@@ -43,9 +47,20 @@ export async function openS3Blobs(
   env: Env,
   options: OpenS3Options,
 ): Promise<Result<S3Blobs, string>> {
-  const objects = new S3Objects(env, options.place, { retryWindowMs, ...options });
+  const { place, prefix, idleTimeoutMs = defaultIdleTimeoutMs } = options;
+  const probes = new S3Objects(env, place, { ...options, attempts: 1 });
+  const probe = (signal?: AbortSignal) => probes.head(`${prefix}sampan.json`, signal);
+  const watch = new HangWatch(env.clock, probe, idleTimeoutMs * suspectShare);
+  const objects = new S3Objects(env, place, {
+    retryWindowMs,
+    ...options,
+    aroundAttempt: (attempt) => watch.run(attempt),
+  });
+  const close = (): void => {
+    for (const part of [watch, probes, objects]) part.close();
+  };
   const blobs = createS3Blobs(env, { objects }, options);
-  const claims = bucketClaims(objects, `${options.prefix}${claimsName}/`);
+  const claims = bucketClaims(objects, `${prefix}${claimsName}/`);
   let isOpen = false;
   try {
     const refused =
@@ -54,9 +69,9 @@ export async function openS3Blobs(
       (await explained(options, () => writeMarker(objects, options)));
     if (refused !== null) return err(refused);
     isOpen = true;
-    return ok({ blobs, claims, close: () => objects.close() });
+    return ok({ blobs, claims, close });
   } finally {
-    if (!isOpen) objects.close();
+    if (!isOpen) close();
   }
 }
 

@@ -4,14 +4,14 @@
 import { type IncomingMessage, type ServerResponse, STATUS_CODES } from "node:http";
 import { AssertionError, type Env, errorCode, errorMessage } from "@sampan/env";
 import { createChunkRelease } from "@sampan/env/chunk-release";
-import { distributionErrors, statusTextWith } from "@sampan/oci/model";
+import { statusTextWith } from "@sampan/oci/model";
 import { isCrossSite } from "../../http/cross-site.ts";
 import type { OriginOf } from "../../http/origin.ts";
 import { overloadMessage, WriteAdmission } from "../../http/write-admission.ts";
 import type { BufferPool } from "../buffer-pool.ts";
 import type { Distribution } from "../distribution.ts";
 import type { Reply } from "../reply.ts";
-import { failureReply, tryAgainReply } from "../reply.ts";
+import { failureReply, storageUnavailableReply, tryAgainReply } from "../reply.ts";
 import { openBodyFile, sendFile, sendStream } from "./body-sender.ts";
 import { Exchange } from "./exchange.ts";
 import { createRequestBatches } from "./request-batch.ts";
@@ -73,7 +73,7 @@ export function createHttpEdge(env: Env, deps: HttpEdgeDeps): HttpEdge {
       metrics.sent(reply);
     } catch (error) {
       if (error instanceof AssertionError) throw error;
-      if (!isGone(error)) status = distributionErrors.unknown.status;
+      if (!isGone(error)) status = transferFailureReply(error).status;
       giveUp(response, exchange, error);
     } finally {
       exchange.done = true;
@@ -97,7 +97,7 @@ export function createHttpEdge(env: Env, deps: HttpEdgeDeps): HttpEdge {
       response.destroy();
       return;
     }
-    const { status, headers, body } = failureReply("unknown");
+    const { status, headers, body } = transferFailureReply(error);
     response.writeHead(status, [...headers]);
     if (body?.type === "bytes") sendBytes(response, body.bytes);
   }
@@ -170,7 +170,10 @@ async function send(env: Env, answer: Answer, pool: BufferPool): Promise<void> {
     await sendFile(response, { file, body }, pool);
     response.end();
   } else {
+    // A blob store that hangs must not count as a stalled client.
+    exchange.waitsForClient = false;
     const stream = await body.open();
+    exchange.waitsForClient = true;
     response.writeHead(reply.status, reply.headers as string[]);
     await sendStream(response, stream);
     response.end();
@@ -201,6 +204,10 @@ function linger(env: Env, request: IncomingMessage, exchange: Exchange): void {
   const stop = (): void => timer.cancel();
   request.once("end", stop);
   request.once("close", stop);
+}
+
+function transferFailureReply(error: unknown): Reply {
+  return errorCode(error) === "unavailable" ? storageUnavailableReply() : failureReply("unknown");
 }
 
 function isGone(error: unknown): boolean {
