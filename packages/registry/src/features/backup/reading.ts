@@ -53,7 +53,7 @@ export interface Reading {
 
 /** The number of records in a page adapts to stay near `pageBytes`, because some are large. */
 const pageRecordsFirst = 64;
-const pageRecordsMax = 1_024;
+const pageRecordsMax = 256;
 const pageBytes = 1024 * 1024;
 
 /** Fixes the backup's point in time. Throws `IoError` with the code `lapsed` without the hold. */
