@@ -12,8 +12,18 @@ import { createIsWithin, type Network } from "./networks.ts";
 export interface ConnectionLimits {
   readonly max: number;
   readonly perAddressMax: number;
-  /** Only `max` applies to these, because their clients cannot be identified before a request. */
-  readonly trustedProxies: readonly Network[];
+  readonly clientOf: ClientOfSocket;
+}
+
+type ClientOfSocket = (socket: Socket) => string | null;
+
+/** A proxy has no client key, because its clients cannot be identified before a request. */
+export function createClientOfSocket(trustedProxies: readonly Network[]): ClientOfSocket {
+  const isProxy = createIsWithin(trustedProxies);
+  return ({ remoteAddress }) =>
+    remoteAddress === undefined || isProxy(plainAddress(remoteAddress))
+      ? null
+      : clientOf(remoteAddress);
 }
 
 export function limitConnections(
@@ -25,7 +35,10 @@ export function limitConnections(
     help: "Connections rejected because the total or per-client connection limit was reached.",
     labels: ["limit"],
   });
-  const isProxy = createIsWithin(limits.trustedProxies);
+  const replaced = env.metrics.counter("sampan_http_connections_replaced_total", {
+    help: "Idle connections closed to admit a new one at the total or per-client connection limit.",
+    labels: ["limit"],
+  });
   const counts = new Map<string, number>();
   let total = 0;
   const count = (client: string | null, by: number): void => {
@@ -40,15 +53,14 @@ export function limitConnections(
     return total >= limits.max ? "all" : null;
   };
   server.prependListener("connection", (socket: Socket) => {
-    const { remoteAddress } = socket;
-    const isExempt = remoteAddress === undefined || isProxy(plainAddress(remoteAddress));
-    const client = isExempt ? null : clientOf(remoteAddress);
+    const client = limits.clientOf(socket);
     const limit = reachedLimit(client);
     if (limit !== null && !connections.destroyLongestIdle(limit === "address" ? client : null)) {
       refused.add(1, { limit });
       socket.destroy();
       return;
     }
+    if (limit !== null) replaced.add(1, { limit });
     count(client, 1);
     socket.once("close", () => count(client, -1));
   });

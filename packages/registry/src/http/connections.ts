@@ -5,20 +5,33 @@
 import type { IncomingMessage, Server, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
 import { Server as TlsServer } from "node:tls";
-import { clientOf } from "./client-address.ts";
+import type { Clock } from "@sampan/env";
 
 export interface Exchange {
   readonly request: IncomingMessage;
   readonly response: ServerResponse;
 }
 
+/** What `destroyLongestIdle` needs. */
+export interface IdleTracking {
+  readonly clock: Pick<Clock, "monotonic">;
+  /** Returns null for a connection that counts for no client. */
+  readonly clientOf: (socket: Socket) => string | null;
+}
+
+/** A client that has just had a response is probably about to send its next request. */
+const idleMsMin = 1_000;
+
 interface Queue {
   /** True until the connection's first request. */
   isFresh: boolean;
   readonly exchanges: Exchange[];
-  readonly client: string;
-  /** Orders the connections by the end of their last response. */
-  lastUse: number;
+  readonly client: string | null;
+  /** The time and the socket's `bytesRead` at the end of the last exchange. */
+  usedMs: number;
+  bytesRead: number;
+  /** True if the last response refused a write with 503. Its client waits before it retries. */
+  wasRefused: boolean;
   readonly noteUse: () => void;
 }
 
@@ -26,19 +39,28 @@ export class Connections {
   readonly #queues = new Map<Socket, Queue>();
   /** Connections whose TLS handshake has not finished, by remote address and port. */
   readonly #handshaking = new Map<string, Socket>();
-  #uses = 0;
+  readonly #tracking: IdleTracking | undefined;
 
   /** Construct it after the server's listeners are attached and before it listens. */
-  constructor(server: Server) {
+  constructor(server: Server, tracking?: IdleTracking) {
+    this.#tracking = tracking;
     const isSecure = server instanceof TlsServer;
     server.on(isSecure ? "secureConnection" : "connection", (socket: Socket) => {
       if (isSecure) this.#handshaking.delete(otherEnd(socket));
-      const noteUse = (): void => {
-        this.#uses += 1;
-        queue.lastUse = this.#uses;
+      const queue: Queue = {
+        isFresh: true,
+        exchanges: [],
+        client: tracking?.clientOf(socket) ?? null,
+        usedMs: 0,
+        bytesRead: 0,
+        wasRefused: false,
+        noteUse() {
+          const last = queue.exchanges.at(-1);
+          if (last !== undefined) queue.wasRefused = isRefusedWrite(last);
+          queue.usedMs = tracking?.clock.monotonic() ?? 0;
+          queue.bytesRead = socket.bytesRead;
+        },
       };
-      const client = clientOf(socket.remoteAddress ?? null);
-      const queue: Queue = { isFresh: true, exchanges: [], client, lastUse: 0, noteUse };
       this.#queues.set(socket, queue);
       socket.once("close", () => {
         this.#queues.delete(socket);
@@ -52,6 +74,9 @@ export class Connections {
       dropOver(queue.exchanges);
       queue.isFresh = false;
       queue.exchanges.push({ request, response });
+      if (tracking === undefined) return;
+      // The body of a refused request may end after the response.
+      request.on("end", queue.noteUse);
       response.on("close", queue.noteUse);
     };
     server.prependListener("request", enter);
@@ -87,17 +112,22 @@ export class Connections {
 
   /**
    * Closes the keep-alive connection that has been idle for longest, among those of `client` unless that
-   * is null. Returns false if every connection is busy or has yet to send its first request.
+   * is null. Returns false if every connection is busy, was in use a moment ago, is receiving a request
+   * or has yet to send its first.
    */
   destroyLongestIdle(client: string | null): boolean {
+    if (this.#tracking === undefined) return false;
+    const latestMs = this.#tracking.clock.monotonic() - idleMsMin;
     let longest: Socket | null = null;
-    let lastUse = Number.POSITIVE_INFINITY;
+    let usedMs = Number.POSITIVE_INFINITY;
     for (const [socket, queue] of this.#queues) {
-      if (queue.isFresh || queue.lastUse >= lastUse) continue;
+      if (queue.isFresh || queue.usedMs >= usedMs) continue;
+      if (queue.usedMs > latestMs && !queue.wasRefused) continue;
       if (client !== null && queue.client !== client) continue;
       if (socket.destroyed || this.current(socket) !== null) continue;
+      if (socket.bytesRead > queue.bytesRead) continue;
       longest = socket;
-      lastUse = queue.lastUse;
+      usedMs = queue.usedMs;
     }
     longest?.destroy();
     return longest !== null;
@@ -117,6 +147,10 @@ export class Connections {
     dropOver(queue.exchanges);
     return queue.exchanges;
   }
+}
+
+function isRefusedWrite({ request, response }: Exchange): boolean {
+  return response.statusCode === 503 && request.method !== "GET" && request.method !== "HEAD";
 }
 
 /** The key is the same for a TCP socket and the TLS socket on top of it. */

@@ -12,7 +12,7 @@ import {
 import { createServer as createTlsServer, type Server as TlsServer } from "node:https";
 import type { Socket } from "node:net";
 import { type Env, errorMessage } from "@sampan/env";
-import { limitConnections } from "./connection-limit.ts";
+import { createClientOfSocket, limitConnections } from "./connection-limit.ts";
 import { Connections, type Exchange } from "./connections.ts";
 import { createResolveForwarding } from "./forwarding.ts";
 import type { Network } from "./networks.ts";
@@ -141,11 +141,12 @@ function equip(env: Env, server: Server, { handler, options }: Equipment): void 
   };
   server.on("request", (request, response) => onRequest(request, response, false));
   server.on("checkContinue", (request, response) => onRequest(request, response, true));
-  const connections = new Connections(server);
+  const clientOf = createClientOfSocket(trustedProxies);
+  const connections = new Connections(server, { clock: env.clock, clientOf });
   const limits = {
     max: options.connectionsMax ?? connectionsMaxDefault,
     perAddressMax: options.connectionsPerAddressMax ?? connectionsPerAddressMaxDefault,
-    trustedProxies,
+    clientOf,
   };
   limitConnections(env, { server, connections }, limits);
   server.on("timeout", (socket) => {
