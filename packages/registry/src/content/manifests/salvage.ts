@@ -155,6 +155,20 @@ export async function findAnyTag(reader: Reader, name: TagName): Promise<TagReco
   return value && (readable(value, decodeTag) ?? salvageTag(reader, name));
 }
 
+/** Like `findAnyTag`, with one read for all the readable records. */
+export async function findAnyTags(
+  reader: Reader,
+  names: readonly TagName[],
+): Promise<(TagRecord | null)[]> {
+  const values = await reader.getMany(names.map(({ repository, tag }) => tagKey(repository, tag)));
+  return Promise.all(
+    names.map((name, index) => {
+      const value = values[index] ?? null;
+      return value && (readable(value, decodeTag) ?? salvageTag(reader, name));
+    }),
+  );
+}
+
 const rowsPage = 1_000;
 
 /** Yields the keys with a prefix, each ready to read the segment after that prefix. */

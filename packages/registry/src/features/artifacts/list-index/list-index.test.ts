@@ -13,7 +13,7 @@ import { createTag } from "../../../content/tags/tag-creation.ts";
 import { scanTimedTags, type TimedTag } from "../../../content/tags/tags.ts";
 import type { ProjectName } from "../../../core/project-name.ts";
 import { listed } from "../../../management/listing.ts";
-import { featurePrefix, keyPrefixes } from "../../../meta/keys.ts";
+import { featurePrefix, keyPrefixes, tagKey } from "../../../meta/keys.ts";
 import { brokenInvariants, entriesOf } from "../../../meta/testing/invariants.ts";
 import {
   type MetaWorld,
@@ -250,6 +250,20 @@ for (const release of ["this", "an older"]) {
     },
   );
 }
+
+check("an unreadable tag record has a row, so that the repairs end", async (scene) => {
+  const { store, read, tagRowsOf, pass } = scene;
+  await fill(olderRelease(store));
+  const key = tagKey(app, tag("v4"));
+  const intact = (await read((reader) => reader.get(key))) ?? assert.fail();
+  await store.transact(async (transaction) => transaction.put(key, Buffer.of(255)));
+  value(await deleteTag(olderRelease(store), { ...by, tag: tag("v3") }));
+  assert.equal(await tagRowsOf(), null);
+  await pass(5);
+  for (let skip = 0; skip < imagesCount; skip += 4)
+    assert.notEqual(await tagRowsOf(true, skip), null);
+  await store.transact(async (transaction) => transaction.put(key, intact));
+});
 
 check("overlapping changes of an artifact's tags leave the rows exact", async ({ calm, read }) => {
   const image = await push(calm, 0);

@@ -21,8 +21,9 @@ import {
   untaggedKey,
   untaggedPrefix,
 } from "../../../content/manifests/list-rows.ts";
-import { decodeTag, type ManifestOf } from "../../../content/manifests/manifest-records.ts";
+import type { ManifestOf } from "../../../content/manifests/manifest-records.ts";
 import { readListed } from "../../../content/manifests/push-times.ts";
+import { findAnyTags } from "../../../content/manifests/salvage.ts";
 import {
   decodeTagRow,
   hasDigestName,
@@ -40,12 +41,10 @@ import {
   pushTimesRange,
   readFeatureKey,
   readKey,
-  tagKey,
   tagsRange,
   under,
 } from "../../../meta/keys.ts";
 import { runTransaction } from "../../../meta/outcome.ts";
-import { readable } from "../../../meta/record-bytes.ts";
 import { scanPages } from "../../../meta/scan-pages.ts";
 import { snapshotPerRead, withSnapshot } from "../../../meta/snapshot.ts";
 import { manifestPullKey } from "../../pulls/pull-keys.store.ts";
@@ -265,12 +264,15 @@ async function repairTagRows(
   eachStep: EachStep,
 ): Promise<void> {
   await eachStep(tagsRange(repository, null), async (transaction, keys) => {
-    const values = await transaction.getMany(keys);
-    const tags = keys.flatMap((key, index) => {
+    const names = keys.map((key) => {
       const segments = readKey(key);
       segments.text();
-      const record = readable(values[index], decodeTag);
-      return record === null ? [] : { ...record, repository, tag: segments.text() as Tag };
+      return { repository, tag: segments.text() as Tag };
+    });
+    const records = await findAnyTags(transaction, names);
+    const tags = names.flatMap((name, index) => {
+      const record = records[index];
+      return record ? { ...record, ...name } : [];
     });
     const named = tags.filter(({ tag }) => hasDigestName(tag));
     const found = named.length === 0 ? [] : await readMarked(transaction, named);
@@ -284,10 +286,9 @@ async function repairTagRows(
   if (await withSnapshot(store, (reader) => areTagsInStep(reader, repository))) return;
   await eachStep(tagRowsRange(repository), async (transaction, keys) => {
     const rows = keys.map(decodeTagRow);
-    const values = await transaction.getMany(rows.map(({ tag }) => tagKey(repository, tag)));
+    const records = await findAnyTags(transaction, rows);
     for (const [index, row] of rows.entries()) {
-      if (readable(values[index], decodeTag)?.pushedMs !== row.pushedMs)
-        transaction.delete(tagRowKey(row));
+      if (records[index]?.pushedMs !== row.pushedMs) transaction.delete(tagRowKey(row));
     }
   });
 }

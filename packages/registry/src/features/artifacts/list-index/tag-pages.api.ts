@@ -2,7 +2,7 @@
 
 import type { Snapshot } from "@sampan/kv/txn";
 import type { RepositoryName, Tag } from "@sampan/oci/model";
-import { decodeTag } from "../../../content/manifests/manifest-records.ts";
+import { findAnyTags } from "../../../content/manifests/salvage.ts";
 import {
   decodeTagRow,
   shownMark,
@@ -11,8 +11,7 @@ import {
 } from "../../../content/tags/tag-rows.ts";
 import { type TimedTag, timedTags } from "../../../content/tags/tags.ts";
 import type { Page } from "../../../management/sorted-page.ts";
-import { manifestTagKey, tagKey } from "../../../meta/keys.ts";
-import { readable } from "../../../meta/record-bytes.ts";
+import { manifestTagKey } from "../../../meta/keys.ts";
 import type { ListIndex } from "./list-index.job.ts";
 
 /** The most tags with one push time that are sorted for a page. */
@@ -72,9 +71,9 @@ async function readTags(
   repository: RepositoryName,
   rows: readonly TagRow[],
 ): Promise<TimedTag[]> {
-  const records = await reader.getMany(rows.map(({ tag }) => tagKey(repository, tag)));
+  const records = await findAnyTags(reader, rows);
   const keys = rows.flatMap(({ tag, pushedMs }, place) => {
-    const record = readable(records[place], decodeTag);
+    const record = records[place];
     return record?.pushedMs === pushedMs ? [manifestTagKey(repository, record.digest, tag)] : [];
   });
   const values = await reader.getMany(keys);
