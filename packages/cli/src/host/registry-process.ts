@@ -1,9 +1,14 @@
 // The startup and shutdown shared by `sampan up` and `sampan serve registry`: resolves the
 // settings, creates the Env and runs the registry role.
 
-import { setFlagsFromString } from "node:v8";
 import type { NodeEnv } from "@sampan/env/node";
-import { type Config, planMemory, readRegistrySecrets } from "@sampan/server/config";
+import {
+  type Config,
+  limitHeap,
+  planMemory,
+  readRegistrySecrets,
+  trimOnGrowth,
+} from "@sampan/server/config";
 import type { RegistryReady } from "@sampan/server/roles/registry";
 import { CommandFailure } from "../failure.ts";
 import type { Terminal } from "../terminal.ts";
@@ -30,7 +35,7 @@ export async function runRegistryProcess(
   const withSecrets = await readRegistrySecrets(given);
   if (!withSecrets.ok) throw new CommandFailure(withSecrets.error, 2);
   const { config } = withSecrets.value;
-  setFlagsFromString(`--heap-growing-percent=${planMemory(config).heapGrowthPercent}`);
+  limitHeap(planMemory(config));
   const env = await createProcessEnv(terminal, config, "registry");
   for (const warning of [...warnings, ...withSecrets.value.warnings]) env.log.warn(warning);
 
@@ -54,6 +59,7 @@ export async function runRegistryProcess(
       showPassword: (password) => hooks.showPassword(password, config.data),
       showReady: (ready) => {
         hooks.showReady(ready, config);
+        trimOnGrowth(() => void trimAllocator());
         terminal
           .releaseMemory?.()
           .then(trimAllocator)

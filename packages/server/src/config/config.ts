@@ -16,6 +16,7 @@ import { type Origins, readValues } from "./values.ts";
 export { readLocalAccess } from "../preheat/local-access.ts";
 export { type BucketLocation, formatBucketLocation } from "./blob-location.ts";
 export { readFileLayer } from "./file.ts";
+export { limitHeap, trimOnGrowth } from "./heap.ts";
 export { type Address, formatAddress } from "./kind.ts";
 export { type Environment, type Layer, readEnvironment, readFlags } from "./layer.ts";
 export { planMemory } from "./memory.ts";

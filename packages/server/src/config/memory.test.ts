@@ -19,6 +19,7 @@ test("caches and the heap follow each worker's share of the memory limit", () =>
       blockCacheBytes: cacheMiB * MiB,
       blobCacheBytes: cacheMiB * MiB,
       heapGrowthPercent,
+      semiSpaceBytes: (cacheMiB / 4) * MiB,
       workerHeapMiB,
     });
   }

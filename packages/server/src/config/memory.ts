@@ -22,6 +22,8 @@ export interface MemoryPlan {
   readonly blobCacheBytes: number;
   /** How far the heap may grow beyond its live size before V8 collects it. */
   readonly heapGrowthPercent: number;
+  /** The limit of each half of the heap's young generation. */
+  readonly semiSpaceBytes: number;
   /** The heap limit of a further worker. Null leaves it to Node, which sets that of the main process. */
   readonly workerHeapMiB: number | null;
 }
@@ -47,6 +49,7 @@ export function planMemory(
     blobCacheBytes: config.s3CacheMemory ?? cacheBytes,
     // By default V8 lets the heap grow to four times its live size during a scan-all or a re-match.
     heapGrowthPercent: Math.round(100 * Math.min(cacheFactor, 1)),
+    semiSpaceBytes: Math.floor(cacheBytes / 4),
     workerHeapMiB: limitBytes === null ? null : heapMiB,
   };
 }

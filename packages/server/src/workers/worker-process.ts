@@ -2,9 +2,9 @@
 
 import { setMaxListeners } from "node:events";
 import type { Server } from "node:net";
-import { setFlagsFromString } from "node:v8";
 import { keepNextTickFast } from "@sampan/env/next-tick";
 import { createNodeEnv, type NodeEnv } from "@sampan/env/node";
+import { limitHeap } from "../config/heap.ts";
 import { planMemory } from "../config/memory.ts";
 import { withTracing } from "../tracing/tracing.ts";
 import type { FromWorker, ToWorker, WorkerStart } from "./messages.ts";
@@ -44,7 +44,7 @@ function send(message: FromWorker): Promise<void> {
 }
 
 async function run(start: WorkerStart): Promise<void> {
-  setFlagsFromString(`--heap-growing-percent=${planMemory(start.config).heapGrowthPercent}`);
+  limitHeap(planMemory(start.config));
   keepNextTickFast();
   const { logFormat, logLevel: level } = start.config;
   const color = process.stderr.isTTY === true;

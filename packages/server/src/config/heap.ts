@@ -1,0 +1,44 @@
+// Holds a registry's process to its memory plan.
+
+import { PerformanceObserver } from "node:perf_hooks";
+import { getHeapSpaceStatistics, setFlagsFromString } from "node:v8";
+import type { MemoryPlan } from "./memory.ts";
+
+/** The allocator is trimmed whenever the process has grown by this much. */
+const trimStepBytes = 32 * 1024 * 1024;
+
+/**
+ * Node 24 lets the young generation grow to 128 MiB, and accepts a limit only on its command line. So
+ * this switches the growth off at the limit, and on again after V8 has shrunk it.
+ */
+export function limitHeap(plan: Pick<MemoryPlan, "heapGrowthPercent" | "semiSpaceBytes">): void {
+  setFlagsFromString(`--heap-growing-percent=${plan.heapGrowthPercent}`);
+  let factor = 2;
+  afterCollections(() => {
+    const wanted = semiSpaceBytes() * 1.5 > plan.semiSpaceBytes ? 1 : 2;
+    if (wanted !== factor) setFlagsFromString(`--semi-space-growth-factor=${wanted}`);
+    factor = wanted;
+  });
+}
+
+/** Returns the capacity of one of the young generation's two halves. */
+export function semiSpaceBytes(): number {
+  const young = getHeapSpaceStatistics().find((space) => space.space_name === "new_space");
+  return young === undefined ? 0 : young.space_used_size + young.space_available_size;
+}
+
+/** glibc keeps the freed memory of each thread, which adds up during a long scan of the embedded store. */
+export function trimOnGrowth(trim: () => void): void {
+  let lowestBytes = process.memoryUsage.rss();
+  afterCollections(() => {
+    const bytes = process.memoryUsage.rss();
+    lowestBytes = Math.min(lowestBytes, bytes);
+    if (bytes - lowestBytes < trimStepBytes) return;
+    lowestBytes = bytes;
+    trim();
+  });
+}
+
+function afterCollections(listener: () => void): void {
+  new PerformanceObserver(listener).observe({ entryTypes: ["gc"] });
+}
