@@ -333,6 +333,8 @@ p2p:
   extraVolumes: []
   # Where to mount them.
   extraVolumeMounts: []
+  # Free space that the caches leave on a node's disk, as a percentage or a size; by default 17%, above the kubelet's thresholds.
+  diskReserve: ""
   supernode:
     # Number of supernodes. While none runs, each node pulls from the registry.
     replicas: 1

@@ -63,7 +63,7 @@ spec:
             - name: SAMPAN_PIECES_ADDRESS
               value: "[$(NODE_IP)]:{{ int $ports.pieces }}"
             {{- $admin := printf "%s:%d" ($agent.exposeMetrics | ternary "" "127.0.0.1") (int $ports.admin) }}
-            {{- $settings := dict "listen" (printf "127.0.0.1:%d" (int $ports.mirror)) "piecesListen" (printf ":%d" (int $ports.pieces)) "adminListen" $admin "insecureListen" $agent.exposeMetrics "cache" $agent.cache }}
+            {{- $settings := dict "listen" (printf "127.0.0.1:%d" (int $ports.mirror)) "piecesListen" (printf ":%d" (int $ports.pieces)) "adminListen" $admin "insecureListen" $agent.exposeMetrics "cache" $agent.cache "diskReserve" ($p2p.diskReserve | default "17%") }}
             {{- with $agent.runtimeSocket }}
             {{- if not (regexMatch "^(/[^/]+){2,}$" .) }}{{ fail "p2p.agent.runtimeSocket must be an absolute path, such as /run/containerd/containerd.sock" }}{{ end }}
             {{- $_ := set $settings "runtimeSocket" (printf "/run/runtime/%s" (base .)) }}

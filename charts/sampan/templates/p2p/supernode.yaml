@@ -52,6 +52,7 @@ spec:
             - name: SAMPAN_SUPERNODE_ADDRESS
               value: {{ include "sampan.p2p.address" (list . "$(POD_NAME)") | quote }}
             {{- $settings := dict "supernodeListen" ":8002" "adminListen" ":8081" "insecureListen" true "clusterKeys" "/etc/sampan/p2p-keys" "supernodeCache" $supernode.cache }}
+            {{- if not $supernode.persistence.enabled }}{{ $_ := set $settings "diskReserve" (.Values.p2p.diskReserve | default "17%") }}{{ end }}
             {{- if $preheatSecret }}
             {{- $settings = merge $settings (dict "preheatListen" ":8003" "preheatTokenFile" "/etc/sampan/preheat-token/token") }}
             {{- end }}

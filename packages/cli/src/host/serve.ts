@@ -92,6 +92,7 @@ const supernodeSettings = {
   supernodes: settings.supernodes,
   peerCompression: settings.peerCompression,
   supernodeCache: { ...settings.supernodeCache, description: "Disk space for cached images." },
+  diskReserve: settings.diskReserve,
   sources: settings.sources,
   upstreams: settings.upstreams,
   originLimit: settings.originLimit,

@@ -48,6 +48,7 @@ const groups: readonly (readonly [heading: string, names: readonly (Name | RegEx
       "clusterKeys",
       "zone",
       "cache",
+      "diskReserve",
       "peerCompression",
       "runtimeSocket",
     ],

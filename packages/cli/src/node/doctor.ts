@@ -35,6 +35,15 @@ export interface AgentStatus {
     readonly fromSupernode: number;
     readonly fromSource: number;
   };
+  /** Absent before release 0.4.0. */
+  readonly cache?: {
+    readonly bytesMax: number;
+    readonly disk: {
+      readonly freeBytes: number;
+      readonly reserveBytes: number;
+      readonly lacksInodes: boolean;
+    } | null;
+  };
 }
 
 interface SupernodeConnection {
@@ -160,12 +169,24 @@ async function checkMirror(terminal: Terminal, { mirror }: DoctorOptions): Promi
 async function checkCluster({ admin }: DoctorOptions): Promise<Finding[]> {
   try {
     const agent = (await queryAdminPort(admin, "/status")) as AgentStatus;
-    return [checkCertificate(agent), ...agent.supernodes.map(checkSupernode)];
+    return [checkCertificate(agent), ...agent.supernodes.map(checkSupernode), ...checkDisk(agent)];
   } catch (error) {
     if (!(error instanceof CommandFailure)) throw error;
     const next = "pass the agent's admin address with --admin";
     return [{ check: "cluster", good: false, says: error.message, next }];
   }
+}
+
+/** Returns a finding only if the disk limits the cache. */
+function checkDisk({ cache }: AgentStatus): Finding[] {
+  if (!cache?.disk) return [];
+  const { freeBytes, lacksInodes, reserveBytes } = cache.disk;
+  const cause = lacksInodes
+    ? "the disk is short of inodes"
+    : `the disk has ${binarySize(freeBytes)} free, and the reserve is ${binarySize(reserveBytes)}`;
+  const says = `limited to ${binarySize(cache.bytesMax)}: ${cause}`;
+  const next = "pulls still use P2P; for a larger cache, free some space or lower --disk-reserve";
+  return [{ check: "cache", good: null, says, next }];
 }
 
 const hourMs = 3_600_000;

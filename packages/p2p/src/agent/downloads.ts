@@ -64,7 +64,7 @@ export class Downloads {
         `digest mismatch: ${registry} recently served wrong content for ${digest}`,
       );
     }
-    const download = this.#all.get(digest) ?? (await this.#begin(wanted, permission));
+    const download = this.#all.get(digest) ?? (await this.#begin(wanted, permission, part));
     if (download.bytes !== permission.bytes) {
       throw new IoError(
         "corrupt",
@@ -211,23 +211,26 @@ export class Downloads {
     });
   };
 
-  #begin(wanted: BlobRequest, permission: Permission): Promise<Download> {
+  #begin(wanted: BlobRequest, permission: Permission, part?: RangeRead): Promise<Download> {
     return this.#opening.run(wanted.digest, async () => {
-      const held = await this.#hold(wanted.digest, permission.bytes);
+      // A small layer is its own only segment. A preheat has no `part`, and must fit.
+      const isRead = part !== undefined && permission.ticket !== null;
+      const isSegment = permission.bytes <= segmentBytesMin && (isRead || isFileId(wanted.digest));
+      const held = await this.#hold(wanted.digest, permission.bytes, isSegment);
       return this.#enter({ held, ticket: permission.ticket, shared: held.proved }, wanted);
     });
   }
 
   /** Seeded blobs are in use and cannot be evicted, so this stops seeding until the blob fits. */
-  async #hold(digest: Digest, bytes: number): Promise<HeldBlob> {
+  async #hold(digest: Digest, bytes: number, isSegment: boolean): Promise<HeldBlob> {
     const { store } = this.#deps;
     for (;;) {
       try {
         return await store.open(digest, bytes);
       } catch (error) {
-        const canFit = errorCode(error) === "disk-full" && bytes <= store.usage.bytesMax;
-        if (canFit && this.#giveUpOffer()) continue;
-        if (!canFit || !isFileId(digest) || bytes > segmentBytesMin) throw error;
+        if (errorCode(error) !== "disk-full") throw error;
+        if ((isSegment || bytes <= store.usage.bytesMax) && this.#giveUpOffer()) continue;
+        if (!isSegment) throw error;
         return await store.open(digest, bytes, overdraftBytes);
       }
     }

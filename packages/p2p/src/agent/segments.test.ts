@@ -154,3 +154,16 @@ test("a layer that is larger than the agent's cache comes through the swarm", as
     assert.equal(node.agent.received().supernode, layer.length);
   });
 });
+
+test("agents without any room get small and large layers for one copy", async () => {
+  await play(async (cluster) => {
+    const layers = [content.subarray(0, MiB), content.subarray(0, 17 * MiB)];
+    const digests = layers.map((layer) => cluster.source.putBlob("library/app", layer));
+    cluster.supernode();
+    for (const node of ["a", "b"].map((name) => cluster.agent(name, undefined, 0))) {
+      const got = await Promise.all(digests.map((digest) => node.get(digest)));
+      assert.ok(layers.every((layer, index) => got[index]?.body.equals(layer)));
+    }
+    assert.equal(cluster.source.sentBytes, 18 * MiB);
+  });
+});

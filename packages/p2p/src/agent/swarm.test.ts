@@ -270,10 +270,9 @@ test("an interrupted or stalled source read resumes", async () => {
   });
 });
 
-test("what does not fit on the disk is passed through", async () => {
+test("without a supernode, what does not fit on the disk is passed through", async () => {
   await play(async (cluster) => {
     cluster.source.putBlob(path, content);
-    cluster.supernode();
     const one = cluster.agent("a", undefined, MiB);
     ok((await one.get(digest)).body.equals(content));
     equal(one.pieces.usage.bytes, 0);

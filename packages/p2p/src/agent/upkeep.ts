@@ -1,8 +1,9 @@
 // The agent's periodic tasks: renew tickets, stop downloads without readers, report progress to the
-// supernodes, and seed cached blobs after startup.
+// supernodes, seed cached blobs after startup, and keep the disk's reserve free.
 
 import { type Env, errorMessage } from "@sampan/env";
 import type { PieceStore } from "../pieces/piece-store.ts";
+import { runShrinking } from "../pieces/shrinking.ts";
 import { isFileId } from "../wire/file-id.ts";
 import type { Access } from "./access.ts";
 import type { Download } from "./download.ts";
@@ -12,7 +13,7 @@ import type { Supernodes } from "./supernodes.ts";
 
 export interface UpkeepDeps {
   readonly downloads: Downloads;
-  readonly store: Pick<PieceStore, "list">;
+  readonly store: Pick<PieceStore, "list" | "shrink">;
   readonly access: Pick<Access, "renew">;
   readonly segments: Pick<Segments, "renew">;
   readonly supernodes: Pick<Supernodes, "connections" | "reachable">;
@@ -32,7 +33,11 @@ const offersPerTick = 50;
 
 /** Runs until the signal aborts. */
 export async function runUpkeep(env: Env, deps: UpkeepDeps, signal: AbortSignal): Promise<void> {
-  await Promise.all([runTicks(env, deps, signal), seedCachedBlobs(env, deps, signal)]);
+  await Promise.all([
+    runTicks(env, deps, signal),
+    seedCachedBlobs(env, deps, signal),
+    runShrinking(env, deps.store, (digest) => deps.downloads.release(digest), signal),
+  ]);
 }
 
 async function runTicks(env: Env, deps: UpkeepDeps, signal: AbortSignal): Promise<void> {

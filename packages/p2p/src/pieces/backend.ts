@@ -13,8 +13,17 @@ export interface Backend {
   remove(digest: Digest): Promise<void>;
   /** Records a use, to preserve the LRU order across restarts. */
   touch(digest: Digest): Promise<void>;
-  /** Returns the free space on the disk. */
-  freeBytes(): Promise<number>;
+  /** Returns null if the blobs are not on a disk. */
+  disk(): Promise<Disk | null>;
+}
+
+export interface Disk {
+  readonly bytes: number;
+  /** Without the blocks that only root may use, as the kubelet counts them. */
+  readonly freeBytes: number;
+  /** 0 if the file system has no fixed number. */
+  readonly inodes: number;
+  readonly freeInodes: number;
 }
 
 /** The storage of one blob. Unwritten bytes read as zeros. */

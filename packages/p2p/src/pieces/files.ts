@@ -25,7 +25,7 @@ import { join } from "node:path";
 import { type Env, errorCode } from "@sampan/env";
 import { type Digest, pieceCount } from "@sampan/oci/model";
 import { parseSwarmId } from "../wire/file-id.ts";
-import type { Backend, BlobSummary, Space } from "./backend.ts";
+import type { Backend, BlobSummary, Disk, Space } from "./backend.ts";
 import { copySuffix, explained, FileSpace, fileMode, isFrozen, writeAll } from "./file-space.ts";
 import { journalHeader, parseJournal } from "./journal.ts";
 import { createPieceCache, type PieceStoreOptions } from "./piece-cache.ts";
@@ -63,9 +63,11 @@ function fileBackend(env: Env, directory: string): Backend {
       await explained(`touch ${digest}`, () => utimes(path, seconds, seconds));
     },
 
-    async freeBytes(): Promise<number> {
-      const disk = await explained("check free disk space", () => statfs(directory));
-      return disk.bavail * disk.bsize;
+    async disk(): Promise<Disk | null> {
+      const { bavail, blocks, bsize, ffree, files } = await statfs(directory);
+      // Some network and FUSE file systems report no size.
+      if (blocks === 0) return null;
+      return { bytes: blocks * bsize, freeBytes: bavail * bsize, inodes: files, freeInodes: ffree };
     },
   };
 }

@@ -1,6 +1,7 @@
 // Public API of the piece stores.
 
 export { DigestCheck } from "./digest-check.ts";
+export type { DiskReserve } from "./disk-room.ts";
 export { type FilePiecesOptions, openFilePieces } from "./files.ts";
 export { readInventory } from "./inventory.ts";
 export { createMemoryPieces, type MemoryPieces } from "./memory.ts";
@@ -9,6 +10,7 @@ export type {
   CachedBlob,
   /** @deprecated Use `CachedBlob`. */
   CachedBlob as KeptBlob,
+  CacheUsage,
   DataFile,
   HeldBlob,
   PieceStore,

@@ -4,7 +4,7 @@
 import { assert, type Env } from "@sampan/env";
 import type { Digest } from "@sampan/oci/model";
 import type { PieceIndex } from "../core/index.ts";
-import type { Backend, Space } from "./backend.ts";
+import type { Backend, Disk, Space } from "./backend.ts";
 import { createPieceCache, type PieceStoreOptions } from "./piece-cache.ts";
 import type { PieceStore } from "./piece-store.ts";
 
@@ -13,6 +13,11 @@ export interface MemoryPieces extends PieceStore {
   restart(): MemoryPieces;
   /** Corrupts the byte at `position`, as a power failure can. It is detected after a restart. */
   damage(digest: Digest, position: number): void;
+}
+
+export interface MemoryPiecesOptions extends PieceStoreOptions {
+  /** Simulates a disk that holds blobs of these sizes. */
+  readonly disk?: (sizes: readonly number[]) => Promise<Disk>;
 }
 
 interface MemoryBlob {
@@ -24,15 +29,19 @@ interface MemoryBlob {
 /** Least recently used first. */
 type MemoryBlobs = Map<Digest, MemoryBlob>;
 
-export function createMemoryPieces(env: Env, options: PieceStoreOptions): MemoryPieces {
+export function createMemoryPieces(env: Env, options: MemoryPiecesOptions): MemoryPieces {
   return openMemoryPieces(env, new Map(), options);
 }
 
-function openMemoryPieces(env: Env, blobs: MemoryBlobs, options: PieceStoreOptions): MemoryPieces {
+function openMemoryPieces(
+  env: Env,
+  blobs: MemoryBlobs,
+  options: MemoryPiecesOptions,
+): MemoryPieces {
   const stored = [...blobs].map(([digest, { content, marks, proved }]) => {
     return { digest, bytes: content.byteLength, pieces: marks.size, proved };
   });
-  const store = createPieceCache(env, { backend: memoryBackend(blobs), stored }, options);
+  const store = createPieceCache(env, { backend: memoryBackend(blobs, options), stored }, options);
   return Object.assign(store, {
     restart: () => openMemoryPieces(env, blobs, options),
     damage(digest: Digest, position: number): void {
@@ -43,7 +52,7 @@ function openMemoryPieces(env: Env, blobs: MemoryBlobs, options: PieceStoreOptio
   });
 }
 
-function memoryBackend(blobs: MemoryBlobs): Backend {
+function memoryBackend(blobs: MemoryBlobs, { disk }: MemoryPiecesOptions): Backend {
   return {
     async open(digest, bytes): Promise<Space> {
       const blob = blobs.get(digest) ?? {
@@ -63,8 +72,8 @@ function memoryBackend(blobs: MemoryBlobs): Backend {
       blobs.delete(digest);
       blobs.set(digest, blob);
     },
-    async freeBytes(): Promise<number> {
-      return Number.POSITIVE_INFINITY;
+    async disk(): Promise<Disk | null> {
+      return (await disk?.([...blobs.values()].map(({ content }) => content.byteLength))) ?? null;
     },
   };
 }

@@ -5,13 +5,19 @@ import { assert, type Env, errorMessage, IoError } from "@sampan/env";
 import { type Digest, pieceBytes } from "@sampan/oci/model";
 import type { PieceIndex, PieceRun, PieceSet } from "../core/index.ts";
 import type { Backend, BlobSummary } from "./backend.ts";
-import type { CachedBlob, DataFile, HeldBlob, PieceStore } from "./piece-store.ts";
+import { type DiskReserve, DiskRoom, noReserve } from "./disk-room.ts";
+import type { CachedBlob, CacheUsage, DataFile, HeldBlob, PieceStore } from "./piece-store.ts";
 import { StoredBlob } from "./stored-blob.ts";
 
 export interface PieceStoreOptions {
   /** Capacity in bytes. An incomplete blob counts with its full size. */
   readonly bytesMax: number;
+  /** The free disk space that the cache leaves to others. The default is none. */
+  readonly reserve?: DiskReserve;
 }
+
+/** Interval between warnings that the disk limits the cache. */
+const warnMs = 600_000;
 
 export interface PieceCacheDeps {
   readonly backend: Backend;
@@ -40,22 +46,37 @@ class PieceCache implements PieceStore {
   readonly #env: Env;
   readonly #backend: Backend;
   readonly #bytesMax: number;
+  readonly #room: DiskRoom;
   /** Least recently used first. */
   readonly #entries = new Map<Digest, Entry>();
   /** Blobs that are deleted but still in use, so their space is not free yet. */
   readonly #leaving = new Set<Entry>();
   #queue: Promise<unknown> = Promise.resolve();
   #closed = false;
+  #warnAt = Number.NEGATIVE_INFINITY;
 
   constructor(env: Env, deps: PieceCacheDeps, options: PieceStoreOptions) {
     this.#env = env;
     this.#backend = deps.backend;
     this.#bytesMax = options.bytesMax;
+    const roomDeps = {
+      clock: env.clock,
+      log: env.log,
+      backend: deps.backend,
+      writtenBytes: () => this.#total(writtenBytes),
+      sizes: () => [...this.#entries.values()].map(({ bytes }) => bytes),
+    };
+    this.#room = new DiskRoom(roomDeps, options.reserve ?? noReserve);
     for (const blob of deps.stored) this.#add(blob);
   }
 
-  get usage(): { readonly bytes: number; readonly bytesMax: number } {
-    return { bytes: this.#total((entry) => entry.bytes), bytesMax: this.#bytesMax };
+  get usage(): CacheUsage {
+    const { bytesMax, freeBytes, lacksInodes, reserveBytes } = this.#room.current;
+    return {
+      bytes: this.#total((entry) => entry.bytes),
+      bytesMax: Math.min(this.#bytesMax, bytesMax),
+      disk: bytesMax < this.#bytesMax ? { freeBytes, reserveBytes, lacksInodes } : null,
+    };
   }
 
   list(): readonly CachedBlob[] {
@@ -88,6 +109,23 @@ class PieceCache implements PieceStore {
     return this.#exclusively(async () => {
       const cached = this.#entries.get(digest);
       return cached === undefined ? null : await this.#use(cached);
+    });
+  }
+
+  async shrink(release: (digest: Digest) => boolean): Promise<void> {
+    await this.#room.measure();
+    await this.#exclusively(async () => {
+      let excess = this.usage.bytes - this.#room.current.bytesMax;
+      for (const entry of this.#leaving) excess -= entry.bytes;
+      if (excess <= 0 || this.#closed) return;
+      this.#warnIfDiskLimits();
+      for (const entry of [...this.#entries.values()]) {
+        if (excess <= 0) break;
+        if (entry.uses > 0 && !release(entry.digest)) continue;
+        excess -= entry.bytes;
+        // An upload may keep the blob open a little longer. The next call then evicts it.
+        if (entry.uses === 0) await this.#remove(entry);
+      }
     });
   }
 
@@ -179,25 +217,40 @@ class PieceCache implements PieceStore {
   }
 
   async #evictFor(bytes: number, overdraftBytes: number): Promise<void> {
-    const promised = this.#total(unfilledBytes);
-    const free = (await this.#backend.freeBytes()) - promised;
-    let lacking = bytes - Math.min(free, this.#bytesMax - this.usage.bytes);
+    await this.#room.measure();
+    const { usage } = this;
+    let needed = usage.bytes + bytes;
+    if (needed > usage.bytesMax) this.#warnIfDiskLimits();
     const evicted: Entry[] = [];
     for (const entry of this.#entries.values()) {
-      if (lacking <= 0) break;
+      if (needed <= usage.bytesMax) break;
       if (entry.uses > 0) continue;
       evicted.push(entry);
-      lacking -= entry.bytes;
+      needed -= entry.bytes;
     }
-    const freed = evicted.reduce((sum, entry) => sum + entry.bytes, 0);
-    if (lacking > overdraftBytes || bytes > free + freed) throw this.#full(bytes, free);
+    const limit = Math.min(usage.bytesMax + overdraftBytes, this.#room.current.fullBytes);
+    if (needed > limit) throw this.#full(bytes);
     for (const entry of evicted) await this.#remove(entry);
   }
 
-  #full(bytes: number, free: number): IoError {
-    const limit = `${this.usage.bytes} of ${this.#bytesMax} bytes are used`;
-    const disk = free === Infinity ? "" : `, and the disk has ${Math.max(free, 0)} bytes free`;
-    return new IoError("disk-full", `no space to cache a blob of ${bytes} bytes: ${limit}${disk}`);
+  #full(bytes: number): IoError {
+    const { bytes: used, bytesMax, disk } = this.usage;
+    let limit = `${used} of ${bytesMax} bytes are used`;
+    if (disk?.lacksInodes) limit += ", and the disk is short of inodes";
+    else if (disk !== null) {
+      limit += `, and the disk has ${disk.freeBytes} bytes free, with a reserve of ${disk.reserveBytes}`;
+    }
+    return new IoError("disk-full", `no space to cache a blob of ${bytes} bytes: ${limit}`);
+  }
+
+  #warnIfDiskLimits(): void {
+    const { bytesMax, disk } = this.usage;
+    const now = this.#env.clock.monotonic();
+    if (disk === null || now < this.#warnAt) return;
+    this.#warnAt = now + warnMs;
+    const message =
+      "the disk is nearly full, which limits the cache; free space or lower --disk-reserve";
+    this.#env.log.warn(message, { cacheBytesMax: bytesMax, ...disk });
   }
 
   #total(count: (entry: Entry) => number): number {
@@ -216,10 +269,9 @@ class PieceCache implements PieceStore {
   }
 }
 
-/** Returns the space reserved for a blob but not yet written. */
-function unfilledBytes(entry: Entry): number {
+function writtenBytes(entry: Entry): number {
   const pieces = entry.blob?.have.count ?? entry.stored.pieces;
-  return Math.max(0, entry.bytes - pieces * pieceBytes(entry.bytes));
+  return Math.min(entry.bytes, pieces * pieceBytes(entry.bytes));
 }
 
 /** One handle to a blob. After `release`, reads and writes fail instead of using a closed file. */

@@ -18,9 +18,26 @@ export interface PieceStore {
   find(digest: Digest): Promise<HeldBlob | null>;
   /** Lists the cached blobs, least recently used first. */
   list(): readonly CachedBlob[];
-  /** Bytes used or reserved, and the capacity. */
-  readonly usage: { readonly bytes: number; readonly bytesMax: number };
+  readonly usage: CacheUsage;
+  /**
+   * Measures the disk, and evicts blobs until its reserve is free. `release` asks the owner to close
+   * a blob that is in use, and returns false if it is still needed.
+   */
+  shrink(release: (digest: Digest) => boolean): Promise<void>;
   close(): Promise<void>;
+}
+
+export interface CacheUsage {
+  /** Bytes used or reserved. */
+  readonly bytes: number;
+  /** The capacity now: the configured one, or less if the disk lacks room. */
+  readonly bytesMax: number;
+  /** Null unless the disk limits the capacity. */
+  readonly disk: {
+    readonly freeBytes: number;
+    readonly reserveBytes: number;
+    readonly lacksInodes: boolean;
+  } | null;
 }
 
 export interface CachedBlob {

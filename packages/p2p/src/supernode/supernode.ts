@@ -19,6 +19,7 @@ import { createExchange } from "../exchange/mesh-exchange.ts";
 import type { FileSource } from "../files/file-source.ts";
 import { type Signer, type Trust, ticketLifeMs, type Verifier } from "../identity/identity.ts";
 import type { PieceStore } from "../pieces/piece-store.ts";
+import { runShrinking } from "../pieces/shrinking.ts";
 import { PreheatWorker } from "../preheat/worker.ts";
 import type { UnsentPulls } from "../source/pull-reports.ts";
 import type { Upstream } from "../source/registry-location.ts";
@@ -178,7 +179,8 @@ export function createSupernode(
       const end = (): void => ending.abort(signal.reason);
       if (signal.aborted) end();
       signal.addEventListener("abort", end, { once: true });
-      await Promise.all([exchange.run(signal), swarms.run(signal), roster.run()]);
+      const shrinking = runShrinking(env, deps.pieces, (id) => swarms.releaseIdle(id), signal);
+      await Promise.all([exchange.run(signal), swarms.run(signal), roster.run(), shrinking]);
     },
     status() {
       const { bytes, bytesMax } = deps.pieces.usage;

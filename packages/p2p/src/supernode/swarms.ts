@@ -26,6 +26,8 @@ const fileSwarmsMax = 1_024;
  */
 const idleMs = ticketLifeMs + clockSkewMs;
 const sweepMs = 2_000;
+/** A node that was admitted reports its progress within this time. */
+const startMs = 10_000;
 
 export interface SwarmsDeps extends Pick<SwarmDeps, "onReceived" | "origin"> {
   readonly source: Source;
@@ -116,6 +118,13 @@ export class Swarms {
     if (swarm.status().downloading > 0) return false;
     this.close(swarm);
     return true;
+  }
+
+  /** Like `release`, for a full disk. It also spares a swarm that a node is about to read. */
+  releaseIdle(digest: Digest): boolean {
+    const swarm = this.#open.get(digest);
+    if (swarm === undefined || this.#segments.get(swarm)?.isNeeded()) return false;
+    return this.#env.clock.monotonic() - swarm.wantedAt >= startMs && this.release(digest);
   }
 
   gone(link: Link): void {

@@ -1,5 +1,6 @@
 // The response to `GET /status` on the agent's admin port, which `sampan agent doctor` reads.
 
+import type { CacheUsage } from "@sampan/p2p/pieces";
 import type { RunningAgent } from "./open-agent.ts";
 import type { ProbeStatus } from "./route-probes.ts";
 
@@ -21,10 +22,11 @@ export interface AgentStatus {
     readonly fromSupernode: number;
     readonly fromSource: number;
   };
+  readonly cache: CacheUsage;
   readonly probes: ProbeStatus;
 }
 
-export function statusOf({ agent, member, probes }: RunningAgent): AgentStatus {
+export function statusOf({ agent, member, probes, store }: RunningAgent): AgentStatus {
   const { expiresMs, node } = member.identity();
   const { peer, source, supernode } = agent.received();
   return {
@@ -34,6 +36,7 @@ export function statusOf({ agent, member, probes }: RunningAgent): AgentStatus {
       return { address, reachable: answers, failure, evicted: isEvicted };
     }),
     receivedBytes: { fromPeers: peer, fromSupernode: supernode, fromSource: source },
+    cache: store.usage,
     probes: probes.status(),
   };
 }

@@ -62,7 +62,7 @@ export async function openAgent(
   closers: Closers,
 ): Promise<RunningAgent> {
   const { config, directory, member } = parts;
-  const bytesMax = config.cache ?? (await defaultCacheBytes(dirname(directory)));
+  const bytesMax = config.cache ?? (await defaultCacheBytes(env.clock, dirname(directory)));
   const cache = await openNodeCache(env, { config, directory, bytesMax }, closers);
   const { pieces: store, publicContent } = cache;
   const originLimit = createOriginLimit(env.clock, config.originLimit);

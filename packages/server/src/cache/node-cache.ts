@@ -8,6 +8,7 @@ import { openPublicRecords, PublicContent, type UnsentPulls } from "@sampan/p2p/
 import type { Closers } from "../closers.ts";
 import type { OriginConfig } from "../config/origin-settings.ts";
 import { finishRemoval, pendingRemovals, prepareRemovals } from "./removals.ts";
+import { defaultReserve } from "./reserve.ts";
 import { openUnsentPulls } from "./unsent-pulls.ts";
 
 export interface NodeCache {
@@ -38,7 +39,8 @@ export async function openNodeCache(
   { bytesMax, config, directory }: NodeCacheOptions,
   closers: Closers,
 ): Promise<NodeCache> {
-  const pieces = await openFilePieces(env, { directory, bytesMax });
+  const reserve = config.diskReserve ?? defaultReserve();
+  const pieces = await openFilePieces(env, { directory, bytesMax, reserve });
   closers.add("piece cache", () => pieces.close());
   const records = await openPublicRecords(env.log, directory);
   closers.add("records of public images", () => records.flush());

@@ -1,12 +1,19 @@
-// Settings that agents and supernodes share: how they read from origins, and what they serve while
-// one is down.
+// Settings that agents and supernodes share: the disk space that their caches leave, how they read
+// from origins, and what they serve while one is down.
 
+import { diskReserve } from "./disk-reserve.ts";
 import { duration, orOff, size } from "./kind.ts";
-import { type ConfigOf, setting } from "./table.ts";
+import { type ConfigOf, optional, setting } from "./table.ts";
 
 const maxAge = orOff(duration({ min: "1s", max: "365d" }));
 
 export const originSettings = {
+  diskReserve: optional(diskReserve, {
+    absent: "17% of the disk; at most 2GiB unless `/var/lib/kubelet` exists",
+    description:
+      "Free disk space that the P2P cache leaves to other programs. The cache shrinks when they " +
+      "fill the disk. On a Kubernetes node, keep it above the kubelet's eviction thresholds.",
+  }),
   originLimit: setting(orOff(size({ min: "1MiB", max: "100GiB" })), {
     default: "off",
     description:

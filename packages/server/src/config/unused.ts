@@ -12,6 +12,7 @@ const supernodeNames: readonly SettingName[] = [
   "clusterKeys",
   "peerCompression",
   "supernodeCache",
+  "diskReserve",
   "sources",
   "upstreams",
   "originLimit",

@@ -85,6 +85,8 @@ function describeSetting(config: Config, name: SettingName): string {
       if ("bucket" in value) return formatBucketLocation(value);
       if ("endpoints" in value || "withoutPassword" in value) return formatStoreLocation(value);
       if ("directory" in value) return value.directory;
+      if ("share" in value)
+        return value.share < 1 ? `${+(value.share * 100).toFixed(2)}%` : `${value.bytes} B`;
       return "port" in value
         ? formatAddress(value)
         : [...value].map(formatEntry).join(", ") || "none";

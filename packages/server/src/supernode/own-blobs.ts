@@ -70,6 +70,7 @@ export function createOwnPieces(env: Env, deps: OwnBlobsDeps): PieceStore {
     get usage() {
       return pieces.usage;
     },
+    shrink: (release) => pieces.shrink(release),
     close: () => pieces.close(),
   };
 }

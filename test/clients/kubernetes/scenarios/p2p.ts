@@ -54,7 +54,7 @@ async function withOwnRegistry(cluster: Cluster): Promise<void> {
   const values = {
     outbound,
     expose: { type: "nodePort", service: { nodePort }, tls: { existingSecret: "tls" } },
-    p2p: { enabled: true, supernode: { replicas: 2 } },
+    p2p: { enabled: true, diskReserve: "64MiB", supernode: { replicas: 2 } },
   };
   await check("the agents join two supernodes with no manual step", async () => {
     await cluster.createTlsSecret("tls", [nodes[0].address]);
