@@ -33,6 +33,7 @@ import { agent } from "./swarm/agent.ts";
 import { dfget } from "./swarm/dfget.ts";
 import { dockerEngine } from "./swarm/docker-engine.ts";
 import { huggingFace } from "./swarm/hugging-face.ts";
+import { agentOutage } from "./swarm/outage.ts";
 import { preheat } from "./swarm/preheat.ts";
 import { preheatPull } from "./swarm/preheat-pull.ts";
 import { upgrades } from "./swarm/upgrade.ts";
@@ -47,7 +48,7 @@ const parts: Readonly<Record<string, readonly Client[]>> = {
     ...[goClient, harborCli],
     chart,
   ],
-  swarm: [agent, dockerEngine, dfget, huggingFace, preheat, preheatPull, ...upgrades],
+  swarm: [agent, agentOutage, dockerEngine, dfget, huggingFace, preheat, preheatPull, ...upgrades],
   // Chromium aborts its requests when an interface changes, so it must not follow a container.
   features: [scan, trust, undo, portal, replication, mirror, monitoring, ...logins, scanPeers],
   kv: kvClients,

@@ -98,6 +98,7 @@ const supernodeSettings = {
   originLimit: settings.originLimit,
   offlineMaxAge: settings.offlineMaxAge,
   offlineTagMaxAge: settings.offlineTagMaxAge,
+  offlineLoginMaxAge: settings.offlineLoginMaxAge,
   plainHttp: settings.plainHttp,
   certsDir: settings.certsDir,
   clusterKeys: settings.clusterKeys,

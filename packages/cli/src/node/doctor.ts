@@ -9,6 +9,7 @@ import type { Terminal } from "../terminal.ts";
 import { userAgentHeaders } from "../version.ts";
 import { parseAdminAddress, queryAdminPort } from "./admin-port.ts";
 import type { ContainerRuntime } from "./container-runtime.ts";
+import { checkOfflineLogins } from "./doctor-outage.ts";
 import type { Route } from "./doctor-route.ts";
 import { mirrorOf } from "./podman-setup.ts";
 import { findProgram } from "./running-program.ts";
@@ -29,6 +30,8 @@ export interface AgentStatus {
   /** An ISO 8601 time. */
   readonly certificateUntil: string;
   readonly supernodes: readonly SupernodeConnection[];
+  /** Null if it is off. Agents before 0.4.0 do not report it. */
+  readonly offlineLoginMaxAgeMs?: number | null;
   /** Totals since the agent started. */
   readonly receivedBytes: {
     readonly fromPeers: number;
@@ -53,6 +56,7 @@ interface SupernodeConnection {
   readonly failure?: string | null;
   /** True if the node was evicted; `failure` then explains how to undo that. */
   readonly evicted?: boolean;
+  readonly offlineLoginMaxAgeMs?: number | null;
 }
 
 interface Finding {
@@ -169,7 +173,12 @@ async function checkMirror(terminal: Terminal, { mirror }: DoctorOptions): Promi
 async function checkCluster({ admin }: DoctorOptions): Promise<Finding[]> {
   try {
     const agent = (await queryAdminPort(admin, "/status")) as AgentStatus;
-    return [checkCertificate(agent), ...agent.supernodes.map(checkSupernode), ...checkDisk(agent)];
+    return [
+      checkCertificate(agent),
+      ...agent.supernodes.map(checkSupernode),
+      ...checkDisk(agent),
+      ...checkOfflineLogins(agent),
+    ];
   } catch (error) {
     if (!(error instanceof CommandFailure)) throw error;
     const next = "pass the agent's admin address with --admin";

@@ -5,8 +5,8 @@ import { type Env, IoError, ok, type Result } from "@sampan/env";
 import { SingleFlight } from "@sampan/env/async";
 import { verifyDigest } from "@sampan/oci/model";
 import type { PieceStore } from "../pieces/piece-store.ts";
-import { orDuringOutage } from "../source/outage.ts";
-import type { PublicContent } from "../source/public-content.ts";
+import { type Records, recordedBlob } from "../source/outage.ts";
+import type { PublicRecord } from "../source/public-content.ts";
 import type { Refusal, Source } from "../source/source.ts";
 import type { BlobRequest } from "../wire/messages.ts";
 import { callerKey, type Permission, Permissions } from "./permissions.ts";
@@ -20,15 +20,14 @@ export interface Access {
   renew(wanted: BlobRequest, signal: AbortSignal): Promise<Result<Permission, Refusal>>;
 }
 
-export interface AccessDeps {
+export interface AccessDeps extends Records {
   readonly supernodes: Pick<Supernodes, "find">;
   readonly source: Pick<Source, "find">;
-  readonly publicContent: PublicContent;
   readonly store: Pick<PieceStore, "list">;
 }
 
 export function createAccess(env: Env, deps: AccessDeps): Access {
-  const { publicContent, store } = deps;
+  const { store } = deps;
   const permissions = new Permissions(env);
   const flights = new SingleFlight<string, Result<Permission, Refusal>>();
 
@@ -38,23 +37,17 @@ export function createAccess(env: Env, deps: AccessDeps): Access {
   ): Promise<Result<Permission, Refusal>> => {
     const said = await askSupernode(deps, wanted, signal);
     const answer = said ?? (await askSource(deps, wanted, signal));
-    if (answer.ok) {
-      permissions.add(wanted, answer.value, said === null ? "source" : "supernode");
-      publicContent.addBlob(wanted, answer.value);
-    } else publicContent.refused(wanted, wanted.digest, answer.error);
+    if (answer.ok) permissions.add(wanted, answer.value, said === null ? "source" : "supernode");
     return answer;
   };
-  const recall = (wanted: BlobRequest): Permission | null => {
-    const known = publicContent.findBlob(wanted);
-    if (known === null) return null;
+  const recall = (known: PublicRecord): Permission | null => {
     const isHere =
       known.content !== null ||
-      (known.proved && store.list().some((blob) => blob.digest === wanted.digest && blob.proved));
+      (known.proved && store.list().some((blob) => blob.digest === known.digest && blob.proved));
     return isHere ? { bytes: known.bytes, ticket: null, content: known.content } : null;
   };
-  // Public blobs stay readable during a registry outage. Private blobs cannot be authorized.
   const askOrRecall = (wanted: BlobRequest, signal: AbortSignal) => {
-    return orDuringOutage(ask(wanted, signal), () => recall(wanted));
+    return recordedBlob(deps, wanted, { ask: (one) => ask(one, signal), recall });
   };
   const renew: Access["renew"] = (wanted, signal) => {
     return flights.runUnlessAborted(callerKey(wanted), signal, (until) =>

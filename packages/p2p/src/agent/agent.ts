@@ -13,7 +13,9 @@ import type {
 import type { FileSource } from "../files/file-source.ts";
 import type { PieceStore } from "../pieces/piece-store.ts";
 import { PreheatWorker } from "../preheat/worker.ts";
+import { withLoginVerdicts } from "../source/login-verdicts.ts";
 import { withProofs } from "../source/outage.ts";
+import { PrivateContent } from "../source/private-content.ts";
 import { PublicContent } from "../source/public-content.ts";
 import type { UnsentPulls } from "../source/pull-reports.ts";
 import type { Upstream } from "../source/registry-location.ts";
@@ -27,6 +29,7 @@ import { createFileRoute } from "./file-route.ts";
 import { createSwarmFiles, type SwarmFiles } from "./files.ts";
 import { createManifests } from "./manifests.ts";
 import { createMirror, type HttpHandler } from "./mirror.ts";
+import { OfflineLogins } from "./offline-logins.ts";
 import { createAgentLoader } from "./preheat-loader.ts";
 import { type ContainerRuntime, RuntimePulls } from "./runtime-pulls.ts";
 import { createSegments } from "./segments.ts";
@@ -48,6 +51,8 @@ export interface Agent {
   /** Runs until the signal aborts, then stores the pieces received and closes every link. */
   run(signal: AbortSignal): Promise<void>;
   readonly supernodes: readonly SupernodeConnection[];
+  /** Returns how long the supernode on this link keeps grants, or null if it keeps none. */
+  loginMaxAgeOf(link: Link): number | null;
   downloads(): Iterable<Download>;
   /** Stops sharing a cached item. Returns false if a client is reading it. */
   release(digest: Digest): boolean;
@@ -68,6 +73,8 @@ export interface AgentDeps {
   readonly origin?: FileSource;
   /** What to serve while a registry is down. The default keeps an hour's records in memory. */
   readonly publicContent?: PublicContent;
+  /** The same for private images. By default, none is served. */
+  readonly privateContent?: PrivateContent | undefined;
   /** Saves the supernode addresses for the next start. Null if the list is fixed. */
   readonly keepSupernodes: ((addresses: readonly string[]) => void) | null;
   /** Stores the `upstreams` of the supernodes for the next start. */
@@ -107,7 +114,11 @@ export function createAgent(env: Env, deps: AgentDeps, options: AgentOptions): A
   const hasFileSupernode = (): boolean => supernodes.reachable || supernodes.mayRecover;
   const exchange = deps.exchange({
     others: (link, message) => {
-      if (!preheat.take(link, message) && !supernodes.take(link, message))
+      if (
+        !preheat.take(link, message) &&
+        !supernodes.take(link, message) &&
+        !logins.take(link, message)
+      )
         link.close(`agents do not accept ${message.type} messages`);
     },
     word: (membership, link, word) => {
@@ -121,13 +132,19 @@ export function createAgent(env: Env, deps: AgentDeps, options: AgentOptions): A
   const publicContent =
     deps.publicContent ??
     new PublicContent(env.clock, null, { maxAgeMs: 3_600_000, tagMaxAgeMs: null });
-  const routes = guardTokens(env, { supernodes, source: deps.source }, options.upstreams ?? []);
-  const source = withProofs(routes.source, publicContent);
-  const downloads = new Downloads(env, { exchange, store, source, hasSupernode, hasFileSupernode });
-  const access = createAccess(env, { ...routes, publicContent, store });
+  const privateContent = deps.privateContent ?? new PrivateContent(env, null, { maxAgeMs: null });
+  const records = { publicContent, privateContent };
   const ending = new AbortController();
+  const logins = new OfflineLogins(env, { privateContent, supernodes }, ending.signal);
+  const direct = withLoginVerdicts(env.clock, deps.source, privateContent.grants);
+  const routes = logins.around(
+    guardTokens(env, { supernodes, source: direct }, options.upstreams ?? []),
+  );
+  const source = withProofs(routes.source, records);
+  const downloads = new Downloads(env, { exchange, store, source, hasSupernode, hasFileSupernode });
+  const access = createAccess(env, { ...routes, ...records, store });
   const { unsentPulls } = deps;
-  const manifests = createManifests(env, { ...routes, publicContent, unsentPulls }, ending.signal);
+  const manifests = createManifests(env, { ...routes, ...records, unsentPulls }, ending.signal);
   const fileAccess = createFileAccess(env, supernodes);
   const readDeps = { access, downloads, hasSupernode };
   const segments = createSegments(env, { ...readDeps, fileAccess, store, supernodes });
@@ -136,7 +153,8 @@ export function createAgent(env: Env, deps: AgentDeps, options: AgentOptions): A
   const filesFromSwarm = createSwarmFiles(env, { ...fileDeps, origin: null });
   const runtimePulls = new RuntimePulls(env, deps.runtime ?? null);
   const mirrorDeps = { ...readDeps, manifests, segments, source, store, runtimePulls };
-  const mirror = createMirror(env, mirrorDeps, options);
+  const asksForLogins = privateContent.grants.maxAgeMs !== null;
+  const mirror = createMirror(env, mirrorDeps, { ...options, asksForLogins });
   const loader = createAgentLoader(env, { access, fileAccess, manifests, downloads, runtimePulls });
   const preheat = new PreheatWorker(env, loader);
 
@@ -164,6 +182,7 @@ export function createAgent(env: Env, deps: AgentDeps, options: AgentOptions): A
     get supernodes() {
       return supernodes.connections;
     },
+    loginMaxAgeOf: (link) => logins.maxAgeOf(link),
     downloads: () => downloads,
     release: (digest) => downloads.release(digest),
     received: () => downloads.received(),

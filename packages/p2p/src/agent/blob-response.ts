@@ -12,6 +12,7 @@ import {
   formatUnsatisfiedRange,
   parseRange,
 } from "@sampan/oci/model";
+import type { Refusal } from "../source/source.ts";
 import type { BlobRequest } from "../wire/messages.ts";
 import type { Access } from "./access.ts";
 import { type BodyDeps, readBody } from "./body.ts";
@@ -24,6 +25,8 @@ export interface Visit {
   readonly response: ServerResponse;
   /** Aborted when the container runtime disconnects. */
   readonly signal: AbortSignal;
+  /** Returns a refusal as this client gets it. */
+  readonly present: (refusal: Refusal) => Refusal;
 }
 
 export interface BlobResponseDeps extends BodyDeps {
@@ -42,7 +45,7 @@ export async function sendBlob(
   const wanted: BlobRequest = { registry, repository, digest, credential: credentialOf(request) };
   const permission = await deps.access.find(wanted, signal);
   if (!permission.ok) {
-    sendRefusal(response, permission.error, "blob-unknown");
+    sendRefusal(response, visit.present(permission.error), "blob-unknown");
     return;
   }
   const { bytes } = permission.value;

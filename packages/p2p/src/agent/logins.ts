@@ -1,13 +1,20 @@
-// Authentication for container runtimes that prefix image names with the agent's address. They
-// request the auth challenge once, at /v2/, before naming a registry, so the agent cannot forward
-// that registry's challenge. It issues its own token instead, which wraps the client's login, if
-// any. source/registry-tokens.ts exchanges that login for a registry token. Nothing is stored.
+// The agent's own token service. Its token wraps the client's login, if any, and
+// source/registry-tokens.ts exchanges that login for a registry token. Nothing is stored.
+//
+// Runtimes that prefix image names with the agent's address always use it: they request the challenge
+// once, at /v2/, before naming a registry. containerd uses it if the agent keeps grants for outages.
 
 import type { IncomingMessage, ServerResponse } from "node:http";
+import { isOutage } from "../source/refusals.ts";
+import { identityTokenUser } from "../source/registry-tokens.ts";
+import type { Refusal } from "../source/source.ts";
+import { sendFailure } from "./replies.ts";
 
 const tokenPath = "/token";
 const tokenPrefix = "sampan-agent.";
 const tokenSeconds = 3_600;
+/** A longer login would give a token that does not fit in the headers of a request. */
+const formBytesMax = 8 * 1024;
 const hostGrammar = /^[a-zA-Z0-9.:[\]-]{1,260}$/;
 
 export function isTokenRequest(request: IncomingMessage): boolean {
@@ -18,7 +25,7 @@ export function isTokenRequest(request: IncomingMessage): boolean {
 export function sendBase(request: IncomingMessage, response: ServerResponse): void {
   const { authorization, host = "" } = request.headers;
   const isKnown = authorization !== undefined || !hostGrammar.test(host);
-  const challenge = `Bearer realm="http://${host}${tokenPath}",service="sampan-agent"`;
+  const challenge = challengeAt(host);
   sendJson(response, isKnown ? 200 : 401, {
     body: isKnown
       ? {}
@@ -32,12 +39,59 @@ export function sendBase(request: IncomingMessage, response: ServerResponse): vo
   });
 }
 
-/** Handles the GET of Docker's token specification, with or without Basic credentials. */
-export function sendToken(request: IncomingMessage, response: ServerResponse): void {
-  const login = Buffer.from(request.headers.authorization ?? "").toString("base64url");
-  const token = `${tokenPrefix}${login}`;
+/**
+ * Makes a refusal send the client to the agent's token service, so that the agent gets its login. A
+ * client without a token is also challenged during an outage, because its login may have a grant.
+ */
+export function withOwnChallenge(
+  request: IncomingMessage,
+  registry: string,
+  refusal: Refusal,
+): Refusal {
+  const { authorization, host = "" } = request.headers;
+  // If the agent is the client's HTTP proxy, the realm would name the registry, without TLS.
+  if (!hostGrammar.test(host) || host.toLowerCase() === registry.toLowerCase()) return refusal;
+  if (authorization === undefined) {
+    const mayHelp = refusal.status === 401 || isOutage(refusal);
+    return mayHelp ? { ...refusal, status: 401, challenge: challengeAt(host) } : refusal;
+  }
+  if (refusal.status !== 401 || credentialOf(request) === authorization) return refusal;
+  // Without an error, containerd would repeat the request five times.
+  return { ...refusal, challenge: `${challengeAt(host)},error="insufficient_scope"` };
+}
+
+function challengeAt(host: string): string {
+  return `Bearer realm="http://${host}${tokenPath}",service="sampan-agent"`;
+}
+
+/** Handles Docker's token specification: a GET with or without Basic credentials, or OAuth 2's POST. */
+export async function sendToken(request: IncomingMessage, response: ServerResponse): Promise<void> {
+  const login =
+    request.method === "POST" ? await readForm(request) : (request.headers.authorization ?? "");
+  if (login === null) {
+    const message = `expected a form of at most ${formBytesMax} bytes with a password or a refresh token`;
+    sendFailure(response, { error: "unsupported", status: 400, message });
+    return;
+  }
+  const token = `${tokenPrefix}${Buffer.from(login).toString("base64url")}`;
   const body = { token, access_token: token, expires_in: tokenSeconds };
   sendJson(response, 200, { body, headers: { "cache-control": "no-store" } });
+}
+
+/** Returns the form's login as a Basic Authorization value, or null if it has none. */
+async function readForm(request: IncomingMessage): Promise<string | null> {
+  const parts: Buffer[] = [];
+  let bytes = 0;
+  for await (const part of request) {
+    bytes += part.length;
+    if (bytes <= formBytesMax) parts.push(part);
+  }
+  const form = new URLSearchParams(Buffer.concat(parts).toString());
+  const isRefresh = form.get("grant_type") === "refresh_token";
+  const username = isRefresh ? identityTokenUser : form.get("username");
+  const secret = form.get(isRefresh ? "refresh_token" : "password");
+  if (bytes > formBytesMax || !username || secret === null) return null;
+  return `Basic ${Buffer.from(`${username}:${secret}`).toString("base64")}`;
 }
 
 /** Returns the Authorization value to send upstream, or an empty string for anonymous access. */

@@ -1,12 +1,11 @@
 // Gets manifests from the supernode, which caches them, or from the source if none responds.
-// While the registry is down, public ones come from the node's own records. The supernode reports the
+// While the registry is down, they come from the node's own records. The supernode reports the
 // pulls that it answers to the registry, and the agent reports the others.
 
 import { type Env, IoError, ok, type Result } from "@sampan/env";
 import { SingleFlight } from "@sampan/env/async";
 import { parseDigest, verifyDigest } from "@sampan/oci/model";
-import { recordedManifest } from "../source/outage.ts";
-import type { PublicContent } from "../source/public-content.ts";
+import { type Records, recordedManifest } from "../source/outage.ts";
 import { isCountedPull, PullReports, type UnsentPulls } from "../source/pull-reports.ts";
 import type { FoundManifest, ManifestRequest, Refusal, Source } from "../source/source.ts";
 import type { Supernodes } from "./supernodes.ts";
@@ -16,10 +15,9 @@ export interface Manifests {
   find(wanted: ManifestRequest, signal: AbortSignal): Promise<Result<FoundManifest, Refusal>>;
 }
 
-export interface ManifestsDeps {
+export interface ManifestsDeps extends Records {
   readonly supernodes: Pick<Supernodes, "manifest">;
   readonly source: Pick<Source, "manifest">;
-  readonly publicContent: PublicContent;
   readonly unsentPulls?: UnsentPulls | undefined;
 }
 
@@ -35,7 +33,7 @@ export function createManifests(env: Env, deps: ManifestsDeps, stopped: AbortSig
       const key = [registry, repository, reference, head, accept, credential, isPreheat];
       return flights.runUnlessAborted(JSON.stringify(key), signal, async (until) => {
         const request = isPreheat ? wanted : { ...wanted, pulledAgoMs: 0 };
-        const found = await recordedManifest(deps.publicContent, wanted, manifest(request, until));
+        const found = await recordedManifest(deps, request, (one) => manifest(one, until));
         if (found.ok && !isPreheat) reports.note(wanted, found.value, isCountedPull(found.value));
         return found;
       });

@@ -5,8 +5,9 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { type Env, errorCode, errorMessage, IoError } from "@sampan/env";
 import type { UpstreamHost } from "../source/registry-location.ts";
+import type { Refusal } from "../source/source.ts";
 import { type BlobResponseDeps, sendBlob, type Visit } from "./blob-response.ts";
-import { credentialOf, isTokenRequest, sendBase, sendToken } from "./logins.ts";
+import { credentialOf, isTokenRequest, sendBase, sendToken, withOwnChallenge } from "./logins.ts";
 import type { Manifests } from "./manifests.ts";
 import { sendFailure, sendRefusal } from "./replies.ts";
 import type { RuntimePulls } from "./runtime-pulls.ts";
@@ -21,6 +22,8 @@ export interface MirrorOptions {
   /** The registry for requests that do not name one. */
   readonly registryDefault: string;
   readonly upstreams?: readonly UpstreamHost[];
+  /** Makes clients hand their login to the agent, instead of to the registry's token service. */
+  readonly asksForLogins?: boolean;
 }
 
 export type HttpHandler = (request: IncomingMessage, response: ServerResponse) => void;
@@ -49,7 +52,12 @@ export function createMirror(env: Env, deps: MirrorDeps, options: MirrorOptions)
       sendFailure(response, { error: "name-invalid", message: announced.error });
       return;
     }
-    const visit = { request, response, signal: gone.signal };
+    const present = (refusal: Refusal): Refusal => {
+      if (options.asksForLogins !== true || !target.ok || target.value.type === "base")
+        return refusal;
+      return withOwnChallenge(request, target.value.registry, refusal);
+    };
+    const visit = { request, response, signal: gone.signal, present };
     answer(env, deps, visit, target).catch((error: unknown) => {
       if (gone.signal.aborted) return;
       // An error without a code is a bug and ends the process.
@@ -62,7 +70,11 @@ export function createMirror(env: Env, deps: MirrorDeps, options: MirrorOptions)
         },
       );
       const status = errorCode(error) === "stalled" ? 504 : 502;
-      sendFailure(response, { error: "unavailable", status, message: errorMessage(error) });
+      sendRefusal(
+        response,
+        present({ status, challenge: null, message: errorMessage(error) }),
+        "unavailable",
+      );
     });
   };
 }
@@ -74,11 +86,13 @@ async function answer(
   target: ReturnType<typeof parseTarget>,
 ): Promise<void> {
   const { request, response } = visit;
-  if (request.method !== "GET" && request.method !== "HEAD") {
+  const isRead = request.method === "GET" || request.method === "HEAD";
+  if (isTokenRequest(request) && (isRead || request.method === "POST"))
+    await sendToken(request, response);
+  else if (!isRead) {
     const message = "the mirror is read-only; push to the upstream registry";
     sendFailure(response, { error: "unsupported", message, headers: { allow: "GET, HEAD" } });
-  } else if (isTokenRequest(request)) sendToken(request, response);
-  else if (!target.ok) {
+  } else if (!target.ok) {
     const status = target.error === "unsupported" ? 404 : undefined;
     sendFailure(response, { error: target.error, ...(status === undefined ? {} : { status }) });
   } else if (target.value.type === "base") sendBase(request, response);
@@ -91,7 +105,7 @@ async function answer(
 
 async function sendManifest(
   { manifests }: MirrorDeps,
-  { request, response, signal }: Visit,
+  { present, request, response, signal }: Visit,
   { reference, registry, repository }: Extract<Target, { type: "manifest" }>,
 ): Promise<void> {
   const { accept = "" } = request.headers;
@@ -100,7 +114,7 @@ async function sendManifest(
   const wanted = { registry, repository, reference, head, accept, credential };
   const found = await manifests.find(wanted, signal);
   if (!found.ok) {
-    sendRefusal(response, found.error, "manifest-unknown");
+    sendRefusal(response, present(found.error), "manifest-unknown");
     return;
   }
   const { bytes, content, digest, mediaType } = found.value;

@@ -14,12 +14,13 @@ import type { Message, MessageOf, RequestNumber } from "../wire/messages.ts";
 /** A request before it is assigned a number. */
 export type SupernodeRequest =
   | Omit<MessageOf<"find">, "request">
+  | Omit<MessageOf<"login">, "request">
   | Omit<MessageOf<"find-file">, "request">
   | Omit<MessageOf<"find-segment">, "request">
   | Omit<MessageOf<"manifest" | "preheat-manifest">, "request">;
 
 export type Reply = MessageOf<
-  "found" | "manifest-found" | "file-found" | "segment-found" | "refused"
+  "found" | "manifest-found" | "file-found" | "segment-found" | "login-verdict" | "refused"
 >;
 
 export interface SupernodeConnectionDeps {
@@ -237,9 +238,14 @@ export class SupernodeConnection {
 }
 
 function isReply(message: Message): message is Reply {
-  return ["found", "manifest-found", "file-found", "segment-found", "refused"].includes(
-    message.type,
-  );
+  return [
+    "found",
+    "manifest-found",
+    "file-found",
+    "segment-found",
+    "login-verdict",
+    "refused",
+  ].includes(message.type);
 }
 
 /**

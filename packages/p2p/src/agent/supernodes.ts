@@ -47,6 +47,8 @@ export interface Supernodes {
   manifest(wanted: ManifestRequest, signal: AbortSignal): Promise<ManifestAnswer>;
   /** Returns the host whose tokens clients get through supernodes, or null if it is unknown. */
   tokenHost(registry: string): string | null;
+  /** Returns true if this supernode reads the registry from another host, and so gets no credential. */
+  readsOtherHost(link: Link, registry: string): boolean;
   /** Handles a message. Returns false if it is not a supernode's response or announcement. */
   take(link: Link, message: Message): boolean;
   /** Records that the supernode on `link` is alive. */
@@ -56,6 +58,8 @@ export interface Supernodes {
   /** True if a supernode has only just stopped responding, and may be merely overloaded. */
   readonly mayRecover: boolean;
   readonly connections: readonly SupernodeConnection[];
+  /** Resolves when the first dials are over, so that requests may be sent. */
+  readonly opened: Promise<void>;
   /** Maintains the links until the signal aborts, then closes them. */
   run(signal: AbortSignal): Promise<void>;
 }
@@ -140,6 +144,8 @@ export function createSupernodes(
       const answer = await ask(subject, { query, expected, needs, onAnswer }, signal);
       return answer?.ok ? ok({ ...answer.value, isReported }) : answer;
     },
+    opened,
+    readsOtherHost: (link, registry) => upstreams.differs(link, registry),
     tokenHost: (registry) => upstreams.tokenHost(registry),
     take(link, message) {
       if (message.type === "upstreams" && link.role === "supernode") {

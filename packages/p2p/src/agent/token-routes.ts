@@ -9,7 +9,9 @@
 
 import { type Env, err, type Result } from "@sampan/env";
 import { BoundedCache } from "@sampan/env/cache";
+import { declinedText } from "../source/refusals.ts";
 import { type Upstream, upstreamHost } from "../source/registry-location.ts";
+import { isBearerToken } from "../source/registry-tokens.ts";
 import type { Refusal, Source } from "../source/source.ts";
 import type { BlobRequest } from "../wire/messages.ts";
 import { tokenLifeMs } from "./supernode-upstreams.ts";
@@ -67,7 +69,7 @@ export function guardTokens(
   ): Promise<Reply | Result<never, Refusal>> => {
     const registry = wanted.registry.toLowerCase();
     const known = current(registry);
-    const hasToken = isToken(wanted.credential);
+    const hasToken = isBearerToken(wanted.credential);
     const hasPassword = wanted.credential !== "" && !hasToken;
     const isExcluded =
       route === "source" && (known === null || hasPassword) && differsFromSupernodes(registry);
@@ -80,7 +82,7 @@ export function guardTokens(
     else if (note(route, registry, issuer)) return withholds ? await ask(wanted) : answer;
     const message =
       `cannot authorize a pull from ${registry}: the agent and the supernode read it from ` +
-      "different hosts; give both the same --upstreams";
+      `different hosts; ${declinedText.differentHosts}`;
     env.log.warn(message);
     return err({ status: 403, challenge: null, message });
   };
@@ -101,10 +103,6 @@ export function guardTokens(
       },
     },
   };
-}
-
-function isToken(credential: string): boolean {
-  return /^Bearer /i.test(credential);
 }
 
 /** Returns the token service and audience of a Bearer challenge, or null for any other answer. */

@@ -1,100 +1,148 @@
-// Answers requests for public content from a node's records while the registry is down.
+// Keeps a node's records up to date with a registry's answers, and answers from them during an outage.
 
 import { IoError, ok, type Result } from "@sampan/env";
 import { verifyDigest } from "@sampan/oci/model";
 import { type BlobRequest, inlineBytesMax } from "../wire/messages.ts";
-import type { PublicContent } from "./public-content.ts";
-import type { FoundManifest, ManifestRequest, Refusal, Source } from "./source.ts";
+import type { PrivateContent } from "./private-content.ts";
+import type { BlobFacts, PublicContent, PublicRecord } from "./public-content.ts";
+import { isOutage } from "./refusals.ts";
+import { isBearerToken } from "./registry-tokens.ts";
+import type { Caller, FoundManifest, ManifestRequest, Refusal, Source } from "./source.ts";
 
-/**
- * With these texts, a 5xx status comes from the supernode itself, and the registry may well be up.
- * Agents match on them, so they must not change.
- */
-export const declinedText = {
-  notAllowed: "is not in the list of allowed registries",
-  elsewhere: "pull from it directly",
-  busy: "too many requests: this node already has",
-  tooLarge: "the manifest is too large to relay",
-} as const;
+export interface Records {
+  readonly publicContent: PublicContent;
+  /** Without it, only public content is served. */
+  readonly privateContent?: PrivateContent | undefined;
+}
 
-const declinedTexts: readonly string[] = [
-  ...Object.values(declinedText),
-  // The same in release 0.1.0.
-  "is not among the registries that are read here",
-  "the node has to ask it itself",
-  "questions open already",
-  "ask the registry itself",
-];
+type Ask<Wanted, Value> = (wanted: Wanted) => Promise<Result<Value, Refusal>>;
 
 /** Returns the answer, or the result of `recall` if the registry is down and that is not null. */
 export async function orDuringOutage<Value>(
   asking: Promise<Result<Value, Refusal>>,
-  recall: () => Value | null,
+  recall: () => Promise<Value | null> | Value | null,
 ): Promise<Result<Value, Refusal>> {
+  let answer: Result<Value, Refusal>;
   try {
-    const answer = await asking;
-    const known = !answer.ok && isOutage(answer.error) ? recall() : null;
-    return known === null ? answer : ok(known);
+    answer = await asking;
   } catch (error) {
-    const known = error instanceof IoError ? recall() : null;
+    const known = error instanceof IoError ? await recall() : null;
     if (known === null) throw error;
     return ok(known);
   }
-}
-
-function isOutage({ message, status }: Refusal): boolean {
-  return status >= 500 && !declinedTexts.some((text) => message.includes(text));
+  const known = !answer.ok && isOutage(answer.error) ? await recall() : null;
+  return known === null ? answer : ok(known);
 }
 
 /** Records the answer to a manifest request, and replaces it if the registry is down. */
 export function recordedManifest(
-  records: PublicContent,
-  wanted: ManifestRequest,
-  asking: Promise<Result<FoundManifest, Refusal>>,
+  { privateContent, publicContent }: Records,
+  request: ManifestRequest,
+  ask: Ask<ManifestRequest, FoundManifest>,
 ): Promise<Result<FoundManifest, Refusal>> {
-  const recorded = asking.then((answer) => {
-    if (answer.ok) records.addManifest(wanted, answer.value);
-    else records.refused(wanted, wanted.reference, answer.error);
+  const record: typeof ask = async (wanted) => {
+    const answer = await ask(wanted);
+    for (const content of [publicContent, privateContent]) {
+      if (answer.ok) content?.addManifest(wanted, answer.value);
+      else await content?.refused(wanted, wanted.reference, answer.error);
+    }
     return answer;
-  });
-  return orDuringOutage(recorded, () => {
-    const known = records.findManifest(wanted);
-    return known === null ? null : { ...known, pull: "recalled" };
-  });
+  };
+  const isPublic = (): boolean => publicContent.findManifest(request) !== null;
+  return orWithoutToken(request, isPublic, (wanted) =>
+    orDuringOutage<FoundManifest>(record(wanted), async () => {
+      const known =
+        publicContent.findManifest(wanted) ?? (await privateContent?.findManifest(wanted));
+      return known ? { ...known, pull: "recalled" } : null;
+    }),
+  );
 }
 
-/** Makes the source remember proofs of possession for public blobs. */
-export function withProofs(source: Source, records: PublicContent): Source {
+export interface BlobLookup<Value> {
+  readonly ask: Ask<BlobRequest, Value>;
+  /** Returns the answer during an outage, or null if the node cannot serve the recorded blob. */
+  readonly recall: (record: PublicRecord) => Value | null;
+}
+
+/** The same for a request that authorizes a blob. */
+export function recordedBlob<Value extends Pick<BlobFacts, "bytes"> & Partial<BlobFacts>>(
+  { privateContent, publicContent }: Records,
+  request: BlobRequest,
+  { ask, recall }: BlobLookup<Value>,
+): Promise<Result<Value, Refusal>> {
+  const record: typeof ask = async (wanted) => {
+    const answer = await ask(wanted);
+    for (const content of [publicContent, privateContent]) {
+      if (answer.ok) content?.addBlob(wanted, { content: null, ...answer.value });
+      else await content?.refused(wanted, wanted.digest, answer.error);
+    }
+    return answer;
+  };
+  const usable = (known: PublicRecord | null | undefined) => (known ? recall(known) : null);
+  const isPublic = (): boolean => publicContent.findBlob(request) !== null;
+  return orWithoutToken(request, isPublic, (wanted) =>
+    orDuringOutage(record(wanted), async () => {
+      return (
+        usable(publicContent.findBlob(wanted)) ?? usable(await privateContent?.findBlob(wanted))
+      );
+    }),
+  );
+}
+
+/**
+ * Repeats a request for public content anonymously if the registry rejects its token. The token may
+ * have expired while the token service is down, and only an anonymous refusal withdraws the content.
+ */
+async function orWithoutToken<Wanted extends Caller, Value>(
+  wanted: Wanted,
+  isPublic: () => boolean,
+  ask: Ask<Wanted, Value>,
+): Promise<Result<Value, Refusal>> {
+  const answer = await ask(wanted);
+  const isRejected = !answer.ok && answer.error.status === 401 && isBearerToken(wanted.credential);
+  if (!isRejected || !isPublic()) return answer;
+  const anonymous = await ask({ ...wanted, credential: "" });
+  return anonymous.ok ? anonymous : answer;
+}
+
+/** Makes the source remember proofs of possession for recorded blobs. */
+export function withProofs(source: Source, { privateContent, publicContent }: Records): Source {
   return {
     ...source,
-    hasProved: (wanted) => records.findBlob(wanted)?.proved === true,
-    markProved: (wanted) => records.markProved(wanted),
+    hasProved: (wanted) =>
+      publicContent.findBlob(wanted)?.proved === true ||
+      privateContent?.authorizedBlob(wanted)?.proved === true,
+    markProved: (wanted) => {
+      publicContent.markProved(wanted);
+      privateContent?.markProved(wanted);
+    },
   };
 }
 
-/** Returns a supernode's source, which keeps answering for public content during an outage. */
-export function withPublicContent(source: Source, records: PublicContent): Source {
+/** Returns a supernode's source, which keeps answering from its records during an outage. */
+export function withPublicContent(
+  source: Source,
+  publicContent: PublicContent,
+  privateContent?: PrivateContent,
+): Source {
+  const records = { publicContent, privateContent };
   return {
     ...withProofs(source, records),
     manifest: (wanted, signal) => {
-      return recordedManifest(records, wanted, source.manifest(wanted, signal));
+      return recordedManifest(records, wanted, (one) => source.manifest(one, signal));
     },
     find: (wanted, signal) => {
-      const recorded = source.find(wanted, signal).then((answer) => {
-        if (answer.ok) records.addBlob(wanted, { bytes: answer.value.bytes, content: null });
-        else records.refused(wanted, wanted.digest, answer.error);
-        return answer;
-      });
-      return orDuringOutage(recorded, () => {
-        const known = records.findBlob(wanted);
-        const isUsable = known !== null && (known.proved || known.bytes <= inlineBytesMax);
-        return isUsable ? { bytes: known.bytes, ranges: true } : null;
+      return recordedBlob(records, wanted, {
+        ask: (one) => source.find(one, signal),
+        recall: ({ bytes, proved }) =>
+          proved || bytes <= inlineBytesMax ? { bytes, ranges: true } : null,
       });
     },
     read: async (wanted, range, signal) => {
       const { start, end } = range;
-      const content = records.findBlob(wanted)?.content ?? null;
-      if (content !== null && end <= content.length) return ok(once(content.subarray(start, end)));
+      const content =
+        publicContent.findBlob(wanted)?.content ?? privateContent?.authorizedBlob(wanted)?.content;
+      if (content && end <= content.length) return ok(once(content.subarray(start, end)));
       const read = await source.read(wanted, range, signal);
       const isSmall = start === 0 && end <= inlineBytesMax;
       return read.ok && isSmall ? ok(recording(read.value, records, wanted)) : read;
@@ -109,7 +157,7 @@ async function* once(content: Uint8Array): AsyncGenerator<Uint8Array> {
 /** Passes the chunks on, and records them if they are the whole blob. */
 async function* recording(
   chunks: AsyncIterable<Uint8Array>,
-  records: PublicContent,
+  { privateContent, publicContent }: Records,
   wanted: BlobRequest,
 ): AsyncGenerator<Uint8Array> {
   const parts: Uint8Array[] = [];
@@ -118,5 +166,7 @@ async function* recording(
     yield chunk;
   }
   const content = Buffer.concat(parts);
-  if (verifyDigest(wanted.digest, content)) records.addContent(wanted, content);
+  if (!verifyDigest(wanted.digest, content)) return;
+  publicContent.addContent(wanted, content);
+  privateContent?.addContent(wanted, content);
 }

@@ -41,7 +41,10 @@ test("a refusal deletes what it may apply to", () => {
   const cases = [
     [401, "", "v1", []],
     [403, "", "digest", []],
-    [401, "Bearer expired", "v1", ["shared", "other"]],
+    [401, "Bearer expired", "v1", all],
+    [403, "Bearer good", "v1", ["shared", "other"]],
+    [407, "", "v1", all],
+    [421, "", "v1", all],
     [404, "", "v1", ["shared", "other"]],
     [404, "", "unknown", all],
     [412, "", "digest", ["shared", "other"]],

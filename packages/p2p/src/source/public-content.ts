@@ -1,12 +1,15 @@
 // Records what registries have served without credentials, so that a node can keep serving it while
 // a registry is down: manifests, tags, small blobs, and the fact that a large blob is public.
-// Nothing is recorded for a client with credentials, and a refusal deletes what it may apply to.
+// Nothing is recorded for a client with credentials, and a definite refusal deletes what it may
+// apply to.
 
 import type { Clock } from "@sampan/env";
 import { type Digest, parseDigest, parseManifest } from "@sampan/oci/model";
 import type { BlobRequest } from "../wire/messages.ts";
+import type { RecordStore } from "./record-files.ts";
+import { isDefinite } from "./refusals.ts";
 import { canonicalName } from "./registry-location.ts";
-import type { FoundManifest, ManifestRequest, Refusal } from "./source.ts";
+import type { Caller, FoundManifest, ManifestRequest, Refusal } from "./source.ts";
 
 export interface PublicRecord {
   readonly type: "blob" | "manifest" | "tag";
@@ -26,13 +29,6 @@ export interface PublicRecord {
   readonly confirmedMs: number;
 }
 
-export interface PublicRecordStore {
-  /** The records of earlier processes. */
-  readonly loaded: Iterable<PublicRecord>;
-  /** Writes in the background. Null deletes the record. */
-  save(key: string, record: PublicRecord | null): void;
-}
-
 export interface PublicContentOptions {
   /** How long content is served after its registry last served it. Null turns recording off. */
   readonly maxAgeMs: number | null;
@@ -45,26 +41,26 @@ export interface BlobFacts {
   readonly content: Uint8Array | null;
 }
 
-type Caller = Pick<BlobRequest, "registry" | "repository" | "credential">;
-
 /** Beyond either limit, the least recently confirmed records are evicted. */
 export const recordsMax = 10_000;
 export const contentBytesMax = 16 * 1024 * 1024;
 /** A record of which only the time has changed is written once in each period of this length. */
 const rewriteMs = 60_000;
-/** Client errors that say nothing about the content. */
-const neutralStatuses: readonly number[] = [400, 408, 416, 429];
 
 export class PublicContent {
   readonly #clock: Clock;
-  readonly #store: PublicRecordStore | null;
+  readonly #store: RecordStore<PublicRecord> | null;
   readonly #options: PublicContentOptions;
   /** Least recently confirmed first. */
   readonly #records = new Map<string, PublicRecord>();
   #contentBytes = 0;
 
   /** Without a store, the records last as long as the process. */
-  constructor(clock: Clock, store: PublicRecordStore | null, options: PublicContentOptions) {
+  constructor(
+    clock: Clock,
+    store: RecordStore<PublicRecord> | null,
+    options: PublicContentOptions,
+  ) {
     this.#clock = clock;
     this.#store = store;
     this.#options = options;
@@ -123,8 +119,10 @@ export class PublicContent {
   }
 
   /** Deletes the records that a registry's refusal of a tag or digest may apply to. */
-  refused(caller: Caller, reference: string, { status }: Refusal): void {
-    if (status >= 500 || neutralStatuses.includes(status)) return;
+  refused(caller: Caller, reference: string, refusal: Refusal): void {
+    const { status } = refusal;
+    // A wrong password or an expired token says nothing about the content.
+    if (!isDefinite(refusal) || (status === 401 && caller.credential !== "")) return;
     const repository = canonicalName(caller);
     const isTag = !parseDigest(reference).ok;
     const isDenied = status === 401 || status === 403;

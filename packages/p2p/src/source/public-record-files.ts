@@ -1,110 +1,87 @@
-// Stores the records of public content, one file each, in a directory of the piece cache. Versions
-// that do not know the directory ignore it.
+// The files in which a node keeps what it needs during an outage, as JSON.
 //
-//   CACHE/public/<SHA-256 of the record's key>    JSON, with the content in base64
-//
-// Crash safety: a write is not synced, because a file that is incomplete or fails its digest is
-// deleted at the next start. A deletion is synced, so that refused content does not come back.
+//   CACHE/public/     records of public content, with the content in base64
+//   CACHE/private/    records of private content, apart so that no release takes them for public
+//   CACHE/logins/     the registries' last verdicts on logins
 
-import { createHash } from "node:crypto";
-import { mkdir, open, readdir, readFile, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { errorCode, errorMessage, type Log } from "@sampan/env";
+import type { Log } from "@sampan/env";
 import { parseDigest, verifyDigest } from "@sampan/oci/model";
-import { keyOf, type PublicRecord, type PublicRecordStore } from "./public-content.ts";
+import { type StoredVerdict, verdictKey } from "./login-grants.ts";
+import { keyOf, type PublicRecord } from "./public-content.ts";
+import {
+  openRecordFiles,
+  type RecordFiles,
+  type RecordFormat,
+  readRecordFiles,
+} from "./record-files.ts";
 
-export interface PublicRecordFiles extends PublicRecordStore {
-  /** Resolves when all changes so far are written. */
-  flush(): Promise<void>;
+export interface PrivateRecordFiles {
+  readonly records: RecordFiles<PublicRecord>;
+  readonly verdicts: RecordFiles<StoredVerdict>;
 }
 
-const directoryName = "public";
+/** `cache` is the piece cache's directory. */
+export function openPublicRecords(log: Log, cache: string): Promise<RecordFiles<PublicRecord>> {
+  return openRecordFiles(log, join(cache, "public"), contentFormat);
+}
 
-/** `cache` is the piece cache's directory. A failed write is logged, and the record is dropped. */
-export async function openPublicRecords(log: Log, cache: string): Promise<PublicRecordFiles> {
-  const directory = join(cache, directoryName);
-  const loaded: PublicRecord[] = [];
-  for await (const { path, record } of readAll(directory)) {
-    if (record === null) await rm(path, { force: true, recursive: true });
-    else loaded.push(record);
-  }
-  /** Only the latest change to each record is kept. */
-  const pending = new Map<string, PublicRecord | null>();
-  let writing = Promise.resolve();
-
-  const writePending = async (): Promise<void> => {
-    const changes = [...pending];
-    pending.clear();
-    const failures: unknown[] = [];
-    const attempt = (work: Promise<unknown>) => work.catch((error) => failures.push(error));
-    await attempt(mkdir(directory, { recursive: true, mode: 0o700 }));
-    for (const [key, record] of changes) {
-      await attempt(write(join(directory, nameOf(key)), record));
-    }
-    if (changes.some(([, record]) => record === null)) await attempt(sync(directory));
-    if (failures.length === 0) return;
-    log.warn("cannot save records of public images", { reason: errorMessage(failures[0]) });
-  };
-
+export async function openPrivateRecords(log: Log, cache: string): Promise<PrivateRecordFiles> {
   return {
-    // The list is emptied, so that evicted content is not kept in memory.
-    loaded: { [Symbol.iterator]: () => loaded.splice(0).values() },
-    save(key, record) {
-      if (pending.size === 0) writing = writing.then(writePending);
-      pending.set(key, record);
-    },
-    flush: () => writing,
+    records: await openRecordFiles(log, join(cache, "private"), contentFormat),
+    verdicts: await openRecordFiles(log, join(cache, "logins"), verdictFormat),
   };
 }
 
 /** Reads the records without changing anything, so the node may be running. */
-export async function readPublicRecords(cache: string): Promise<PublicRecord[]> {
+export function readPublicRecords(cache: string): Promise<PublicRecord[]> {
+  return readRecords(join(cache, "public"));
+}
+
+export function readPrivateRecords(cache: string): Promise<PublicRecord[]> {
+  return readRecords(join(cache, "private"));
+}
+
+async function readRecords(directory: string): Promise<PublicRecord[]> {
   const records: PublicRecord[] = [];
-  for await (const { record } of readAll(join(cache, directoryName))) {
+  for await (const { record } of readRecordFiles(directory, contentFormat)) {
     if (record !== null) records.push(record);
   }
   return records;
 }
 
-async function* readAll(directory: string) {
-  const names = await readdir(directory).catch((error: unknown) => {
-    if (errorCode(error) === "ENOENT") return [];
-    throw error;
-  });
-  for (const name of names) {
-    const path = join(directory, name);
-    const record = await readFile(path, "utf8")
-      .then(parseRecord)
-      .catch(() => null);
-    yield { path, record: record !== null && nameOf(keyOf(record)) === name ? record : null };
-  }
-}
+const contentFormat: RecordFormat<PublicRecord> = {
+  keyOf,
+  format(record) {
+    const content = record.content === null ? null : Buffer.from(record.content).toString("base64");
+    return JSON.stringify({ ...record, content });
+  },
+  parse(text) {
+    const record = JSON.parse(text);
+    const digest = parseDigest(record.digest);
+    const content = record.content === null ? null : Buffer.from(record.content, "base64");
+    const isValid =
+      digest.ok &&
+      [record.bytes, record.confirmedMs].every(Number.isFinite) &&
+      typeof record.mediaType === "string" &&
+      typeof record.proved === "boolean" &&
+      (content === null || verifyDigest(digest.value, content));
+    return isValid ? { ...record, content } : null;
+  },
+};
 
-/** Returns null or throws if the file is damaged. */
-function parseRecord(text: string): PublicRecord | null {
-  const record = JSON.parse(text);
-  const digest = parseDigest(record.digest);
-  const content = record.content === null ? null : Buffer.from(record.content, "base64");
-  const isValid =
-    digest.ok &&
-    [record.bytes, record.confirmedMs].every(Number.isFinite) &&
-    typeof record.mediaType === "string" &&
-    typeof record.proved === "boolean" &&
-    (content === null || verifyDigest(digest.value, content));
-  return isValid ? { ...record, content } : null;
-}
-
-async function write(path: string, record: PublicRecord | null): Promise<void> {
-  if (record === null) return await rm(path, { force: true });
-  const content = record.content === null ? null : Buffer.from(record.content).toString("base64");
-  await writeFile(path, JSON.stringify({ ...record, content }), { mode: 0o600 });
-}
-
-async function sync(directory: string): Promise<void> {
-  const handle = await open(directory, "r");
-  await handle.sync().finally(() => handle.close());
-}
-
-function nameOf(key: string): string {
-  return createHash("sha256").update(key).digest("hex");
-}
+const verdictFormat: RecordFormat<StoredVerdict> = {
+  keyOf: verdictKey,
+  format: (verdict) => JSON.stringify(verdict),
+  parse(text) {
+    const verdict = JSON.parse(text);
+    const isValid =
+      [verdict.repository, verdict.salt, verdict.hash].every(
+        (field) => typeof field === "string",
+      ) &&
+      typeof verdict.isAllowed === "boolean" &&
+      Number.isFinite(verdict.atMs);
+    return isValid ? verdict : null;
+  },
+  isRefusal: ({ isAllowed }) => !isAllowed,
+};

@@ -18,6 +18,7 @@ import {
 import {
   createHttpClient,
   type HttpClient,
+  type HttpRequest,
   type HttpResponse,
   pullOf,
   sendFollowing,
@@ -25,7 +26,7 @@ import {
 import type { BlobRequest } from "../wire/messages.ts";
 import { withCircuitBreaker } from "./circuit-breaker.ts";
 import { isForbiddenAddress } from "./forbidden-addresses.ts";
-import { declinedText } from "./outage.ts";
+import { declinedText, failedText, hasDefiniteStatus, isDefinite } from "./refusals.ts";
 import {
   isDockerHub,
   isListed,
@@ -38,6 +39,7 @@ import {
 } from "./registry-location.ts";
 import {
   createRegistryTokens,
+  isBearerToken,
   type RegistryTokens,
   readLogin,
   type TokenRequest,
@@ -138,7 +140,7 @@ export function createRegistrySource(env: Env, options: RegistrySourceOptions): 
     const request = { method, url, headers: known, repeatable: true, signal };
     const limited = { method, url, credential: of.credential, signal };
     const send: Send = async (authorization) => {
-      const sent = () => sendFollowing(http, request, authorization);
+      const sent = () => sendNotingRedirects(http, request, authorization);
       const response = await retryAfter.send(limited, sent);
       if (response.status === 401 && isDockerHub(of.registry)) {
         isHubInHarbor = harborService.test(response.header("www-authenticate") ?? "");
@@ -164,7 +166,7 @@ export function createRegistrySource(env: Env, options: RegistrySourceOptions): 
       const login = readLogin(of.credential);
       if (location === null || login === null) return null;
       const token = await tokens.known({ ...tokenScopeOf(location), login, signal });
-      if (token !== null) return token.startsWith("Bearer ") ? token : null;
+      if (token.ok && token.value !== null) return isBearerToken(token.value) ? token.value : null;
       throw new IoError("unreachable", `cannot get a pull token from ${of.registry}; try again`);
     },
     manifest: async (wanted, signal) => {
@@ -189,7 +191,8 @@ async function askWithToken(
   request: TokenRequest,
   send: Send,
 ): Promise<Result<HttpResponse, Refusal>> {
-  const sent = await tokens.known(request);
+  const known = await tokens.known(request);
+  const sent = known.ok ? known.value : null;
   const first = await send(sent);
   if (first.status !== 401) return ok(first);
   const challenge = first.header("www-authenticate");
@@ -198,12 +201,35 @@ async function askWithToken(
     ...(await readRefusal(first)),
     challenge: challenge?.replace(faultOfToken, "") ?? null,
   };
-  const authorization = await tokens.challenged(request, { challenge, sent });
-  if (authorization === null) return err(refused);
-  const second = await send(authorization);
+  const token = await tokens.challenged(request, { challenge, sent });
+  // The client still gets the challenge, because the token service may respond to it.
+  if (!token.ok) {
+    const message = `${failedText.tokenService}: ${token.error}`.slice(0, messageCharsMax);
+    return err({ ...refused, message });
+  }
+  if (token.value === null) return err(refused);
+  const second = await send(token.value);
   if (second.status !== 401 && second.status !== 403) return ok(second);
-  second.discard();
-  return err(refused);
+  const denied = await readRefusal(second);
+  return err(isDefinite(denied) ? refused : denied);
+}
+
+/** The responses that came from another origin than the registry's. */
+const redirected = new WeakSet<HttpResponse>();
+
+async function sendNotingRedirects(
+  http: HttpClient,
+  request: HttpRequest,
+  authorization: string | null,
+): Promise<HttpResponse> {
+  let last = request.url;
+  const send: HttpClient["send"] = (next) => {
+    last = next.url;
+    return http.send(next);
+  };
+  const response = await sendFollowing({ send, close: () => http.close() }, request, authorization);
+  if (last.origin !== request.url.origin) redirected.add(response);
+  return response;
 }
 
 /** Routes token requests to `at` too, since the public address may be unreachable from here. */
@@ -429,8 +455,22 @@ async function readRefusal(response: HttpResponse): Promise<Refusal> {
   const shown = status >= 400 ? status : 502;
   const body = Buffer.from(await response.bytes(refusalBytesMax)).toString("utf8");
   const said = parseErrorBody(body).map(({ code, message }) => `${code}: ${message}`);
-  const message = said.join("; ") || `the registry returned HTTP ${status}`;
+  const isForeign = hasDefiniteStatus(response) && !isFromRegistry(response);
+  const plain = isForeign
+    ? `HTTP ${status} ${failedText.intermediary}`
+    : `the registry returned HTTP ${status}`;
+  const message = said.join("; ") || plain;
   return { status: shown, challenge, message: message.slice(0, messageCharsMax) };
+}
+
+/**
+ * Judges an error response without a registry's error body by its headers. A proxy sends a page or
+ * plain text, and so does a CDN or an object store.
+ */
+function isFromRegistry(response: HttpResponse): boolean {
+  const has = (name: string): boolean => response.header(name) !== null;
+  if (has("docker-distribution-api-version") || has("www-authenticate")) return true;
+  return !redirected.has(response) && /^$|json/i.test(response.header("content-type") ?? "");
 }
 
 function refusal(status: number, message: string): Refusal {

@@ -4,7 +4,7 @@
 // anonymous token for them, or a user's token if they sent a name and password.
 
 import { createHash } from "node:crypto";
-import type { Env } from "@sampan/env";
+import { type Env, err, errorMessage, IoError, ok, type Result } from "@sampan/env";
 import { BoundedCache } from "@sampan/env/cache";
 import {
   type Authorization,
@@ -22,18 +22,26 @@ export interface TokenRequest {
   readonly signal: AbortSignal;
 }
 
+/**
+ * An Authorization value, or null if there is none or the token service has refused the client. An
+ * error says why the token service gave no definite answer.
+ */
+export type TokenAnswer = Result<string | null, string>;
+
 export interface RegistryTokens {
-  /** Returns the Authorization value that worked last time, or null. */
-  known(request: TokenRequest): Promise<string | null>;
-  /** Returns an Authorization value to retry with after a 401, or null if there is none. */
+  /** Returns the Authorization value that worked last time. */
+  known(request: TokenRequest): Promise<TokenAnswer>;
+  /** Returns an Authorization value to retry with after a 401. */
   challenged(
     request: TokenRequest,
     refused: { readonly challenge: string | null; readonly sent: string | null },
-  ): Promise<string | null>;
+  ): Promise<TokenAnswer>;
 }
 
 /** Maximum cached logins. */
 const loginsMax = 1_024;
+/** The user name with which Docker's credential helpers mark an identity token. */
+export const identityTokenUser = "<token>";
 
 export function createRegistryTokens(env: Env, http: HttpClient): RegistryTokens {
   const logins = new BoundedCache<string, Authorization>({ max: loginsMax });
@@ -41,20 +49,24 @@ export function createRegistryTokens(env: Env, http: HttpClient): RegistryTokens
     const key = `${registry.href} ${fingerprintOf(login)}`;
     const found = logins.get(key);
     if (found !== undefined) return found;
-    const made = createAuthorization(env, { http, credentials: login, registry });
+    const made = createAuthorization(env, {
+      http: withoutErrorPages(http),
+      credentials: login,
+      registry,
+    });
     logins.set(key, made);
     return made;
   };
   return {
     known: async (request) => {
       const { repository, signal } = request;
-      return await orNone(signal, () => of(request).header(scopeOf(repository), signal));
+      return await classify(request, () => of(request).header(scopeOf(repository), signal));
     },
     challenged: async (request, { challenge, sent }) => {
       const { repository, signal } = request;
       const refused = { wwwAuthenticate: challenge, scope: scopeOf(repository), sent, signal };
-      const better = await orNone(signal, () => of(request).challenged(refused));
-      return better === sent ? null : better;
+      const better = await classify(request, () => of(request).challenged(refused));
+      return better.ok && better.value === sent ? ok(null) : better;
     },
   };
 }
@@ -65,7 +77,12 @@ export function readLogin(credential: string): Credentials | null {
   const pair = Buffer.from(encoded ?? "", "base64").toString();
   const colon = pair.indexOf(":");
   if (colon < 1) return null;
-  return { username: pair.slice(0, colon), password: pair.slice(colon + 1) };
+  const [username, password] = [pair.slice(0, colon), pair.slice(colon + 1)];
+  return { username, password, ...(username === identityTokenUser && { identityToken: password }) };
+}
+
+export function isBearerToken(credential: string): boolean {
+  return /^Bearer /i.test(credential);
 }
 
 function fingerprintOf(login: Credentials | null): string {
@@ -77,16 +94,33 @@ function scopeOf(repository: string): string {
   return `repository:${repository}:pull`;
 }
 
-/** Returns null if the token service fails. The client then gets the registry's challenge. */
-async function orNone(
-  signal: AbortSignal,
+async function classify(
+  { login, signal }: TokenRequest,
   ask: () => ReturnType<Authorization["header"]>,
-): Promise<string | null> {
+): Promise<TokenAnswer> {
   try {
     const answer = await ask();
-    return answer.ok ? answer.value : null;
+    if (answer.ok) return answer;
+    const { message, status } = answer.error;
+    // OAuth 2 refuses a refresh token with 400.
+    const isInvalidGrant = status === 400 && login?.identityToken !== undefined;
+    return status === 401 || status === 403 || isInvalidGrant ? ok(null) : err(message);
   } catch (error) {
     if (signal.aborted) throw error;
-    return null;
+    return err(errorMessage(error));
   }
+}
+
+/** A web page with the status 403 comes from a proxy or a firewall, not from the token service. */
+function withoutErrorPages(http: HttpClient): HttpClient {
+  return {
+    async send(request) {
+      const response = await http.send(request);
+      const isPage = /^text\/html/i.test(response.header("content-type") ?? "");
+      if (response.status !== 403 || !isPage) return response;
+      response.discard();
+      throw new IoError("protocol", `${request.url.origin} returned an error page with HTTP 403`);
+    },
+    close: () => http.close(),
+  };
 }

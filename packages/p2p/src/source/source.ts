@@ -16,6 +16,9 @@ export interface Refusal {
   readonly message: string;
 }
 
+/** A client of a repository. */
+export type Caller = Pick<BlobRequest, "registry" | "repository" | "credential">;
+
 export interface FoundBlob {
   readonly bytes: number;
   /** True if the source supports range requests. */
@@ -64,7 +67,7 @@ export interface Source {
   ): Promise<Result<AsyncIterable<Uint8Array>, Refusal>>;
   /** Returns true if the source asked, with Retry-After, to delay this client's reads of the blob. */
   isDelayed?(wanted: BlobRequest): boolean;
-  /** Returns true if the registry has passed the proof of possession for this public blob before. */
+  /** Returns true if the registry has passed the proof of possession for this blob before. */
   hasProved?(wanted: BlobRequest): boolean;
   /** Reports that the registry was accepted as a source of a blob whose digest is verified. */
   markProved?(wanted: BlobRequest): void;

@@ -15,8 +15,9 @@ import {
 import { type Digest, parseDigest, verifyDigest } from "@sampan/oci/model";
 import { redactUrl, refusal } from "../files/file-request.ts";
 import type { Trust } from "../identity/identity.ts";
-import { declinedText } from "../source/outage.ts";
+import type { PrivateContent } from "../source/private-content.ts";
 import type { UnsentPulls } from "../source/pull-reports.ts";
+import { declinedText } from "../source/refusals.ts";
 import { isLoopbackName } from "../source/registry-location.ts";
 import type { FoundBlob, Refusal, Source } from "../source/source.ts";
 import type { Link } from "../wire/link.ts";
@@ -31,6 +32,7 @@ import {
 import { FileRequests, type FileRequestsDeps } from "./file-requests.ts";
 import { Leases } from "./leases.ts";
 import { Manifests } from "./manifests.ts";
+import { answerLogin } from "./offline-logins.ts";
 import { Permissions } from "./permissions.ts";
 import { ResponseCache } from "./response-cache.ts";
 import type { SegmentedFileDeps } from "./segmented-file.ts";
@@ -55,12 +57,15 @@ export interface AgentRequestsDeps extends FileRequestsDeps, SegmentedFileDeps {
   readonly pieces: FileRequestsDeps["pieces"] & SegmentedFileDeps["pieces"];
   readonly source: Source;
   readonly unsentPulls?: UnsentPulls | undefined;
+  readonly privateContent?: PrivateContent | undefined;
   readonly createTicket: (digest: Digest, link: Link, trust: Trust) => Uint8Array;
 }
 
-type AgentRequest = MessageOf<"find" | "find-file" | "find-segment"> | ManifestQuery;
+type AgentRequest = MessageOf<"find" | "find-file" | "find-segment" | "login"> | ManifestQuery;
 type ManifestQuery = MessageOf<"manifest" | "preheat-manifest">;
-type Reply = MessageOf<"found" | "manifest-found" | "file-found" | "segment-found">;
+type Reply = MessageOf<
+  "found" | "manifest-found" | "file-found" | "segment-found" | "login-verdict"
+>;
 
 export class AgentRequests {
   readonly files: FileRequests;
@@ -172,6 +177,9 @@ export class AgentRequests {
   async #replyTo(link: Link, query: AgentRequest): Promise<Result<Reply, Refusal>> {
     if (query.type === "find-file") return await this.#file(link, query);
     if (query.type === "find-segment") return await this.#segment(link, query);
+    if (query.type === "login") {
+      return ok(await answerLogin(this.#env, this.#deps.privateContent?.grants, query));
+    }
     if (query.type !== "find") return await this.#manifest(query);
     const { source } = this.#deps;
     const found = await this.#permissions.ask({
@@ -271,7 +279,7 @@ export class AgentRequests {
 }
 
 function isRequest(message: Message): message is AgentRequest {
-  return ["find", "find-file", "find-segment", "manifest", "preheat-manifest"].includes(
+  return ["find", "find-file", "find-segment", "login", "manifest", "preheat-manifest"].includes(
     message.type,
   );
 }

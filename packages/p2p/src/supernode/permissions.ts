@@ -5,11 +5,9 @@
 import { createHmac } from "node:crypto";
 import { type Env, errorMessage, type Result } from "@sampan/env";
 import { BoundedCache } from "@sampan/env/cache";
-import type { Refusal } from "../source/source.ts";
-import type { BlobRequest } from "../wire/messages.ts";
+import { isDenial } from "../source/refusals.ts";
+import type { Caller, Refusal } from "../source/source.ts";
 import type { ResponseCache } from "./response-cache.ts";
-
-export type Caller = Pick<BlobRequest, "registry" | "repository" | "credential">;
 
 export interface PermissionRequest<Found> {
   readonly caller: Caller;
@@ -60,7 +58,7 @@ export class Permissions {
   }
 
   #note<Found>(repositoryKey: string, answer: Result<Found, Refusal>): Result<Found, Refusal> {
-    if (answer.ok || ![401, 403].includes(answer.error.status)) return answer;
+    if (answer.ok || !isDenial(answer.error)) return answer;
     this.#closed.set(repositoryKey, this.#env.clock.monotonic());
     return answer;
   }

@@ -21,6 +21,7 @@ import { type Signer, type Trust, ticketLifeMs, type Verifier } from "../identit
 import type { PieceStore } from "../pieces/piece-store.ts";
 import { runShrinking } from "../pieces/shrinking.ts";
 import { PreheatWorker } from "../preheat/worker.ts";
+import type { PrivateContent } from "../source/private-content.ts";
 import type { UnsentPulls } from "../source/pull-reports.ts";
 import type { Upstream } from "../source/registry-location.ts";
 import type { Source } from "../source/source.ts";
@@ -28,6 +29,7 @@ import type { Dialer, Link } from "../wire/link.ts";
 import { type NodeId, upstreamsMax } from "../wire/messages.ts";
 import { Activity } from "./activity.ts";
 import { AgentRequests } from "./agent-requests.ts";
+import { createBlockRelay } from "./offline-logins.ts";
 import type { Preheater } from "./preheat.ts";
 import { PreheatJobs } from "./preheat-jobs.ts";
 import { createSupernodeLoader } from "./preheat-loader.ts";
@@ -61,6 +63,8 @@ export interface SupernodeDeps {
   /** The origin of files. Without it, the supernode distributes only blobs. */
   readonly files?: FileSource;
   readonly origin?: OriginHooks;
+  /** The grants and records of private images, which `source` keeps up to date. */
+  readonly privateContent?: PrivateContent | undefined;
   /** Keeps the unsent reports of pulls for the next start. */
   readonly unsentPulls?: UnsentPulls | undefined;
 }
@@ -91,6 +95,7 @@ export function createSupernode(
   setMaxListeners(0, ending.signal);
   const links = new Set<Link>();
   const upstreams = (options.upstreams ?? []).slice(0, upstreamsMax);
+  const relayBlock = createBlockRelay(env, deps.privateContent, links);
   const activity = new Activity(env.clock);
 
   const createTicket = (digest: Digest, node: NodeId, trust: Trust): Uint8Array => {
@@ -108,7 +113,8 @@ export function createSupernode(
         neighboursAim: 0,
       }),
       others: (link, message) => {
-        if (!preheat.take(link, message)) requests.handleMessage(link, message);
+        if (message.type === "image-blocked") relayBlock(message);
+        else if (!preheat.take(link, message)) requests.handleMessage(link, message);
       },
       word: (membership, link, word) => swarms.handleMessage(membership, link, word),
       // source-fetch.ts reads the source in order, so the mesh never gets a grant.
@@ -174,6 +180,8 @@ export function createSupernode(
       exchange.attach(link);
       tellOthers(link);
       if (link.supports("upstreams")) link.send({ type: "upstreams", upstreams });
+      const maxAgeMs = deps.privateContent?.grants.maxAgeMs ?? 0;
+      if (link.supports("offline-logins")) link.send({ type: "login-max-age", maxAgeMs });
     },
     async run(signal) {
       const end = (): void => ending.abort(signal.reason);

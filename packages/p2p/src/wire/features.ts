@@ -36,6 +36,8 @@ export const allFeatures = [
   "signed-digest",
   /** An agent names the trace that a request belongs to. */
   "trace",
+  /** Nodes exchange verdicts on logins, and blocked images. */
+  "offline-logins",
 ] as const;
 
 export type Feature = (typeof allFeatures)[number];

@@ -11,6 +11,7 @@ import type { PieceIndex } from "../core/index.ts";
 import type { NodeId } from "./fields.ts";
 import type { FileMessage } from "./file-messages.ts";
 import type { RequestNumber } from "./forms.ts";
+import type { LoginMessage } from "./login-messages.ts";
 import type { PreheatMessage } from "./preheat-messages.ts";
 
 export type { NodeId, RequestNumber };
@@ -67,6 +68,7 @@ export interface PeerAddress {
 
 export type Message =
   | FileMessage
+  | LoginMessage
   | PreheatMessage
   /** The first message from each side. */
   | {

@@ -15,7 +15,10 @@ export interface AgentStatus {
     readonly failure: string | null;
     /** True if an operator evicted this node from the cluster. */
     readonly evicted: boolean;
+    /** Its `offlineLoginMaxAge`. Null if that is off or the supernode is not connected. */
+    readonly offlineLoginMaxAgeMs: number | null;
   }[];
+  readonly offlineLoginMaxAgeMs: number | null;
   /** Counted since the agent started. */
   readonly receivedBytes: {
     readonly fromPeers: number;
@@ -26,15 +29,17 @@ export interface AgentStatus {
   readonly probes: ProbeStatus;
 }
 
-export function statusOf({ agent, member, probes, store }: RunningAgent): AgentStatus {
+export function statusOf({ agent, cache, member, probes, store }: RunningAgent): AgentStatus {
   const { expiresMs, node } = member.identity();
   const { peer, source, supernode } = agent.received();
   return {
     node,
     certificateUntil: new Date(expiresMs).toISOString(),
-    supernodes: agent.supernodes.map(({ address, answers, failure, isEvicted }) => {
-      return { address, reachable: answers, failure, evicted: isEvicted };
+    supernodes: agent.supernodes.map(({ address, answers, failure, isEvicted, link }) => {
+      const offlineLoginMaxAgeMs = link === null ? null : agent.loginMaxAgeOf(link);
+      return { address, reachable: answers, failure, evicted: isEvicted, offlineLoginMaxAgeMs };
     }),
+    offlineLoginMaxAgeMs: cache.privateContent.grants.maxAgeMs,
     receivedBytes: { fromPeers: peer, fromSupernode: supernode, fromSource: source },
     cache: store.usage,
     probes: probes.status(),

@@ -100,6 +100,7 @@ export async function openAgent(
       store,
       source: originLimit.registries(source),
       publicContent,
+      privateContent: cache.privateContent,
       runtime,
       unsentPulls: cache.unsentPulls,
       origin: originLimit.files(origin),

@@ -1,10 +1,16 @@
-// The cache of an agent or supernode: its pieces, its records of public images, its unsent reports of
+// The cache of an agent or supernode: its pieces, its records for outages, its unsent reports of
 // pulls, and the task that carries out the operator's removals.
 
 import { type Env, errorMessage } from "@sampan/env";
 import type { Digest } from "@sampan/oci/model";
 import { openFilePieces, type PieceStore } from "@sampan/p2p/pieces";
-import { openPublicRecords, PublicContent, type UnsentPulls } from "@sampan/p2p/source";
+import {
+  openPrivateRecords,
+  openPublicRecords,
+  PrivateContent,
+  PublicContent,
+  type UnsentPulls,
+} from "@sampan/p2p/source";
 import type { Closers } from "../closers.ts";
 import type { OriginConfig } from "../config/origin-settings.ts";
 import { finishRemoval, pendingRemovals, prepareRemovals } from "./removals.ts";
@@ -14,6 +20,7 @@ import { openUnsentPulls } from "./unsent-pulls.ts";
 export interface NodeCache {
   readonly pieces: PieceStore;
   readonly publicContent: PublicContent;
+  readonly privateContent: PrivateContent;
   readonly unsentPulls: UnsentPulls;
   /** Runs until the signal aborts. */
   followRemovals(node: CacheUser, signal: AbortSignal): Promise<void>;
@@ -48,6 +55,13 @@ export async function openNodeCache(
     maxAgeMs: config.offlineMaxAge,
     tagMaxAgeMs: config.offlineTagMaxAge,
   });
+  const privateFiles = await openPrivateRecords(env.log, directory);
+  closers.add("records of private images", () => privateFiles.records.flush());
+  closers.add("grants of logins", () => privateFiles.verdicts.flush());
+  const privateContent = new PrivateContent(env, privateFiles, {
+    maxAgeMs: config.offlineLoginMaxAge,
+    digestMaxAgeMs: config.offlineMaxAge,
+  });
   const unsentPulls = await openUnsentPulls(env.log, directory);
   closers.add("unsent reports of pulls", () => unsentPulls.flush());
 
@@ -58,7 +72,8 @@ export async function openNodeCache(
     held?.release();
     if (!isReleased) return;
     publicContent.remove(digest);
-    await records.flush();
+    privateContent.remove(digest);
+    await Promise.all([records.flush(), privateFiles.records.flush()]);
     // The store runs its operations in order, so this one waits for the deletion.
     (await pieces.find(digest))?.release();
     await finishRemoval(directory, digest);
@@ -71,6 +86,7 @@ export async function openNodeCache(
   return {
     pieces,
     publicContent,
+    privateContent,
     unsentPulls,
     async followRemovals(node, signal) {
       let lastFailure = "";

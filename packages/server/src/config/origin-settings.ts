@@ -24,13 +24,21 @@ export const originSettings = {
     default: "7d",
     description:
       "How long to serve a cached public image while its registry is down. The time counts from " +
-      "the registry's last response for it. Private images are never served this way.",
+      "the registry's last response for it. For private images, see `offlineLoginMaxAge`.",
   }),
   offlineTagMaxAge: setting(maxAge, {
     default: "off",
     description:
       "How long to use a tag's last known digest while its registry is down. With `off`, only " +
       "pulls by digest succeed. `offlineMaxAge` applies too.",
+  }),
+  offlineLoginMaxAge: setting(maxAge, {
+    default: "off",
+    description:
+      "How long a login can pull a cached private image while its registry is down. The time counts " +
+      "from when the registry last allowed that login to pull from the repository, and covers tags and " +
+      "digests. A login that is revoked during an outage keeps working for that long. Set it on " +
+      "supernodes and agents.",
   }),
 } as const;
 

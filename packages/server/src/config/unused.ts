@@ -18,6 +18,7 @@ const supernodeNames: readonly SettingName[] = [
   "originLimit",
   "offlineMaxAge",
   "offlineTagMaxAge",
+  "offlineLoginMaxAge",
   "plainHttp",
   "certsDir",
   "preheatListen",

@@ -3,7 +3,7 @@
 
 import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { randomBytes } from "node:crypto";
-import { mkdtemp, rm } from "node:fs/promises";
+import { mkdtemp, readdir, readFile, rm } from "node:fs/promises";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
@@ -12,6 +12,7 @@ import { type TestContext, test } from "node:test";
 import { assert, type Result } from "@sampan/env";
 import { createNodeEnv } from "@sampan/env/node";
 import { computeDigest } from "@sampan/oci/model";
+import { readPublicRecords } from "@sampan/p2p/source";
 import { resolveAgentConfig } from "../config/agent-config.ts";
 import { agentSettings } from "../config/agent-settings.ts";
 import { readFlags, resolveConfig } from "../config/config.ts";
@@ -24,6 +25,9 @@ const stream = { write: () => undefined };
 const env = createNodeEnv({ service: "test", log: { level: "error", format: "json", stream } });
 const free = "127.0.0.1:0";
 const mediaType = "application/vnd.oci.image.manifest.v1+json";
+
+const token = "Bearer good";
+const login = `Basic ${btoa("robot:example-password")}`;
 
 const layer = randomBytes(300_000);
 const config = Buffer.from("{}");
@@ -54,17 +58,21 @@ function value<Value>(result: Result<Value, unknown>): Value {
   return result.value;
 }
 
-async function createCluster(context: TestContext) {
+async function createCluster(
+  context: TestContext,
+  shared: { readonly offlineLoginMaxAge?: string } = {},
+) {
   const directory = await mkdtemp(join(tmpdir(), "sampan-cache-"));
   // A registry that serves the image in every repository, or else fails with `origin.status`.
   const origin = { status: 200 };
   const server = createServer(({ headers, url = "" }, response) => {
     const [, , repository, ...path] = url.split("/");
-    const isDenied = repository === "private" && headers.authorization !== "Bearer good";
+    const isDenied =
+      repository === "private" && ![token, login].includes(headers.authorization ?? "");
     const body = image.get(path.join("/")) ?? Buffer.alloc(0);
     const known = { "content-type": mediaType, "content-length": body.length };
     if (origin.status !== 200) response.writeHead(origin.status).end();
-    else if (isDenied) response.writeHead(401).end();
+    else if (isDenied) response.writeHead(401, { "www-authenticate": "Basic" }).end();
     else response.writeHead(200, known).end(body);
   });
   await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
@@ -96,7 +104,7 @@ async function createCluster(context: TestContext) {
       data: { path: join(directory, name), create: "directory" } as const,
     };
   };
-  const supernodeFlags = readFlags({ supernodeListen: free, adminListen: "off" });
+  const supernodeFlags = readFlags({ supernodeListen: free, adminListen: "off", ...shared });
   const supernodeConfig = value(resolveConfig([supernodeFlags])).config;
   let address = free;
 
@@ -121,16 +129,18 @@ async function createCluster(context: TestContext) {
     },
     /** Returns a function that pulls the image and returns the status of each request. */
     async agent(name: string, more: { readonly offlineTagMaxAge?: string } = {}) {
-      const flags = { listen: free, piecesListen: free, adminListen: "off", ...more };
+      const flags = { listen: free, piecesListen: free, adminListen: "off", ...shared, ...more };
       const { config } = value(resolveAgentConfig([readFlags(flags, agentSettings)]));
       const issuer = { dataDirectory: join(directory, "supernode"), config: supernodeConfig };
-      const { token } = value(await createJoinToken(env, { ...issuer, lifeMs: 600_000 }));
-      const role = { ...common(name), config, join: { addresses: [address], token } };
+      const { token: joinToken } = value(
+        await createJoinToken(env, { ...issuer, lifeMs: 600_000 }),
+      );
+      const role = { ...common(name), config, join: { addresses: [address], token: joinToken } };
       const { listen } = await start<AgentReady>((showReady, signal) => {
         return runAgent(env, { ...role, showReady }, signal);
       });
-      return async (repository = "app", paths = [...image.keys()]) => {
-        const headers = repository === "private" ? { authorization: "Bearer good" } : {};
+      return async (repository = "app", paths = [...image.keys()], authorization = token) => {
+        const headers = repository === "private" ? { authorization } : {};
         const statuses: number[] = [];
         for (const path of paths) {
           const url = `http://127.0.0.1:${listen.port}/v2/${repository}/${path}?ns=${registry}`;
@@ -166,6 +176,35 @@ test("public images outlast an outage and a restart, until they are refused", as
   const empty = await cluster.agent("b");
   deepEqual(await empty(), [503, 200, 200, 200]);
   deepEqual(await empty("private"), [503, 503, 503, 503]);
+});
+
+test("private images outlast an outage and a restart, and no password is stored", async (context) => {
+  const cluster = await createCluster(context, { offlineLoginMaxAge: "1h" });
+  const all = [...image.keys()];
+  await cluster.supernode();
+  deepEqual(await (await cluster.agent("a"))("private", all, login), [200, 200, 200, 200]);
+  await cluster.stopAll();
+  for (const name of ["a", "supernode"]) {
+    const cache = join(cluster.at(name).dataDirectory, "pieces");
+    deepEqual(await readPublicRecords(cache), []);
+    const [file = "", ...others] = await readdir(join(cache, "logins"));
+    const stored = JSON.parse(await readFile(join(cache, "logins", file), "utf8"));
+    deepEqual(
+      [Object.keys(stored).sort(), others],
+      [["atMs", "hash", "isAllowed", "repository", "salt"], []],
+    );
+  }
+
+  cluster.origin.status = 503;
+  const alone = await cluster.agent("a");
+  deepEqual(await alone("private", all, login), [200, 200, 200, 200]);
+  await cluster.stopAll();
+  await cluster.supernode();
+  const empty = await cluster.agent("b");
+  deepEqual(await empty("private", all, login), [200, 200, 200, 200]);
+  for (const other of [token, `Basic ${btoa("robot:wrong")}`]) {
+    deepEqual(await empty("private", all, other), [503, 503, 503, 503]);
+  }
 });
 
 test("items are listed, and removed from running nodes", async (context) => {

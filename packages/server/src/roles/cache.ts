@@ -6,7 +6,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { err, errorCode, errorMessage, ok, type Result } from "@sampan/env";
 import type { Digest } from "@sampan/oci/model";
 import { readInventory } from "@sampan/p2p/pieces";
-import { readPublicRecords } from "@sampan/p2p/source";
+import { readPrivateRecords, readPublicRecords } from "@sampan/p2p/source";
 import { isFileId } from "@sampan/p2p/wire";
 import { pendingRemovals, requestRemoval } from "../cache/removals.ts";
 import { readFormat } from "../data-directory/data-directory.ts";
@@ -85,7 +85,7 @@ async function readItems(cache: string): Promise<CacheItem[]> {
     const type = isFileId(digest) ? "file" : "blob";
     items.set(digest, { digest, type, bytes, complete, lastUsed, names: [] });
   }
-  const records = await readPublicRecords(cache);
+  const records = [...(await readPublicRecords(cache)), ...(await readPrivateRecords(cache))];
   for (const { bytes, confirmedMs, content, digest, type } of records) {
     if (content === null || type === "tag" || items.has(digest)) continue;
     const lastUsed = new Date(confirmedMs).toISOString();

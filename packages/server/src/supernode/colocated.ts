@@ -4,7 +4,7 @@
 import { hostname, networkInterfaces } from "node:os";
 import { err, errorMessage, ok, type Result } from "@sampan/env";
 import type { NodeEnv } from "@sampan/env/node";
-import { createRegistrySource } from "@sampan/p2p/source";
+import { createRegistrySource, type LoginGrants, withLoginVerdicts } from "@sampan/p2p/source";
 import type { BlobStore } from "@sampan/registry/blobs";
 import { Closers } from "../closers.ts";
 import { type Address, type Config, localUrl, schemeOf } from "../config/config.ts";
@@ -45,7 +45,7 @@ export async function openColocatedSupernode(
         config,
         directory,
         listen: listenAddress(config, listen),
-        compose: (outside) => withOwnBlobs(env, { parts, outside }, own),
+        compose: (outside, grants) => withOwnBlobs(env, { parts, outside, grants }, own),
       },
       own,
     );
@@ -62,7 +62,15 @@ export async function openColocatedSupernode(
 
 function withOwnBlobs(
   env: NodeEnv,
-  { outside, parts }: { readonly outside: SupernodeStores; readonly parts: ColocatedDeps },
+  {
+    grants,
+    outside,
+    parts,
+  }: {
+    readonly outside: SupernodeStores;
+    readonly parts: ColocatedDeps;
+    readonly grants: LoginGrants;
+  },
   closers: Closers,
 ): SupernodeStores {
   const { blobs, config, listen, local } = parts;
@@ -85,7 +93,7 @@ function withOwnBlobs(
   const deps = {
     store: local.store,
     blobs,
-    own,
+    own: withLoginVerdicts(env.clock, own, grants),
     others: outside.source,
     pieces: outside.pieces,
     isOwn: (registry: string) => names.has(registry.toLowerCase()),

@@ -9,7 +9,9 @@ import type { PieceStore } from "@sampan/p2p/pieces";
 import {
   createOriginLimit,
   createRegistrySource,
+  type LoginGrants,
   type Source,
+  withLoginVerdicts,
   withPublicContent,
 } from "@sampan/p2p/source";
 import { createSupernode } from "@sampan/p2p/supernode";
@@ -37,7 +39,7 @@ export interface SupernodeDeps {
   readonly config: Config;
   readonly listen: Address;
   /** Wraps the source and the cache to serve the local registry's blobs. Null if standalone. */
-  readonly compose: ((outside: SupernodeStores) => SupernodeStores) | null;
+  readonly compose: ((outside: SupernodeStores, grants: LoginGrants) => SupernodeStores) | null;
 }
 
 export interface SupernodeStores {
@@ -65,7 +67,7 @@ export async function openSupernode(
       : await openExistingCluster(env, config.clusterKeys, directory.cluster);
   const cacheOptions = { config, directory: directory.pieces, bytesMax: config.supernodeCache };
   const cache = await openNodeCache(env, cacheOptions, closers);
-  const { followRemovals, pieces, publicContent, unsentPulls } = cache;
+  const { followRemovals, pieces, privateContent, publicContent, unsentPulls } = cache;
   const originLimit = createOriginLimit(env.clock, config.originLimit);
   const registries = createRegistrySource(env, {
     registries: config.sources,
@@ -92,7 +94,9 @@ export async function openSupernode(
   const features = featuresOf(config);
   const introduction = (): Introduction => ({ name: hostname(), address, zone: "", features });
   const { signer, verifier } = cluster;
-  const source = withPublicContent(originLimit.registries(registries), publicContent);
+  const { grants } = privateContent;
+  const direct = withLoginVerdicts(env.clock, originLimit.registries(registries), grants);
+  const source = withPublicContent(direct, publicContent, privateContent);
   const outside = { source, pieces };
   const supernode = createSupernode(
     env,
@@ -101,10 +105,11 @@ export async function openSupernode(
       signer,
       verifier,
       unsentPulls,
+      privateContent,
       origin: { ...createChunkRelease(), isThrottled: originLimit.isThrottled },
       files: originLimit.files(files),
       dialer: createDialer(env, identity, introduction),
-      ...(compose === null ? outside : compose(outside)),
+      ...(compose === null ? outside : compose(outside, grants)),
     },
     {
       name: hostname(),

@@ -8,7 +8,15 @@ import { createExchange } from "../../exchange/index.ts";
 import type { createKeys } from "../../exchange/testing/keys.ts";
 import type { FileSource } from "../../files/index.ts";
 import { createMemoryPieces, type PieceStore } from "../../pieces/index.ts";
-import type { Source, UnsentPulls, Upstream } from "../../source/index.ts";
+import {
+  type PrivateContent,
+  PublicContent,
+  type Source,
+  type UnsentPulls,
+  type Upstream,
+  withLoginVerdicts,
+  withPublicContent,
+} from "../../source/index.ts";
 import { createSupernode, type Supernode } from "../../supernode/index.ts";
 import type { Feature, MemoryNetwork, MemoryNode, NodeId } from "../../wire/index.ts";
 import { type Agent, createAgent } from "../agent.ts";
@@ -25,6 +33,8 @@ export interface Cluster {
   readonly files?: FileSource;
   /** What the nodes have saved for their next start, by name. */
   readonly unsentPulls?: Map<string, readonly UnsentPull[]>;
+  /** Returns a node's grants and private records. With it, supernodes answer during an outage too. */
+  readonly privateContentOf?: ((env: Env, name: string) => PrivateContent) | undefined;
 }
 
 export interface AgentSettings {
@@ -64,6 +74,7 @@ export function runAgent(
       source,
       ...(cluster.files === undefined ? {} : { origin: cluster.files }),
       store: settings.store,
+      privateContent: cluster.privateContentOf?.(env, settings.name),
       runtime: settings.runtime,
       keepSupernodes: () => undefined,
       upstreamLists: settings.upstreamLists,
@@ -87,12 +98,14 @@ export function runSupernode(
   { name, others, upstreams = [], features, cacheBytes = 256 * MiB }: SupernodeSettings,
 ): Running & { readonly supernode: Supernode } {
   const self = { ...nodeOf("supernode", name, `${name}:8002`), ...(features && { features }) };
+  const privateContent = cluster.privateContentOf?.(env, name);
   const supernode = createSupernode(
     env,
     {
       node: self.node,
       ...cluster.keys,
-      source: cluster.source,
+      source: privateContent ? withRecords(env, cluster.source, privateContent) : cluster.source,
+      privateContent,
       unsentPulls: unsentPullsOf(cluster, name),
       ...(cluster.files === undefined ? {} : { files: cluster.files }),
       dialer: cluster.network.dialer(self),
@@ -101,6 +114,12 @@ export function runSupernode(
     { zone: "", uploadRate: null, supernodes: others, upstreams },
   );
   return { supernode, ...run(cluster.network, self, supernode) };
+}
+
+function withRecords({ clock }: Env, source: Source, privateContent: PrivateContent): Source {
+  const publicContent = new PublicContent(clock, null, { maxAgeMs: 3_600_000, tagMaxAgeMs: null });
+  const direct = withLoginVerdicts(clock, source, privateContent.grants);
+  return withPublicContent(direct, publicContent, privateContent);
 }
 
 function unsentPullsOf({ unsentPulls }: Cluster, name: string): UnsentPulls {

@@ -16,7 +16,7 @@ import type { Agent } from "../agent.ts";
 import type { ContainerRuntime } from "../runtime-pulls.ts";
 import type { UpstreamLists } from "../supernode-upstreams.ts";
 import { type Got, get } from "./node.ts";
-import { MiB, type Running, runAgent, runSupernode } from "./parts.ts";
+import { type Cluster, MiB, type Running, runAgent, runSupernode } from "./parts.ts";
 
 export interface VirtualAgent extends Running {
   readonly agent: Agent;
@@ -42,6 +42,7 @@ export class VirtualCluster {
   upstreamLists: UpstreamLists = [];
   /** The container runtime of agents started from now on. */
   runtime: ContainerRuntime | undefined;
+  privateContentOf: Cluster["privateContentOf"];
   readonly #running = new Set<Running>();
   #processes = 0;
 

@@ -1,0 +1,197 @@
+// Remembers the registry's last verdict on each login for each repository. A verdict that allows the
+// login is a grant, which opens the repository's records during an outage. The later verdict wins, so
+// nodes can exchange theirs in any order. Only a salted slow hash of a login is stored.
+
+import { createHmac, scrypt } from "node:crypto";
+import { type Env, errorMessage, IoError } from "@sampan/env";
+import { Semaphore, SingleFlight } from "@sampan/env/async";
+import { BoundedCache } from "@sampan/env/cache";
+import type { RecordStore } from "./record-files.ts";
+import { canonicalName } from "./registry-location.ts";
+import { readLogin } from "./registry-tokens.ts";
+import type { Caller } from "./source.ts";
+
+export interface Verdict {
+  readonly isAllowed: boolean;
+  readonly atMs: number;
+}
+
+export interface StoredVerdict extends Verdict {
+  /** `registry/repository`. */
+  readonly repository: string;
+  /** The same for all verdicts of a node, so that a login is hashed once. */
+  readonly salt: string;
+  readonly hash: string;
+}
+
+export interface LoginGrantsOptions {
+  /** How long a verdict lasts. With null, none is kept. */
+  readonly maxAgeMs: number | null;
+  /** Replaces scrypt, which does not run in simulated time. */
+  readonly slowHash?: ((secret: string, salt: string) => Promise<string>) | undefined;
+}
+
+/** Beyond this many, the verdicts that were written first are evicted. */
+export const verdictsMax = 10_000;
+const hashesMax = 4_096;
+/** A login that finds this many waiting for their hash has no grant for that request. */
+const waitingMax = 64;
+/** A grant of which only the time has changed is written once in each period of this length. */
+const rewriteMs = 60_000;
+/** About 50 ms and 16 MiB, on a thread of Node's pool. */
+const scryptCosts = { N: 2 ** 14, r: 8, p: 1 };
+
+export class LoginGrants {
+  readonly maxAgeMs: number | null;
+  readonly #env: Env;
+  readonly #store: RecordStore<StoredVerdict> | null;
+  readonly #slowHash: (secret: string, salt: string) => Promise<string>;
+  readonly #salt: string;
+  readonly #fingerprintKey: Uint8Array;
+  readonly #verdicts = new Map<string, StoredVerdict>();
+  /** The slow hashes, by fingerprint. */
+  readonly #hashes = new BoundedCache<string, string>({ max: hashesMax });
+  /**
+   * The times of refusals. They apply at once, without a slow hash. Only one that ends a grant is also
+   * stored, so wrong passwords displace no grant.
+   */
+  readonly #refusals = new BoundedCache<string, number>({ max: verdictsMax });
+  readonly #hashing = new SingleFlight<string, string>();
+  readonly #turns = new Semaphore(1);
+
+  constructor(env: Env, store: RecordStore<StoredVerdict> | null, options: LoginGrantsOptions) {
+    this.#env = env;
+    this.#store = store;
+    this.maxAgeMs = options.maxAgeMs;
+    this.#slowHash = options.slowHash ?? runScrypt;
+    const loaded = [...(store?.loaded ?? [])].sort((a, b) => a.atMs - b.atMs);
+    for (const verdict of loaded) this.#verdicts.set(verdictKey(verdict), verdict);
+    this.#salt = loaded.at(-1)?.salt ?? Buffer.from(env.random.bytes(16)).toString("base64");
+    this.#fingerprintKey = env.random.bytes(32);
+    this.#evict();
+  }
+
+  /** Returns true if the caller has a login, and verdicts are kept. A bearer token is no login. */
+  covers({ credential }: Caller): boolean {
+    return this.maxAgeMs !== null && readLogin(credential) !== null;
+  }
+
+  /** Names the login and repository without revealing the login. Valid only in this process. */
+  keyOf(caller: Caller): string {
+    return `${canonicalName(caller)} ${this.#fingerprint(secretOf(caller))}`;
+  }
+
+  /** Returns null if there is no verdict, or it has expired. */
+  async find(caller: Caller): Promise<Verdict | null> {
+    if (!this.covers(caller)) return null;
+    const hash = this.#hasVerdicts(caller) ? await this.#hash(caller, waitingMax) : null;
+    const verdict = this.#latest(caller, hash);
+    return verdict !== null && this.#isCurrent(verdict) ? verdict : null;
+  }
+
+  async allows(caller: Caller): Promise<boolean> {
+    return (await this.find(caller))?.isAllowed === true;
+  }
+
+  /** Keeps the verdict, unless a later one is known. At the same time, a refusal wins. */
+  async note(caller: Caller, { atMs, isAllowed }: Verdict): Promise<void> {
+    if (!this.covers(caller) || !this.#isCurrent({ atMs, isAllowed })) return;
+    if (!isAllowed) {
+      const key = this.keyOf(caller);
+      this.#refusals.set(key, Math.max(atMs, this.#refusals.get(key) ?? atMs));
+      await this.find(caller);
+      return;
+    }
+    // The registry has accepted this login, so it may wait behind a flood of wrong ones.
+    const hash = await this.#hash(caller, 2 * waitingMax);
+    if (hash === null || atMs <= (this.#latest(caller, hash)?.atMs ?? -1)) return;
+    this.#put({ repository: canonicalName(caller), salt: this.#salt, hash, atMs, isAllowed });
+  }
+
+  /** Also stores a refusal that is later than the stored verdict. */
+  #latest(caller: Caller, hash: string | null): Verdict | null {
+    const repository = canonicalName(caller);
+    const stored = hash === null ? undefined : this.#verdicts.get(verdictKey({ repository, hash }));
+    const atMs = this.#refusals.get(this.keyOf(caller));
+    if (atMs === undefined || (stored !== undefined && stored.atMs > atMs)) return stored ?? null;
+    if (stored !== undefined) this.#put({ ...stored, atMs, isAllowed: false });
+    return { atMs, isAllowed: false };
+  }
+
+  #put(verdict: StoredVerdict): void {
+    const key = verdictKey(verdict);
+    const known = this.#verdicts.get(key);
+    const summaryOf = (one: Verdict): string =>
+      `${one.isAllowed} ${Math.floor(one.atMs / rewriteMs)}`;
+    this.#verdicts.delete(key);
+    this.#verdicts.set(key, verdict);
+    if (known === undefined || summaryOf(known) !== summaryOf(verdict))
+      this.#store?.save(key, verdict);
+    this.#evict();
+  }
+
+  #evict(): void {
+    for (const [key, oldest] of this.#verdicts) {
+      if (this.#verdicts.size <= verdictsMax && this.#isCurrent(oldest)) return;
+      this.#verdicts.delete(key);
+      this.#store?.save(key, null);
+    }
+  }
+
+  #isCurrent({ atMs }: Verdict): boolean {
+    return this.maxAgeMs !== null && this.#env.clock.now() - atMs < this.maxAgeMs;
+  }
+
+  /** Returns false if a slow hash would be wasted, because the repository has no verdict. */
+  #hasVerdicts(caller: Caller): boolean {
+    if (this.#hashes.has(this.#fingerprint(secretOf(caller)))) return true;
+    const name = canonicalName(caller);
+    for (const { repository } of this.#verdicts.values()) if (repository === name) return true;
+    return false;
+  }
+
+  /** Returns null if `queueMax` other logins are waiting, or if hashing fails. */
+  async #hash(caller: Caller, queueMax: number): Promise<string | null> {
+    const secret = secretOf(caller);
+    const fingerprint = this.#fingerprint(secret);
+    const known = this.#hashes.get(fingerprint);
+    if (known !== undefined) return known;
+    if (this.#hashing.size >= queueMax && this.#hashing.get(fingerprint) === undefined) return null;
+    try {
+      const hash = await this.#hashing.run(fingerprint, () => {
+        return this.#turns.run(1, () => this.#slowHash(secret, this.#salt));
+      });
+      this.#hashes.set(fingerprint, hash);
+      return hash;
+    } catch (error) {
+      this.#env.log.warn("cannot hash a login", { reason: errorMessage(error) });
+      return null;
+    }
+  }
+
+  #fingerprint(secret: string): string {
+    return createHmac("sha256", this.#fingerprintKey).update(secret).digest("base64");
+  }
+}
+
+export function verdictKey({
+  hash,
+  repository,
+}: Pick<StoredVerdict, "hash" | "repository">): string {
+  return `${repository} ${hash}`;
+}
+
+/** The same for every spelling of the header. */
+function secretOf({ credential }: Caller): string {
+  const login = readLogin(credential);
+  return JSON.stringify([login?.username, login?.identityToken ?? login?.password]);
+}
+
+function runScrypt(secret: string, salt: string): Promise<string> {
+  return new Promise((resolve, reject) => {
+    scrypt(secret, salt, 32, scryptCosts, (error, hash) => {
+      if (error === null) resolve(hash.toString("base64"));
+      else reject(new IoError("io", error.message, error));
+    });
+  });
+}

@@ -1,0 +1,100 @@
+// Records what each repository has served to clients with credentials. During an outage, a login gets
+// those records if it has a grant for the same repository. They have their own store and limits, so
+// they displace no public record.
+
+import type { Env } from "@sampan/env";
+import type { Digest } from "@sampan/oci/model";
+import type { BlobRequest, MessageOf } from "../wire/messages.ts";
+import { LoginGrants, type LoginGrantsOptions, type StoredVerdict } from "./login-grants.ts";
+import { type BlobFacts, PublicContent, type PublicRecord } from "./public-content.ts";
+import type { RecordStore } from "./record-files.ts";
+import { isBlock, isDefinite } from "./refusals.ts";
+import type { Caller, FoundManifest, ManifestRequest, Refusal } from "./source.ts";
+
+export interface PrivateStores {
+  readonly records: RecordStore<PublicRecord>;
+  readonly verdicts: RecordStore<StoredVerdict>;
+}
+
+export interface PrivateContentOptions extends LoginGrantsOptions {
+  /**
+   * Keeps records of digests for this long, if it is longer than a grant. A runtime does not request
+   * again the layers that a new image shares with an older one.
+   */
+  readonly digestMaxAgeMs?: number | null;
+}
+
+export class PrivateContent {
+  readonly grants: LoginGrants;
+  /** It records only anonymous requests, so it is given none of the credentials. */
+  readonly #records: PublicContent;
+
+  /** Without stores, everything lasts as long as the process. A null `maxAgeMs` empties them. */
+  constructor(env: Env, stores: PrivateStores | null, options: PrivateContentOptions) {
+    const { digestMaxAgeMs, maxAgeMs } = options;
+    this.grants = new LoginGrants(env, stores?.verdicts ?? null, options);
+    this.#records = new PublicContent(env.clock, stores?.records ?? null, {
+      maxAgeMs: maxAgeMs === null ? null : Math.max(maxAgeMs, digestMaxAgeMs ?? 0),
+      tagMaxAgeMs: maxAgeMs,
+    });
+  }
+
+  addBlob(wanted: BlobRequest, facts: BlobFacts): void {
+    if (wanted.credential !== "") this.#records.addBlob({ ...wanted, credential: "" }, facts);
+  }
+
+  addManifest(wanted: ManifestRequest, found: FoundManifest): void {
+    const request = { ...wanted, credential: "" };
+    // An anonymous client adds no record, but shows that a tag has moved.
+    const isKnown = this.#records.findManifest({ ...request, head: true, accept: "" }) !== null;
+    if (wanted.credential !== "" || isKnown) this.#records.addManifest(request, found);
+  }
+
+  addContent(wanted: BlobRequest, content: Uint8Array): void {
+    this.#records.addContent(wanted, content);
+  }
+
+  markProved(wanted: BlobRequest): void {
+    this.#records.markProved(wanted);
+  }
+
+  /** Checks no grant: the client must already be authorized for this blob. */
+  authorizedBlob(wanted: BlobRequest): PublicRecord | null {
+    return this.#records.findBlob(wanted);
+  }
+
+  findBlob(wanted: BlobRequest): Promise<PublicRecord | null> {
+    return this.#ifGranted(wanted, () => this.#records.findBlob(wanted));
+  }
+
+  findManifest(wanted: ManifestRequest): Promise<FoundManifest | null> {
+    return this.#ifGranted(wanted, () => this.#records.findManifest(wanted));
+  }
+
+  /**
+   * Withdraws an image that is blocked or deleted. Some registries return 404 to a client without
+   * access, so that status counts only for a login with a grant.
+   */
+  async refused(caller: Caller, reference: string, refusal: Refusal): Promise<void> {
+    const isMissing = refusal.status === 404 && isDefinite(refusal);
+    if (isBlock(refusal) || (isMissing && (await this.grants.allows(caller)))) {
+      this.#records.refused(caller, reference, refusal);
+    }
+  }
+
+  /** Withdraws an image that another node has found blocked. */
+  blocked({ reference, status, ...of }: MessageOf<"image-blocked">): void {
+    const refusal = { status, challenge: null, message: "" };
+    if (isBlock(refusal)) this.#records.refused({ ...of, credential: "" }, reference, refusal);
+  }
+
+  /** Deletes every record of this digest, in all repositories. */
+  remove(digest: Digest): void {
+    this.#records.remove(digest);
+  }
+
+  async #ifGranted<Found>(caller: Caller, find: () => Found | null): Promise<Found | null> {
+    // The record may be withdrawn while the login is being hashed.
+    return find() !== null && (await this.grants.allows(caller)) ? find() : null;
+  }
+}

@@ -1,0 +1,53 @@
+// The messages that keep private images available during an outage (ADR 0042). All of them require the
+// feature `offline-logins`. They carry ages instead of times, because clocks differ.
+
+import { flag, text, u16, u48 } from "./fields.ts";
+import {
+  credential,
+  type Forms,
+  form,
+  nameBytesMax,
+  type RequestNumber,
+  request,
+} from "./forms.ts";
+
+interface Repository {
+  readonly registry: string;
+  readonly repository: string;
+}
+
+export type LoginMessage =
+  /** Sent by a supernode when an agent connects. 0 means that it keeps no grants. */
+  | { readonly type: "login-max-age"; readonly maxAgeMs: number }
+  /** Requests the supernode's verdict on a login. An agent may report a refusal, but never a grant. */
+  | (Repository & {
+      readonly type: "login";
+      readonly request: RequestNumber;
+      readonly credential: string;
+      readonly isRefused: boolean;
+      readonly agoMs: number;
+    })
+  | {
+      readonly type: "login-verdict";
+      readonly request: RequestNumber;
+      /** False if the supernode has no verdict. */
+      readonly isKnown: boolean;
+      readonly isAllowed: boolean;
+      readonly agoMs: number;
+    }
+  /** The registry has blocked an image. An agent tells the supernodes, which tell their agents. */
+  | (Repository & {
+      readonly type: "image-blocked";
+      readonly reference: string;
+      readonly status: number;
+    });
+
+const name = text(nameBytesMax);
+const repository = { registry: name, repository: name };
+
+export const loginForms: Forms<LoginMessage> = {
+  "login-max-age": form(112, { maxAgeMs: u48 }),
+  login: form(113, { request, ...repository, credential, isRefused: flag, agoMs: u48 }),
+  "login-verdict": form(114, { request, isKnown: flag, isAllowed: flag, agoMs: u48 }),
+  "image-blocked": form(115, { ...repository, reference: name, status: u16 }),
+};
