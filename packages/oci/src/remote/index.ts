@@ -63,6 +63,7 @@ export type {
   RemoteRepository,
 } from "./remote.ts";
 export { createRemote } from "./remote.ts";
+export { effectiveStatus, parseAnnouncedWait } from "./requests/announced-wait.ts";
 export type { Authorization, Credentials } from "./requests/authorization.ts";
 export { createAuthorization } from "./requests/authorization.ts";
 export { parseChallenges } from "./requests/challenge.ts";
@@ -74,6 +75,7 @@ export {
   readRetryAfter,
   retryDelayMs as backoffMs,
 } from "./requests/retries.ts";
+export { isTokenUrl, RetryAfter, withAnnouncedWaits } from "./requests/retry-after.ts";
 export type { TagWriteOptions } from "./tag-versions.ts";
 export { isSuperseded } from "./tag-versions.ts";
 

@@ -360,18 +360,19 @@ test("an upload's Location on another host gets no credentials", async () => {
 });
 
 test("what a status means is a word", async () => {
-  const check = async (status: number, code: string) => {
+  const check = async (status: number, code: string, hasWait = true) => {
     await withRemote(
-      () => ({ status, headers: { "retry-after": "7" } }),
+      () => ({ status, headers: hasWait ? { "retry-after": "7" } : {} }),
       async ({ remote }) => {
         const pinged = await remote.ping();
         assert.ok(!pinged.ok);
         assert.equal(pinged.error.code, code);
-        assert.equal(pinged.error.retryAfterMs, 7000);
+        assert.equal(pinged.error.retryAfterMs, hasWait ? 7000 : null);
       },
     );
   };
-  await check(403, "denied");
+  await check(403, "denied", false);
+  await check(403, "too-many-requests");
   await check(404, "not-found");
   await check(429, "too-many-requests");
   await check(400, "refused");

@@ -9,6 +9,7 @@ import { type Env, errorCode, IoError } from "@sampan/env";
 import { unlessAborted } from "@sampan/env/async";
 import { createDigester, type Digest, digestAlgorithm } from "@sampan/oci/model";
 import type { Membership } from "../exchange/exchange.ts";
+import { SourceWait, waitOf } from "../files/waits.ts";
 import type { PieceStore } from "../pieces/piece-store.ts";
 import type { Source } from "../source/source.ts";
 import type { BlobRequest } from "../wire/messages.ts";
@@ -203,7 +204,7 @@ async function* readDirect(
     const before = start;
     try {
       const read = await source.read(wanted, { start, end: range.end }, signal);
-      if (!read.ok) throw new IoError("refused", read.error.message);
+      if (!read.ok) throw waitOf(read.error) ?? new IoError("refused", read.error.message);
       for await (const chunk of read.value) {
         start += chunk.length;
         yield chunk;
@@ -211,7 +212,7 @@ async function* readDirect(
     } catch (error) {
       vainReads = start > before ? 0 : vainReads + 1;
       const isFinal = errorCode(error) === "refused" || vainReads === vainReadsMax;
-      if (signal.aborted || isFinal) throw error;
+      if (signal.aborted || isFinal || error instanceof SourceWait) throw error;
     }
   }
 }

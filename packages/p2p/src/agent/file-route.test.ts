@@ -1,9 +1,11 @@
 import { ok, rejects } from "node:assert/strict";
+import { buffer } from "node:stream/consumers";
 import { type TestContext, test } from "node:test";
 import { IoError } from "@sampan/env";
 import { createNodeEnv } from "@sampan/env/node";
 import { fileAt, fileSourceConformance, statOf } from "../files/conformance.ts";
 import { createAgentFileSource, createMemoryFileSource, type FileSource } from "../files/index.ts";
+import { SourceWait } from "../files/waits.ts";
 import { createMemorySource } from "../source/index.ts";
 import { startAgent } from "./testing/node.ts";
 
@@ -50,3 +52,23 @@ for (const code of ["changed", "interrupted"]) {
     await rejects(drain, { code });
   });
 }
+
+test("a client learns of a wait that the source announces during a read", async (t) => {
+  const held = createMemoryFileSource();
+  const file = fileAt(`${base}/a`);
+  held.put(file.url, Buffer.alloc(10));
+  async function* chunks(): AsyncGenerator<Uint8Array> {
+    yield Buffer.alloc(5);
+    throw new SourceWait("rate limit", 55_000);
+  }
+  const read: FileSource["read"] = async () => ({ ok: true, value: chunks() });
+  const client = await openClient(t, { stat: held.stat, read });
+  const opened = await client.read(
+    file,
+    await statOf(client, file),
+    { start: 0, end: null },
+    t.signal,
+  );
+  ok(opened.ok);
+  await rejects(buffer(opened.value), { retryAfterMs: 55_000 });
+});

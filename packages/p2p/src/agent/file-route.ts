@@ -16,6 +16,7 @@ import {
   statPath,
 } from "../files/agent-protocol.ts";
 import { refusal } from "../files/file-request.ts";
+import { SourceWait } from "../files/waits.ts";
 import type { SwarmFiles } from "./files.ts";
 import { handOver } from "./hand-over.ts";
 import type { HttpHandler } from "./mirror.ts";
@@ -38,7 +39,8 @@ export function createFileRoute(env: Env, deps: FileRouteDeps, next: HttpHandler
       if (errorCode(error) === null && !gone.signal.aborted) {
         env.log.error("cannot handle a request for a file", { error });
       }
-      const failure = { code: errorCode(error) ?? "io", message: errorMessage(error) };
+      const wait = error instanceof SourceWait ? { retryAfterMs: error.retryAfterMs } : {};
+      const failure = { code: errorCode(error) ?? "io", message: errorMessage(error), ...wait };
       if (gone.signal.aborted) response.destroy();
       else if (!response.headersSent) fail(response, failure);
       else if (response.getHeader("content-type") === eventsType) response.end(lineOf({ failure }));

@@ -1,12 +1,13 @@
 // Reads files through the swarm. If the swarm cannot supply a file, the rest comes straight from
 // its origin. Those bytes go only to the caller and are never cached, so the cache holds only what
-// a supernode has read.
+// a supernode has read. A wait that the origin announces goes to the caller instead.
 
-import { type Env, errorCode, IoError, ok } from "@sampan/env";
+import { type Env, errorCode, IoError, ok, type Result } from "@sampan/env";
 import { type FileCaller, oneTimeVersion } from "../files/file-caller.ts";
 import { changedError, isDenial, redactUrl } from "../files/file-request.ts";
 import type { FileInfo, FileRange, FileRequest, FileSource } from "../files/file-source.ts";
 import { sliceStream } from "../files/slice.ts";
+import { waitOf } from "../files/waits.ts";
 import type { Refusal } from "../source/source.ts";
 import type { ReadRange } from "./download.ts";
 import type { FileAccess, FileGrant } from "./file-access.ts";
@@ -37,13 +38,16 @@ export interface SwarmFilesDeps extends PartDeps {
   readonly origin: FileSource | null;
 }
 
+const lateAnswerMs = 1_000;
+
 export function createSwarmFiles(env: Env, deps: SwarmFilesDeps): SwarmFiles {
   const { segments } = deps;
   const { access, origin } =
     deps.origin === null ? deps : watchSlowOrigins(env.clock, deps.access, deps.origin);
 
-  /** Returns the origin if the refusal is a failure of the swarm, and not a denial of access. */
-  const fallbackFor = ({ status }: Refusal): FileSource | null => (status >= 500 ? origin : null);
+  /** Returns the origin if the refusal is a failure of the swarm, and not a denial or a wait. */
+  const fallbackFor = (refusal: Refusal): FileSource | null =>
+    refusal.status >= 500 && waitOf(refusal) === null ? origin : null;
 
   /** Returns null if the file does not fit in this cache or the supernode's. */
   const openWhole = async ({ caller, ticket }: FileGrant, range: ReadRange) => {
@@ -84,18 +88,25 @@ export function createSwarmFiles(env: Env, deps: SwarmFilesDeps): SwarmFiles {
     const { file } = grant.caller;
     let { start } = range;
     let failure: IoError;
-    try {
-      for await (const chunk of readStored(grant, range, counts, signal)) {
-        start += chunk.length;
-        yield chunk;
+    for (let isFirst = true; ; isFirst = false) {
+      try {
+        for await (const chunk of readStored(grant, { start, end: range.end }, counts, signal)) {
+          start += chunk.length;
+          yield chunk;
+        }
+        return;
+      } catch (error) {
+        if (signal.aborted || !(error instanceof IoError)) throw error;
+        failure = error;
       }
-      return;
-    } catch (error) {
-      if (signal.aborted || !(error instanceof IoError)) throw error;
-      failure = error;
+      const askedAt = env.clock.monotonic();
+      const now = await access.ask(file, "", signal);
+      if (now.ok && now.value.caller.digest !== grant.caller.digest) throw changedError(file.url);
+      throwIfWait(now);
+      // A supernode answers late if it sleeps through the end of a wait, and then its read resumes.
+      const mayResume = now.ok && env.clock.monotonic() - askedAt >= lateAnswerMs;
+      if (!(isFirst && mayResume && failure.code === "stalled")) break;
     }
-    const now = await access.ask(file, "", signal);
-    if (now.ok && now.value.caller.digest !== grant.caller.digest) throw changedError(file.url);
     const url = redactUrl(file.url);
     if (origin === null) {
       const message = `cannot download ${url} from the swarm: ${failure.message}`;
@@ -104,6 +115,7 @@ export function createSwarmFiles(env: Env, deps: SwarmFilesDeps): SwarmFiles {
     const fields = { url, position: start, code: failure.code, reason: failure.message };
     env.log.warn("P2P download failed; reading the rest of the file from its source", fields);
     const read = await origin.read(file, grant.caller.info, { start, end: range.end }, signal);
+    throwIfWait(read);
     if (!read.ok) throw new IoError("interrupted", read.error.message);
     yield* countSource(read.value, counts);
   }
@@ -121,6 +133,7 @@ export function createSwarmFiles(env: Env, deps: SwarmFilesDeps): SwarmFiles {
     async hold(file, info, signal) {
       if (info.version === null || !info.bytes) return null;
       const found = await access.find(file, info.version, signal);
+      throwIfWait(found);
       if (!found.ok || !isSameVersion(found.value.caller, info)) return null;
       return await openWhole(found.value, { start: 0, end: info.bytes }).catch((error: unknown) => {
         if (error instanceof IoError) return null;
@@ -153,6 +166,11 @@ export function createSwarmFiles(env: Env, deps: SwarmFilesDeps): SwarmFiles {
       return ok(readShared(found.value, { start: range.start, end }, counts, signal));
     },
   };
+}
+
+function throwIfWait(answer: Result<unknown, Refusal>): void {
+  const wait = answer.ok ? null : waitOf(answer.error);
+  if (wait !== null) throw wait;
 }
 
 async function* countSource(chunks: AsyncIterable<Uint8Array>, counts: ByteCounts) {

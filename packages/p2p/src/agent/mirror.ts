@@ -4,6 +4,7 @@
 
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { type Env, errorCode, errorMessage, IoError } from "@sampan/env";
+import { SourceWait } from "../files/waits.ts";
 import type { UpstreamHost } from "../source/registry-location.ts";
 import type { Refusal } from "../source/source.ts";
 import { type BlobResponseDeps, sendBlob, type Visit } from "./blob-response.ts";
@@ -69,6 +70,11 @@ export function createMirror(env: Env, deps: MirrorDeps, options: MirrorOptions)
           reason: errorMessage(error),
         },
       );
+      if (error instanceof SourceWait) {
+        const { message, retryAfterMs } = error;
+        const refusal = { status: 429, challenge: null, message, retryAfterMs };
+        return sendRefusal(response, refusal, "blob-unknown");
+      }
       const status = errorCode(error) === "stalled" ? 504 : 502;
       sendRefusal(
         response,

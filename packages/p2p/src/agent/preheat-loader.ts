@@ -2,11 +2,13 @@
 // authorizes only this load: every later client is still authorized with its own.
 
 import { endianness } from "node:os";
-import { type Env, errorCode, IoError } from "@sampan/env";
+import { type Env, errorCode, IoError, ok, type Result } from "@sampan/env";
 import { unlessAborted } from "@sampan/env/async";
 import { pieceCount, pieceRange } from "@sampan/oci/model";
 import type { PlatformChoice } from "@sampan/oci/remote";
+import { Waiter } from "../files/waits.ts";
 import { granted, type Loader, loadStallMs } from "../preheat/task.ts";
+import type { Refusal } from "../source/source.ts";
 import type { BlobRequest } from "../wire/messages.ts";
 import type { Access } from "./access.ts";
 import type { Downloads } from "./downloads.ts";
@@ -16,11 +18,18 @@ import type { Permission } from "./permissions.ts";
 import type { RuntimePulls } from "./runtime-pulls.ts";
 
 export interface AgentLoaderDeps {
-  readonly access: Pick<Access, "find">;
+  readonly access: Access;
   readonly fileAccess: FileAccess;
   readonly manifests: Pick<Manifests, "find">;
   readonly downloads: Pick<Downloads, "open" | "close">;
   readonly runtimePulls: RuntimePulls;
+}
+
+interface Load {
+  readonly permission: Permission;
+  request(): BlobRequest;
+  /** Asks for the content again, which shows whether the source has announced a wait. */
+  check(): Promise<Result<unknown, Refusal>>;
 }
 
 const attemptMs = 10_000;
@@ -28,9 +37,10 @@ const retryMs = 1_000;
 
 export function createAgentLoader(env: Env, deps: AgentLoaderDeps): Loader {
   const { access, downloads, fileAccess, manifests } = deps;
+  const waiter = new Waiter(env.clock);
 
   const load = async (
-    { permission, request }: { readonly permission: Permission; request(): BlobRequest },
+    { check, permission, request }: Load,
     report: (bytesDone: number) => void,
     signal: AbortSignal,
   ): Promise<void> => {
@@ -54,6 +64,12 @@ export function createAgentLoader(env: Env, deps: AgentLoaderDeps): Loader {
         const isLate = env.clock.monotonic() - last.at > loadStallMs;
         if (errorCode(error) !== "stalled" || isLate) throw error;
         await env.clock.sleep(retryMs, signal);
+        // The time of an announced wait does not count as a stall.
+        await waiter.ask(async () => {
+          const answer = await check().catch(() => ok(null));
+          if (!answer.ok) last.at += answer.error.retryAfterMs ?? 0;
+          return answer;
+        }, signal);
       }
       const missing = download.missingBytes;
       if (missing < last.missing) last = { missing, at: env.clock.monotonic() };
@@ -66,15 +82,22 @@ export function createAgentLoader(env: Env, deps: AgentLoaderDeps): Loader {
 
   return {
     platform: ownPlatform(),
-    manifest: (request, signal) => manifests.find(request, signal),
+    manifest: (request, signal) => waiter.ask(() => manifests.find(request, signal), signal),
     pull: (image, credential, signal) => deps.runtimePulls.pull(image, credential, signal),
     async blob(request, report, signal) {
-      const permission = granted(await access.find(request(), signal), `blob ${request().digest}`);
-      await load({ permission, request }, report, signal);
+      const found = await waiter.ask(() => access.find(request(), signal), signal);
+      const permission = granted(found, `blob ${request().digest}`);
+      await load(
+        { permission, request, check: () => access.renew(request(), signal) },
+        report,
+        signal,
+      );
     },
     async file(file, progress, signal) {
-      const { caller: found } = granted(await fileAccess.ask(file, "", signal), "the file");
-      const grant = granted(await fileAccess.find(file, found.info.version, signal), "the file");
+      const check = () => fileAccess.ask(file, "", signal);
+      const { version } = granted(await waiter.ask(check, signal), "the file").caller.info;
+      const found = await waiter.ask(() => fileAccess.find(file, version, signal), signal);
+      const grant = granted(found, "the file");
       const { caller, ticket } = grant;
       if (ticket === null && caller.info.bytes > 0) {
         throw new IoError(
@@ -87,7 +110,7 @@ export function createAgentLoader(env: Env, deps: AgentLoaderDeps): Loader {
       const report = (bytesDone: number): void => {
         progress.bytesDone = bytesDone;
       };
-      await load({ permission, request: () => caller }, report, signal);
+      await load({ permission, request: () => caller, check }, report, signal);
       report(caller.info.bytes);
     },
   };

@@ -43,9 +43,14 @@ export function sendRefusal(
   refusal: Refusal,
   unknown: DistributionError,
 ): void {
-  const { challenge, message, status } = refusal;
+  const { challenge, message, retryAfterMs, status } = refusal;
   const error = errorsByStatus[status] ?? (status === 404 ? unknown : "unavailable");
-  const headers = challenge === null ? {} : { "www-authenticate": challenge };
+  const headers = {
+    ...(challenge === null ? {} : { "www-authenticate": challenge }),
+    ...(retryAfterMs === undefined
+      ? {}
+      : { "retry-after": String(Math.ceil(retryAfterMs / 1000)) }),
+  };
   // The source prefixes the message with the registry's error code, which the body repeats.
   const reason = message.replace(`${distributionErrors["policy-violation"].code}: `, "");
   sendFailure(response, { error, status, message: reason, headers });

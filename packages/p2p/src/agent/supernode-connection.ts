@@ -20,7 +20,13 @@ export type SupernodeRequest =
   | Omit<MessageOf<"manifest" | "preheat-manifest">, "request">;
 
 export type Reply = MessageOf<
-  "found" | "manifest-found" | "file-found" | "segment-found" | "login-verdict" | "refused"
+  | "found"
+  | "manifest-found"
+  | "file-found"
+  | "segment-found"
+  | "login-verdict"
+  | "refused"
+  | "delayed"
 >;
 
 export interface SupernodeConnectionDeps {
@@ -245,6 +251,7 @@ function isReply(message: Message): message is Reply {
     "segment-found",
     "login-verdict",
     "refused",
+    "delayed",
   ].includes(message.type);
 }
 

@@ -100,6 +100,10 @@ export function createSupernodes(
         if (withholds || reply.status === 401) continue;
       }
       if (reply === "late") return err(lateRefusal);
+      if (reply?.type === "delayed" && !withholds) {
+        const { message, retryAfterMs, status } = reply;
+        return err({ status, challenge: null, message, retryAfterMs });
+      }
       if (reply?.type === "refused") return err(refusalOf(reply));
       if (reply?.type !== about.expected) continue;
       about.onAnswer?.(link);

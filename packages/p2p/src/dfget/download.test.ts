@@ -253,3 +253,16 @@ test("the throttle waits for the time that the bytes take at its rate", async ()
   // The first 100 ms are a burst.
   assert.equal(now - 1000, 4900);
 });
+
+test("announced waits use no attempts, however many there are", async (t) => {
+  const { run, source, notices, expectSaved } = await setUp(t, large);
+  const limit = err({ status: 429, challenge: null, message: "limit", retryAfterMs: 55_000 });
+  const left = { stats: 10, reads: 10 };
+  const limited: FileSource = {
+    stat: async (...request) => (left.stats-- > 0 ? limit : source.stat(...request)),
+    read: async (...request) => (left.reads-- > 0 ? limit : source.read(...request)),
+  };
+  await run({ route: { source: limited, connections: 4 } });
+  await expectSaved(large);
+  assert.equal(notices[0], "limit; the source asks for a wait of 55 s; waiting");
+});

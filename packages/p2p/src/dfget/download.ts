@@ -7,6 +7,7 @@ import { dirname } from "node:path";
 import { type Env, errorCode, errorMessage, IoError, withAnySignal } from "@sampan/env";
 import type { AgentFileSource } from "../files/agent-file-source.ts";
 import type { FileInfo, FileRequest, FileSource } from "../files/file-source.ts";
+import { Waiter } from "../files/waits.ts";
 import { computeDigest, type FileDigest } from "./digest.ts";
 import { accepted, isNetworkFailure, isTransient, withRetries } from "./failures.ts";
 import { HandOver } from "./hand-over.ts";
@@ -83,6 +84,8 @@ export async function downloadFile(
       return await withAnySignal([outer, timeout.signal], (signal) =>
         downloadAnyVersion({
           env,
+          clock: env.clock,
+          waiter: new Waiter(env.clock, { notice: (message) => download.observer.notice(message) }),
           deps,
           download,
           directory: staging.path,
@@ -102,7 +105,7 @@ export async function downloadFile(
   }
 }
 
-interface Job {
+interface Job extends Pick<Transfer, "clock" | "waiter"> {
   readonly env: Env;
   readonly deps: DownloadDeps;
   readonly download: Download;
@@ -112,15 +115,15 @@ interface Job {
 }
 
 async function downloadAnyVersion(job: Job): Promise<Downloaded> {
-  const { env, deps, download, signal } = job;
+  const { deps, download, signal } = job;
   let { route } = deps;
   for (let versions = 1; ; ) {
     try {
       const stat = async () => accepted(await route.source.stat(download.file, signal));
-      const info = await withRetries(env.clock, signal, stat);
+      const info = await withRetries(job, signal, stat);
       const attempt = () => downloadVersion(job, route, info);
       // A transfer in ranges retries each of them itself.
-      return await (isResumable(info) ? attempt() : withRetries(env.clock, signal, attempt));
+      return await (isResumable(info) ? attempt() : withRetries(job, signal, attempt));
     } catch (error) {
       if (signal.aborted) throw error;
       if (isNetworkFailure(error) && deps.fallback !== null && route !== deps.fallback) {
@@ -154,6 +157,7 @@ async function downloadVersion(job: Job, route: Route, info: FileInfo): Promise<
     observer.started(info.bytes, resumedBytes);
     const transfer: Transfer = {
       clock: env.clock,
+      waiter: job.waiter,
       source: route.source,
       file,
       info,
@@ -244,7 +248,7 @@ async function saveLink(job: Job, { agent }: Route, transfer: Transfer): Promise
     );
   if (agent === undefined) throw linkError("there is no agent");
   if (bytes === null || version === null) throw linkError("the source gives no size or version");
-  await withRetries(env.clock, signal, async () => {
+  await withRetries(job, signal, async () => {
     download.observer.started(bytes, 0);
     const handOver = new HandOver(env, transfer, { agent, directory, hardLink: true });
     try {

@@ -2,9 +2,10 @@
 
 import { type Clock, errorCode, IoError, type Result } from "@sampan/env";
 import { backoffMs } from "@sampan/env/backoff";
+import { SourceWait, type Waiter, waitOf } from "../files/waits.ts";
 import type { Refusal } from "../source/source.ts";
 
-/** The limit on consecutive attempts that receive nothing. */
+/** The limit on consecutive attempts that receive nothing. An announced wait does not count. */
 export const attemptsMax = 5;
 const backoff = { firstMs: 250, maxMs: Number.POSITIVE_INFINITY };
 
@@ -16,7 +17,8 @@ export function accepted<Value>(answer: Result<Value, Refusal>): Value {
   if (answer.ok) return answer.value;
   const { status, message } = answer.error;
   const remedy = status === 401 ? "; pass credentials with --header or in the URL" : "";
-  throw new IoError(transientStatuses.has(status) ? "unavailable" : "refused", message + remedy);
+  const code = transientStatuses.has(status) ? "unavailable" : "refused";
+  throw waitOf(answer.error) ?? new IoError(code, message + remedy);
 }
 
 export function isNetworkFailure(error: unknown): boolean {
@@ -32,16 +34,17 @@ export function backOff(clock: Clock, failures: number, signal: AbortSignal): Pr
 }
 
 export async function withRetries<Value>(
-  clock: Clock,
+  { clock, waiter }: { readonly clock: Clock; readonly waiter: Waiter },
   signal: AbortSignal,
   attempt: () => Promise<Value>,
 ): Promise<Value> {
-  for (let failures = 1; ; failures++) {
+  for (let failures = 0, waitedMs = 0; ; ) {
     try {
       return await attempt();
     } catch (error) {
-      if (!isTransient(error) || failures === attemptsMax) throw error;
-      await backOff(clock, failures, signal);
+      if (error instanceof SourceWait) waitedMs = await waiter.wait(error, waitedMs, signal);
+      else if (!isTransient(error) || ++failures === attemptsMax) throw error;
+      else await backOff(clock, failures, signal);
     }
   }
 }

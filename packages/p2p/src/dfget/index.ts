@@ -3,6 +3,7 @@
 export { createAgentFileSource, servesFiles } from "../files/agent-file-source.ts";
 export { invalidHubUrl, parseHubUrl } from "../files/hugging-face-url.ts";
 export { signatureOf } from "../files/signed-urls.ts";
+export { Waiter } from "../files/waits.ts";
 export { computeDigest, type FileDigest, parseFileDigest } from "./digest.ts";
 export {
   type Download,

@@ -3,12 +3,14 @@
 import { type Clock, errorCode, IoError, withAnySignal } from "@sampan/env";
 import { sleepUnlessAborted } from "@sampan/env/async";
 import type { FileInfo, FileRange, FileRequest, FileSource } from "../files/file-source.ts";
+import { SourceWait, type Waiter } from "../files/waits.ts";
 import { accepted, attemptsMax, backOff, isTransient } from "./failures.ts";
 import type { PartialFile } from "./partial-file.ts";
 import { planSegments } from "./ranges.ts";
 
 export interface Transfer {
   readonly clock: Clock;
+  readonly waiter: Waiter;
   readonly source: FileSource;
   readonly file: FileRequest;
   readonly info: FileInfo;
@@ -31,7 +33,7 @@ export async function transferRanges(
   { bytes, connections }: { readonly bytes: number; readonly connections: number },
   outer: AbortSignal,
 ): Promise<void> {
-  const { clock, partial } = transfer;
+  const { clock, partial, waiter } = transfer;
   const segments = planSegments(partial.done, bytes, connections);
   const queue = segments.map(([start, end]) => ({ start, end }));
   const stop = new AbortController();
@@ -39,11 +41,13 @@ export async function transferRanges(
 
   const work = async (signal: AbortSignal): Promise<void> => {
     let failures = 0;
+    let waitedMs = 0;
     for (let next = queue.shift(); next !== undefined; next = queue.shift()) {
       const from = next.start;
       try {
         await copy(transfer, next, signal);
         failures = 0;
+        waitedMs = 0;
       } catch (error) {
         // A source may limit the connections of one client, so leave the range to the others.
         const isSurplus = next.start === from && workers > 1;
@@ -53,6 +57,10 @@ export async function transferRanges(
         // In this order, each range can continue the response of the one before it.
         queue.sort((a, b) => a.start - b.start);
         if (isSurplus) break;
+        if (error instanceof SourceWait) {
+          waitedMs = await waiter.wait(error, next.start === from ? waitedMs : 0, signal);
+          continue;
+        }
         failures = next.start === from ? failures + 1 : 1;
         if (failures === attemptsMax) throw error;
         await backOff(clock, failures, signal);

@@ -9,7 +9,7 @@
 import type { BigIntStats } from "node:fs";
 import { IoError } from "@sampan/env";
 import { tryParseJsonObject } from "@sampan/env/parse";
-import { jsonBytesMax } from "./agent-protocol.ts";
+import { type AgentError, errorFrom, jsonBytesMax } from "./agent-protocol.ts";
 
 export const eventsType = "application/vnd.sampan.file-events";
 
@@ -30,7 +30,7 @@ export interface AgentEvent {
   readonly data?: number;
   readonly cached?: CachedFile;
   readonly counts?: ByteCounts;
-  readonly failure?: { readonly code: string; readonly message: string };
+  readonly failure?: AgentError;
 }
 
 /** Identifies a file across mount namespaces, in which one path can name different files. */
@@ -62,7 +62,7 @@ export async function* readEvents(
       if (event === null || !Number.isSafeInteger(dataBytes)) {
         throw new IoError("protocol", "the agent sent an invalid response");
       }
-      if (event.failure) throw new IoError(event.failure.code, event.failure.message);
+      if (event.failure) throw errorFrom(event.failure);
       if (dataBytes === 0) yield event;
     }
   }

@@ -8,6 +8,7 @@ import { type AgentEvent, type ByteCounts, eventsType, readEvents } from "./agen
 import {
   type AgentFileFailure,
   type AgentFileQuery,
+  errorFrom,
   failureStatus,
   type HandOverRequest,
   handOverPath,
@@ -89,7 +90,7 @@ export function createAgentFileSource(env: Env, options: AgentFileSourceOptions)
     if (response.status !== failureStatus || body === null) return err(unsupported(response));
     const failure = body as AgentFileFailure;
     if ("refusal" in failure) return err(failure.refusal);
-    throw new IoError(failure.code, failure.message);
+    throw errorFrom(failure);
   };
 
   const unsupported = ({ status }: HttpResponse): Refusal => {

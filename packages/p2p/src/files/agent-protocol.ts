@@ -8,9 +8,11 @@
 // if the client accepts them. Otherwise a failure after the first byte closes the connection.
 
 import { createHash } from "node:crypto";
+import { IoError } from "@sampan/env";
 import { isObject, tryParseJsonObject } from "@sampan/env/parse";
 import type { Refusal } from "../source/source.ts";
 import type { FileInfo, FileRange, FileRequest } from "./file-source.ts";
+import { waitOf } from "./waits.ts";
 
 export const statPath = "/sampan/v1/files/stat";
 export const readPath = "/sampan/v1/files/read";
@@ -39,10 +41,16 @@ export function inboxName(secret: string): string {
   return `${createHash("sha256").update(secret).digest("hex")}.inbox`;
 }
 
-export type AgentFileFailure =
-  | { readonly refusal: Refusal }
-  /** An IoError. */
-  | { readonly code: string; readonly message: string };
+/** An IoError, or with `retryAfterMs` a SourceWait. */
+export interface AgentError extends Pick<Refusal, "message" | "retryAfterMs"> {
+  readonly code: string;
+}
+
+export type AgentFileFailure = { readonly refusal: Refusal } | AgentError;
+
+export function errorFrom(failure: AgentError): IoError {
+  return waitOf(failure) ?? new IoError(failure.code, failure.message);
+}
 
 /** Returns null if the text is not a valid query. */
 export function parseAgentFileQuery(text: string): AgentFileQuery | null {

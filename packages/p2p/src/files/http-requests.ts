@@ -1,9 +1,9 @@
 // Sends GET requests for files: follows redirects within the allowlist, keeps credentials to their
-// own origin, and honours Retry-After.
+// own origin, and keeps to the waits that a server announces.
 
 import { type Env, err, IoError, ok, type Result } from "@sampan/env";
-import type { HttpClient, HttpResponse } from "@sampan/oci/remote";
-import { RetryAfter } from "../source/retry-after.ts";
+import { type HttpClient, type HttpResponse, RetryAfter } from "@sampan/oci/remote";
+import { statusAndWait } from "../source/http-refusal.ts";
 import type { Refusal } from "../source/source.ts";
 import { checkHost } from "./allowed-hosts.ts";
 import { decodeUrlPart, redactUrl } from "./file-request.ts";
@@ -67,7 +67,8 @@ export function createGetFile(
       };
       const request = { method: "GET", url, headers, repeatable: true, signal } as const;
       const credential = JSON.stringify([sent, url.search]);
-      const response = await retryAfter.send({ ...request, credential }, () => http.send(request));
+      const limited = { ...request, credential, isOriginWide: true };
+      const response = await retryAfter.send(limited, () => http.send(request));
       const { status } = response;
       if ((status >= 200 && status < 300) || status === 416)
         return ok({ response, url, redirected: count > 0 });
@@ -75,7 +76,7 @@ export function createGetFile(
       const location = response.header("location");
       if (!redirectStatuses.includes(status) || location === null) {
         return err({
-          status: status >= 400 && status <= 599 ? status : 502,
+          ...statusAndWait(response, env.clock.now()),
           challenge: isOwn ? response.header("www-authenticate") : null,
           message: `${redactUrl(first)} returned HTTP ${status}`,
         });

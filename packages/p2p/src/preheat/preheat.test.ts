@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { type Clock, IoError, ok } from "@sampan/env";
+import { type Clock, err, IoError, ok } from "@sampan/env";
 import {
   buildIndex,
   randomImage,
@@ -358,3 +358,25 @@ test("a pull fails on a node without a runtime, on an old agent, and if the tag 
     assert.ok(!preheat.start({ content: { ...content, platforms: ["all"] }, scope: all }).ok);
     await Promise.all(others.map((agent) => agent.stop()));
   }));
+
+test("a preheat sleeps through the waits that the registry announces", async () => {
+  await play(async (cluster, clock) => {
+    put(cluster, image);
+    const { source } = cluster;
+    const { find, manifest } = source;
+    const begin = clock.monotonic();
+    const limited = (untilMs: number) => {
+      const retryAfterMs = Math.ceil(begin + untilMs - clock.monotonic());
+      return retryAfterMs > 0
+        ? err({ status: 429, challenge: null, message: "limit", retryAfterMs })
+        : null;
+    };
+    source.manifest = async (...request) => limited(20_000) ?? manifest(...request);
+    source.find = async (...request) => limited(90_000) ?? find(...request);
+    const { preheat } = cluster.supernode().supernode;
+    cluster.agent("a");
+    await clock.sleep(1_000);
+    const status = await finished(clock, preheat, start(preheat));
+    assert.deepEqual(new Set(status.nodes.map(({ state }) => state)), new Set(["succeeded"]));
+  });
+});

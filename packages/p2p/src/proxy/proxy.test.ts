@@ -374,3 +374,16 @@ test("an unusable CA is refused with the reason", async () => {
     match(opened.ok ? "" : opened.error, reason);
   }
 });
+
+test("during an origin's wait, a shared download gets 429 without reaching it", async (t) => {
+  let requests = 0;
+  const { origin, send } = await start(t, {}, (_, response) => {
+    requests += 1;
+    response.writeHead(429, { ratelimit: '"resolvers";r=0;t=250' }).end();
+  });
+  match((await send(`${origin}/shared/a`)).line, /^429/);
+  const { headers, line } = await send(`${origin}/shared/b`);
+  deepEqual([line.slice(0, 3), Number(headers["retry-after"]) > 0, requests], ["429", true, 1]);
+  await send(`${origin}/shared/b`, { headers: { authorization: "other" } });
+  equal(requests, 2);
+});

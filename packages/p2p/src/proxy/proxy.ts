@@ -12,7 +12,7 @@ import {
 import type { Socket } from "node:net";
 import { TLSSocket } from "node:tls";
 import { type Env, errorCode, errorMessage, IoError } from "@sampan/env";
-import { openConnection } from "@sampan/oci/remote";
+import { type HttpClient, openConnection, withAnnouncedWaits } from "@sampan/oci/remote";
 import { redactUrl } from "../files/file-request.ts";
 import type { FileSource } from "../files/file-source.ts";
 import { type AccessOptions, connectionsMax, createAccess, idleMs } from "./access.ts";
@@ -56,6 +56,8 @@ export function createProxy(env: Env, deps: ProxyDeps, options: ProxyOptions): H
   const tunnels = new Set<Socket>();
   const shared = new SharedUrls(options.rules);
   const { filteredQueryParams } = options;
+  /** The clients for shared downloads, which keep to an origin's waits. Other requests pass unchanged. */
+  const paced = new WeakMap<HttpClient, HttpClient>();
 
   const onRequest = async (request: IncomingMessage, response: ServerResponse): Promise<void> => {
     const refuse = (status: number, message: string, route: Route = "refused"): void => {
@@ -78,7 +80,9 @@ export function createProxy(env: Env, deps: ProxyDeps, options: ProxyOptions): H
     const exchange = { request, response, method, url, signal };
     try {
       const files = way.isLocal ? deps.files : deps.filesFromSwarm;
-      const sources = { ...deps, http: way.http, files, filteredQueryParams };
+      const http = paced.get(way.http) ?? withAnnouncedWaits(env.clock, way.http);
+      paced.set(way.http, http);
+      const sources = { ...deps, http, files, filteredQueryParams };
       const referrer = shared.takeReferrer(exchange);
       const reply =
         isPlainGet(exchange) && shared.has(url)

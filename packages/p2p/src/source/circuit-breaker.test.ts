@@ -11,11 +11,17 @@ const stallMs = 15_000;
 function setUp() {
   const world = createSimulatedWorld(1);
   const { clock } = world.env;
-  const host = { latencyMs: Number.POSITIVE_INFINITY, refuses: false, paths: [] as string[] };
+  const host = {
+    latencyMs: Number.POSITIVE_INFINITY,
+    refuses: false,
+    hangs: /^$/,
+    paths: [] as string[],
+  };
   const network: HttpClient = {
     async send({ signal, url }) {
       const hostMs = url.host === "a.example" ? host.latencyMs : 0;
-      const latencyMs = url.pathname === "/stalls" ? Number.POSITIVE_INFINITY : hostMs;
+      const latencyMs =
+        url.pathname === "/stalls" || host.hangs.test(url.href) ? Number.POSITIVE_INFINITY : hostMs;
       host.paths.push(url.pathname);
       if (host.refuses) throw new IoError("unreachable", "refused", { code: "ECONNREFUSED" });
       await clock.sleep(Math.min(latencyMs, stallMs), signal);
@@ -88,3 +94,28 @@ test("one stalled URL does not make requests to a slow host fail", async () => {
   const stalled = rejects(get("https://a.example/stalls"), { code: "stalled" });
   equal((await world.drive(stalled.then(() => get()))).status, 200);
 });
+
+for (const [what, first, next] of [
+  ["repository", "/v2/app/manifests/v1", "/v2/app/blobs/sha256:1"],
+  ["token service", "/token?scope=repository:app:pull", "/token?scope=repository:app2:pull"],
+] as const) {
+  test(`a ${what} that hangs on a host that responds costs one timeout`, async () => {
+    const { clock, get, host, world } = setUp();
+    host.latencyMs = 10;
+    host.hangs = /app/;
+    const steps = async () => {
+      await rejects(get(`https://a.example${first}`), { code: "stalled" });
+      const start = clock.monotonic();
+      for (let count = 0; count < 100; count++) {
+        await rejects(get(`https://a.example${next}`), { code: "unreachable" });
+      }
+      equal(clock.monotonic() - start, 100 * 750);
+      equal((await get("https://a.example/v2/other/manifests/v1")).status, 200);
+      host.hangs = /^$/;
+      equal((await get(`https://a.example${next}`)).status, 200);
+      host.latencyMs = 2_000;
+      equal((await get(`https://a.example${next}`)).status, 200);
+    };
+    await world.drive(steps());
+  });
+}

@@ -6,11 +6,19 @@
 //
 // After any other timeout, a request to that host first waits briefly for a probe. Any result of a
 // probe but a timeout closes the circuit, so the first request after the host returns succeeds.
+//
+// A host may also answer its probe while its database or its token service hangs. After a manifest or a
+// token times out there, requests to that repository or service get a short timeout until one is answered.
 
 import { type Clock, errorCode, IoError } from "@sampan/env";
 import { SingleFlight } from "@sampan/env/async";
 import { BoundedCache } from "@sampan/env/cache";
-import type { HttpClient, HttpRequest } from "@sampan/oci/remote";
+import {
+  type HttpClient,
+  type HttpRequest,
+  type HttpResponse,
+  isTokenUrl,
+} from "@sampan/oci/remote";
 
 /** How long a request waits for a probe, and the minimum time between probes of one host. */
 const probeWaitMs = 750;
@@ -40,6 +48,9 @@ export function withCircuitBreaker(clock: Clock, http: HttpClient): HttpClient {
   /** Slow requests to one host share a probe. */
   const checks = new SingleFlight<string, boolean>();
   const closing = new AbortController();
+  /** The repositories and token services that hang on a host that responds. */
+  const hung = new BoundedCache<string, true>({ max: hostsMax, clock, ttlMs: openMs });
+  const repeats = new SingleFlight<string, void>();
 
   const closeCircuit = (origin: string): void => {
     outages.get(origin)?.over.abort();
@@ -87,16 +98,45 @@ export function withCircuitBreaker(clock: Clock, http: HttpClient): HttpClient {
     await clock.sleep(probeWaitMs, woken).catch(() => undefined);
     signal?.throwIfAborted();
     if (over.aborted) return;
-    throw new IoError(
-      "unreachable",
-      `cannot reach ${origin}: a recent request timed out, and it still does not respond`,
-    );
+    throw unreachable(origin);
+  };
+
+  /** A registry sends its challenge without its database, so a 401 shows nothing. */
+  const sendTo = async (service: string, request: HttpRequest): Promise<HttpResponse> => {
+    const response = await http.send(request);
+    if (response.status !== 401) hung.delete(service);
+    return response;
+  };
+
+  const sendBriefly = async (service: string, request: HttpRequest): Promise<HttpResponse> => {
+    const late = new AbortController();
+    const timer = clock.timer(probeWaitMs, () => late.abort());
+    const signal = AbortSignal.any([late.signal, request.signal ?? closing.signal]);
+    try {
+      return await sendTo(service, { ...request, signal });
+    } catch (error) {
+      if (!late.signal.aborted) throw error;
+      // The repeated request has the full timeout, so a service that is only slow is used again.
+      void repeats.run(service, () =>
+        sendTo(service, { ...request, signal: closing.signal }).then(
+          (response) => response.discard(),
+          (failure: unknown) => {
+            if (isTimeout(failure) && hung.has(service)) hung.set(service, true);
+          },
+        ),
+      );
+      throw unreachable(service);
+    } finally {
+      timer.cancel();
+    }
   };
 
   return {
     async send(request) {
-      const { origin } = request.url;
+      const { origin, pathname } = request.url;
       await requireReachable(request);
+      const service = origin + pathname.replace(/\/(manifests|blobs)\/[^/]+$/, "");
+      if (hung.has(service)) return await sendBriefly(service, request);
       let isHostUp = false;
       const slow = clock.timer(slowMs, () => {
         void checks
@@ -111,6 +151,13 @@ export function withCircuitBreaker(clock: Clock, http: HttpClient): HttpClient {
         return response;
       } catch (error) {
         if (isTimeout(error) && !isHostUp) openCircuit(origin);
+        // A blob does not count, because a proxy cache may take long to begin one.
+        else if (
+          isTimeout(error) &&
+          (isTokenUrl(request.url) || /\/manifests\/[^/]+$/.test(pathname))
+        ) {
+          hung.set(service, true);
+        }
         throw error;
       } finally {
         slow.cancel();
@@ -122,6 +169,11 @@ export function withCircuitBreaker(clock: Clock, http: HttpClient): HttpClient {
       http.close();
     },
   };
+}
+
+function unreachable(what: string): IoError {
+  const cause = "a recent request timed out, and it still does not respond";
+  return new IoError("unreachable", `cannot reach ${what}: ${cause}`);
 }
 
 function isTimeout(error: unknown): boolean {

@@ -279,6 +279,36 @@ test("a long Retry-After stops further requests of that client only", async (con
   equal(requests, 2);
 });
 
+test("a 403 that announces a wait is a rate limit, and later refusals carry the wait", async (context) => {
+  let requests = 0;
+  const registry = await serve(context, (_, response) => {
+    requests += 1;
+    response.writeHead(403, { "x-ratelimit-remaining": "0", "x-ratelimit-reset": "250" }).end();
+  });
+  const source = open(context, { stallMs: 60_000 });
+  for (const _ of [1, 2]) {
+    const found = await source.find(wantedAt(registry, Buffer.from("a")), signal);
+    ok(!found.ok && found.error.status === 429 && (found.error.retryAfterMs ?? 0) > 0);
+    equal(requests, 1);
+  }
+});
+
+test("a token service gets no request during its wait", async (context) => {
+  let requests = 0;
+  const registry = await serve(context, ({ url }, response) => {
+    const challenge = { "www-authenticate": 'Bearer realm="/token"' };
+    if (!url?.startsWith("/token")) return void response.writeHead(401, challenge).end();
+    requests += 1;
+    response.writeHead(429, { "retry-after": "250" }).end();
+  });
+  const source = open(context, { stallMs: 60_000 });
+  for (const repository of ["one", "two"]) {
+    const wanted = { ...wantedAt(registry, Buffer.from("a")), repository, credential: "" };
+    ok(!(await source.find(wanted, signal)).ok);
+  }
+  equal(requests, 1);
+});
+
 test("the size of a chunked blob comes from HEAD, or else from one full read", async (context) => {
   const content = Buffer.from("content");
   const heads: [number, Record<string, number>, string][] = [

@@ -21,11 +21,14 @@ import {
   type HttpRequest,
   type HttpResponse,
   pullOf,
+  RetryAfter,
   sendFollowing,
+  withAnnouncedWaits,
 } from "@sampan/oci/remote";
 import type { BlobRequest } from "../wire/messages.ts";
 import { withCircuitBreaker } from "./circuit-breaker.ts";
 import { isForbiddenAddress } from "./forbidden-addresses.ts";
+import { statusAndWait } from "./http-refusal.ts";
 import { declinedText, failedText, hasDefiniteStatus, isDefinite } from "./refusals.ts";
 import {
   isDockerHub,
@@ -44,7 +47,6 @@ import {
   readLogin,
   type TokenRequest,
 } from "./registry-tokens.ts";
-import { RetryAfter } from "./retry-after.ts";
 import type { FoundBlob, FoundManifest, ManifestRequest, Refusal, Source } from "./source.ts";
 
 export interface RegistrySourceOptions extends LocationOptions {
@@ -108,7 +110,7 @@ export function createRegistrySource(env: Env, options: RegistrySourceOptions): 
   let isHubInHarbor = false;
   const tokens = createRegistryTokens(
     env,
-    options.at === undefined ? http : allAt(http, options.at),
+    withAnnouncedWaits(env.clock, options.at === undefined ? http : allAt(http, options.at)),
   );
 
   const urlOf = ({ base, repository }: RegistryLocation, path: string, registry: string): URL =>
@@ -451,8 +453,6 @@ function lengthOf(response: HttpResponse): number | null {
 async function readRefusal(response: HttpResponse): Promise<Refusal> {
   const { status } = response;
   const challenge = response.header("www-authenticate");
-  // An unexpected 2xx or 3xx status is not an error that a client would understand.
-  const shown = status >= 400 ? status : 502;
   const body = Buffer.from(await response.bytes(refusalBytesMax)).toString("utf8");
   const said = parseErrorBody(body).map(({ code, message }) => `${code}: ${message}`);
   const isForeign = hasDefiniteStatus(response) && !isFromRegistry(response);
@@ -460,7 +460,7 @@ async function readRefusal(response: HttpResponse): Promise<Refusal> {
     ? `HTTP ${status} ${failedText.intermediary}`
     : `the registry returned HTTP ${status}`;
   const message = said.join("; ") || plain;
-  return { status: shown, challenge, message: message.slice(0, messageCharsMax) };
+  return { ...statusAndWait(response), challenge, message: message.slice(0, messageCharsMax) };
 }
 
 /**

@@ -14,6 +14,8 @@ export interface Refusal {
   readonly challenge: string | null;
   /** A one-line message for the user. It contains no secrets. */
   readonly message: string;
+  /** How long the source has asked this client to wait, with status 429 or 503. */
+  readonly retryAfterMs?: number;
 }
 
 /** A client of a repository. */

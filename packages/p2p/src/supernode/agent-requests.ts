@@ -268,13 +268,12 @@ export class AgentRequests {
 
   #refuse(link: Link, { request, type }: AgentRequest, refusal: Refusal): void {
     this.#answered.add(1, { about: type, answer: String(refusal.status) });
-    link.send({
-      type: "refused",
-      request,
-      status: refusal.status,
-      challenge: (refusal.challenge ?? "").slice(0, challengeCharsMax),
-      message: refusal.message.slice(0, messageCharsMax),
-    });
+    const { retryAfterMs, status } = refusal;
+    const reply = { request, status, message: refusal.message.slice(0, messageCharsMax) };
+    const challenge = (refusal.challenge ?? "").slice(0, challengeCharsMax);
+    if (retryAfterMs !== undefined && link.supports("delayed")) {
+      link.send({ type: "delayed", ...reply, retryAfterMs });
+    } else link.send({ type: "refused", ...reply, challenge });
   }
 }
 

@@ -4,6 +4,7 @@ import { err, errorCode, IoError, ok } from "@sampan/env";
 import { type FileCaller, isFileCaller, oneTimeVersion } from "../files/file-caller.ts";
 import { changedError, isDenial, refusal } from "../files/file-request.ts";
 import type { FileSource } from "../files/file-source.ts";
+import { waitOf } from "../files/waits.ts";
 import type { Source } from "../source/source.ts";
 
 const notFile = refusal(400, "the request is not for a file");
@@ -59,7 +60,7 @@ export function createFileReads(files: FileSource, onChanged: () => void): Sourc
     const read = await files.read(caller.file, info, range, signal).catch(rethrow);
     // A refusal would drop the caller, so a temporary one is thrown and the read is retried.
     if (!read.ok && !isDenial(read.error)) {
-      throw new IoError("unreachable", read.error.message);
+      throw waitOf(read.error) ?? new IoError("unreachable", read.error.message);
     }
     if (!read.ok || isOneTime) return read;
     stops.add(range.start).add(range.end);

@@ -2,6 +2,7 @@
 
 import { type Env, errorMessage, IoError } from "@sampan/env";
 import { runPeriodically, unlessAborted } from "@sampan/env/async";
+import { Waiter } from "../files/waits.ts";
 import { runTask, type Task } from "../preheat/run-task.ts";
 import { createWideController, type Loader, type TaskMessage } from "../preheat/task.ts";
 import type { Source } from "../source/source.ts";
@@ -126,7 +127,8 @@ export class PreheatJob {
   async #distribute(content: PreheatRequest["content"]): Promise<void> {
     const { clock } = this.#env;
     const { id, scope } = this.#status;
-    const currentTask = await prepareTask(this.#deps.source, { job: id, content }, this.ended);
+    const origin = { source: this.#deps.source, waiter: new Waiter(this.#env.clock) };
+    const currentTask = await prepareTask(origin, { job: id, content }, this.ended);
     let task = await currentTask();
     this.ended.throwIfAborted();
     if (scope.type === "supernode") {

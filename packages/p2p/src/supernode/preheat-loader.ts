@@ -3,6 +3,7 @@
 
 import { type Env, IoError } from "@sampan/env";
 import { type Digest, pieceBytes } from "@sampan/oci/model";
+import { Waiter } from "../files/waits.ts";
 import type { PieceStore } from "../pieces/piece-store.ts";
 import { granted, type Loader, loadStallMs } from "../preheat/task.ts";
 import type { Source } from "../source/source.ts";
@@ -23,10 +24,11 @@ const admitEveryMs = 10_000;
 
 export function createSupernodeLoader(env: Env, deps: SupernodeLoaderDeps): Loader {
   const { files, pieces, source, swarms } = deps;
+  const waiter = new Waiter(env.clock);
 
-  /** `admit` opens the swarm or keeps it open, and returns its digest. */
+  /** `admit` opens the swarm or keeps it open, and returns its digest. It may sleep through a wait. */
   const load = async (
-    admit: () => Promise<Digest>,
+    { admit, isDelayed }: { admit(): Promise<Digest>; isDelayed?(): boolean },
     report: (bytesDone: number) => void,
     signal: AbortSignal,
   ): Promise<void> => {
@@ -40,7 +42,7 @@ export function createSupernodeLoader(env: Env, deps: SupernodeLoaderDeps): Load
     while (!held.proved) {
       await env.clock.sleep(pollMs, signal);
       const now = env.clock.monotonic();
-      if (held.have.count > last.count) last = { count: held.have.count, at: now };
+      if (held.have.count > last.count || isDelayed?.()) last = { count: held.have.count, at: now };
       report(Math.min(last.count * pieceBytes(held.bytes), held.bytes));
       if (now - last.at > loadStallMs) {
         const stalled = `the origin sent no data for ${loadStallMs / 1000} s`;
@@ -50,26 +52,35 @@ export function createSupernodeLoader(env: Env, deps: SupernodeLoaderDeps): Load
       admittedAt = now;
       if ((await admit()) !== digest)
         throw new IoError("changed", "the file changed at its origin");
+      last.at += env.clock.monotonic() - now;
     }
   };
 
   return {
     platform: null,
-    manifest: (request, signal) => source.manifest(request, signal),
+    manifest: (request, signal) => waiter.ask(() => source.manifest(request, signal), signal),
     async blob(request, report, signal) {
       const { digest } = request();
       const subject = `blob ${digest}`;
-      const { bytes } = granted(await source.find(request(), signal), subject);
+      const { bytes } = granted(
+        await waiter.ask(() => source.find(request(), signal), signal),
+        subject,
+      );
       // A supernode relays small blobs from memory and does not store them.
       if (bytes <= inlineBytesMax) return;
       const admit = async (): Promise<Digest> => {
         granted(await swarms.admit(request(), bytes), subject);
         return digest;
       };
-      await load(admit, report, signal);
+      await load(
+        { admit, isDelayed: () => source.isDelayed?.(request()) === true },
+        report,
+        signal,
+      );
     },
     async file(file, progress, signal) {
-      const authorize = async () => granted(await files.authorize(file), "the file");
+      const authorize = async () =>
+        granted(await waiter.ask(() => files.authorize(file), signal), "the file");
       const { bytes } = (await authorize()).info;
       if (bytes === 0) return;
       progress.bytesTotal = bytes;
@@ -81,7 +92,7 @@ export function createSupernodeLoader(env: Env, deps: SupernodeLoaderDeps): Load
       const report = (bytesDone: number): void => {
         progress.bytesDone = bytesDone;
       };
-      await load(admit, report, signal);
+      await load({ admit }, report, signal);
       report(bytes);
     },
   };

@@ -10,6 +10,7 @@ import {
 import { parsePlatform } from "@sampan/oci/remote";
 import { parseFileRequest, redactUrl } from "../files/file-request.ts";
 import { signatureOf } from "../files/signed-urls.ts";
+import type { Waiter } from "../files/waits.ts";
 import { manifestAccept } from "../preheat/run-task.ts";
 import { granted, type TaskMessage } from "../preheat/task.ts";
 import type { Source } from "../source/source.ts";
@@ -81,7 +82,7 @@ function isCredential(text: string): boolean {
  * the task with a current credential. Both throw an IoError.
  */
 export async function prepareTask(
-  source: Source,
+  { source, waiter }: { readonly source: Source; readonly waiter: Waiter },
   { job, content }: { readonly job: number; readonly content: PreheatRequest["content"] },
   signal: AbortSignal,
 ): Promise<() => Promise<TaskMessage>> {
@@ -94,7 +95,10 @@ export async function prepareTask(
   }
   const { platforms, reference, registry, repository } = content;
   const request = { ...content, head: true, accept: manifestAccept };
-  const found = granted(await source.manifest(request, signal), `manifest ${reference}`);
+  const found = granted(
+    await waiter.ask(() => source.manifest(request, signal), signal),
+    `manifest ${reference}`,
+  );
   const digest = parseDigest(found.digest);
   if (!digest.ok) throw new IoError("protocol", `${registry} returned no valid manifest digest`);
   const image = { job, registry, repository, digest: digest.value, platforms };

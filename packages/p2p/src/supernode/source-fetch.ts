@@ -10,6 +10,7 @@ import { backoffMs } from "@sampan/env/backoff";
 import { pieceBytes, pieceRange } from "@sampan/oci/model";
 import { type PieceIndex, type PieceRun, PieceSet } from "../core/index.ts";
 import type { Membership } from "../exchange/exchange.ts";
+import { SourceWait } from "../files/waits.ts";
 import { cutIntoPieces } from "../source/piece-cutter.ts";
 import type { Source } from "../source/source.ts";
 import { isFileId } from "../wire/file-id.ts";
@@ -94,6 +95,8 @@ export class SourceFetch {
   /** Whether the source supports range requests. Null until a second read needs to know. */
   #ranges: Promise<boolean> | null = null;
   #failures = 0;
+  /** The wait that the source announced when the last read failed. No backoff outlasts it. */
+  #announcedMs: number | undefined;
   #receivedBytes = 0;
   /** True if the source rejected the latest request, as after a signed URL has expired. */
   #isRefused = false;
@@ -172,7 +175,9 @@ export class SourceFetch {
       if (!failed) continue;
       this.#failures += 1;
       const waitMs = backoffMs(backoff, this.#failures - 1, this.#env.random.fraction());
-      await this.#env.clock.sleep(waitMs, signal).catch(() => undefined);
+      const pauseMs = Math.min(waitMs, this.#announcedMs ?? waitMs);
+      this.#announcedMs = undefined;
+      await this.#env.clock.sleep(pauseMs, signal).catch(() => undefined);
     }
   }
 
@@ -296,6 +301,7 @@ export class SourceFetch {
       return false;
     } catch (error) {
       if (signal.aborted || error === overtaken) return false;
+      if (error instanceof SourceWait) this.#announcedMs = error.retryAfterMs;
       const what = { digest: held.digest, registry: caller.registry, error: errorMessage(error) };
       const level = kind === "parallel" ? "debug" : "warn";
       this.#env.log[level]("back-to-source read was interrupted; will retry", what);
@@ -362,7 +368,8 @@ export class SourceFetch {
     if (!read.ok) {
       if (kind !== "main") return true;
       // The credential is still valid, so the read is retried with it.
-      if (source.isDelayed?.(caller)) return true;
+      this.#announcedMs = read.error.retryAfterMs;
+      if (this.#announcedMs !== undefined || source.isDelayed?.(caller)) return true;
       callers.refused(caller);
       const { status, message } = read.error;
       const what = { digest, status, message };

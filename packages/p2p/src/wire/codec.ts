@@ -128,6 +128,7 @@ const forms: Forms<ControlMessage> = {
     challenge: text(headerBytesMax),
     message: truncatedText(4096),
   }),
+  delayed: form(19, { request, status: u16, retryAfterMs: u32, message: truncatedText(4096) }),
   waits: form(25, { request }),
   trace: form(27, { request, traceparent: text(nameBytesMax) }),
 

@@ -38,6 +38,8 @@ export const allFeatures = [
   "trace",
   /** Nodes exchange verdicts on logins, and blocked images. */
   "offline-logins",
+  /** A supernode passes on the wait that a source announces. */
+  "delayed",
 ] as const;
 
 export type Feature = (typeof allFeatures)[number];

@@ -155,6 +155,14 @@ export type Message =
       readonly challenge: string;
       readonly message: string;
     }
+  /** Replaces `refused` if the source announces a wait. It needs the feature of the same name. */
+  | {
+      readonly type: "delayed";
+      readonly request: RequestNumber;
+      readonly status: number;
+      readonly retryAfterMs: number;
+      readonly message: string;
+    }
 
   // Messages between any two members of a swarm.
   | {

@@ -113,7 +113,11 @@ export async function runDfget(
     };
     const list = async () => {
       const { listDownloads } = await import("./listing.ts");
-      return await listDownloads({ origin: await openOrigin(), notice }, options, signal);
+      return await listDownloads(
+        { clock: env.clock, origin: await openOrigin(), notice },
+        options,
+        signal,
+      );
     };
     if (directory === null) {
       const wanted = options.hub === undefined ? options : (await list())[0];

@@ -2,9 +2,9 @@
 
 import { createReadStream } from "node:fs";
 import { stat } from "node:fs/promises";
-import { IoError } from "@sampan/env";
+import { type Clock, IoError } from "@sampan/env";
 import type { Download } from "@sampan/p2p/dfget";
-import { accepted, computeDigest, type FileDigest } from "@sampan/p2p/dfget";
+import { accepted, computeDigest, type FileDigest, Waiter } from "@sampan/p2p/dfget";
 import type { HubRequest, S3Options } from "@sampan/p2p/files";
 import { type HubFile, listFiles, listHubFiles, type OriginSource } from "@sampan/p2p/files";
 
@@ -15,7 +15,7 @@ export interface DirectoryOptions {
   readonly include?: (path: string) => boolean;
 }
 
-export interface Listing extends Pick<Download, "file"> {
+export interface Listing extends Pick<Download, "file" | "timeoutMs"> {
   readonly s3: S3Options;
   /** Present for an `hf://` URL. */
   readonly hub?: HubRequest | undefined;
@@ -24,16 +24,24 @@ export interface Listing extends Pick<Download, "file"> {
 }
 
 export interface ListingDeps {
+  readonly clock: Clock;
   readonly origin: OriginSource;
   readonly notice: (message: string) => void;
 }
 
 /** Throws an IoError if there is no file. */
 export async function listDownloads(
-  { origin, notice }: ListingDeps,
-  { directory, file, hub, s3 }: Listing,
+  { clock, origin: direct, notice }: ListingDeps,
+  { directory, file, hub, s3, timeoutMs }: Listing,
   signal: AbortSignal,
 ): Promise<readonly [HubFile, ...HubFile[]]> {
+  // Each request is repeated by itself, because a long listing may not fit in one window of a limit.
+  const waiter = new Waiter(clock, { notice, limitMs: timeoutMs });
+  const origin: OriginSource = {
+    ...direct,
+    get: (request) => waiter.ask(() => direct.get(request), signal),
+    read: (...request) => waiter.ask(() => direct.read(...request), signal),
+  };
   let files: readonly HubFile[] = [];
   if (hub !== undefined) {
     const listed = await listHubFiles(hub, { get: origin.get, file, directory }, signal);

@@ -212,8 +212,12 @@ async function requestToken(
     const waitMs = readRetryAfter(env.clock, response) ?? 0;
     throw new TokenServiceUnavailable(`${name} returned ${response.status}`, waitMs);
   }
-  if (response.status !== 200) return err(await readFailure(response, name));
-  return ok(readToken(await response.bytes(tokenBytesMax)));
+  if (response.status === 200) return ok(readToken(await response.bytes(tokenBytesMax)));
+  const failure = await readFailure(response, name);
+  // A proxy returns 404 while the service is away. Callers would take that for deleted content.
+  const isMissing = failure.code === "not-found" && failure.errors.length === 0;
+  if (isMissing) throw new IoError("server-error", failure.message);
+  return err(failure);
 }
 
 function sendTokenRequest(

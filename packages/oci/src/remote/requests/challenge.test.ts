@@ -1,8 +1,8 @@
-// Challenges, links and waits as registries write them.
+// Challenges and links as registries write them.
 
 import assert from "node:assert/strict";
 import test from "node:test";
-import { parseChallenges, parseNextLink, parseRetryAfter } from "./challenge.ts";
+import { parseChallenges, parseNextLink } from "./challenge.ts";
 
 function check(header: string, expected: [string, Record<string, string>][]): void {
   const read = parseChallenges(header).map(({ scheme, parameters }) => [
@@ -56,18 +56,4 @@ test("the next page is the target of rel next", () => {
   check('<y>; rel="nextish"', null);
   check("", null);
   check(null, null);
-});
-
-test("a wait is seconds, or a time that is later than the answer's own", () => {
-  const now = "Wed, 21 Oct 2015 07:28:00 GMT";
-  const check = (header: string | null, date: string | null, ms: number | null) =>
-    assert.equal(parseRetryAfter(header, date), ms);
-  check("30", null, 30_000);
-  check("0", now, 0);
-  check("Wed, 21 Oct 2015 07:28:09 GMT", now, 9_000);
-  check("Wed, 21 Oct 2015 07:27:00 GMT", now, 0);
-  check("Wed, 21 Oct 2015 07:28:09 GMT", null, null);
-  check("-1", now, null);
-  check("soon", now, null);
-  check(null, now, null);
 });

@@ -1,5 +1,4 @@
-// Parses response headers: WWW-Authenticate (RFC 9110, section 11.6.1), Link (RFC 8288) and
-// Retry-After.
+// Parses response headers: WWW-Authenticate (RFC 9110, section 11.6.1) and Link (RFC 8288).
 
 export interface Challenge {
   /** Lower case: `bearer`, `basic`. */
@@ -37,22 +36,6 @@ export function parseNextLink(header: string | null): string | null {
     if (/;\s*rel\s*=\s*(?:"next"|next)(?:\s|;|$)/i.test(match[2] ?? "")) return match[1] ?? null;
   }
   return null;
-}
-
-/**
- * Returns the `Retry-After` delay in milliseconds (RFC 9110, section 10.2.3). A date is compared
- * with the response's `Date` header, so clock skew does not matter.
- */
-export function parseRetryAfter(header: string | null, date: string | null): number | null {
-  if (header === null) return null;
-  if (/^[0-9]{1,12}$/.test(header)) return Number(header) * 1000;
-  const waitMs = httpDate(header) - httpDate(date ?? "");
-  return Number.isNaN(waitMs) ? null : Math.max(waitMs, 0);
-}
-
-/** Returns NaN unless the text is an HTTP date. Date.parse alone accepts almost anything. */
-function httpDate(text: string): number {
-  return /^[A-Z][a-z]{2,8}, .{8,20} GMT$/.test(text) ? Date.parse(text) : Number.NaN;
 }
 
 function readParameters(header: string, start: number, into: Map<string, string>): number {

@@ -4,6 +4,7 @@
 import type { Env, Result } from "@sampan/env";
 import { err, ok, unreachable } from "@sampan/env";
 import type { HttpBody, HttpClient, HttpRequest, HttpResponse } from "../http-client.ts";
+import { effectiveStatus } from "./announced-wait.ts";
 import { type Authorization, TokenServiceUnavailable } from "./authorization.ts";
 import type { RemoteFailure } from "./failure.ts";
 import { readFailure } from "./failure.ts";
@@ -89,7 +90,7 @@ function isRetryable(request: RegistryRequest, outcome: Outcome, answered: boole
       if (answered && isRefusedConnection(outcome.error)) return true;
       return mayRepeat(request) && isBrokenConnection(outcome.error);
     case "response": {
-      const { status } = outcome.response;
+      const status = effectiveStatus(outcome.response);
       // A rate-limited request was not processed, so it is always safe to retry.
       return status === 429 || (isTransientStatus(status) && mayRepeat(request));
     }

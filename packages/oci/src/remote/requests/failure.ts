@@ -5,7 +5,7 @@ import { IoError } from "@sampan/env";
 import type { ErrorEntry } from "../../model/index.ts";
 import { parseErrorBody } from "../../model/index.ts";
 import type { HttpResponse } from "../http-client.ts";
-import { parseRetryAfter } from "./challenge.ts";
+import { effectiveStatus, parseAnnouncedWait } from "./announced-wait.ts";
 
 export interface RemoteFailure {
   readonly code:
@@ -21,7 +21,7 @@ export interface RemoteFailure {
   /** As the registry sent them; empty after a HEAD. */
   readonly errors: readonly ErrorEntry[];
   readonly message: string;
-  /** The delay from the Retry-After header. */
+  /** The wait that the response announces. */
   readonly retryAfterMs: number | null;
 }
 
@@ -39,14 +39,14 @@ const codes: Readonly<Record<number, RemoteFailure["code"]>> = {
  * Consumes the body. Throws IoError `server-error` for 5xx and `protocol` for a status below 400.
  */
 export async function readFailure(response: HttpResponse, what: string): Promise<RemoteFailure> {
-  const { status } = response;
+  const status = effectiveStatus(response);
   const body = await response.bytes(errorBodyBytesMax);
   const text = Buffer.from(body).toString("utf8");
   const errors = parseErrorBody(text);
   const isText = /^(?:$|text\/plain)/.test(response.header("content-type") ?? "");
   const plain = errors.length === 0 && isText ? firstLine(text) : "";
   const said = errors.map((error) => `${error.code}: ${error.message}`).join("; ") || plain;
-  const message = `${what} returned ${status}${said === "" ? "" : ` (${said})`}`;
+  const message = `${what} returned ${response.status}${said === "" ? "" : ` (${said})`}`;
   if (status >= 500) throw new IoError("server-error", message);
   if (status < 400) throw new IoError("protocol", message);
   return {
@@ -54,7 +54,7 @@ export async function readFailure(response: HttpResponse, what: string): Promise
     status,
     errors,
     message,
-    retryAfterMs: parseRetryAfter(response.header("retry-after"), response.header("date")),
+    retryAfterMs: parseAnnouncedWait(response),
   };
 }
 

@@ -2,7 +2,8 @@
 
 import assert from "node:assert/strict";
 import { fuzz, mutateText, pick, randomText } from "../../testing/fuzz.ts";
-import { parseChallenges, parseNextLink, parseRetryAfter } from "./challenge.ts";
+import { announcedWaitMsMax, parseAnnouncedWait } from "./announced-wait.ts";
+import { parseChallenges, parseNextLink } from "./challenge.ts";
 
 const rounds = 10_000;
 
@@ -29,9 +30,12 @@ fuzz({ name: "what repeats itself takes no longer than it is long", rounds: 200 
   parseNextLink(header);
 });
 
-fuzz({ name: "a Retry-After is a wait or nothing", rounds }, (random) => {
+fuzz({ name: "an announced wait is bounded or absent", rounds }, (random) => {
   const date = "Wed, 25 Nov 2026 03:00:00 GMT";
-  const header = mutateText(random, pick(random, ["120", date, "-1", "1e9"]));
-  const waitMs = parseRetryAfter(header, mutateText(random, date));
-  if (waitMs !== null) assert.ok(waitMs >= 0 && Number.isFinite(waitMs));
+  const values = ["120", date, "-1", "1e9", "1795575700", '"a";r=0;t=5, "b";r=1;t=9'] as const;
+  const header = (name: string) =>
+    mutateText(random, name === "date" ? date : pick(random, values));
+  const waitMs = parseAnnouncedWait({ status: 429, header });
+  if (waitMs !== null)
+    assert.ok(Number.isInteger(waitMs) && waitMs >= 0 && waitMs <= announcedWaitMsMax);
 });

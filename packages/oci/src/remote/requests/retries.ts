@@ -3,7 +3,7 @@
 import { type Clock, errorCode, IoError } from "@sampan/env";
 import { backoffMs } from "@sampan/env/backoff";
 import type { HttpResponse } from "../http-client.ts";
-import { parseRetryAfter } from "./challenge.ts";
+import { parseAnnouncedWait } from "./announced-wait.ts";
 
 /** The default number of retries for one request. */
 export const retriesDefault = 5;
@@ -17,10 +17,9 @@ const transientStatuses: readonly number[] = [429, 502, 503, 504];
 
 const transientErrnos: readonly string[] = ["ECONNRESET", "EPIPE", "ETIMEDOUT", "EAI_AGAIN"];
 
-/** Returns the Retry-After delay or null. Without a Date header, a date is compared with `clock`. */
+/** Returns the wait that the response announces, in Retry-After or a rate limit's headers, or null. */
 export function readRetryAfter(clock: Clock, response: HttpResponse): number | null {
-  const now = response.header("date") || new Date(clock.now()).toUTCString();
-  return parseRetryAfter(response.header("retry-after"), now);
+  return parseAnnouncedWait(response, clock.now());
 }
 
 /** Returns true if a retry may get a different status. */

@@ -32,7 +32,7 @@ export function createProxyCacheFeature(
   options: ProxyCacheOptions,
 ): ProxyCacheFeature {
   // A client is waiting, and either the cached copy or its own retry serves it better than a backoff.
-  const connect = createConnect(env, deps, { retriesMax: 0 });
+  const connect = createConnect(env, deps, { retriesMax: 0, remembersWaits: true });
   let loaded: Promise<ProxyCache> | null = null;
   const unsentPulls = createUnsentPulls(deps.store);
 

@@ -83,6 +83,33 @@ test("the cached copy is served if the upstream returns an error", async (contex
   }
 });
 
+test("during a rate limit, a miss gets 429 without reaching the upstream", async (context) => {
+  const { upstream, get } = await openProxyWorld(context, { stopsClock: true });
+  upstream.intercept = (_, response) =>
+    Boolean(response.writeHead(429, { ratelimit: "a;r=0;t=77" }).end());
+  for (const tag of ["v1", "v2"]) {
+    const { headers, status } = await get(`manifests/${tag}`);
+    assert.deepEqual([status, headers["retry-after"], upstream.requests.length], [429, "77", 1]);
+  }
+});
+
+test("the cached copy is served whatever the upstream's token service returns", async (context) => {
+  const { upstream, pull, stored } = await openProxyWorld(context);
+  upstream.add(one, "v1");
+  await pull("v1", one);
+  await stored("v1");
+  for (const status of [404, 500, 200, 429]) {
+    upstream.requests.length = 0;
+    upstream.intercept = (request, response) => {
+      if (request === "GET token") response.writeHead(status).end();
+      else response.writeHead(401, { "www-authenticate": 'Bearer realm="/v2/token"' }).end();
+      return true;
+    };
+    await pull("v1", one);
+    assert.ok(upstream.requests.includes("GET token"));
+  }
+});
+
 test("the cached copy is served if the upstream hangs", async (context) => {
   const { upstream, pull, stored } = await openProxyWorld(context, { revalidationWaitMs: 20 });
   upstream.add(one, "v1");

@@ -18,6 +18,7 @@ import {
   type RemoteFailure,
   type RemoteRepository,
   validNames,
+  withAnnouncedWaits,
 } from "@sampan/oci/remote";
 import { type ArtifactListOptions, type ListedArtifact, listArtifacts } from "./artifact-list.ts";
 import { parseNameFilter } from "./name-filter.core.ts";
@@ -100,6 +101,8 @@ export interface RegistryClient extends Omit<RegistryConnection, "registry">, Pi
 
 export interface ClientOptions extends Pick<HttpClientOptions, "stallMs" | "connectionsMax"> {
   readonly retriesMax: number;
+  /** Makes a wait that the registry announces apply to later requests too. */
+  readonly remembersWaits?: boolean;
   /** Asks a Harbor or a Sampan not to count the reads as pulls. */
   readonly isReplication?: boolean;
   /** Sends the requests. By default, a client of the network with the target's TLS settings. */
@@ -128,7 +131,8 @@ export function openClient(env: Env, target: RemoteTarget, options: ClientOption
     ...(caCertificate === "" ? {} : { ca: caCertificate }),
     ...(clientCertificate === undefined ? {} : { clientCertificate }),
   };
-  const http = options.http ?? createHttpClient(env, { stallMs, connectionsMax, ...tls });
+  const plainHttp = options.http ?? createHttpClient(env, { stallMs, connectionsMax, ...tls });
+  const http = options.remembersWaits ? withAnnouncedWaits(env.clock, plainHttp) : plainHttp;
   const provider = providers[type](env, {
     http,
     origin,

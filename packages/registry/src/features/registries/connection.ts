@@ -5,7 +5,12 @@ import { type Env, err, ok, type Result } from "@sampan/env";
 import { BoundedCache } from "@sampan/env/cache";
 import type { Store } from "@sampan/kv/txn";
 import { withSnapshot } from "../../meta/snapshot.ts";
-import { openClient, type RegistryClient, type RegistryConnection } from "./client.ts";
+import {
+  type ClientOptions,
+  openClient,
+  type RegistryClient,
+  type RegistryConnection,
+} from "./client.ts";
 import { findRemoteRegistry } from "./remote-registries.store.ts";
 import { targetOf } from "./target.ts";
 
@@ -32,7 +37,7 @@ const clientOptions = { stallMs: 60_000, connectionsMax: 64, retriesMax: 5 };
 export function createConnect(
   env: Env,
   { store }: { readonly store: Store },
-  options: { readonly retriesMax?: number; readonly isReplication?: boolean } = {},
+  options: Partial<Pick<ClientOptions, "retriesMax" | "isReplication" | "remembersWaits">> = {},
 ): Connect & { close(): void } {
   const pool = new BoundedCache<number, Pooled>({ max: pooledMax, onEvict: release });
 

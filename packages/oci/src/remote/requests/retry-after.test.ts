@@ -1,7 +1,7 @@
 import { deepEqual, equal } from "node:assert/strict";
 import { test } from "node:test";
 import { createSimulatedWorld } from "@sampan/env/simulated";
-import type { HttpResponse } from "@sampan/oci/remote";
+import type { HttpResponse } from "../http-client.ts";
 import { RetryAfter } from "./retry-after.ts";
 
 /** A registry that rejects the first request. `sent` has the time of each request that it gets. */
@@ -47,5 +47,19 @@ test("a 429 covers one method and kind of content, and a 503 one URL", async () 
     equal(await send("manifests/2"), status === 429 ? 429 : 200);
     equal(await send("manifests/1", "HEAD"), 200);
     equal(await send("blobs/1"), 200);
+  }
+});
+
+test("a server that keeps asking for short waits holds only the first request", async () => {
+  const world = createSimulatedWorld(1);
+  const { clock } = world.env;
+  const retryAfter = new RetryAfter(clock);
+  const request = { method: "GET", url: new URL("https://r.example/v2/a/blobs/1"), credential: "" };
+  const header = (name: string) => (name === "retry-after" ? "5" : null);
+  const respond = async () => ({ status: 429, header, discard: () => undefined }) as HttpResponse;
+  for (const expectedMs of [10_000, 0, 0]) {
+    const start = clock.monotonic();
+    const response = await world.drive(retryAfter.send(request, respond));
+    deepEqual([response.header("retry-after"), clock.monotonic() - start], ["5", expectedMs]);
   }
 });
