@@ -37,6 +37,10 @@ export interface HttpRequest {
   readonly signal?: AbortSignal;
   /** True if the request is idempotent. */
   readonly repeatable: boolean;
+  /** Like `signal`, but only until the response begins. */
+  readonly abandoned?: AbortSignal;
+  /** Asked at each timeout once the request has been sent. True waits for another `stallMs`. */
+  readonly mayWait?: (silentMs: number) => boolean;
 }
 
 /** `open` is called once per attempt. */
@@ -149,7 +153,9 @@ export function createHttpClient(env: HttpEnv, options: HttpClientOptions): Http
     const parser = options.lenient === true ? lenientParser : {};
     const outgoing = open(request, route, { ...context, ...parser }, stalled.signal);
     if (repairs) outgoing.once("socket", (each) => repairHead(each, lenientParser.maxHeaderSize));
-    const watch = createStallWatch(env, options.stallMs, (ms) => {
+    const mayWait = (ms: number): boolean =>
+      outgoing.writableFinished && request.mayWait?.(ms) === true;
+    const watch = createStallWatch(env, { stallMs: options.stallMs, mayWait }, (ms) => {
       const what = `${routeName(request, route)}: timed out with no progress for ${ms} ms`;
       watch.stalled = new IoError("stalled", what);
       outgoing.destroy(watch.stalled);
@@ -160,6 +166,9 @@ export function createHttpClient(env: HttpEnv, options: HttpClientOptions): Http
       const ended = (): void => void outgoing.off("finish", sent);
       outgoing.once("finish", sent).once("response", ended);
     }
+    const abandon = (): void =>
+      void outgoing.destroy(new IoError("interrupted", "request abandoned"));
+    request.abandoned?.addEventListener("abort", abandon);
     try {
       const incoming = await exchange(outgoing, request.body, watch, stalled.signal);
       watch.stop();
@@ -170,6 +179,8 @@ export function createHttpClient(env: HttpEnv, options: HttpClientOptions): Http
       watch.stop();
       outgoing.destroy();
       throw watch.stalled ?? error;
+    } finally {
+      request.abandoned?.removeEventListener("abort", abandon);
     }
   };
 
@@ -442,7 +453,7 @@ interface StallWatch {
 
 function createStallWatch(
   env: HttpEnv,
-  stallMs: number,
+  { stallMs, mayWait }: { readonly stallMs: number; mayWait(silentMs: number): boolean },
   stalled: (ms: number) => void,
 ): StallWatch {
   let timer: Timer | null = null;
@@ -450,12 +461,16 @@ function createStallWatch(
     timer?.cancel();
     timer = null;
   };
+  const expire = (silentMs: number): void => {
+    if (mayWait(silentMs)) timer = env.clock.timer(stallMs, () => expire(silentMs + stallMs));
+    else stalled(silentMs);
+  };
   return {
     stalled: null,
     stop,
     progress: (ms = stallMs) => {
       stop();
-      timer = env.clock.timer(ms, () => stalled(ms));
+      timer = env.clock.timer(ms, () => expire(ms));
     },
   };
 }

@@ -4,7 +4,6 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import { type Env, IoError } from "@sampan/env";
 import { unlessAborted } from "@sampan/env/async";
 import {
-  type ByteRange,
   computeDigest,
   type Digest,
   digestAlgorithm,
@@ -16,6 +15,7 @@ import type { Refusal } from "../source/source.ts";
 import type { BlobRequest } from "../wire/messages.ts";
 import type { Access } from "./access.ts";
 import { type BodyDeps, readBody } from "./body.ts";
+import type { EarlyHeaders } from "./early-headers.ts";
 import { credentialOf } from "./logins.ts";
 import { sendFailure, sendRefusal } from "./replies.ts";
 import type { Upstream } from "./target.ts";
@@ -31,6 +31,12 @@ export interface Visit {
 
 export interface BlobResponseDeps extends BodyDeps {
   readonly access: Access;
+  readonly earlyHeaders: EarlyHeaders;
+}
+
+/** Writes the best headers known so far. Null if there are none. */
+interface Head {
+  write: (() => void) | null;
 }
 
 /** Rejects on failure, whether or not the response has started. */
@@ -43,6 +49,34 @@ export async function sendBlob(
   const { request, response, signal } = visit;
   const { digest, registry, repository } = blob;
   const wanted: BlobRequest = { registry, repository, digest, credential: credentialOf(request) };
+  // Until the size is known, only a response with the whole blob can begin.
+  const isWhole = (request.headers.range ?? "bytes=0-") === "bytes=0-";
+  const head: Head = {
+    write: isWhole ? () => void response.writeHead(200, headersOf(digest)) : null,
+  };
+  let isEarly = false;
+  const early = deps.earlyHeaders.schedule(request, digest, () => {
+    if (response.headersSent || head.write === null) return;
+    isEarly = true;
+    head.write();
+    response.flushHeaders();
+  });
+  try {
+    await respond(env, deps, visit, { wanted, head });
+  } finally {
+    early?.cancel();
+    if (isEarly && !response.writableEnded && !signal.aborted) deps.earlyHeaders.failed(digest);
+  }
+}
+
+async function respond(
+  env: Env,
+  deps: BlobResponseDeps,
+  visit: Visit,
+  { wanted, head }: { readonly wanted: BlobRequest; readonly head: Head },
+): Promise<void> {
+  const { request, response, signal } = visit;
+  const { digest, registry } = wanted;
   const permission = await deps.access.find(wanted, signal);
   if (!permission.ok) {
     sendRefusal(response, visit.present(permission.error), "blob-unknown");
@@ -61,10 +95,13 @@ export async function sendBlob(
   const isPart = parsed.type === "partial";
   const range = isPart ? parsed.range : { start: 0, end: bytes };
   const writeHead = (): void => {
-    const headers = headersOf(digest, range);
+    if (response.headersSent) return;
+    const headers = headersOf(digest);
+    headers["content-length"] = range.end - range.start;
     if (isPart) headers["content-range"] = formatContentRange(range, bytes);
     response.writeHead(isPart ? 206 : 200, headers);
   };
+  head.write = writeHead;
   if (request.method === "GET" && range.start < range.end) {
     const isOpenEnded = /-\s*$/.test(request.headers.range ?? "");
     const read = { wanted, permission: permission.value, range, isOpenEnded };
@@ -75,11 +112,10 @@ export async function sendBlob(
 }
 
 /** Accept-Encoding is ignored, because the digest and ranges refer to the raw bytes. */
-function headersOf(digest: Digest, range: ByteRange): Record<string, string | number> {
+function headersOf(digest: Digest): Record<string, string | number> {
   return {
     "accept-ranges": "bytes",
     "content-type": "application/octet-stream",
-    "content-length": range.end - range.start,
     "docker-content-digest": digest,
     etag: `"${digest}"`,
   };
@@ -93,7 +129,7 @@ async function sendBody(
 ): Promise<void> {
   let sent: Promise<void> = Promise.resolve();
   for await (const chunk of body) {
-    if (!response.headersSent) writeHead();
+    writeHead();
     await sent;
     sent = unlessAborted(write(response, chunk), signal);
     // Awaited later. This prevents an unhandled rejection if the body fails first.

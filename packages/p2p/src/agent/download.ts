@@ -5,7 +5,7 @@ import { pieceBytes, pieceIndexAt, pieceRange } from "@sampan/oci/model";
 import type { PieceIndex } from "../core/index.ts";
 import type { Membership } from "../exchange/exchange.ts";
 import { ticketLifeMs } from "../identity/identity.ts";
-import type { BlobRequest } from "../wire/messages.ts";
+import { type BlobRequest, sourceWaitMs } from "../wire/messages.ts";
 import { follow } from "./signals.ts";
 
 /** Interval between stall checks. */
@@ -39,6 +39,8 @@ export class Download {
   readers = 0;
   /** The total traffic last reported to the supernodes. */
   reportedBytes = 0;
+  /** How often a supernode has said that it is waiting for the source. */
+  #sourceWaits = 0;
   readonly #env: Env;
   readonly #damaged: (download: Download) => void;
 
@@ -68,6 +70,10 @@ export class Download {
   get receivedBytes(): number {
     const { peer, source, supernode } = this.membership.traffic;
     return peer + source + supernode;
+  }
+
+  noteSourceWait(): void {
+    this.#sourceWaits++;
   }
 
   takeTicket(ticket: Uint8Array): void {
@@ -113,7 +119,10 @@ export class Download {
     return Math.min(pieceRange(bytes, last).end, end);
   }
 
-  /** Waits for a piece. The arrival of any other piece resets the stall timeout. */
+  /**
+   * Waits for a piece. The arrival of any other piece resets the stall timeout. So does a supernode that
+   * is waiting for the source, for up to `sourceWaitMs`.
+   */
   async #wait(piece: PieceIndex, stallMs: number, signal: AbortSignal): Promise<void> {
     const { clock } = this.#env;
     const giveUp = new AbortController();
@@ -121,12 +130,17 @@ export class Download {
     let received = this.receivedBytes;
     // Counting checks leaves out the time in which this process did not run.
     let stalledMs = 0;
+    let excused = { ms: 0, waits: this.#sourceWaits };
     let peerPieces = Number.POSITIVE_INFINITY;
     const check = (): void => {
       stalledMs = this.receivedBytes === received ? stalledMs + stallCheckMs : 0;
       received = this.receivedBytes;
+      if (stalledMs === 0 || excused.waits !== this.#sourceWaits) {
+        excused = { ms: Math.min(stalledMs, sourceWaitMs - stallMs), waits: this.#sourceWaits };
+      }
       if (stalledMs <= stallMs / 2) peerPieces = this.#peerPieces;
-      const limitMs = this.#peerPieces > peerPieces ? busySwarmFactor * stallMs : stallMs;
+      const ownMs = this.#peerPieces > peerPieces ? busySwarmFactor * stallMs : stallMs;
+      const limitMs = excused.ms + ownMs;
       if (stalledMs < limitMs) timer = clock.timer(stallCheckMs, check);
       else {
         const message = `download stalled: no data received for ${limitMs} ms`;

@@ -138,6 +138,10 @@ export class Downloads {
     } else held.release();
   }
 
+  noteSourceWait(digest: Digest): void {
+    this.#all.get(digest)?.noteSourceWait();
+  }
+
   /** With a supernode, back-to-source reads need its grant. Without one, they are unlimited. */
   setHasSupernode(hasSupernode: boolean): void {
     for (const download of this.#all.values()) {

@@ -5,6 +5,7 @@ import { test } from "node:test";
 import { IoError } from "@sampan/env";
 import type { FileRequest, FileSource } from "../files/index.ts";
 import { decode, encode, headBytes } from "../wire/codec.ts";
+import { allFeatures } from "../wire/features.ts";
 import type { NodeId } from "../wire/messages.ts";
 import { MiB } from "./testing/parts.ts";
 import { play } from "./testing/virtual-cluster.ts";
@@ -307,7 +308,7 @@ test("a file without a version comes from the supernode if that has used up its 
 
 for (const staysSlow of [true, false]) {
   const outcome = staysSlow ? "is read without further waits" : "is shared once it is fast";
-  test(`an origin that is too slow for the supernode ${outcome}`, async () => {
+  test(`an origin that is too slow for an older supernode ${outcome}`, async () => {
     await play(async (cluster, clock) => {
       const small = content.subarray(0, 1_000);
       cluster.files.put(url, small);
@@ -317,7 +318,11 @@ for (const staysSlow of [true, false]) {
         if (staysSlow || clock.monotonic() - start < 33_000) await clock.sleep(33_000, until);
         return await stat(file, until);
       };
-      cluster.supernode();
+      cluster.supernode(
+        "supernode",
+        [],
+        allFeatures.filter((name) => name !== "source-waits"),
+      );
       const { agent } = cluster.agent("a");
       assertContent(await download(agent.files), small);
       // One timeout of the supernode, and one request.

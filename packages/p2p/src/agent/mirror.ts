@@ -8,6 +8,7 @@ import { SourceWait } from "../files/waits.ts";
 import type { UpstreamHost } from "../source/registry-location.ts";
 import type { Refusal } from "../source/source.ts";
 import { type BlobResponseDeps, sendBlob, type Visit } from "./blob-response.ts";
+import { EarlyHeaders } from "./early-headers.ts";
 import { credentialOf, isTokenRequest, sendBase, sendToken, withOwnChallenge } from "./logins.ts";
 import type { Manifests } from "./manifests.ts";
 import { sendFailure, sendRefusal } from "./replies.ts";
@@ -29,7 +30,12 @@ export interface MirrorOptions {
 
 export type HttpHandler = (request: IncomingMessage, response: ServerResponse) => void;
 
-export function createMirror(env: Env, deps: MirrorDeps, options: MirrorOptions): HttpHandler {
+export function createMirror(
+  env: Env,
+  given: Omit<MirrorDeps, "earlyHeaders">,
+  options: MirrorOptions,
+): HttpHandler {
+  const deps = { ...given, earlyHeaders: new EarlyHeaders(env.clock) };
   const answers = env.metrics.counter("sampan_agent_requests_total", {
     help: "Responses to container runtimes, by request kind and HTTP status.",
     labels: ["kind", "status"],

@@ -9,7 +9,12 @@ import { linkedTwice } from "../exchange/peers.ts";
 import { isEviction } from "../identity/evictions.ts";
 import { dialInTime } from "../wire/dial-in-time.ts";
 import type { Dialer, Link } from "../wire/link.ts";
-import type { Message, MessageOf, RequestNumber } from "../wire/messages.ts";
+import {
+  type Message,
+  type MessageOf,
+  type RequestNumber,
+  sourceWaitMs,
+} from "../wire/messages.ts";
 
 /** A request before it is assigned a number. */
 export type SupernodeRequest =
@@ -50,7 +55,7 @@ const silentMs = 3_000;
 const overloadedMs = 15_000;
 /** Timeouts count checks, which leaves out the time in which this process did not run. */
 const checkMs = 500;
-/** Request timeout for a supernode that is alive but waiting for its source. */
+/** Request timeout for a supernode that is alive. It starts again with each `request-waits`. */
 const responseTimeoutMs = 20_000;
 
 export class SupernodeConnection {
@@ -58,6 +63,8 @@ export class SupernodeConnection {
   readonly #env: Env;
   readonly #deps: SupernodeConnectionDeps;
   readonly #waiting = new Map<RequestNumber, (reply: Reply | null) => void>();
+  /** The open requests for which a `request-waits` has arrived since their last check. */
+  readonly #atSource = new Set<RequestNumber>();
   #link: Link | null = null;
   #failure: string | null = null;
   #silent = false;
@@ -131,7 +138,7 @@ export class SupernodeConnection {
     this.#lastRequest = (this.#lastRequest + 1) % 2 ** 32;
     const request = this.#lastRequest;
     const reply = new Promise<Reply | null>((resolve) => this.#waiting.set(request, resolve));
-    const timeout = this.#watch(link);
+    const timeout = this.#watch(link, request);
     const attributes = { "server.address": this.address };
     const span = this.#env.tracer?.startClient(`supernode ${query.type}`, attributes);
     if (span && link.supports("trace")) {
@@ -143,6 +150,7 @@ export class SupernodeConnection {
     } finally {
       timeout.cancel();
       this.#waiting.delete(request);
+      this.#atSource.delete(request);
     }
   }
 
@@ -151,6 +159,10 @@ export class SupernodeConnection {
     if (link !== this.#link) return false;
     this.hear(link);
     if (message.type === "waits") return true;
+    if (message.type === "request-waits") {
+      if (this.#waiting.has(message.request)) this.#atSource.add(message.request);
+      return true;
+    }
     if (!isReply(message)) return false;
     // A response that arrives after its timeout has no waiter.
     this.#waiting.get(message.request)?.(message);
@@ -209,7 +221,10 @@ export class SupernodeConnection {
   }
 
   /** Starts the request timeouts. `over` resolves when one of them expires. */
-  #watch(link: Link): { readonly over: Promise<"late" | null>; cancel(): void } {
+  #watch(
+    link: Link,
+    request: RequestNumber,
+  ): { readonly over: Promise<"late" | null>; cancel(): void } {
     const { clock } = this.#env;
     let settle: (outcome: "late" | null) => void = () => undefined;
     const over = new Promise<"late" | null>((resolve) => {
@@ -217,12 +232,15 @@ export class SupernodeConnection {
     });
     let { lastReceivedMs } = link;
     let waitedMs = 0;
+    let limitMs = responseTimeoutMs;
     let quietMs = 0;
     const check = (): void => {
       waitedMs += checkMs;
       quietMs = link.lastReceivedMs === lastReceivedMs ? quietMs + checkMs : 0;
       lastReceivedMs = link.lastReceivedMs;
-      if (waitedMs >= responseTimeoutMs) settle("late");
+      if (this.#atSource.delete(request))
+        limitMs = Math.min(waitedMs + responseTimeoutMs, sourceWaitMs);
+      if (waitedMs >= limitMs) settle("late");
       else if (quietMs < silentMs) timer = clock.timer(checkMs, check);
       else {
         this.#setSilent(true);

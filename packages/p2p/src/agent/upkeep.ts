@@ -1,6 +1,7 @@
 // The agent's periodic tasks: renew tickets, stop downloads without readers, report progress to the
 // supernodes, seed cached blobs after startup, and keep the disk's reserve free.
 
+import { setMaxListeners } from "node:events";
 import { type Env, errorMessage } from "@sampan/env";
 import type { PieceStore } from "../pieces/piece-store.ts";
 import { runShrinking } from "../pieces/shrinking.ts";
@@ -33,6 +34,8 @@ const offersPerTick = 50;
 
 /** Runs until the signal aborts. */
 export async function runUpkeep(env: Env, deps: UpkeepDeps, signal: AbortSignal): Promise<void> {
+  // Each stalled download has a request for a ticket that listens.
+  setMaxListeners(0, signal);
   await Promise.all([
     runTicks(env, deps, signal),
     seedCachedBlobs(env, deps, signal),

@@ -82,6 +82,7 @@ export type TrackerMessage =
   | Omit<MessageOf<"peers">, "channel">
   | Omit<MessageOf<"ask-source">, "channel">
   | Omit<MessageOf<"grant-source">, "channel">
+  | Omit<MessageOf<"swarm-waits">, "channel">
   | Omit<MessageOf<"want">, "channel">
   | Omit<MessageOf<"progress">, "channel">;
 

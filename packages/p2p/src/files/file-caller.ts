@@ -33,3 +33,9 @@ export function createFileCaller(file: FileRequest, info: SharedFileInfo, id: Di
 export function isFileCaller(caller: BlobRequest): caller is FileCaller {
   return "file" in caller;
 }
+
+/** A signature or a token may expire before the request for the last segment. */
+export function mayExpire({ file }: FileCaller): boolean {
+  const hasToken = file.headers.some(([name]) => /auth|cookie|token/i.test(name));
+  return hasToken || new URL(file.url).search !== "";
+}

@@ -3,6 +3,7 @@
 import type { Env, Result } from "@sampan/env";
 import { createContextFor, createHttpClient } from "@sampan/oci/remote";
 import { isForbiddenAddress } from "../source/forbidden-addresses.ts";
+import { withPatience } from "../source/patience.ts";
 import type { Refusal } from "../source/source.ts";
 import { parseFileRequest } from "./file-request.ts";
 import type { DirectoryEntry, FileRequest, FileSource } from "./file-source.ts";
@@ -17,6 +18,8 @@ export interface OriginSourceOptions {
   readonly stallMs: number;
   /** The time that an HTTP server has to begin its response. The default is `stallMs`. */
   readonly responseMs?: number;
+  /** Waits longer for an HTTP server that is slow; see source/patience.ts. */
+  readonly isPatient?: boolean;
   /** The limit for each HTTP host, apart from a few responses that wait for their reader. */
   readonly connectionsMax: number;
   /**
@@ -55,7 +58,11 @@ export function createOriginSource(env: Env, options: OriginSourceOptions): Orig
     ...tls,
     ...guard,
   });
-  const get = createGetFile(env, http, hosts);
+  const get = createGetFile(
+    env,
+    options.isPatient === true ? withPatience(env.clock, http) : http,
+    hosts,
+  );
   const web = new HttpSource(env.clock, get, options.hasOlderCache === true);
   const contextFor = createContextFor(env.clock, tls);
   const ftp = async (): Promise<FtpSource> => {

@@ -42,7 +42,7 @@ export interface Loader extends Pick<Source, "manifest"> {
 }
 
 /** A load fails if no data arrives for this long. It may first wait behind other source reads. */
-export const loadStallMs = 120_000;
+export const loadStallMs = 240_000;
 
 /** Returns the value, or throws the source's rejection as an IoError about `subject`. */
 export function granted<Value>(result: Result<Value, Refusal>, subject: string): Value {

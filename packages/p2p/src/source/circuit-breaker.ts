@@ -2,7 +2,7 @@
 // Otherwise a container runtime would wait for a full timeout on every request before it falls back.
 //
 // One URL can stall on a healthy host, so the host is probed while a slow request is still waiting.
-// If it responds, that request's timeout does not open the circuit.
+// If it responds, that request's timeout does not open the circuit. Only then may it wait longer.
 //
 // After any other timeout, a request to that host first waits briefly for a probe. Any result of a
 // probe but a timeout closes the circuit, so the first request after the host returns succeeds.
@@ -146,7 +146,11 @@ export function withCircuitBreaker(clock: Clock, http: HttpClient): HttpClient {
           });
       });
       try {
-        const response = await http.send(request);
+        let hasBegun = false;
+        const mayWait = (ms: number): boolean =>
+          (isHostUp || hasBegun) && request.mayWait?.(ms) === true;
+        const response = await http.send({ ...request, mayWait });
+        hasBegun = true;
         closeCircuit(origin);
         return response;
       } catch (error) {

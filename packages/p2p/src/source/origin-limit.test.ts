@@ -35,3 +35,22 @@ test("registries and files share one budget", async () => {
   deepEqual(await world.drive(Promise.all(reads)), [range.end, range.end]);
   equal(Math.round((clock.monotonic() - start) / 1000), 4);
 });
+
+test("a short read does not wait for forty long ones", async () => {
+  const world = createSimulatedWorld(1);
+  const { clock } = world.env;
+  const { signal } = new AbortController();
+  const registry = createMemorySource();
+  const digest = registry.putBlob("app", new Uint8Array(1_000_000));
+  const source = createOriginLimit(clock, 1_000_000).registries(registry);
+  const start = clock.monotonic();
+  const read = async (end: number): Promise<number> => {
+    const wanted = { registry: "r.example", repository: "app", digest, credential: "" };
+    const chunks = await source.read(wanted, { start: 0, end }, signal);
+    assert(chunks.ok, "the read was refused");
+    for await (const _ of chunks.value);
+    return Math.round((clock.monotonic() - start) / 1000);
+  };
+  const seconds = await world.drive(Promise.all([...Array(40).fill(1_000_000), 400_000].map(read)));
+  deepEqual([seconds.at(-1), Math.max(...seconds)], [1, 40]);
+});

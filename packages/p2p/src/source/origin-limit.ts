@@ -1,9 +1,10 @@
 // The bandwidth limit for reads from origins. One limit covers all registries and file sources of
-// a node, so they share its budget.
+// a node, so they share its budget. Every second slice of it goes to the shortest read, and the others go
+// to the repositories in turn, so a small image does not wait for many large layers.
 
 import { type Clock, ok, type Result } from "@sampan/env";
-import { RateLimiter } from "@sampan/env/async";
-import type { FileSource } from "../files/file-source.ts";
+import { RateLimiter, unlessAborted } from "@sampan/env/async";
+import type { FileRange, FileSource } from "../files/file-source.ts";
 import type { Refusal, Source } from "./source.ts";
 
 export interface OriginLimit {
@@ -15,6 +16,16 @@ export interface OriginLimit {
 
 type Read = Result<AsyncIterable<Uint8Array>, Refusal>;
 
+/** A read that is waiting for its share. */
+interface Waiter {
+  readonly bytes: number;
+  /** The length of the whole read. */
+  readonly length: number;
+  readonly start: () => void;
+}
+
+const sliceBytes = 64 * 1024;
+
 /** `rate` is in bytes per second, or null for no limit. Only content counts, not metadata. */
 export function createOriginLimit(clock: Clock, rate: number | null): OriginLimit {
   if (rate === null) {
@@ -23,32 +34,88 @@ export function createOriginLimit(clock: Clock, rate: number | null): OriginLimi
   const limiter = new RateLimiter(clock, rate);
   let delayedUntil = Number.NEGATIVE_INFINITY;
 
-  async function* pace(chunks: AsyncIterable<Uint8Array>, signal: AbortSignal) {
-    for await (const chunk of chunks) {
-      limiter.spend(chunk.length);
+  /** By repository or file. The next in turn comes first. */
+  const queues = new Map<string, Waiter[]>();
+  let isServing = false;
+  let turns = 0;
+
+  const next = (): Waiter | undefined => {
+    const all = [...queues].flatMap(([group, queue]) =>
+      queue.map((waiter) => ({ group, queue, waiter })),
+    );
+    const isForShortest = turns++ % 2 === 0;
+    if (isForShortest) all.sort((a, b) => a.waiter.length - b.waiter.length);
+    if (all[0] === undefined) return undefined;
+    const { group, queue, waiter } = all[0];
+    queue.splice(queue.indexOf(waiter), 1);
+    if (!isForShortest || queue.length === 0) queues.delete(group);
+    if (queue.length > 0) queues.set(group, queue);
+    return waiter;
+  };
+
+  const serve = (): void => {
+    isServing = true;
+    for (let waiter = next(); waiter !== undefined; waiter = next()) {
+      const { bytes, start } = waiter;
+      limiter.spend(bytes);
       const waitMs = limiter.debtMs();
       if (waitMs > 0) {
         delayedUntil = clock.monotonic() + waitMs;
-        await clock.sleep(waitMs, signal);
+        clock.timer(waitMs, () => {
+          start();
+          serve();
+        });
+        return;
+      }
+      start();
+    }
+    isServing = false;
+  };
+
+  async function* pace(
+    chunks: AsyncIterable<Uint8Array>,
+    group: string,
+    length: number,
+    signal: AbortSignal,
+  ) {
+    for await (const chunk of chunks) {
+      for (let left = chunk.length; left > 0; left -= sliceBytes) {
+        const share = new Promise<void>((start) => {
+          queues.set(group, [
+            ...(queues.get(group) ?? []),
+            { bytes: Math.min(left, sliceBytes), length, start },
+          ]);
+        });
+        if (!isServing) serve();
+        await unlessAborted(share, signal);
       }
       yield chunk;
     }
   }
-  const limit = (read: Read, signal: AbortSignal): Read => {
-    return read.ok ? ok(pace(read.value, signal)) : read;
+  const limit = (
+    read: Read,
+    group: string,
+    { start, end }: FileRange,
+    signal: AbortSignal,
+  ): Read => {
+    return read.ok
+      ? ok(pace(read.value, group, (end ?? Number.MAX_SAFE_INTEGER) - start, signal))
+      : read;
   };
 
   return {
     isThrottled: () => clock.monotonic() - delayedUntil < 1_000,
     registries: (source) => ({
       ...source,
-      read: async (wanted, range, signal) =>
-        limit(await source.read(wanted, range, signal), signal),
+      read: async (wanted, range, signal) => {
+        const group = `${wanted.registry}/${wanted.repository}`;
+        return limit(await source.read(wanted, range, signal), group, range, signal);
+      },
     }),
     files: (source) => ({
       stat: (file, signal) => source.stat(file, signal),
       read: async (file, info, range, signal) => {
-        return limit(await source.read(file, info, range, signal), signal);
+        return limit(await source.read(file, info, range, signal), file.url, range, signal);
       },
     }),
   };

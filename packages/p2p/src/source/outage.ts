@@ -1,6 +1,6 @@
 // Keeps a node's records up to date with a registry's answers, and answers from them during an outage.
 
-import { IoError, ok, type Result } from "@sampan/env";
+import { type Clock, IoError, ok, type Result } from "@sampan/env";
 import { verifyDigest } from "@sampan/oci/model";
 import { type BlobRequest, inlineBytesMax } from "../wire/messages.ts";
 import type { PrivateContent } from "./private-content.ts";
@@ -16,6 +16,8 @@ export interface Records {
 }
 
 type Ask<Wanted, Value> = (wanted: Wanted) => Promise<Result<Value, Refusal>>;
+
+const lateMs = 15_000;
 
 /** Returns the answer, or the result of `recall` if the registry is down and that is not null. */
 export async function orDuringOutage<Value>(
@@ -34,6 +36,25 @@ export async function orDuringOutage<Value>(
   return known === null ? answer : ok(known);
 }
 
+/**
+ * Like `orDuringOutage`, but also recalls if the answer is late. A supernode waits minutes for a slow
+ * registry, which is worthwhile only for content that is not on record.
+ */
+function orWhenLate<Value>(
+  clock: Clock,
+  asking: Promise<Result<Value, Refusal>>,
+  recall: () => Promise<Value | null>,
+): Promise<Result<Value, Refusal>> {
+  return new Promise((resolve, reject) => {
+    const late = clock.timer(lateMs, () => {
+      recall().then((known) => known !== null && resolve(ok(known)), reject);
+    });
+    void orDuringOutage(asking, recall)
+      .then(resolve, reject)
+      .finally(() => late.cancel());
+  });
+}
+
 /** Records the answer to a manifest request, and replaces it if the registry is down. */
 export function recordedManifest(
   { privateContent, publicContent }: Records,
@@ -50,7 +71,7 @@ export function recordedManifest(
   };
   const isPublic = (): boolean => publicContent.findManifest(request) !== null;
   return orWithoutToken(request, isPublic, (wanted) =>
-    orDuringOutage<FoundManifest>(record(wanted), async () => {
+    orWhenLate<FoundManifest>(publicContent.clock, record(wanted), async () => {
       const known =
         publicContent.findManifest(wanted) ?? (await privateContent?.findManifest(wanted));
       return known ? { ...known, pull: "recalled" } : null;
@@ -81,7 +102,7 @@ export function recordedBlob<Value extends Pick<BlobFacts, "bytes"> & Partial<Bl
   const usable = (known: PublicRecord | null | undefined) => (known ? recall(known) : null);
   const isPublic = (): boolean => publicContent.findBlob(request) !== null;
   return orWithoutToken(request, isPublic, (wanted) =>
-    orDuringOutage(record(wanted), async () => {
+    orWhenLate(publicContent.clock, record(wanted), async () => {
       return (
         usable(publicContent.findBlob(wanted)) ?? usable(await privateContent?.findBlob(wanted))
       );

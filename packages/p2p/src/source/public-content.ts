@@ -48,7 +48,7 @@ export const contentBytesMax = 16 * 1024 * 1024;
 const rewriteMs = 60_000;
 
 export class PublicContent {
-  readonly #clock: Clock;
+  readonly clock: Clock;
   readonly #store: RecordStore<PublicRecord> | null;
   readonly #options: PublicContentOptions;
   /** Least recently confirmed first. */
@@ -61,7 +61,7 @@ export class PublicContent {
     store: RecordStore<PublicRecord> | null,
     options: PublicContentOptions,
   ) {
-    this.#clock = clock;
+    this.clock = clock;
     this.#store = store;
     this.#options = options;
     const loaded = [...(store?.loaded ?? [])].sort((a, b) => a.confirmedMs - b.confirmedMs);
@@ -163,7 +163,7 @@ export class PublicContent {
     if (caller.credential === "") {
       const repository = canonicalName(caller);
       const proved = same?.proved ?? false;
-      this.#put({ ...facts, repository, content, proved, confirmedMs: this.#clock.now() });
+      this.#put({ ...facts, repository, content, proved, confirmedMs: this.clock.now() });
     } else if (same !== null) this.#put({ ...same, content });
     // The tag has moved, and its new target is not known to be public.
     else if (known !== undefined) this.#delete(known);
@@ -202,7 +202,7 @@ export class PublicContent {
 
   #unexpired(record: PublicRecord | undefined, maxAgeMs: number | null): PublicRecord | null {
     if (record === undefined || maxAgeMs === null) return null;
-    return this.#clock.now() - record.confirmedMs < maxAgeMs ? record : null;
+    return this.clock.now() - record.confirmedMs < maxAgeMs ? record : null;
   }
 }
 

@@ -29,6 +29,7 @@ import type { BlobRequest } from "../wire/messages.ts";
 import { withCircuitBreaker } from "./circuit-breaker.ts";
 import { isForbiddenAddress } from "./forbidden-addresses.ts";
 import { statusAndWait } from "./http-refusal.ts";
+import { withPatience } from "./patience.ts";
 import { declinedText, failedText, hasDefiniteStatus, isDefinite } from "./refusals.ts";
 import {
   isDockerHub,
@@ -56,6 +57,8 @@ export interface RegistrySourceOptions extends LocationOptions {
   readonly upstreams?: readonly Upstream[];
   /** A connection without progress for this long fails with `stalled`. */
   readonly stallMs: number;
+  /** Waits longer for the blobs of a registry that is up but slow; see patience.ts. */
+  readonly isPatient?: boolean;
   readonly connectionsMax: number;
   /** Sends all requests to this URL, with the registry name in the `Host` header. */
   readonly at?: URL;
@@ -104,6 +107,7 @@ export function createRegistrySource(env: Env, options: RegistrySourceOptions): 
     mayReach: (address) => !isForbiddenAddress(address),
   });
   const http = options.at === undefined ? withCircuitBreaker(env.clock, client) : client;
+  const blobs = options.isPatient === true ? withPatience(env.clock, http) : http;
   const retryAfter = new RetryAfter(env.clock);
   const measured = new BoundedCache<string, number>({ max: measuredMax });
   /** True if Docker Hub's images are read from a Harbor, which has its own retention rules. */
@@ -141,8 +145,10 @@ export function createRegistrySource(env: Env, options: RegistrySourceOptions): 
     const known = { "accept-encoding": "identity", ...host, ...headers };
     const request = { method, url, headers: known, repeatable: true, signal };
     const limited = { method, url, credential: of.credential, signal };
+    // A manifest that takes this long is an outage, which the circuit breaker must see in time.
+    const route = path.startsWith("blobs/") ? blobs : http;
     const send: Send = async (authorization) => {
-      const sent = () => sendNotingRedirects(http, request, authorization);
+      const sent = () => sendNotingRedirects(route, request, authorization);
       const response = await retryAfter.send(limited, sent);
       if (response.status === 401 && isDockerHub(of.registry)) {
         isHubInHarbor = harborService.test(response.header("www-authenticate") ?? "");

@@ -80,6 +80,8 @@ export class AgentRequests {
   readonly #open = new Map<NodeId, number>();
   /** The last `trace` message on each link. */
   readonly #traces = new WeakMap<Link, MessageOf<"trace">>();
+  /** The requests that are waiting for their source. */
+  readonly #atSource = new Set<AgentRequest>();
   readonly #answered;
 
   /** `signal` aborts when the supernode stops. */
@@ -115,13 +117,19 @@ export class AgentRequests {
   }
 
   /** Sends `waits` every second until the response, so that the agent does not fail over. */
-  #holdOn(link: Link, { request }: AgentRequest): { cancel(): void } {
+  #holdOn(link: Link, query: AgentRequest): { cancel(): void } {
     const tell = (): void => {
-      link.send({ type: "waits", request });
+      const isAtSource = this.#atSource.has(query) && link.supports("source-waits");
+      link.send({ type: isAtSource ? "request-waits" : "waits", request: query.request });
       timer = this.#env.clock.timer(waitsMs, tell);
     };
     let timer = this.#env.clock.timer(waitsMs, tell);
     return { cancel: () => timer.cancel() };
+  }
+
+  #fromSource<Value>(query: AgentRequest, asking: Promise<Value>): Promise<Value> {
+    this.#atSource.add(query);
+    return asking.finally(() => this.#atSource.delete(query));
   }
 
   /** A failure is returned to the requesting agent and affects nothing else. */
@@ -180,20 +188,22 @@ export class AgentRequests {
     if (query.type === "login") {
       return ok(await answerLogin(this.#env, this.#deps.privateContent?.grants, query));
     }
-    if (query.type !== "find") return await this.#manifest(query);
+    if (query.type !== "find") return await this.#fromSource(query, this.#manifest(query));
     const { source } = this.#deps;
-    const found = await this.#permissions.ask({
+    const asking = this.#permissions.ask({
       caller: query,
       subject: query.digest,
       answers: this.#blobs,
       ask: (credential) => source.find({ ...query, credential }, this.#signal),
     });
+    const found = await this.#fromSource(query, asking);
     if (!found.ok) return found;
     const { bytes } = found.value;
     const { request, digest } = query;
     const reply = { type: "found", request, bytes } as const;
     if (bytes <= inlineBytesMax) {
-      const content = await this.#small.get(query, () => this.#read(query, bytes));
+      const reading = this.#small.get(query, () => this.#read(query, bytes));
+      const content = await this.#fromSource(query, reading);
       if (!content.ok) return content;
       return ok({ ...reply, ticket: new Uint8Array(), content: content.value });
     }
@@ -207,10 +217,8 @@ export class AgentRequests {
   async #file(link: Link, query: MessageOf<"find-file">): Promise<Result<Reply, Refusal>> {
     const { filteredQueryParams, request, url } = query;
     const sent = query.headers.map(({ name, value }) => [name, value] as const);
-    const caller = await this.files.authorize(
-      { url, headers: sent, filteredQueryParams },
-      query.version,
-    );
+    const file = { url, headers: sent, filteredQueryParams };
+    const caller = await this.#fromSource(query, this.files.authorize(file, query.version));
     if (!caller.ok) return caller;
     const { digest: id, info } = caller.value;
     const { bytes, ranges, version } = info;
@@ -234,11 +242,21 @@ export class AgentRequests {
     return ok({ type: "segment-found", request: query.request, id, start, bytes, ticket });
   }
 
-  async #read(caller: BlobRequest, bytes: number): Promise<Result<Uint8Array, Refusal>> {
+  /** Reads a small blob. A body that pauses is read again, as that of a large blob is. */
+  async #read(
+    caller: BlobRequest,
+    bytes: number,
+    retries = 2,
+  ): Promise<Result<Uint8Array, Refusal>> {
     const read = await this.#deps.source.read(caller, { start: 0, end: bytes }, this.#signal);
     if (!read.ok) return read;
     const parts: Uint8Array[] = [];
-    for await (const part of read.value) parts.push(part);
+    try {
+      for await (const part of read.value) parts.push(part);
+    } catch (error) {
+      if (errorCode(error) !== "stalled" || retries === 0) throw error;
+      return await this.#read(caller, bytes, retries - 1);
+    }
     const content = Buffer.concat(parts);
     if (verifyDigest(caller.digest, content)) return ok(content);
     const what = `digest mismatch: ${caller.registry} served wrong content for ${caller.digest}`;

@@ -66,6 +66,14 @@ export class ReadCursors {
     return this.#some(({ receivedBytes, startedMs }) => receivedBytes === 0 && startedMs <= ms);
   }
 
+  /** True if there are reads, and none has been storing a piece since this time, as on a hung disk. */
+  areReceiving(sinceMs: number): boolean {
+    return (
+      this.#cursors.size > 0 &&
+      !this.#some(({ storingSince }) => (storingSince ?? Infinity) <= sinceMs)
+    );
+  }
+
   isReading(piece: PieceIndex): boolean {
     return this.#some(({ next, end }) => next === piece && piece < end);
   }

@@ -7,7 +7,7 @@
 import { createHash } from "node:crypto";
 import { type Env, IoError, ok } from "@sampan/env";
 import { type ByteRange, type Digest, pieceIndexAt } from "@sampan/oci/model";
-import { type FileCaller, isFileCaller } from "../files/file-caller.ts";
+import { type FileCaller, isFileCaller, mayExpire } from "../files/file-caller.ts";
 import type { FileSource } from "../files/file-source.ts";
 import {
   overdraftBytes,
@@ -180,6 +180,7 @@ export class SegmentedFile {
     const swarm = await swarms.open(id, bytes, {
       source: () => partOf(read, part, false),
       isCopy: true,
+      isWaiting: () => from.swarm.isWaiting,
       isNeeded: () => this.#isInUse(range, size),
       overdraftBytes: bytes <= segmentBytesMin ? overdraftBytes : 0,
     });
@@ -224,10 +225,4 @@ export class SegmentedFile {
     }
     return highest < 0 ? null : highest;
   }
-}
-
-/** A signature or a token may expire before the request for the last segment. */
-function mayExpire({ file }: FileCaller): boolean {
-  const hasToken = file.headers.some(([name]) => /auth|cookie|token/i.test(name));
-  return hasToken || new URL(file.url).search !== "";
 }

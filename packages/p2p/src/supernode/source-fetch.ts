@@ -2,28 +2,30 @@
 // shares each piece as it arrives. An interrupted read resumes with a range request and the latest
 // client's credential. Pieces that members still have, after an eviction, a restart or a failover,
 // come from them instead. Pieces that a reader is waiting for are read out of order by a second
-// request, and the main read skips them. A slow main read gets help from parallel-reads.ts.
+// request, and the main read skips them. A slow main read gets help from parallel-reads.ts, and
+// read-slots.ts decides when each read may run.
 
-import { type Env, errorMessage, withAnySignal } from "@sampan/env";
+import { type Clock, type Env, errorCode, errorMessage, withAnySignal } from "@sampan/env";
 import { Semaphore } from "@sampan/env/async";
 import { backoffMs } from "@sampan/env/backoff";
 import { pieceBytes, pieceRange } from "@sampan/oci/model";
 import { type PieceIndex, type PieceRun, PieceSet } from "../core/index.ts";
 import type { Membership } from "../exchange/exchange.ts";
+import { isFileCaller, mayExpire } from "../files/file-caller.ts";
 import { SourceWait } from "../files/waits.ts";
 import { cutIntoPieces } from "../source/piece-cutter.ts";
 import type { Source } from "../source/source.ts";
 import { isFileId } from "../wire/file-id.ts";
-import type { BlobRequest } from "../wire/messages.ts";
+import { type BlobRequest, sourceWaitMs } from "../wire/messages.ts";
 import type { Callers } from "./callers.ts";
 import { ParallelReads } from "./parallel-reads.ts";
 import { type Cursor, ReadCursors, type Span } from "./read-cursors.ts";
+import { ReadSlots, type Slot, type SlotRequest, turnMs } from "./read-slots.ts";
 
 const backoff = { firstMs: 250, maxMs: 30_000, jitter: 0.5 };
 
-/** Limits on concurrent source reads. Each uses the memory of one piece. */
-const readsMax = 64;
-const readsPerRegistryMax = 8;
+/** A piece that takes this long to store shows that the delay is not the source's. */
+const storingMsMax = 5_000;
 
 /** Limit on bytes hashed but not yet sent, so that they are still in the CPU cache when sent. */
 const aheadBytesMax = 32 * 1024 * 1024;
@@ -50,8 +52,18 @@ const firstByteMs = 3_000;
 /** Only the main read is needed to complete the blob. The others may fail without effect. */
 type ReadKind = "main" | "wanted" | "parallel";
 
-/** Ends a read that has reached the pieces of another read. */
-const overtaken = new Error("another read has taken the next piece");
+/** A read that holds a slot. */
+interface Turn {
+  readonly kind: ReadKind;
+  readonly slot: Slot;
+  /** Aborts when the swarm closes. */
+  readonly closed: AbortSignal;
+  /** True once the source has accepted the request. */
+  isAccepted: boolean;
+}
+
+/** Ends a read that has reached the pieces of another read, or the end of its turn. */
+const overtaken = new Error("another read has taken the next piece or the slot");
 
 /** Optional knowledge about the real sources of blobs and files. */
 export interface OriginHooks {
@@ -62,20 +74,19 @@ export interface OriginHooks {
 }
 
 /** Limits reads in total and per registry, so a slow registry delays only its own blobs. */
-export interface ReadSlots {
-  readonly bulk: Semaphore;
+export interface ReadPools {
+  readonly bulk: ReadSlots;
   /** For short, urgent reads, which must not queue behind long ones. */
-  readonly wanted: Semaphore;
+  readonly wanted: ReadSlots;
 }
 
-export function createReadSlots(): ReadSlots {
-  const options = { perKeyMax: readsPerRegistryMax };
-  return { bulk: new Semaphore(readsMax, options), wanted: new Semaphore(readsMax, options) };
+export function createReadPools(clock: Clock): ReadPools {
+  return { bulk: new ReadSlots(clock), wanted: new ReadSlots(clock) };
 }
 
 export interface SourceFetchDeps {
   readonly source: Source;
-  readonly reads: ReadSlots;
+  readonly reads: ReadPools;
   readonly membership: Membership;
   readonly callers: Callers;
   readonly origin?: OriginHooks | undefined;
@@ -94,6 +105,15 @@ export class SourceFetch {
   readonly #wanted = new Set<string>();
   /** Whether the source supports range requests. Null until a second read needs to know. */
   #ranges: Promise<boolean> | null = null;
+  /** True once `#ranges` has resolved to true. */
+  #hasRanges = false;
+  #isResumeChecked = false;
+  /** The number of reads that are waiting for a slot. */
+  #queued = 0;
+  /** The speed of the latest main read in pieces per millisecond. Null before the first. */
+  #pace: number | null = null;
+  /** Monotonic time at which the source last supplied a piece, or the swarm opened. */
+  #progressAt: number;
   #failures = 0;
   /** The wait that the source announced when the last read failed. No backoff outlasts it. */
   #announcedMs: number | undefined;
@@ -109,12 +129,21 @@ export class SourceFetch {
   constructor(env: Env, deps: SourceFetchDeps) {
     this.#env = env;
     this.#deps = deps;
+    this.#progressAt = env.clock.monotonic();
     this.#readHere = new PieceSet(deps.membership.held.have.length);
   }
 
   /** True if pieces are missing and the last source read failed. */
   get fails(): boolean {
     return this.#failures > 0 && !this.#deps.membership.held.have.isFull;
+  }
+
+  /** True if a read is waiting for its turn, or for a source that has not failed. */
+  get isWaiting(): boolean {
+    const { have, proved } = this.#deps.membership.held;
+    if (this.fails || have.isFull) return false;
+    const sinceMs = this.#env.clock.monotonic() - storingMsMax;
+    return this.#queued > 0 || (!proved && this.#cursors.areReceiving(sinceMs));
   }
 
   /** True while the source's Retry-After applies. Agents must not read it either. */
@@ -243,10 +272,20 @@ export class SourceFetch {
       this.#ranges = null;
       return false;
     };
-    this.#ranges ??= this.#deps.source
-      .find(caller, signal)
-      .then((found) => (found.ok ? found.value.ranges : unknown()), unknown);
+    this.#ranges ??= this.#deps.source.find(caller, signal).then((found) => {
+      if (!found.ok) return unknown();
+      this.#hasRanges = found.value.ranges;
+      return this.#hasRanges;
+    }, unknown);
     return this.#ranges;
+  }
+
+  /** Returns true if a stopped read could continue. The first call begins to find out. */
+  #canResume(caller: BlobRequest, signal: AbortSignal): boolean {
+    if (this.#isRefused || (isFileCaller(caller) && mayExpire(caller))) return false;
+    if (!this.#isResumeChecked) void this.#supportsRanges(caller, signal);
+    this.#isResumeChecked = true;
+    return this.#hasRanges;
   }
 
   /** Shortens the span to the pieces before the first one that is stored or being read. */
@@ -268,19 +307,40 @@ export class SourceFetch {
     signal: AbortSignal,
   ): Promise<boolean> {
     const slots = kind === "wanted" ? this.#deps.reads.wanted : this.#deps.reads.bulk;
-    const key = caller.registry.toLowerCase();
-    const mustWait = !slots.hasRoom(1, key);
-    const acquired = slots.acquire(1, { key });
-    if (mustWait) await acquired;
+    const { held } = this.#deps.membership;
+    const resumed = kind === "main" && this.#pace !== null;
+    const request: SlotRequest = {
+      host: caller.registry.toLowerCase(),
+      repository: caller.repository,
+      kind: kind === "parallel" ? kind : resumed ? "resumed" : "new",
+      bytesLeft: () =>
+        Math.min(span.end - span.first, held.have.length - held.have.count) *
+        pieceBytes(held.bytes),
+      // A wanted read that is stopped would come back as a new one, and stop another.
+      canResume: () => kind === "main" && this.#canResume(caller, signal),
+    };
+    const acquired = slots.acquire(request, signal);
+    this.#queued++;
+    const slot = acquired instanceof Promise ? await acquired : acquired;
+    this.#queued--;
+    if (slot === null) return false;
+    const { first, end } = kind === "parallel" ? span : this.#missingFrom(span);
+    // A read that is stopped wastes its bytes in flight, so it asks only for what fits in its turn.
+    const isShort = resumed && slots.isContended(request.host) && request.canResume();
+    const count = isShort && this.#pace ? Math.ceil((this.#pace * turnMs) / 2) : end - first;
+    const turn = { kind, slot, closed: signal, isAccepted: false };
     try {
-      return await this.#read(kind, kind === "parallel" ? span : this.#missingFrom(span), signal);
+      return await withAnySignal([signal, slot.taken], (either) => {
+        return this.#read(turn, { first, end: Math.min(end, first + count) }, either);
+      });
     } finally {
-      slots.release(1, key);
+      slot.release();
     }
   }
 
-  /** Reads one run of missing pieces. Returns true if the read was interrupted. */
-  async #read(kind: ReadKind, { first, end }: Span, signal: AbortSignal): Promise<boolean> {
+  /** Reads one run of missing pieces. Returns true if the read failed. */
+  async #read(turn: Turn, { first, end }: Span, signal: AbortSignal): Promise<boolean> {
+    const { kind } = turn;
     const { held } = this.#deps.membership;
     const caller = this.#caller;
     if (caller === null || signal.aborted || first === end) return false;
@@ -292,11 +352,11 @@ export class SourceFetch {
     if (isResumed && kind !== "parallel" && !isFileId(held.digest)) this.#cursors.cutBefore(cursor);
     const ended = new AbortController();
     try {
-      if (kind === "parallel") return await this.#readParallel(caller, cursor, signal);
+      if (kind === "parallel") return await this.#readParallel(turn, caller, cursor, signal);
       if (kind === "main" && !held.proved) {
-        void this.#parallelReads(caller, cursor, signal, ended.signal).run();
+        void this.#parallelReads(caller, cursor, turn.closed, ended.signal).run();
       }
-      if (!held.proved) return await this.#readUpstream(kind, caller, cursor, signal);
+      if (!held.proved) return await this.#readUpstream(turn, caller, cursor, signal);
       await this.#takeHeld(cursor);
       return false;
     } catch (error) {
@@ -305,8 +365,12 @@ export class SourceFetch {
       const what = { digest: held.digest, registry: caller.registry, error: errorMessage(error) };
       const level = kind === "parallel" ? "debug" : "warn";
       this.#env.log[level]("back-to-source read was interrupted; will retry", what);
-      return true;
+      // A pause in the body is retried at once. It would not end sooner if every agent asked too.
+      const isPause = kind === "main" && turn.isAccepted && errorCode(error) === "stalled";
+      return !isPause || this.#env.clock.monotonic() - this.#progressAt >= sourceWaitMs;
     } finally {
+      const tookMs = this.#env.clock.monotonic() - cursor.startedMs;
+      if (kind === "main") this.#pace = Math.max(cursor.next - first, 1) / Math.max(tookMs, 1_000);
       ended.abort();
       this.#cursors.close(cursor);
     }
@@ -331,7 +395,7 @@ export class SourceFetch {
       receivedBytes: () => this.#receivedBytes,
       isFree: (piece: PieceIndex) => this.#isLeftTo(main, piece),
       supportsRanges: () => this.#supportsRanges(caller, signal),
-      hasRoom: () => reads.bulk.hasRoom(1, registry) && !isBarred(),
+      hasRoom: () => reads.bulk.hasRoomForParallel(registry) && !isBarred(),
       read: async (span: Span) => !(await this.#readInSlot("parallel", caller, span, signal)),
     };
     return new ParallelReads(this.#env.clock, deps, ended);
@@ -342,19 +406,24 @@ export class SourceFetch {
     return !this.#deps.membership.held.have.has(piece) && !this.#cursors.covers(piece, cursor);
   }
 
-  async #readParallel(caller: BlobRequest, cursor: Cursor, signal: AbortSignal): Promise<boolean> {
+  async #readParallel(
+    turn: Turn,
+    caller: BlobRequest,
+    cursor: Cursor,
+    signal: AbortSignal,
+  ): Promise<boolean> {
     const late = new AbortController();
     const timer = this.#env.clock.timer(firstByteMs, () => {
       if (cursor.receivedBytes === 0) late.abort();
     });
     return await withAnySignal([signal, late.signal], (either) => {
-      return this.#readUpstream("parallel", caller, cursor, either);
+      return this.#readUpstream(turn, caller, cursor, either);
     }).finally(() => timer.cancel());
   }
 
   /** Returns true if the source asked for a delay, or rejected a read other than the main one. */
   async #readUpstream(
-    kind: ReadKind,
+    turn: Turn,
     caller: BlobRequest,
     cursor: Cursor,
     signal: AbortSignal,
@@ -366,7 +435,7 @@ export class SourceFetch {
     const read = await source.read(caller, range, signal);
     this.#isRefused = !read.ok && read.error.status < 429;
     if (!read.ok) {
-      if (kind !== "main") return true;
+      if (turn.kind !== "main") return true;
       // The credential is still valid, so the read is retried with it.
       this.#announcedMs = read.error.retryAfterMs;
       if (this.#announcedMs !== undefined || source.isDelayed?.(caller)) return true;
@@ -376,15 +445,23 @@ export class SourceFetch {
       this.#env.log.info("the upstream registry rejected a back-to-source read", what);
       return false;
     }
+    turn.isAccepted = true;
     this.readFrom.add(caller.registry);
     const onChunk = (chunk: Uint8Array): void => {
       cursor.receivedBytes += chunk.length;
       this.#receivedBytes += chunk.length;
       this.#deps.origin?.release(chunk);
     };
-    await cutIntoPieces(read.value, { bytes, first, count: end - first, onChunk }, (_, content) => {
-      return this.#store(cursor, content);
-    });
+    await cutIntoPieces(
+      read.value,
+      { bytes, first, count: end - first, onChunk },
+      async (_, content) => {
+        await this.#store(cursor, content);
+        this.#progressAt = this.#env.clock.monotonic();
+        if (turn.kind === "main") this.#failures = 0;
+        if (cursor.next < end && turn.slot.isTurnOver()) throw overtaken;
+      },
+    );
     return false;
   }
 

@@ -12,14 +12,16 @@ import type { BlobRequest } from "../wire/messages.ts";
 import { Callers } from "./callers.ts";
 import { Members } from "./members.ts";
 import { PossessionCheck } from "./possession-check.ts";
-import type { ReadSlots } from "./source-fetch.ts";
+import type { ReadPools } from "./source-fetch.ts";
 import { type OriginHooks, SourceFetch } from "./source-fetch.ts";
 import { SwarmStatistics } from "./statistics.ts";
 import type { ReceivedBytes, SwarmStatus } from "./status.ts";
 
 export interface SwarmDeps {
   readonly source: Source;
-  readonly reads: ReadSlots;
+  readonly reads: ReadPools;
+  /** For a copy of another swarm: returns true if that one is waiting for its source. */
+  readonly isWaiting?: (() => boolean) | undefined;
   readonly origin?: OriginHooks | undefined;
   readonly membership: Membership;
   /** Creates the supernode's own ticket, which lets it download pieces from members. */
@@ -80,6 +82,11 @@ export class Swarm {
     return this.#sourceFetch.readFrom;
   }
 
+  /** True if the missing pieces depend only on a source that has not failed, or on a turn to read it. */
+  get isWaiting(): boolean {
+    return this.#deps.isWaiting?.() ?? this.#sourceFetch.isWaiting;
+  }
+
   get hasMembers(): boolean {
     return this.#members.count > 0;
   }
@@ -117,7 +124,7 @@ export class Swarm {
     } else if (trackerMessage.type === "ask-source") {
       const { fails, isDelayed } = this.#sourceFetch;
       // Agents do not store the pieces of a file that they read from its origin.
-      const isBarred = isDelayed || isFileId(this.membership.held.digest);
+      const isBarred = isDelayed || this.isWaiting || isFileId(this.membership.held.digest);
       const pieces = isBarred ? 0 : this.#budget.grant(trackerMessage.pieces, fails, now);
       this.membership.send(link, { type: "grant-source", pieces });
     } else if (trackerMessage.type === "want") {
@@ -148,6 +155,7 @@ export class Swarm {
     }
     const now = this.#env.clock.monotonic();
     const moved = { read: traffic.source - this.#seen.read, sent: traffic.sent - this.#seen.sent };
+    if (moved.read === 0 && this.isWaiting) this.#announceWait();
     const rate = moved.sent / Math.max(now - this.#seen.at, 1);
     const best = Math.max(rate, this.#seen.best);
     this.#seen = { read: traffic.source, sent: traffic.sent, at: now, rate, best };
@@ -185,6 +193,13 @@ export class Swarm {
       sourceFails: this.#sourceFetch.fails,
       ratioToLimit: this.#statistics.ratioToLimit(best),
     };
+  }
+
+  #announceWait(): void {
+    for (const { link, have } of this.membership.neighbours()) {
+      if (!have.isFull && link.supports("source-waits"))
+        this.membership.send(link, { type: "swarm-waits" });
+    }
   }
 
   /** Sends members a ticket, because they share pieces only with ticket holders. */

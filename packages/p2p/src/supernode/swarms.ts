@@ -12,7 +12,7 @@ import { isFileId } from "../wire/file-id.ts";
 import type { Link } from "../wire/link.ts";
 import type { BlobRequest } from "../wire/messages.ts";
 import { createFileReads } from "./file-reads.ts";
-import { createReadSlots } from "./source-fetch.ts";
+import { createReadPools, type ReadPools } from "./source-fetch.ts";
 import type { SwarmStatus } from "./status.ts";
 import { Swarm, type SwarmDeps } from "./swarm.ts";
 
@@ -42,6 +42,7 @@ export interface SegmentOptions {
   source(onChanged: () => void): Source;
   /** True if the source is another swarm. */
   readonly isCopy: boolean;
+  readonly isWaiting?: SwarmDeps["isWaiting"];
   /** A segment that no reader needs is closed as soon as its space is. */
   isNeeded(): boolean;
   readonly overdraftBytes: number;
@@ -50,7 +51,7 @@ export interface SegmentOptions {
 export class Swarms {
   readonly #env: Env;
   readonly #deps: SwarmsDeps;
-  readonly #reads = createReadSlots();
+  readonly #reads: ReadPools;
   readonly #opening = new Map<Digest, Promise<Swarm>>();
   readonly #open = new Map<Digest, Swarm>();
   readonly #segments = new WeakMap<Swarm, SegmentOptions>();
@@ -59,6 +60,7 @@ export class Swarms {
   constructor(env: Env, deps: SwarmsDeps) {
     this.#env = env;
     this.#deps = deps;
+    this.#reads = createReadPools(env.clock);
     this.#denylist = new SourceDenylist(env.clock);
   }
 
@@ -194,7 +196,8 @@ export class Swarms {
       onReceived,
       origin: this.#deps.origin,
       // A copy waits for the read of its source, so it must not take that read's slot.
-      reads: segment?.isCopy ? createReadSlots() : this.#reads,
+      reads: segment?.isCopy ? createReadPools(this.#env.clock) : this.#reads,
+      isWaiting: segment?.isWaiting,
       createTicket: (trust) => createTicket(digest, trust),
     });
     this.#open.set(digest, swarm);

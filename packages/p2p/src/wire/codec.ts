@@ -130,6 +130,7 @@ const forms: Forms<ControlMessage> = {
   }),
   delayed: form(19, { request, status: u16, retryAfterMs: u32, message: truncatedText(4096) }),
   waits: form(25, { request }),
+  "request-waits": form(29, { request }),
   trace: form(27, { request, traceparent: text(nameBytesMax) }),
 
   enter: form(30, { channel, digest: swarmId, bytes: u48, ticket, have: bytes(pieceSetBytesMax) }),
@@ -161,6 +162,7 @@ const forms: Forms<ControlMessage> = {
   }),
   "ask-source": form(52, { channel, pieces: u32 }),
   "grant-source": form(53, { channel, pieces: u32 }),
+  "swarm-waits": form(59, { channel }),
   progress: form(54, {
     channel,
     fromPeers: u48,

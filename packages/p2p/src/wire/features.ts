@@ -40,6 +40,8 @@ export const allFeatures = [
   "offline-logins",
   /** A supernode passes on the wait that a source announces. */
   "delayed",
+  /** A supernode says when it is waiting for a source, so that agents wait too. */
+  "source-waits",
 ] as const;
 
 export type Feature = (typeof allFeatures)[number];

@@ -30,6 +30,9 @@ export const largeDataBytesMax = 1024 * 1024;
 /** Blobs up to this size are sent inline in the supernode's response. */
 export const inlineBytesMax = 256 * 1024;
 
+/** How long supernodes and agents wait for a slow source. containerd ends a silent pull after 5 minutes. */
+export const sourceWaitMs = 240_000;
+
 /** Identifies a swarm on one connection. Each side chooses its own in `enter`. */
 export type Channel = number;
 
@@ -144,8 +147,10 @@ export type Message =
       /** Empty for a HEAD request. */
       readonly content: Uint8Array;
     }
-  /** A keepalive, sent every second while the supernode waits for the source. */
+  /** A keepalive, sent every second while the supernode works on a request. */
   | { readonly type: "waits"; readonly request: RequestNumber }
+  /** Replaces `waits` while the source is the cause. Requires the feature `source-waits`. */
+  | { readonly type: "request-waits"; readonly request: RequestNumber }
   /** The source's error, to be passed to the client, or the supernode's own (502, 503, 504). */
   | {
       readonly type: "refused";
@@ -273,6 +278,8 @@ export type Message =
     }
   | { readonly type: "ask-source"; readonly channel: Channel; readonly pieces: number }
   | { readonly type: "grant-source"; readonly channel: Channel; readonly pieces: number }
+  /** The supernode is waiting for the source, or for its turn to read. Requires `source-waits`. */
+  | { readonly type: "swarm-waits"; readonly channel: Channel }
   /** Bytes since the node entered. Sent at most once a second, for `sampan swarm status`. */
   | {
       readonly type: "progress";

@@ -48,7 +48,8 @@ export interface AgentDeps {
 const sourceStallMs = 10_000;
 /** A server may build or fetch a file before it responds. */
 const fileResponseMs = 240_000;
-const sourceConnectionsMax = 32;
+/** Enough for two reads of each of a hundred layers, so that none of them delays a new pull. */
+const sourceConnectionsMax = 256;
 /** The limit on pieces in flight to all neighbours together. */
 const sendingMax = 16;
 const neighboursAim = 24;

@@ -25,7 +25,7 @@ export interface ColocatedDeps {
 
 /** Limits for requests to the registry in the same process. */
 const ownStallMs = 15_000;
-const ownConnectionsMax = 32;
+const ownConnectionsMax = 256;
 
 /** Returns null if the supernode is off or was skipped. The error is one line for the operator. */
 export async function openColocatedSupernode(
@@ -84,6 +84,7 @@ function withOwnBlobs(
     registries: null,
     plainHttp: [],
     stallMs: ownStallMs,
+    isPatient: true,
     connectionsMax: ownConnectionsMax,
     at: new URL(localUrl(listen, schemeOf(config))),
     // The connection goes to this process's own port, whose certificate is for other host names.

@@ -47,9 +47,10 @@ export interface SupernodeStores {
   readonly pieces: PieceStore;
 }
 
-/** A registry request fails after this long without data, so that it can be retried. */
+/** A source that does not respond at all fails after this long. One that is only slow gets longer. */
 const sourceStallMs = 15_000;
-const sourceConnectionsMax = 64;
+/** Far above the limit on long reads, so that they never delay a manifest or an authorization. */
+const sourceConnectionsMax = 256;
 
 /**
  * Registers its resources with `closers`. Throws an IoError if it cannot listen or open the keys or
@@ -75,6 +76,7 @@ export async function openSupernode(
     plainHttp: config.plainHttp,
     certsDir: config.certsDir,
     stallMs: sourceStallMs,
+    isPatient: true,
     connectionsMax: sourceConnectionsMax,
   });
   closers.add("connections to registries", async () => registries.close());
@@ -84,8 +86,8 @@ export async function openSupernode(
     mayReach: fileAddressGuard(parts.listen, config.sources),
     certsDir: config.certsDir,
     stallMs: sourceStallMs,
-    // Each read of a file ends with a second request, which must not wait for a connection.
-    connectionsMax: 2 * sourceConnectionsMax,
+    isPatient: true,
+    connectionsMax: sourceConnectionsMax,
   });
   closers.add("connections to the sources of files", () => files.close());
 

@@ -77,6 +77,7 @@ export const sampleMessages: { readonly [Type in MessageType]: MessageOf<Type> }
   refused: { type: "refused", request, status: 401, challenge: 'Bearer realm="x"', message: "no" },
   delayed: { type: "delayed", request, status: 429, retryAfterMs: 55_000, message: "later" },
   waits: { type: "waits", request },
+  "request-waits": { type: "request-waits", request },
   enter: { type: "enter", channel, digest, bytes: 1, ticket: bytes, have: bytes },
   ticket: { type: "ticket", channel, ticket: bytes },
   leave: { type: "leave", channel },
@@ -141,6 +142,7 @@ export const sampleMessages: { readonly [Type in MessageType]: MessageOf<Type> }
     peers: [{ node, address: "[::1]:4005", zone: "" }],
   },
   "ask-source": { type: "ask-source", channel, pieces: 3 },
+  "swarm-waits": { type: "swarm-waits", channel },
   "grant-source": { type: "grant-source", channel, pieces: 0 },
   progress: {
     type: "progress",
