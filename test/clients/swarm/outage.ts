@@ -43,8 +43,6 @@ async function prepare(outer: Bench): Promise<readonly Check[]> {
   const layout = await createImageSet(998, 4).large(folder);
   const image = `${host}/${registry.privateProject}/app:v1`;
   const publicImage = `${host}/${registry.publicProject}/app:v1`;
-  for (const name of [image, publicImage]) await pushWithSkopeo(bench, layout, { image: name });
-  const robot = await createRobot(registry);
   const supernode = await startSupernode(join(folder, "supernode"), environment);
   bench.atEnd(() => end(supernode.daemon));
   const start = async (name: string) => {
@@ -63,7 +61,10 @@ async function prepare(outer: Bench): Promise<readonly Check[]> {
     );
     return { agent, runtimes };
   };
-  const [one, two] = [await start("one"), await start("two")];
+  const push = async (): Promise<void> => {
+    for (const name of [image, publicImage]) await pushWithSkopeo(bench, layout, { image: name });
+  };
+  const [one, two, robot] = await Promise.all([start("one"), start("two"), createRobot(registry), push()]);
   let imageId = "";
   return [
     {
