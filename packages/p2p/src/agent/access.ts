@@ -8,7 +8,7 @@ import type { PieceStore } from "../pieces/piece-store.ts";
 import { type Records, recordedBlob } from "../source/outage.ts";
 import type { PublicRecord } from "../source/public-content.ts";
 import type { Refusal, Source } from "../source/source.ts";
-import type { BlobRequest } from "../wire/messages.ts";
+import { type BlobRequest, inlineBytesMax } from "../wire/messages.ts";
 import { callerKey, type Permission, Permissions } from "./permissions.ts";
 import type { Supernodes } from "./supernodes.ts";
 
@@ -73,6 +73,9 @@ async function askSupernode(
   if (answer === null || !answer.ok) return answer;
   const { bytes, content, ticket } = answer.value;
   if (ticket.length > 0) return ok({ bytes, ticket, content: null });
+  if (content.length === 0 && bytes > inlineBytesMax) {
+    return ok({ bytes, ticket: null, content: null, isInSegments: true });
+  }
   if (content.length !== bytes || !verifyDigest(wanted.digest, content)) {
     throw new IoError(
       "corrupt",

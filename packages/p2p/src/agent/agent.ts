@@ -22,6 +22,7 @@ import type { Upstream } from "../source/registry-location.ts";
 import type { Source } from "../source/source.ts";
 import type { Dialer, Link } from "../wire/link.ts";
 import { createAccess } from "./access.ts";
+import { assemble } from "./assembly.ts";
 import type { Download } from "./download.ts";
 import { Downloads } from "./downloads.ts";
 import { createFileAccess } from "./file-access.ts";
@@ -142,7 +143,14 @@ export function createAgent(env: Env, deps: AgentDeps, options: AgentOptions): A
     guardTokens(env, { supernodes, source: direct }, options.upstreams ?? []),
   );
   const source = withProofs(routes.source, records);
-  const downloads = new Downloads(env, { exchange, store, source, hasSupernode, hasFileSupernode });
+  const downloads: Downloads = new Downloads(env, {
+    exchange,
+    store,
+    source,
+    hasSupernode,
+    hasFileSupernode,
+    assemble: (download) => assemble(env, { downloads, segments }, download),
+  });
   const access = createAccess(env, { ...routes, ...records, store });
   const { unsentPulls } = deps;
   const manifests = createManifests(env, { ...routes, ...records, unsentPulls }, ending.signal);

@@ -20,7 +20,7 @@ import type { Segments } from "./segments.ts";
 
 export interface BodyDeps {
   readonly downloads: Pick<Downloads, "open" | "close">;
-  readonly segments: Pick<Segments, "parts">;
+  readonly segments: Pick<Segments, "parts" | "reportMismatch">;
   readonly source: Pick<Source, "read">;
   readonly store: Pick<PieceStore, "find">;
   readonly hasSupernode: () => boolean;
@@ -63,6 +63,10 @@ export async function* readBody(
     yield permission.content.subarray(range.start, range.end);
     return;
   }
+  // A layer is assembled from its start, which a reader of a range should not wait for.
+  if (permission.isInSegments && !isWhole(request) && !(await isCached(deps, wanted.digest))) {
+    return yield* readSegments(env, deps, request, signal);
+  }
   let position = range.start;
   try {
     for await (const chunk of readStored(env, deps, request, signal)) {
@@ -72,9 +76,11 @@ export async function* readBody(
     return;
   } catch (error) {
     if (signal.aborted || !(error instanceof IoError)) throw error;
-    if (error.code === "disk-full" && position === range.start && permission.ticket !== null) {
+    const hasSegments = permission.ticket !== null || permission.isInSegments;
+    if (error.code === "disk-full" && position === range.start && hasSegments) {
       const all = readSegments(env, deps, request, signal);
-      return yield* isWhole(request) ? verifyRest(deps, request, 0, all) : all;
+      const onMismatch = (): void => deps.segments.reportMismatch(wanted);
+      return yield* isWhole(request) ? verifyRest(deps, request, { sent: 0, onMismatch }, all) : all;
     }
     const fields = { digest: wanted.digest, position, code: error.code, reason: error.message };
     if (position > range.start && spoiltCodes.has(error.code)) {
@@ -87,11 +93,17 @@ export async function* readBody(
     env.log.warn(fallbackMessage, fields);
   }
   const rest = readDirect(deps, { ...request, range: { start: position, end: range.end } }, signal);
-  yield* isWhole(request) ? verifyRest(deps, request, position, rest) : rest;
+  yield* isWhole(request) ? verifyRest(deps, request, { sent: position }, rest) : rest;
 }
 
 function isWhole({ range, permission }: BodyRequest): boolean {
   return range.end - range.start === permission.bytes;
+}
+
+async function isCached({ store }: BodyDeps, digest: Digest): Promise<boolean> {
+  const held = await store.find(digest).catch(() => null);
+  held?.release();
+  return held?.proved === true;
 }
 
 function mismatch(digest: Digest): IoError {
@@ -102,7 +114,7 @@ function mismatch(digest: Digest): IoError {
 async function* verifyRest(
   { store }: BodyDeps,
   { range, wanted: { digest } }: BodyRequest,
-  sent: number,
+  { sent, onMismatch }: { readonly sent: number; onMismatch?(): void },
   rest: AsyncIterable<Uint8Array>,
 ): AsyncGenerator<Uint8Array> {
   const digester = createDigester(digestAlgorithm(digest));
@@ -122,7 +134,10 @@ async function* verifyRest(
   for await (const chunk of rest) {
     digester.update(chunk);
     position += chunk.length;
-    if (position === range.end && digester.finish() !== digest) throw mismatch(digest);
+    if (position === range.end && digester.finish() !== digest) {
+      onMismatch?.();
+      throw mismatch(digest);
+    }
     yield chunk;
   }
 }

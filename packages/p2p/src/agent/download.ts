@@ -37,6 +37,10 @@ export class Download {
   /** True if a registry returned bytes that differ from the stored ones. */
   isLiedAbout = false;
   readers = 0;
+  /** Set if the blob comes in segments (assembly.ts). It is aborted once they have ended. */
+  assembly: AbortController | null = null;
+  /** For a segment: the layer that now stores its bytes. */
+  storedIn: Download | null = null;
   /** The total traffic last reported to the supernodes. */
   reportedBytes = 0;
   /** How often a supernode has said that it is waiting for the source. */
@@ -77,6 +81,9 @@ export class Download {
   }
 
   takeTicket(ticket: Uint8Array): void {
+    // The swarm of the whole blob takes over.
+    this.assembly?.abort();
+    this.assembly = null;
     this.renewAt = this.#env.clock.monotonic() + (ticketLifeMs * 2) / 3;
     if (!this.isComplete) this.membership.renew(ticket);
   }
@@ -134,6 +141,8 @@ export class Download {
     let peerPieces = Number.POSITIVE_INFINITY;
     const check = (): void => {
       stalledMs = this.receivedBytes === received ? stalledMs + stallCheckMs : 0;
+      // Segments have their own timeouts.
+      if (this.assembly?.signal.aborted === false) stalledMs = 0;
       received = this.receivedBytes;
       if (stalledMs === 0 || excused.waits !== this.#sourceWaits) {
         excused = { ms: Math.min(stalledMs, sourceWaitMs - stallMs), waits: this.#sourceWaits };

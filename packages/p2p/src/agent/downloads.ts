@@ -26,6 +26,8 @@ export interface DownloadsDeps {
   readonly hasSupernode: () => boolean;
   /** Also counts an overloaded supernode, because every agent would read a whole file without it. */
   readonly hasFileSupernode?: () => boolean;
+  /** Fills a download for which the supernode has only segments. */
+  readonly assemble?: (download: Download) => void;
 }
 
 /** Maximum number of seeded blobs. The least recently read one is dropped first. */
@@ -83,11 +85,34 @@ export class Downloads {
       if (isWhole && isAccepted) this.#deps.source.markProved?.(wanted);
     });
     download.wanted = wanted;
-    if (permission.ticket !== null) download.takeTicket(permission.ticket);
+    this.takePermission(download, permission);
     const hasTicket = permission.ticket !== null;
     planRead(download.membership, { part: part ?? null, hasTicket, readers: download.readers });
     this.#allowSourceIfAlone(download);
     return download;
+  }
+
+  takePermission(download: Download, { ticket, isInSegments }: Permission): void {
+    if (ticket !== null) download.takeTicket(ticket);
+    else if (isInSegments) this.#deps.assemble?.(download);
+  }
+
+  /** Frees the space of a segment that a layer has at `offset`, and seeds it from there. */
+  storeIn(layer: Download, segment: Download, offset: number): void {
+    const { held } = segment.membership;
+    if (!this.#isOpen(layer) || !this.#isOpen(segment) || !segment.isComplete) return;
+    if (held.redirect === undefined || segment.storedIn !== null) return;
+    segment.storedIn = layer;
+    held.redirect((start, end, into) =>
+      layer.membership.held.read(offset + start, offset + end, into).catch((error: unknown) => {
+        if (this.#isOpen(segment)) this.leave(segment);
+        throw error;
+      }),
+    );
+  }
+
+  #isOpen(download: Download): boolean {
+    return this.#all.get(download.membership.held.digest) === download;
   }
 
   /**
@@ -190,7 +215,7 @@ export class Downloads {
 
   /** Stops seeding the blobs in excess of `offeredMax`. */
   trim(): void {
-    while (this.#all.size > offeredMax && this.#giveUpOffer());
+    while (this.#all.size > offeredMax && this.#giveUpOffer(() => true));
   }
 
   readonly readSource: ExchangeDeps["readSource"] = async (
@@ -233,16 +258,17 @@ export class Downloads {
         return await store.open(digest, bytes);
       } catch (error) {
         if (errorCode(error) !== "disk-full") throw error;
-        if ((isSegment || bytes <= store.usage.bytesMax) && this.#giveUpOffer()) continue;
+        const canFit = isSegment || bytes <= store.usage.bytesMax;
+        if (canFit && this.#giveUpOffer(({ storedIn }) => storedIn === null)) continue;
         if (!isSegment) throw error;
         return await store.open(digest, bytes, overdraftBytes);
       }
     }
   }
 
-  #giveUpOffer(): boolean {
+  #giveUpOffer(helps: (download: Download) => boolean): boolean {
     for (const download of this.#all.values()) {
-      if (!download.isComplete || download.readers > 0) continue;
+      if (!download.isComplete || download.readers > 0 || !helps(download)) continue;
       this.leave(download);
       return true;
     }
@@ -278,6 +304,9 @@ export class Downloads {
   #remove(download: Download): void {
     this.#all.delete(download.membership.held.digest);
     addTo(this.#past, download.membership.traffic);
+    if (isFileId(download.membership.held.digest)) return;
+    for (const segment of this.#all.values())
+      if (segment.storedIn === download) this.leave(segment);
   }
 }
 

@@ -11,6 +11,8 @@ export interface Permission {
   readonly ticket: Uint8Array | null;
   /** The content of a small blob, or null if the blob must be downloaded. */
   readonly content: Uint8Array | null;
+  /** True if the supernode has no room for the whole blob, and gives tickets only for segments. */
+  readonly isInSegments?: boolean;
 }
 
 /** Lifetime of a grant from the source. Revoked access keeps working for this long. */

@@ -26,6 +26,8 @@ export interface Segments {
   ): AsyncIterable<Part>;
   /** Returns a new ticket for a file or segment, also if its URL has expired since it began. */
   renew(wanted: BlobRequest, signal: AbortSignal): Promise<Uint8Array | "changed" | null>;
+  /** Tells the supernodes that a layer's segments were wrong, so that they are read again. */
+  reportMismatch(layer: BlobRequest): void;
 }
 
 export interface SegmentsDeps {
@@ -179,6 +181,11 @@ export function createSegments(env: Env, deps: SegmentsDeps): Segments {
         following.stop();
         ending.abort();
         (await next)?.close();
+      }
+    },
+    reportMismatch({ digest: id, registry }) {
+      for (const { link } of supernodes.connections) {
+        if (link?.supports("layer-segments")) link.send({ type: "digest-mismatch", id, registry });
       }
     },
     async renew(wanted, signal) {

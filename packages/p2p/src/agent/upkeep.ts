@@ -101,7 +101,7 @@ async function renewTicket(
       return;
     }
     const answer = await access.renew(wanted, signal);
-    if (answer.ok && answer.value.ticket !== null) download.takeTicket(answer.value.ticket);
+    if (answer.ok) downloads.takePermission(download, answer.value);
   } catch (error) {
     env.log.debug("cannot renew the ticket", {
       digest: wanted.digest,

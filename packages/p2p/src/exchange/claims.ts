@@ -47,6 +47,10 @@ export class Claims {
     return this.#blobs.get(digest)?.byPeer.get(peer.number);
   }
 
+  has(digest: Digest): boolean {
+    return this.#blobs.has(digest);
+  }
+
   of(digest: Digest): Iterable<Claim> {
     return this.#blobs.get(digest)?.byPeer.values() ?? [];
   }

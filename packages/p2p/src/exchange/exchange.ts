@@ -2,6 +2,7 @@
 // messages into events for the mesh and performs its actions; transfer/ moves the bytes of pieces.
 // Its owner, the agent or the supernode, decides on authorization and peer discovery.
 
+import type { Digest } from "@sampan/oci/model";
 import type { Mesh, PieceIndex, PieceRun, PieceSet } from "../core/index.ts";
 import type { Signer, Verifier } from "../identity/identity.ts";
 import type { HeldBlob } from "../pieces/piece-store.ts";
@@ -24,6 +25,8 @@ export interface Exchange {
   attach(link: Link): void;
   /** Joins the blob's swarm. Entering the same digest twice is a bug. */
   enter(blob: SwarmBlob): Membership;
+  /** Returns true if a peer has entered the blob's swarm, even if this node has not. */
+  isClaimed(digest: Digest): boolean;
   /** Returns the current memberships, for debug pages and status. */
   memberships(): Iterable<Membership>;
   /** Runs timers until the signal aborts, then leaves all swarms and closes all links. */
@@ -144,8 +147,9 @@ export interface Membership {
    * if the blob is already verified and only one node needs it. An agent shares the piece only
    * after a signed hash or the whole digest confirms it. Throws IoError `corrupt` if a signed hash
    * differs, or the piece store's error. The caller may reuse `content` once this settles.
+   * A copy from another swarm is not counted as traffic again.
    */
-  fromSource(piece: PieceIndex, content: Uint8Array): Promise<void>;
+  fromSource(piece: PieceIndex, content: Uint8Array, isCopy?: boolean): Promise<void>;
   /** Bytes received, by origin, and bytes sent. */
   readonly traffic: Readonly<Record<PieceOrigin | "sent", number>>;
   /** Resolves to true once the digest is verified, or to false on a mismatch or on leaving. */

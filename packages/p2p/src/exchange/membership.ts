@@ -197,7 +197,7 @@ export class Swarm implements Membership, TransferHost {
     return stored;
   }
 
-  async fromSource(piece: PieceIndex, content: Uint8Array): Promise<void> {
+  async fromSource(piece: PieceIndex, content: Uint8Array, isCopy = false): Promise<void> {
     if (this.#hasLeft) throw leftError();
     const hash = this.#isHashNeeded ? createHash("sha256").update(content).digest() : null;
     const isAuthoritative = this.#deps.signer !== null || hash === null;
@@ -208,7 +208,7 @@ export class Swarm implements Membership, TransferHost {
     if (this.held.have.has(piece)) return;
     if (matches === null) this.verifier.withhold(piece);
     await this.keepOpen(this.held.write(piece, content, hash));
-    this.count("source", content.byteLength);
+    if (!isCopy) this.count("source", content.byteLength);
     this.#stored(piece, null);
     // Signed hashes may have arrived during the write.
     if (matches === null) this.#shareConfirmed();

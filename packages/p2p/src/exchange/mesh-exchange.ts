@@ -104,6 +104,10 @@ class MeshExchange implements Exchange {
     return swarm;
   }
 
+  isClaimed(digest: Digest): boolean {
+    return this.#peers.isClaimed(digest);
+  }
+
   memberships(): Iterable<Membership> {
     return this.#swarms.values();
   }

@@ -107,6 +107,10 @@ export class Peers {
     return peer?.link === link ? peer.number : null;
   }
 
+  isClaimed(digest: Digest): boolean {
+    return this.#claims.has(digest);
+  }
+
   /** Returns the swarm of a session that has not ended. */
   swarmOf(session: PeerSession): Swarm {
     const swarm = this.#deps.swarms.get(session.swarm.held.digest);

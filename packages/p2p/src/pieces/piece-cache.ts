@@ -279,6 +279,7 @@ class Use implements HeldBlob {
   readonly #blob: StoredBlob;
   readonly #owner: { release(): void; forget(): void };
   #released = false;
+  #redirected: HeldBlob["read"] | null = null;
 
   constructor(blob: StoredBlob, owner: { release(): void; forget(): void }) {
     this.#blob = blob;
@@ -325,6 +326,7 @@ class Use implements HeldBlob {
   }
 
   async read(start: number, end: number, into?: Uint8Array): Promise<Uint8Array> {
+    if (this.#redirected !== null) return await this.#redirected(start, end, into);
     this.#requireOpen();
     return await this.#blob.read(start, end, into);
   }
@@ -339,6 +341,7 @@ class Use implements HeldBlob {
   }
 
   async prove(): Promise<boolean> {
+    if (this.#redirected !== null) return true;
     this.#requireOpen();
     const right = await this.#blob.prove();
     if (!right) this.#owner.forget();
@@ -352,6 +355,12 @@ class Use implements HeldBlob {
   async markVerified(): Promise<void> {
     this.#requireOpen();
     await this.#blob.markVerified();
+  }
+
+  redirect(read: HeldBlob["read"]): void {
+    this.#redirected = read;
+    this.forget();
+    this.release();
   }
 
   release(): void {

@@ -102,6 +102,8 @@ export interface HeldBlob {
   advanceDigest(): void;
   /** Records that a complete blob's piece hashes are known to be those of its digest. */
   markVerified(): Promise<void>;
+  /** Deletes a verified blob whose bytes are also stored elsewhere. This handle then calls `read`. */
+  redirect?(read: HeldBlob["read"]): void;
   /** Closes this handle. A blob without handles may be evicted. */
   release(): void;
   /** Deletes the blob. Open handles keep working until they are released. */

@@ -104,6 +104,7 @@ export class AgentRequests {
 
   handleMessage(link: Link, message: Message): void {
     if (message.type === "read-position") this.#leases.report(link.node, message);
+    if (message.type === "digest-mismatch") this.#leases.revoke(link.node, message);
     if (message.type === "trace") this.#traces.set(link, message);
     if (!isRequest(message)) return;
     const open = this.#open.get(link.node) ?? 0;
@@ -199,7 +200,7 @@ export class AgentRequests {
     const found = await this.#fromSource(query, asking);
     if (!found.ok) return found;
     const { bytes } = found.value;
-    const { request, digest } = query;
+    const { request } = query;
     const reply = { type: "found", request, bytes } as const;
     if (bytes <= inlineBytesMax) {
       const reading = this.#small.get(query, () => this.#read(query, bytes));
@@ -207,11 +208,28 @@ export class AgentRequests {
       if (!content.ok) return content;
       return ok({ ...reply, ticket: new Uint8Array(), content: content.value });
     }
-    const admitted = await this.#deps.swarms.admit(query, bytes);
-    if (!admitted.ok) return admitted;
-    this.#leases.grant(link.node, query, bytes);
-    const ticket = this.#deps.createTicket(digest, link, admitted.value);
-    return ok({ ...reply, ticket, content: new Uint8Array() });
+    const ticket = await this.#admit(link, query, found.value);
+    return ticket.ok ? ok({ ...reply, ticket: ticket.value, content: new Uint8Array() }) : ticket;
+  }
+
+  /** Returns the ticket for a blob, which is empty if the agent must read it in segments. */
+  async #admit(
+    link: Link,
+    caller: BlobRequest,
+    found: FoundBlob,
+  ): Promise<Result<Uint8Array, Refusal>> {
+    const { bytes } = found;
+    const mayUseSegments = link.supports("layer-segments");
+    if (!(mayUseSegments && this.#leases.isInSegments(caller, bytes))) {
+      const admitted = await this.#deps.swarms.admit(caller, bytes, link.node);
+      if (admitted.ok) {
+        this.#leases.grant(link.node, caller, bytes);
+        return ok(this.#deps.createTicket(caller.digest, link, admitted.value));
+      }
+      if (!(mayUseSegments && admitted.error.isFull)) return admitted;
+    }
+    this.#leases.grant(link.node, caller, bytes).useWindow(found);
+    return ok(new Uint8Array());
   }
 
   async #file(link: Link, query: MessageOf<"find-file">): Promise<Result<Reply, Refusal>> {

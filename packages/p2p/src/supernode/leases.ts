@@ -2,6 +2,7 @@
 // after its URL or token has expired: its node gets further tickets for as long as it keeps reading.
 
 import { type Env, err, ok, type Result } from "@sampan/env";
+import { BoundedCache } from "@sampan/env/cache";
 import type { Digest } from "@sampan/oci/model";
 import { isFileCaller } from "../files/file-caller.ts";
 import { refusal } from "../files/file-request.ts";
@@ -15,6 +16,8 @@ import { type Segment, SegmentedFile, type SegmentedFileDeps } from "./segmented
 const leaseMs = 120_000;
 /** The least recently used lease ends first. The source must then authorize its caller again. */
 const leasesMax = 16_384;
+/** Beyond this, the oldest layer gets its first segments back, and may fail its digest once more. */
+const revokedMax = 10_000;
 
 interface Lease {
   readonly caller: BlobRequest;
@@ -34,6 +37,8 @@ export class Leases {
   /** Least recently used first. */
   readonly #leases = new Map<string, Lease>();
   readonly #files = new Map<string, Lease["shared"]>();
+  /** How often the segments of a layer were wrong. Each count gives them new IDs. */
+  readonly #revoked = new BoundedCache<string, number>({ max: revokedMax });
 
   /** `signal` aborts when the supernode stops. */
   constructor(env: Env, deps: SegmentedFileDeps, signal: AbortSignal) {
@@ -44,9 +49,8 @@ export class Leases {
 
   grant(node: NodeId, caller: BlobRequest, bytes: number): SegmentedFile {
     const { digest: id, registry } = caller;
-    const create = () => new SegmentedFile(this.#env, this.#deps, { id, bytes }, this.#signal);
-    const shared = this.#files.get(`${id} ${bytes}`) ?? { file: create(), bytes, leases: 0 };
-    this.#files.set(`${id} ${bytes}`, shared);
+    const shared = this.#sharedOf(caller, bytes);
+    this.#files.set(nameOf(caller, bytes), shared);
     shared.leases++;
     const key = keyOf(node, { id, registry });
     const now = this.#env.clock.monotonic();
@@ -57,6 +61,24 @@ export class Leases {
     }
     this.#leases.set(key, { caller, shared, until: now + leaseMs });
     return shared.file;
+  }
+
+  /** See `SegmentedFile.isInSegments`. */
+  isInSegments(caller: BlobRequest, bytes: number): boolean {
+    return this.#sharedOf(caller, bytes).file.isInSegments;
+  }
+
+  /** Abandons the segments of a layer. Its leases end, so its other readers cannot repeat this. */
+  revoke(node: NodeId, subject: Subject): void {
+    const lease = this.#renew(node, subject);
+    if (lease === null || isFileCaller(lease.caller)) return;
+    const { caller, shared } = lease;
+    const fields = { digest: caller.digest, registry: caller.registry, node };
+    this.#env.log.warn("a node reports a digest mismatch in the segments of a layer", fields);
+    const name = nameOf(caller, shared.bytes);
+    this.#revoked.set(name, (this.#revoked.get(name) ?? 0) + 1);
+    for (const [key, other] of this.#leases) if (other.shared === shared) this.#end(key);
+    shared.file.discard();
   }
 
   report(node: NodeId, message: MessageOf<"read-position">): void {
@@ -81,6 +103,20 @@ export class Leases {
     return err(refusal(status, "the supernode's cache has no space for a segment"));
   }
 
+  #sharedOf(caller: BlobRequest, bytes: number): Lease["shared"] {
+    const name = nameOf(caller, bytes);
+    const known = this.#files.get(name);
+    if (known !== undefined) return known;
+    // A file's ID already covers its origin and version.
+    const scope = isFileCaller(caller) ? "0" : `${name} ${this.#revoked.peek(name) ?? 0}`;
+    const subject = { id: caller.digest, bytes, scope };
+    return {
+      file: new SegmentedFile(this.#env, this.#deps, subject, this.#signal),
+      bytes,
+      leases: 0,
+    };
+  }
+
   #renew(node: NodeId, subject: Subject): Lease | null {
     const lease = this.#leases.get(keyOf(node, subject));
     if (lease === undefined || lease.until <= this.#env.clock.monotonic()) return null;
@@ -93,8 +129,14 @@ export class Leases {
     if (lease === undefined) return;
     this.#leases.delete(key);
     const { caller, shared } = lease;
-    if (--shared.leases === 0) this.#files.delete(`${caller.digest} ${shared.bytes}`);
+    if (--shared.leases === 0) this.#files.delete(nameOf(caller, shared.bytes));
   }
+}
+
+/** Each registry of a layer has its own segments. */
+function nameOf(caller: BlobRequest, bytes: number): string {
+  const registry = isFileCaller(caller) ? "" : caller.registry.toLowerCase();
+  return JSON.stringify([caller.digest, bytes, registry]);
 }
 
 /** One registry's authorization of a layer must not serve the clients of another. */

@@ -7,7 +7,6 @@ import { type ByteRange, pieceIndexAt, pieceRange } from "@sampan/oci/model";
 import { follow } from "../agent/signals.ts";
 import type { Membership } from "../exchange/exchange.ts";
 import { refusal } from "../files/file-request.ts";
-import type { FileSource } from "../files/file-source.ts";
 import { OpenResponse } from "../files/open-response.ts";
 import type { Source } from "../source/source.ts";
 
@@ -43,27 +42,32 @@ export async function* readSwarm(
   }
 }
 
-export interface SequentialReads extends FileSource {
+/** Requests the origin's bytes from `start` to the end. */
+export type RequestRest = (start: number, signal: AbortSignal) => ReturnType<Source["read"]>;
+
+export interface SequentialReads {
+  /** Calls `requestRest` unless an open response continues at the range. */
+  read(range: ByteRange, requestRest: RequestRest, signal: AbortSignal): ReturnType<Source["read"]>;
   /** Closes the responses once their current reads have ended. */
   retire(): void;
 }
 
-/** Serves consecutive reads of one file from one response. `stopping` closes every response. */
+/** Serves consecutive reads of one file or layer from one response. `stopping` closes every response. */
 export function createSequentialReads(
   clock: Clock,
-  files: FileSource,
+  bytes: number,
   stopping: AbortSignal,
 ): SequentialReads {
   const responses = new Set<OpenResponse>();
   const opening = new Mutex();
 
-  const responseFor = async (...[file, info, { start }]: Parameters<FileSource["read"]>) => {
+  const responseFor = async (start: number, requestRest: RequestRest) => {
     const next = [...responses].find(({ claimedEnd }) => claimedEnd === start);
     if (next !== undefined) return ok(next);
     const request = new AbortController();
     const following = follow(request, stopping);
-    const range = { start, end: info.bytes };
-    const read = await files.read(file, info, range, request.signal).finally(following.stop);
+    const range = { start, end: bytes };
+    const read = await requestRest(start, request.signal).finally(following.stop);
     if (!read.ok) {
       const earlier = [...responses].find(({ claimedEnd }) => (claimedEnd ?? start) < start);
       return earlier === undefined ? read : ok(earlier);
@@ -82,10 +86,9 @@ export function createSequentialReads(
   };
 
   return {
-    stat: (file, signal) => files.stat(file, signal),
-    async read(file, info, range, signal) {
+    async read(range, requestRest, signal) {
       const claim = await opening.run(async () => {
-        const response = await responseFor(file, info, range, signal);
+        const response = await responseFor(range.start, requestRest);
         signal.throwIfAborted();
         return response.ok ? ok(response.value.read(range, signal)) : response;
       });

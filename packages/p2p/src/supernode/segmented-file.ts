@@ -3,6 +3,9 @@
 // The supernode holds the whole of it if it can. Otherwise it holds a window of segments that moves
 // with the readers, and the fastest reader waits briefly for the slowest. Agents that need smaller
 // segments get copies of parts of these, so the origin is still read once.
+//
+// The window of a layer is read from one registry, whose name is part of the segments' IDs. Its
+// clients thus get only bytes that it has served itself, and it has nothing to prove.
 
 import { createHash } from "node:crypto";
 import { type Env, IoError, ok } from "@sampan/env";
@@ -18,17 +21,31 @@ import {
 } from "../files/segments.ts";
 import type { PieceStore } from "../pieces/piece-store.ts";
 import type { Source } from "../source/source.ts";
-import { formatFileId } from "../wire/file-id.ts";
+import { formatFileId, isFileId } from "../wire/file-id.ts";
 import type { BlobRequest } from "../wire/messages.ts";
 import { createFileReads } from "./file-reads.ts";
-import { createSequentialReads, partOf, readSwarm, type SequentialReads } from "./segment-reads.ts";
+import {
+  createSequentialReads,
+  partOf,
+  type RequestRest,
+  readSwarm,
+  type SequentialReads,
+} from "./segment-reads.ts";
 import type { Swarm } from "./swarm.ts";
 import type { Swarms } from "./swarms.ts";
 
 export interface SegmentedFileDeps {
-  readonly swarms: Pick<Swarms, "admit" | "open" | "get" | "close">;
-  readonly pieces: Pick<PieceStore, "usage">;
+  readonly swarms: Pick<Swarms, "admit" | "open" | "get" | "close" | "isClaimed">;
+  readonly pieces: Pick<PieceStore, "usage" | "list">;
+  readonly source: Source;
   readonly files?: FileSource;
+}
+
+export interface SegmentedSubject {
+  readonly id: Digest;
+  readonly bytes: number;
+  /** Sets the IDs of the window's segments apart from those of other registries' windows. */
+  readonly scope: string;
 }
 
 export interface Segment extends ByteRange {
@@ -50,26 +67,54 @@ export class SegmentedFile {
   readonly #deps: SegmentedFileDeps;
   readonly #id: Digest;
   readonly #bytes: number;
+  readonly #scope: string;
   readonly #signal: AbortSignal;
   readonly #readers = new Map<string, { readonly position: number; readonly until: number }>();
   /** The segments that were opened with the origin as their source. */
   readonly #window = new Map<Digest, Segment>();
   /** The size of new segments in the window, or null while the whole file fits. */
   #size: number | null = null;
-  #sequential: SequentialReads | null = null;
+  /** True if a layer's registry is known to support range requests. */
+  #hasRanges = false;
+  readonly #sequential: SequentialReads;
 
   /** `signal` aborts when the supernode stops. */
   constructor(
     env: Env,
     deps: SegmentedFileDeps,
-    { id, bytes }: { readonly id: Digest; readonly bytes: number },
+    { id, bytes, scope }: SegmentedSubject,
     signal: AbortSignal,
   ) {
     this.#env = env;
     this.#deps = deps;
     this.#id = id;
     this.#bytes = bytes;
+    this.#scope = scope;
     this.#signal = signal;
+    this.#sequential = createSequentialReads(env.clock, bytes, signal);
+  }
+
+  /** True if a layer passes in segments, or nodes still share those. The whole would cost a copy. */
+  get isInSegments(): boolean {
+    const { pieces, swarms } = this.#deps;
+    if (swarms.get(this.#id) !== undefined) return false;
+    if (this.#size === null && this.#sharedSize(0) === undefined) return false;
+    return !pieces.list().some(({ digest, proved }) => proved && digest === this.#id);
+  }
+
+  /** Makes a layer pass through the window. */
+  useWindow({ ranges }: { readonly ranges: boolean }): void {
+    this.#size ??= segmentSizeFor(this.#deps.pieces.usage.bytesMax);
+    this.#hasRanges = ranges;
+  }
+
+  /** Deletes the segments of the window. */
+  discard(): void {
+    this.#sequential.retire();
+    for (const { swarm } of this.#openWindow()) {
+      swarm.membership.held.forget();
+      this.#deps.swarms.close(swarm);
+    }
   }
 
   /** Records a reader's position. The end of the file removes the reader. */
@@ -77,10 +122,10 @@ export class SegmentedFile {
     this.#readers.delete(reader);
     if (position < this.#bytes && this.#readers.size < readersMax) {
       this.#readers.set(reader, { position, until: this.#env.clock.monotonic() + readerMs });
-    } else if (this.#readerBefore(this.#bytes) === null) this.#sequential?.retire();
+    } else if (this.#readerBefore(this.#bytes) === null) this.#sequential.retire();
   }
 
-  /** Admits the caller to the swarm of the whole. Returns null if a file does not fit. */
+  /** Admits the caller to the swarm of the whole. Returns null if it does not fit. */
   async whole(caller: BlobRequest): Promise<Segment | null> {
     const { pieces, swarms } = this.#deps;
     if (isFileCaller(caller) && swarms.get(this.#id) === undefined) {
@@ -88,6 +133,7 @@ export class SegmentedFile {
       if (!mayFit || (await swarms.open(this.#id, this.#bytes)) === null) return null;
     }
     const admitted = await swarms.admit(caller, this.#bytes);
+    if (!admitted.ok && admitted.error.isFull) return null;
     if (!admitted.ok) throw new IoError("refused", admitted.error.message);
     const swarm = swarms.get(this.#id);
     if (swarm?.trust.opening === admitted.value.opening) {
@@ -99,9 +145,10 @@ export class SegmentedFile {
   /** Admits the caller to a segment with the byte at `offset`. Returns null if there is no space. */
   async segment(caller: BlobRequest, offset: number, bytesMax: number): Promise<Segment | null> {
     // A file that is read through a window does not start over when space becomes free.
-    const isSliding = this.#size !== null && this.#deps.swarms.get(this.#id) === undefined;
-    let held = isSliding ? null : await this.whole(caller);
-    if (held === null && isFileCaller(caller)) held = await this.#slide(caller, offset);
+    const isWhole = isFileCaller(caller) && this.#deps.swarms.get(this.#id) !== undefined;
+    const isSliding = this.#size !== null && !isWhole;
+    const held =
+      (isSliding ? null : await this.whole(caller)) ?? (await this.#slide(caller, offset));
     if (held === null || held.end - held.start <= bytesMax) return held;
     // Only the first request of a range read has no reader before it.
     if (offset > held.start && this.#readerBefore(offset) === null) {
@@ -117,7 +164,7 @@ export class SegmentedFile {
   }
 
   /** Moves the window to the offset. */
-  async #slide(caller: FileCaller, offset: number): Promise<Segment | null> {
+  async #slide(caller: BlobRequest, offset: number): Promise<Segment | null> {
     const { clock } = this.#env;
     const deadline = clock.monotonic() + waitMsMax;
     this.#size ??= segmentSizeFor(this.#deps.pieces.usage.bytesMax);
@@ -127,7 +174,7 @@ export class SegmentedFile {
       if (open === undefined && offset === 0) {
         this.#readers.set("", { position: 0, until: clock.monotonic() + gatherMs });
       }
-      const range = open ?? segmentAt(offset, size, this.#bytes);
+      const range = open ?? segmentAt(offset, this.#sharedSize(offset, size) ?? size, this.#bytes);
       const segment = await this.#fromOrigin(caller, range, 0);
       if (segment !== null) return segment;
       const window = this.#openWindow();
@@ -141,20 +188,28 @@ export class SegmentedFile {
     }
   }
 
+  /** Returns the largest size in which nodes have the segment at the offset. */
+  #sharedSize(offset: number, sizeMax = Number.POSITIVE_INFINITY): number | undefined {
+    return segmentSizes.find((size) => {
+      const id = this.#idOf(segmentAt(offset, size, this.#bytes), this.#scope);
+      return size <= sizeMax && this.#deps.swarms.isClaimed(id);
+    });
+  }
+
   async #fromOrigin(
-    caller: FileCaller,
+    caller: BlobRequest,
     { start, end }: ByteRange,
     overdraft: number,
   ): Promise<Segment | null> {
     const { files, swarms } = this.#deps;
-    if (files === undefined) return null;
+    if (isFileCaller(caller) && files === undefined) return null;
     const range = { start, end };
-    const id = this.#idOf(range, 0);
-    const isParallel = caller.info.ranges && !mayExpire(caller);
-    this.#sequential ??= createSequentialReads(this.#env.clock, files, this.#signal);
-    const origin = isParallel ? files : this.#sequential;
+    const id = this.#idOf(range, this.#scope);
     const swarm = await swarms.open(id, end - start, {
-      source: (onChanged) => partOf(createFileReads(origin, onChanged).read, range, isParallel),
+      source: (onChanged) =>
+        isFileCaller(caller) && files !== undefined
+          ? this.#partOfFile(files, caller, range, onChanged)
+          : this.#partOfLayer(caller, range),
       isCopy: false,
       isNeeded: () => this.#isInUse(range) || this.#isAwaited(range),
       overdraftBytes: overdraft,
@@ -165,14 +220,49 @@ export class SegmentedFile {
     return { ...range, swarm };
   }
 
+  #partOfFile(
+    files: FileSource,
+    caller: FileCaller,
+    part: ByteRange,
+    onChanged: () => void,
+  ): Source {
+    const isParallel = caller.info.ranges && !mayExpire(caller);
+    const inOrder: FileSource = {
+      stat: (file, signal) => files.stat(file, signal),
+      read: (file, info, { start, end }, signal) => {
+        const rest: RequestRest = (at, until) => files.read(file, info, this.#from(at), until);
+        return this.#sequential.read({ start, end: end ?? this.#bytes }, rest, signal);
+      },
+    };
+    return partOf(createFileReads(isParallel ? files : inOrder, onChanged).read, part, isParallel);
+  }
+
+  #partOfLayer({ credential }: BlobRequest, part: ByteRange): Source {
+    const { source } = this.#deps;
+    // A token may expire before the request for the last segment.
+    const isParallel = this.#hasRanges && credential === "";
+    const read: Source["read"] = (caller, range, signal) => {
+      if (isParallel) return source.read(caller, range, signal);
+      const rest: RequestRest = (at, until) => source.read(caller, this.#from(at), until);
+      return this.#sequential.read(range, rest, signal);
+    };
+    const isDelayed = (caller: BlobRequest): boolean => source.isDelayed?.(caller) === true;
+    return { ...partOf(read, part, isParallel), isDelayed };
+  }
+
+  #from(start: number): ByteRange {
+    return { start, end: this.#bytes };
+  }
+
   async #copy(caller: BlobRequest, from: Segment, offset: number, size: number) {
     const { swarms } = this.#deps;
     const range = segmentAt(offset, size, this.#bytes);
     const bytes = range.end - range.start;
     const part = { start: range.start - from.start, end: range.end - from.start };
     // A layer's swarm may reopen with another registry's content, which the copies must not mix.
-    const isFile = isFileCaller(caller);
-    const id = this.#idOf(range, isFile ? 0 : from.swarm.trust.opening);
+    const isFile = isFileId(from.swarm.membership.held.digest);
+    const id = this.#idOf(range, isFile ? this.#scope : String(from.swarm.trust.opening));
+    from.swarm.isCopied = true;
     const read: Source["read"] = async (_, wanted, signal) => {
       const swarm = isFile ? swarms.get(from.swarm.membership.held.digest) : from.swarm;
       return ok(readSwarm(swarm?.membership, wanted, signal));
@@ -188,8 +278,8 @@ export class SegmentedFile {
     return swarm === null ? null : { ...range, swarm };
   }
 
-  #idOf({ start, end }: ByteRange, opening: number): Digest {
-    const name = `${this.#id} ${opening} ${start} ${end}`;
+  #idOf({ start, end }: ByteRange, scope: string): Digest {
+    const name = `${this.#id} ${scope} ${start} ${end}`;
     return formatFileId(createHash("sha256").update(name).digest());
   }
 

@@ -102,6 +102,11 @@ export class SwarmStatistics<Member> {
     return origins.every((origin) => progress[origin] === last[origin]) ? last : nothing;
   }
 
+  /** Returns true if the member has reported receiving the whole blob. */
+  hasReceivedAll(member: Member): boolean {
+    return receivedBytes(this.#members.get(member)?.last ?? nothing) >= this.#bytes;
+  }
+
   /** Returns how many members are receiving the blob now, and their bytes so far. */
   inProgress(now: number): { readonly members: number; readonly bytes: number } {
     const found = { members: 0, bytes: 0 };

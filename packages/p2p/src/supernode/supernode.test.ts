@@ -1,6 +1,6 @@
 // A supernode with real exchanges, in simulated time.
 
-import { deepEqual, equal, match, ok } from "node:assert/strict";
+import { deepEqual, equal, ok } from "node:assert/strict";
 import { test } from "node:test";
 import { err, IoError } from "@sampan/env";
 import { createSimulatedWorld, type SimulatedWorld } from "@sampan/env/simulated";
@@ -461,11 +461,13 @@ scenario("blobs that all members have make room for others", async (cluster, wor
   const { bytesMax } = cluster.pieces.usage;
   const other = await cluster.pieces.open(computeDigest(Buffer.from("other")), bytesMax - 4 * MiB);
   equal(await (await node.enter(wantedAs(good, first))).complete, true);
-  const refused = await node.find(wantedAs(good, second));
-  ok(refused.type === "refused" && refused.status === 503);
-  match(refused.message, /no space/);
-  await world.env.clock.sleep(95_000);
-  equal((await node.find(wantedAs(good, second))).type, "found");
+  await world.env.clock.sleep(1_000);
+  const found = await node.find(wantedAs(good, second));
+  ok(found.type === "found" && found.ticket.length > 0);
+  // The node of this ticket has yet to enter, so its blob stays.
+  const third = cluster.source.putBlob("team/app", world.env.random.bytes(2 * MiB));
+  const inSegments = await node.find(wantedAs(good, third));
+  ok(inSegments.type === "found" && inSegments.ticket.length === 0);
   other.release();
   return [node];
 });

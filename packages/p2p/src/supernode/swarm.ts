@@ -8,7 +8,7 @@ import { type Trust, ticketLifeMs } from "../identity/identity.ts";
 import type { Source } from "../source/source.ts";
 import { isFileId } from "../wire/file-id.ts";
 import type { Link } from "../wire/link.ts";
-import type { BlobRequest } from "../wire/messages.ts";
+import type { BlobRequest, NodeId } from "../wire/messages.ts";
 import { Callers } from "./callers.ts";
 import { Members } from "./members.ts";
 import { PossessionCheck } from "./possession-check.ts";
@@ -32,8 +32,13 @@ export interface SwarmDeps {
   readonly onReceived: (link: Link, added: ReceivedBytes) => void;
 }
 
+/** An admitted node enters within this time, unless its client only asked for the size. */
+const enterMs = 10_000;
+
 export class Swarm {
   readonly membership: Membership;
+  /** True once the blob feeds segments, whose readers are not members. */
+  isCopied = false;
   readonly #env: Env;
   readonly #deps: SwarmDeps;
   readonly #callers = new Callers();
@@ -46,6 +51,8 @@ export class Swarm {
   readonly #openedAt: number;
   readonly #startedMs: number;
   #wantedAt: number;
+  /** Monotonic times by which the recently admitted nodes should have entered. */
+  readonly #expected = new Map<NodeId, number>();
   #repository = "";
   #ticketDueAt = 0;
   /** Counters at the last sweep, and the latest and best upload rates in bytes per millisecond. */
@@ -96,11 +103,28 @@ export class Swarm {
     return this.#wantedAt;
   }
 
+  /** True if the members have the whole blob, and no admitted node has yet to enter. */
+  get isDelivered(): boolean {
+    const { held } = this.membership;
+    // The digest is being checked, and a mismatch must reach the members.
+    if (this.isCopied || (held.have.isFull && !held.proved)) return false;
+    const holders = new Set<NodeId>();
+    for (const { link, have } of this.membership.neighbours()) {
+      // In a large swarm, members do not announce their pieces to a complete supernode.
+      if (!have.isFull && !this.#statistics.hasReceivedAll(link)) return false;
+      holders.add(link.node);
+    }
+    const now = this.#env.clock.monotonic();
+    for (const [node, until] of this.#expected) if (until > now && !holders.has(node)) return false;
+    return holders.size > 0;
+  }
+
   /**
    * Admits a client that the source has authorized. Returns false if its registry fails the proof
    * of possession.
    */
-  async admit(caller: BlobRequest): Promise<boolean> {
+  async admit(caller: BlobRequest, node?: NodeId): Promise<boolean> {
+    if (node !== undefined) this.#expected.set(node, this.#env.clock.monotonic() + enterMs);
     const hasBlob = await this.#possession.has(caller);
     if (!hasBlob) return false;
     if (!this.#possession.isSure && this.#ticketDueAt > 0) {
@@ -154,6 +178,7 @@ export class Swarm {
       this.#askMembers();
     }
     const now = this.#env.clock.monotonic();
+    for (const [node, until] of this.#expected) if (until <= now) this.#expected.delete(node);
     const moved = { read: traffic.source - this.#seen.read, sent: traffic.sent - this.#seen.sent };
     if (moved.read === 0 && this.isWaiting) this.#announceWait();
     const rate = moved.sent / Math.max(now - this.#seen.at, 1);

@@ -1,6 +1,7 @@
 // All swarms of a supernode. One opens at the first authorized request and closes when unused.
 
 import { type Env, err, errorCode, errorMessage, IoError, ok, type Result } from "@sampan/env";
+import { BoundedCache } from "@sampan/env/cache";
 import type { Digest } from "@sampan/oci/model";
 import type { Exchange, Membership, TrackerMessage } from "../exchange/exchange.ts";
 import type { FileSource } from "../files/file-source.ts";
@@ -10,7 +11,7 @@ import type { Refusal, Source } from "../source/source.ts";
 import { SourceDenylist } from "../source/source-denylist.ts";
 import { isFileId } from "../wire/file-id.ts";
 import type { Link } from "../wire/link.ts";
-import type { BlobRequest } from "../wire/messages.ts";
+import type { BlobRequest, NodeId } from "../wire/messages.ts";
 import { createFileReads } from "./file-reads.ts";
 import { createReadPools, type ReadPools } from "./source-fetch.ts";
 import type { SwarmStatus } from "./status.ts";
@@ -28,12 +29,20 @@ const idleMs = ticketLifeMs + clockSkewMs;
 const sweepMs = 2_000;
 /** A node that was admitted reports its progress within this time. */
 const startMs = 10_000;
+/** Members enter a swarm again within this time after the supernode has left it. */
+const reenterMs = 1_250;
+/** How long a blob that nodes already have waits for space, since its segments would cost a copy. */
+const spaceMs = 5_000;
+const pollMs = 100;
+
+/** `isFull` is set if the blob does not fit in the cache now. */
+export type Admission = Result<Trust, Refusal & { readonly isFull?: boolean }>;
 
 export interface SwarmsDeps extends Pick<SwarmDeps, "onReceived" | "origin"> {
   readonly source: Source;
   readonly files?: FileSource;
   readonly pieces: PieceStore;
-  readonly exchange: Pick<Exchange, "enter">;
+  readonly exchange: Pick<Exchange, "enter" | "isClaimed">;
   readonly createTicket: (digest: Digest, trust: Trust) => Uint8Array;
 }
 
@@ -56,16 +65,19 @@ export class Swarms {
   readonly #open = new Map<Digest, Swarm>();
   readonly #segments = new WeakMap<Swarm, SegmentOptions>();
   readonly #denylist: SourceDenylist;
+  /** Swarms that have just made room for others, and the monotonic time when members are back. */
+  readonly #displaced: BoundedCache<Digest, number>;
 
   constructor(env: Env, deps: SwarmsDeps) {
     this.#env = env;
     this.#deps = deps;
     this.#reads = createReadPools(env.clock);
     this.#denylist = new SourceDenylist(env.clock);
+    this.#displaced = new BoundedCache({ clock: env.clock, max: swarmsMax });
   }
 
   /** Admits a client that the source has authorized. Any error comes from the supernode itself. */
-  async admit(caller: BlobRequest, bytes: number): Promise<Result<Trust, Refusal>> {
+  async admit(caller: BlobRequest, bytes: number, node?: NodeId): Promise<Admission> {
     const { digest, registry } = caller;
     if (this.#denylist.has(registry, digest)) {
       return err(
@@ -77,10 +89,13 @@ export class Swarms {
       swarm = await this.#opened(digest, bytes);
     } catch (error) {
       if (errorCode(error) === null) throw error;
-      this.#env.log.warn("cannot open a swarm", { digest, error: errorMessage(error) });
-      return err(refusal(503, errorMessage(error)));
+      const isFull = errorCode(error) === "disk-full";
+      const fields = { digest, error: errorMessage(error) };
+      if (isFull) this.#env.log.info("a blob does not fit in the cache", fields);
+      else this.#env.log.warn("cannot open a swarm", fields);
+      return err({ ...refusal(503, errorMessage(error)), isFull });
     }
-    if (swarm.membership.held.bytes === bytes && (await swarm.admit(caller))) {
+    if (swarm.membership.held.bytes === bytes && (await swarm.admit(caller, node))) {
       void swarm.membership.complete.then((isWhole) => {
         if (isWhole) this.#deps.source.markProved?.(caller);
       });
@@ -107,6 +122,11 @@ export class Swarms {
 
   get(digest: Digest): Swarm | undefined {
     return this.#open.get(digest);
+  }
+
+  /** Returns true if a node has or downloads the blob, even if its swarm is closed here. */
+  isClaimed(digest: Digest): boolean {
+    return this.#deps.exchange.isClaimed(digest) || this.#displaced.peek(digest) !== undefined;
   }
 
   handleMessage(membership: Membership, link: Link, trackerMessage: TrackerMessage): void {
@@ -184,6 +204,9 @@ export class Swarms {
   }
 
   async #enter(digest: Digest, bytes: number, segment?: SegmentOptions): Promise<Swarm> {
+    // Without its members, the blob would be read from the source again.
+    const waitMs = (this.#displaced.peek(digest) ?? 0) - this.#env.clock.monotonic();
+    if (waitMs > 0) await this.#env.clock.sleep(waitMs);
     const held = await this.#hold(digest, bytes, segment?.overdraftBytes ?? 0);
     const { createTicket, exchange, onReceived } = this.#deps;
     const opening = 1 + this.#env.random.int(2 ** 32 - 1);
@@ -232,6 +255,8 @@ export class Swarms {
 
   /** Opens the blob in the piece store, closing idle swarms if space is needed. */
   async #hold(digest: Digest, bytes: number, overdraftBytes: number): Promise<HeldBlob> {
+    const { clock } = this.#env;
+    const deadline = clock.monotonic() + spaceMs;
     for (;;) {
       try {
         const held = await this.#deps.pieces.open(digest, bytes);
@@ -241,9 +266,12 @@ export class Swarms {
         held.release();
       } catch (error) {
         if (errorCode(error) !== "disk-full") throw error;
-        if (this.#closeUnwanted()) continue;
-        if (overdraftBytes === 0) throw error;
-        return await this.#deps.pieces.open(digest, bytes, overdraftBytes);
+        const canFit = bytes <= this.#deps.pieces.usage.bytesMax + overdraftBytes;
+        if (canFit && this.#closeUnwanted()) continue;
+        if (overdraftBytes > 0) return await this.#deps.pieces.open(digest, bytes, overdraftBytes);
+        const mayWait = canFit && !isFileId(digest) && this.isClaimed(digest);
+        if (!mayWait || clock.monotonic() >= deadline) throw error;
+        await clock.sleep(pollMs);
       }
     }
   }
@@ -254,11 +282,22 @@ export class Swarms {
     for (const swarm of this.#open.values()) {
       if (!mayClose(swarm.membership.held.digest)) continue;
       if (oldest !== null && swarm.wantedAt >= oldest.wantedAt) continue;
-      if (!(this.#segments.get(swarm)?.isNeeded() ?? this.#isWanted(swarm))) oldest = swarm;
+      if (!this.#isNeeded(swarm)) oldest = swarm;
     }
     if (oldest === null) return false;
+    const { digest } = oldest.membership.held;
+    if ([...oldest.membership.neighbours()].length > 0) {
+      this.#displaced.set(digest, this.#env.clock.monotonic() + reenterMs, reenterMs);
+    }
     this.close(oldest);
     return true;
+  }
+
+  /** A layer that its members have is not needed, because they can supply it again. */
+  #isNeeded(swarm: Swarm): boolean {
+    const segment = this.#segments.get(swarm);
+    if (segment !== undefined) return segment.isNeeded();
+    return this.#isWanted(swarm) && (isFileId(swarm.membership.held.digest) || !swarm.isDelivered);
   }
 
   #isWanted({ wantedAt }: Swarm): boolean {

@@ -17,6 +17,8 @@ export const allFeatures = [
   "files",
   /** Segments of what does not fit in a cache, and tickets for a download that has begun. */
   "segments",
+  /** Segments of a layer that does not fit in the supernode's cache, and `digest-mismatch`. */
+  "layer-segments",
   /** The `request` and `piece` messages, large data frames and data links. */
   "requests",
   ...codecs,

@@ -59,7 +59,9 @@ export type FileMessage =
       readonly registry: string;
       readonly reader: number;
       readonly position: number;
-    };
+    }
+  /** The segments of a layer do not add up to its digest. It needs the `layer-segments` feature. */
+  | { readonly type: "digest-mismatch"; readonly id: Digest; readonly registry: string };
 
 /** Refusals of `find-segment` after which the agent authorizes again, or retries. */
 export const noLeaseStatus = 410;
@@ -106,4 +108,5 @@ export const fileForms: Forms<FileMessage> = {
   "find-segment": form(66, { request, id: swarmId, registry: value, offset: u48, bytesMax: u48 }),
   "segment-found": form(67, { request, id: swarmId, start: u48, bytes: u48, ticket }),
   "read-position": form(68, { id: swarmId, registry: value, reader: u32, position: u48 }),
+  "digest-mismatch": form(69, { id: swarmId, registry: value }),
 };

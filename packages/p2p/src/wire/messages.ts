@@ -130,7 +130,7 @@ export type Message =
       readonly type: "found";
       readonly request: RequestNumber;
       readonly bytes: number;
-      /** Empty if `content` holds the blob. */
+      /** Empty if `content` holds the blob, or if there are only segments (`layer-segments`). */
       readonly ticket: Uint8Array;
       /** The whole blob if it has at most `inlineBytesMax` bytes, or else empty. */
       readonly content: Uint8Array;

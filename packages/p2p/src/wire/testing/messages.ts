@@ -119,6 +119,7 @@ export const sampleMessages: { readonly [Type in MessageType]: MessageOf<Type> }
     ticket: bytes,
   },
   "read-position": { type: "read-position", id: digest, registry: "a", reader: 1, position: 2 },
+  "digest-mismatch": { type: "digest-mismatch", id: digest, registry: "a" },
   "file-found": {
     type: "file-found",
     request,

@@ -1,0 +1,141 @@
+// Layers that do not fit in the supernode's cache, or not together.
+
+import assert from "node:assert/strict";
+import { randomBytes } from "node:crypto";
+import { test } from "node:test";
+import { IoError, ok } from "@sampan/env";
+import { computeDigest } from "@sampan/oci/model";
+import { allFeatures } from "../wire/features.ts";
+import { MiB } from "./testing/parts.ts";
+import { play, type VirtualAgent, type VirtualCluster } from "./testing/virtual-cluster.ts";
+
+/** Two segments. */
+const large = randomBytes(16 * MiB + 300_000);
+const digest = computeDigest(large);
+const small = large.subarray(0, MiB + 1);
+const smallDigest = computeDigest(small);
+const owner = { headers: { authorization: "Bearer good" } };
+
+function start(cluster: VirtualCluster, cacheBytes: number, features = allFeatures.slice()): void {
+  cluster.source.putBlob("library/app", large);
+  cluster.source.putBlob("library/app", small);
+  cluster.supernode("supernode", [], features, cacheBytes);
+}
+
+async function pull(node: VirtualAgent, content: Buffer, options = {}): Promise<void> {
+  const { body, status } = await node.get(computeDigest(content), options);
+  assert.equal(status, 200);
+  assert.ok(body.equals(content));
+}
+
+test("a large layer costs one response, also with a later node, and is served in an outage", async () => {
+  await play(async (cluster, clock) => {
+    start(cluster, MiB);
+    const { source } = cluster;
+    const { find } = source;
+    source.find = async (...given) => {
+      const found = await find(...given);
+      return found.ok ? ok({ ...found.value, ranges: false }) : found;
+    };
+    const a = cluster.agent("a");
+    await pull(a, large);
+    const cached = a.pieces.list().map((blob) => [blob.digest, blob.proved]);
+    assert.deepEqual(cached, [[digest, true]]);
+    assert.equal(a.agent.received().source, 0);
+    // This displaces the segments from the supernode.
+    await pull(a, small);
+    await clock.sleep(130_000);
+    await pull(cluster.agent("later", undefined, 16 * MiB), large);
+    const reads = source.asked.filter((asked) => asked.startsWith("read"));
+    assert.deepEqual(reads, [`read 0-${large.length}`, `read 0-${small.length}`]);
+    source.fault = () => {
+      throw new IoError("unreachable", "the registry is down");
+    };
+    await pull(a, small);
+  });
+});
+
+test("a range costs only its segment", async () => {
+  await play(async (cluster) => {
+    start(cluster, MiB);
+    const got = await cluster.agent("a").get(digest, { headers: { range: "bytes=-100" } });
+    assert.ok(got.body.equals(large.subarray(-100)));
+    assert.ok(cluster.source.sentBytes <= large.length - 16 * MiB);
+  });
+});
+
+for (const order of ["one after another", "all at once"]) {
+  test(`layers that do not fit together cost one copy if pulled ${order}`, async () => {
+    await play(async (cluster, clock) => {
+      start(cluster, 1.5 * MiB);
+      const layers = [0, 1, 2].map((index) => large.subarray(index * MiB, (index + 1) * MiB));
+      for (const layer of layers) cluster.source.putBlob("library/app", layer);
+      const pullImage = async (name: string): Promise<void> => {
+        const node = cluster.agent(name);
+        if (order === "all at once") await Promise.all(layers.map((layer) => pull(node, layer)));
+        else for (const layer of layers) await pull(node, layer).then(() => clock.sleep(1_000));
+      };
+      await Promise.all(["a", "b"].map(pullImage));
+      await clock.sleep(5_000);
+      await pullImage("later");
+      assert.ok(cluster.source.sentBytes < 3.1 * MiB, `${cluster.source.sentBytes} bytes`);
+    });
+  });
+}
+
+test("a malicious registry's clients get no segment of a private layer", async () => {
+  await play(async (cluster) => {
+    start(cluster, MiB);
+    const { source } = cluster;
+    source.close("library/app", owner.headers.authorization);
+    source.putFalseBlob("evil/app", smallDigest, Buffer.alloc(small.length));
+    const holder = cluster.agent("holder");
+    await pull(holder, small, owner);
+    assert.equal((await holder.get(smallDigest)).status, 401);
+    const path = `/v2/evil/app/blobs/${smallDigest}?ns=evil.example`;
+    for (const node of [holder, cluster.agent("other")]) {
+      const part = await node.get(smallDigest, { path, headers: { range: "bytes=100-199" } });
+      assert.ok(part.body.equals(Buffer.alloc(100)));
+      await assert.rejects(node.get(smallDigest, { path }));
+    }
+    await pull(cluster.agent("later"), small, owner);
+  });
+});
+
+for (const cache of ["empty", "in use"]) {
+  test(`wrong segments complete no response and are read again if the agent's cache is ${cache}`, async () => {
+    await play(async (cluster, clock) => {
+      start(cluster, MiB);
+      cluster.source.putFalseBlob("library/app", smallDigest, Buffer.alloc(small.length));
+      const node = cluster.agent("a", undefined, 2 * MiB);
+      if (cache === "in use") await node.pieces.open(digest, 2 * MiB);
+      await assert.rejects(node.get(smallDigest));
+      cluster.source.putBlob("library/app", small);
+      await clock.sleep(100);
+      await pull(cluster.agent("b"), small);
+    });
+  });
+}
+
+test("the agent reads the layer itself if the supernode gets no segment", async () => {
+  await play(async (cluster) => {
+    start(cluster, MiB);
+    // Only the supernode asks for the whole layer in one request.
+    cluster.source.fault = (asked) => {
+      if (asked === `read 0-${5 * MiB}`) throw new IoError("unreachable", "no route");
+    };
+    const layer = large.subarray(0, 5 * MiB);
+    cluster.source.putBlob("library/app", layer);
+    const node = cluster.agent("a");
+    await pull(node, layer);
+    assert.equal(node.agent.received().source, layer.length);
+  });
+});
+
+test("an older supernode refuses the layer, so that the runtime falls back", async () => {
+  await play(async (cluster) => {
+    const older = allFeatures.filter((feature) => feature !== "layer-segments");
+    start(cluster, MiB, older);
+    assert.ok((await cluster.agent("a").get(smallDigest)).status >= 500);
+  });
+});
