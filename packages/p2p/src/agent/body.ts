@@ -80,7 +80,9 @@ export async function* readBody(
     if (error.code === "disk-full" && position === range.start && hasSegments) {
       const all = readSegments(env, deps, request, signal);
       const onMismatch = (): void => deps.segments.reportMismatch(wanted);
-      return yield* isWhole(request) ? verifyRest(deps, request, { sent: 0, onMismatch }, all) : all;
+      return yield* isWhole(request)
+        ? verifyRest(deps, request, { sent: 0, onMismatch }, all)
+        : all;
     }
     const fields = { digest: wanted.digest, position, code: error.code, reason: error.message };
     if (position > range.start && spoiltCodes.has(error.code)) {
