@@ -103,7 +103,7 @@ test("a malicious registry's clients get no segment of a private layer", async (
 });
 
 for (const cache of ["empty", "in use"]) {
-  test(`wrong segments complete no response and are read again if the agent's cache is ${cache}`, async () => {
+  test(`wrong segments fail the response and are read again if the cache is ${cache}`, async () => {
     await play(async (cluster, clock) => {
       start(cluster, MiB);
       cluster.source.putFalseBlob("library/app", smallDigest, Buffer.alloc(small.length));
