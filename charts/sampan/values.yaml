@@ -386,6 +386,8 @@ p2p:
     exposeMetrics: false
     # Number or percentage of agents that an upgrade replaces at a time.
     maxUnavailable: 10%
+    # Start each new pod beside the old one, so that the mirror's port stays open. A node needs room for both.
+    surge: true
     # More settings by their names in the configuration reference, such as `uploadLimit`.
     settings: {}
     # Requests and limits of the container.

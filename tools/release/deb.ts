@@ -51,7 +51,7 @@ export function buildDeb(release: Release): void {
 
 function stageContents({ root, staged }: Release, folder: string): void {
   const read = (path: string) => readFileSync(join(root, path), "utf8");
-  for (const unit of units) {
+  for (const unit of [...units, "sampan-agent.socket"]) {
     // An installation from npm may come first on the PATH.
     const text = read(`deploy/systemd/${unit}`).replace("/usr/bin/env sampan", "/usr/bin/sampan");
     write(join(folder, "lib/systemd/system", unit), text);
@@ -96,6 +96,7 @@ function stageControl({ root, version, arch, glibc }: Release, folder: string): 
     size: String(kibibytes),
     glibc,
     units: units.join(" "),
+    unitsButAgent: units.filter((unit) => unit !== "sampan-agent.service").join(" "),
     conffiles: conffiles.join(" "),
   };
   for (const name of ["control", ...scripts]) {

@@ -28,8 +28,11 @@ function supervise(args) {
   for (const signal of /** @type {const} */ (["SIGHUP", "SIGINT", "SIGTERM"])) {
     process.on(signal, () => child.kill(signal));
   }
+  // The standard streams are followed by the sockets that systemd has passed, if any.
+  const sockets = process.env.LISTEN_PID === String(process.pid) ? Number(process.env.LISTEN_FDS) || 0 : 0;
+  const stdio = Array.from({ length: 3 + sockets }, (_, descriptor) => descriptor);
   // In its own session the child gets a terminal's Ctrl-C once. A second one would skip the drain.
-  const child = spawn(process.execPath, args, { stdio: "inherit", detached: true });
+  const child = spawn(process.execPath, args, { stdio, detached: true });
   child.on("error", (error) => {
     process.stderr.write(`sampan: cannot start the agent: ${error.message}\n`);
     process.exit(1);

@@ -5,6 +5,7 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { readFile } from "node:fs/promises";
 import { createRequire } from "node:module";
+import { text } from "node:stream/consumers";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
 
@@ -34,6 +35,13 @@ test("the supervisor forwards a stop signal and the exit code", async () => {
 
 test("the supervisor exits with 137 if the child is killed", async () => {
   deepEqual(await once(supervised('process.kill(process.pid, "SIGKILL")'), "exit"), [137, null]);
+});
+
+test("the supervisor passes on the descriptors that systemd has passed", async () => {
+  const supervisor = 'require(process.argv[1]).supervise(["-e", "fs.writeSync(3, `passed`)"])';
+  const script = 'LISTEN_PID=$$ LISTEN_FDS=1 exec "$@" 3>&1';
+  const shell = spawn("sh", ["-c", script, "sh", process.execPath, "-e", supervisor, path]);
+  equal(await text(shell.stdout), "passed");
 });
 
 const needsProc = { skip: process.platform !== "linux" && "needs Linux" };

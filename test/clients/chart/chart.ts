@@ -99,6 +99,24 @@ async function prepare({ folder, atEnd }: Bench): Promise<readonly Check[]> {
       },
     },
     {
+      name: "starts an agent beside the old one, unless surge is off",
+      run: async () => {
+        const updateOf = async (values: string) => {
+          const p2p = "p2p.enabled=true,p2p.agent.exposeMetrics=true,p2p.agent.maxUnavailable=3";
+          const manifests = await render("sampan", `--set=${p2p},${values}`);
+          assert.deepEqual(await problemsOf(manifests), []);
+          const agents = manifests.find(({ kind }) => kind === "DaemonSet");
+          // The scheduler keeps two pods that declare the same port off one node.
+          assert.deepEqual(fieldsNamed("containerPort", agents), []);
+          return fieldsNamed("rollingUpdate", agents);
+        };
+        for (const values of ["p2p.agent.surge=true", "p2p.agent.surge=null"]) {
+          assert.deepEqual(await updateOf(values), [{ maxSurge: 3, maxUnavailable: 0 }]);
+        }
+        assert.deepEqual(await updateOf("p2p.agent.surge=false"), [{ maxUnavailable: 3 }]);
+      },
+    },
+    {
       name: "grows PD to five members only from three that are ready",
       run: async () => {
         const five = [...withLookups, "--set=kv.enabled=true,kv.pd.replicas=5"];

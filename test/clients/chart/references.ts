@@ -112,12 +112,13 @@ function podProblems(workload: Workload): string[] {
       .map(({ name }) => `there is no volume ${name}`),
     ...["httpGet", "tcpSocket"]
       .flatMap((probe) => fieldsNamed<{ port: string | number }>(probe, containers))
-      .filter(({ port }) => typeof port === "string" || !pod.hostNetwork)
       .flatMap(({ port }) => portProblems(port, workload)),
   ];
 }
 
-function portProblems(wanted: string | number, { manifest, containers }: Workload): string[] {
+function portProblems(wanted: string | number, { manifest, pod, containers }: Workload): string[] {
+  // On the host's network, a declared port would keep a second pod off the node.
+  if (pod.hostNetwork && typeof wanted === "number") return [];
   const ports = containers.flatMap((container) => container.ports ?? []);
   const exists = ports.some((port) => port.name === wanted || port.containerPort === wanted);
   return exists ? [] : [`${titleOf(manifest)} has no port ${wanted}`];

@@ -119,6 +119,8 @@ function renderGroup(values: readonly Value[], more: readonly string[] = []): st
 function isRequired(value: Value): boolean {
   // An upgrade from 0.2.0 with --reuse-values lacks this group.
   if (value.path.startsWith("configuration")) return false;
+  // One from 0.3.0 lacks this value.
+  if (value.path === "p2p.agent.surge") return false;
   return value.members.length > 0 || (typeof value.default !== "object" && value.default !== "");
 }
 

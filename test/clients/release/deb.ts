@@ -44,11 +44,11 @@ export async function checkDebServices(release: ReleaseUnderTest): Promise<void>
 async function useServices(sh: Shell): Promise<void> {
   const eventually = (script: string) => waitFor(script, () => sh(script));
   const running = () =>
-    sh(
-      "systemctl list-units --state=active,activating --plain --no-legend 'sampan*' | cut -d. -f1 | xargs",
-    );
+    sh(`systemctl list-units --state=active,activating --plain --no-legend 'sampan*' |
+cut -d. -f1 | uniq | xargs`);
   const enabled = () => sh("find /etc/systemd -name 'sampan*'");
-  const invocation = () => sh("systemctl show --property=InvocationID sampan-registry");
+  const invocation = (unit = "sampan-registry") =>
+    sh(`systemctl show --property=InvocationID ${unit}`);
   const expectData = async () => {
     match(await eventually(`${asAdmin} project list`), /team-a/);
     equal(await eventually("sampan kv get hello"), "world");
@@ -71,12 +71,20 @@ async function useServices(sh: Shell): Promise<void> {
     "runuser -u sampan -- sampan supernode token --data /var/lib/sampan",
   );
   const agent = `SUPERNODES=127.0.0.1:8002\nSAMPAN_JOIN_TOKEN=${/join_\S+/.exec(command)?.[0]}`;
-  await sh(`echo '${agent}' >>/etc/sampan/agent.env; systemctl start sampan-agent`);
+  await sh(`echo '${agent}' >>/etc/sampan/agent.env; systemctl enable --now sampan-agent`);
   await eventually("journalctl --unit=sampan-agent | grep 'joined the cluster'");
 
   const before = await invocation();
+  const agentBefore = await invocation("sampan-agent");
+  const socket = await invocation("sampan-agent.socket");
+  match(socket, /=\w+/);
   await sh(upgrade);
   notEqual(await invocation(), before);
+  notEqual(await invocation("sampan-agent"), agentBefore);
+  equal(await invocation("sampan-agent.socket"), socket);
+  await sh("systemctl stop sampan-agent");
+  await eventually("! systemctl is-active sampan-agent.socket");
+  await sh("systemctl start sampan-agent");
   equal(await running(), "sampan-agent sampan-kv sampan-registry");
   await expectData();
 

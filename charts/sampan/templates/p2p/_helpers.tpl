@@ -75,12 +75,18 @@ args:
   - setup
   - containerd
   - {{ last . }}
+  {{- if not $isCheck }}
+  - --after=/run/handover/active
+  {{- end }}
   - --mirror=127.0.0.1:{{ int $.Values.p2p.agent.ports.mirror }}
   {{- with $containerd.config }}
   - {{ printf "--config=%s" . | quote }}
   {{- end }}
 {{- /* The paths in containerd's configuration must mean the same inside the container. */}}
 volumeMounts:
+  {{- if not $isCheck }}
+  - {name: handover, mountPath: /run/handover, readOnly: true}
+  {{- end }}
   {{- range $index, $path := $containerd.directories }}
   - {name: containerd-{{ $index }}, mountPath: {{ quote $path }}, readOnly: {{ $isCheck }}}
   {{- end }}

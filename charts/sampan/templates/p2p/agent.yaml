@@ -14,7 +14,13 @@ spec:
     matchLabels: {{- include "sampan.selectorLabels" $component | nindent 6 }}
   updateStrategy:
     rollingUpdate:
+      {{- /* With --reuse-values, the values of an earlier chart have no `surge`. */}}
+      {{- if eq (toString $agent.surge) "false" }}
       maxUnavailable: {{ toJson $agent.maxUnavailable }}
+      {{- else }}
+      maxSurge: {{ toJson $agent.maxUnavailable }}
+      maxUnavailable: 0
+      {{- end }}
   template:
     metadata:
       labels: {{- merge (include "sampan.labels" $component | fromYaml) ($agent.podLabels | default dict) | include "sampan.stringMap" | nindent 8 }}
@@ -63,21 +69,17 @@ spec:
             - name: SAMPAN_PIECES_ADDRESS
               value: "[$(NODE_IP)]:{{ int $ports.pieces }}"
             {{- $admin := printf "%s:%d" ($agent.exposeMetrics | ternary "" "127.0.0.1") (int $ports.admin) }}
-            {{- $settings := dict "listen" (printf "127.0.0.1:%d" (int $ports.mirror)) "piecesListen" (printf ":%d" (int $ports.pieces)) "adminListen" $admin "insecureListen" $agent.exposeMetrics "cache" $agent.cache "diskReserve" ($p2p.diskReserve | default "17%") }}
+            {{- $settings := dict "listen" (printf "127.0.0.1:%d" (int $ports.mirror)) "piecesListen" (printf ":%d" (int $ports.pieces)) "adminListen" $admin "insecureListen" $agent.exposeMetrics "handover" "/run/handover" "cache" $agent.cache "diskReserve" ($p2p.diskReserve | default "17%") }}
             {{- with $agent.runtimeSocket }}
             {{- if not (regexMatch "^(/[^/]+){2,}$" .) }}{{ fail "p2p.agent.runtimeSocket must be an absolute path, such as /run/containerd/containerd.sock" }}{{ end }}
             {{- $_ := set $settings "runtimeSocket" (printf "/run/runtime/%s" (base .)) }}
             {{- end }}
             {{- include "sampan.p2p.env" (list . "agent" $settings) | trim | nindent 12 }}
-          # The scheduler holds a new pod back until the one with this port has undone its setup.
-          ports:
-            - {name: pieces, containerPort: {{ int $ports.pieces }}}
-            {{- if $agent.exposeMetrics }}
-            - {name: metrics, containerPort: {{ int $ports.admin }}}
-            {{- end }}
-          # The admin port opens when the node has joined, which takes a running supernode.
+          # No port is declared, because the scheduler would not place the next pod beside this one.
+          # The admin port may be the previous pod's, so only a file shows that this one is ready.
+          # Joining takes a running supernode.
           startupProbe:
-            httpGet: {host: 127.0.0.1, path: /healthz, port: {{ int $ports.admin }}}
+            exec: {command: [test, -e, /run/handover/ready]}
             periodSeconds: 2
             timeoutSeconds: 5
             failureThreshold: 900
@@ -86,12 +88,12 @@ spec:
             timeoutSeconds: 5
             failureThreshold: 6
           readinessProbe:
-            httpGet: {host: 127.0.0.1, path: /readyz, port: {{ int $ports.admin }}}
-            periodSeconds: 5
+            exec: {command: [test, -e, /run/handover/ready]}
             timeoutSeconds: 5
           resources: {{- toYaml $agent.resources | nindent 12 }}
           volumeMounts:
             - {name: data, mountPath: /var/lib/sampan}
+            - {name: handover, mountPath: /run/handover}
             - {name: join-keys, mountPath: /etc/sampan/join-keys, readOnly: true}
             {{- if $agent.runtimeSocket }}
             - {name: runtime, mountPath: /run/runtime, readOnly: true, mountPropagation: HostToContainer}
@@ -99,14 +101,17 @@ spec:
             {{- include "sampan.outboundMounts" . | nindent 12 }}
             {{- with $p2p.extraVolumeMounts }}{{ toYaml . | nindent 12 }}{{ end }}
         {{- if $p2p.containerd.enabled }}
-        # Restores containerd's files whenever the pod ends. It is a container of its own, so that
-        # the agent, which listens on the network, cannot write them.
+        # Restores containerd's files when the node's last pod ends. It is a container of its own, so
+        # that the agent, which listens on the network, cannot write them.
         - name: setup-containerd
           {{- include "sampan.p2p.setupContainer" (list . "--until-stopped") | nindent 10 }}
         {{- end }}
       volumes:
         - name: data
           hostPath: {path: {{ quote $agent.hostPath }}, type: DirectoryOrCreate}
+        # In memory, because an agent must also start on a full disk.
+        - name: handover
+          emptyDir: {medium: Memory}
         {{- with $agent.runtimeSocket }}
         # The runtime replaces its socket when it restarts, so the directory is mounted.
         - name: runtime
@@ -140,6 +145,6 @@ spec:
   clusterIP: None
   selector: {{- include "sampan.selectorLabels" $component | nindent 4 }}
   ports:
-    - {name: metrics, port: {{ int $ports.admin }}, targetPort: metrics}
+    - {name: metrics, port: {{ int $ports.admin }}, targetPort: {{ int $ports.admin }}}
 {{- end }}
 {{- end }}

@@ -67,7 +67,10 @@ const groups: readonly (readonly [heading: string, names: readonly (Name | RegEx
     ],
   ],
   ["HTTP proxy:", [/^proxy/]],
-  ["Process and logs:", ["workers", "drainTimeout", /^log/, "accessLog", "harborMetrics"]],
+  [
+    "Process and logs:",
+    ["workers", "drainTimeout", "handover", /^log/, "accessLog", "harborMetrics"],
+  ],
 ];
 
 type Entry = [name: string, setting: SettingsTable[string]];

@@ -51,7 +51,7 @@ export async function runAgentProcess(
     run.showJoined(joined.value);
     return;
   }
-  const ended = await runAgent(env, role, signal);
+  const ended = await runAgent(env, { ...role, environment: terminal.environment }, signal);
   await env.tracer?.close();
   if (ended.ok) env.log.info("stopped");
   env.flush();

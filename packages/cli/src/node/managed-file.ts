@@ -67,6 +67,11 @@ export async function composeFile({ path, compose }: FilePlan): Promise<string> 
   });
 }
 
+/** Returns the text that Sampan has written, or null if it has not, or has restored the file. */
+export async function readWritten(path: string): Promise<string | null> {
+  return await readIfThere(notePath(await realpath(path).catch(() => path)));
+}
+
 /** Restores the original byte for byte. Returns null if Sampan has not written the file. */
 export async function restoreFile(
   path: string,

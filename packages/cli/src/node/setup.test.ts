@@ -85,6 +85,49 @@ test("--until-stopped undoes the change, also that of a killed process", async (
   match((await world.run(...words, "--until-stopped", "--undo")).err, /--undo.*--until-stopped/);
 });
 
+/** Starts the setup of a pod whose agent has taken over if `after` exists. */
+async function startShared(context: TestContext, world: World, after: string) {
+  const terminal = createTestTerminal({ environment: {}, root: world.folder });
+  const flags = [...configOf(world), "--until-stopped", `--after=${after}`];
+  const ended = main(["agent", "setup", "containerd", ...flags], terminal);
+  context.after(() => terminal.stop());
+  await terminal.printed("waiting for");
+  const stop = async (): Promise<void> => {
+    terminal.stop();
+    equal(await ended, 0);
+  };
+  return { terminal, stop };
+}
+
+test("with --after, the last process to stop undoes the change", async (context) => {
+  const world = await createWorld(context);
+  await mkdir(join(world.folder, "certs.d", "_default"), { recursive: true });
+  const old = await startShared(context, world, world.folder);
+  await old.terminal.printed("wrote");
+  const next = await startShared(context, world, join(world.folder, "never"));
+  await old.stop();
+  match(await readFile(world.hosts, "utf8"), /127\.0\.0\.1:4001/);
+  await next.stop();
+  deepEqual(await readdir(join(world.folder, "certs.d", "_default")), []);
+  match((await world.run("containerd", ...configOf(world), "--after=x")).err, /--until-stopped/);
+});
+
+test("with --after, the change of a process without it is left, or made again", async (context) => {
+  const world = await createWorld(context);
+  const words = ["containerd", ...configOf(world)];
+  await world.run(...words);
+  await (await startShared(context, world, join(world.folder, "never"))).stop();
+  match(await readFile(world.hosts, "utf8"), /127\.0\.0\.1:4001/);
+
+  const next = await startShared(context, world, world.folder);
+  await next.terminal.printed("already up to date");
+  await world.run(...words, "--undo");
+  await next.terminal.printed("wrote");
+  match(await readFile(world.hosts, "utf8"), /127\.0\.0\.1:4001/);
+  await next.stop();
+  deepEqual(await readdir(world.folder), ["config.toml"]);
+});
+
 test("containerd: existing mirrors stay first and are restored byte for byte", async (context) => {
   const world = await createWorld(context);
   const before = Buffer.from(

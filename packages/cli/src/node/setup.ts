@@ -34,6 +34,7 @@ interface SetupOptions extends RuntimeOptions {
   readonly undo?: boolean;
   readonly dryRun?: boolean;
   readonly untilStopped?: boolean;
+  readonly after?: string;
 }
 
 export function addSetup(agent: Command, terminal: Terminal): void {
@@ -54,6 +55,11 @@ export function addSetup(agent: Command, terminal: Terminal): void {
     .option("--undo", "restore the original configuration")
     .option("--dry-run", "show what would change, without changing it")
     .option("--until-stopped", "keep running, and undo the change at Ctrl-C or SIGTERM")
+    .option(
+      "--after <FILE>",
+      "with --until-stopped: make the change once FILE exists, and keep it until the last " +
+        "process with this flag stops",
+    )
     .addHelpText("after", examples)
     .action(async (name: string, options: SetupOptions) => {
       warnOfUnusedOptions(terminal, name, options);
@@ -117,7 +123,7 @@ async function setUp(
   const request = setupRequestOf(terminal, options);
   if (options.untilStopped === true) {
     rejectUnused({ "--undo": options.undo, "--dry-run": options.dryRun }, "with --until-stopped");
-  }
+  } else rejectUnused({ "--after": options.after }, "without --until-stopped");
   if (options.undo === true) {
     const flags = { "--registry": options.registry };
     warnUnused(terminal, flags, "with --undo, which restores the whole file");
@@ -127,6 +133,11 @@ async function setUp(
   // The handlers are installed before the write, so that an early signal is undone too.
   const stop = options.untilStopped === true ? terminal.stopSignal() : null;
   const { file, notes } = await runtime.plan(request);
+  if (file !== null && stop !== null && options.after !== undefined) {
+    const { shareSetup } = await import("./shared-setup.ts");
+    await shareSetup(terminal, { file, notes, after: options.after }, stop);
+    return;
+  }
   if (file !== null && options.dryRun === true) {
     const text = Buffer.from(await composeFile(file), "latin1").toString();
     terminal.out(`would write ${file.path}:\n\n${text.replace(/^(?=.)/gm, "  ")}\n`);

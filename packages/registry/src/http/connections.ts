@@ -84,6 +84,18 @@ export class Connections {
     if (server.listenerCount("checkContinue") > 0) server.prependListener("checkContinue", enter);
   }
 
+  get size(): number {
+    return this.#queues.size;
+  }
+
+  /** Returns true if a request is in flight, or a connection has yet to send its first. */
+  isBusy(): boolean {
+    for (const [socket, { isFresh }] of this.#queues) {
+      if (isFresh || this.current(socket) !== null) return true;
+    }
+    return false;
+  }
+
   /** Returns the exchange that the connection is currently reading or writing, or null. */
   current(socket: Socket): Exchange | null {
     return this.#inFlight(socket)[0] ?? null;

@@ -9,11 +9,12 @@ import type { Closers } from "../closers.ts";
 import type { AgentConfig } from "../config/agent-settings.ts";
 import { type Address, formatAddress, isLoopback } from "../config/config.ts";
 import { watchFilesUntilClosed } from "../file-watch.ts";
-import { listen } from "../http/listener.ts";
+import type { ClientPorts } from "./restart/client-ports.ts";
 
 export interface ProxyPortDeps {
   readonly config: AgentConfig;
   readonly address: Address;
+  readonly ports: ClientPorts;
   readonly files: FileSource;
   readonly filesFromSwarm: FileSource;
 }
@@ -21,7 +22,7 @@ export interface ProxyPortDeps {
 /** The error is one line for the operator. */
 export async function openProxyPort(
   env: Env,
-  { config, address, files, filesFromSwarm }: ProxyPortDeps,
+  { config, address, ports, files, filesFromSwarm }: ProxyPortDeps,
   closers: Closers,
 ): Promise<Result<Address, string>> {
   const loop = variableThatNames(address, process.env);
@@ -43,14 +44,14 @@ export async function openProxyPort(
       certsDir: config.certsDir,
     },
   );
-  const port = await listen(env, proxy.server, { address, flag: "--proxy-listen" });
+  const port = await ports.serve(proxy.server, { address, flag: "--proxy-listen" });
   if (!port.ok) return port;
   closers.add("proxy port", async () => {
-    await port.value.drain(config.drainTimeout);
+    await ports.close();
     proxy.close();
   });
-  env.log.info("the HTTP proxy is listening", { address: formatAddress(port.value.address) });
-  return ok(port.value.address);
+  env.log.info("the HTTP proxy is listening", { address: formatAddress(port.value) });
+  return port;
 }
 
 /** Returns the proxy variable that points to the address, as it does if it is set for a whole host. */

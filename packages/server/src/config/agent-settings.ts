@@ -134,6 +134,13 @@ export const agentSettings = {
       "immediately. The container runtime fetches interrupted downloads from the upstream " +
       "registry.",
   }),
+  handover: optional(directory, {
+    absent: "a second agent on the same data directory is an error",
+    description:
+      "Take over from a running agent without closing its ports. Both agents need this setting. " +
+      "The value is a directory of this process alone. In it, the file `ready` exists while the " +
+      "agent serves or stands by, and `active` once it has the data directory.",
+  }),
   ...proxySettings,
   ...logSettings,
 } as const;

@@ -17,6 +17,7 @@
 //     cluster/      the P2P cluster's keys (@sampan/p2p/identity)
 //     supernode     the supernode's advertised HOST:PORT; for an agent, those of all supernodes
 //     pieces/       the piece cache of a supernode or agent; may be deleted
+//     handover.sock where the next agent waits for this one (agent/restart/handover.ts)
 //     tmp/          temporary files, such as downloads of the advisory feed; may be deleted
 //
 // Crash safety. FORMAT is written after the subdirectories are durable. If it is missing, nothing

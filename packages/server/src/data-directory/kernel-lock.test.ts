@@ -50,7 +50,7 @@ test("only one container holds a data directory, until it is killed", async (con
 });
 
 test("a missing flock program is not mistaken for a conflict", async () => {
-  deepEqual(await lockInKernel(tmpdir(), "no-flock"), {
+  deepEqual(await lockInKernel(tmpdir(), { program: "no-flock" }), {
     type: "unavailable",
     reason: "no-flock is not installed; install util-linux",
   });

@@ -17,23 +17,33 @@ export type KernelLock =
   | { readonly type: "unavailable"; readonly reason: string };
 
 /** `release` is idempotent. Throws if the directory cannot be opened. */
-export async function lockInKernel(directory: string, program = "flock"): Promise<KernelLock> {
+export async function lockInKernel(
+  directory: string,
+  {
+    program = "flock",
+    isShared = false,
+  }: { readonly program?: string; readonly isShared?: boolean } = {},
+): Promise<KernelLock> {
   const descriptor = openSync(directory, "r");
   let isOpen = true;
   const release = (): void => {
     if (isOpen) closeSync(descriptor);
     isOpen = false;
   };
-  const failure = await runFlock(program, descriptor);
+  const failure = await runFlock(program, isShared ? "-sn" : "-xn", descriptor);
   if (failure === null) return { type: "held", release };
   release();
   return failure;
 }
 
 /** Returns null if the descriptor is now locked. */
-async function runFlock(program: string, descriptor: number): Promise<KernelLock | null> {
+async function runFlock(
+  program: string,
+  flags: string,
+  descriptor: number,
+): Promise<KernelLock | null> {
   try {
-    const child = spawn(program, ["-xn", "3"], {
+    const child = spawn(program, [flags, "3"], {
       stdio: ["ignore", "ignore", "pipe", descriptor],
       env: { PATH: ["/usr/bin", "/bin", process.env["PATH"]].filter(Boolean).join(":") },
     });

@@ -2,6 +2,7 @@
 
 import type { Server } from "node:http";
 import { isIP, type Server as NetServer } from "node:net";
+import { setImmediate as nextTurn } from "node:timers/promises";
 import { type Env, err, errorCode, errorMessage, ok, type Result } from "@sampan/env";
 import { Connections } from "@sampan/registry/http/connections";
 import { type Address, formatAddress } from "../config/config.ts";
@@ -11,19 +12,25 @@ export interface Listener {
   readonly address: Address;
   /** Stops accepting connections, waits for in-flight requests, then closes the rest. */
   drain(timeoutMs: number): Promise<void>;
+  /** True if a request is in flight, or a new connection has yet to send one. */
+  isBusy(): boolean;
+  /** Resolves when no connection waits to be accepted. Closing the socket would reset those. */
+  acceptQueued(): Promise<void>;
 }
 
 export interface ListenOptions {
   readonly address: Address;
   /** The flag that sets the address, for error messages. */
   readonly flag: string;
+  /** Lets other processes of this user listen on the same port (SO_REUSEPORT). */
+  readonly reusePort?: boolean;
 }
 
 /**
  * Connections that wait to be accepted. Beyond Node's default of 511, the kernel would drop those of a
  * burst, and their clients would try again only after 1, 3 and 7 seconds.
  */
-const backlog = 4096;
+export const backlog = 4096;
 
 /**
  * The server's request handlers must already be attached. The error is one line for the operator.
@@ -37,7 +44,8 @@ export async function listen(
   const connections = new Connections(server);
   const failure = await new Promise<unknown>((resolve) => {
     server.once("error", resolve);
-    server.listen({ port, backlog, ...(host === "" ? {} : { host }) }, () => {
+    const where = { port, backlog, reusePort: options.reusePort === true };
+    server.listen({ ...where, ...(host === "" ? {} : { host }) }, () => {
       server.off("error", resolve);
       resolve(null);
     });
@@ -46,17 +54,38 @@ export async function listen(
 
   const bound = server.address();
   const actual = typeof bound === "object" && bound !== null ? bound.port : port;
-  return ok({
-    address: { host, port: actual },
-    drain: (timeoutMs) => drain(env, { server, connections }, timeoutMs),
-  });
+  return ok({ address: { host, port: actual }, ...controlsOf(env, { server, connections }) });
 }
 
-/** Takes over a listening socket that another process has sent. Returns the `drain` function. */
-export function listenOn(env: Env, server: Server, socket: NetServer): Listener["drain"] {
+/** Takes over a socket that already listens, such as one that another process has sent. */
+export function listenOn(env: Env, server: Server, socket: NetServer): Omit<Listener, "address"> {
   const connections = new Connections(server);
   server.listen(socket, backlog);
-  return (timeoutMs) => drain(env, { server, connections }, timeoutMs);
+  return controlsOf(env, { server, connections });
+}
+
+function controlsOf(env: Env, { server, connections }: Draining): Omit<Listener, "address"> {
+  return {
+    drain: (timeoutMs) => drain(env, { server, connections }, timeoutMs),
+    isBusy: () => connections.isBusy(),
+    acceptQueued: () => acceptQueued(server),
+  };
+}
+
+/** Node accepts one connection in each turn of the event loop, so this waits for a turn without one. */
+async function acceptQueued(server: Server): Promise<void> {
+  let hasAccepted = true;
+  const note = (): void => {
+    hasAccepted = true;
+  };
+  server.on("connection", note);
+  // The current turn may already have polled the socket.
+  await nextTurn();
+  for (let turn = 0; hasAccepted && turn < backlog; turn++) {
+    hasAccepted = false;
+    await nextTurn();
+  }
+  server.off("connection", note);
 }
 
 /** How often a drain checks for idle connections, which keep-alive would hold for 75 s. */
@@ -84,13 +113,15 @@ async function drain(
   server.close(() => {
     closed = true;
   });
+  // The server does not count connections that were accepted before it took over the socket.
+  const isDrained = (): boolean => closed && connections.size === 0;
   const start = env.clock.monotonic();
   const end = start + timeoutMs;
-  while (!closed && env.clock.monotonic() < end) {
+  while (!isDrained() && env.clock.monotonic() < end) {
     connections.destroyIdle({ sparesFresh: env.clock.monotonic() < start + freshWaitMs });
     await env.clock.sleep(idleCheckMs);
   }
-  if (closed) return;
+  if (isDrained()) return;
   env.log.warn("drain timeout expired; closing the remaining connections", { timeoutMs });
   server.closeAllConnections();
 }

@@ -5,7 +5,10 @@
 //                                              └───→ admin port
 //
 // The parts open in this order and close in reverse. The registry and its store are not loaded.
+// During a restart, the mirror port listens before the rest exists (agent/restart).
 
+import { cp, rm } from "node:fs/promises";
+import { join as joinPath } from "node:path";
 import { err, errorCode, errorMessage, IoError, ok, type Result } from "@sampan/env";
 import { Mutex } from "@sampan/env/async";
 import type { NodeEnv } from "@sampan/env/node";
@@ -16,6 +19,8 @@ import { statusOf } from "../agent/agent-status.ts";
 import { describeAgent } from "../agent/describe-agent.ts";
 import { clientStallMs, createMirrorServer } from "../agent/mirror-server.ts";
 import { openAgent, type RunningAgent } from "../agent/open-agent.ts";
+import { ClientPorts, passedDescriptors } from "../agent/restart/client-ports.ts";
+import { createStatusFiles, isHeld, openSuccessors, standBy } from "../agent/restart/handover.ts";
 import { readSupernodeList, saveSupernodeList } from "../agent/supernode-list.ts";
 import { openUpstreamLists } from "../agent/supernode-upstreams.ts";
 import { runWatchdog, watchdogDefaults } from "../agent/watchdog.ts";
@@ -26,6 +31,7 @@ import {
   type DataDirectory,
   type DataDirectoryOptions,
   openDataDirectory,
+  readFormat,
 } from "../data-directory/data-directory.ts";
 import { listen } from "../http/listener.ts";
 import { traceRequests } from "../tracing/requests.ts";
@@ -45,6 +51,8 @@ export interface AgentRole {
     | null;
   /** Defaults to true. */
   readonly acceptsPreheat?: boolean;
+  /** The variables by which systemd passes listening sockets. Without them, none are taken. */
+  readonly environment?: Readonly<Record<string, string | undefined>>;
   readonly showReady: (ready: AgentReady) => void;
 }
 
@@ -64,7 +72,31 @@ export async function runAgent(
 ): Promise<Result<null, string>> {
   const { acceptsPreheat = true, config, version } = role;
   const closers = new Closers(env.log);
+  const { drainTimeout, handover } = config;
+  const clientPorts = new ClientPorts(env, {
+    drainTimeoutMs: drainTimeout,
+    reusePort: handover !== null,
+  });
+  const status = handover === null ? null : createStatusFiles(handover);
   try {
+    closers.add("ports that were not served", () => clientPorts.close());
+    const addressesOfClients = [config.listen, config.proxyListen].filter((it) => it !== null);
+    const passed = passedDescriptors(role.environment ?? {}, process);
+    const adopted = await clientPorts.adopt(passed, addressesOfClients);
+    if (!adopted.ok) return adopted;
+    await status?.set("ready", false);
+    closers.add("status file", async () => await status?.set("ready", false));
+    if (handover !== null && (await isHeld(role.data.path))) {
+      const rehearsed = await rehearse(env, role, joinPath(handover, "rehearsal"), signal);
+      if (!rehearsed.ok) return rehearsed;
+      await status?.set("ready", true);
+      env.log.info("standing by until the running agent stops", { data: role.data.path });
+      const sharePorts = () => clientPorts.share(addressesOfClients);
+      await standBy(env, { directory: role.data.path, sharePorts }, signal).catch(() => undefined);
+      if (signal.aborted) return ok(null);
+    }
+    await status?.set("active", true);
+
     const joined = await joinHere(env, role, closers, signal);
     if (!joined.ok) return joined;
     const { directory, member } = joined.value;
@@ -78,7 +110,7 @@ export async function runAgent(
     const life = createLife({ stats: () => ({ hasFailed: false }) });
     const background = createBackground(env, life);
     closers.add("background tasks", () => background.stop());
-    const ports = await openPorts(env, { life, role, running }, closers);
+    const ports = await openPorts(env, { life, role, running, clientPorts }, closers);
     if (!ports.ok) return ports;
     background.start("agent", (until) => running.agent.run(until));
     background.start("cache removals", (until) =>
@@ -88,6 +120,9 @@ export async function runAgent(
     background.start("certificate renewal", (until) => member.run(addresses, until));
     const guarded = { pid: process.pid, ...watchdogDefaults };
     background.start("watchdog", (until) => runWatchdog(env, guarded, until));
+    const successors =
+      handover === null ? null : await openSuccessors(env, directory.path, closers);
+    await status?.set("ready", true);
     life.state = "ready";
     const ready = { version, ...ports.value, supernodes, dataDirectory: directory.path };
     role.showReady(ready);
@@ -100,10 +135,72 @@ export async function runAgent(
     });
     await untilAborted(signal);
     life.state = "stopping";
-    env.log.info("stopping", { reason: errorMessage(signal.reason), drainMs: config.drainTimeout });
+    env.log.info("stopping", { reason: errorMessage(signal.reason), drainMs: drainTimeout });
+    if (clientPorts.hasPassedSocket || successors?.exist()) await clientPorts.serveUntilIdle();
+    await successors?.call();
     return ok(null);
   } catch (error) {
     return err(errorMessage(error));
+  } finally {
+    await closers.close();
+  }
+}
+
+/**
+ * Opens and closes an agent on a copy of the node's identity, with an empty cache and on free ports.
+ * An agent that stands by causes the running one to be stopped, so it must first show that it works.
+ */
+async function rehearse(
+  env: NodeEnv,
+  role: AgentRole,
+  path: string,
+  signal: AbortSignal,
+): Promise<Result<null, string>> {
+  const format = await readFormat(role.data.path, "agent");
+  if (!format.ok) return format;
+  const closers = new Closers(env.log);
+  const remove = () => rm(path, { recursive: true, force: true });
+  try {
+    await remove();
+    closers.add("rehearsal's directory", remove);
+    // If the running agent has not joined yet, the rehearsal joins by itself.
+    await cp(joinPath(role.data.path, "cluster"), joinPath(path, "cluster"), {
+      recursive: true,
+    }).catch(() => undefined);
+    const join = role.join ?? { addresses: await readSupernodeList(role.data.path), token: null };
+    const joined = await joinHere(
+      env,
+      { ...role, join, data: { path, create: "directory" } },
+      closers,
+      signal,
+    );
+    if (!joined.ok) return joined;
+    const { directory, member } = joined.value;
+    const free = { host: "127.0.0.1", port: 0 };
+    const proxyListen = role.config.proxyListen === null ? null : free;
+    const config = {
+      ...role.config,
+      listen: free,
+      piecesListen: free,
+      adminListen: null,
+      proxyListen,
+    };
+    const parts = {
+      config,
+      member,
+      supernodes: [],
+      keepSupernodes: null,
+      directory: directory.pieces,
+    };
+    const running = await openAgent(env, { ...parts, acceptsPreheat: false }, closers);
+    const life = createLife({ stats: () => ({ hasFailed: false }) });
+    const clientPorts = new ClientPorts(env, { drainTimeoutMs: adminDrainMs, reusePort: false });
+    const ports = await openPorts(
+      env,
+      { life, role: { ...role, config }, running, clientPorts },
+      closers,
+    );
+    return ports.ok ? ok(null) : ports;
   } finally {
     await closers.close();
   }
@@ -241,6 +338,7 @@ interface PortDeps {
   readonly life: Life;
   readonly role: AgentRole;
   readonly running: RunningAgent;
+  readonly clientPorts: ClientPorts;
 }
 
 /** Requests to this port are short. */
@@ -264,17 +362,18 @@ async function openPorts(
   const { agent, probes } = parts.running;
   const handle = probes.intercept(traceRequests(env, agent.handle));
   const server = createMirrorServer(handle, { stallMs: clientStallMs });
-  const mirror = await listen(env, server, { address: config.listen, flag: "--listen" });
+  const { clientPorts: ports } = parts;
+  const mirror = await ports.serve(server, { address: config.listen, flag: "--listen" });
   if (!mirror.ok) return mirror;
-  closers.add("mirror port", () => mirror.value.drain(config.drainTimeout));
+  closers.add("mirror port", () => ports.close());
   if (config.proxyListen !== null) {
     const { openProxyPort } = await import("../agent/proxy-port.ts");
     const { files, filesFromSwarm } = agent;
-    const deps = { config, address: config.proxyListen, files, filesFromSwarm };
+    const deps = { config, address: config.proxyListen, ports, files, filesFromSwarm };
     const proxy = await openProxyPort(env, deps, closers);
     if (!proxy.ok) return proxy;
   }
-  return ok({ listen: mirror.value.address, adminListen });
+  return ok({ listen: mirror.value, adminListen });
 }
 
 function adminServer(env: NodeEnv, { life, role, running }: PortDeps, address: Address) {

@@ -77,7 +77,7 @@ export async function runWorker(
 
     role.requestSocket((socket) => {
       if (signal.aborted) return void socket.close();
-      const drain = listenOn(env, server, socket);
+      const { drain } = listenOn(env, server, socket);
       closers.add("registry port", () => drain(config.drainTimeout));
       role.showReady();
     });

@@ -1,6 +1,7 @@
 // Supernodes and agents: first with the chart's own registry, then alone in front of another one.
 
 import assert from "node:assert/strict";
+import { randomUUID } from "node:crypto";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import type { ApiP2pStatus } from "@sampan/registry/schema";
@@ -84,6 +85,8 @@ async function withOwnRegistry(cluster: Cluster): Promise<void> {
     assert.equal(names.trim(), "authority.crt,join.key");
   });
 
+  await checkRestarts(cluster, values);
+
   const { "admin-password": password = "" } = await cluster.readSecret("sampan-registry");
   const admin = { url: `https://${host}`, username: "admin", password };
   const image = await cluster.createImage({ randomBytes: layerBytes });
@@ -140,6 +143,87 @@ async function withOwnRegistry(cluster: Cluster): Promise<void> {
     }
   });
   await check("a node whose certificate has expired joins again", () => expireCertificate(cluster));
+}
+
+async function checkRestarts(cluster: Cluster, values: { readonly p2p: object }): Promise<void> {
+  const { check, helm, kubectl } = cluster;
+  const uids = async () => (await cluster.pods(agents)).map(({ metadata }) => metadata.uid).sort();
+  const settle = async () => {
+    await kubectl("rollout", "status", "daemonset/sampan-agent", "--timeout=10m");
+    await waitFor(
+      "one agent on each node",
+      async () => (await uids()).length === cluster.nodes.length,
+    );
+    await linkedAgents(cluster);
+  };
+  const upgrade = (settings: object, ...flags: string[]) =>
+    cluster.installChart(
+      release,
+      { ...values, p2p: { ...values.p2p, agent: { settings } } },
+      ...flags,
+    );
+  const replaceBy = (change: () => Promise<unknown>) =>
+    expectNoRefusal(cluster, async () => {
+      const before = await uids();
+      await change();
+      await settle();
+      for (const uid of await uids()) assert.ok(!before.includes(uid), "an agent was not replaced");
+    });
+
+  await check("rollout restart refuses no connection to the mirror, and keeps hosts.toml", () =>
+    replaceBy(() => kubectl("rollout", "restart", "daemonset/sampan-agent")),
+  );
+  await check("nor does helm upgrade", () => replaceBy(() => upgrade({ zone: "upgraded" })));
+  await check("a new agent that cannot start leaves the old ones serving", () =>
+    expectNoRefusal(cluster, async () => {
+      const before = await uids();
+      await upgrade({ uploadLimit: "fast" }, "--wait=hookOnly");
+      await waitFor("the new agent to fail", async () => {
+        const statuses = (await cluster.pods(agents)).flatMap(
+          ({ status }) => status.containerStatuses ?? [],
+        );
+        return statuses.some(({ restartCount }) => restartCount > 0);
+      });
+      await helm("rollback", release);
+      await settle();
+      assert.deepEqual(await uids(), before);
+    }),
+  );
+}
+
+/** Runs until the file in its argument exists, and prints how often each outcome occurred. */
+const mirrorClient = `
+const counts = {};
+const count = (outcome) => (counts[outcome] = (counts[outcome] ?? 0) + 1);
+const next = () => {
+  if (fs.existsSync(process.argv[1])) return console.log(JSON.stringify(counts));
+  fs.writeFileSync(process.argv[1] + ".started", "");
+  const hosts = "${hostsFolder}/_default/hosts.toml";
+  if (!fs.existsSync(hosts) || !fs.readFileSync(hosts, "utf8").includes(":4001")) count("no mirror");
+  http
+    .get("http://127.0.0.1:4001/v2/", { agent: false }, (response) => count("answered", response.resume()))
+    .on("error", (error) => count(error.code))
+    .on("close", () => setTimeout(next, 25));
+};
+next();`;
+
+/** A client on each node connects to the mirror in a loop, and reads hosts.toml, during `change`. */
+async function expectNoRefusal(cluster: Cluster, change: () => Promise<void>): Promise<void> {
+  const stopFile = `/run/stop-${randomUUID()}`;
+  const onNodes = (command: string, ...args: string[]) =>
+    Promise.all(cluster.nodes.map((node) => node.run(command, ...args)));
+  const [outputs] = await Promise.all([
+    onNodes(process.execPath, "--eval", mirrorClient, stopFile),
+    waitFor("the clients", () => onNodes("test", "-e", `${stopFile}.started`))
+      .then(change)
+      .finally(() => onNodes("touch", stopFile)),
+  ]);
+  for (const output of outputs) {
+    // The kernel may reset a connection that arrives while the old agent's socket closes.
+    const { answered = 0, ECONNRESET = 0, ...failures } = JSON.parse(output);
+    assert.ok(answered > 0 && ECONNRESET <= 1, output);
+    assert.deepEqual(failures, {});
+  }
 }
 
 /** `ids` are the node IDs from the earlier installation, whose data is still on the nodes. */
