@@ -66,7 +66,15 @@ const p2pFolders: readonly Area[] = [
     types: ["files", "source", "wire"],
     why: "agents and supernodes run the same preheat tasks",
   }),
-  p2pFolder("agent", { values: p2pParts, why: "an agent reaches a supernode only over a link" }),
+  p2pFolder("runtime-store", {
+    values: ["pieces", "wire"],
+    types: ["core"],
+    why: "the agent decides who may read the runtime's layers",
+  }),
+  p2pFolder("agent", {
+    values: [...p2pParts, "runtime-store"],
+    why: "an agent reaches a supernode only over a link",
+  }),
   p2pFolder("supernode", {
     values: [...p2pParts, "agent/signals.ts"],
     why: "a supernode reaches an agent only over a link",

@@ -373,6 +373,8 @@ p2p:
     hostPath: /var/lib/sampan-agent
     # Disk space for the cache; by default a tenth of the disk, at most 20GiB.
     cache: ""
+    # containerd's content store, such as /var/lib/containerd/io.containerd.content.v1.content. The agent shares its layers instead of keeping copies.
+    contentStore: ""
     # CRI socket for `sampan preheat --pull`, such as /run/containerd/containerd.sock. It gives the agent control of the node.
     runtimeSocket: ""
     ports:

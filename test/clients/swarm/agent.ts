@@ -21,6 +21,7 @@ import {
   type SwarmStatus,
   startAgent,
 } from "./cluster.ts";
+import { contentStoreCheck } from "./content-store.ts";
 import { type NodeRuntimes, type RuntimeName, startRuntimes } from "./node-runtimes.ts";
 
 export const agent: Client = {
@@ -71,6 +72,7 @@ async function prepare(bench: Bench): Promise<readonly Check[]> {
     wireCheck(world),
     undoCheck(world),
     ...(await faultChecks(bench)),
+    contentStoreCheck(bench),
   ];
 }
 

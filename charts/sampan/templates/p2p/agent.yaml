@@ -70,6 +70,10 @@ spec:
               value: "[$(NODE_IP)]:{{ int $ports.pieces }}"
             {{- $admin := printf "%s:%d" ($agent.exposeMetrics | ternary "" "127.0.0.1") (int $ports.admin) }}
             {{- $settings := dict "listen" (printf "127.0.0.1:%d" (int $ports.mirror)) "piecesListen" (printf ":%d" (int $ports.pieces)) "adminListen" $admin "insecureListen" $agent.exposeMetrics "handover" "/run/handover" "cache" $agent.cache "diskReserve" ($p2p.diskReserve | default "17%") }}
+            {{- with $agent.contentStore }}
+            {{- if not (hasPrefix "/" .) }}{{ fail "p2p.agent.contentStore must be an absolute path" }}{{ end }}
+            {{- $_ := set $settings "contentStore" "/run/content-store" }}
+            {{- end }}
             {{- with $agent.runtimeSocket }}
             {{- if not (regexMatch "^(/[^/]+){2,}$" .) }}{{ fail "p2p.agent.runtimeSocket must be an absolute path, such as /run/containerd/containerd.sock" }}{{ end }}
             {{- $_ := set $settings "runtimeSocket" (printf "/run/runtime/%s" (base .)) }}
@@ -95,6 +99,9 @@ spec:
             - {name: data, mountPath: /var/lib/sampan}
             - {name: handover, mountPath: /run/handover}
             - {name: join-keys, mountPath: /etc/sampan/join-keys, readOnly: true}
+            {{- if $agent.contentStore }}
+            - {name: content-store, mountPath: /run/content-store, readOnly: true}
+            {{- end }}
             {{- if $agent.runtimeSocket }}
             - {name: runtime, mountPath: /run/runtime, readOnly: true, mountPropagation: HostToContainer}
             {{- end }}
@@ -112,6 +119,10 @@ spec:
         # In memory, because an agent must also start on a full disk.
         - name: handover
           emptyDir: {medium: Memory}
+        {{- with $agent.contentStore }}
+        - name: content-store
+          hostPath: {path: {{ quote . }}, type: Directory}
+        {{- end }}
         {{- with $agent.runtimeSocket }}
         # The runtime replaces its socket when it restarts, so the directory is mounted.
         - name: runtime

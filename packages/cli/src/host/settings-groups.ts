@@ -49,6 +49,7 @@ const groups: readonly (readonly [heading: string, names: readonly (Name | RegEx
       "zone",
       "cache",
       "diskReserve",
+      "contentStore",
       "peerCompression",
       "runtimeSocket",
     ],

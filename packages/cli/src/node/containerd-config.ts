@@ -22,6 +22,7 @@ import { argumentsOfRunning, findProgram, flagIn } from "./running-program.ts";
 export const defaultHostsFolder = "/etc/containerd/certs.d";
 const dockerHostsFolder = "/etc/docker/certs.d";
 const defaultConfig = "/etc/containerd/config.toml";
+const defaultRoot = "/var/lib/containerd";
 const rancherConfigs = ["k3s", "rke2"].map((program) => {
   return `/var/lib/rancher/${program}/agent/etc/containerd/config.toml`;
 });
@@ -44,6 +45,10 @@ export interface ContainerdConfig extends HostsLocation {
   readonly file: string;
   /** `k3s` or `rke2`, if that program generates the file. */
   readonly generator: string | null;
+  /** The directory of the content store. */
+  readonly contentStore: string;
+  /** True if containerd deletes a layer from that store once it is unpacked. */
+  readonly discardsLayers: boolean;
 }
 
 /** Without `config`, reads the file of the running containerd, or else the default file. */
@@ -58,7 +63,20 @@ export async function readContainerdConfig(request: SetupRequest): Promise<Conta
   const generator = generatorOf(text ?? "");
   // k3s and RKE2 bring their own containerd, so the one on the PATH says nothing about them.
   const dump = generator === null ? await dumpConfig(request, file) : null;
-  return { file, generator, ...locateHosts(files, dump) };
+  return { file, generator, ...locateHosts(files, dump), ...describeStore(files, dump) };
+}
+
+function describeStore(
+  files: readonly ConfigFile[],
+  dump: Table | null,
+): Pick<ContainerdConfig, "contentStore" | "discardsLayers"> {
+  const roots = [...files.map(({ settings }) => settings["root"]), dump?.["root"]];
+  const root = roots.findLast((path) => typeof path === "string" && path !== "");
+  const images = mergeImageSettings(files, Math.max(...files.map(versionOf)));
+  return {
+    contentStore: join(String(root ?? defaultRoot), "io.containerd.content.v1.content"),
+    discardsLayers: images["discard_unpacked_layers"] === true,
+  };
 }
 
 async function runningConfig(root: string): Promise<string> {

@@ -9,6 +9,8 @@ import type { Terminal } from "../terminal.ts";
 import { userAgentHeaders } from "../version.ts";
 import { parseAdminAddress, queryAdminPort } from "./admin-port.ts";
 import type { ContainerRuntime } from "./container-runtime.ts";
+import { readContainerdConfig } from "./containerd-config.ts";
+import { type ContentStoreStatus, checkContentStore } from "./doctor-content-store.ts";
 import { checkOfflineLogins } from "./doctor-outage.ts";
 import type { Route } from "./doctor-route.ts";
 import { mirrorOf } from "./podman-setup.ts";
@@ -38,7 +40,8 @@ export interface AgentStatus {
     readonly fromSupernode: number;
     readonly fromSource: number;
   };
-  /** Absent before release 0.4.0. */
+  /** This and the next are absent before release 0.4.0. */
+  readonly contentStore?: ContentStoreStatus | null;
   readonly cache?: {
     readonly bytesMax: number;
     readonly disk: {
@@ -123,6 +126,7 @@ async function examine(
     await checkMirror(terminal, options),
     ...(await checkCluster(options)),
     ...asking,
+    ...(await checkLayers(terminal, options, asking)),
     ...(options.image === undefined ? [] : [await checkPull(terminal, options.image, options)]),
   ];
   const isPodmans = asking.some(
@@ -184,6 +188,24 @@ async function checkCluster({ admin }: DoctorOptions): Promise<Finding[]> {
     const next = "pass the agent's admin address with --admin";
     return [{ check: "cluster", good: false, says: error.message, next }];
   }
+}
+
+async function checkLayers(
+  terminal: Terminal,
+  options: DoctorOptions,
+  runtimeFindings: readonly Finding[],
+): Promise<Finding[]> {
+  // Other checks report these failures.
+  const agent = (await queryAdminPort(options.admin, "/status").catch(
+    () => null,
+  )) as AgentStatus | null;
+  if (agent?.contentStore === undefined) return [];
+  const isSetUp = runtimeFindings.some(
+    ({ check, verified }) => check === "containerd" && verified !== undefined,
+  );
+  const request = setupRequestOf(terminal, options);
+  const containerd = isSetUp ? await readContainerdConfig(request).catch(() => null) : null;
+  return checkContentStore(agent.contentStore, containerd);
 }
 
 /** Returns a finding only if the disk limits the cache. */

@@ -13,6 +13,8 @@ import type {
 import type { FileSource } from "../files/file-source.ts";
 import type { PieceStore } from "../pieces/piece-store.ts";
 import { PreheatWorker } from "../preheat/worker.ts";
+import type { RuntimeStore } from "../runtime-store/runtime-store.ts";
+import { Sharing } from "../runtime-store/sharing.ts";
 import { withLoginVerdicts } from "../source/login-verdicts.ts";
 import { withProofs } from "../source/outage.ts";
 import { PrivateContent } from "../source/private-content.ts";
@@ -68,6 +70,8 @@ export interface AgentDeps {
   readonly exchange: (owner: ExchangeOwner) => Exchange;
   readonly dialer: Dialer;
   readonly store: PieceStore;
+  /** The same as `store`, if that borrows the container runtime's layers. */
+  readonly runtimeStore?: RuntimeStore | undefined;
   /** Direct access to upstream registries, used if no supernode responds. */
   readonly source: Source;
   /** Direct access to the origins of files. Without it, files come only from the swarm. */
@@ -91,6 +95,8 @@ export interface AgentOptions {
   readonly supernodes: readonly string[];
   /** The registry for requests that do not name one. */
   readonly registryDefault: string;
+  /** Limits the supernodes' reads of the runtime's layers, in bytes per second. */
+  readonly uploadRate?: number | null;
   /** The registries that `source` reads from other hosts. */
   readonly upstreams?: readonly Upstream[];
 }
@@ -115,6 +121,7 @@ export function createAgent(env: Env, deps: AgentDeps, options: AgentOptions): A
   const hasFileSupernode = (): boolean => supernodes.reachable || supernodes.mayRecover;
   const exchange = deps.exchange({
     others: (link, message) => {
+      if (sharing?.take(link, message)) return;
       if (
         !preheat.take(link, message) &&
         !supernodes.take(link, message) &&
@@ -166,9 +173,22 @@ export function createAgent(env: Env, deps: AgentDeps, options: AgentOptions): A
   const mirror = createMirror(env, mirrorDeps, { ...options, asksForLogins });
   const loader = createAgentLoader(env, { access, fileAccess, manifests, downloads, runtimePulls });
   const preheat = new PreheatWorker(env, loader);
+  const sharing =
+    deps.runtimeStore &&
+    new Sharing(
+      env,
+      {
+        store: deps.runtimeStore,
+        links: () => supernodes.connections.flatMap(({ link }) => link ?? []),
+        offer: (digest) => downloads.offer(digest),
+        release: (digest) => downloads.release(digest),
+      },
+      options.uploadRate ?? null,
+    );
 
   let grace: Timer | null = null;
   const follow = (): void => {
+    sharing?.announce();
     grace?.cancel();
     if (hasSupernode()) downloads.setHasSupernode(true);
     else grace = env.clock.timer(supernodeGraceMs, () => downloads.setHasSupernode(false));
@@ -183,6 +203,7 @@ export function createAgent(env: Env, deps: AgentDeps, options: AgentOptions): A
       await Promise.all([
         exchange.run(signal),
         supernodes.run(signal),
+        sharing?.run(signal),
         runUpkeep(env, { downloads, store, access, segments, supernodes }, signal),
       ]);
       grace?.cancel();

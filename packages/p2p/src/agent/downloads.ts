@@ -118,7 +118,7 @@ export class Downloads {
   /**
    * Requires proof of possession. An attacker can run a registry that authorizes everything, and
    * its clients must not get content from other registries. A ticket shows that the supernode has
-   * made this check.
+   * made this check, unless the supernode knew of no copy to compare with.
    */
   async #requireProof(
     download: Download,
@@ -131,7 +131,8 @@ export class Downloads {
     // Peers will supply the rest, so registries accepted without proof lose access.
     if (ticket !== null && !held.proved) verifiedSources.clear();
     const isFirst = verifiedSources.size === 0;
-    if (ticket !== null || (isFirst && held.have.count === 0)) verifiedSources.add(registry);
+    const isGranted = ticket !== null && (!held.proved || membership.isGrantedBy(ticket));
+    if (isGranted || (isFirst && held.have.count === 0)) verifiedSources.add(registry);
     if (verifiedSources.has(registry)) return;
     const mayShow = !download.isLiedAbout && (held.proved || isFirst);
     const comparison = { caller, held, source: this.#deps.source };

@@ -1,5 +1,6 @@
 // Public API of the agent.
 
+export { RuntimeStore, type RuntimeStoreStatus } from "../runtime-store/runtime-store.ts";
 export {
   type Agent,
   type AgentDeps,

@@ -125,7 +125,9 @@ function report({ supernodes }: UpkeepDeps, download: Download): boolean {
 
 /** Seeds the most recently used blobs first, since peers are most likely to need those. */
 async function seedCachedBlobs(env: Env, deps: UpkeepDeps, signal: AbortSignal): Promise<void> {
-  const cached = deps.store.list().filter(({ inUse, proved }) => proved && !inUse);
+  const cached = deps.store
+    .list()
+    .filter(({ inUse, isBorrowed, proved }) => proved && !inUse && !isBorrowed);
   if (!(await sleeps(env, env.random.int(offerSpreadMs), signal))) return;
   const offered = cached.slice(-offeredMax).reverse();
   for (const [index, { digest }] of offered.entries()) {

@@ -114,6 +114,8 @@ export interface Membership {
   meet(peers: readonly PeerAddress[]): void;
   /** Sets a new ticket and sends it to the neighbours. */
   renew(ticket: Uint8Array): void;
+  /** Returns true if this node's own ticket grants the stored pieces, as a peer's would. */
+  isGrantedBy(ticket: Uint8Array): boolean;
   hint(rarest: readonly PieceIndex[]): void;
   /** Sends a tracker message. Does nothing if the peer is not in the swarm. */
   send(link: Link, message: TrackerMessage): void;

@@ -85,7 +85,8 @@ export class Swarm implements Membership, TransferHost {
     this.held = held;
     this.ticket = blob.ticket;
     const { ticket } = blob;
-    this.opening = blob.opening ?? (ticket === null ? 0 : deps.verifier.openingOf(ticket));
+    this.opening =
+      blob.opening ?? (ticket === null || held.proved ? 0 : deps.verifier.openingOf(ticket));
     this.complete = new Promise((resolve) => {
       this.#settleComplete = resolve;
     });
@@ -142,6 +143,11 @@ export class Swarm implements Membership, TransferHost {
     for (const { peer } of this.sessions.values()) {
       peer.link.send({ type: "ticket", channel: this.number, ticket });
     }
+  }
+
+  isGrantedBy(ticket: Uint8Array): boolean {
+    const { verifier } = this.#deps;
+    return verifier.isSure(ticket) || verifier.openingOf(ticket) === this.opening;
   }
 
   hint(rarest: readonly PieceIndex[]): void {

@@ -77,6 +77,8 @@ export interface Verifier {
   digest(blob: VerifiedBlob, signature: Uint8Array): boolean;
   /** Reads a ticket's opening without verifying it. Returns 0 if the ticket is malformed. */
   openingOf(ticket: Uint8Array): number;
+  /** Reads a ticket's `isSure` in the same way. */
+  isSure(ticket: Uint8Array): boolean;
 }
 
 export const clockSkewMs = 30_000;

@@ -76,6 +76,7 @@ export function createVerifier(key: string): Verifier {
     digest: (blob, signature) =>
       good.has(hashesContent(digestPrefix, { ...blob, first: 0 }), signature),
     openingOf: (ticket) => readTicket(ticket.subarray(0, -signatureBytes))?.opening ?? 0,
+    isSure: (ticket) => readTicket(ticket.subarray(0, -signatureBytes))?.isSure === true,
   };
 }
 

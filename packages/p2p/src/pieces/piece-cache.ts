@@ -3,10 +3,10 @@
 
 import { assert, type Env, errorMessage, IoError } from "@sampan/env";
 import { type Digest, pieceBytes } from "@sampan/oci/model";
-import type { PieceIndex, PieceRun, PieceSet } from "../core/index.ts";
 import type { Backend, BlobSummary } from "./backend.ts";
 import { type DiskReserve, DiskRoom, noReserve } from "./disk-room.ts";
-import type { CachedBlob, CacheUsage, DataFile, HeldBlob, PieceStore } from "./piece-store.ts";
+import { Handle } from "./handle.ts";
+import type { CachedBlob, CacheUsage, HeldBlob, PieceStore } from "./piece-store.ts";
 import { StoredBlob } from "./stored-blob.ts";
 
 export interface PieceStoreOptions {
@@ -163,7 +163,7 @@ class PieceCache implements PieceStore {
     entry.uses += 1;
     this.#entries.delete(digest);
     this.#entries.set(digest, entry);
-    return new Use(entry.blob, {
+    return new Handle(entry.blob, {
       release: () => this.#release(entry),
       forget: () => this.#forget(entry),
     });
@@ -272,108 +272,4 @@ class PieceCache implements PieceStore {
 function writtenBytes(entry: Entry): number {
   const pieces = entry.blob?.have.count ?? entry.stored.pieces;
   return Math.min(entry.bytes, pieces * pieceBytes(entry.bytes));
-}
-
-/** One handle to a blob. After `release`, reads and writes fail instead of using a closed file. */
-class Use implements HeldBlob {
-  readonly #blob: StoredBlob;
-  readonly #owner: { release(): void; forget(): void };
-  #released = false;
-  #redirected: HeldBlob["read"] | null = null;
-
-  constructor(blob: StoredBlob, owner: { release(): void; forget(): void }) {
-    this.#blob = blob;
-    this.#owner = owner;
-  }
-
-  get digest(): Digest {
-    return this.#blob.digest;
-  }
-
-  get bytes(): number {
-    return this.#blob.bytes;
-  }
-
-  get have(): PieceSet {
-    return this.#blob.have;
-  }
-
-  get proved(): boolean {
-    return this.#blob.proved;
-  }
-
-  get file(): DataFile | null {
-    return this.#blob.file;
-  }
-
-  async check(pieces: PieceRun): Promise<void> {
-    this.#requireOpen();
-    await this.#blob.check(pieces);
-  }
-
-  async writeWith(
-    piece: PieceIndex,
-    mark: Uint8Array,
-    write: (fd: number) => Promise<void>,
-  ): Promise<void> {
-    this.#requireOpen();
-    await this.#blob.writeWith(piece, mark, write);
-  }
-
-  async expose(): Promise<void> {
-    this.#requireOpen();
-    await this.#blob.expose();
-  }
-
-  async read(start: number, end: number, into?: Uint8Array): Promise<Uint8Array> {
-    if (this.#redirected !== null) return await this.#redirected(start, end, into);
-    this.#requireOpen();
-    return await this.#blob.read(start, end, into);
-  }
-
-  hash(piece: PieceIndex): Uint8Array | null {
-    return this.#blob.hash(piece);
-  }
-
-  async write(piece: PieceIndex, content: Uint8Array, hash: Uint8Array | null): Promise<void> {
-    this.#requireOpen();
-    await this.#blob.write(piece, content, hash);
-  }
-
-  async prove(): Promise<boolean> {
-    if (this.#redirected !== null) return true;
-    this.#requireOpen();
-    const right = await this.#blob.prove();
-    if (!right) this.#owner.forget();
-    return right;
-  }
-
-  advanceDigest(): void {
-    this.#blob.advanceDigest();
-  }
-
-  async markVerified(): Promise<void> {
-    this.#requireOpen();
-    await this.#blob.markVerified();
-  }
-
-  redirect(read: HeldBlob["read"]): void {
-    this.#redirected = read;
-    this.forget();
-    this.release();
-  }
-
-  release(): void {
-    if (this.#released) return;
-    this.#released = true;
-    this.#owner.release();
-  }
-
-  forget(): void {
-    this.#owner.forget();
-  }
-
-  #requireOpen(): void {
-    if (this.#released) throw new IoError("forgotten", `${this.digest} was already released`);
-  }
 }

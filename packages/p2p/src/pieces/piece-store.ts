@@ -46,6 +46,8 @@ export interface CachedBlob {
   readonly pieces: number;
   readonly proved: boolean;
   readonly inUse: boolean;
+  /** True if the container runtime has the blob. It is verified when it is opened. */
+  readonly isBorrowed?: boolean;
 }
 
 /** The file that holds a blob, with each piece at its offset. */
@@ -63,7 +65,7 @@ export interface HeldBlob {
   /** True if the whole digest was verified. This survives a restart. */
   readonly proved: boolean;
   /**
-   * Null if the blob is in memory. A repair may replace the file, so get it for each operation.
+   * Null if the blob is in memory or borrowed. A repair may replace the file, so get it for each operation.
    * Every descriptor stays open until `release`.
    */
   readonly file: DataFile | null;

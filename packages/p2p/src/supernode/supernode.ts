@@ -29,6 +29,7 @@ import type { Dialer, Link } from "../wire/link.ts";
 import { type NodeId, upstreamsMax } from "../wire/messages.ts";
 import { Activity } from "./activity.ts";
 import { AgentRequests } from "./agent-requests.ts";
+import { Holders } from "./holders.ts";
 import { createBlockRelay } from "./offline-logins.ts";
 import type { Preheater } from "./preheat.ts";
 import { PreheatJobs } from "./preheat-jobs.ts";
@@ -96,6 +97,7 @@ export function createSupernode(
   const links = new Set<Link>();
   const upstreams = (options.upstreams ?? []).slice(0, upstreamsMax);
   const relayBlock = createBlockRelay(env, deps.privateContent, links);
+  const holders = new Holders(env);
   const activity = new Activity(env.clock);
 
   const createTicket = (digest: Digest, node: NodeId, trust: Trust): Uint8Array => {
@@ -113,6 +115,7 @@ export function createSupernode(
         neighboursAim: 0,
       }),
       others: (link, message) => {
+        if (holders.take(link, message)) return;
         if (message.type === "image-blocked") relayBlock(message);
         else if (!preheat.take(link, message)) requests.handleMessage(link, message);
       },
@@ -125,6 +128,7 @@ export function createSupernode(
   const swarms = new Swarms(env, {
     ...deps,
     exchange,
+    holders,
     onReceived: (link, added) => activity.received(link, added),
     createTicket: (digest, trust) => createTicket(digest, deps.node, trust),
   });
@@ -175,6 +179,7 @@ export function createSupernode(
         links.delete(link);
         activity.disconnected(link);
         swarms.gone(link);
+        holders.gone(link);
         preheat.gone(link, reason);
       });
       exchange.attach(link);

@@ -169,10 +169,15 @@ export class Swarm {
     this.#statistics.forget(link, link.node);
   }
 
+  /** Adds the nodes that only seed, which do not ask for peers, and removes those that have left. */
+  refreshMembers(): void {
+    this.#members.refresh(this.membership.neighbours());
+  }
+
   /** Runs periodic work. Returns the bytes read from the source and sent since the last call. */
   sweep(): { readonly read: number; readonly sent: number } {
     const { traffic } = this.membership;
-    this.#members.refresh(this.membership.neighbours());
+    this.refreshMembers();
     this.#sourceFetch.start(this.#ending.signal);
     if (this.hasMembers && (this.#sourceFetch.fails || this.#sourceFetch.isGivenByMembers)) {
       this.#askMembers();

@@ -13,6 +13,7 @@ import { isFileId } from "../wire/file-id.ts";
 import type { Link } from "../wire/link.ts";
 import type { BlobRequest, NodeId } from "../wire/messages.ts";
 import { createFileReads } from "./file-reads.ts";
+import type { Holders } from "./holders.ts";
 import { createReadPools, type ReadPools } from "./source-fetch.ts";
 import type { SwarmStatus } from "./status.ts";
 import { Swarm, type SwarmDeps } from "./swarm.ts";
@@ -43,6 +44,7 @@ export interface SwarmsDeps extends Pick<SwarmDeps, "onReceived" | "origin"> {
   readonly files?: FileSource;
   readonly pieces: PieceStore;
   readonly exchange: Pick<Exchange, "enter" | "isClaimed">;
+  readonly holders: Pick<Holders, "has" | "copy" | "invite">;
   readonly createTicket: (digest: Digest, trust: Trust) => Uint8Array;
 }
 
@@ -99,6 +101,10 @@ export class Swarms {
       void swarm.membership.complete.then((isWhole) => {
         if (isWhole) this.#deps.source.markProved?.(caller);
       });
+      if (this.#deps.holders.has(digest)) {
+        await this.#deps.holders.invite(swarm.membership);
+        swarm.refreshMembers();
+      }
       return ok(swarm.trust);
     }
     this.#env.log.warn("a registry failed the proof of possession for a blob", {
@@ -207,7 +213,13 @@ export class Swarms {
     // Without its members, the blob would be read from the source again.
     const waitMs = (this.#displaced.peek(digest) ?? 0) - this.#env.clock.monotonic();
     if (waitMs > 0) await this.#env.clock.sleep(waitMs);
-    const held = await this.#hold(digest, bytes, segment?.overdraftBytes ?? 0);
+    const hold = () => this.#hold(digest, bytes, segment?.overdraftBytes ?? 0);
+    let held = await hold();
+    if (!held.proved && this.#deps.holders.has(digest) && !(await this.#deps.holders.copy(held))) {
+      held.forget();
+      held.release();
+      held = await hold();
+    }
     const { createTicket, exchange, onReceived } = this.#deps;
     const opening = 1 + this.#env.random.int(2 ** 32 - 1);
     const membership = exchange.enter({ held, ticket: null, opening, shared: true });

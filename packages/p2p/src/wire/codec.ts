@@ -32,6 +32,7 @@ import {
   request,
   ticket,
 } from "./forms.ts";
+import { holderForms } from "./holder-messages.ts";
 import { loginForms } from "./login-messages.ts";
 import {
   frameBytesMax,
@@ -87,6 +88,7 @@ const manifestFields = {
 const forms: Forms<ControlMessage> = {
   ...fileForms,
   ...loginForms,
+  ...holderForms,
   ...preheatForms,
   hello: form(1, { version: u16, name: truncatedText(nameBytesMax), address, zone }),
   bye: form(2, { reason: truncatedText(1024) }),

@@ -44,6 +44,8 @@ export const allFeatures = [
   "delayed",
   /** A supernode says when it is waiting for a source, so that agents wait too. */
   "source-waits",
+  /** An agent lists the layers of its container runtime, and a supernode reads them. */
+  "runtime-store",
 ] as const;
 
 export type Feature = (typeof allFeatures)[number];

@@ -11,6 +11,7 @@ import type { PieceIndex } from "../core/index.ts";
 import type { NodeId } from "./fields.ts";
 import type { FileMessage } from "./file-messages.ts";
 import type { RequestNumber } from "./forms.ts";
+import type { HolderMessage } from "./holder-messages.ts";
 import type { LoginMessage } from "./login-messages.ts";
 import type { PreheatMessage } from "./preheat-messages.ts";
 
@@ -72,6 +73,7 @@ export interface PeerAddress {
 export type Message =
   | FileMessage
   | LoginMessage
+  | HolderMessage
   | PreheatMessage
   /** The first message from each side. */
   | {

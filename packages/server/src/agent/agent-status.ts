@@ -1,5 +1,6 @@
 // The response to `GET /status` on the agent's admin port, which `sampan agent doctor` reads.
 
+import type { RuntimeStoreStatus } from "@sampan/p2p/agent";
 import type { CacheUsage } from "@sampan/p2p/pieces";
 import type { RunningAgent } from "./open-agent.ts";
 import type { ProbeStatus } from "./route-probes.ts";
@@ -26,10 +27,18 @@ export interface AgentStatus {
     readonly fromSource: number;
   };
   readonly cache: CacheUsage;
+  readonly contentStore: RuntimeStoreStatus | null;
   readonly probes: ProbeStatus;
 }
 
-export function statusOf({ agent, cache, member, probes, store }: RunningAgent): AgentStatus {
+export function statusOf({
+  agent,
+  cache,
+  member,
+  probes,
+  runtimeStore,
+  store,
+}: RunningAgent): AgentStatus {
   const { expiresMs, node } = member.identity();
   const { peer, source, supernode } = agent.received();
   return {
@@ -42,6 +51,7 @@ export function statusOf({ agent, cache, member, probes, store }: RunningAgent):
     offlineLoginMaxAgeMs: cache.privateContent.grants.maxAgeMs,
     receivedBytes: { fromPeers: peer, fromSupernode: supernode, fromSource: source },
     cache: store.usage,
+    contentStore: runtimeStore?.status ?? null,
     probes: probes.status(),
   };
 }

@@ -3,7 +3,7 @@
 import { hostname } from "node:os";
 import { dirname } from "node:path";
 import { type Env, errorMessage, IoError } from "@sampan/env";
-import { type Agent, createAgent, type UpstreamListStore } from "@sampan/p2p/agent";
+import { type Agent, createAgent, RuntimeStore, type UpstreamListStore } from "@sampan/p2p/agent";
 import { createMesh } from "@sampan/p2p/core";
 import { createExchange } from "@sampan/p2p/exchange";
 import type { ClusterMember } from "@sampan/p2p/identity";
@@ -22,6 +22,7 @@ export interface RunningAgent {
   readonly agent: Agent;
   readonly member: ClusterMember;
   readonly store: PieceStore;
+  readonly runtimeStore: RuntimeStore | undefined;
   readonly cache: NodeCache;
   readonly probes: RouteProbes;
   /** Where other nodes fetch pieces. */
@@ -65,7 +66,13 @@ export async function openAgent(
   const { config, directory, member } = parts;
   const bytesMax = config.cache ?? (await defaultCacheBytes(env.clock, dirname(directory)));
   const cache = await openNodeCache(env, { config, directory, bytesMax }, closers);
-  const { pieces: store, publicContent } = cache;
+  const { pieces, publicContent } = cache;
+  const runtimeStore =
+    config.contentStore === null
+      ? undefined
+      : new RuntimeStore(env, pieces, { directory: config.contentStore });
+  if (runtimeStore) closers.add("content store", () => runtimeStore.close());
+  const store = runtimeStore ?? pieces;
   const originLimit = createOriginLimit(env.clock, config.originLimit);
   const source = createRegistrySource(env, {
     registries: null,
@@ -99,6 +106,7 @@ export async function openAgent(
     {
       dialer,
       store,
+      runtimeStore,
       source: originLimit.registries(source),
       publicContent,
       privateContent: cache.privateContent,
@@ -123,6 +131,7 @@ export async function openAgent(
     {
       supernodes: parts.supernodes,
       registryDefault: config.defaultRegistry,
+      uploadRate: config.uploadLimit,
       upstreams: config.upstreams,
     },
   );
@@ -130,7 +139,15 @@ export async function openAgent(
   closers.add("pieces port", () => server.close());
   address = config.piecesAddress === null ? server.address : formatAddress(config.piecesAddress);
   const probes = createRouteProbes(env.clock);
-  return { agent, member, store, cache, probes, piecesListen: server.address };
+  return {
+    agent,
+    member,
+    store: pieces,
+    runtimeStore,
+    cache,
+    probes,
+    piecesListen: server.address,
+  };
 }
 
 interface PeersPort {

@@ -72,6 +72,12 @@ export const agentSettings = {
       "Disk space for the piece cache. The least recently used blobs are evicted first; a blob " +
       "that does not fit is shared in segments.",
   }),
+  contentStore: optional(directory, {
+    absent: "none",
+    description:
+      "Directory of containerd's content store, whose layers are then shared and not cached twice. " +
+      "It is usually `/var/lib/containerd/io.containerd.content.v1.content`. The agent only reads it.",
+  }),
   peerCompression: setting(toggle, {
     default: "true",
     description:

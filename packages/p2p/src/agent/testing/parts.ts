@@ -8,6 +8,7 @@ import { createExchange } from "../../exchange/index.ts";
 import type { createKeys } from "../../exchange/testing/keys.ts";
 import type { FileSource } from "../../files/index.ts";
 import { createMemoryPieces, type PieceStore } from "../../pieces/index.ts";
+import type { RuntimeStore } from "../../runtime-store/runtime-store.ts";
 import {
   type PrivateContent,
   PublicContent,
@@ -40,6 +41,7 @@ export interface Cluster {
 export interface AgentSettings {
   readonly supernodes: readonly string[];
   readonly store: PieceStore;
+  readonly runtimeStore?: RuntimeStore;
   readonly upstreamLists?: UpstreamListStore;
   readonly runtime?: ContainerRuntime | undefined;
 }
@@ -75,6 +77,7 @@ export function runAgent(
       ...(cluster.files === undefined ? {} : { origin: cluster.files }),
       store: settings.store,
       privateContent: cluster.privateContentOf?.(env, settings.name),
+      runtimeStore: settings.runtimeStore,
       runtime: settings.runtime,
       keepSupernodes: () => undefined,
       upstreamLists: settings.upstreamLists,

@@ -18,6 +18,9 @@ const image = { registry: "registry.example:5000", repository: "library/sampan" 
 
 export const sampleMessages: { readonly [Type in MessageType]: MessageOf<Type> } = {
   ...preheatSamples,
+  holds: { type: "holds", added: [digest], removed: [] },
+  "read-held": { type: "read-held", request, digest, bytes: 9, start: 1, end: 4 },
+  "held-part": { type: "held-part", request, content: bytes },
   hello: { type: "hello", version: 1, name: "node-1", address: ":4005", zone: "eu/rack-3" },
   bye: { type: "bye", reason: "the node is shutting down" },
   ping: { type: "ping", number: 1 },

@@ -1,0 +1,117 @@
+// One user's handle to an open blob.
+
+import { IoError } from "@sampan/env";
+import type { Digest } from "@sampan/oci/model";
+import type { PieceIndex, PieceRun, PieceSet } from "../core/index.ts";
+import type { DataFile, HeldBlob } from "./piece-store.ts";
+
+type Target = Omit<HeldBlob, "release" | "forget" | "redirect">;
+
+/** After `release`, reads and writes fail instead of using a closed file. */
+export class Handle implements HeldBlob {
+  #blob: Target;
+  readonly #owner: { release(): void; forget(): void };
+  #released = false;
+  #redirected: HeldBlob["read"] | null = null;
+
+  constructor(blob: Target, owner: { release(): void; forget(): void }) {
+    this.#blob = blob;
+    this.#owner = owner;
+  }
+
+  /** Sends later operations to another copy of the blob. */
+  moveTo(blob: Target): void {
+    this.#blob = blob;
+  }
+
+  get digest(): Digest {
+    return this.#blob.digest;
+  }
+
+  get bytes(): number {
+    return this.#blob.bytes;
+  }
+
+  get have(): PieceSet {
+    return this.#blob.have;
+  }
+
+  get proved(): boolean {
+    return this.#blob.proved;
+  }
+
+  get file(): DataFile | null {
+    return this.#blob.file;
+  }
+
+  async check(pieces: PieceRun): Promise<void> {
+    this.#requireOpen();
+    await this.#blob.check(pieces);
+  }
+
+  async writeWith(
+    piece: PieceIndex,
+    mark: Uint8Array,
+    write: (fd: number) => Promise<void>,
+  ): Promise<void> {
+    this.#requireOpen();
+    await this.#blob.writeWith(piece, mark, write);
+  }
+
+  async expose(): Promise<void> {
+    this.#requireOpen();
+    await this.#blob.expose();
+  }
+
+  async read(start: number, end: number, into?: Uint8Array): Promise<Uint8Array> {
+    if (this.#redirected !== null) return await this.#redirected(start, end, into);
+    this.#requireOpen();
+    return await this.#blob.read(start, end, into);
+  }
+
+  hash(piece: PieceIndex): Uint8Array | null {
+    return this.#blob.hash(piece);
+  }
+
+  async write(piece: PieceIndex, content: Uint8Array, hash: Uint8Array | null): Promise<void> {
+    this.#requireOpen();
+    await this.#blob.write(piece, content, hash);
+  }
+
+  async prove(): Promise<boolean> {
+    if (this.#redirected !== null) return true;
+    this.#requireOpen();
+    const right = await this.#blob.prove();
+    if (!right) this.#owner.forget();
+    return right;
+  }
+
+  advanceDigest(): void {
+    this.#blob.advanceDigest();
+  }
+
+  async markVerified(): Promise<void> {
+    this.#requireOpen();
+    await this.#blob.markVerified();
+  }
+
+  redirect(read: HeldBlob["read"]): void {
+    this.#redirected = read;
+    this.forget();
+    this.release();
+  }
+
+  release(): void {
+    if (this.#released) return;
+    this.#released = true;
+    this.#owner.release();
+  }
+
+  forget(): void {
+    this.#owner.forget();
+  }
+
+  #requireOpen(): void {
+    if (this.#released) throw new IoError("forgotten", `${this.digest} was already released`);
+  }
+}

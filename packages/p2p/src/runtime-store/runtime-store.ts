@@ -1,0 +1,262 @@
+// A piece store that borrows layers from containerd's content store, in front of the agent's own
+// cache (ADR 0043). An open blob moves between the two without its users noticing: to the runtime's
+// file once that is verified, and back to the cache if the runtime deletes the file soon after.
+
+import { type Env, errorMessage, IoError } from "@sampan/env";
+import { Semaphore, SingleFlight } from "@sampan/env/async";
+import { type Digest, pieceBytes, pieceCount, pieceRange } from "@sampan/oci/model";
+import { Handle } from "../pieces/handle.ts";
+import type { CachedBlob, CacheUsage, HeldBlob, PieceStore } from "../pieces/piece-store.ts";
+import { StoredBlob } from "../pieces/stored-blob.ts";
+import { Listing } from "./listing.ts";
+import { StoreFile } from "./store-file.ts";
+
+export interface RuntimeStoreOptions {
+  /** The directory that contains `blobs/sha256`. */
+  readonly directory: string;
+  /** How long a layer must be in the store before the cache's copy is dropped. */
+  readonly settleMs?: number;
+}
+
+export interface RuntimeStoreStatus {
+  readonly directory: string;
+  readonly layers: number;
+  readonly bytes: number;
+  /** Why the store cannot be read. */
+  readonly failure: string | null;
+}
+
+/** With `discard_unpacked_layers`, most layers have left the store by then. */
+const settleMsDefault = 10_000;
+/** A layer that is deleted within this time of the drop is copied back. Later, the image is old. */
+const restoreMs = 3_600_000;
+const verificationsMax = 2;
+
+/** An open and verified file of the store. */
+interface Loan {
+  readonly blob: StoredBlob;
+  readonly file: StoreFile;
+  uses: number;
+  /** Monotonic time until which the blob returns to the cache if its file is deleted. */
+  restoreUntil: number;
+}
+
+/** One user's handle, and the handle that it stands for now. */
+interface Use {
+  readonly handle: Handle;
+  inner: HeldBlob;
+  loan: Loan | null;
+}
+
+export class RuntimeStore implements PieceStore {
+  readonly #env: Env;
+  readonly #cache: PieceStore;
+  readonly #options: RuntimeStoreOptions;
+  readonly #listing: Listing;
+  readonly #loans = new Map<Digest, Loan>();
+  readonly #uses = new Set<Use>();
+  readonly #verifying = new SingleFlight<Digest, void>();
+  readonly #verifications = new Semaphore(verificationsMax);
+  readonly #closing = new AbortController();
+
+  /** `close` leaves `cache` open. */
+  constructor(env: Env, cache: PieceStore, options: RuntimeStoreOptions) {
+    this.#env = env;
+    this.#cache = cache;
+    this.#options = options;
+    this.#listing = new Listing(env, options.directory);
+  }
+
+  get usage(): CacheUsage {
+    return this.#cache.usage;
+  }
+
+  get status(): RuntimeStoreStatus {
+    const { failure, layers } = this.#listing;
+    const bytes = [...layers.values()].reduce((sum, layer) => sum + layer.bytes, 0);
+    return { directory: this.#options.directory, layers: layers.size, bytes, failure };
+  }
+
+  /** The layers in the runtime's store. They are verified only when they are opened. */
+  digests(): Iterable<Digest> {
+    return this.#listing.layers.keys();
+  }
+
+  list(): readonly CachedBlob[] {
+    const own = this.#cache.list();
+    const proved = new Set(own.filter((blob) => blob.proved).map(({ digest }) => digest));
+    const borrowed = [...this.#listing.layers].flatMap(([digest, { bytes }]) => {
+      if (proved.has(digest)) return [];
+      const inUse = this.#loans.has(digest);
+      return [{ digest, bytes, pieces: pieceCount(bytes), proved: true, inUse, isBorrowed: true }];
+    });
+    return [...borrowed, ...own];
+  }
+
+  async open(digest: Digest, bytes: number, overdraftBytes?: number): Promise<HeldBlob> {
+    const isListed = this.#listing.layers.get(digest)?.bytes === bytes;
+    const isOwn = (blob: CachedBlob): boolean => blob.digest === digest && blob.proved;
+    const borrowed = isListed && !this.#cache.list().some(isOwn) && (await this.#borrow(digest));
+    return borrowed || this.#track(await this.#cache.open(digest, bytes, overdraftBytes), null);
+  }
+
+  /** Unlike `open`, this returns a damaged blob that is open, whose other pieces are readable. */
+  async find(digest: Digest): Promise<HeldBlob | null> {
+    const own = await this.#cache.find(digest);
+    if (own !== null) return this.#track(own, null);
+    const loan = this.#loans.get(digest);
+    return loan === undefined ? await this.#borrow(digest) : this.#track(this.#lend(loan), loan);
+  }
+
+  shrink(release: (digest: Digest) => boolean): Promise<void> {
+    return this.#cache.shrink(release);
+  }
+
+  /** Lists the store again, and closes the files that are deleted or damaged. See `shrink`. */
+  async scan(release: (digest: Digest) => boolean): Promise<void> {
+    await this.#listing.scan();
+    for (const [digest, loan] of [...this.#loans]) {
+      const { file } = loan;
+      if (this.#loans.get(digest) !== loan || !(file.isDeleted || file.isDamaged)) continue;
+      if (file.isDamaged) await this.#listing.reject(digest);
+      else if (this.#env.clock.monotonic() < loan.restoreUntil) await this.#restore(loan);
+      if (this.#loans.get(digest) === loan) release(digest);
+    }
+  }
+
+  /** Deletes the cached blobs that the runtime has, one at a time. */
+  async dropCopies(signal: AbortSignal): Promise<void> {
+    const { settleMs = settleMsDefault } = this.#options;
+    for (const { digest, inUse, proved } of this.#cache.list()) {
+      const listed = this.#listing.layers.get(digest);
+      if (listed === undefined || (inUse && !proved) || signal.aborted) continue;
+      if (this.#env.clock.monotonic() - listed.seenAt < settleMs) continue;
+      await this.#drop(digest).catch((error: unknown) => {
+        this.#env.log.warn("cannot drop a cached blob", { digest, reason: errorMessage(error) });
+      });
+    }
+  }
+
+  async close(): Promise<void> {
+    this.#closing.abort(new IoError("forgotten", "the piece store is closed"));
+    await Promise.all([...this.#loans.values()].map((loan) => this.#end(loan)));
+  }
+
+  /** Returns null if the store has no intact copy. */
+  async #borrow(digest: Digest): Promise<HeldBlob | null> {
+    if (!this.#loans.has(digest)) await this.#verifying.run(digest, () => this.#verify(digest));
+    const loan = this.#loans.get(digest);
+    if (loan === undefined || loan.file.isDamaged || loan.file.isDeleted) {
+      if (loan?.uses === 0) await this.#end(loan);
+      return null;
+    }
+    return this.#track(this.#lend(loan), loan);
+  }
+
+  async #verify(digest: Digest): Promise<void> {
+    const bytes = this.#listing.layers.get(digest)?.bytes;
+    if (bytes === undefined) return;
+    const { signal } = this.#closing;
+    const path = this.#listing.pathOf(digest);
+    try {
+      const open = () => StoreFile.open(path, { digest, bytes }, signal);
+      const file = await this.#verifications.run(1, open);
+      const blob = new StoredBlob(this.#env.log, file, { digest, bytes });
+      if (signal.aborted) await blob.close();
+      else this.#loans.set(digest, { blob, file, uses: 0, restoreUntil: Number.NEGATIVE_INFINITY });
+    } catch (error) {
+      if (signal.aborted) return;
+      const reason = errorMessage(error);
+      this.#env.log.warn("cannot use a layer of the content store", { digest, reason });
+      await this.#listing.reject(digest);
+    }
+  }
+
+  #lend(loan: Loan): HeldBlob {
+    loan.uses += 1;
+    const release = (): void => {
+      if (--loan.uses === 0) void this.#end(loan);
+    };
+    // Only the runtime deletes its files.
+    return new Handle(loan.blob, { release, forget: () => undefined });
+  }
+
+  async #end(loan: Loan): Promise<void> {
+    const { digest } = loan.blob;
+    if (this.#loans.get(digest) !== loan) return;
+    this.#loans.delete(digest);
+    if (loan.file.isDamaged) await this.#listing.reject(digest);
+    await loan.blob.close().catch((error: unknown) => {
+      this.#env.log.warn("cannot close a layer", { digest, reason: errorMessage(error) });
+    });
+  }
+
+  #track(inner: HeldBlob, loan: Loan | null): HeldBlob {
+    const handle = new Handle(inner, {
+      release: () => {
+        this.#uses.delete(use);
+        use.inner.release();
+      },
+      forget: () => use.inner.forget(),
+    });
+    const use: Use = { handle, inner, loan };
+    this.#uses.add(use);
+    return handle;
+  }
+
+  #move(use: Use, inner: HeldBlob, loan: Loan | null): void {
+    use.handle.moveTo(inner);
+    use.inner.release();
+    use.inner = inner;
+    use.loan = loan;
+  }
+
+  async #drop(digest: Digest): Promise<void> {
+    const borrowed = await this.#borrow(digest);
+    if (borrowed === null) return;
+    const own = await this.#cache.find(digest).catch((error: unknown) => {
+      borrowed.release();
+      throw error;
+    });
+    const loan = this.#loans.get(digest);
+    const users = [...this.#uses].filter((use) => use.loan === null && use.inner.digest === digest);
+    // A download or a repair may have begun during the verification.
+    if (own !== null && loan !== undefined && users.every(({ inner }) => inner.proved)) {
+      for (const use of users) this.#move(use, this.#lend(loan), loan);
+      loan.restoreUntil = this.#env.clock.monotonic() + restoreMs;
+      own.forget();
+    }
+    own?.release();
+    borrowed.release();
+  }
+
+  /** Copies a deleted file, which is still open, to the cache. It is tried once. */
+  async #restore(loan: Loan): Promise<void> {
+    const { bytes, digest } = loan.blob;
+    loan.restoreUntil = Number.NEGATIVE_INFINITY;
+    const borrowed = this.#lend(loan);
+    let own: HeldBlob | undefined;
+    try {
+      own = await this.#cache.open(digest, bytes);
+      const buffer = Buffer.allocUnsafe(pieceBytes(bytes));
+      for (let piece = 0; piece < pieceCount(bytes); piece++) {
+        const { start, end } = pieceRange(bytes, piece);
+        await own.write(piece, await borrowed.read(start, end, buffer), null);
+      }
+      if (!(await own.prove())) return;
+      for (const use of this.#uses) {
+        if (use.loan !== loan) continue;
+        const inner = await this.#cache.find(digest);
+        if (inner !== null && this.#uses.has(use)) this.#move(use, inner, null);
+        else inner?.release();
+      }
+    } catch (error) {
+      own?.forget();
+      const reason = errorMessage(error);
+      this.#env.log.info("cannot keep a layer that the runtime has deleted", { digest, reason });
+    } finally {
+      own?.release();
+      borrowed.release();
+    }
+  }
+}

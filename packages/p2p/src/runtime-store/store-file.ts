@@ -1,0 +1,129 @@
+// One blob in the container runtime's content store, opened for reading.
+
+import { createHash } from "node:crypto";
+import { constants, fstatSync } from "node:fs";
+import { type FileHandle, open } from "node:fs/promises";
+import { IoError } from "@sampan/env";
+import { type Digest, digestHex, pieceBytes, pieceCount, pieceRange } from "@sampan/oci/model";
+import type { PieceIndex } from "../core/index.ts";
+import type { Space, Stamp } from "../pieces/backend.ts";
+import { explained } from "../pieces/file-space.ts";
+import { checksumMark } from "../pieces/piece-mark.ts";
+
+/** Without O_NONBLOCK, opening a named pipe would wait for a writer. */
+const openFlags = constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK;
+
+export class StoreFile implements Space {
+  readonly found = new Map<PieceIndex, Uint8Array>();
+  readonly foundProved = true;
+  /** The descriptor is not handed out, so nothing can write to the file or link it. */
+  readonly file = null;
+  /** True once a read has failed, or a piece has differed from the verified content. */
+  isDamaged = false;
+  readonly #digest: Digest;
+  readonly #data: FileHandle;
+
+  private constructor(digest: Digest, data: FileHandle) {
+    this.#digest = digest;
+    this.#data = data;
+  }
+
+  /** Reads the whole file to verify its digest and to mark its pieces. Throws IoError. */
+  static async open(
+    path: string,
+    { bytes, digest }: { readonly digest: Digest; readonly bytes: number },
+    signal: AbortSignal,
+  ): Promise<StoreFile> {
+    const data = await explained(`open ${digest}`, () => open(path, openFlags));
+    try {
+      const file = new StoreFile(digest, data);
+      await explained(`verify ${digest}`, () => file.#verify(bytes, signal));
+      return file;
+    } catch (error) {
+      await data.close();
+      throw error;
+    }
+  }
+
+  get isDeleted(): boolean {
+    return this.stamp().links === 0;
+  }
+
+  async read(into: Uint8Array, position: number): Promise<void> {
+    try {
+      await explained(`read ${this.#digest}`, async () => {
+        for (let done = 0; done < into.length; ) {
+          const { bytesRead } = await this.#data.read(
+            into,
+            done,
+            into.length - done,
+            position + done,
+          );
+          if (bytesRead === 0) throw this.#damaged();
+          done += bytesRead;
+        }
+      });
+    } catch (error) {
+      this.isDamaged = true;
+      throw error;
+    }
+  }
+
+  stamp(): Stamp {
+    try {
+      const { size, mtimeMs, ctimeMs, nlink } = fstatSync(this.#data.fd);
+      return { modified: `${size} ${mtimeMs}`, changed: ctimeMs, links: nlink };
+    } catch {
+      this.isDamaged = true;
+      return { modified: "", changed: 0, links: 0 };
+    }
+  }
+
+  /** The cache calls this to repair a corrupt piece. */
+  async thaw(): Promise<void> {
+    this.isDamaged = true;
+    throw this.#damaged();
+  }
+
+  async write(): Promise<void> {
+    throw this.#readOnly();
+  }
+
+  async freeze(): Promise<void> {
+    throw this.#readOnly();
+  }
+
+  /** The marks are only in memory. */
+  async recordPiece(): Promise<void> {}
+
+  async recordVerified(): Promise<void> {}
+
+  close(): Promise<void> {
+    return explained(`close ${this.#digest}`, () => this.#data.close());
+  }
+
+  async #verify(bytes: number, signal: AbortSignal): Promise<void> {
+    const found = await this.#data.stat();
+    if (!found.isFile() || found.size !== bytes) throw this.#damaged();
+    const hash = createHash("sha256");
+    const buffer = Buffer.allocUnsafe(pieceBytes(bytes));
+    for (let piece = 0; piece < pieceCount(bytes); piece++) {
+      signal.throwIfAborted();
+      const { start, end } = pieceRange(bytes, piece);
+      const content = buffer.subarray(0, end - start);
+      await this.read(content, start);
+      hash.update(content);
+      this.found.set(piece, checksumMark(content));
+    }
+    if (hash.digest("hex") !== digestHex(this.#digest)) throw this.#damaged();
+  }
+
+  /** The code is not `corrupt`, which would start a repair. */
+  #damaged(): IoError {
+    return new IoError("io", `${this.#digest} is damaged in the container runtime's store`);
+  }
+
+  #readOnly(): IoError {
+    return new IoError("io", `cannot change ${this.#digest}: it belongs to the container runtime`);
+  }
+}
