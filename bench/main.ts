@@ -25,6 +25,7 @@ import { benchKvWire } from "./kv/wire.ts";
 import { benchKvYcsb } from "./kv/ycsb.ts";
 import { benchFiles } from "./p2p/files.ts";
 import { benchIdleAgent } from "./p2p/idle.ts";
+import { benchImage } from "./p2p/image.ts";
 import { benchLargeFile } from "./p2p/large.ts";
 import { benchLinks } from "./p2p/links.ts";
 import { benchOneNode } from "./p2p/one.ts";
@@ -66,6 +67,7 @@ const benches: Record<string, (options: BenchOptions) => Promise<Row[]>> = {
   p2p: benchSwarm,
   "p2p-files": benchFiles,
   "p2p-idle": benchIdleAgent,
+  "p2p-image": benchImage,
   "p2p-large": benchLargeFile,
   "p2p-one": benchOneNode,
   "p2p-simulated": benchSimulatedSwarm,
@@ -111,6 +113,8 @@ const usage = `usage: npm run bench -- NAME [--peers a,b] [--rounds N] [--json F
                  SAMPAN_BENCH_LOGS=DIR keeps the logs)
   p2p-files      one file to 8 nodes, with and without compression (needs root); peers: curl
   p2p-idle       memory and CPU time of an idle agent
+  p2p-image      containerd pulls 15 layers of 300 MB in all over 1 Gbit/s (needs root), directly and
+                 through new agents, compared with 0.3.0 (--only "4 nodes" or "1 node")
   p2p-large      one large file to one node over an unlimited link (needs root), compared with 0.2.0,
                  and with Dragonfly if BENCH_DRAGONFLY is a folder with dfdaemon, dfget and scheduler;
                  peers: 0.2.0, 0.3.0, dragonfly, none (--only first, cached, link or pull)
@@ -140,8 +144,8 @@ const usage = `usage: npm run bench -- NAME [--peers a,b] [--rounds N] [--json F
                kv-wire, kv-ycsb, management, p2p-small, production, profile, registry, registry-size,
                rocksdb, tidb, trust and undo
   --only TEXT  run only workloads whose names contain TEXT; for registry, deletion, kv, kv-cluster,
-               kv-ycsb, management, p2p, p2p-files, p2p-large, p2p-simulated, p2p-small, portal,
-               production, replication, scan, tidb and undo
+               kv-ycsb, management, p2p, p2p-files, p2p-image, p2p-large, p2p-simulated, p2p-small,
+               portal, production, replication, scan, tidb and undo
   --seconds N  for production: duration of each load (10)
   --nodes N, --size MB, --rate MBIT  for p2p and p2p-files: number of nodes (16 and 8),
                blob size (100), link rate (50)

@@ -12,19 +12,25 @@ import {
 import { run } from "#harness/command";
 import type { Contender } from "../harness/process.ts";
 import { BenchRefusal } from "../harness/result.ts";
-import { createSampan } from "./sampan.ts";
+import { type Build, createSampan } from "./sampan.ts";
 
 /** Builds the release on first use. */
 export async function prepareReleasedSampan(
   version: ReleasedVersion,
   settings: Readonly<Record<string, string>>,
 ): Promise<Contender> {
+  const build = await prepareReleasedBuild(version);
+  return createSampan("none", { ...settings, ...build.settings }, build.program);
+}
+
+/** Builds the release on first use. */
+export async function prepareReleasedBuild(version: ReleasedVersion): Promise<Build> {
   const program = await prepareReleasedProgram(version);
   // The inherited variable names this tree's addon, which does not fit another release.
   const addon = "SAMPAN_ROCKSDB_ADDON" in process.env && {
     SAMPAN_ROCKSDB_ADDON: await compileAddon(version),
   };
-  return createSampan("none", { ...settings, ...addon }, program);
+  return { program, settings: { ...addon } };
 }
 
 /** Builds the release on first use, and returns the path of its `sampan`. */

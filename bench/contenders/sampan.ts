@@ -10,6 +10,14 @@ export const adminPassword = "bench-password-1";
 
 export const sampanProgram = join(root, "packages/cli/bin/sampan.cjs");
 
+/** A `sampan` program, and the settings that it needs on this runtime. */
+export interface Build {
+  readonly program: string;
+  readonly settings: Readonly<Record<string, string>>;
+}
+
+export const ownBuild: Build = { program: sampanProgram, settings: {} };
+
 /** `env` is added to the benchmark's settings. */
 export function createSampan(
   auth: "none" | "password",

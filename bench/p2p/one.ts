@@ -9,15 +9,13 @@ import { direct } from "./direct.ts";
 import { pull, startOrigin } from "./origin.ts";
 import { randomBlob } from "./random-blob.ts";
 import { type Round, runRound } from "./round.ts";
-import { sampan } from "./sampan.ts";
+import { mirror, sampan } from "./sampan.ts";
 import { starMissing } from "./star.ts";
 import type { Ready, Scene } from "./way.ts";
 
 const bytes = 1e9;
 const warmUpBytes = 20e6;
 const links = { nodes: 1, rate: 1e9 };
-/** The agent's default mirror address. */
-const mirror = "127.0.0.1:4001";
 
 const figures: readonly {
   readonly of: keyof Round;

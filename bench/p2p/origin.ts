@@ -3,37 +3,56 @@
 
 import { join } from "node:path";
 import { eventually } from "#harness/wait";
-import { adminPassword, sampanProgram } from "../contenders/sampan.ts";
+import { adminPassword, type Build, ownBuild } from "../contenders/sampan.ts";
+import { type LayeredImage, manifestType } from "./layered-image.ts";
 import type { Host } from "./star.ts";
-import type { Ready, Scene } from "./way.ts";
+import type { Blob, Ready, Scene, Stage } from "./way.ts";
 
 const repository = "library/bench";
 const registryPort = 8080;
 
 /** Starts the registry, pushes all blobs to `repository` and returns its `host:port`. */
-export async function startOrigin({
-  star,
-  directory,
-  blob,
-  warmUps,
-  start,
-}: Scene): Promise<string> {
-  const { origin } = star;
-  const address = `${origin.address}:${registryPort}`;
+export async function startOrigin(scene: Scene): Promise<string> {
+  const address = await startRegistry(scene, ownBuild);
+  await pushBlobs(scene, [scene.blob, ...scene.warmUps]);
+  return address;
+}
+
+/** Starts an empty registry and returns its `host:port`. */
+export async function startRegistry(stage: Stage, build: Build): Promise<string> {
+  const { origin } = stage.star;
+  const address = registryOf(stage);
   const settings = {
-    SAMPAN_DATA: join(directory, "origin"),
+    ...build.settings,
+    SAMPAN_DATA: join(stage.directory, "origin"),
     SAMPAN_LISTEN: address,
     SAMPAN_ADMIN_PASSWORD: adminPassword,
     SAMPAN_LOG_LEVEL: "error",
   };
-  start(origin, "origin", [process.execPath, sampanProgram, "up"], settings);
+  stage.start(origin, "origin", [process.execPath, build.program, "up"], settings);
   await untilAnswers(origin, `http://${address}/v2/`);
-  for (const { file, hash } of [blob, ...warmUps]) {
-    const upload = `http://${address}/v2/${repository}/blobs/uploads/?digest=sha256:${hash}`;
-    const type = "Content-Type: application/octet-stream";
-    await curl(origin, ["--header", type, "--data-binary", `@${file}`, upload]);
-  }
   return address;
+}
+
+/** Returns the image's reference. */
+export async function pushImage(stage: Stage, image: LayeredImage): Promise<string> {
+  await pushBlobs(stage, image.blobs);
+  const url = `http://${registryOf(stage)}/v2/${repository}/manifests/latest`;
+  const type = `Content-Type: ${manifestType}`;
+  await curl(stage.star.origin, ["--header", type, "--upload-file", image.manifestFile, url]);
+  return `${registryOf(stage)}/${repository}:latest`;
+}
+
+async function pushBlobs(stage: Stage, blobs: readonly Blob[]): Promise<void> {
+  for (const { file, hash } of blobs) {
+    const url = `http://${registryOf(stage)}/v2/${repository}/blobs/uploads/?digest=sha256:${hash}`;
+    const type = "Content-Type: application/octet-stream";
+    await curl(stage.star.origin, ["--header", type, "--data-binary", `@${file}`, url]);
+  }
+}
+
+function registryOf({ star }: Stage): string {
+  return `${star.origin.address}:${registryPort}`;
 }
 
 export async function untilAnswers(host: Host, url: string): Promise<void> {
@@ -50,9 +69,8 @@ export interface Pull {
   readonly file: string | null;
 }
 
-export async function pull({ star }: Scene, { node, address, hash, file }: Pull): Promise<void> {
-  const registry = `${star.origin.address}:${registryPort}`;
-  const url = `http://${address}/v2/${repository}/blobs/sha256:${hash}?ns=${registry}`;
+export async function pull(stage: Stage, { node, address, hash, file }: Pull): Promise<void> {
+  const url = `http://${address}/v2/${repository}/blobs/sha256:${hash}?ns=${registryOf(stage)}`;
   await curl(node, ["--output", file ?? "/dev/null", url]);
 }
 

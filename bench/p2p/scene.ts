@@ -7,22 +7,25 @@ import { basename, join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Links } from "./bound.ts";
 import { createStar } from "./star.ts";
-import type { Blob, Scene } from "./way.ts";
+import type { Blob, Stage } from "./way.ts";
 
-export interface SceneOptions {
+interface StageOptions {
   /** The run's directory, in which the round creates its own. */
   readonly directory: string;
+  readonly links: Links;
+}
+
+export interface SceneOptions extends StageOptions {
   readonly blob: Blob;
   readonly warmUps: readonly Blob[];
-  readonly links: Links;
 }
 
 /** A client can fail just before the exit of its server is reported. */
 const exitReportMs = 500;
 
-export async function withScene<Value>(
-  options: SceneOptions,
-  run: (scene: Scene) => Promise<Value>,
+export async function withScene<Options extends StageOptions, Value>(
+  options: Options,
+  run: (scene: Options & Stage) => Promise<Value>,
 ): Promise<Value> {
   const directory = mkdtempSync(join(options.directory, "round-"));
   const logs = join(directory, "logs");
@@ -32,7 +35,7 @@ export async function withScene<Value>(
   const star = createStar(options.links);
   const exits: string[] = [];
 
-  const start: Scene["start"] = (host, name, [file = "", ...args], settings = {}) => {
+  const start: Stage["start"] = (host, name, [file = "", ...args], settings = {}) => {
     const logFile = join(logs, `${name}.log`);
     const child = host.launch(file, args, { environment: settings, logFile }).process;
     child.once("exit", (code, signal) => exits.push(`${name} exited with ${signal ?? code}`));

@@ -11,13 +11,11 @@ export interface Way {
   prepare(scene: Scene): Promise<Ready>;
 }
 
-export interface Scene {
+/** The network and the directory of one round. */
+export interface Stage {
   readonly star: Star;
   /** An empty directory for this round. */
   readonly directory: string;
-  readonly blob: Blob;
-  /** Other blobs, for warming up processes that are long-lived in production. */
-  readonly warmUps: readonly Blob[];
   /** Starts a server that must run until the round ends, and returns its process ID. */
   start(
     host: Host,
@@ -25,6 +23,12 @@ export interface Scene {
     command: readonly string[],
     settings?: Readonly<Record<string, string>>,
   ): number;
+}
+
+export interface Scene extends Stage {
+  readonly blob: Blob;
+  /** Other blobs, for warming up processes that are long-lived in production. */
+  readonly warmUps: readonly Blob[];
 }
 
 export interface Blob {
