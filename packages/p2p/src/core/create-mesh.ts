@@ -17,9 +17,11 @@ import {
   onRequest,
   resetBackoff,
 } from "./offers.ts";
+import { noPiece } from "./picker.ts";
 import type { PieceIndex } from "./piece-set.ts";
 import { SeededRandom } from "./random.ts";
-import { endRequest, expireRequests, onStored, onUnverified, snub } from "./requests.ts";
+import { endRequest, expireRequests, isRunContinued, onStored, onUnverified, snub } from "./requests.ts";
+import { RecentRate } from "./runs.ts";
 import { measureSpread } from "./seeding.ts";
 import { askSource, onSourceFailed, readSource } from "./source-reads.ts";
 import { type Neighbour, SwarmState } from "./swarm-state.ts";
@@ -68,6 +70,7 @@ function newState(options: MeshOptions): NodeState {
     swarms: new Map(),
     up: {
       fanOut: new FanOut(),
+      rate: new RecentRate(),
       outgoing: [],
       sending: 0,
       offers: 0,
@@ -75,6 +78,7 @@ function newState(options: MeshOptions): NodeState {
       turn: 0,
     },
     down: {
+      rate: new RecentRate(),
       expected: 0,
       byteMs: 0,
     },
@@ -157,12 +161,16 @@ function stored(
   { piece, from }: { readonly piece: PieceIndex; readonly from: PeerNumber | null },
 ): void {
   if (from === null) swarm.source.reading = Math.max(0, swarm.source.reading - 1);
-  if (!onStored(state, swarm, piece, from === null ? null : swarm.neighbour(from))) return;
-  state.up.backoffUntil = 0;
+  const sender = from === null ? null : swarm.neighbour(from);
+  const isWithinRun = isRunContinued(swarm, piece, sender);
+  if (!onStored(state, swarm, piece, sender)) return;
   if (piece === swarm.urgent) {
     const next = swarm.have.firstMissing(piece);
     swarm.urgent = next === swarm.have.length ? -1 : next;
   }
+  // The rest of the run is stored in a moment. An offer now would pass on only its start.
+  if (isWithinRun) return;
+  state.up.backoffUntil = 0;
   respondToAll(state, swarm);
   if (swarm.have.isFull) act(state, { type: "complete", swarm: swarm.number });
   else if (from === null) readSource(state, swarm);
@@ -189,10 +197,10 @@ function handlePeer(state: NodeState, from: Neighbour, event: PeerEvent): void {
       onPeerDemand(state, from, event);
       return;
     case "offer":
-      onOffer(state, from, event.piece);
+      onOffer(state, from, { piece: event.piece ?? noPiece, count: event.count ?? 1 });
       return;
     case "take":
-      onRequest(state, from, event.piece);
+      onRequest(state, from, { first: event.piece, count: event.count ?? 1 });
       return;
     case "pass":
       onPass(state, from);

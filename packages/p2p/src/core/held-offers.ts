@@ -7,8 +7,9 @@ import type { Ms } from "./mesh.ts";
 import { act, hasManyNeighbours, type NodeState } from "./node-state.ts";
 import { noPiece } from "./picker.ts";
 import type { PieceIndex } from "./piece-set.ts";
-import { hasFreeSlot, pickToRequest, request } from "./requests.ts";
-import type { Neighbour, SwarmState } from "./swarm-state.ts";
+import { hasFreeSlot, pickToRequest, request, runAround } from "./requests.ts";
+import { namedPieces } from "./runs.ts";
+import type { Neighbour, Offer, SwarmState } from "./swarm-state.ts";
 
 /** Maximum held offers per neighbour. A correct node never has more outstanding. */
 const heldMax = 4;
@@ -16,11 +17,11 @@ const heldMax = 4;
 const holdMsMin: Ms = 100;
 const holdMsMax: Ms = 500;
 
-export function onOffer(state: NodeState, from: Neighbour, named: PieceIndex | null): void {
+export function onOffer(state: NodeState, from: Neighbour, offer: Offer): void {
   const { held, swarm } = from;
-  if (named !== null) swarm.addHave(from, named);
+  for (const piece of namedPieces(offer)) swarm.addHave(from, piece);
   if (held.length === 0) from.heldSince = state.now;
-  held.push(named ?? noPiece);
+  held.push(offer);
   respond(state, from);
   if (hasManyNeighbours(state, swarm) || held.length > heldMax) passAll(state, from);
 }
@@ -28,12 +29,12 @@ export function onOffer(state: NodeState, from: Neighbour, named: PieceIndex | n
 /** Responds to as many held offers as possible, in order: the sender matches them by order. */
 export function respond(state: NodeState, from: Neighbour): void {
   const { held, swarm } = from;
-  for (let named = held[0]; named !== undefined; named = held[0]) {
-    const piece = pickToRequest(state, from, named);
-    if (piece === noPiece && !isUseless(swarm, named)) return;
+  for (let offer = held[0]; offer !== undefined; offer = held[0]) {
+    const piece = pickToRequest(state, from, offer.piece);
+    if (piece === noPiece && !isUseless(swarm, offer.piece)) return;
     held.shift();
     if (piece === noPiece) pass(state, from);
-    else request(state, from, piece);
+    else request(state, from, runAround(state, from, piece, offer));
   }
 }
 

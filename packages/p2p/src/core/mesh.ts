@@ -13,7 +13,7 @@
 //    would fill the buffers in front of a slow link.
 //
 // A supernode names the piece in its offers and sends each piece once before any twice
-// (super-seeding).
+// (super-seeding). On fast links, an offer and a request cover a run of pieces (runs.ts).
 
 import type { PieceIndex, PieceSet } from "./piece-set.ts";
 
@@ -61,6 +61,11 @@ interface OfPiece extends With {
   readonly piece: PieceIndex;
 }
 
+interface OfRun {
+  /** The number of consecutive pieces. Defaults to 1. */
+  readonly count?: number;
+}
+
 export type MeshEvent =
   /** This node joins the swarm. `have` holds the stored pieces that may be shared. */
   | (About & { readonly type: "open"; readonly have: PieceSet; readonly pieceBytes: number })
@@ -104,6 +109,8 @@ export type MeshEvent =
       readonly mayReceive: boolean;
       readonly isSupernode: boolean;
       readonly distance: number;
+      /** True if the peer understands an offer of several pieces. */
+      readonly takesRuns?: boolean;
     })
   /** The peer's ticket expired or was renewed. */
   | (With & { readonly type: "may-receive"; readonly mayReceive: boolean })
@@ -111,9 +118,9 @@ export type MeshEvent =
   | (With & { readonly type: "have"; readonly pieces: readonly PieceIndex[] })
   | (With & Demand & { readonly type: "peer-demand" })
   /** The peer has an upload slot for this node. `piece` is null if any piece may be chosen. */
-  | (With & { readonly type: "offer"; readonly piece: PieceIndex | null })
+  | (With & OfRun & { readonly type: "offer"; readonly piece: PieceIndex | null })
   /** The peer accepts an offer and requests this piece. */
-  | (OfPiece & { readonly type: "take" })
+  | (OfPiece & OfRun & { readonly type: "take" })
   | (With & { readonly type: "pass" })
   /**
    * The peer received a whole piece. Its exchange sends this as soon as the last byte arrives,
@@ -128,11 +135,11 @@ export type MeshEvent =
   | { readonly type: "tick" };
 
 export type MeshAction =
-  | (With & { readonly type: "offer"; readonly piece: PieceIndex | null })
-  | (OfPiece & { readonly type: "take" })
+  | (With & OfRun & { readonly type: "offer"; readonly piece: PieceIndex | null })
+  | (OfPiece & OfRun & { readonly type: "take" })
   | (With & { readonly type: "pass" })
   /** Read the piece and send it to the peer. */
-  | (OfPiece & { readonly type: "send" })
+  | (OfPiece & OfRun & { readonly type: "send" })
   /** Stop sending the piece, because the peer cancelled, timed out or left. */
   | (OfPiece & { readonly type: "stop" })
   /** Cancel the request for this piece, and discard any data that still arrives. */

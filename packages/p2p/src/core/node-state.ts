@@ -5,6 +5,7 @@ import type { FanOut } from "./fan-out.ts";
 import type { MeshAction, MeshOptions, Ms, SwarmNumber } from "./mesh.ts";
 import type { PieceIndex } from "./piece-set.ts";
 import type { SeededRandom } from "./random.ts";
+import type { RecentRate } from "./runs.ts";
 import type { Neighbour, SwarmState } from "./swarm-state.ts";
 
 /** A piece that a neighbour has requested but not yet acknowledged. */
@@ -14,7 +15,9 @@ export interface Upload {
   readonly sentAt: Ms;
   /** Bytes that the uplink had delivered at `sentAt`. */
   readonly finishedBefore: number;
-  /** True while it occupies an upload slot. */
+  /** The size of the run that this piece ends, or 0 if more pieces follow. */
+  readonly runBytes: number;
+  /** True while it occupies an upload slot. In a run, only the last piece does. */
   hasSlot: boolean;
   /** How many pieces sent later have already been acknowledged. */
   overtaken: number;
@@ -32,6 +35,7 @@ export interface NodeState {
 
 export interface Uplink {
   readonly fanOut: FanOut;
+  readonly rate: RecentRate;
   readonly outgoing: Upload[];
   /** How many of `outgoing` occupy a slot. */
   sending: number;
@@ -44,6 +48,7 @@ export interface Uplink {
 }
 
 export interface Downlink {
+  readonly rate: RecentRate;
   /** Inbound pieces that occupy a slot, across all swarms. */
   expected: number;
   /** Recent time from `take` to stored, in milliseconds per byte. 0 if unknown. */

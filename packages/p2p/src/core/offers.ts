@@ -5,12 +5,13 @@ import { backoffMs } from "@sampan/env/backoff";
 import { announce } from "./announcements.ts";
 import { hasUnmetDemand } from "./demand.ts";
 import { flowsFor, flowsFull } from "./fan-out.ts";
-import type { Ms } from "./mesh.ts";
+import type { Ms, PieceRun } from "./mesh.ts";
 import { act, type NodeState, type Uplink, type Upload } from "./node-state.ts";
 import { noPiece } from "./picker.ts";
 import type { PieceIndex } from "./piece-set.ts";
-import { chokedUntil, pauseEnd, pickToSeed, sampleHeadStart } from "./seeding.ts";
-import type { Neighbour, SwarmState } from "./swarm-state.ts";
+import { countField, namedPieces, piecesOf } from "./runs.ts";
+import { chokedUntil, extendSeed, pauseEnd, pickToSeed, sampleHeadStart } from "./seeding.ts";
+import type { Neighbour, Offer, SwarmState } from "./swarm-state.ts";
 
 /** A piece overtaken by this many later ones frees its slot, so slow peers cannot hold them all. */
 const overtakenMax = 8;
@@ -26,6 +27,8 @@ const candidatesMax = 4;
 const inFlightPerZone = 4;
 /** Maximum outstanding offers per neighbour. */
 const offersEachMax = 4;
+/** In a larger swarm a piece makes many hops, and a run would lengthen each of them. */
+const runNeighboursMax = 24;
 const passBackoff = { firstMs: 5, maxMs: 160 };
 /**
  * A neighbour that passes this often in a row without announcing pieces is probably complete (it
@@ -116,7 +119,9 @@ function pickReceiver(state: NodeState, swarm: SwarmState): Neighbour | Ms {
 /** Pieces that are already promised need no offer, which the receiver could only hold or pass. */
 function needsOffer(one: Neighbour): boolean {
   if (one.isOnDemand) return hasUnmetDemand(one);
-  return one.swarm.have.hasMoreThan(one.have, one.outgoing + one.offered.length);
+  let promised = one.outgoing;
+  for (const { count } of one.offered) promised += count;
+  return one.swarm.have.hasMoreThan(one.have, promised);
 }
 
 /** Limits offers to frequent passers: most neighbours seed the same hundreds of blobs. */
@@ -134,38 +139,54 @@ function offer(state: NodeState, to: Neighbour): void {
   const { swarm, peer } = to;
   const named = state.options.superSeeds ? pickToSeed(swarm, to, state.now) : noPiece;
   const piece = named === noPiece ? null : named;
+  const countMax = runPiecesFor(state, to);
+  const count = piece === null ? countMax : extendSeed(to, piece, countMax);
   if (piece === null) announce(state, to);
-  act(state, { type: "offer", swarm: swarm.number, peer, piece });
+  act(state, { type: "offer", swarm: swarm.number, peer, piece, ...countField(count) });
   if (to.offered.length === 0) to.offeredAt = state.now;
-  to.offered.push(named);
+  to.offered.push({ piece: named, count });
   swarm.uploadSlots += 1;
   state.up.offers += 1;
 }
 
-export function onRequest(state: NodeState, from: Neighbour, piece: PieceIndex): void {
+function runPiecesFor(state: NodeState, { takesRuns, isOnDemand, swarm }: Neighbour): number {
+  if (!takesRuns || isOnDemand || swarm.neighbours.length > runNeighboursMax) return 1;
+  return state.up.rate.runPieces(swarm.pieceBytes, state.now);
+}
+
+export function onRequest(state: NodeState, from: Neighbour, { first, count }: PieceRun): void {
   const { swarm, peer } = from;
-  const named = closeOffer(state, from);
-  if (named === null || !from.mayReceive || !swarm.have.has(piece)) {
-    act(state, { type: "abort", swarm: swarm.number, peer, piece });
+  const about = { swarm: swarm.number, peer };
+  const offered = closeOffer(state, from);
+  const pieces = piecesOf({ first, count });
+  const isAllowed = offered !== null && count <= offered.count && from.mayReceive;
+  if (!isAllowed || !pieces.every((piece) => swarm.have.has(piece))) {
+    for (const piece of pieces) act(state, { type: "abort", ...about, piece });
     return;
   }
-  // If the peers are stuck, the spread of a second copy must not choke the next one.
-  if (named !== piece && from.suppliedUntil <= state.now) swarm.seeded.delete(piece);
-  from.outgoing += 1;
+  const isNamed = offered.piece === first;
+  if (isNamed) swarm.unseeded.unshift(...namedPieces(offered).slice(count));
+  from.outgoing += count;
   from.passes = 0;
   swarm.uploadSlots += 1;
   state.up.sending += 1;
   const { fanOut, outgoing } = state.up;
   const finishedBefore = fanOut.finishedBytes;
   const sentAt = state.now;
-  outgoing.push({ piece, to: from, sentAt, finishedBefore, hasSlot: true, overtaken: 0 });
-  act(state, { type: "send", swarm: swarm.number, peer, piece });
+  for (const piece of pieces) {
+    // If the peers are stuck, the spread of a second copy must not choke the next one.
+    if (!isNamed && from.suppliedUntil <= state.now) swarm.seeded.delete(piece);
+    const hasSlot = piece === pieces.at(-1);
+    const runBytes = hasSlot ? count * swarm.pieceBytes : 0;
+    outgoing.push({ piece, to: from, sentAt, finishedBefore, runBytes, hasSlot, overtaken: 0 });
+  }
+  act(state, { type: "send", ...about, piece: first, ...countField(count) });
 }
 
 export function onPass(state: NodeState, from: Neighbour): void {
-  const named = closeOffer(state, from);
-  if (named === null) return;
-  if (named !== noPiece) from.swarm.unseeded.unshift(named);
+  const offered = closeOffer(state, from);
+  if (offered === null) return;
+  from.swarm.unseeded.unshift(...namedPieces(offered));
   // An on-demand neighbour may be waiting for a piece that this node is about to get.
   const isSeeder = from.passes >= passesMany && !from.isOnDemand;
   const waitMs = isSeeder
@@ -183,15 +204,15 @@ export function resetBackoff(state: NodeState, from: Neighbour): void {
   state.up.backoffUntil = 0;
 }
 
-/** Closes the oldest offer and returns the piece it named. Returns null if there was none. */
-function closeOffer(state: NodeState, from: Neighbour): PieceIndex | null {
-  const named = from.offered.shift();
-  if (named === undefined) return null;
+/** Closes and returns the oldest offer. Returns null if there was none. */
+function closeOffer(state: NodeState, from: Neighbour): Offer | null {
+  const oldest = from.offered.shift();
+  if (oldest === undefined) return null;
   from.offeredAt = state.now;
   if (!from.isUnresponsive) releaseOffers(state, from.swarm, 1);
   if (from.offered.length === 0) from.isUnresponsive = false;
   state.up.backoffUntil = 0;
-  return named;
+  return oldest;
 }
 
 function releaseOffers({ up }: NodeState, swarm: SwarmState, offers: number): void {
@@ -208,6 +229,8 @@ export function onGot(state: NodeState, from: Neighbour, piece: PieceIndex): voi
   up.backoffUntil = 0;
   const sent = endUpload(state, (one) => one.to === from && one.piece === piece);
   if (sent === null) return;
+  up.rate.add(swarm.pieceBytes, state.now);
+  if (sent.runBytes === 0) return;
   for (const one of up.outgoing) {
     if (one.sentAt >= sent.sentAt) break;
     one.overtaken += 1;
@@ -215,7 +238,7 @@ export function onGot(state: NodeState, from: Neighbour, piece: PieceIndex): voi
   }
   // The last piece may be tiny, so its time is not a useful sample.
   if (!state.options.superSeeds || piece === swarm.have.length - 1) return;
-  up.fanOut.finished({ ...sent, bytes: swarm.pieceBytes }, state.now);
+  up.fanOut.finished({ ...sent, bytes: sent.runBytes }, state.now);
 }
 
 export function onCancel(state: NodeState, from: Neighbour, piece: PieceIndex): void {
@@ -239,7 +262,7 @@ export function releaseUploads(state: NodeState, gone: Neighbour): void {
     swarm.seeded.delete(piece);
     swarm.unseeded.push(piece);
   }
-  for (const named of offered) if (named !== noPiece) swarm.unseeded.push(named);
+  swarm.unseeded.push(...offered.flatMap(namedPieces));
   if (!gone.isUnresponsive) releaseOffers(state, swarm, offered.length);
   offered.length = 0;
 }

@@ -4,11 +4,12 @@
 import { backoffMs } from "@sampan/env/backoff";
 import { announce } from "./announcements.ts";
 import { flowsFor, flowsFull } from "./fan-out.ts";
-import type { Ms } from "./mesh.ts";
+import type { Ms, PieceRun } from "./mesh.ts";
 import { act, type NodeState } from "./node-state.ts";
 import { noPiece, pickPiece } from "./picker.ts";
 import type { PieceIndex } from "./piece-set.ts";
-import type { Neighbour, PieceRequest, SwarmState } from "./swarm-state.ts";
+import { countField } from "./runs.ts";
+import type { Neighbour, Offer, PieceRequest, SwarmState } from "./swarm-state.ts";
 
 /** A piece is late if it takes this many times the recent average. */
 const lateFactor = 4;
@@ -30,13 +31,44 @@ const firstCopiesMin = 2;
 /** In endgame mode, a piece is requested again after this multiple of the average time. */
 const duplicateFactor = 2;
 
-export function request(state: NodeState, from: Neighbour, piece: PieceIndex): void {
+export function request(state: NodeState, from: Neighbour, { first, count }: PieceRun): void {
   const { swarm, peer } = from;
-  swarm.addRequest(piece, from, state.now);
+  const last = first + count - 1;
+  for (let piece = first; piece <= last; piece++) {
+    swarm.addRequest(piece, from, state.now, piece === last);
+  }
   swarm.downloadSlots += 1;
   state.down.expected += 1;
   if (!from.isSupernode) announce(state, from);
-  act(state, { type: "take", swarm: swarm.number, peer, piece });
+  act(state, { type: "take", swarm: swarm.number, peer, piece: first, ...countField(count) });
+}
+
+/**
+ * Extends the picked piece by adjacent ones that are needed, as far as the offer, the download rate
+ * and the trust in the neighbour allow. A named run is only shortened at its end.
+ */
+export function runAround(state: NodeState, from: Neighbour, piece: PieceIndex, offer: Offer): PieceRun {
+  const { wanted, pieceBytes } = from.swarm;
+  // A sender aborts a whole run if it has lost one of its pieces.
+  if (offer.count === 1 || from.failures > 0) return { first: piece, count: 1 };
+  const trusted = earnedBy(from) + 1 - from.incoming;
+  const countMax = Math.min(offer.count, trusted, state.down.rate.runPieces(pieceBytes, state.now));
+  const fits = (at: PieceIndex) => at >= 0 && at < wanted.length && wanted.has(at) && from.have.has(at);
+  let first = piece;
+  let count = 1;
+  for (; count < countMax && offer.piece === noPiece && fits(first - 1); count++) first -= 1;
+  while (count < countMax && fits(first + count)) count++;
+  return { first, count };
+}
+
+/** Returns true if the piece was requested in a run whose next piece is still expected. */
+export function isRunContinued(swarm: SwarmState, piece: PieceIndex, from: Neighbour | null): boolean {
+  const find = (at: PieceIndex) => swarm.incoming.find((one) => one.piece === at && one.from === from);
+  return find(piece)?.endsRun === false && find(piece + 1) !== undefined;
+}
+
+function earnedBy({ delivered, isSupernode }: Neighbour): number {
+  return delivered * trustPerPiece + (isSupernode ? 1 : 0);
 }
 
 /** Returns true if a download slot is free. */
@@ -51,9 +83,8 @@ export function hasFreeSlot({ down }: NodeState, { downloadSlots, have }: SwarmS
 export function pickToRequest(state: NodeState, from: Neighbour, named: PieceIndex): PieceIndex {
   const { random } = state;
   const { swarm } = from;
-  const earned = from.delivered * trustPerPiece + (from.isSupernode ? 1 : 0);
   const needsSlot = named === noPiece || !from.isSupernode || from.incoming >= firstCopiesMin;
-  if ((needsSlot && !hasFreeSlot(state, swarm)) || from.incoming > earned) return noPiece;
+  if ((needsSlot && !hasFreeSlot(state, swarm)) || from.incoming > earnedBy(from)) return noPiece;
   if (state.now < from.snubbedUntil || isLate(from)) return noPiece;
   if (named !== noPiece) return swarm.wanted.has(named) ? named : noPiece;
   const piece = pickPiece(swarm, from, random);
@@ -98,7 +129,8 @@ export function onStored(
   const fromPeer = from === null ? null : endRequest(state, swarm, piece, from);
   if (fromPeer !== null) {
     const byteMs = (now - fromPeer.requestedAt) / swarm.pieceBytes;
-    down.byteMs += (byteMs - down.byteMs) / (down.byteMs === 0 ? 1 : 8);
+    down.rate.add(swarm.pieceBytes, now);
+    if (fromPeer.endsRun) down.byteMs += (byteMs - down.byteMs) / (down.byteMs === 0 ? 1 : 8);
     fromPeer.from.delivered += 1;
     fromPeer.from.failures = 0;
     fromPeer.from.snubbedUntil = 0;

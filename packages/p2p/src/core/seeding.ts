@@ -63,6 +63,19 @@ export function sampleHeadStart({ headStart, have }: SwarmState, now: Ms): void 
   headStart.nextAt = now + headStartMs;
 }
 
+/** Adds the unseeded pieces that directly follow a named one. Returns the length of the run. */
+export function extendSeed({ swarm, have }: Neighbour, named: PieceIndex, countMax: number): number {
+  const { unseeded, availability } = swarm;
+  let count = 1;
+  for (; count < countMax && unseeded[0] === named + count; count++) {
+    const piece = named + count;
+    if ((availability[piece] ?? 0) > 0 || !swarm.have.has(piece) || have.has(piece)) break;
+    unseeded.shift();
+    swarm.seeded.add(piece);
+  }
+  return count;
+}
+
 /**
  * Returns a piece that the neighbour asked for, or else the next one that no neighbour has or was
  * promised, or `noPiece`. An on-demand neighbour chooses for itself.

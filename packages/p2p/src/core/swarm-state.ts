@@ -4,6 +4,12 @@
 import type { Ms, PeerNumber, SwarmNumber } from "./mesh.ts";
 import { type PieceIndex, PieceSet } from "./piece-set.ts";
 
+/** An offer of up to `count` pieces. They start at `piece`, unless that is `noPiece`. */
+export interface Offer {
+  readonly piece: PieceIndex;
+  readonly count: number;
+}
+
 export interface Neighbour {
   readonly peer: PeerNumber;
   readonly swarm: SwarmState;
@@ -12,6 +18,7 @@ export interface Neighbour {
   readonly distance: number;
   mayReceive: boolean;
   readonly isSupernode: boolean;
+  readonly takesRuns: boolean;
   /** Index in the swarm's `neighbours`. */
   position: number;
   /** How many entries of the swarm's `acquired` were announced to it. */
@@ -19,8 +26,8 @@ export interface Neighbour {
   announcedAt: Ms;
 
   // Upload state.
-  /** Outstanding offers, oldest first. Each is the named piece or `noPiece`. */
-  readonly offered: PieceIndex[];
+  /** Outstanding offers, oldest first. */
+  readonly offered: Offer[];
   offeredAt: Ms;
   /** True if its response is overdue, so that its offers no longer occupy slots. */
   isUnresponsive: boolean;
@@ -37,8 +44,8 @@ export interface Neighbour {
   suppliedUntil: Ms;
 
   // Download state.
-  /** Its offers that await a response, oldest first. Each is the named piece or `noPiece`. */
-  readonly held: PieceIndex[];
+  /** Its offers that await a response, oldest first. */
+  readonly held: Offer[];
   heldSince: Ms;
   /** Pieces in flight from it. */
   incoming: number;
@@ -54,7 +61,9 @@ export interface PieceRequest {
   readonly piece: PieceIndex;
   readonly from: Neighbour;
   requestedAt: Ms;
-  /** True while it occupies a download slot. */
+  /** False if the next piece belongs to the same run. */
+  readonly endsRun: boolean;
+  /** True while it occupies a download slot. In a run, only the last piece does. */
   hasSlot: boolean;
   /** True if it is overdue and may also be requested from other neighbours. */
   isLate: boolean;
@@ -131,7 +140,7 @@ export class SwarmState {
 
   join(
     peer: PeerNumber,
-    has: Pick<Neighbour, "have" | "mayReceive" | "isSupernode" | "distance">,
+    has: Pick<Neighbour, "have" | "mayReceive" | "isSupernode" | "distance"> & { readonly takesRuns?: boolean },
   ): Neighbour {
     const neighbour: Neighbour = {
       peer,
@@ -140,6 +149,7 @@ export class SwarmState {
       distance: has.distance,
       mayReceive: has.mayReceive,
       isSupernode: has.isSupernode,
+      takesRuns: has.takesRuns === true,
       position: this.neighbours.length,
       announced: this.acquired.length,
       announcedAt: 0,
@@ -193,12 +203,13 @@ export class SwarmState {
     return true;
   }
 
-  addRequest(piece: PieceIndex, from: Neighbour, now: Ms): void {
+  addRequest(piece: PieceIndex, from: Neighbour, now: Ms, endsRun: boolean): void {
     this.incoming.push({
       piece,
       from,
       requestedAt: now,
-      hasSlot: true,
+      endsRun,
+      hasSlot: endsRun,
       isLate: false,
       isUnverified: false,
     });

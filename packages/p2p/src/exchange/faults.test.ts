@@ -14,10 +14,12 @@ for (const seed of seeds) {
   test(`blobs arrive while links break and nodes come and go (SAMPAN_FUZZ_SEED=${seed})`, () =>
     inCluster(seed, async (cluster, world) => {
       const { random, clock } = world.env;
-      const blobs = [cluster.blob(3 * MiB), cluster.blob(MiB)];
+      // At the higher rate, pieces travel in runs.
+      const speed = seed % 4 === 0 ? 6 : 1;
+      const blobs = [cluster.blob(speed * 3 * MiB), cluster.blob(MiB)];
       const agents: TestNode[] = [];
       for (let count = 0; count < agentsCount; count++) {
-        agents.push(await cluster.agent({ uploadRate: 2 * MiB }));
+        agents.push(await cluster.agent({ uploadRate: speed * 2 * MiB }));
       }
       const entered = new Map<string, Membership>();
       const enter = async (agent: TestNode, blob: TestBlob): Promise<void> => {

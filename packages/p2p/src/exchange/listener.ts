@@ -1,6 +1,7 @@
 // Turns peer messages into mesh events. A protocol violation affects only the offending peer.
 
 import type { MeshEvent } from "../core/index.ts";
+import { piecesOf, runPiecesMax } from "../core/runs.ts";
 import { codecs } from "../wire/features.ts";
 import type { Message, MessageOf } from "../wire/messages.ts";
 import type { ExchangeDeps } from "./exchange.ts";
@@ -80,14 +81,16 @@ export class Listener {
     const swarm = this.#deps.peers.swarmOf(session);
     const about = { swarm: swarm.number, peer: session.peer.number };
     switch (message.type) {
-      case "offer": {
+      case "offer":
+      case "offer-run": {
         const piece = message.piece < 0 ? null : message.piece;
         this.#deps.requests.whenRoom(() => {
-          this.#deps.dispatch({ type: "offer", ...about, piece });
+          this.#deps.dispatch({ type: "offer", ...about, piece, count: countOf(message) });
         });
         break;
       }
-      case "request": {
+      case "request":
+      case "request-run": {
         const { peer } = session;
         const codec = codecs.find((name) => name === message.codec && peer.link.supports(name));
         peer.lastRequest = { codec: codec ?? null, onDataLink: message.onDataLink };
@@ -137,14 +140,16 @@ export class Listener {
   #take(
     swarm: Swarm,
     { peer, mayReceive }: PeerSession,
-    { piece }: MessageOf<"take" | "request">,
+    message: MessageOf<"take" | "request" | "request-run">,
   ): void {
     const about = { swarm: swarm.number, peer: peer.number };
-    if (mayReceive && swarm.verifier.mayShare(piece)) {
-      this.#deps.dispatch({ type: "take", ...about, piece });
+    const count = countOf(message);
+    const pieces = piecesOf({ first: message.piece, count });
+    if (mayReceive && pieces.every((piece) => swarm.verifier.mayShare(piece))) {
+      this.#deps.dispatch({ type: "take", ...about, piece: message.piece, count });
       return;
     }
-    peer.link.send({ type: "abort", channel: swarm.number, piece });
+    for (const piece of pieces) peer.link.send({ type: "abort", channel: swarm.number, piece });
     this.#deps.dispatch({ type: "pass", ...about });
   }
 
@@ -166,10 +171,20 @@ export class Listener {
   }
 }
 
-/** Validates a piece index. In an offer, -1 means any piece. */
-function isPiece(
-  claim: Claim,
-  message: { readonly type: string; readonly piece: number },
-): boolean {
-  return message.piece < claim.have.length && message.piece >= (message.type === "offer" ? -1 : 0);
+interface PieceMessage {
+  readonly type: string;
+  readonly piece: number;
+  readonly count?: number;
+}
+
+function countOf({ count = 1 }: PieceMessage): number {
+  return count;
+}
+
+/** Validates a piece index or a run. In an offer, -1 means any piece. */
+function isPiece({ have, peer }: Claim, message: PieceMessage): boolean {
+  const { type, piece } = message;
+  const count = countOf(message);
+  if (count < 1 || count > (peer.link.supports("runs") ? runPiecesMax : 1)) return false;
+  return piece < 0 ? type === "offer" || type === "offer-run" : piece + count <= have.length;
 }

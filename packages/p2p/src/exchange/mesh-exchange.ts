@@ -221,17 +221,21 @@ class MeshExchange implements Exchange {
     const { link } = session.peer;
     const channel = session.swarm.number;
     switch (action.type) {
-      case "offer":
-        link.send({ type: "offer", channel, piece: action.piece ?? -1 });
+      case "offer": {
+        const { count } = action;
+        const piece = action.piece ?? -1;
+        if (count === undefined) link.send({ type: "offer", channel, piece });
+        else link.send({ type: "offer-run", channel, piece, count });
         break;
+      }
       case "take":
-        this.#requests.request(session, action.piece);
+        this.#requests.request(session, { first: action.piece, count: action.count ?? 1 });
         break;
       case "pass":
         link.send({ type: "pass", channel });
         break;
       case "send":
-        void this.#uploads.start(session, action.piece);
+        this.#uploads.start(session, { first: action.piece, count: action.count ?? 1 });
         break;
       case "stop":
         this.#uploads.stop(session, action.piece);

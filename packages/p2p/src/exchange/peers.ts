@@ -313,6 +313,7 @@ export class Peers {
       have: claim.have,
       mayReceive: session.mayReceive,
       isSupernode: peer.link.role === "supernode",
+      takesRuns: peer.link.supports("runs"),
       distance: distance(this.#deps.zone, peer.link.hello.zone),
     });
   }

@@ -2,12 +2,12 @@
 // the piece should arrive, and asks for compression if the network is slow.
 //
 // Memory bound: the mesh gets an offer only while less than `arrivingBytesMax` is requested or
-// waiting to be stored, and an offer yields one piece. This covers the buffers of all threads.
+// waiting to be stored, and an offer yields one piece or run. This covers the buffers of all threads.
 
 import { assert, type Clock, type Env, type Timer } from "@sampan/env";
 import type { RateLimiter } from "@sampan/env/async";
 import { pieceRange } from "@sampan/oci/model";
-import type { MeshEvent, PieceIndex } from "../core/index.ts";
+import type { MeshEvent, PieceIndex, PieceRun } from "../core/index.ts";
 import type { BufferPool } from "../transfer/buffer-pool.ts";
 import { DownloadSpeed } from "../transfer/download-speed.ts";
 import {
@@ -41,6 +41,14 @@ export interface PieceRequestsDeps {
 interface OpenRequest extends PieceRequest {
   readonly session: PeerSession;
   readonly receiver: Receiver;
+  readonly run: OpenRun;
+}
+
+/** The pieces of a run wait for each other, so that they are acknowledged and written together. */
+interface OpenRun {
+  /** The number of pieces that have neither arrived nor been cancelled. */
+  expected: number;
+  readonly arrived: { readonly request: OpenRequest; readonly received: ReceivedPiece }[];
 }
 
 export class PieceRequests {
@@ -74,40 +82,50 @@ export class PieceRequests {
     this.#admit();
   }
 
-  request(session: PeerSession, piece: PieceIndex): void {
+  request(session: PeerSession, { first, count }: PieceRun): void {
     const { peer, swarm, claim } = session;
     const { link } = peer;
     assert(claim !== null, "only a peer that has entered the swarm makes offers");
-    this.cancel(session, piece);
-    const { start, end } = pieceRange(swarm.held.bytes, piece);
     const dataLink = this.dataLinks?.forRequest(peer) ?? null;
-    const request: OpenRequest = {
-      session,
-      receiver: dataLink ?? this.receiverOf(peer),
-      channel: claim.channel,
-      piece,
-      bytes: end - start,
-      needsHash: () => swarm.needsHash(peer, piece),
-      received: (received) => void this.#onReceived(request, received),
-    };
-    this.#open.add(request);
-    this.#bytes += request.bytes;
-    request.receiver.expect(request);
+    const run: OpenRun = { expected: count, arrived: [] };
+    for (let piece = first; piece < first + count; piece++) {
+      this.cancel(session, piece);
+      const { start, end } = pieceRange(swarm.held.bytes, piece);
+      const request: OpenRequest = {
+        session,
+        receiver: dataLink ?? this.receiverOf(peer),
+        run,
+        channel: claim.channel,
+        piece,
+        bytes: end - start,
+        needsHash: () => swarm.needsHash(peer, piece),
+        received: (received) => this.#onReceived(request, received),
+      };
+      this.#open.add(request);
+      this.#bytes += request.bytes;
+      request.receiver.expect(request);
+    }
 
     // A new peer counts as slow: on a fast link, that wastes only a few milliseconds.
     const isSlow = peer.receivedBytes === 0 || this.#speed.bytesPerMs < compressedBytesPerMsMax;
     const codec = codecs.find((name) => isSlow && link.supports(name)) ?? "";
-    const channel = swarm.number;
-    if (codec === "" && dataLink === null) link.send({ type: "take", channel, piece });
-    else link.send({ type: "request", channel, piece, codec, onDataLink: dataLink !== null });
+    const about = { channel: swarm.number, piece: first };
+    const onDataLink = dataLink !== null;
+    if (count > 1) link.send({ type: "request-run", ...about, count, codec, onDataLink });
+    else if (codec === "" && !onDataLink) link.send({ type: "take", ...about });
+    else link.send({ type: "request", ...about, codec, onDataLink });
   }
 
   /** Stops expecting one piece from the session, or all of them. */
   cancel(session: PeerSession, piece?: PieceIndex): void {
-    for (const request of [...this.#open]) {
-      if (request.session !== session || request.piece !== (piece ?? request.piece)) continue;
+    const cancelled: OpenRequest[] = [];
+    for (const request of this.#open) {
+      if (request.session === session && request.piece === (piece ?? request.piece)) cancelled.push(request);
+    }
+    for (const request of cancelled) {
       if (!this.#open.delete(request)) continue;
       request.receiver.cancel(request);
+      this.#settle(request.run);
       this.#free(request);
     }
   }
@@ -122,13 +140,25 @@ export class PieceRequests {
     return peer.receiver;
   }
 
-  async #onReceived(request: OpenRequest, received: ReceivedPiece): Promise<void> {
-    const { piece, bytes } = request;
-    const { peer, swarm } = request.session;
+  #onReceived(request: OpenRequest, received: ReceivedPiece): void {
     this.#open.delete(request);
-    peer.link.send({ type: "got", channel: swarm.number, piece });
-    this.#deps.limit.spend(bytes);
+    this.#deps.limit.spend(request.bytes);
     this.#measure(request, received);
+    request.run.arrived.push({ request, received });
+    this.#settle(request.run);
+  }
+
+  /** Counts one piece of the run as arrived or cancelled. */
+  #settle(run: OpenRun): void {
+    run.expected -= 1;
+    if (run.expected > 0) return;
+    for (const { request, received } of run.arrived) void this.#store(request, received);
+  }
+
+  async #store(request: OpenRequest, received: ReceivedPiece): Promise<void> {
+    const { piece } = request;
+    const { peer, swarm } = request.session;
+    peer.link.send({ type: "got", channel: swarm.number, piece });
     await swarm.writer.fromPeer(peer, piece, received);
     received.release();
     this.#free(request);

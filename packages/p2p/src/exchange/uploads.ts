@@ -1,7 +1,7 @@
 // Starts and stops the uploads that the mesh decides on, and reports their failures to it.
 
 import { errorCode, errorMessage, type Log } from "@sampan/env";
-import type { MeshEvent, PieceIndex } from "../core/index.ts";
+import type { MeshEvent, PieceIndex, PieceRun } from "../core/index.ts";
 import type { Sender, Upload } from "../transfer/sender.ts";
 import type { PeerSession } from "./peer-session.ts";
 
@@ -19,20 +19,26 @@ export class Uploads {
     this.#deps = deps;
   }
 
-  async start(session: PeerSession, piece: PieceIndex): Promise<void> {
-    this.stop(session, piece);
-    const { swarm, peer, uploads } = session;
+  start(session: PeerSession, { first, count }: PieceRun): void {
+    const { swarm, peer } = session;
     const { codec, onDataLink } = peer.lastRequest;
     const link = onDataLink ? peer.dataLink : peer.link;
-    if (link === null) {
-      this.#abort(session, piece);
-      return;
+    const run: Upload[] = [];
+    for (let piece = first; piece < first + count; piece++) {
+      this.stop(session, piece);
+      const sendHash = () => swarm.sendHash(session, piece);
+      if (link === null) this.#abort(session, piece);
+      else run.push({ link, blob: swarm, piece, codec, sendHash, stopped: false });
     }
-    const sendHash = () => swarm.sendHash(session, piece);
-    const upload: Upload = { link, blob: swarm, piece, codec, sendHash, stopped: false };
+    this.#deps.sender.send(run, (upload, sent) => void this.#follow(session, upload, sent));
+  }
+
+  async #follow(session: PeerSession, upload: Upload, sent: Promise<number>): Promise<void> {
+    const { swarm, uploads } = session;
+    const { piece } = upload;
     uploads.set(piece, upload);
     try {
-      swarm.count("sent", await swarm.keepOpen(this.#deps.sender.send(upload)));
+      swarm.count("sent", await swarm.keepOpen(sent));
     } catch (error) {
       const what = { digest: swarm.held.digest, piece, error: errorMessage(error) };
       this.#log.warn("cannot read a stored piece", what);

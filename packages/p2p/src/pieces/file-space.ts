@@ -30,6 +30,12 @@ export function isFrozen({ mode, nlink }: { mode: number; nlink: number }): bool
   return nlink > 1 || (mode & constants.S_IWUSR) === 0;
 }
 
+interface QueuedWrite {
+  readonly parts: Uint8Array[];
+  end: number;
+  readonly done: Promise<void>;
+}
+
 export class FileSpace implements Space {
   readonly found: ReadonlyMap<PieceIndex, Uint8Array>;
   readonly foundProved: boolean;
@@ -48,6 +54,8 @@ export class FileSpace implements Space {
    * pool threads that reads also need.
    */
   #writing: Promise<unknown> = Promise.resolve();
+  /** The latest write, until it starts. Pieces that directly follow it join it. */
+  #queuedWrite: QueuedWrite | null = null;
   /** Records queued during a journal write. They are batched into the next one. */
   #waiting: Buffer[] = [];
   #nextWrite: Promise<void> | null = null;
@@ -88,7 +96,17 @@ export class FileSpace implements Space {
   }
 
   write(content: Uint8Array, position: number): Promise<void> {
-    return this.#inTurn("write", () => writeAll(this.#data, content, position));
+    if (this.#queuedWrite?.end !== position) {
+      const parts: Uint8Array[] = [];
+      const done = this.#inTurn("write", () => {
+        if (this.#queuedWrite?.parts === parts) this.#queuedWrite = null;
+        return writeParts(this.#data, parts, position);
+      });
+      this.#queuedWrite = { parts, end: position, done };
+    }
+    this.#queuedWrite.parts.push(content);
+    this.#queuedWrite.end += content.byteLength;
+    return this.#queuedWrite.done;
   }
 
   stamp(): Stamp {
@@ -157,6 +175,7 @@ export class FileSpace implements Space {
   }
 
   #inTurn(verb: string, work: () => Promise<void>): Promise<void> {
+    this.#queuedWrite = null;
     const done = this.#writing.then(() => explained(`${verb} ${this.#digest}`, work));
     this.#writing = done.catch(() => undefined);
     return done;
@@ -180,6 +199,16 @@ export class FileSpace implements Space {
       writeAll(this.#journal, journal, this.#journalEnd),
     );
     this.#journalEnd += journal.byteLength;
+  }
+}
+
+async function writeParts(file: FileHandle, parts: Uint8Array[], position: number): Promise<void> {
+  const writtenEnd = position + (await file.writev(parts, position)).bytesWritten;
+  let start = position;
+  for (const part of parts) {
+    // A nearly full disk takes only a part, and reports its error for the rest.
+    if (start + part.byteLength > writtenEnd) await writeAll(file, part, start);
+    start += part.byteLength;
   }
 }
 

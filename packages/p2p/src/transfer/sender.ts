@@ -11,6 +11,7 @@ import type { PieceIndex } from "../core/index.ts";
 import type { Codec } from "../wire/features.ts";
 import type { Link } from "../wire/link.ts";
 import { dataBytesMax, largeDataBytesMax } from "../wire/messages.ts";
+import { BlockReader } from "./block-reader.ts";
 import type { BufferPool } from "./buffer-pool.ts";
 import { looksCompressible } from "./codecs.ts";
 import type { CompressedPieces, SharedBlob } from "./compressed-pieces.ts";
@@ -66,51 +67,59 @@ export class Sender {
     });
   }
 
-  /** Returns how much of the piece was sent, in uncompressed bytes. Throws the store's errors. */
-  async send(upload: Upload): Promise<number> {
-    const { link } = upload;
-    const start = () => this.#send(upload);
-    const sent = this.#queues.get(link)?.then(start, start) ?? start();
-    this.#queues.set(link, sent);
-    try {
-      return await sent;
-    } finally {
-      if (this.#queues.get(link) === sent) this.#queues.delete(link);
+  /**
+   * Queues consecutive pieces of one blob on one link. `onQueued` gets a promise of how much of each
+   * was sent, in uncompressed bytes, which rejects with the store's errors.
+   */
+  send(run: readonly Upload[], onQueued: (upload: Upload, sent: Promise<number>) => void): void {
+    const last = run.at(-1);
+    if (last === undefined) return;
+    const { link, blob } = last;
+    const { start, end } = pieceRange(blob.held.bytes, last.piece);
+    const sizeMax = this.#queues.size > fewMax ? blockBytes.many : blockBytes.few;
+    // Runs have many lengths, and the pool reuses a buffer only for the same size.
+    const size = run.length > 1 ? sizeMax : Math.min(sizeMax, end - start);
+    const reader = new BlockReader(blob.held, this.#deps.buffers, { blockBytes: size, end });
+    for (const upload of run) {
+      const begin = () => this.#send(upload, reader);
+      const sent = this.#queues.get(link)?.then(begin, begin) ?? begin();
+      this.#queues.set(link, sent);
+      if (upload === last) {
+        const finish = (): void => {
+          reader.close();
+          if (this.#queues.get(link) === sent) this.#queues.delete(link);
+        };
+        sent.then(finish, finish);
+      }
+      onQueued(upload, sent);
     }
   }
 
-  async #send(upload: Upload): Promise<number> {
+  async #send(upload: Upload, reader: BlockReader): Promise<number> {
     if (upload.stopped) return 0;
     const { blob, piece, codec } = upload;
-    const { buffers, compressed } = this.#deps;
+    const { compressed } = this.#deps;
     const { start, end } = pieceRange(blob.held.bytes, piece);
     const bytes = end - start;
     const cached = codec && compressed.get(blob, piece, codec);
     if (cached) return await this.#sendCompressed(upload, cached, bytes);
 
-    const size = Math.min(this.#queues.size > fewMax ? blockBytes.many : blockBytes.few, bytes);
-    const buffer = buffers.take(size);
-    const read = (at: number) => blob.held.read(at, Math.min(at + size, end), buffer);
-    try {
-      const first = await read(start);
-      let outcome: Outcome = codec === null ? "fast_link" : "incompressible";
-      if (codec !== null && cached === undefined && looksCompressible(first)) {
-        if (compressed.isBusy) outcome = "busy";
-        else {
-          const content = await compressed.compress(blob, piece, codec);
-          if (content !== null) return await this.#sendCompressed(upload, content, bytes);
-        }
+    const first = await reader.read(start, end);
+    let outcome: Outcome = codec === null ? "fast_link" : "incompressible";
+    if (codec !== null && cached === undefined && looksCompressible(first)) {
+      if (compressed.isBusy) outcome = "busy";
+      else {
+        const content = await compressed.compress(blob, piece, codec);
+        if (content !== null) return await this.#sendCompressed(upload, content, bytes);
       }
-      this.#sendHeader(upload, null, bytes);
-      let sent = await this.#sendFrames(upload, first, 0);
-      while (sent < bytes && !upload.stopped) {
-        sent += await this.#sendFrames(upload, await read(start + sent), sent);
-      }
-      if (upload.link.supports("brotli")) this.#outcomes.add(sent, { outcome });
-      return sent;
-    } finally {
-      buffers.give(buffer);
     }
+    this.#sendHeader(upload, null, bytes);
+    let sent = await this.#sendFrames(upload, first, 0);
+    while (sent < bytes && !upload.stopped) {
+      sent += await this.#sendFrames(upload, await reader.read(start + sent, end), sent);
+    }
+    if (upload.link.supports("brotli")) this.#outcomes.add(sent, { outcome });
+    return sent;
   }
 
   async #sendCompressed(upload: Upload, content: Uint8Array, bytes: number): Promise<number> {

@@ -6,6 +6,7 @@ import { createSimulatedWorld } from "@sampan/env/simulated";
 import { mutateBytes } from "@sampan/oci/testing/fuzz";
 import { codecs, featuresOf } from "../wire/features.ts";
 import type { MessageOf } from "../wire/messages.ts";
+import { BlockReader } from "./block-reader.ts";
 import { BufferPool } from "./buffer-pool.ts";
 import { compress, decompress, looksCompressible } from "./codecs.ts";
 import { CompressedPieces, compressedAgeMsMax, compressedBytesMax } from "./compressed-pieces.ts";
@@ -105,4 +106,24 @@ test("an invalid header, undecodable data and data that was not requested are vi
   assert.match(String(await receive(compressed, start)), /cannot be decompressed/);
   assert.match(String(await receive(compressed, data)), /not requested/);
   assert.match(String(await receive({ ...data, piece: 3 })), /not requested/);
+});
+
+test("the pieces of a run share one read, and a corrupt one fails alone", async () => {
+  const reads: string[] = [];
+  const readerOf = (corruptAt: number) => {
+    const read = async (start: number, end: number) => {
+      reads.push(`${start}-${end}`);
+      if (start <= corruptAt && corruptAt < end) throw new Error("corrupt");
+      return text.subarray(start, end);
+    };
+    return new BlockReader({ read }, new BufferPool(), { blockBytes: 100, end: 30 });
+  };
+  const intact = readerOf(-1);
+  for (const at of [0, 10, 20]) assert.deepEqual(await intact.read(at, at + 10), text.subarray(at, at + 10));
+  assert.deepEqual(reads, ["0-30"]);
+
+  const damaged = readerOf(15);
+  assert.deepEqual(await damaged.read(0, 10), text.subarray(0, 10));
+  await assert.rejects(damaged.read(10, 20), /corrupt/);
+  assert.deepEqual(await damaged.read(20, 30), text.subarray(20, 30));
 });

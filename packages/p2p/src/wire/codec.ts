@@ -152,6 +152,8 @@ const forms: Forms<ControlMessage> = {
   request: form(46, { channel, piece, codec, onDataLink: flag }),
   piece: form(47, { channel, piece, codec, bytes: u32, isSigned: flag }),
   "data-link-accepted": form(48, {}),
+  "offer-run": form(100, { channel, piece: pieceOrAny, count: u16 }),
+  "request-run": form(101, { channel, piece, count: u16, codec, onDataLink: flag }),
   "ask-digest": form(56, { channel }),
   "signed-digest": form(57, { channel, signature }),
   want: form(55, { channel, first: piece, count: u32, only: flag }),

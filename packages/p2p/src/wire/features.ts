@@ -22,6 +22,8 @@ export const allFeatures = [
   /** The `request` and `piece` messages, large data frames and data links. */
   "requests",
   ...codecs,
+  /** One offer and one request for several consecutive pieces. */
+  "runs",
   /** Preheat requests from a supernode to an agent. */
   "preheat",
   /** An agent asks a supernode for the pieces that a reader is waiting for. */

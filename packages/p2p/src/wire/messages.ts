@@ -202,6 +202,22 @@ export type Message =
        */
       readonly content: Uint8Array;
     }
+  /** Like `offer`, for up to `count` consecutive pieces. This and the next require the feature `runs`. */
+  | {
+      readonly type: "offer-run";
+      readonly channel: Channel;
+      readonly piece: number;
+      readonly count: number;
+    }
+  /** Like `request`, for `count` pieces from `piece`. Each arrives and is acknowledged on its own. */
+  | {
+      readonly type: "request-run";
+      readonly channel: Channel;
+      readonly piece: PieceIndex;
+      readonly count: number;
+      readonly codec: string;
+      readonly onDataLink: boolean;
+    }
   /** Like `take`, with the form of delivery. This and the next two require the feature `requests`. */
   | {
       readonly type: "request";

@@ -135,6 +135,8 @@ export const sampleMessages: { readonly [Type in MessageType]: MessageOf<Type> }
   },
   void: { type: "void", channel },
   trace: { type: "trace", request: 7, traceparent: `00-${"1".repeat(32)}-${"2".repeat(16)}-01` },
+  "offer-run": { type: "offer-run", channel, piece: -1, count: 16 },
+  "request-run": { type: "request-run", channel, piece, count: 4, codec: "", onDataLink: false },
   "ask-digest": { type: "ask-digest", channel },
   "signed-digest": { type: "signed-digest", channel, signature: bytes },
   want: { type: "want", channel, first: piece, count: 2, only: true },

@@ -1,0 +1,56 @@
+// Runs: on fast links, one offer and one slot carry several consecutive pieces. A small piece costs
+// more CPU time in messages, reads and writes than in bytes, and an image has thousands of them.
+//
+// The sender limits a run by its upload rate, and the receiver by its download rate. Each piece is
+// still verified, acknowledged and cancelled on its own.
+
+import type { Ms, PieceRun } from "./mesh.ts";
+import { noPiece } from "./picker.ts";
+import type { PieceIndex } from "./piece-set.ts";
+import type { Offer } from "./swarm-state.ts";
+
+/** Both limits are part of the protocol. A piece of more than half this size travels alone. */
+const runBytesMax = 1024 * 1024;
+export const runPiecesMax = 16;
+
+/** A run is at most what the node transfers in this time, so slow links keep single pieces. */
+const runMs = 50;
+/** Older transfers count less by a factor of e for each such period. */
+const periodMs = 500;
+
+/** Returns the pieces that an offer names, which are none if the receiver may choose. */
+export function namedPieces({ piece, count }: Offer): PieceIndex[] {
+  return piece === noPiece ? [] : piecesOf({ first: piece, count });
+}
+
+export function piecesOf({ first, count }: PieceRun): PieceIndex[] {
+  const pieces: PieceIndex[] = [];
+  for (let piece = first; piece < first + count; piece++) pieces.push(piece);
+  return pieces;
+}
+
+/** A node's recent rate in one direction, over all swarms. */
+export class RecentRate {
+  #bytes = 0;
+  #at: Ms = 0;
+
+  add(bytes: number, now: Ms): void {
+    this.#bytes = this.#bytesAt(now) + bytes;
+    this.#at = now;
+  }
+
+  /** Returns the number of pieces that a run may have at this rate, which is at least 1. */
+  runPieces(pieceBytes: number, now: Ms): number {
+    const bytes = Math.min((this.#bytesAt(now) * runMs) / periodMs, runBytesMax);
+    return Math.min(Math.max(Math.floor(bytes / pieceBytes), 1), runPiecesMax);
+  }
+
+  #bytesAt(now: Ms): number {
+    return this.#bytes * Math.exp((this.#at - now) / periodMs);
+  }
+}
+
+/** Returns the `count` field of an action, which a single piece omits. */
+export function countField(count: number): { readonly count?: number } {
+  return count === 1 ? {} : { count };
+}

@@ -1,0 +1,58 @@
+// Reads a range of a stored blob in blocks, through one pooled buffer. The pieces of a run share a
+// reader, so that they cost one read. This is a hot path.
+
+import type { HeldBlob } from "../pieces/piece-store.ts";
+import type { BufferPool } from "./buffer-pool.ts";
+
+const nothing = new Uint8Array(0);
+
+export class BlockReader {
+  readonly #held: Pick<HeldBlob, "read">;
+  readonly #buffers: BufferPool;
+  readonly #blockBytes: number;
+  /** The reader reads ahead up to here. */
+  #end: number;
+  #buffer: Uint8Array | null = null;
+  #block: Uint8Array = nothing;
+  #blockStart = 0;
+
+  constructor(
+    held: Pick<HeldBlob, "read">,
+    buffers: BufferPool,
+    { blockBytes, end }: { readonly blockBytes: number; readonly end: number },
+  ) {
+    this.#held = held;
+    this.#buffers = buffers;
+    this.#blockBytes = blockBytes;
+    this.#end = end;
+  }
+
+  /**
+   * Returns the first bytes of [start, end), which are valid until the next call. Calls must move
+   * forward. Throws the store's errors, but only for this range.
+   */
+  async read(start: number, end: number): Promise<Uint8Array> {
+    if (start >= this.#blockStart + this.#block.length) await this.#fill(start, end);
+    return this.#block.subarray(start - this.#blockStart, end - this.#blockStart);
+  }
+
+  close(): void {
+    if (this.#buffer !== null) this.#buffers.give(this.#buffer);
+    this.#buffer = null;
+    this.#block = nothing;
+  }
+
+  async #fill(start: number, end: number): Promise<void> {
+    this.#buffer ??= this.#buffers.take(this.#blockBytes);
+    const blockEnd = Math.min(start + this.#blockBytes, Math.max(end, this.#end));
+    try {
+      this.#block = await this.#held.read(start, blockEnd, this.#buffer);
+      this.#blockStart = start;
+    } catch (error) {
+      if (blockEnd <= end) throw error;
+      // The fault may be in a later piece.
+      this.#end = 0;
+      await this.#fill(start, end);
+    }
+  }
+}
