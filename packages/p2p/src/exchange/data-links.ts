@@ -10,7 +10,8 @@ import type { Peer } from "./peer-session.ts";
 
 const MiB = 1024 * 1024;
 
-const defaultThresholds = { bytesPerMs: 25_000, downloadBytes: 128 * MiB, peerBytes: 4 * MiB };
+/** A thread loads and compiles its own code, which is not worth it for an ordinary image. */
+const defaultThresholds = { bytesPerMs: 25_000, downloadBytes: 512 * MiB, peerBytes: 4 * MiB };
 /** One more thread is allowed for each such speed, which is about half of what one can handle. */
 const threadBytesPerMs = 200_000;
 const threadsMax = 3;
