@@ -119,7 +119,11 @@ async function pullAll(
   await sleep(settleMs);
 
   const agents = watchProcesses(pids);
-  const before = { sent: origin.sentBytes(), origin: origin.cpuSeconds(), cpu: agents.cpuSeconds() };
+  const before = {
+    sent: origin.sentBytes(),
+    origin: origin.cpuSeconds(),
+    cpu: agents.cpuSeconds(),
+  };
   const startMs = performance.now();
   const seconds = () => (performance.now() - startMs) / 1000;
   let download = Number.NaN;
@@ -129,7 +133,9 @@ async function pullAll(
   try {
     await Promise.all(
       runtimes.map((runtime) =>
-        unpacks ? runtime.pull(reference, onDownloaded) : runtime.download(reference).then(onDownloaded),
+        unpacks
+          ? runtime.pull(reference, onDownloaded)
+          : runtime.download(reference).then(onDownloaded),
       ),
     );
     const pull = unpacks ? seconds() : null;
@@ -149,7 +155,9 @@ async function pullAll(
 
 function describe(round: Round): string {
   return figures
-    .flatMap(({ of, work, unit }) => (round[of] === null ? [] : `${work} ${round[of].toFixed(2)} ${unit}`))
+    .flatMap(({ of, work, unit }) =>
+      round[of] === null ? [] : `${work} ${round[of].toFixed(2)} ${unit}`,
+    )
     .join(", ");
 }
 

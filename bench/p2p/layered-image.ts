@@ -2,7 +2,15 @@
 // of this machine's files in /usr. It is built once, into the cache.
 
 import { createHash } from "node:crypto";
-import { appendFileSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
+import {
+  appendFileSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from "node:fs";
 import { join } from "node:path";
 import { gzipSync } from "node:zlib";
 import { isPrepared, prepare, programFolder } from "#clients/built-programs";
@@ -61,7 +69,9 @@ function build(folder: string): void {
   mkdirSync(folder, { recursive: true });
   const files = filesIn("/usr");
   const path = (index: number) => join(folder, `blob-${index}`);
-  const diffIds = layerMegabytes.map((size, index) => writeLayer(path(index + 1), size * 1e6, files));
+  const diffIds = layerMegabytes.map((size, index) =>
+    writeLayer(path(index + 1), size * 1e6, files),
+  );
   const architecture = process.arch === "x64" ? "amd64" : process.arch;
   const rootfs = { type: "layers", diff_ids: diffIds };
   writeFileSync(path(0), JSON.stringify({ architecture, os: "linux", rootfs }));

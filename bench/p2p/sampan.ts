@@ -41,7 +41,11 @@ export async function startAgents(stage: Stage, registry: string, build: Build):
   return pids;
 }
 
-async function joinToken({ star, directory }: Stage, registry: string, build: Build): Promise<string> {
+async function joinToken(
+  { star, directory }: Stage,
+  registry: string,
+  build: Build,
+): Promise<string> {
   const settings = { SAMPAN_DATA: join(directory, "origin"), SAMPAN_LISTEN: registry };
   const args = [build.program, "supernode", "token", "--json"];
   const output = await star.origin

@@ -20,7 +20,14 @@ import {
 import { noPiece } from "./picker.ts";
 import type { PieceIndex } from "./piece-set.ts";
 import { SeededRandom } from "./random.ts";
-import { endRequest, expireRequests, isRunContinued, onStored, onUnverified, snub } from "./requests.ts";
+import {
+  endRequest,
+  expireRequests,
+  isRunContinued,
+  onStored,
+  onUnverified,
+  snub,
+} from "./requests.ts";
 import { RecentRate } from "./runs.ts";
 import { measureSpread } from "./seeding.ts";
 import { askSource, onSourceFailed, readSource } from "./source-reads.ts";

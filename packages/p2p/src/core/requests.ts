@@ -47,13 +47,19 @@ export function request(state: NodeState, from: Neighbour, { first, count }: Pie
  * Extends the picked piece by adjacent ones that are needed, as far as the offer, the download rate
  * and the trust in the neighbour allow. A named run is only shortened at its end.
  */
-export function runAround(state: NodeState, from: Neighbour, piece: PieceIndex, offer: Offer): PieceRun {
+export function runAround(
+  state: NodeState,
+  from: Neighbour,
+  piece: PieceIndex,
+  offer: Offer,
+): PieceRun {
   const { wanted, pieceBytes } = from.swarm;
   // A sender aborts a whole run if it has lost one of its pieces.
   if (offer.count === 1 || from.failures > 0) return { first: piece, count: 1 };
   const trusted = earnedBy(from) + 1 - from.incoming;
   const countMax = Math.min(offer.count, trusted, state.down.rate.runPieces(pieceBytes, state.now));
-  const fits = (at: PieceIndex) => at >= 0 && at < wanted.length && wanted.has(at) && from.have.has(at);
+  const fits = (at: PieceIndex) =>
+    at >= 0 && at < wanted.length && wanted.has(at) && from.have.has(at);
   let first = piece;
   let count = 1;
   for (; count < countMax && offer.piece === noPiece && fits(first - 1); count++) first -= 1;
@@ -62,8 +68,13 @@ export function runAround(state: NodeState, from: Neighbour, piece: PieceIndex, 
 }
 
 /** Returns true if the piece was requested in a run whose next piece is still expected. */
-export function isRunContinued(swarm: SwarmState, piece: PieceIndex, from: Neighbour | null): boolean {
-  const find = (at: PieceIndex) => swarm.incoming.find((one) => one.piece === at && one.from === from);
+export function isRunContinued(
+  swarm: SwarmState,
+  piece: PieceIndex,
+  from: Neighbour | null,
+): boolean {
+  const find = (at: PieceIndex) =>
+    swarm.incoming.find((one) => one.piece === at && one.from === from);
   return find(piece)?.endsRun === false && find(piece + 1) !== undefined;
 }
 

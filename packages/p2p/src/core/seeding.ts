@@ -64,7 +64,11 @@ export function sampleHeadStart({ headStart, have }: SwarmState, now: Ms): void 
 }
 
 /** Adds the unseeded pieces that directly follow a named one. Returns the length of the run. */
-export function extendSeed({ swarm, have }: Neighbour, named: PieceIndex, countMax: number): number {
+export function extendSeed(
+  { swarm, have }: Neighbour,
+  named: PieceIndex,
+  countMax: number,
+): number {
   const { unseeded, availability } = swarm;
   let count = 1;
   for (; count < countMax && unseeded[0] === named + count; count++) {

@@ -140,7 +140,9 @@ export class SwarmState {
 
   join(
     peer: PeerNumber,
-    has: Pick<Neighbour, "have" | "mayReceive" | "isSupernode" | "distance"> & { readonly takesRuns?: boolean },
+    has: Pick<Neighbour, "have" | "mayReceive" | "isSupernode" | "distance"> & {
+      readonly takesRuns?: boolean;
+    },
   ): Neighbour {
     const neighbour: Neighbour = {
       peer,

@@ -120,7 +120,8 @@ export class PieceRequests {
   cancel(session: PeerSession, piece?: PieceIndex): void {
     const cancelled: OpenRequest[] = [];
     for (const request of this.#open) {
-      if (request.session === session && request.piece === (piece ?? request.piece)) cancelled.push(request);
+      if (request.session === session && request.piece === (piece ?? request.piece))
+        cancelled.push(request);
     }
     for (const request of cancelled) {
       if (!this.#open.delete(request)) continue;

@@ -33,7 +33,10 @@ async function requestsOf(bytes: number, settings: NodeSettings): Promise<number
       assert.equal(await membership.complete, true);
       assert.ok((await bytesOf(membership)).equals(blob.content));
     }
-    assert.deepEqual(world.lines.filter(({ level }) => level === "warn"), []);
+    assert.deepEqual(
+      world.lines.filter(({ level }) => level === "warn"),
+      [],
+    );
   });
   return counts;
 }
@@ -49,14 +52,25 @@ test("a slow agent among fast ones requests single pieces", async () => {
 });
 
 test("a peer that asks for an impossible run is banned", async () => {
-  for (const [piece, count] of [[0, 0], [0, runPiecesMax + 1], [30, 3]] as const) {
+  for (const [piece, count] of [
+    [0, 0],
+    [0, runPiecesMax + 1],
+    [30, 3],
+  ] as const) {
     await inCluster(1, async (cluster) => {
       const { digest, content } = cluster.blob(2 * MiB);
       await cluster.seed({ digest, content });
       const { link, node } = await cluster.puppet(cluster.supernode);
       const have = new PieceSet(32).toBytes();
       const ticket = cluster.ticket(node, digest);
-      const run = { type: "request-run", channel: 1, piece, count, codec: "", onDataLink: false } as const;
+      const run = {
+        type: "request-run",
+        channel: 1,
+        piece,
+        count,
+        codec: "",
+        onDataLink: false,
+      } as const;
       link.send({ type: "enter", channel: 1, digest, bytes: content.length, ticket, have });
       link.send(run);
       assert.match(await link.closed, /out of range/);
@@ -88,7 +102,9 @@ test("a request for more than was offered is aborted, piece by piece", () => {
   const take = { type: "take", swarm: 1, peer: 1, piece: 100, count: 5 } as const;
   const actions = busySeeder(true).mesh.step(take, 0);
   assert.deepEqual(
-    actions.flatMap((action) => (action.type === "abort" || action.type === "send" ? `${action.type} ${action.piece}` : [])),
+    actions.flatMap((action) =>
+      action.type === "abort" || action.type === "send" ? `${action.type} ${action.piece}` : [],
+    ),
     ["abort 100", "abort 101", "abort 102", "abort 103", "abort 104"],
   );
 });

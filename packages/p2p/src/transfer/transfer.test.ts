@@ -119,7 +119,8 @@ test("the pieces of a run share one read, and a corrupt one fails alone", async 
     return new BlockReader({ read }, new BufferPool(), { blockBytes: 100, end: 30 });
   };
   const intact = readerOf(-1);
-  for (const at of [0, 10, 20]) assert.deepEqual(await intact.read(at, at + 10), text.subarray(at, at + 10));
+  for (const at of [0, 10, 20])
+    assert.deepEqual(await intact.read(at, at + 10), text.subarray(at, at + 10));
   assert.deepEqual(reads, ["0-30"]);
 
   const damaged = readerOf(15);
