@@ -2,6 +2,7 @@
 // settings, creates the Env and runs the agent role.
 
 import { setFlagsFromString } from "node:v8";
+import { limitHeap } from "@sampan/server/config";
 import type { AgentReady } from "@sampan/server/roles/agent";
 import { CommandFailure } from "../failure.ts";
 import { agentDataPath } from "../host/data-path.ts";
@@ -28,21 +29,31 @@ export interface AgentProcessOptions {
   readonly showReady: (ready: AgentReady) => void;
 }
 
+/** Every node pays for the agent's heap, and few of its objects outlive a piece. */
+const heapLimits = { heapGrowthPercent: 100, semiSpaceBytes: 4 * 1024 * 1024 };
+
 /** Runs the agent until the process is told to stop. */
 export async function runAgentProcess(
   terminal: Terminal,
   options: AgentSettingsOptions,
   run: AgentProcessOptions,
 ): Promise<void> {
-  // Stop V8's young generation from growing, which would permanently cost every node 15 MB.
-  setFlagsFromString("--semi-space-growth-factor=1");
+  limitHeap(heapLimits);
+  // Waking other threads costs more than collecting so small a generation.
+  setFlagsFromString("--no-parallel-scavenge");
   const { config, warnings } = await resolveAgentSettings(terminal, options);
   const join = run.join === null ? null : await withToken(terminal, run.join, config.joinTokenFile);
   const env = await createProcessEnv(terminal, config, "agent");
   for (const warning of warnings) env.log.warn(warning);
   const { joinOnly, runAgent } = await import("@sampan/server/roles/agent");
   const data = agentDataPath(config.data, terminal.environment);
-  const role = { config, data, version: readVersion(), join, showReady: run.showReady };
+  const showReady = (ready: AgentReady): void => {
+    run.showReady(ready);
+    terminal.releaseMemory?.().catch((error: unknown) => {
+      env.log.debug("cannot release the memory used during startup", { error });
+    });
+  };
+  const role = { config, data, version: readVersion(), join, showReady };
   const signal = terminal.stopSignal();
   if (run.joinOnly) {
     const joined = await joinOnly(env, role, signal);

@@ -33,7 +33,7 @@ export interface BodyRequest extends RangeRead {
 
 const chunkBytes = 256 * 1024;
 /** Large chunks cost less CPU time but more memory, so only a blob's first long reads get them. */
-const large = { chunkBytes: 2 * 1024 * 1024, rangeBytesMin: 32 * 1024 * 1024, readersMax: 2 };
+const large = { chunkBytes: 1024 * 1024, rangeBytesMin: 32 * 1024 * 1024, readersMax: 2 };
 /** If no data arrives for this long, the agent bypasses the swarm and reads the source. */
 const stallMs = 5_000;
 /**

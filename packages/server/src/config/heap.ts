@@ -1,4 +1,4 @@
-// Holds a registry's process to its memory plan.
+// Limits the memory that V8 and the allocator keep in a server's process.
 
 import { PerformanceObserver } from "node:perf_hooks";
 import { getHeapSpaceStatistics, setFlagsFromString } from "node:v8";
