@@ -390,6 +390,8 @@ p2p:
     maxUnavailable: 10%
     # Start each new pod beside the old one, so that the mirror's port stays open. A node needs room for both.
     surge: true
+    # The agent's uid. Choose one that nothing else on the nodes uses, because its processes can share the mirror's port.
+    runAsUser: 65532
     # More settings by their names in the configuration reference, such as `uploadLimit`.
     settings: {}
     # Requests and limits of the container.

@@ -117,6 +117,20 @@ async function prepare({ folder, atEnd }: Bench): Promise<readonly Check[]> {
       },
     },
     {
+      name: "runs the agent as the chosen user, who is given the data",
+      run: async () => {
+        for (const [value, user] of [
+          ["1874000001", 1874000001],
+          ["null", 65532],
+        ] as const) {
+          const values = `--set=p2p.enabled=true,p2p.agent.runAsUser=${value}`;
+          const agents = (await render("sampan", values)).find(({ kind }) => kind === "DaemonSet");
+          assert.deepEqual(new Set(fieldsNamed("runAsUser", agents)), new Set([0, user]));
+          assert.match(JSON.stringify(agents), RegExp(`lchownSync\\(name, ${user},`));
+        }
+      },
+    },
+    {
       name: "grows PD to five members only from three that are ready",
       run: async () => {
         const five = [...withLookups, "--set=kv.enabled=true,kv.pd.replicas=5"];

@@ -57,6 +57,7 @@ const constraints: Readonly<Record<string, Schema>> = {
   "blobs.s3.secretKey": text,
   "kv.pd.replicas": { enum: [1, 3, 5] },
   "kv.regionReplicas": { minimum: 1, maximum: 15 },
+  "p2p.agent.runAsUser": { minimum: 1 },
   "p2p.agent.maxUnavailable": { type: ["string", "integer"] },
   "expose.service.port": port,
   "expose.service.nodePort": port,
@@ -119,8 +120,8 @@ function renderGroup(values: readonly Value[], more: readonly string[] = []): st
 function isRequired(value: Value): boolean {
   // An upgrade from 0.2.0 with --reuse-values lacks this group.
   if (value.path.startsWith("configuration")) return false;
-  // One from 0.3.0 lacks this value.
-  if (value.path === "p2p.agent.surge") return false;
+  // One from 0.3.0 lacks these values.
+  if (["p2p.agent.surge", "p2p.agent.runAsUser"].includes(value.path)) return false;
   return value.members.length > 0 || (typeof value.default !== "object" && value.default !== "");
 }
 

@@ -2,6 +2,7 @@
 {{- $p2p := .Values.p2p }}
 {{- $agent := $p2p.agent }}
 {{- $ports := $agent.ports }}
+{{- $user := $agent.runAsUser | default 65532 | int }}
 {{- $component := list . "agent" }}
 apiVersion: apps/v1
 kind: DaemonSet
@@ -34,7 +35,7 @@ spec:
       shareProcessNamespace: true
       securityContext:
         runAsNonRoot: true
-        runAsUser: 65532
+        runAsUser: {{ $user }}
         runAsGroup: 65532
         fsGroup: 65532
         {{- if $agent.runtimeSocket }}
@@ -48,7 +49,8 @@ spec:
         - name: check-containerd
           {{- include "sampan.p2p.setupContainer" (list . "--dry-run") | nindent 10 }}
         {{- end }}
-        # The kubelet creates a hostPath for root, and fsGroup does not apply to it.
+        # The kubelet creates a hostPath for root, and fsGroup does not apply to it. The files may be
+        # an earlier user's. Each directory changes before its entries, so that user cannot add any.
         - name: create-data
           {{- include "sampan.p2p.rootContainer" . | nindent 10 }}
           command:
@@ -56,7 +58,15 @@ spec:
             - --eval
             - |
               fs.mkdirSync("/var/lib/sampan/data", { recursive: true, mode: 0o700 });
-              fs.chownSync("/var/lib/sampan/data", 65532, 65532);
+              (function take(name) {
+                try {
+                  const found = fs.lstatSync(name);
+                  if (found.uid !== {{ $user }}) fs.lchownSync(name, {{ $user }}, 65532);
+                  if (found.isDirectory()) for (const entry of fs.readdirSync(name)) take(`${name}/${entry}`);
+                } catch (error) {
+                  if (error.code !== "ENOENT") throw error;
+                }
+              })("/var/lib/sampan/data");
           volumeMounts:
             - {name: data, mountPath: /var/lib/sampan}
       containers:
