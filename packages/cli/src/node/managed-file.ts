@@ -80,7 +80,10 @@ export async function restoreFile(
   return await explained(path, async () => {
     const target = await realpath(path).catch(() => path);
     const found = await readVersions(target);
-    if (found.wrote === null) return null;
+    if (found.wrote === null) {
+      if (!dryRun) await rm(lockPath(path), { force: true });
+      return null;
+    }
     refuseChanged(path, found);
     const outcome = found.original === null ? "removed" : "restored";
     if (dryRun) return outcome;
@@ -88,6 +91,7 @@ export async function restoreFile(
     else await replace(target, found.original, target);
     await rm(notePath(target), { force: true });
     await rm(originalPath(target), { force: true });
+    await rm(lockPath(path), { force: true });
     if (found.original === null) await removeCreatedDirectories(target);
     return outcome;
   });
@@ -109,6 +113,8 @@ async function removeCreatedDirectories(path: string): Promise<void> {
   }
 }
 
+/** The file that processes lock while they share the change (shared-setup.ts). */
+export const lockPath = (path: string): string => `${path}.sampan-lock`;
 const createdPath = (path: string): string => `${path}.sampan-created`;
 const notePath = (path: string): string => `${path}.sampan-wrote`;
 const originalPath = (path: string): string => `${path}.before-sampan`;

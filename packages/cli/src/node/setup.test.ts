@@ -1,10 +1,11 @@
 // `sampan agent setup` preserves existing configuration, and --undo restores it byte for byte.
 
 import { deepEqual, equal, match } from "node:assert/strict";
-import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from "node:fs/promises";
+import { mkdir, mkdtemp, readdir, readFile, rm, stat, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { type TestContext, test } from "node:test";
+import { lockInKernel } from "@sampan/server/kernel-lock";
 import { main } from "../main.ts";
 import { createTestTerminal } from "../testing/terminal.ts";
 import { withHubMirror } from "./daemon-json.ts";
@@ -110,6 +111,19 @@ test("with --after, the last process to stop undoes the change", async (context)
   await next.stop();
   deepEqual(await readdir(join(world.folder, "certs.d", "_default")), []);
   match((await world.run("containerd", ...configOf(world), "--after=x")).err, /--until-stopped/);
+});
+
+test("with --after, the lock is private, and held once the change is reported", async (context) => {
+  const world = await createWorld(context);
+  const only = await startShared(context, world, world.folder);
+  await only.terminal.printed("wrote");
+  const lock = `${world.hosts}.sampan-lock`;
+  equal((await lockInKernel(lock)).type, "busy");
+  equal((await stat(lock)).mode & 0o777, 0o600);
+  const ofDirectory = await lockInKernel(dirname(world.hosts), { isShared: true });
+  context.after(() => ofDirectory.type === "held" && ofDirectory.release());
+  await only.stop();
+  deepEqual(await readdir(world.folder), ["config.toml"]);
 });
 
 test("with --after, the change of a process without it is left, or made again", async (context) => {

@@ -1,14 +1,21 @@
 // `sampan agent setup --until-stopped --after FILE`. During an upgrade, a node has two such processes,
-// and the mirror must stay configured until the last one stops. Each holds a shared lock on the
-// file's directory, so one that gets the exclusive lock is alone.
+// and the mirror must stay configured until the last one stops. Each holds a shared lock on a
+// file beside the configuration, so one that gets the exclusive lock is alone. Any user who can open a
+// file can lock it, so only its owner may. It is created with the change, and removed with it.
 
-import { existsSync } from "node:fs";
-import { dirname } from "node:path";
+import { existsSync, statSync } from "node:fs";
+import { appendFile } from "node:fs/promises";
 import { setTimeout as sleep } from "node:timers/promises";
 import { errorCode } from "@sampan/env";
 import { type KernelLock, lockInKernel } from "@sampan/server/kernel-lock";
 import type { Terminal } from "../terminal.ts";
-import { type FilePlan, readWritten, restoreFile, writeManagedFile } from "./managed-file.ts";
+import {
+  type FilePlan,
+  lockPath,
+  readWritten,
+  restoreFile,
+  writeManagedFile,
+} from "./managed-file.ts";
 
 const pollMs = 500;
 
@@ -25,27 +32,24 @@ export async function shareSetup(
   { file, notes, after }: SharedSetup,
   stop: AbortSignal,
 ): Promise<void> {
-  const share = new Share(dirname(file.path));
-  // A process of 0.3.0 holds no lock, and never writes again. Its change is left to it.
-  let isResponsible = (await share.ifAlone(async () => true)) === null;
+  const share = new Share(lockPath(file.path));
   await share.take();
   terminal.out(`waiting for ${after}\n`);
   let written: string | null = null;
   let previous = await readWritten(file.path);
   const write = async (): Promise<void> => {
     const isNew = await writeManagedFile(file);
+    await appendFile(lockPath(file.path), "", { mode: 0o600 }).catch(nullIfMissing);
+    await share.take();
     terminal.out(`${isNew ? "wrote" : "already up to date:"} ${file.path}\n`);
     if (written === null) terminal.out(`${notes.join("\n")}\n`);
     written = await readWritten(file.path);
-    // The directory may be a new one.
-    if (isNew) share.release();
   };
   try {
     while (!stop.aborted) {
       const found = await readWritten(file.path);
       // A process of 0.3.0 undoes its change in several steps, so this one acts on the second sight.
       if (existsSync(after) && found === previous) {
-        isResponsible = true;
         if (written === null || found === null) await write();
         // Another process has set another address, and may have stopped since.
         else if (found !== written) await share.ifAlone(write);
@@ -54,30 +58,39 @@ export async function shareSetup(
       await share.take();
       await sleep(pollMs, null, { signal: stop }).catch(() => undefined);
     }
-    const done = isResponsible ? await share.ifAlone(() => restoreFile(file.path)) : null;
+    // A process of 0.3.0 has no lock file, and never writes again. Its change is left to it.
+    const done = share.hasSeenLock ? await share.ifAlone(() => restoreFile(file.path)) : null;
     terminal.out(done === null ? `left ${file.path} as it is\n` : `${done} ${file.path}\n`);
   } finally {
     share.release();
   }
 }
 
-/** This process's share of the lock on a directory, which need not exist yet. */
+/** This process's share of the lock. The file need not exist yet, and may be removed or replaced. */
 class Share {
-  readonly #directory: string;
-  #lock: KernelLock | null = null;
+  readonly #path: string;
+  #held: { readonly inode: bigint; release(): void } | null = null;
+  /** True once the file has existed. */
+  hasSeenLock = false;
 
-  constructor(directory: string) {
-    this.#directory = directory;
+  constructor(path: string) {
+    this.#path = path;
   }
 
   /** Takes the share unless it is held. It fails while another process is in `ifAlone`. */
   async take(): Promise<void> {
-    if (this.#lock === null || this.#lock.type === "busy") this.#lock = await this.#tryLock(true);
+    const inode = this.#inode();
+    if (inode === null || inode === this.#held?.inode) return;
+    this.hasSeenLock = true;
+    const lock = await this.#tryLock(true);
+    if (lock?.type !== "held") return;
+    this.release();
+    this.#held = { inode, release: lock.release };
   }
 
   release(): void {
-    if (this.#lock?.type === "held") this.#lock.release();
-    this.#lock = null;
+    this.#held?.release();
+    this.#held = null;
   }
 
   /** Gives up the share, and runs `work` unless another process has one. Returns null if it has. */
@@ -92,11 +105,21 @@ class Share {
     }
   }
 
-  /** Returns null if the directory does not exist. */
-  async #tryLock(isShared: boolean): Promise<KernelLock | null> {
-    return await lockInKernel(this.#directory, { isShared }).catch((error: unknown) => {
-      if (errorCode(error) === "ENOENT") return null;
-      throw error;
-    });
+  #inode(): bigint | null {
+    return statSync(this.#path, { bigint: true, throwIfNoEntry: false })?.ino ?? null;
   }
+
+  /** Returns null if the file does not exist. A lock on a file that was removed meanwhile is `busy`. */
+  async #tryLock(isShared: boolean): Promise<KernelLock | null> {
+    const inode = this.#inode();
+    const lock = await lockInKernel(this.#path, { isShared }).catch(nullIfMissing);
+    if (lock?.type !== "held" || this.#inode() === inode) return lock;
+    lock.release();
+    return { type: "busy" };
+  }
+}
+
+function nullIfMissing(error: unknown): null {
+  if (errorCode(error) === "ENOENT") return null;
+  throw error;
 }
