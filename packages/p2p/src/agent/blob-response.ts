@@ -1,7 +1,7 @@
 // Sends a blob, or a range of it, to a container runtime. This is a hot path.
 
 import type { IncomingMessage, ServerResponse } from "node:http";
-import { type Env, IoError } from "@sampan/env";
+import { type Env, IoError, withAnySignal } from "@sampan/env";
 import { unlessAborted } from "@sampan/env/async";
 import {
   computeDigest,
@@ -61,11 +61,36 @@ export async function sendBlob(
     head.write();
     response.flushHeaders();
   });
+  const deadlineMs = deps.earlyHeaders.deadlineMs(request, digest);
+  const send = (given: Visit): Promise<void> => respond(env, deps, given, { wanted, head });
   try {
-    await respond(env, deps, visit, { wanted, head });
+    await (deadlineMs === null ? send(visit) : beginWithin(env, deadlineMs, visit, send));
   } finally {
     early?.cancel();
     if (isEarly && !response.writableEnded && !signal.aborted) deps.earlyHeaders.failed(digest);
+  }
+}
+
+/** Throws IoError `stalled` if the response has no headers after `ms`. */
+async function beginWithin(
+  env: Env,
+  ms: number,
+  visit: Visit,
+  send: (visit: Visit) => Promise<void>,
+): Promise<void> {
+  const late = new AbortController();
+  const timer = env.clock.timer(ms, () => {
+    if (visit.response.headersSent) return;
+    late.abort(
+      new IoError("stalled", `the blob has just failed, and did not begin within ${ms} ms`),
+    );
+  });
+  try {
+    await withAnySignal([visit.signal, late.signal], (signal) => send({ ...visit, signal }));
+  } catch (error) {
+    throw late.signal.aborted ? late.signal.reason : error;
+  } finally {
+    timer.cancel();
   }
 }
 

@@ -3,7 +3,7 @@
 import { deepEqual, equal, ok, rejects } from "node:assert/strict";
 import { request } from "node:http";
 import { test } from "node:test";
-import { type Clock, IoError } from "@sampan/env";
+import { type Clock, err, IoError } from "@sampan/env";
 import { connectTo, play, type VirtualCluster } from "../agent/testing/virtual-cluster.ts";
 import { allFeatures } from "../wire/features.ts";
 import { sourceWaitMs } from "../wire/messages.ts";
@@ -144,7 +144,55 @@ test("headers come within 30 s, and after a failure the next request gets a stat
     const cut = rejects(node.get(digest));
     ok((await timed(clock, headers)) < 30_000);
     await cut;
+    cluster.source.pause = () => clock.sleep(10_000);
     equal((await node.get(digest)).status, 401);
+  });
+});
+
+for (const step of ["authorization", "body"] as const) {
+  test(`if the ${step} hangs, the next request gets 504 before containerd gives up`, async () => {
+    await play(async (cluster, clock) => {
+      const digest = cluster.source.putBlob(path, content);
+      if (step === "body") {
+        delayChunks(cluster, async (_, signal) => {
+          await clock.sleep(15_000, signal);
+          throw new IoError("stalled", "no progress");
+        });
+      } else cluster.source.pause = () => clock.sleep(3_600_000);
+      cluster.supernode();
+      const node = cluster.agent("a");
+      const firstMs = await timed(clock, rejects(node.get(digest)));
+      const again = node.get(digest);
+      const ms = firstMs + (await timed(clock, again));
+      ok(ms < 300_000, `${ms} ms`);
+      equal((await again).status, 504);
+    });
+  });
+}
+
+test("agents sit out a rate limit that begins in the middle of a layer", async () => {
+  await play(async (cluster, clock) => {
+    const { source } = cluster;
+    const digest = source.putBlob(path, content);
+    let chunks = 0;
+    let until = 0;
+    delayChunks(cluster, async () => {
+      if (++chunks !== 2) return;
+      until = clock.monotonic() + 90_000;
+      throw new IoError("reset", "the connection was closed");
+    });
+    const { read } = source;
+    source.read = async (wanted, range, signal) => {
+      const retryAfterMs = until - clock.monotonic();
+      if (retryAfterMs <= 0) return await read(wanted, range, signal);
+      return err({ status: 429, challenge: null, message: "slow down", retryAfterMs });
+    };
+    cluster.supernode();
+    const node = cluster.agent("a");
+    const pull = node.get(digest);
+    ok((await timed(clock, pull)) >= 90_000);
+    ok((await pull).body.equals(content));
+    equal(node.agent.received().source, 0);
   });
 });
 

@@ -117,6 +117,8 @@ export class SourceFetch {
   #failures = 0;
   /** The wait that the source announced when the last read failed. No backoff outlasts it. */
   #announcedMs: number | undefined;
+  /** Monotonic time at which an announced wait ends, if it is short enough for agents to sit out. */
+  #resumesAt = Number.NEGATIVE_INFINITY;
   #receivedBytes = 0;
   /** True if the source rejected the latest request, as after a signed URL has expired. */
   #isRefused = false;
@@ -138,10 +140,11 @@ export class SourceFetch {
     return this.#failures > 0 && !this.#deps.membership.held.have.isFull;
   }
 
-  /** True if a read is waiting for its turn, or for a source that has not failed. */
+  /** True if a read is waiting for its turn, for a source that has not failed, or as a registry asked. */
   get isWaiting(): boolean {
     const { have, proved } = this.#deps.membership.held;
-    if (this.fails || have.isFull) return false;
+    if (have.isFull) return false;
+    if (this.fails) return this.#env.clock.monotonic() < this.#resumesAt;
     const sinceMs = this.#env.clock.monotonic() - storingMsMax;
     return this.#queued > 0 || (!proved && this.#cursors.areReceiving(sinceMs));
   }
@@ -205,6 +208,11 @@ export class SourceFetch {
       this.#failures += 1;
       const waitMs = backoffMs(backoff, this.#failures - 1, this.#env.random.fraction());
       const pauseMs = Math.min(waitMs, this.#announcedMs ?? waitMs);
+      // Clients of files, and those whose response has not begun, are told about the wait instead.
+      const isMidLayer = have.count > 0 && !isFileId(membership.held.digest);
+      const announcedMs = isMidLayer ? (this.#announcedMs ?? 0) : 0;
+      this.#resumesAt =
+        this.#env.clock.monotonic() + (announcedMs < sourceWaitMs ? announcedMs : 0);
       this.#announcedMs = undefined;
       await this.#env.clock.sleep(pauseMs, signal).catch(() => undefined);
     }
