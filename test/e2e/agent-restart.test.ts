@@ -135,8 +135,39 @@ test("a second agent stands by, and takes over the data directory and the port",
   equal(existsSync(join(folder, "first/ready")), false);
 });
 
+test("an agent with another data directory stands by until the port is free", async (context) => {
+  const holder = createServer().listen(0, "127.0.0.1");
+  context.after(() => void holder.close());
+  await once(holder, "listening");
+  const mirror = `127.0.0.1:${(holder.address() as AddressInfo).port}`;
+  const status = join(folder, "moved-status");
+  await mkdir(status);
+  const agent = launch(process.execPath, agentArgs("moved", mirror, `--handover=${status}`));
+  context.after(() => agent.kill());
+  await logged(agent, /standing by/);
+  deepEqual(await readdir(status), ["ready"]);
+  holder.close();
+  await logged(agent, readyLine);
+  equal(await pull(mirror), "ok");
+  equal(existsSync(join(status, "active")), true);
+});
+
 const activate = "systemd-socket-activate";
 const needsSystemd = { skip: !isInstalled(activate) && `${activate} is not installed` };
+
+test("a passed socket that blocks --listen is named", needsSystemd, async (context) => {
+  const mirror = await freeAddress();
+  const port = mirror.split(":")[1];
+  const status = join(folder, "blocked-status");
+  await mkdir(status);
+  const args = agentArgs("blocked", `:${port}`, "--insecure-listen", `--handover=${status}`);
+  const agent = launch(activate, [`--listen=${mirror}`, process.execPath, ...args]);
+  context.after(() => agent.kill());
+  await logged(agent, /Listening on/);
+  await pull(mirror);
+  match((await agent.ended).stderr, RegExp(`sampan-agent.socket holds .*ListenStream=${port}`));
+  deepEqual(await readdir(status), []);
+});
 
 test(
   "an agent restarts on a passed socket, also without its supernode",

@@ -20,7 +20,14 @@ import { describeAgent } from "../agent/describe-agent.ts";
 import { clientStallMs, createMirrorServer } from "../agent/mirror-server.ts";
 import { openAgent, type RunningAgent } from "../agent/open-agent.ts";
 import { ClientPorts, passedDescriptors } from "../agent/restart/client-ports.ts";
-import { createStatusFiles, isHeld, openSuccessors, standBy } from "../agent/restart/handover.ts";
+import {
+  awaitPorts,
+  createStatusFiles,
+  firstTaken,
+  isHeld,
+  openSuccessors,
+  standBy,
+} from "../agent/restart/handover.ts";
 import { readSupernodeList, saveSupernodeList } from "../agent/supernode-list.ts";
 import { openUpstreamLists } from "../agent/supernode-upstreams.ts";
 import { runWatchdog, watchdogDefaults } from "../agent/watchdog.ts";
@@ -86,16 +93,15 @@ export async function runAgent(
     if (!adopted.ok) return adopted;
     await status?.set("ready", false);
     closers.add("status file", async () => await status?.set("ready", false));
-    if (handover !== null && (await isHeld(role.data.path))) {
-      const rehearsed = await rehearse(env, role, joinPath(handover, "rehearsal"), signal);
-      if (!rehearsed.ok) return rehearsed;
-      await status?.set("ready", true);
-      env.log.info("standing by until the running agent stops", { data: role.data.path });
-      const sharePorts = () => clientPorts.share(addressesOfClients);
-      await standBy(env, { directory: role.data.path, sharePorts }, signal).catch(() => undefined);
-      if (signal.aborted) return ok(null);
+    if (handover !== null) {
+      const waited = await awaitTurn(
+        env,
+        role,
+        { handover, clientPorts, addressesOfClients },
+        signal,
+      );
+      if (!waited.ok || signal.aborted) return waited;
     }
-    await status?.set("active", true);
 
     const joined = await joinHere(env, role, closers, signal);
     if (!joined.ok) return joined;
@@ -122,6 +128,7 @@ export async function runAgent(
     background.start("watchdog", (until) => runWatchdog(env, guarded, until));
     const successors =
       handover === null ? null : await openSuccessors(env, directory.path, closers);
+    await status?.set("active", true);
     await status?.set("ready", true);
     life.state = "ready";
     const ready = { version, ...ports.value, supernodes, dataDirectory: directory.path };
@@ -144,6 +151,39 @@ export async function runAgent(
   } finally {
     await closers.close();
   }
+}
+
+interface Turn {
+  readonly handover: string;
+  readonly clientPorts: ClientPorts;
+  readonly addressesOfClients: readonly Address[];
+}
+
+/** Stands by while another agent has the data directory or the ports, or until the signal aborts. */
+async function awaitTurn(
+  env: NodeEnv,
+  role: AgentRole,
+  { handover, clientPorts, addressesOfClients }: Turn,
+  signal: AbortSignal,
+): Promise<Result<null, string>> {
+  const { adminListen, drainTimeout, piecesListen } = role.config;
+  const directory = role.data.path;
+  const toBind = addressesOfClients.filter((address) => !clientPorts.isPassed(address));
+  const addresses = [piecesListen, adminListen, ...toBind].filter((it) => it !== null);
+  const isShared = await isHeld(directory);
+  const taken = isShared ? null : await firstTaken(addresses);
+  if (!isShared && taken === null) return ok(null);
+  const rehearsed = await rehearse(env, role, joinPath(handover, "rehearsal"), signal);
+  if (!rehearsed.ok) return rehearsed;
+  await createStatusFiles(handover).set("ready", true);
+  const held = taken === null ? { data: directory } : { address: formatAddress(taken) };
+  env.log.info("standing by until the running agent stops", held);
+  const sharePorts = () => clientPorts.share(addressesOfClients);
+  const waiting = isShared
+    ? standBy(env, { directory, sharePorts }, signal)
+    : awaitPorts(env, { addresses, drainMs: drainTimeout }, signal);
+  await waiting.catch(() => undefined);
+  return ok(null);
 }
 
 /**

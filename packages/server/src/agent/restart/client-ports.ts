@@ -55,6 +55,8 @@ export class ClientPorts {
   readonly #options: ClientPortsOptions;
   readonly #early = new Set<EarlySocket>();
   readonly #listeners: Listener[] = [];
+  /** The addresses of passed sockets that the agent does not serve. */
+  readonly #unwanted: Address[] = [];
   #hasPassedSocket = false;
   #drainMs: number;
 
@@ -62,6 +64,11 @@ export class ClientPorts {
     this.#env = env;
     this.#options = options;
     this.#drainMs = options.drainTimeoutMs;
+  }
+
+  /** True if systemd holds this port, on any address. */
+  isPassed({ port }: Address): boolean {
+    return [...this.#early].some(({ bound }) => bound.port === port);
   }
 
   /** True if systemd keeps a port open after this process has exited. */
@@ -87,6 +94,7 @@ export class ClientPorts {
       }
       // systemd keeps this socket open, so its clients would wait forever if nobody accepted them.
       turnAway(early);
+      this.#unwanted.push(early.bound);
       this.#env.log.warn(
         "systemd passed a socket that is neither --listen nor --proxy-listen; " +
           "correct ListenStream in sampan-agent.socket, or disable that unit",
@@ -120,7 +128,7 @@ export class ClientPorts {
         ...options,
         reusePort: this.#options.reusePort,
       });
-      if (!listener.ok) return listener;
+      if (!listener.ok) return err(this.#explainOverlap(options) ?? listener.error);
       this.#listeners.push(listener.value);
       return ok(listener.value.address);
     }
@@ -164,6 +172,18 @@ export class ClientPorts {
       await listener.drain(this.#drainMs);
     };
     await Promise.all(this.#listeners.splice(0).map(drain));
+  }
+
+  /** Returns null unless systemd holds the same port on another address. */
+  #explainOverlap({ address, flag }: ListenOptions): string | null {
+    const other = this.#unwanted.find(({ port }) => port === address.port);
+    if (other === undefined) return null;
+    const { host, port } = address;
+    return (
+      `cannot listen on ${formatAddress(address)} (${flag}), because sampan-agent.socket holds ` +
+      `${formatAddress(other)}; run \`systemctl disable --now sampan-agent.socket\`, or replace its ` +
+      `address with ListenStream=${host === "" ? port : formatAddress(address)}`
+    );
   }
 
   #earlyFor(address: Address): EarlySocket | undefined {

@@ -9,14 +9,16 @@
 //   releases the data directory              opens it, and serves what it has held
 //
 // The kernel spreads connections over all sockets of a port, so the new agent binds no earlier. If
-// the old agent crashes or does not take part, the new one only waits for the directory.
+// the old agent crashes or does not take part, the new one only waits for the directory. If the old
+// agent has another directory, the new one waits for the ports.
 
 import { once } from "node:events";
 import { rm, writeFile } from "node:fs/promises";
 import { connect, createServer, type Socket } from "node:net";
 import { join } from "node:path";
-import { type Env, errorMessage } from "@sampan/env";
+import { type Env, errorCode, errorMessage } from "@sampan/env";
 import type { Closers } from "../../closers.ts";
+import type { Address } from "../../config/config.ts";
 import { lockInKernel } from "../../data-directory/kernel-lock.ts";
 
 const socketName = "handover.sock";
@@ -28,10 +30,13 @@ const standbyPollMs = 500;
 const takeOverPollMs = 25;
 /** For this long after the old agent's call, the new one polls quickly. */
 const takeOverMs = 10_000;
+const portsPollMs = 100;
+/** The time for the old agent to be told to stop. After that, the ports are another program's. */
+const portsWaitMs = 60_000;
 
 /** The files by which probes and other containers follow this process, which has no port yet. */
 export interface StatusFiles {
-  /** `ready`: the agent serves or stands by. `active`: it has taken the data directory. */
+  /** `ready`: the agent serves or stands by. `active`: its ports are open. */
   set(name: "ready" | "active", exists: boolean): Promise<void>;
 }
 
@@ -49,6 +54,31 @@ export async function isHeld(directory: string): Promise<boolean> {
   const lock = await lockInKernel(directory).catch(() => null);
   if (lock?.type === "held") lock.release();
   return lock?.type === "busy";
+}
+
+/** Returns the first address on which another process listens, or null. */
+export async function firstTaken(addresses: readonly Address[]): Promise<Address | null> {
+  for (const address of addresses) {
+    const { host, port } = address;
+    const probe = createServer((socket) => socket.destroy());
+    const bound = once(probe.listen({ port, ...(host === "" ? {} : { host }) }), "listening");
+    const failure = await bound.then(() => null, errorCode);
+    probe.close();
+    if (failure === "EADDRINUSE") return address;
+  }
+  return null;
+}
+
+/** Resolves when the ports are free, or an agent would have left them. Throws if the signal aborts. */
+export async function awaitPorts(
+  { clock }: Env,
+  { addresses, drainMs }: { readonly addresses: readonly Address[]; readonly drainMs: number },
+  signal: AbortSignal,
+): Promise<void> {
+  const end = clock.monotonic() + portsWaitMs + drainMs;
+  while (clock.monotonic() < end && (await firstTaken(addresses)) !== null) {
+    await clock.sleep(portsPollMs, signal);
+  }
 }
 
 /** Resolves when the directory is free. Throws if the signal aborts. */
