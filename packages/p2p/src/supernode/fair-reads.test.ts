@@ -173,11 +173,11 @@ for (const step of ["authorization", "body"] as const) {
 test("agents sit out a rate limit that begins in the middle of a layer", async () => {
   await play(async (cluster, clock) => {
     const { source } = cluster;
-    const digest = source.putBlob(path, content);
-    let chunks = 0;
+    const layer = Buffer.alloc(1024 * KiB, "layer");
+    const digest = source.putBlob(path, layer);
     let until = 0;
     delayChunks(cluster, async () => {
-      if (++chunks !== 2) return;
+      if (until > 0 || source.sentBytes < 0.75 * layer.length) return;
       until = clock.monotonic() + 90_000;
       throw new IoError("reset", "the connection was closed");
     });
@@ -191,7 +191,7 @@ test("agents sit out a rate limit that begins in the middle of a layer", async (
     const node = cluster.agent("a");
     const pull = node.get(digest);
     ok((await timed(clock, pull)) >= 90_000);
-    ok((await pull).body.equals(content));
+    ok((await pull).body.equals(layer));
     equal(node.agent.received().source, 0);
   });
 });
