@@ -34,6 +34,8 @@ export interface HttpRequest {
   readonly url: URL;
   readonly headers: Readonly<Record<string, string>>;
   readonly body?: HttpBody;
+  /** The credential that the body contains, so that one login's wait delays no other. */
+  readonly bodyCredential?: string;
   readonly signal?: AbortSignal;
   /** True if the request is idempotent. */
   readonly repeatable: boolean;

@@ -36,6 +36,7 @@ import { OfflineLogins } from "./offline-logins.ts";
 import { createAgentLoader } from "./preheat-loader.ts";
 import { type ContainerRuntime, RuntimePulls } from "./runtime-pulls.ts";
 import { createSegments } from "./segments.ts";
+import { withSharedLayers } from "./shared-layers.ts";
 import type { SupernodeConnection } from "./supernode-connection.ts";
 import type { UpstreamListStore } from "./supernode-upstreams.ts";
 import { createSupernodes } from "./supernodes.ts";
@@ -168,7 +169,12 @@ export function createAgent(env: Env, deps: AgentDeps, options: AgentOptions): A
   const files = createSwarmFiles(env, { ...fileDeps, origin: deps.origin ?? null });
   const filesFromSwarm = createSwarmFiles(env, { ...fileDeps, origin: null });
   const runtimePulls = new RuntimePulls(env, deps.runtime ?? null);
-  const mirrorDeps = { ...readDeps, manifests, segments, source, store, runtimePulls };
+  const served = withSharedLayers(
+    env,
+    { ...readDeps, ...records, manifests, store },
+    ending.signal,
+  );
+  const mirrorDeps = { ...readDeps, manifests: served, segments, source, store, runtimePulls };
   const asksForLogins = privateContent.grants.maxAgeMs !== null;
   const mirror = createMirror(env, mirrorDeps, { ...options, asksForLogins });
   const loader = createAgentLoader(env, { access, fileAccess, manifests, downloads, runtimePulls });

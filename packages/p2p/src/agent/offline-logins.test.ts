@@ -1,13 +1,15 @@
 // Private images during an outage, on a cluster with two supernodes in simulated time.
 
-import { deepEqual, equal, match } from "node:assert/strict";
+import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { createHash, randomBytes } from "node:crypto";
 import { test } from "node:test";
 import { type Clock, err, IoError } from "@sampan/env";
-import type { Digest } from "@sampan/oci/model";
+import { computeDigest, type Digest } from "@sampan/oci/model";
 import { PrivateContent } from "../source/index.ts";
 import type { RecordStore } from "../source/record-files.ts";
+import { failedText, unconfirmedText, wrongLoginText } from "../source/refusals.ts";
 import { get } from "./testing/node.ts";
+import { runSupernode } from "./testing/parts.ts";
 import {
   connectTo,
   play,
@@ -29,6 +31,13 @@ interface Scene {
   readonly supernodes: readonly { stop(): Promise<void> }[];
   /** Returns the distinct statuses of the requests for the tag, the manifest and the blobs. */
   pull(agent: VirtualAgent, authorization?: string): Promise<number[]>;
+  /** Makes the registry refuse one request for a manifest, and returns the status that the client gets. */
+  refuse(
+    agent: VirtualAgent,
+    refusal: { status: number; message: string },
+    path?: string,
+    authorization?: string,
+  ): Promise<number>;
   /** Starts or ends an outage, and waits until cached answers have expired. */
   setDown(isDown: boolean): Promise<void>;
 }
@@ -75,6 +84,18 @@ function playOutage(scene: (scene: Scene) => Promise<void>): Promise<void> {
         ];
         for (const blob of blobs) answers.push(await agent.get(blob, { headers }));
         return [...new Set(answers.map(({ status }) => status))];
+      },
+      async refuse({ agent }, refusal, path = `${repository}/manifests/v1`, authorization = login) {
+        await clock.sleep(uncachedMs);
+        const { manifest } = source;
+        source.manifest = async (wanted, signal) =>
+          wanted.credential === authorization
+            ? err({ ...refusal, challenge: null })
+            : manifest(wanted, signal);
+        const url = `http://agent/v2/${path}?ns=registry.example`;
+        const { status } = await get(url, { ...connectTo(agent), headers: { authorization } });
+        source.manifest = manifest;
+        return status;
       },
       async setDown(isDown) {
         source.fault = () => {
@@ -192,3 +213,141 @@ test("a runtime is sent to the agent's token service, also during an outage", ()
       deepEqual(await pull(a, await tokenFor({})), [anonymous]);
     }
   }));
+
+for (const [message, expected] of [
+  [wrongLoginText, 502],
+  ["no access to this repository", 200],
+] as const) {
+  test(`after "${message}" for another repository, a pull in an outage gets ${expected}`, () =>
+    playOutage(async ({ agents: [a, b], cluster, pull, refuse, setDown }) => {
+      deepEqual([await pull(a), await pull(b)], [[200], [200]]);
+      equal(await refuse(a, { status: 401, message }, "other/manifests/v1"), 401);
+      await a.stop();
+      await setDown(true);
+      deepEqual([await pull(b), await pull(cluster.agent("c"))], [[expected], [expected]]);
+    }));
+}
+
+for (const status of [403, 404]) {
+  test(`a ${status} withdraws an image and ends a grant, but only for a login that had one`, () =>
+    playOutage(async ({ agents: [a, b], cluster, pull, refuse, setDown }) => {
+      const refusal = { status, message: "no" };
+      const second = basic("second:right");
+      const statusOf = async (tag: string, authorization: string): Promise<number> =>
+        (await b.manifest(tag, { headers: { authorization } })).status;
+      cluster.source.putManifest(repository, "v2", Buffer.from("{ }"));
+      deepEqual([await pull(a), await pull(b)], [[200], [200]]);
+      const { manifest } = cluster.source;
+      cluster.source.manifest = (wanted, signal) =>
+        manifest(wanted.credential === second ? { ...wanted, credential: login } : wanted, signal);
+      equal(await statusOf("v2", second), 200);
+      equal(await refuse(a, refusal, undefined, basic("stranger:x")), status);
+      equal(await refuse(a, { status: 404, message: "no" }, `${repository}/manifests/typo`), 404);
+      await setDown(true);
+      deepEqual([await statusOf("v1", login), await statusOf("v1", second)], [200, 200]);
+      await setDown(false);
+      // This agent has no record of the image.
+      equal(await refuse(cluster.agent("c"), refusal), status);
+      equal(await refuse(a, refusal, `${repository}/manifests/v2`), status);
+      await setDown(true);
+      const statuses = [statusOf("v1", second), statusOf("v2", second), statusOf("v2", login)];
+      deepEqual(await Promise.all(statuses), [502, 200, 502]);
+    }));
+}
+
+test("an agent confirms a bare 404 through a supernode that has no record", () =>
+  play(async (cluster, clock) => {
+    const { source } = cluster;
+    const digest = source.putManifest(repository, "v1", Buffer.from("{}"));
+    cluster.supernode();
+    const agent = cluster.agent("a");
+    equal((await agent.manifest(digest)).status, 200);
+    const bare = `${unconfirmedText}, ${failedText.intermediary}`;
+    for (const [ofGet, expected] of [
+      [failedText.intermediary, 200],
+      ["MANIFEST_UNKNOWN: deleted", 404],
+    ] as const) {
+      source.manifest = async ({ head }) =>
+        err({ status: 404, challenge: null, message: head ? bare : ofGet });
+      await clock.sleep(uncachedMs);
+      equal((await agent.manifest(digest, { method: "HEAD" })).status, expected);
+    }
+  }));
+
+test("a login goes to no supernode that keeps no grants or reads another host", () =>
+  play(async (cluster, clock) => {
+    const asked = new Set<string>();
+    cluster.privateContentOf = (env, name) => {
+      const content = new PrivateContent(env, null, {
+        maxAgeMs: name === "off" ? null : maxAgeMs,
+        slowHash: async (text) => text,
+      });
+      const find = content.grants.find.bind(content.grants);
+      content.grants.find = (caller) => {
+        asked.add(name);
+        return find(caller);
+      };
+      return content;
+    };
+    const upstreams = [{ registry: "registry.example", host: "mirror.example", prefix: "" }];
+    const supernodes = ["on", "off", "elsewhere"].map((name) =>
+      runSupernode(cluster.world.process(name).env, cluster, {
+        name,
+        others: [],
+        upstreams: name === "elsewhere" ? [] : upstreams,
+      }),
+    );
+    cluster.supernodes = supernodes.map(({ address }) => address);
+    const agent = cluster.agent("a");
+    await clock.sleep(1_000);
+    cluster.source.close(repository, basic("robot:new"));
+    equal((await agent.manifest("v1", { headers: { authorization: login } })).status, 401);
+    deepEqual([...asked].sort(), ["a", "on"]);
+    for (const supernode of supernodes) await supernode.stop();
+  }));
+
+for (const authorization of ["", login]) {
+  test(`a ${authorization ? "private" : "public"} layer from another repository outlasts an outage`, () =>
+    playOutage(async ({ agents: [a, b], clock, cluster: { source }, setDown }) => {
+      const headers = authorization === "" ? {} : { authorization };
+      const statusOf = async ({ agent }: VirtualAgent, path: string): Promise<number> => {
+        const url = `http://agent/v2/${path}?ns=registry.example`;
+        return (await get(url, { ...connectTo(agent), headers })).status;
+      };
+      const put = (bytes: number, ...repositories: string[]) => {
+        const content = randomBytes(bytes);
+        for (const each of repositories) source.putBlob(each, content);
+        return {
+          mediaType: "application/octet-stream",
+          digest: computeDigest(content),
+          size: bytes,
+        };
+      };
+      const config = put(10, "team");
+      const shared = [put(300_000, "base", "team"), put(32, "base", "team")];
+      const [claimed, unheld] = [put(300_000, "base"), put(300_000, "team")];
+      const layers = [...shared, claimed, unheld];
+      source.putManifest(
+        "team",
+        "v1",
+        Buffer.from(JSON.stringify({ schemaVersion: 2, config, layers })),
+      );
+      if (authorization !== "") for (const each of ["base", "team"]) source.close(each, login);
+      for (const { digest } of [...shared, claimed])
+        equal(await statusOf(a, `base/blobs/${digest}`), 200);
+      const { sentBytes } = source;
+      equal(await statusOf(a, "team/manifests/v1"), 200);
+      await clock.sleep(10_000);
+      ok(source.sentBytes - sentBytes < 100_000);
+      await clock.sleep(uncachedMs);
+      source.asked.length = 0;
+      equal(await statusOf(a, "team/manifests/v1"), 200);
+      await clock.sleep(10_000);
+      equal(source.asked.includes("find"), false);
+      await setDown(true);
+      const statuses = layers.map(
+        async ({ digest }) => (await statusOf(b, `team/blobs/${digest}`)) === 200,
+      );
+      deepEqual(await Promise.all(statuses), [true, true, false, false]);
+    }));
+}

@@ -6,9 +6,9 @@ import { setMaxListeners } from "node:events";
 import type { Env, Result } from "@sampan/env";
 import { unlessAborted } from "@sampan/env/async";
 import { BoundedCache } from "@sampan/env/cache";
-import type { Verdict } from "../source/login-grants.ts";
+import { deniedScope, type Verdict } from "../source/login-grants.ts";
 import type { PrivateContent } from "../source/private-content.ts";
-import { isBlock, isDenial } from "../source/refusals.ts";
+import { isBlock, isDenial, isHidden } from "../source/refusals.ts";
 import type { Caller, ManifestRequest, Refusal } from "../source/source.ts";
 import type { Link } from "../wire/link.ts";
 import type { BlobRequest, Message } from "../wire/messages.ts";
@@ -23,7 +23,7 @@ export interface OfflineLoginsDeps {
 
 /** The exchanges about one login and repository, which its requests share. */
 interface Exchanges {
-  readonly before: Promise<unknown>;
+  readonly before: Promise<Verdicts>;
   afterSuccess?: Promise<void>;
 }
 
@@ -34,8 +34,6 @@ type Answer = Result<unknown, Refusal> | null;
 
 /** A refusal that another node has seen applies here within this time. */
 const sharedMs = 2_000;
-/** A supernode whose grant is this much older, or a tenth of the maximum age, checks the login itself. */
-const lagMsMax = 60_000;
 const exchangesMax = 1_024;
 /** The latest refusals are repeated to a supernode that connects. */
 const refusedMax = 256;
@@ -86,7 +84,8 @@ export class OfflineLogins {
       ) =>
       async (wanted: Wanted, signal: AbortSignal): Promise<Reply> => {
         const reply = await this.#send(wanted, () => ask(wanted, signal), signal);
-        this.#reportBlock(wanted, reply);
+        const answer: Answer = reply;
+        if (answer?.ok === false && isBlock(answer.error)) this.#reportBlock(wanted, answer.error);
         return reply;
       };
     return {
@@ -107,7 +106,8 @@ export class OfflineLogins {
     const key = grants.keyOf(caller);
     const shared = this.#exchanges.get(key) ?? { before: this.#exchange(caller) };
     if (!this.#exchanges.has(key)) this.#exchanges.set(key, shared);
-    await unlessAborted(shared.before, signal);
+    const before = await unlessAborted(shared.before, signal);
+    const askedMs = this.#env.clock.now();
     const reply = await ask();
     const answer: Answer = reply;
     if (answer?.ok === true) {
@@ -115,12 +115,37 @@ export class OfflineLogins {
         this.#spread(wanted, verdicts),
       );
       await unlessAborted(shared.afterSuccess, signal);
-    } else if (answer !== null && isDenial(answer.error)) {
-      this.#refused.set(key, caller);
-      await grants.note(caller, { isAllowed: false, atMs: this.#env.clock.now() });
+    } else if (answer !== null && (isDenial(answer.error) || isHidden(answer.error))) {
+      await unlessAborted(this.#passOn(wanted, answer.error, askedMs), signal);
+    } else if (this.#keepers(caller).some((each) => !before.has(each))) {
+      // A supernode has only just announced its setting, and may know of a refusal.
       await unlessAborted(this.#exchange(caller), signal);
     }
     return reply;
+  }
+
+  /** Ends the grants that a refusal applies to, and withdraws the image if that was the reason. */
+  async #passOn(
+    wanted: BlobRequest | ManifestRequest,
+    refusal: Refusal,
+    askedMs: number,
+  ): Promise<void> {
+    const { privateContent } = this.#deps;
+    const { grants } = privateContent;
+    const { credential, registry, repository } = wanted;
+    const scope = deniedScope({ credential, registry, repository }, refusal);
+    const mayWithdraw = isHidden(refusal) && (await grants.hasAllowed(wanted, askedMs));
+    if (isDenial(refusal)) {
+      this.#refused.set(grants.keyOf(scope), scope);
+      await grants.note(scope, { isAllowed: false, atMs: this.#env.clock.now() });
+    } else if (mayWithdraw)
+      await privateContent.refused(wanted, referenceOf(wanted), refusal, askedMs);
+    else return;
+    await this.#exchange(scope);
+    // A 404 has ended the grant only if this node or the supernode has a record of the image.
+    if (!mayWithdraw || (await grants.allows(wanted))) return;
+    this.#refused.set(grants.keyOf(scope), scope);
+    this.#reportBlock(wanted, refusal);
   }
 
   /** Collects the supernodes' verdicts. If the latest is a refusal, it replaces any grant that is left. */
@@ -131,7 +156,7 @@ export class OfflineLogins {
       Promise.all(
         connections.map(async (each) => verdicts.set(each, await this.#exchangeWith(each, caller))),
       );
-    await collect(this.#connections());
+    await collect(this.#keepers(caller));
     const granting = [...verdicts.keys()].filter((each) => verdicts.get(each)?.isAllowed === true);
     if (granting.length > 0 && !(await this.#deps.privateContent.grants.allows(caller)))
       await collect(granting);
@@ -144,21 +169,16 @@ export class OfflineLogins {
    */
   async #spread(wanted: BlobRequest | ManifestRequest, verdicts: Verdicts): Promise<void> {
     if (!("reference" in wanted)) return;
-    const {
-      privateContent: { grants },
-      supernodes,
-    } = this.#deps;
+    const { grants } = this.#deps.privateContent;
     const latest = await grants.find(wanted);
-    const sinceMs = this.#env.clock.now() - Math.min(lagMsMax, (grants.maxAgeMs ?? 0) / 10);
+    const sinceMs = this.#env.clock.now() - grants.lagMs;
     const isFresh = (verdict: Verdict | null): boolean =>
       verdict?.isAllowed === true && verdict.atMs >= sinceMs;
     if (!isFresh(latest)) return;
     const { accept, credential, reference, registry, repository } = wanted;
     const head = { accept, credential, reference, registry, repository, head: true };
     for (const [connection, verdict] of verdicts) {
-      const { link } = connection;
-      if (isFresh(verdict) || link === null || this.maxAgeOf(link) === null) continue;
-      if (supernodes.readsOtherHost(link, registry)) continue;
+      if (isFresh(verdict) || !this.#mayGetLogin(connection, wanted)) continue;
       connection.ask({ type: "preheat-manifest", ...head }, this.#stopped).catch(() => undefined);
     }
   }
@@ -171,7 +191,7 @@ export class OfflineLogins {
     const isRefused = own?.isAllowed === false;
     const agoMs = isRefused ? Math.max(Math.ceil(sentMs - own.atMs), 0) : 0;
     // The link may have been replaced while the login was being hashed.
-    if (!connection.link?.supports("offline-logins")) return null;
+    if (!this.#mayGetLogin(connection, caller)) return null;
     const query = { type: "login", ...caller, isRefused, agoMs } as const;
     // It is rejected only when the agent stops.
     const reply = await connection.ask(query, this.#stopped).catch(() => null);
@@ -189,14 +209,22 @@ export class OfflineLogins {
     }
   }
 
-  #reportBlock(wanted: BlobRequest | ManifestRequest, answer: Answer): void {
-    if (answer?.ok !== false || !isBlock(answer.error)) return;
+  #reportBlock(wanted: BlobRequest | ManifestRequest, { status }: Refusal): void {
     const { registry, repository } = wanted;
-    const reference = "reference" in wanted ? wanted.reference : wanted.digest;
-    const { status } = answer.error;
+    const reference = referenceOf(wanted);
     for (const { link } of this.#connections()) {
       link?.send({ type: "image-blocked", registry, repository, reference, status });
     }
+  }
+
+  /** A login goes only to a supernode that keeps grants, and reads the host that the login is for. */
+  #mayGetLogin({ link }: SupernodeConnection, { registry }: Caller): boolean {
+    if (link === null || this.maxAgeOf(link) === null) return false;
+    return !this.#deps.supernodes.readsOtherHost(link, registry);
+  }
+
+  #keepers(caller: Caller): SupernodeConnection[] {
+    return this.#connections().filter((each) => this.#mayGetLogin(each, caller));
   }
 
   #connections(): SupernodeConnection[] {
@@ -204,4 +232,8 @@ export class OfflineLogins {
       return answers && link?.supports("offline-logins") === true;
     });
   }
+}
+
+function referenceOf(wanted: BlobRequest | ManifestRequest): string {
+  return "reference" in wanted ? wanted.reference : wanted.digest;
 }

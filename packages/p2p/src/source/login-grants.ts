@@ -7,9 +7,10 @@ import { type Env, errorMessage, IoError } from "@sampan/env";
 import { Semaphore, SingleFlight } from "@sampan/env/async";
 import { BoundedCache } from "@sampan/env/cache";
 import type { RecordStore } from "./record-files.ts";
+import { isWrongLogin } from "./refusals.ts";
 import { canonicalName } from "./registry-location.ts";
 import { readLogin } from "./registry-tokens.ts";
-import type { Caller } from "./source.ts";
+import type { Caller, Refusal } from "./source.ts";
 
 export interface Verdict {
   readonly isAllowed: boolean;
@@ -33,6 +34,9 @@ export interface LoginGrantsOptions {
 
 /** Beyond this many, the verdicts that were written first are evicted. */
 export const verdictsMax = 10_000;
+/** As a caller's repository, it makes a refusal apply to the whole registry. */
+const everyRepository = "*";
+const lagMsMax = 60_000;
 const hashesMax = 4_096;
 /** A login that finds this many waiting for their hash has no grant for that request. */
 const waitingMax = 64;
@@ -43,6 +47,8 @@ const scryptCosts = { N: 2 ** 14, r: 8, p: 1 };
 
 export class LoginGrants {
   readonly maxAgeMs: number | null;
+  /** How far a grant may lag behind the last pull: a tenth of the maximum age, and at most a minute. */
+  readonly lagMs: number;
   readonly #env: Env;
   readonly #store: RecordStore<StoredVerdict> | null;
   readonly #slowHash: (secret: string, salt: string) => Promise<string>;
@@ -56,6 +62,8 @@ export class LoginGrants {
    * stored, so wrong passwords displace no grant.
    */
   readonly #refusals = new BoundedCache<string, number>({ max: verdictsMax });
+  /** The times of the refusals that have ended a grant, by `verdictKey`. */
+  readonly #ended = new BoundedCache<string, number>({ max: verdictsMax });
   readonly #hashing = new SingleFlight<string, string>();
   readonly #turns = new Semaphore(1);
 
@@ -63,6 +71,7 @@ export class LoginGrants {
     this.#env = env;
     this.#store = store;
     this.maxAgeMs = options.maxAgeMs;
+    this.lagMs = Math.min(lagMsMax, (options.maxAgeMs ?? 0) / 10);
     this.#slowHash = options.slowHash ?? runScrypt;
     const loaded = [...(store?.loaded ?? [])].sort((a, b) => a.atMs - b.atMs);
     for (const verdict of loaded) this.#verdicts.set(verdictKey(verdict), verdict);
@@ -93,13 +102,32 @@ export class LoginGrants {
     return (await this.find(caller))?.isAllowed === true;
   }
 
+  /** Returns true if the login has a grant, or had one until `sinceMs` or later. */
+  async hasAllowed(caller: Caller, sinceMs: number): Promise<boolean> {
+    if (await this.allows(caller)) return true;
+    const hash = this.#hashes.get(this.#fingerprint(secretOf(caller)));
+    if (hash === undefined) return false;
+    return (
+      (this.#ended.get(verdictKey({ repository: canonicalName(caller), hash })) ?? -1) >= sinceMs
+    );
+  }
+
+  /** Returns the time of the login's last refusal in this process, or -1. */
+  refusedMs(caller: Caller): number {
+    const scopes = [caller, { ...caller, repository: everyRepository }];
+    return Math.max(...scopes.map((scope) => this.#refusals.get(this.keyOf(scope)) ?? -1));
+  }
+
   /** Keeps the verdict, unless a later one is known. At the same time, a refusal wins. */
   async note(caller: Caller, { atMs, isAllowed }: Verdict): Promise<void> {
     if (!this.covers(caller) || !this.#isCurrent({ atMs, isAllowed })) return;
     if (!isAllowed) {
       const key = this.keyOf(caller);
       this.#refusals.set(key, Math.max(atMs, this.#refusals.get(key) ?? atMs));
-      await this.find(caller);
+      const hash = this.#hasVerdicts(caller) ? await this.#hash(caller, waitingMax) : null;
+      const applies = matcherOf(caller);
+      const own = [...this.#verdicts.values()].filter((one) => one.hash === hash && applies(one));
+      for (const stored of own) this.#refuse(stored, atMs);
       return;
     }
     // The registry has accepted this login, so it may wait behind a flood of wrong ones.
@@ -112,10 +140,16 @@ export class LoginGrants {
   #latest(caller: Caller, hash: string | null): Verdict | null {
     const repository = canonicalName(caller);
     const stored = hash === null ? undefined : this.#verdicts.get(verdictKey({ repository, hash }));
-    const atMs = this.#refusals.get(this.keyOf(caller));
-    if (atMs === undefined || (stored !== undefined && stored.atMs > atMs)) return stored ?? null;
-    if (stored !== undefined) this.#put({ ...stored, atMs, isAllowed: false });
+    const atMs = this.refusedMs(caller);
+    if (atMs < 0 || (stored !== undefined && stored.atMs > atMs)) return stored ?? null;
+    if (stored !== undefined) this.#refuse(stored, atMs);
     return { atMs, isAllowed: false };
+  }
+
+  #refuse(stored: StoredVerdict, atMs: number): void {
+    if (stored.atMs > atMs) return;
+    if (stored.isAllowed && this.#isCurrent(stored)) this.#ended.set(verdictKey(stored), atMs);
+    this.#put({ ...stored, atMs, isAllowed: false });
   }
 
   #put(verdict: StoredVerdict): void {
@@ -145,8 +179,8 @@ export class LoginGrants {
   /** Returns false if a slow hash would be wasted, because the repository has no verdict. */
   #hasVerdicts(caller: Caller): boolean {
     if (this.#hashes.has(this.#fingerprint(secretOf(caller)))) return true;
-    const name = canonicalName(caller);
-    for (const { repository } of this.#verdicts.values()) if (repository === name) return true;
+    const applies = matcherOf(caller);
+    for (const verdict of this.#verdicts.values()) if (applies(verdict)) return true;
     return false;
   }
 
@@ -172,6 +206,19 @@ export class LoginGrants {
   #fingerprint(secret: string): string {
     return createHmac("sha256", this.#fingerprintKey).update(secret).digest("base64");
   }
+}
+
+/** Returns what a denial applies to. A wrong login is refused for all repositories of its registry. */
+export function deniedScope(caller: Caller, denial: Refusal): Caller {
+  return isWrongLogin(denial) ? { ...caller, repository: everyRepository } : caller;
+}
+
+/** Returns a test for the verdicts on the caller's repository, or on all of its registry. */
+function matcherOf(caller: Caller): (verdict: StoredVerdict) => boolean {
+  const name = canonicalName(caller);
+  if (caller.repository !== everyRepository) return ({ repository }) => repository === name;
+  const prefix = name.slice(0, name.indexOf("/") + 1);
+  return ({ repository }) => repository.startsWith(prefix);
 }
 
 export function verdictKey({

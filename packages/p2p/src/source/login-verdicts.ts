@@ -4,7 +4,7 @@
 import { type Clock, IoError, type Result } from "@sampan/env";
 import { SingleFlight } from "@sampan/env/async";
 import { BoundedCache } from "@sampan/env/cache";
-import type { LoginGrants } from "./login-grants.ts";
+import { deniedScope, type LoginGrants } from "./login-grants.ts";
 import { isDefinite, isDenial } from "./refusals.ts";
 import { canonicalName } from "./registry-location.ts";
 import type { Caller, Refusal, Source } from "./source.ts";
@@ -48,17 +48,23 @@ export function withLoginVerdicts(clock: Clock, source: Source, grants: LoginGra
     ask: () => Promise<Reply>,
     askAnonymously: () => Promise<Answer>,
   ): Promise<Reply> => {
-    // A grant counts from the request, so that a refusal in the meantime is the later verdict.
+    // A token outlives its login, so a grant counts from the request for the token, and any refusal
+    // since then is the later verdict. An older token is replaced, or the grant would end early.
     const askedMs = clock.now();
+    const afterMs = Math.max(grants.refusedMs(caller), askedMs - grants.lagMs / 2);
+    const cachedMs = source.keepTokenAfter?.(caller, afterMs) ?? askedMs;
     const reply = await ask();
     const answer: Answer = reply;
     const name = canonicalName(caller);
     const isDenied = !answer.ok && isDenial(answer.error);
     if (caller.credential === "") {
       if (answer.ok || isDenied) closed.set(name, isDenied, knownMs);
-    } else if (isDenied) await grants.note(caller, { isAllowed: false, atMs: clock.now() });
-    else if (answer.ok && grants.covers(caller) && (await isClosed(name, askAnonymously))) {
-      await grants.note(caller, { isAllowed: true, atMs: askedMs });
+    } else if (isDenied) {
+      await grants.note(deniedScope(caller, answer.error), { isAllowed: false, atMs: clock.now() });
+    } else if (answer.ok && grants.covers(caller) && (await isClosed(name, askAnonymously))) {
+      // The request may have shared a token request that was already in flight.
+      const atMs = Math.min(cachedMs, source.keepTokenAfter?.(caller, -1) ?? askedMs);
+      await grants.note(caller, { isAllowed: true, atMs });
     }
     return reply;
   };

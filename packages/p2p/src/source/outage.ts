@@ -5,7 +5,7 @@ import { verifyDigest } from "@sampan/oci/model";
 import { type BlobRequest, inlineBytesMax } from "../wire/messages.ts";
 import type { PrivateContent } from "./private-content.ts";
 import type { BlobFacts, PublicContent, PublicRecord } from "./public-content.ts";
-import { isOutage } from "./refusals.ts";
+import { isOutage, isUnconfirmed } from "./refusals.ts";
 import { isBearerToken } from "./registry-tokens.ts";
 import type { Caller, FoundManifest, ManifestRequest, Refusal, Source } from "./source.ts";
 
@@ -62,10 +62,19 @@ export function recordedManifest(
   ask: Ask<ManifestRequest, FoundManifest>,
 ): Promise<Result<FoundManifest, Refusal>> {
   const record: typeof ask = async (wanted) => {
-    const answer = await ask(wanted);
-    for (const content of [publicContent, privateContent]) {
+    const askedMs = publicContent.clock.now();
+    const contents = [publicContent, privateContent];
+    let answer = await ask(wanted);
+    const isRecorded = (): boolean =>
+      contents.some((content) => content?.has(wanted, wanted.reference));
+    if (!answer.ok && isUnconfirmed(answer.error) && isRecorded()) {
+      const { pulledAgoMs: _, ...uncounted } = wanted;
+      const whole = await ask({ ...uncounted, head: false, isPreheat: true });
+      answer = whole.ok && wanted.head ? ok({ ...whole.value, content: null }) : whole;
+    }
+    for (const content of contents) {
       if (answer.ok) content?.addManifest(wanted, answer.value);
-      else await content?.refused(wanted, wanted.reference, answer.error);
+      else await content?.refused(wanted, wanted.reference, answer.error, askedMs);
     }
     return answer;
   };
@@ -92,10 +101,11 @@ export function recordedBlob<Value extends Pick<BlobFacts, "bytes"> & Partial<Bl
   { ask, recall }: BlobLookup<Value>,
 ): Promise<Result<Value, Refusal>> {
   const record: typeof ask = async (wanted) => {
+    const askedMs = publicContent.clock.now();
     const answer = await ask(wanted);
     for (const content of [publicContent, privateContent]) {
       if (answer.ok) content?.addBlob(wanted, { content: null, ...answer.value });
-      else await content?.refused(wanted, wanted.digest, answer.error);
+      else await content?.refused(wanted, wanted.digest, answer.error, askedMs);
     }
     return answer;
   };

@@ -8,7 +8,7 @@ import type { BlobRequest, MessageOf } from "../wire/messages.ts";
 import { LoginGrants, type LoginGrantsOptions, type StoredVerdict } from "./login-grants.ts";
 import { type BlobFacts, PublicContent, type PublicRecord } from "./public-content.ts";
 import type { RecordStore } from "./record-files.ts";
-import { isBlock, isDefinite } from "./refusals.ts";
+import { isBlock, isHidden } from "./refusals.ts";
 import type { Caller, FoundManifest, ManifestRequest, Refusal } from "./source.ts";
 
 export interface PrivateStores {
@@ -71,21 +71,38 @@ export class PrivateContent {
     return this.#ifGranted(wanted, () => this.#records.findManifest(wanted));
   }
 
-  /**
-   * Withdraws an image that is blocked or deleted. Some registries return 404 to a client without
-   * access, so that status counts only for a login with a grant.
-   */
-  async refused(caller: Caller, reference: string, refusal: Refusal): Promise<void> {
-    const isMissing = refusal.status === 404 && isDefinite(refusal);
-    if (isBlock(refusal) || (isMissing && (await this.grants.allows(caller)))) {
-      this.#records.refused(caller, reference, refusal);
-    }
+  /** Checks no grant. */
+  has(caller: Caller, reference: string): boolean {
+    return this.#records.has(caller, reference);
   }
 
-  /** Withdraws an image that another node has found blocked. */
+  hasContent(digest: Digest): boolean {
+    return this.#records.hasContent(digest);
+  }
+
+  /**
+   * Withdraws an image that is blocked or deleted. A 403 or 404 may instead mean that the client has no
+   * access, so it counts only for a login that had a grant at `askedMs`, and also ends that grant.
+   */
+  async refused(
+    caller: Caller,
+    reference: string,
+    refusal: Refusal,
+    askedMs: number,
+  ): Promise<void> {
+    if (isBlock(refusal)) this.#records.refused(caller, reference, refusal);
+    if (!isHidden(refusal) || !this.has(caller, reference)) return;
+    if (!(await this.grants.hasAllowed(caller, askedMs))) return;
+    this.#records.refused(caller, reference, refusal);
+    await this.grants.note(caller, { isAllowed: false, atMs: this.#records.clock.now() });
+  }
+
+  /** Withdraws an image that another node has found blocked or deleted. */
   blocked({ reference, status, ...of }: MessageOf<"image-blocked">): void {
-    const refusal = { status, challenge: null, message: "" };
-    if (isBlock(refusal)) this.#records.refused({ ...of, credential: "" }, reference, refusal);
+    // Without a credential, a 403 would withdraw the whole repository.
+    const refusal = { status: status === 403 ? 404 : status, challenge: null, message: "" };
+    if (isBlock(refusal) || isHidden(refusal))
+      this.#records.refused({ ...of, credential: "" }, reference, refusal);
   }
 
   /** Deletes every record of this digest, in all repositories. */

@@ -118,6 +118,21 @@ export class PublicContent {
     return { bytes, digest, mediaType, content: wanted.head ? null : content };
   }
 
+  /** Returns true if the repository has a record of this tag or digest. */
+  has(caller: Caller, reference: string): boolean {
+    return (["tag", "manifest", "blob"] as const).some((type) => {
+      return this.#unexpired(this.#get(caller, type, reference), this.#options.maxAgeMs) !== null;
+    });
+  }
+
+  /** Returns true if the record of any repository has this content. */
+  hasContent(digest: Digest): boolean {
+    for (const record of this.#records.values()) {
+      if (record.digest === digest && record.content !== null) return true;
+    }
+    return false;
+  }
+
   /** Deletes the records that a registry's refusal of a tag or digest may apply to. */
   refused(caller: Caller, reference: string, refusal: Refusal): void {
     const { status } = refusal;

@@ -4,9 +4,12 @@ import { deepEqual, equal } from "node:assert/strict";
 import { createServer, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
 import { type TestContext, test } from "node:test";
+import type { Env } from "@sampan/env";
 import { createNodeEnv } from "@sampan/env/node";
 import { computeDigest } from "@sampan/oci/model";
 import { startAgent } from "../agent/testing/node.ts";
+import { LoginGrants } from "./login-grants.ts";
+import { withLoginVerdicts } from "./login-verdicts.ts";
 import { withPublicContent } from "./outage.ts";
 import { PublicContent } from "./public-content.ts";
 import { createRegistrySource } from "./registry-source.ts";
@@ -17,33 +20,47 @@ const content = Buffer.from("{}");
 const digest = computeDigest(content);
 const page = { "content-type": "text/html" };
 
-type Answer = readonly [status: number, headers?: Record<string, string>];
-type Faults = Partial<Record<"registry" | "token" | "cdn", Answer>>;
+const json = { "content-type": "application/json" };
+const version = { "docker-distribution-api-version": "registry/2.0" };
+const unknown = '{"errors":[{"code":"MANIFEST_UNKNOWN"}]}';
+
+type Answer = readonly [status: number, headers?: Record<string, string>, body?: string];
+/** `anonymous` is the registry's answer to a request without a token. Status 0 drops the connection. */
+type Faults = Partial<Record<"registry" | "anonymous" | "token" | "cdn", Answer>>;
 
 /** Starts a registry that requires a token and redirects to another origin. */
 async function startRegistry(context: TestContext) {
-  const state = { faults: {} as Faults, forms: [] as string[] };
+  const state = { faults: {} as Faults, forms: [] as string[], methods: [] as string[] };
   const listen = async (handle: Parameters<typeof createServer>[1]): Promise<string> => {
     const server = createServer({}, handle);
     await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
     context.after(() => void server.close().closeAllConnections());
     return `127.0.0.1:${(server.address() as AddressInfo).port}`;
   };
-  const send = (response: ServerResponse, [status, headers]: Answer, body = ""): void =>
-    void response.writeHead(status, { "content-length": body.length, ...headers }).end(body);
+  const send = (response: ServerResponse, [status, headers, own]: Answer, usual = ""): void => {
+    const body = own ?? usual;
+    if (status === 0) response.destroy();
+    else response.writeHead(status, { "content-length": body.length, ...headers }).end(body);
+  };
   const cdn = await listen((_, response) => send(response, state.faults.cdn ?? [200], "{}"));
   const registry: string = await listen(async (request, response) => {
-    const { registry: fault, token } = state.faults;
+    const { anonymous, registry: fault, token } = state.faults;
     if (request.url?.startsWith("/token")) {
       if (request.method === "POST")
         state.forms.push(Buffer.concat(await request.toArray()).toString());
       send(response, token ?? [200], '{"token":"good"}');
     } else if (request.headers.authorization !== "Bearer good") {
-      send(response, [401, { "www-authenticate": `Bearer realm="http://${registry}/token"` }]);
-    } else send(response, fault ?? [307, { location: `http://${cdn}/` }]);
+      send(
+        response,
+        anonymous ?? [401, { "www-authenticate": `Bearer realm="http://${registry}/token"` }],
+      );
+    } else {
+      state.methods.push(request.method ?? "");
+      send(response, fault ?? [307, { location: `http://${cdn}/` }]);
+    }
   });
-  const connect = () => {
-    const source = createRegistrySource(env, {
+  const connect = (own: Env = env) => {
+    const source = createRegistrySource(own, {
       registries: null,
       plainHttp: [],
       stallMs: 60_000,
@@ -59,10 +76,15 @@ test("only a definite refusal withdraws public content", async (context) => {
   const { connect, registry, state } = await startRegistry(context);
   const cases: readonly (readonly [Faults, boolean, string?])[] = [
     ...[400, 407, 408, 421, 429, 500].map((status) => [{ registry: [status] }, true] as const),
-    ...[401, 403, 404, 410, 412, 451].map((status) => [{ registry: [status] }, false] as const),
+    ...[401, 403, 404, 410, 412, 451].map(
+      (status) => [{ registry: [status, version] }, false] as const,
+    ),
+    ...[401, 403, 404, 410].map((status) => [{ registry: [status] }, true] as const),
+    [{ registry: [404, json, '{"message":"no Route matched"}'] }, true],
+    [{ registry: [404, json, unknown] }, false],
     [{ registry: [403, page] }, true],
     [{ registry: [404, { "content-type": "text/plain" }] }, true],
-    [{ registry: [404, { ...page, "docker-distribution-api-version": "registry/2.0" }] }, false],
+    [{ registry: [404, { ...page, ...version }] }, false],
     ...[401, 403, 404, 503].map((status) => [{ cdn: [status] }, true] as const),
     ...[404, 429, 500, 503].map((status) => [{ token: [status] }, true] as const),
     [{ token: [403, page] }, true],
@@ -113,4 +135,85 @@ test("an identity token that is posted to the agent reaches the token service", 
     state.forms.map((form) => new URLSearchParams(form).get("refresh_token")),
     ["identity"],
   );
+});
+
+test("a bare 404 to a HEAD is confirmed with a GET only if the image is recorded", async (context) => {
+  const { connect, registry, state } = await startRegistry(context);
+  const records = new PublicContent(env.clock, null, { maxAgeMs: 3_600_000, tagMaxAgeMs: null });
+  const source = withPublicContent(connect(), records);
+  const wanted = { registry, repository: "app", credential: "", reference: digest, accept: "" };
+  const ask = async (faults: Faults, head = true): Promise<string> => {
+    Object.assign(state, { faults, methods: [] });
+    const answer = await source.manifest({ ...wanted, head }, context.signal);
+    return [...state.methods, answer.ok ? 200 : answer.error.status].join(" ");
+  };
+  equal(await ask({}, false), "GET 200");
+  equal(await ask({ registry: [404] }), "HEAD GET 200");
+  equal(await ask({ registry: [404, json, unknown] }), "HEAD GET 404");
+  equal(await ask({ registry: [404, json, unknown] }), "HEAD 404");
+  equal(await ask({ registry: [404] }, false), "GET 404");
+});
+
+/** A node with a login that the registry has allowed for two repositories. The test moves its clock. */
+async function startWithGrants(context: TestContext) {
+  const { connect, registry, state } = await startRegistry(context);
+  const time = { nowMs: 1_000_000 };
+  const clock = Object.assign(Object.create(env.clock), { now: () => time.nowMs });
+  const timed = { ...env, clock };
+  const grants = new LoginGrants(timed, null, {
+    maxAgeMs: 600_000,
+    slowHash: async (text) => text,
+  });
+  const source = withLoginVerdicts(clock, connect(timed), grants);
+  const caller = { registry, repository: "app", credential: `Basic ${btoa("robot:secret")}` };
+  const other = { ...caller, repository: "other" };
+  const ask = async (afterMs: number, faults: Faults, of = caller): Promise<number> => {
+    time.nowMs += afterMs;
+    state.faults = faults;
+    const wanted = { ...of, reference: digest, head: false, accept: "" };
+    const answer = await source.manifest(wanted, context.signal);
+    return answer.ok ? 200 : answer.error.status;
+  };
+  for (const each of [caller, other]) {
+    await grants.note(each, { isAllowed: true, atMs: time.nowMs - 1 });
+    // The registry's tokens work for everyone, so this makes it refuse the anonymous probe.
+    await ask(0, { token: [401] }, { ...each, credential: "" });
+    equal(await ask(0, {}, each), 200);
+  }
+  return { ask, caller, grants, other, time };
+}
+
+test("a cached token neither renews a grant nor overrides a refusal", async (context) => {
+  const { ask, caller, grants, time } = await startWithGrants(context);
+  const grantedMs = time.nowMs;
+  equal(await ask(1_000, { token: [401] }), 200);
+  equal((await grants.find(caller))?.atMs, grantedMs);
+  await grants.note(caller, { isAllowed: false, atMs: time.nowMs });
+  equal(await ask(1_000, { token: [401] }), 401);
+  equal(await grants.allows(caller), false);
+  equal(await ask(1_000, {}), 200);
+  // A token that is still valid is replaced before the grant lags too far.
+  equal(await ask(31_000, {}), 200);
+  deepEqual([await grants.allows(caller), (await grants.find(caller))?.atMs], [true, time.nowMs]);
+});
+
+test("a token service's refusal stands unless the anonymous request succeeds", async (context) => {
+  const cases: readonly (readonly [Faults, number, boolean, boolean])[] = [
+    ...[429, 500, 0].map(
+      (status) => [{ token: [401], anonymous: [status] }, 401, false, false] as const,
+    ),
+    [{ token: [401] }, 401, false, false],
+    [{ token: [403], anonymous: [429] }, 401, false, true],
+    [{ token: [401], anonymous: [200, {}, "{}"] }, 200, true, true],
+    [{ token: [503], anonymous: [403, version] }, 403, true, true],
+  ];
+  for (const [faults, ...expected] of cases) {
+    const { ask, caller, grants, other } = await startWithGrants(context);
+    const seen = [
+      await ask(31_000, faults),
+      await grants.allows(caller),
+      await grants.allows(other),
+    ];
+    deepEqual(seen, expected, JSON.stringify(faults));
+  }
 });

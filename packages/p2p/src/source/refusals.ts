@@ -29,6 +29,11 @@ export const failedText = {
   intermediary: "from a proxy or a redirect target",
 } as const;
 
+/** With this text, the login itself is wrong, whichever repository it asks for. */
+export const wrongLoginText = "the token service has refused the login";
+/** With this text, only the body of a GET can show whether the refusal is the registry's. */
+export const unconfirmedText = "to a HEAD request";
+
 /** The client may not read the repository. */
 const deniedStatuses: readonly number[] = [401, 403];
 /** Nobody may read the image: it is deleted for good, or blocked by a pull policy or by law. */
@@ -47,6 +52,19 @@ export function hasDefiniteStatus({ status }: Pick<Refusal, "status">): boolean 
 
 export function isDenial(refusal: Refusal): boolean {
   return deniedStatuses.includes(refusal.status) && isDefinite(refusal);
+}
+
+export function isWrongLogin(refusal: Refusal): boolean {
+  return isDenial(refusal) && refusal.message.includes(wrongLoginText);
+}
+
+/** Returns true if either the image is blocked or deleted, or the client has lost its access. */
+export function isHidden(refusal: Refusal): boolean {
+  return (refusal.status === 403 || refusal.status === 404) && isDefinite(refusal);
+}
+
+export function isUnconfirmed(refusal: Refusal): boolean {
+  return !isDefinite(refusal) && refusal.message.includes(unconfirmedText);
 }
 
 export function isBlock(refusal: Refusal): boolean {

@@ -18,7 +18,6 @@ import {
 import {
   createHttpClient,
   type HttpClient,
-  type HttpRequest,
   type HttpResponse,
   pullOf,
   RetryAfter,
@@ -30,7 +29,14 @@ import { withCircuitBreaker } from "./circuit-breaker.ts";
 import { isForbiddenAddress } from "./forbidden-addresses.ts";
 import { statusAndWait } from "./http-refusal.ts";
 import { withPatience } from "./patience.ts";
-import { declinedText, failedText, hasDefiniteStatus, isDefinite } from "./refusals.ts";
+import {
+  declinedText,
+  failedText,
+  hasDefiniteStatus,
+  isDefinite,
+  unconfirmedText,
+  wrongLoginText,
+} from "./refusals.ts";
 import {
   isDockerHub,
   isListed,
@@ -46,6 +52,7 @@ import {
   isBearerToken,
   type RegistryTokens,
   readLogin,
+  type TokenFailure,
   type TokenRequest,
 } from "./registry-tokens.ts";
 import type { FoundBlob, FoundManifest, ManifestRequest, Refusal, Source } from "./source.ts";
@@ -148,7 +155,7 @@ export function createRegistrySource(env: Env, options: RegistrySourceOptions): 
     // A manifest that takes this long is an outage, which the circuit breaker must see in time.
     const route = path.startsWith("blobs/") ? blobs : http;
     const send: Send = async (authorization) => {
-      const sent = () => sendNotingRedirects(route, request, authorization);
+      const sent = () => sendFollowing(route, request, authorization);
       const response = await retryAfter.send(limited, sent);
       if (response.status === 401 && isDockerHub(of.registry)) {
         isHubInHarbor = harborService.test(response.header("www-authenticate") ?? "");
@@ -177,6 +184,12 @@ export function createRegistrySource(env: Env, options: RegistrySourceOptions): 
       if (token.ok && token.value !== null) return isBearerToken(token.value) ? token.value : null;
       throw new IoError("unreachable", `cannot get a pull token from ${of.registry}; try again`);
     },
+    keepTokenAfter: (of, afterMs) => {
+      const location = locationOf(upstreamOf(of, options.upstreams ?? []), options);
+      const login = readLogin(of.credential);
+      if (location === null || login === null) return null;
+      return tokens.keepAfter({ ...tokenScopeOf(location), login }, afterMs);
+    },
     manifest: async (wanted, signal) => {
       const found = await readManifest(ask, wanted, signal);
       // Any other mirror of Docker Hub may pass a GET on.
@@ -201,8 +214,23 @@ async function askWithToken(
 ): Promise<Result<HttpResponse, Refusal>> {
   const known = await tokens.known(request);
   const sent = known.ok ? known.value : null;
-  const first = await send(sent);
-  if (first.status !== 401) return ok(first);
+  // A login without a token goes out anonymously, and a refusal of that says nothing about the login.
+  const failure = known.ok || request.login === null ? null : known.error;
+  const denial = failure?.refused ? tokenRefusal(failure, refusal(401, "")) : null;
+  let first: HttpResponse;
+  try {
+    first = await send(sent);
+  } catch (error) {
+    if (denial === null || !(error instanceof IoError) || request.signal.aborted) throw error;
+    return err(denial);
+  }
+  if (first.status !== 401) {
+    // The status 416 is that of an empty blob.
+    if (failure === null || first.status < 400 || first.status === 416) return ok(first);
+    if (denial === null && first.status !== 403 && first.status !== 404) return ok(first);
+    first.discard();
+    return err(denial ?? tokenRefusal(failure, { ...refusal(502, ""), ...statusAndWait(first) }));
+  }
   const challenge = first.header("www-authenticate");
   const faultOfToken = /\s*,\s*error(_description)?="[^"]*"/g;
   const refused = {
@@ -211,33 +239,22 @@ async function askWithToken(
   };
   const token = await tokens.challenged(request, { challenge, sent });
   // The client still gets the challenge, because the token service may respond to it.
-  if (!token.ok) {
-    const message = `${failedText.tokenService}: ${token.error}`.slice(0, messageCharsMax);
-    return err({ ...refused, message });
-  }
+  if (!token.ok) return err(tokenRefusal(failure?.refused ? failure : token.error, refused));
   if (token.value === null) return err(refused);
   const second = await send(token.value);
-  if (second.status !== 401 && second.status !== 403) return ok(second);
+  // A login has no use for the challenge, and a 403 may be a policy's verdict on the image.
+  const isDenied = second.status === 401 || (second.status === 403 && request.login === null);
+  if (!isDenied) return ok(second);
   const denied = await readRefusal(second);
   return err(isDefinite(denied) ? refused : denied);
 }
 
-/** The responses that came from another origin than the registry's. */
-const redirected = new WeakSet<HttpResponse>();
-
-async function sendNotingRedirects(
-  http: HttpClient,
-  request: HttpRequest,
-  authorization: string | null,
-): Promise<HttpResponse> {
-  let last = request.url;
-  const send: HttpClient["send"] = (next) => {
-    last = next.url;
-    return http.send(next);
-  };
-  const response = await sendFollowing({ send, close: () => http.close() }, request, authorization);
-  if (last.origin !== request.url.origin) redirected.add(response);
-  return response;
+/** Returns the registry's refusal with the token service's reason. */
+function tokenRefusal({ message, refused }: TokenFailure, given: Refusal): Refusal {
+  if (refused === "repository")
+    return { ...given, message: given.message || "the token service has denied access" };
+  const reason = refused === "login" ? wrongLoginText : failedText.tokenService;
+  return { ...given, message: `${reason}: ${message}`.slice(0, messageCharsMax) };
 }
 
 /** Routes token requests to `at` too, since the public address may be unreachable from here. */
@@ -411,7 +428,7 @@ async function readManifest(
     const explained = await readManifest(ask, { ...wanted, head: false }, signal);
     return explained.ok ? err(denied) : explained;
   }
-  if (response.status !== 200) return err(await readRefusal(response));
+  if (response.status !== 200) return err(await readRefusal(response, head));
   const mediaType = response.header("content-type") ?? "";
   if (!head) {
     const content = await response.bytes(manifestBytesMax);
@@ -456,27 +473,23 @@ function lengthOf(response: HttpResponse): number | null {
   return /^\d{1,15}$/.test(text) ? Number(text) : null;
 }
 
-async function readRefusal(response: HttpResponse): Promise<Refusal> {
+/**
+ * A refusal is the registry's only if it has a registry's header or error body. Any other may come from a
+ * proxy, a gateway, a CDN or an object store.
+ */
+async function readRefusal(response: HttpResponse, isHead = false): Promise<Refusal> {
   const { status } = response;
   const challenge = response.header("www-authenticate");
   const body = Buffer.from(await response.bytes(refusalBytesMax)).toString("utf8");
   const said = parseErrorBody(body).map(({ code, message }) => `${code}: ${message}`);
-  const isForeign = hasDefiniteStatus(response) && !isFromRegistry(response);
-  const plain = isForeign
-    ? `HTTP ${status} ${failedText.intermediary}`
-    : `the registry returned HTTP ${status}`;
+  const hasHeader =
+    challenge !== null || response.header("docker-distribution-api-version") !== null;
+  const plain =
+    hasDefiniteStatus(response) && !hasHeader
+      ? `HTTP ${status}${isHead ? ` ${unconfirmedText}` : ""}, possibly ${failedText.intermediary}`
+      : `the registry returned HTTP ${status}`;
   const message = said.join("; ") || plain;
   return { ...statusAndWait(response), challenge, message: message.slice(0, messageCharsMax) };
-}
-
-/**
- * Judges an error response without a registry's error body by its headers. A proxy sends a page or
- * plain text, and so does a CDN or an object store.
- */
-function isFromRegistry(response: HttpResponse): boolean {
-  const has = (name: string): boolean => response.header(name) !== null;
-  if (has("docker-distribution-api-version") || has("www-authenticate")) return true;
-  return !redirected.has(response) && /^$|json/i.test(response.header("content-type") ?? "");
 }
 
 function refusal(status: number, message: string): Refusal {

@@ -22,11 +22,14 @@ export interface TokenRequest {
   readonly signal: AbortSignal;
 }
 
-/**
- * An Authorization value, or null if there is none or the token service has refused the client. An
- * error says why the token service gave no definite answer.
- */
-export type TokenAnswer = Result<string | null, string>;
+export interface TokenFailure {
+  /** What the token service has refused, or null if it gave no definite answer. */
+  readonly refused: "login" | "repository" | null;
+  readonly message: string;
+}
+
+/** An Authorization value, or null if there is none. */
+export type TokenAnswer = Result<string | null, TokenFailure>;
 
 export interface RegistryTokens {
   /** Returns the Authorization value that worked last time. */
@@ -36,6 +39,8 @@ export interface RegistryTokens {
     request: TokenRequest,
     refused: { readonly challenge: string | null; readonly sent: string | null },
   ): Promise<TokenAnswer>;
+  /** See `Source.keepTokenAfter`. */
+  keepAfter(request: Omit<TokenRequest, "signal">, afterMs: number): number | null;
 }
 
 /** Maximum cached logins. */
@@ -45,7 +50,7 @@ export const identityTokenUser = "<token>";
 
 export function createRegistryTokens(env: Env, http: HttpClient): RegistryTokens {
   const logins = new BoundedCache<string, Authorization>({ max: loginsMax });
-  const of = ({ login, registry }: TokenRequest): Authorization => {
+  const of = ({ login, registry }: Omit<TokenRequest, "signal">): Authorization => {
     const key = `${registry.href} ${fingerprintOf(login)}`;
     const found = logins.get(key);
     if (found !== undefined) return found;
@@ -58,6 +63,8 @@ export function createRegistryTokens(env: Env, http: HttpClient): RegistryTokens
     return made;
   };
   return {
+    keepAfter: (request, afterMs) =>
+      of(request).keepTokenAfter?.(scopeOf(request.repository), afterMs) ?? null,
     known: async (request) => {
       const { repository, signal } = request;
       return await classify(request, () => of(request).header(scopeOf(repository), signal));
@@ -104,10 +111,12 @@ async function classify(
     const { message, status } = answer.error;
     // OAuth 2 refuses a refresh token with 400.
     const isInvalidGrant = status === 400 && login?.identityToken !== undefined;
-    return status === 401 || status === 403 || isInvalidGrant ? ok(null) : err(message);
+    if (login !== null && (status === 401 || isInvalidGrant))
+      return err({ refused: "login", message });
+    return err({ refused: status === 401 || status === 403 ? "repository" : null, message });
   } catch (error) {
     if (signal.aborted) throw error;
-    return err(errorMessage(error));
+    return err({ refused: null, message: errorMessage(error) });
   }
 }
 

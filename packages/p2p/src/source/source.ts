@@ -79,5 +79,10 @@ export interface Source {
    * Throws an IoError if the token service fails.
    */
   pullCredential?(of: Omit<BlobRequest, "digest">, signal: AbortSignal): Promise<string | null>;
+  /**
+   * Drops the token that is cached for this login and repository, unless it was requested after
+   * `afterMs`. Returns the time of that request, or null if no token is left.
+   */
+  keepTokenAfter?(of: Caller, afterMs: number): number | null;
   manifest(wanted: ManifestRequest, signal: AbortSignal): Promise<Result<FoundManifest, Refusal>>;
 }

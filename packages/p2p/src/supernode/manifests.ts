@@ -5,6 +5,7 @@
 import { type Env, err, type Result } from "@sampan/env";
 import { parseReference } from "@sampan/oci/model";
 import { isCountedPull, PullReports, type PullReportsDeps } from "../source/pull-reports.ts";
+import { isUnconfirmed } from "../source/refusals.ts";
 import type { FoundManifest, ManifestRequest, Refusal, Source } from "../source/source.ts";
 import type { Permissions } from "./permissions.ts";
 import { ResponseCache } from "./response-cache.ts";
@@ -69,6 +70,9 @@ export class Manifests {
       answers: this.#heads,
       ask: (credential) => ask({ ...wanted, credential, head: true }),
     });
+    // An agent that has a record of the image confirms a bare refusal with an uncounted GET.
+    if (!found.ok && isUnconfirmed(found.error) && !wanted.head && wanted.isPreheat)
+      return await ask(wanted);
     if (!found.ok || wanted.head) return found;
     const { digest } = found.value;
     const content = await this.#contents.get({ registry, digest }, async () => {

@@ -71,6 +71,7 @@ async function createCluster(
       repository === "private" && ![token, login].includes(headers.authorization ?? "");
     const body = image.get(path.join("/")) ?? Buffer.alloc(0);
     const known = { "content-type": mediaType, "content-length": body.length };
+    response.setHeader("docker-distribution-api-version", "registry/2.0");
     if (origin.status !== 200) response.writeHead(origin.status).end();
     else if (isDenied) response.writeHead(401, { "www-authenticate": "Basic" }).end();
     else response.writeHead(200, known).end(body);

@@ -33,6 +33,8 @@ export interface Authorization {
    * token service.
    */
   challenged(refused: RefusedRequest): Promise<Result<string | null, RemoteFailure>>;
+  /** Drops the scope's token unless it was requested after `afterMs`. Returns that time, if one is left. */
+  keepTokenAfter?(scope: string, afterMs: number): number | null;
 }
 
 export interface RefusedRequest {
@@ -67,6 +69,11 @@ interface TokenService {
   readonly service: string | null;
 }
 
+interface CachedToken {
+  readonly header: string;
+  readonly askedMs: number;
+}
+
 const tokenBytesMax = 256 * 1024;
 /** The size of the token cache. */
 const tokensMax = 256;
@@ -78,8 +85,8 @@ const tokenSecondsDefault = 60;
 const tokenLifeShare = 0.8;
 
 export function createAuthorization(env: Env, deps: AuthorizationDeps): Authorization {
-  /** The Authorization header for each scope. */
-  const tokens = new BoundedCache<string, string>({ max: tokensMax, clock: env.clock });
+  /** By scope. */
+  const tokens = new BoundedCache<string, CachedToken>({ max: tokensMax, clock: env.clock });
   // The scheme from the registry's last challenge, which saves later requests a 401.
   let learned: TokenService | "basic" | null = null;
 
@@ -102,10 +109,11 @@ export function createAuthorization(env: Env, deps: AuthorizationDeps): Authoriz
     service: TokenService,
     need: TokenNeed,
   ): Promise<Result<string, RemoteFailure>> => {
+    const askedMs = env.clock.now();
     const answer = await requestWithKnownActions(service, need);
     if (!answer.ok) return answer;
     const header = `Bearer ${answer.value.token}`;
-    tokens.set(need.scope, header, answer.value.seconds * 1000 * tokenLifeShare);
+    tokens.set(need.scope, { header, askedMs }, answer.value.seconds * 1000 * tokenLifeShare);
     return ok(header);
   };
 
@@ -120,10 +128,16 @@ export function createAuthorization(env: Env, deps: AuthorizationDeps): Authoriz
   };
 
   return {
+    keepTokenAfter: (scope, afterMs) => {
+      const askedMs = tokens.get(scope)?.askedMs;
+      if (askedMs !== undefined && askedMs > afterMs) return askedMs;
+      tokens.delete(scope);
+      return null;
+    },
     header: async (scope, signal) => {
       if (learned === null) return ok(null);
       if (learned === "basic") return ok(basicHeader(deps.credentials));
-      const live = tokens.get(scope);
+      const live = tokens.get(scope)?.header;
       if (live !== undefined) return ok(live);
       return await renewToken(learned, { scope, asked: scope, ...given(signal) });
     },
@@ -134,7 +148,7 @@ export function createAuthorization(env: Env, deps: AuthorizationDeps): Authoriz
         const service = readTokenService(bearer, deps.registry);
         learned = service;
         // A concurrent request may already have renewed the token.
-        const live = tokens.get(scope);
+        const live = tokens.get(scope)?.header;
         if (live !== undefined && live !== sent) return ok(live);
         tokens.delete(scope);
         const asked = joinScopes(scope, bearer.parameters.get("scope") ?? "");
@@ -144,7 +158,7 @@ export function createAuthorization(env: Env, deps: AuthorizationDeps): Authoriz
       // Harbor answers a rejected token with a Basic challenge. Later requests still use tokens,
       // because it is slow to check a password.
       if (sent?.startsWith("Bearer ") && learned !== null && learned !== "basic") {
-        if (tokens.get(scope) === sent) tokens.delete(scope);
+        if (tokens.get(scope)?.header === sent) tokens.delete(scope);
         if (deps.credentials !== null) return ok(basicHeader(deps.credentials));
         return await renewToken(learned, { scope, asked: scope, ...given(signal) });
       }
@@ -264,6 +278,7 @@ function oauthRequest(service: TokenService, need: TokenNeed, identityToken: str
       "content-type": "application/x-www-form-urlencoded",
     },
     body: { bytes: bytes.length, open: () => once(bytes) },
+    bodyCredential: identityToken,
     repeatable: true,
     ...given(need.signal),
   };

@@ -2,7 +2,8 @@ import { deepEqual, equal } from "node:assert/strict";
 import { test } from "node:test";
 import { createSimulatedWorld } from "@sampan/env/simulated";
 import type { HttpResponse } from "../http-client.ts";
-import { RetryAfter } from "./retry-after.ts";
+import { createAuthorization } from "./authorization.ts";
+import { RetryAfter, withAnnouncedWaits } from "./retry-after.ts";
 
 /** A registry that rejects the first request. `sent` has the time of each request that it gets. */
 function setUp(firstStatus: number, seconds: string) {
@@ -62,4 +63,33 @@ test("a server that keeps asking for short waits holds only the first request", 
     const response = await world.drive(retryAfter.send(request, respond));
     deepEqual([response.header("retry-after"), clock.monotonic() - start], ["5", expectedMs]);
   }
+});
+
+test("the wait of one identity token delays no other", async () => {
+  const { env } = createSimulatedWorld(1);
+  let requests = 0;
+  const send = async () => {
+    requests++;
+    const header = (name: string) => (name === "retry-after" ? "60" : null);
+    return {
+      status: 429,
+      header,
+      bytes: async (_: number): Promise<Uint8Array> => new Uint8Array(),
+    } as HttpResponse;
+  };
+  const http = withAnnouncedWaits(env.clock, { send, close: () => undefined });
+  const registry = new URL("https://r.example");
+  const refused = {
+    wwwAuthenticate: 'Bearer realm="/token"',
+    scope: "",
+    sent: null,
+    signal: undefined,
+  };
+  const counts: number[] = [];
+  for (const identityToken of ["one", "one", "two"]) {
+    const credentials = { username: "", password: "", identityToken };
+    await createAuthorization(env, { http, credentials, registry }).challenged(refused);
+    counts.push(requests);
+  }
+  deepEqual(counts, [1, 1, 2]);
 });

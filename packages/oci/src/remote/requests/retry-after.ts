@@ -109,7 +109,7 @@ export function withAnnouncedWaits(clock: Clock, http: HttpClient): HttpClient {
   return {
     send: (request) => {
       const own = Object.entries(request.headers).filter(([name]) => !varyingHeaders.test(name));
-      const limited = { ...request, credential: JSON.stringify(own) };
+      const limited = { ...request, credential: JSON.stringify([own, request.bodyCredential]) };
       return retryAfter.send(limited, () => http.send(request));
     },
     close: () => http.close(),
