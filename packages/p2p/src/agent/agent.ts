@@ -30,6 +30,7 @@ import { Downloads } from "./downloads.ts";
 import { createFileAccess } from "./file-access.ts";
 import { createFileRoute } from "./file-route.ts";
 import { createSwarmFiles, type SwarmFiles } from "./files.ts";
+import { HeldReads } from "./held-reads.ts";
 import { createManifests } from "./manifests.ts";
 import { createMirror, type HttpHandler } from "./mirror.ts";
 import { OfflineLogins } from "./offline-logins.ts";
@@ -96,7 +97,7 @@ export interface AgentOptions {
   readonly supernodes: readonly string[];
   /** The registry for requests that do not name one. */
   readonly registryDefault: string;
-  /** Limits the supernodes' reads of the runtime's layers, in bytes per second. */
+  /** Limits the supernodes' reads of this node's layers, in bytes per second. */
   readonly uploadRate?: number | null;
   /** The registries that `source` reads from other hosts. */
   readonly upstreams?: readonly Upstream[];
@@ -122,7 +123,7 @@ export function createAgent(env: Env, deps: AgentDeps, options: AgentOptions): A
   const hasFileSupernode = (): boolean => supernodes.reachable || supernodes.mayRecover;
   const exchange = deps.exchange({
     others: (link, message) => {
-      if (sharing?.take(link, message)) return;
+      if (heldReads.take(link, message)) return;
       if (
         !preheat.take(link, message) &&
         !supernodes.take(link, message) &&
@@ -179,18 +180,15 @@ export function createAgent(env: Env, deps: AgentDeps, options: AgentOptions): A
   const mirror = createMirror(env, mirrorDeps, { ...options, asksForLogins });
   const loader = createAgentLoader(env, { access, fileAccess, manifests, downloads, runtimePulls });
   const preheat = new PreheatWorker(env, loader);
+  const offer = (digest: Digest): Promise<void> => downloads.offer(digest);
+  const heldReads = new HeldReads(env, { store, offer }, options.uploadRate ?? null);
   const sharing =
     deps.runtimeStore &&
-    new Sharing(
-      env,
-      {
-        store: deps.runtimeStore,
-        links: () => supernodes.connections.flatMap(({ link }) => link ?? []),
-        offer: (digest) => downloads.offer(digest),
-        release: (digest) => downloads.release(digest),
-      },
-      options.uploadRate ?? null,
-    );
+    new Sharing(env, {
+      store: deps.runtimeStore,
+      links: () => supernodes.connections.flatMap(({ link }) => link ?? []),
+      release: (digest) => downloads.release(digest),
+    });
 
   let grace: Timer | null = null;
   const follow = (): void => {

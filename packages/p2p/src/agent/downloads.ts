@@ -128,21 +128,25 @@ export class Downloads {
     const { verifiedSources, membership } = download;
     const { held } = membership;
     const registry = caller.registry.toLowerCase();
+    const isNew = (): boolean =>
+      verifiedSources.size === 0 && held.have.count === 0 && !held.proved;
+    const isGranted = ticket !== null && membership.isGrantedBy(ticket);
+    if (!isGranted && !verifiedSources.has(registry) && !isNew()) {
+      const mayCompare = (): boolean => held.proved || verifiedSources.size === 0;
+      const mayShow = !download.isLiedAbout && mayCompare();
+      const comparison = { caller, held, source: this.#deps.source };
+      const { signal } = new AbortController();
+      const areSame = mayShow && (await givesSameParts(this.#env.random, comparison, signal));
+      // The comparison drops corrupt pieces, and another registry may be accepted meanwhile.
+      const isAccepted = verifiedSources.has(registry) || (areSame ? mayCompare() : isNew());
+      if (!isAccepted) {
+        download.isLiedAbout ||= mayShow && !areSame;
+        throw new IoError("unproved", `${registry} did not prove that it has ${held.digest}`);
+      }
+    }
     // Peers will supply the rest, so registries accepted without proof lose access.
     if (ticket !== null && !held.proved) verifiedSources.clear();
-    const isFirst = verifiedSources.size === 0;
-    const isGranted = ticket !== null && (!held.proved || membership.isGrantedBy(ticket));
-    if (isGranted || (isFirst && held.have.count === 0)) verifiedSources.add(registry);
-    if (verifiedSources.has(registry)) return;
-    const mayShow = !download.isLiedAbout && (held.proved || isFirst);
-    const comparison = { caller, held, source: this.#deps.source };
-    const { signal } = new AbortController();
-    if (mayShow && (await givesSameParts(this.#env.random, comparison, signal))) {
-      verifiedSources.add(registry);
-      return;
-    }
-    download.isLiedAbout ||= mayShow;
-    throw new IoError("unproved", `${registry} did not prove that it has ${held.digest}`);
+    verifiedSources.add(registry);
   }
 
   close(download: Download): void {
@@ -247,6 +251,10 @@ export class Downloads {
       const isRead = part !== undefined && permission.ticket !== null;
       const isSegment = permission.bytes <= segmentBytesMin && (isRead || isFileId(wanted.digest));
       const held = await this.#hold(wanted.digest, permission.bytes, isSegment);
+      // An interrupted copy gets no more pieces until the registry has been compared with it.
+      if (!held.proved && held.have.count > 0 && !isFileId(held.digest)) {
+        return this.#enter({ held, ticket: null, shared: false }, null);
+      }
       return this.#enter({ held, ticket: permission.ticket, shared: held.proved }, wanted);
     });
   }
@@ -260,7 +268,12 @@ export class Downloads {
       } catch (error) {
         if (errorCode(error) !== "disk-full") throw error;
         const canFit = isSegment || bytes <= store.usage.bytesMax;
-        if (canFit && this.#giveUpOffer(({ storedIn }) => storedIn === null)) continue;
+        const borrowed = new Set(
+          store.list().flatMap((blob) => (blob.isBorrowed ? blob.digest : [])),
+        );
+        const takesSpace = ({ membership, storedIn }: Download): boolean =>
+          storedIn === null && !borrowed.has(membership.held.digest);
+        if (canFit && this.#giveUpOffer(takesSpace)) continue;
         if (!isSegment) throw error;
         return await store.open(digest, bytes, overdraftBytes);
       }

@@ -7,7 +7,8 @@ import type { ByteRange } from "@sampan/oci/model";
 import { isFileCaller, oneTimeVersion } from "../files/file-caller.ts";
 import { filterUrl } from "../files/file-identity.ts";
 import { segmentBytesMin, segmentSizeFor, segmentSizes } from "../files/segments.ts";
-import type { PieceStore } from "../pieces/piece-store.ts";
+import type { CachedBlob, PieceStore } from "../pieces/piece-store.ts";
+import { isFileId } from "../wire/file-id.ts";
 import { busyStatus, noLeaseStatus } from "../wire/file-messages.ts";
 import type { BlobRequest } from "../wire/messages.ts";
 import type { Access } from "./access.ts";
@@ -33,7 +34,7 @@ export interface Segments {
 export interface SegmentsDeps {
   readonly supernodes: Pick<Supernodes, "findSegment" | "connections">;
   readonly downloads: Pick<Downloads, "open" | "close">;
-  readonly store: Pick<PieceStore, "usage">;
+  readonly store: Pick<PieceStore, "usage" | "list">;
   readonly access: Pick<Access, "renew">;
   readonly fileAccess: Pick<FileAccess, "ask">;
   readonly hasSupernode: () => boolean;
@@ -119,7 +120,13 @@ export function createSegments(env: Env, deps: SegmentsDeps): Segments {
       if (errorCode(error) !== "disk-full") throw error;
       reader.bytesMax = segmentSizeFor(size);
       if (size > segmentBytesMin) return await open(reader, offset);
-      if (store.usage.bytes <= store.usage.bytesMax) throw error;
+      // Only other segments will leave soon. The layer that is being assembled will not.
+      const mayLeave = ({ bytes, digest, inUse, isBorrowed }: CachedBlob): boolean =>
+        inUse &&
+        !isBorrowed &&
+        digest !== caller.digest &&
+        (isFileId(digest) || bytes <= segmentBytesMin);
+      if (store.usage.bytes <= store.usage.bytesMax || !store.list().some(mayLeave)) throw error;
       throw new IoError("busy", "the agent's cache has no space for a segment", error);
     }
   };

@@ -27,6 +27,8 @@ export interface Exchange {
   enter(blob: SwarmBlob): Membership;
   /** Returns true if a peer has entered the blob's swarm, even if this node has not. */
   isClaimed(digest: Digest): boolean;
+  /** Returns the links of those peers. */
+  claimants(digest: Digest): Link[];
   /** Returns the current memberships, for debug pages and status. */
   memberships(): Iterable<Membership>;
   /** Runs timers until the signal aborts, then leaves all swarms and closes all links. */
@@ -114,7 +116,7 @@ export interface Membership {
   meet(peers: readonly PeerAddress[]): void;
   /** Sets a new ticket and sends it to the neighbours. */
   renew(ticket: Uint8Array): void;
-  /** Returns true if this node's own ticket grants the stored pieces, as a peer's would. */
+  /** Returns true if this node's own ticket grants the stored pieces. */
   isGrantedBy(ticket: Uint8Array): boolean;
   hint(rarest: readonly PieceIndex[]): void;
   /** Sends a tracker message. Does nothing if the peer is not in the swarm. */

@@ -147,7 +147,9 @@ export class Swarm implements Membership, TransferHost {
 
   isGrantedBy(ticket: Uint8Array): boolean {
     const { verifier } = this.#deps;
-    return verifier.isSure(ticket) || verifier.openingOf(ticket) === this.opening;
+    // The pieces of an incomplete blob may be from the registry, or from before this opening.
+    const isSameOpening = this.held.proved && verifier.openingOf(ticket) === this.opening;
+    return verifier.isSure(ticket) || isSameOpening;
   }
 
   hint(rarest: readonly PieceIndex[]): void {

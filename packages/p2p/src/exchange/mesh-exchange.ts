@@ -108,6 +108,10 @@ class MeshExchange implements Exchange {
     return this.#peers.isClaimed(digest);
   }
 
+  claimants(digest: Digest): Link[] {
+    return this.#peers.claimants(digest);
+  }
+
   memberships(): Iterable<Membership> {
     return this.#swarms.values();
   }

@@ -111,6 +111,10 @@ export class Peers {
     return this.#claims.has(digest);
   }
 
+  claimants(digest: Digest): Link[] {
+    return [...this.#claims.of(digest)].map(({ peer }) => peer.link);
+  }
+
   /** Returns the swarm of a session that has not ended. */
   swarmOf(session: PeerSession): Swarm {
     const swarm = this.#deps.swarms.get(session.swarm.held.digest);

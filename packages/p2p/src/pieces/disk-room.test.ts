@@ -49,6 +49,14 @@ test("blobs count before they are written, and only an overdraft enters the rese
   await store.open(digest, size, size);
 });
 
+test("only the blobs that were opened with an overdraft use it up", async () => {
+  const { store, others, add } = setUp(90);
+  for (const seed of [1, 2]) await add(seed);
+  others.freeBlobs = 10;
+  await store.open(sampleBlob(3).digest, size, size);
+  await assert.rejects(store.open(sampleBlob(4).digest, size, size), { code: "disk-full" });
+});
+
 test("the cache shrinks when others fill the disk, except for blobs that are needed", async () => {
   const { store, others, add, seeds } = setUp(90);
   await add(1);

@@ -32,6 +32,8 @@ interface Entry {
   stored: { readonly pieces: number; readonly proved: boolean };
   blob: StoredBlob | null;
   uses: number;
+  /** True if the blob was admitted with an overdraft. */
+  isOverdraft: boolean;
 }
 
 export function createPieceCache(
@@ -96,6 +98,7 @@ class PieceCache implements PieceStore {
       if (cached !== undefined) await this.#replaceable(cached, bytes);
       await this.#evictFor(bytes, overdraftBytes);
       const entry = this.#add({ digest, bytes, pieces: 0, proved: false });
+      entry.isOverdraft = overdraftBytes > 0;
       try {
         return await this.#use(entry);
       } catch (error) {
@@ -148,7 +151,7 @@ class PieceCache implements PieceStore {
   #add(blob: BlobSummary): Entry {
     const { digest, bytes, pieces, proved } = blob;
     const stored = { pieces, proved };
-    const entry = { digest, bytes, stored, blob: null, uses: 0 };
+    const entry = { digest, bytes, stored, blob: null, uses: 0, isOverdraft: false };
     this.#entries.set(digest, entry);
     return entry;
   }
@@ -228,7 +231,12 @@ class PieceCache implements PieceStore {
       evicted.push(entry);
       needed -= entry.bytes;
     }
-    const limit = Math.min(usage.bytesMax + overdraftBytes, this.#room.current.fullBytes);
+    // Blobs in use can exceed a capacity that has shrunk. That does not use up the overdraft.
+    const inUse = this.#total((entry) => (entry.uses > 0 && !entry.isOverdraft ? entry.bytes : 0));
+    const limit = Math.min(
+      Math.max(usage.bytesMax, inUse) + overdraftBytes,
+      this.#room.current.fullBytes,
+    );
     if (needed > limit) throw this.#full(bytes);
     for (const entry of evicted) await this.#remove(entry);
   }

@@ -11,7 +11,7 @@ export interface PieceStore {
   /**
    * Opens a blob until `release`. A new blob is created with its full size reserved. Throws
    * `disk-full` if it would not fit even after evicting every unused blob, and exceeding the
-   * capacity by `overdraftBytes`.
+   * capacity by `overdraftBytes`. Only blobs that were opened with an overdraft count against it.
    */
   open(digest: Digest, bytes: number, overdraftBytes?: number): Promise<HeldBlob>;
   /** Like `open`, but returns null if the blob is not cached. */

@@ -4,6 +4,7 @@ import { mkdir, mkdtemp, open, rm, symlink, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
+import { IoError } from "@sampan/env";
 import { createNodeEnv } from "@sampan/env/node";
 import { computeDigest, digestHex, pieceRange } from "@sampan/oci/model";
 import { get } from "../agent/testing/node.ts";
@@ -123,7 +124,7 @@ async function startCluster(context: TestContext, stored?: Uint8Array, features?
     get(`http://agent/v2/app/blobs/${digest}?ns=registry.example`, connectTo(agent));
   // The supernode answers this after it has received the holder's list.
   assert.equal((await pull(holder)).status, 404);
-  return { source, holder, peer, pull };
+  return { source, holder, peer, pull, store };
 }
 
 test("a peer gets a layer that only a runtime has, if the registry allows it", async (context) => {
@@ -157,5 +158,60 @@ for (const features of [undefined, [] as []]) {
     const url = `http://agent/v2/library/app/blobs/${digest}?ns=registry.example`;
     const got = await get(url, connectTo(holder.agent)).catch(() => null);
     assert.notEqual(got?.status, 200);
+  });
+}
+
+test("making room in the cache does not stop the seeding of a borrowed layer", async (context) => {
+  const { source, holder, store } = await startCluster(context);
+  const pull = (layer: Uint8Array) => {
+    const url = `http://agent/v2/app/blobs/${source.putBlob("app", layer)}?ns=other.example`;
+    return get(url, connectTo(holder.agent));
+  };
+  assert.equal((await pull(content)).status, 200);
+  await store.open(computeDigest(new Uint8Array(1)), store.usage.bytesMax);
+  assert.equal((await pull(content.subarray(0, 300_000))).status, 200);
+  assert.ok([...holder.agent.downloads()].some((one) => one.membership.held.digest === digest));
+});
+
+for (const [room, cacheBytes] of Object.entries({ room: 8 * MiB, "no room": 0 })) {
+  test(`a layer that only a runtime has outlasts an outage if the supernode has ${room}`, async (context) => {
+    const { env, cache, store } = await setUp(context);
+    await store.scan(keep);
+    const source = createMemorySource();
+    source.putBlob("app", content);
+    const network = createMemoryNetwork(env);
+    const cluster = { network, keys: createKeys(), source, publicRecords: new Map() };
+    const start = (bytes: number) => {
+      const supernode = runSupernode(newEnv(), cluster, {
+        name: "s",
+        others: [],
+        cacheBytes: bytes,
+      });
+      const supernodes = [supernode.address];
+      const holder = runAgent(newEnv(), cluster, {
+        name: "a",
+        supernodes,
+        store,
+        runtimeStore: store,
+      });
+      const empty = createMemoryPieces(env, { bytesMax: 8 * MiB });
+      const peer = runAgent(newEnv(), cluster, { name: "b", supernodes, store: empty });
+      const stop = () => Promise.all([holder, peer, supernode].map((node) => node.stop()));
+      return { holder, peer, stop };
+    };
+    const pull = async ({ agent }: ReturnType<typeof runAgent>): Promise<void> => {
+      const url = `http://agent/v2/app/blobs/${digest}?ns=registry.example`;
+      assert.ok((await get(url, connectTo(agent))).body.equals(content));
+    };
+    const before = start(8 * MiB);
+    await pull(before.holder).finally(before.stop);
+    source.fault = () => {
+      throw new IoError("unreachable", "the registry is down");
+    };
+    const { holder, peer, stop } = start(cacheBytes);
+    await pull(holder)
+      .then(() => pull(peer))
+      .finally(stop);
+    assert.equal(cache.usage.bytes, 0);
   });
 }

@@ -5,7 +5,8 @@
 // segments get copies of parts of these, so the origin is still read once.
 //
 // The window of a layer is read from one registry, whose name is part of the segments' IDs. Its
-// clients thus get only bytes that it has served itself, and it has nothing to prove.
+// clients thus get only bytes that it has served itself, and it has nothing to prove. Once it has
+// served the whole layer, a node that has the layer can replace it in an outage (held-layers.ts).
 
 import { createHash } from "node:crypto";
 import { type Env, IoError, ok } from "@sampan/env";
@@ -24,6 +25,7 @@ import type { Source } from "../source/source.ts";
 import { formatFileId, isFileId } from "../wire/file-id.ts";
 import type { BlobRequest } from "../wire/messages.ts";
 import { createFileReads } from "./file-reads.ts";
+import type { HeldLayers } from "./held-layers.ts";
 import {
   createSequentialReads,
   partOf,
@@ -33,11 +35,13 @@ import {
 } from "./segment-reads.ts";
 import type { Swarm } from "./swarm.ts";
 import type { Swarms } from "./swarms.ts";
+import { WindowDigest } from "./window-digest.ts";
 
 export interface SegmentedFileDeps {
   readonly swarms: Pick<Swarms, "admit" | "open" | "get" | "close" | "isClaimed">;
   readonly pieces: Pick<PieceStore, "usage" | "list">;
   readonly source: Source;
+  readonly heldLayers: Pick<HeldLayers, "behind">;
   readonly files?: FileSource;
 }
 
@@ -77,6 +81,7 @@ export class SegmentedFile {
   /** True if a layer's registry is known to support range requests. */
   #hasRanges = false;
   readonly #sequential: SequentialReads;
+  readonly #digest: WindowDigest;
 
   /** `signal` aborts when the supernode stops. */
   constructor(
@@ -92,6 +97,7 @@ export class SegmentedFile {
     this.#scope = scope;
     this.#signal = signal;
     this.#sequential = createSequentialReads(env.clock, bytes, signal);
+    this.#digest = new WindowDigest(env.log, deps.source, bytes);
   }
 
   /** True if a layer passes in segments, or nodes still share those. The whole would cost a copy. */
@@ -180,7 +186,8 @@ export class SegmentedFile {
       const window = this.#openWindow();
       // Closing a segment ahead of a slow reader detaches that reader from the rest of the window.
       const ahead = window.findLast((each) => !this.#isInUse(each));
-      if (window.length > 1 && clock.monotonic() < deadline)
+      const isHashing = this.#digest.needs(ahead?.swarm.membership);
+      if ((window.length > 1 || isHashing) && clock.monotonic() < deadline)
         await clock.sleep(pollMs, this.#signal);
       else if (ahead !== undefined) this.#deps.swarms.close(ahead.swarm);
       else if (size > segmentBytesMin) this.#size = segmentSizeFor(size);
@@ -211,11 +218,15 @@ export class SegmentedFile {
           ? this.#partOfFile(files, caller, range, onChanged)
           : this.#partOfLayer(caller, range),
       isCopy: false,
-      isNeeded: () => this.#isInUse(range) || this.#isAwaited(range),
+      isNeeded: () =>
+        this.#isInUse(range) ||
+        this.#isAwaited(range) ||
+        this.#digest.needs(swarms.get(id)?.membership),
       overdraftBytes: overdraft,
     });
     if (swarm === null) return null;
     this.#window.set(id, { ...range, swarm });
+    if (!isFileCaller(caller)) this.#digest.add(caller, range, swarm.membership, this.#signal);
     await swarm.admit(caller);
     return { ...range, swarm };
   }
@@ -238,7 +249,7 @@ export class SegmentedFile {
   }
 
   #partOfLayer({ credential }: BlobRequest, part: ByteRange): Source {
-    const { source } = this.#deps;
+    const source = this.#deps.heldLayers.behind(this.#deps.source, this.#bytes);
     // A token may expire before the request for the last segment.
     const isParallel = this.#hasRanges && credential === "";
     const read: Source["read"] = (caller, range, signal) => {

@@ -29,6 +29,7 @@ import type { Dialer, Link } from "../wire/link.ts";
 import { type NodeId, upstreamsMax } from "../wire/messages.ts";
 import { Activity } from "./activity.ts";
 import { AgentRequests } from "./agent-requests.ts";
+import { HeldLayers } from "./held-layers.ts";
 import { Holders } from "./holders.ts";
 import { createBlockRelay } from "./offline-logins.ts";
 import type { Preheater } from "./preheat.ts";
@@ -97,7 +98,8 @@ export function createSupernode(
   const links = new Set<Link>();
   const upstreams = (options.upstreams ?? []).slice(0, upstreamsMax);
   const relayBlock = createBlockRelay(env, deps.privateContent, links);
-  const holders = new Holders(env);
+  const holders = new Holders(env, (digest) => exchange.claimants(digest));
+  const heldLayers = new HeldLayers(env, holders);
   const activity = new Activity(env.clock);
 
   const createTicket = (digest: Digest, node: NodeId, trust: Trust): Uint8Array => {
@@ -129,6 +131,7 @@ export function createSupernode(
     ...deps,
     exchange,
     holders,
+    heldLayers,
     onReceived: (link, added) => activity.received(link, added),
     createTicket: (digest, trust) => createTicket(digest, deps.node, trust),
   });
@@ -137,6 +140,7 @@ export function createSupernode(
     {
       ...deps,
       swarms,
+      heldLayers,
       createTicket: (digest, link, trust) => createTicket(digest, link.node, trust),
     },
     ending.signal,

@@ -13,6 +13,7 @@ import { isFileId } from "../wire/file-id.ts";
 import type { Link } from "../wire/link.ts";
 import type { BlobRequest, NodeId } from "../wire/messages.ts";
 import { createFileReads } from "./file-reads.ts";
+import type { HeldLayers } from "./held-layers.ts";
 import type { Holders } from "./holders.ts";
 import { createReadPools, type ReadPools } from "./source-fetch.ts";
 import type { SwarmStatus } from "./status.ts";
@@ -45,6 +46,7 @@ export interface SwarmsDeps extends Pick<SwarmDeps, "onReceived" | "origin"> {
   readonly pieces: PieceStore;
   readonly exchange: Pick<Exchange, "enter" | "isClaimed">;
   readonly holders: Pick<Holders, "has" | "copy" | "invite">;
+  readonly heldLayers: Pick<HeldLayers, "behind">;
   readonly createTicket: (digest: Digest, trust: Trust) => Uint8Array;
 }
 
@@ -225,7 +227,7 @@ export class Swarms {
     const membership = exchange.enter({ held, ticket: null, opening, shared: true });
     const onChanged = (): void => this.#discard(swarm);
     const swarm: Swarm = new Swarm(this.#env, {
-      source: segment?.source(onChanged) ?? this.#sourceOf(digest, onChanged),
+      source: segment?.source(onChanged) ?? this.#sourceOf(held, onChanged),
       membership,
       opening,
       onReceived,
@@ -245,9 +247,10 @@ export class Swarms {
     return swarm;
   }
 
-  #sourceOf(digest: Digest, onChanged: () => void): Source {
-    const { files, source } = this.#deps;
-    return files !== undefined && isFileId(digest) ? createFileReads(files, onChanged) : source;
+  #sourceOf({ bytes, digest }: HeldBlob, onChanged: () => void): Source {
+    const { files, heldLayers, source } = this.#deps;
+    if (!isFileId(digest)) return heldLayers.behind(source, bytes);
+    return files !== undefined ? createFileReads(files, onChanged) : source;
   }
 
   /** Deletes a file that changed at its origin before it was complete. */

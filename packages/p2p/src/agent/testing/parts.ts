@@ -36,6 +36,8 @@ export interface Cluster {
   readonly unsentPulls?: Map<string, readonly UnsentPull[]>;
   /** Returns a node's grants and private records. With it, supernodes answer during an outage too. */
   readonly privateContentOf?: ((env: Env, name: string) => PrivateContent) | undefined;
+  /** Each node's public records by name, which outlast it. With it, supernodes answer in an outage. */
+  readonly publicRecords?: Map<string, PublicContent> | undefined;
 }
 
 export interface AgentSettings {
@@ -77,6 +79,7 @@ export function runAgent(
       ...(cluster.files === undefined ? {} : { origin: cluster.files }),
       store: settings.store,
       privateContent: cluster.privateContentOf?.(env, settings.name),
+      publicContent: publicContentOf(env, cluster, settings.name),
       runtimeStore: settings.runtimeStore,
       runtime: settings.runtime,
       keepSupernodes: () => undefined,
@@ -99,30 +102,46 @@ export function runSupernode(
   env: Env,
   cluster: Cluster,
   { name, others, upstreams = [], features, cacheBytes = 256 * MiB }: SupernodeSettings,
-): Running & { readonly supernode: Supernode } {
+): Running & { readonly supernode: Supernode; readonly pieces: PieceStore } {
   const self = { ...nodeOf("supernode", name, `${name}:8002`), ...(features && { features }) };
   const privateContent = cluster.privateContentOf?.(env, name);
+  const pieces = createMemoryPieces(env, { bytesMax: cacheBytes });
   const supernode = createSupernode(
     env,
     {
       node: self.node,
       ...cluster.keys,
-      source: privateContent ? withRecords(env, cluster.source, privateContent) : cluster.source,
+      source: sourceOf(env, cluster, name, privateContent),
       privateContent,
       unsentPulls: unsentPullsOf(cluster, name),
       ...(cluster.files === undefined ? {} : { files: cluster.files }),
       dialer: cluster.network.dialer(self),
-      pieces: createMemoryPieces(env, { bytesMax: cacheBytes }),
+      pieces,
     },
     { zone: "", uploadRate: null, supernodes: others, upstreams },
   );
-  return { supernode, ...run(cluster.network, self, supernode) };
+  return { supernode, pieces, ...run(cluster.network, self, supernode) };
 }
 
-function withRecords({ clock }: Env, source: Source, privateContent: PrivateContent): Source {
-  const publicContent = new PublicContent(clock, null, { maxAgeMs: 3_600_000, tagMaxAgeMs: null });
-  const direct = withLoginVerdicts(clock, source, privateContent.grants);
-  return withPublicContent(direct, publicContent, privateContent);
+function publicContentOf({ clock }: Env, { publicRecords }: Cluster, name: string): PublicContent {
+  const options = { maxAgeMs: 3_600_000, tagMaxAgeMs: null };
+  const content = publicRecords?.get(name) ?? new PublicContent(clock, null, options);
+  publicRecords?.set(name, content);
+  return content;
+}
+
+function sourceOf(
+  env: Env,
+  cluster: Cluster,
+  name: string,
+  privateContent?: PrivateContent,
+): Source {
+  const { publicRecords, source } = cluster;
+  if (privateContent === undefined && publicRecords === undefined) return source;
+  const direct = privateContent
+    ? withLoginVerdicts(env.clock, source, privateContent.grants)
+    : source;
+  return withPublicContent(direct, publicContentOf(env, cluster, name), privateContent);
 }
 
 function unsentPullsOf({ unsentPulls }: Cluster, name: string): UnsentPulls {

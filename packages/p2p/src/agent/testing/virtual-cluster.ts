@@ -43,6 +43,7 @@ export class VirtualCluster {
   /** The container runtime of agents started from now on. */
   runtime: ContainerRuntime | undefined;
   privateContentOf: Cluster["privateContentOf"];
+  publicRecords: Cluster["publicRecords"];
   readonly #running = new Set<Running>();
   #processes = 0;
 
