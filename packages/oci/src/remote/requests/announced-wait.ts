@@ -24,7 +24,8 @@ const unixMsMin = 1e12;
  * compared with the response's `Date` header, so that clock skew does not matter, or else with `nowMs`.
  */
 export function parseAnnouncedWait(response: Head, nowMs = Number.NaN): number | null {
-  const sentMs = httpDate(response.header("date") ?? "") || nowMs;
+  const dateMs = httpDate(response.header("date") ?? "");
+  const sentMs = Number.isNaN(dateMs) ? nowMs : dateMs;
   const stated = toWaitMs(response.header("retry-after") ?? "", sentMs);
   const waitMs = stated ?? untilReset(response, sentMs);
   return waitMs === null ? null : Math.min(waitMs, announcedWaitMsMax);

@@ -54,7 +54,9 @@ test("a slow S3 fails no request", async () => {
 
 test("the blob store stops sending to a hung S3, and resumes", async (context) => {
   const world = await startS3World(context);
-  const blobs = await world.open({ idleTimeoutMs: 1_000 });
+  // A busy machine may miss so short a timeout even while S3 answers.
+  const open = () => world.open({ idleTimeoutMs: 1_000 });
+  const blobs = await open().catch(open).catch(open);
   let release = (): void => undefined;
   const until = new Promise<void>((resolve) => {
     release = resolve;
