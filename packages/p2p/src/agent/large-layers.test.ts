@@ -19,10 +19,10 @@ const small = large.subarray(0, unit + 1);
 const smallDigest = computeDigest(small);
 const owner = { headers: { authorization: "Bearer good" } };
 
-function start(cluster: VirtualCluster, cacheBytes: number, features = allFeatures.slice()): void {
+function start(cluster: VirtualCluster, cacheBytes: number, features = allFeatures.slice()) {
   cluster.source.putBlob("library/app", large);
   cluster.source.putBlob("library/app", small);
-  cluster.supernode("supernode", [], features, cacheBytes);
+  return cluster.supernode("supernode", [], features, cacheBytes);
 }
 
 async function pull(node: VirtualAgent, content: Buffer, options = {}): Promise<void> {
@@ -40,7 +40,7 @@ test("a large layer costs one response, also with a later node, and is served in
       return found.ok ? ok({ ...found.value, ranges: false }) : found;
     };
     cluster.publicRecords = new Map();
-    start(cluster, unit);
+    const supernode = start(cluster, unit);
     const a = cluster.agent("a");
     await pull(a, large);
     const cached = a.pieces.list().map((blob) => [blob.digest, blob.proved]);
@@ -57,11 +57,11 @@ test("a large layer costs one response, also with a later node, and is served in
       throw new IoError("unreachable", "the registry is down");
     };
     await pull(a, small);
-    // After a restart, the node has only the whole layer, and no segments.
-    await a.stop();
-    await later.stop();
+    // After restarts, one node has the whole layers, and none has their segments.
+    await Promise.all([a, later, supernode].map((node) => node.stop()));
+    cluster.supernode("supernode", [], undefined, 0);
     cluster.agent("a", a.pieces);
-    await clock.sleep(61_000);
+    await clock.sleep(6_000);
     await pull(cluster.agent("b"), small);
     const end = await cluster.agent("c").get(digest, { headers: { range: "bytes=-100" } });
     assert.ok(end.body.equals(large.subarray(-100)));
