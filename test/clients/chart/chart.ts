@@ -236,6 +236,11 @@ const expectations: Readonly<Record<string, (manifests: readonly Manifest[]) => 
       writers.map(({ name }) => name),
       ["setup-containerd"],
     );
+    // Otherwise the previous pod could end, and restore the files, before this one holds them.
+    assert.ok(fieldsNamed<string[]>("args", writers).flat().includes("--ready=/run/setup/ready"));
+    assert.deepEqual(fieldsNamed("command", fieldsNamed("startupProbe", writers)), [
+      ["test", "-e", "/run/setup/ready"],
+    ]);
   },
   "existing-secrets.yaml": (manifests) => {
     assert.ok(manifests.every(({ kind }) => kind !== "Secret"));

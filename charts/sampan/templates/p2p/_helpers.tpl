@@ -77,6 +77,7 @@ args:
   - {{ last . }}
   {{- if not $isCheck }}
   - --after=/run/handover/active
+  - --ready=/run/setup/ready
   {{- end }}
   - --mirror=127.0.0.1:{{ int $.Values.p2p.agent.ports.mirror }}
   {{- with $containerd.config }}
@@ -86,6 +87,7 @@ args:
 volumeMounts:
   {{- if not $isCheck }}
   - {name: handover, mountPath: /run/handover, readOnly: true}
+  - {name: setup, mountPath: /run/setup}
   {{- end }}
   {{- range $index, $path := $containerd.directories }}
   - {name: containerd-{{ $index }}, mountPath: {{ quote $path }}, readOnly: {{ $isCheck }}}

@@ -122,6 +122,12 @@ spec:
         # that the agent, which listens on the network, cannot write them.
         - name: setup-containerd
           {{- include "sampan.p2p.setupContainer" (list . "--until-stopped") | nindent 10 }}
+          # If the previous pod ended before this container is ready, it would restore the files.
+          startupProbe:
+            exec: {command: [test, -e, /run/setup/ready]}
+            periodSeconds: 2
+            timeoutSeconds: 5
+            failureThreshold: 900
         {{- end }}
       volumes:
         - name: data
@@ -147,6 +153,8 @@ spec:
               - {key: authority.crt, path: authority.crt}
               - {key: join.key, path: join.key}
         {{- if $p2p.containerd.enabled }}
+        - name: setup
+          emptyDir: {medium: Memory}
         {{- range $index, $path := $p2p.containerd.directories }}
         - name: containerd-{{ $index }}
           hostPath: {path: {{ quote $path }}, type: Directory}

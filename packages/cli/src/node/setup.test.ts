@@ -87,9 +87,9 @@ test("--until-stopped undoes the change, also that of a killed process", async (
 });
 
 /** Starts the setup of a pod whose agent has taken over if `after` exists. */
-async function startShared(context: TestContext, world: World, after: string) {
+async function startShared(context: TestContext, world: World, after: string, ...more: string[]) {
   const terminal = createTestTerminal({ environment: {}, root: world.folder });
-  const flags = [...configOf(world), "--until-stopped", `--after=${after}`];
+  const flags = [...configOf(world), "--until-stopped", `--after=${after}`, ...more];
   const ended = main(["agent", "setup", "containerd", ...flags], terminal);
   context.after(() => terminal.stop());
   await terminal.printed("waiting for");
@@ -105,10 +105,14 @@ test("with --after, the last process to stop undoes the change", async (context)
   await mkdir(join(world.folder, "certs.d", "_default"), { recursive: true });
   const old = await startShared(context, world, world.folder);
   await old.terminal.printed("wrote");
-  const next = await startShared(context, world, join(world.folder, "never"));
+  const ready = join(world.folder, "ready");
+  const next = await startShared(context, world, join(world.folder, "never"), `--ready=${ready}`);
+  equal(await readFile(ready, "utf8"), "");
   await old.stop();
   match(await readFile(world.hosts, "utf8"), /127\.0\.0\.1:4001/);
   await next.stop();
+  equal((await readdir(world.folder)).includes("ready"), false);
+  match((await world.run("containerd", ...configOf(world), "--ready=x")).err, /without --after/);
   deepEqual(await readdir(join(world.folder, "certs.d", "_default")), []);
   match((await world.run("containerd", ...configOf(world), "--after=x")).err, /--until-stopped/);
 });

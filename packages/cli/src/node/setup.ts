@@ -35,6 +35,7 @@ interface SetupOptions extends RuntimeOptions {
   readonly dryRun?: boolean;
   readonly untilStopped?: boolean;
   readonly after?: string;
+  readonly ready?: string;
 }
 
 export function addSetup(agent: Command, terminal: Terminal): void {
@@ -60,6 +61,7 @@ export function addSetup(agent: Command, terminal: Terminal): void {
       "with --until-stopped: make the change once FILE exists, and keep it until the last " +
         "process with this flag stops",
     )
+    .option("--ready <FILE>", "with --after: create FILE once the previous process can stop")
     .addHelpText("after", examples)
     .action(async (name: string, options: SetupOptions) => {
       warnOfUnusedOptions(terminal, name, options);
@@ -124,6 +126,7 @@ async function setUp(
   if (options.untilStopped === true) {
     rejectUnused({ "--undo": options.undo, "--dry-run": options.dryRun }, "with --until-stopped");
   } else rejectUnused({ "--after": options.after }, "without --until-stopped");
+  if (options.after === undefined) rejectUnused({ "--ready": options.ready }, "without --after");
   if (options.undo === true) {
     const flags = { "--registry": options.registry };
     warnUnused(terminal, flags, "with --undo, which restores the whole file");
@@ -135,7 +138,8 @@ async function setUp(
   const { file, notes } = await runtime.plan(request);
   if (file !== null && stop !== null && options.after !== undefined) {
     const { shareSetup } = await import("./shared-setup.ts");
-    await shareSetup(terminal, { file, notes, after: options.after }, stop);
+    const { after, ready = null } = options;
+    await shareSetup(terminal, { file, notes, after, ready }, stop);
     return;
   }
   if (file !== null && options.dryRun === true) {

@@ -4,7 +4,7 @@
 // file can lock it, so only its owner may. It is created with the change, and removed with it.
 
 import { existsSync, statSync } from "node:fs";
-import { appendFile } from "node:fs/promises";
+import { appendFile, rm, writeFile } from "node:fs/promises";
 import { setTimeout as sleep } from "node:timers/promises";
 import { errorCode } from "@sampan/env";
 import { type KernelLock, lockInKernel } from "@sampan/server/kernel-lock";
@@ -24,16 +24,19 @@ export interface SharedSetup {
   readonly notes: readonly string[];
   /** The file that exists once this process's agent has taken over. */
   readonly after: string;
+  /** The file to create once this process has its share. Until then, another's stop undoes the change. */
+  readonly ready: string | null;
 }
 
 /** Runs until `stop` aborts. */
 export async function shareSetup(
   terminal: Terminal,
-  { file, notes, after }: SharedSetup,
+  { file, notes, after, ready }: SharedSetup,
   stop: AbortSignal,
 ): Promise<void> {
   const share = new Share(lockPath(file.path));
-  await share.take();
+  while (!(await share.take()) && !stop.aborted) await pause(stop);
+  if (ready !== null) await writeFile(ready, "");
   terminal.out(`waiting for ${after}\n`);
   let written: string | null = null;
   let previous = await readWritten(file.path);
@@ -56,14 +59,19 @@ export async function shareSetup(
       }
       previous = found;
       await share.take();
-      await sleep(pollMs, null, { signal: stop }).catch(() => undefined);
+      await pause(stop);
     }
     // A process of 0.3.0 has no lock file, and never writes again. Its change is left to it.
     const done = share.hasSeenLock ? await share.ifAlone(() => restoreFile(file.path)) : null;
     terminal.out(done === null ? `left ${file.path} as it is\n` : `${done} ${file.path}\n`);
   } finally {
     share.release();
+    if (ready !== null) await rm(ready, { force: true });
   }
+}
+
+async function pause(stop: AbortSignal): Promise<void> {
+  await sleep(pollMs, null, { signal: stop }).catch(() => undefined);
 }
 
 /** This process's share of the lock. The file need not exist yet, and may be removed or replaced. */
@@ -77,15 +85,16 @@ class Share {
     this.#path = path;
   }
 
-  /** Takes the share unless it is held. It fails while another process is in `ifAlone`. */
-  async take(): Promise<void> {
+  /** Takes the share unless it is held. Returns false while another process is in `ifAlone`. */
+  async take(): Promise<boolean> {
     const inode = this.#inode();
-    if (inode === null || inode === this.#held?.inode) return;
+    if (inode === null || inode === this.#held?.inode) return true;
     this.hasSeenLock = true;
     const lock = await this.#tryLock(true);
-    if (lock?.type !== "held") return;
+    if (lock?.type !== "held") return lock?.type !== "busy";
     this.release();
     this.#held = { inode, release: lock.release };
+    return true;
   }
 
   release(): void {

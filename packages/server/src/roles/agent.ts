@@ -7,7 +7,7 @@
 // The parts open in this order and close in reverse. The registry and its store are not loaded.
 // During a restart, the mirror port listens before the rest exists (agent/restart).
 
-import { cp, rm } from "node:fs/promises";
+import { cp, mkdir, rm } from "node:fs/promises";
 import { join as joinPath } from "node:path";
 import { err, errorCode, errorMessage, IoError, ok, type Result } from "@sampan/env";
 import { Mutex } from "@sampan/env/async";
@@ -203,6 +203,7 @@ async function rehearse(
   try {
     await remove();
     closers.add("rehearsal's directory", remove);
+    await mkdir(path, { mode: 0o700 });
     // If the running agent has not joined yet, the rehearsal joins by itself.
     await cp(joinPath(role.data.path, "cluster"), joinPath(path, "cluster"), {
       recursive: true,
