@@ -7,7 +7,7 @@ import { join } from "node:path";
 import type { ApiP2pStatus } from "@sampan/registry/schema";
 import { pushImage } from "../images.ts";
 import { isReady } from "../kubectl.ts";
-import type { Cluster, ClusterNode, Pod, Scenario } from "../scenario.ts";
+import type { Cluster, ClusterNode, Login, Pod, Scenario } from "../scenario.ts";
 import { waitFor } from "../wait.ts";
 
 const release = "sampan";
@@ -16,6 +16,7 @@ const layerBytes = 16 * 1024 * 1024;
 const agents = "app.kubernetes.io/component=agent";
 const configFile = "/etc/containerd/config.toml";
 const hostsFolder = "/etc/containerd/certs.d";
+const contentStore = "/var/lib/containerd/io.containerd.content.v1.content";
 const outbound = { caBundle: { configMap: "ca" } };
 
 interface AgentStatus {
@@ -23,6 +24,7 @@ interface AgentStatus {
   readonly certificateUntil: string;
   readonly supernodes: readonly { readonly reachable: boolean }[];
   readonly receivedBytes: Readonly<Record<"fromPeers" | "fromSupernode" | "fromSource", number>>;
+  readonly contentStore: { readonly layers: number; readonly failure: string | null } | null;
 }
 
 export const scenario: Scenario = async (cluster) => {
@@ -90,24 +92,13 @@ async function withOwnRegistry(cluster: Cluster): Promise<void> {
   const { "admin-password": password = "" } = await cluster.readSecret("sampan-registry");
   const admin = { url: `https://${host}`, username: "admin", password };
   const image = await cluster.createImage({ randomBytes: layerBytes });
-  const pull = { image: `${host}/team-a/app:v1`, pullSecret: "robot" };
+  const pull = { image: `${host}/team-a/app:v1`, pullSecret: "team-a" };
   await check(
     "pods on both nodes run a private image, and one copy leaves the registry",
     async () => {
-      await waitFor("the registry", () => cluster.sampan(admin, "project", "create", "team-a"));
-      const created = await cluster.sampan(
-        admin,
-        "robot",
-        "create",
-        "ci",
-        "--project=team-a",
-        "--json",
-      );
-      const robot: { name: string; secret: string } = JSON.parse(created);
-      await cluster.createPullSecret("robot", host, robot.name, robot.secret);
+      await createProject(cluster, admin, "team-a");
       await pushImage(image.source, pull.image, admin);
-      const metricsUrl = `http://sampan-registry-metrics.${cluster.namespace}.svc.cluster.local:8081/metrics`;
-      await expectOneCopy(cluster, metricsUrl, pull, image.id);
+      await expectOneCopy(cluster, metricsUrlOf(cluster), pull, image.id);
     },
   );
   await check("the registry reads both supernodes for the portal's P2P page", async () => {
@@ -143,19 +134,102 @@ async function withOwnRegistry(cluster: Cluster): Promise<void> {
     }
   });
   await check("a node whose certificate has expired joins again", () => expireCertificate(cluster));
+  await checkStoreAndOutage(cluster, values, admin);
+}
+
+/** Returns the name of the new private project's robot. Its pull secret is named after the project. */
+async function createProject(cluster: Cluster, admin: Login, project: string): Promise<string> {
+  await waitFor("the registry", () => cluster.sampan(admin, "project", "create", project));
+  const args = ["robot", "create", "ci", `--project=${project}`, "--json"];
+  const robot: { name: string; secret: string } = JSON.parse(await cluster.sampan(admin, ...args));
+  await cluster.createPullSecret(project, new URL(admin.url).host, robot.name, robot.secret);
+  return robot.name;
+}
+
+/** Turns on containerd's content store and offline logins, and leaves the registry stopped. */
+async function checkStoreAndOutage(
+  cluster: Cluster,
+  values: { readonly p2p: object },
+  admin: Login,
+): Promise<void> {
+  const { check, kubectl } = cluster;
+  const [first, second] = cluster.nodes;
+  const { host } = new URL(admin.url);
+  const robot = await createProject(cluster, admin, "team-b");
+  const expectRun = async ({ name }: ClusterNode, { image, id }: { image: string; id: string }) => {
+    const outcome = await cluster.runPod({ image, node: name, pullSecret: "team-b" });
+    assert.deepEqual(outcome, { status: "succeeded", output: id });
+  };
+  const runNewImageOnFirst = async (repository: string) => {
+    const { source, id } = await cluster.createImage({ randomBytes: layerBytes });
+    const image = `${host}/team-b/${repository}:v1`;
+    await pushImage(source, image, admin);
+    await expectRun(first, { image, id });
+    return { image, id };
+  };
+  const keptBytes = async () =>
+    Number.parseInt(await first.run("du", "-sb", "/var/lib/sampan-agent/data/pieces"), 10);
+  const copiesDropped = () =>
+    waitFor("the agent to drop its copies", async () => (await keptBytes()) < 0.05 * layerBytes);
+
+  const earlier = await check(
+    "an agent reads containerd's store, and drops its copies",
+    async () => {
+      const pulled = await runNewImageOnFirst("earlier");
+      assert.ok((await keptBytes()) >= layerBytes);
+      const p2p = {
+        ...values.p2p,
+        settings: { offlineLoginMaxAge: "1d" },
+        agent: { contentStore },
+      };
+      const supernodes = (await cluster.pods("app.kubernetes.io/component=supernode")).map(uidOf);
+      await cluster.installChart(release, { ...values, p2p });
+      // The new setting replaces the supernodes' pods, and with them their caches.
+      await kubectl("rollout", "status", "statefulset/sampan-supernode", "--timeout=10m");
+      const kept = (await cluster.pods()).filter((pod) => supernodes.includes(uidOf(pod)));
+      assert.deepEqual([supernodes.length, kept.length], [2, 0]);
+      for (const { contentStore: store } of await rolledOutAgents(cluster)) {
+        assert.ok(store?.failure === null && store.layers > 0, JSON.stringify(store));
+      }
+      await copiesDropped();
+      return pulled;
+    },
+  );
+  await check("the other node gets a layer that only that store has", async () => {
+    const before = await sentBytes(metricsUrlOf(cluster));
+    await expectRun(second, earlier);
+    const sent = (await sentBytes(metricsUrlOf(cluster))) - before;
+    assert.ok(sent < 0.05 * layerBytes, `the registry sent ${sent} bytes`);
+  });
+  const later = await check("the agent keeps under 5% of an image that it pulls", async () => {
+    const [before] = await linkedAgents(cluster);
+    const pulled = await runNewImageOnFirst("later");
+    const [after] = await linkedAgents(cluster);
+    assert.ok(fromSwarm(after) - fromSwarm(before) >= layerBytes, "the pull bypassed the agent");
+    await copiesDropped();
+    return pulled;
+  });
+  await check("with the registry stopped, a wrong pull secret starts no pod", async () => {
+    await kubectl("scale", "deployment/sampan-registry", "--replicas=0");
+    await waitFor(
+      "the registry to stop",
+      async () => (await cluster.pods("app.kubernetes.io/component=registry")).length === 0,
+    );
+    await assert.rejects(fetch(`${admin.url}/v2/`));
+    await cluster.createPullSecret("wrong", host, robot, "wrong");
+    for (const { name } of [second, first]) {
+      const outcome = await cluster.runPod({ image: later.image, node: name, pullSecret: "wrong" });
+      assert.equal(outcome.status, "not pulled");
+    }
+  });
+  await check("the right one starts a private image that only the other node has pulled", () =>
+    expectRun(second, later),
+  );
 }
 
 async function checkRestarts(cluster: Cluster, values: { readonly p2p: object }): Promise<void> {
   const { check, helm, kubectl } = cluster;
-  const uids = async () => (await cluster.pods(agents)).map(({ metadata }) => metadata.uid).sort();
-  const settle = async () => {
-    await kubectl("rollout", "status", "daemonset/sampan-agent", "--timeout=10m");
-    await waitFor(
-      "one agent on each node",
-      async () => (await uids()).length === cluster.nodes.length,
-    );
-    await linkedAgents(cluster);
-  };
+  const uids = async () => (await cluster.pods(agents)).map(uidOf).sort();
   const upgrade = (settings: object, ...flags: string[]) =>
     cluster.installChart(
       release,
@@ -166,7 +240,7 @@ async function checkRestarts(cluster: Cluster, values: { readonly p2p: object })
     expectNoRefusal(cluster, async () => {
       const before = await uids();
       await change();
-      await settle();
+      await rolledOutAgents(cluster);
       for (const uid of await uids()) assert.ok(!before.includes(uid), "an agent was not replaced");
     });
 
@@ -185,7 +259,7 @@ async function checkRestarts(cluster: Cluster, values: { readonly p2p: object })
         return statuses.some(({ restartCount }) => restartCount > 0);
       });
       await helm("rollback", release);
-      await settle();
+      await rolledOutAgents(cluster);
       assert.deepEqual(await uids(), before);
     }),
   );
@@ -291,12 +365,23 @@ async function expectOneCopy(
   }
   const copies = ((await sentBytes(metricsUrl)) - sentBefore) / layerBytes;
   assert.ok(copies >= 1 && copies < 1.25, `${copies.toFixed(2)} copies left the registry`);
-  const fromSwarm = ({ receivedBytes }: AgentStatus) =>
-    receivedBytes.fromPeers + receivedBytes.fromSupernode;
   for (const [index, agent] of (await linkedAgents(cluster)).entries()) {
-    const bytes = fromSwarm(agent) - fromSwarm(agentsBefore[index] as AgentStatus);
+    const bytes = fromSwarm(agent) - fromSwarm(agentsBefore[index]);
     assert.ok(bytes >= layerBytes, `an agent received only ${bytes} bytes from the swarm`);
   }
+}
+
+function uidOf({ metadata }: Pod): string {
+  return metadata.uid;
+}
+
+function fromSwarm(agent: AgentStatus | undefined): number {
+  assert.ok(agent !== undefined);
+  return agent.receivedBytes.fromPeers + agent.receivedBytes.fromSupernode;
+}
+
+function metricsUrlOf({ namespace }: Cluster): string {
+  return `http://sampan-registry-metrics.${namespace}.svc.cluster.local:8081/metrics`;
 }
 
 async function sentBytes(metricsUrl: string): Promise<number> {
@@ -331,6 +416,16 @@ async function agentOn(cluster: Cluster, { name }: ClusterNode): Promise<Pod> {
   const pod = (await cluster.pods(agents)).find(({ spec }) => spec.nodeName === name);
   assert.ok(pod !== undefined, `${name} has no agent`);
   return pod;
+}
+
+/** Like `linkedAgents`, once the pods of the previous revision have ended. */
+async function rolledOutAgents(cluster: Cluster): Promise<AgentStatus[]> {
+  await cluster.kubectl("rollout", "status", "daemonset/sampan-agent", "--timeout=10m");
+  await waitFor(
+    "one agent on each node",
+    async () => (await cluster.pods(agents)).length === cluster.nodes.length,
+  );
+  return await linkedAgents(cluster);
 }
 
 /** Waits until each node's agent is containerd's mirror and is connected to all supernodes. */
