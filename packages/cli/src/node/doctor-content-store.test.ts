@@ -8,7 +8,14 @@ test("the doctor names the store, and says why its layers are not shared", () =>
   const cases = [
     [store, keeping, true, /2 shared from \/c/],
     [store, { ...keeping, discardsLayers: true }, null, /own copies.*discard_unpacked_layers/],
-    [{ ...store, failure: "EACCES" }, null, false, /cannot read \/c: EACCES/],
+    [{ ...store, failure: "EACCES" }, null, false, /cannot read \/c: EACCES.*agent's user/],
+    [
+      { ...store, directory: "/x", failure: "ENOENT: x" },
+      keeping,
+      false,
+      /must name.*such as \/c;/,
+    ],
+    [{ ...store, failure: "ENOTDIR: x" }, null, false, /must name.*sha256; see/],
     [null, keeping, null, /--content-store \/c/],
   ] as const;
   for (const [status, containerd, good, text] of cases) {

@@ -17,9 +17,11 @@ export function checkContentStore(
 ): { check: string; good: boolean | null; says: string; next?: string }[] {
   const check = "layers";
   if (store?.failure) {
-    const next =
-      "the agent's user must be able to list and read blobs/sha256 in it; " +
-      "see docs/guides/peers.md#store-each-layer-once";
+    const example = containerd === null ? "" : `, such as ${containerd.contentStore}`;
+    const remedy = /^(ENOENT|ENOTDIR)\b/.test(store.failure)
+      ? `--content-store must name the directory that contains blobs/sha256${example}`
+      : "the agent's user must be able to list and read blobs/sha256 in it";
+    const next = `${remedy}; see docs/guides/peers.md#store-each-layer-once`;
     return [{ check, good: false, says: `cannot read ${store.directory}: ${store.failure}`, next }];
   }
   if (store !== null && containerd?.discardsLayers) {
