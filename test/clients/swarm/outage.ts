@@ -64,7 +64,12 @@ async function prepare(outer: Bench): Promise<readonly Check[]> {
   const push = async (): Promise<void> => {
     for (const name of [image, publicImage]) await pushWithSkopeo(bench, layout, { image: name });
   };
-  const [one, two, robot] = await Promise.all([start("one"), start("two"), createRobot(registry), push()]);
+  const [one, two, robot] = await Promise.all([
+    start("one"),
+    start("two"),
+    createRobot(registry),
+    push(),
+  ]);
   let imageId = "";
   return [
     {

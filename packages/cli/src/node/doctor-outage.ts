@@ -56,7 +56,9 @@ export function checkOfflineLogins({ offlineLoginMaxAgeMs: own, supernodes }: No
       check,
       good: true,
       says,
-      next: `a login revoked during the outage keeps working for up to ${age}`,
+      next:
+        `a login revoked during the outage keeps working for up to ${age}; ` +
+        "tags of public images need --offline-tag-max-age",
     },
   ];
 }

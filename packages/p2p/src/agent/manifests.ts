@@ -6,6 +6,7 @@ import { type Env, IoError, ok, type Result } from "@sampan/env";
 import { SingleFlight } from "@sampan/env/async";
 import { parseDigest, verifyDigest } from "@sampan/oci/model";
 import { type Records, recordedManifest } from "../source/outage.ts";
+import { createOutageNotices } from "../source/outage-notices.ts";
 import { isCountedPull, PullReports, type UnsentPulls } from "../source/pull-reports.ts";
 import type { FoundManifest, ManifestRequest, Refusal, Source } from "../source/source.ts";
 import type { Supernodes } from "./supernodes.ts";
@@ -25,6 +26,7 @@ export interface ManifestsDeps extends Records {
 export function createManifests(env: Env, deps: ManifestsDeps, stopped: AbortSignal): Manifests {
   const manifest: Source["manifest"] = (wanted, signal) => ask(deps, wanted, signal);
   const reports = new PullReports(env, { ...deps, source: { manifest } }, stopped);
+  const noteOutage = createOutageNotices(env);
   const flights = new SingleFlight<string, Result<FoundManifest, Refusal>>();
   return {
     find: (wanted, signal) => {
@@ -34,6 +36,7 @@ export function createManifests(env: Env, deps: ManifestsDeps, stopped: AbortSig
       return flights.runUnlessAborted(JSON.stringify(key), signal, async (until) => {
         const request = isPreheat ? wanted : { ...wanted, pulledAgoMs: 0 };
         const found = await recordedManifest(deps, request, (one) => manifest(one, until));
+        if (found.ok) noteOutage(wanted, found.value);
         if (found.ok && !isPreheat) reports.note(wanted, found.value, isCountedPull(found.value));
         return found;
       });

@@ -4,6 +4,7 @@
 
 import { type Env, err, type Result } from "@sampan/env";
 import { parseReference } from "@sampan/oci/model";
+import { createOutageNotices, type NoteOutage } from "../source/outage-notices.ts";
 import { isCountedPull, PullReports, type PullReportsDeps } from "../source/pull-reports.ts";
 import { isUnconfirmed } from "../source/refusals.ts";
 import type { FoundManifest, ManifestRequest, Refusal, Source } from "../source/source.ts";
@@ -27,6 +28,7 @@ export class Manifests {
   readonly #heads: ResponseCache<Result<FoundManifest, Refusal>>;
   readonly #contents: SharedContents;
   readonly #reports: PullReports;
+  readonly #noteOutage: NoteOutage;
 
   /** `signal` aborts when the supernode stops. */
   constructor(
@@ -41,6 +43,7 @@ export class Manifests {
     this.#heads = new ResponseCache(env, { entriesMax: headsMax, lifeMs });
     this.#contents = new SharedContents({ bytesMax: contentBytesMax });
     this.#reports = new PullReports(env, deps, signal);
+    this.#noteOutage = createOutageNotices(env);
   }
 
   async find(wanted: ManifestRequest): Promise<Result<FoundManifest, Refusal>> {
@@ -51,6 +54,7 @@ export class Manifests {
       isCounted ||= answer.ok && isCountedPull(answer.value);
       return answer;
     });
+    if (found.ok) this.#noteOutage(wanted, found.value);
     if (found.ok && !wanted.isPreheat) this.#reports.note(wanted, found.value, isCounted);
     return found;
   }

@@ -134,7 +134,11 @@ async function joinWith(context: TestContext, world: World): Promise<Node> {
       signer: null,
       mesh: createMesh({ seed: 1, superSeeds: false, sendingMax: 16, neighboursAim: 24 }),
       others: (_, message) => {
-        if (!["supernodes", "upstreams", "waits", "request-waits", "login-max-age"].includes(message.type))
+        if (
+          !["supernodes", "upstreams", "waits", "request-waits", "login-max-age"].includes(
+            message.type,
+          )
+        )
           replies.shift()?.(message);
       },
       word: () => undefined,
