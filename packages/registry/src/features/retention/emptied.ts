@@ -6,7 +6,8 @@ import { listRepositoryNames } from "../../content/repositories/repositories.ts"
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { readMinimums } from "../system-policy/policy.store.ts";
 import { isEmptied, rulesFor } from "./evaluation.core.ts";
-import { type Evaluator, evaluatePart, pause } from "./part.ts";
+import { type Evaluator, evaluatePart } from "./part.ts";
+import { createPause } from "./pause.ts";
 import type { Rule } from "./policy.core.ts";
 import { findPolicy } from "./records.store.ts";
 
@@ -49,10 +50,11 @@ export async function findEmptied(
       ]),
     );
     // A rule that retains something of one page also retains something of the whole repository.
-    const run = { ...deps, env, signal, unit, minimums, partSizeMax: 1, nameOf: () => "" };
+    const pause = createPause(env.clock, signal);
+    const run = { ...deps, env, signal, pause, unit, minimums, partSizeMax: 1, nameOf: () => "" };
     let isComplete = !page.more;
     for (const [index, repository] of page.names.entries()) {
-      if ((index + 1) % repositoriesTogether === 0) await pause(run);
+      if ((index + 1) % repositoriesTogether === 0) await pause();
       try {
         const of = { repository, rules: rulesFor(rules, repository) };
         if (await wouldEmpty(run, of, count)) names.push(repository.slice(project.length + 1));

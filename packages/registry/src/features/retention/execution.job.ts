@@ -13,7 +13,7 @@ import { readMinimums } from "../system-policy/policy.store.ts";
 import { isEmptied, rulesFor } from "./evaluation.core.ts";
 import { deleteHistory, History } from "./history.ts";
 import { PackedManifests } from "./packed-manifests.core.ts";
-import { pause } from "./part.ts";
+import { createPause } from "./pause.ts";
 import type { Policy, Rule } from "./policy.core.ts";
 import {
   type Counts,
@@ -65,6 +65,7 @@ export async function runExecution(
     ...given,
     env,
     signal,
+    pause: createPause(env.clock, signal),
     cause: { type: "retention", executionId: id },
     unit: policy.unit,
     minimums: (await withSnapshot(store, readMinimums)).retention,
@@ -101,7 +102,7 @@ export async function runExecution(
         if (rules.length > 0) await runTask(run, { id: tasks + 1, repository, rules });
         if (run.gone.size > goneMax) run.gone.clear();
         after = repository;
-        await pause(run);
+        await run.pause();
       }
       more = page.more;
     }

@@ -29,6 +29,8 @@ import type { Verdict } from "./task-log.core.ts";
 export interface Evaluator extends Pick<Removal, "store" | "localRepository" | "actor"> {
   readonly env: Env;
   readonly signal: AbortSignal;
+  /** Lets requests run between two steps. */
+  readonly pause: () => Promise<void>;
   readonly unit: PolicyFields["unit"];
   /** The rules of the system, which only retain. */
   readonly minimums: readonly Rule[];
@@ -49,7 +51,6 @@ export interface Part extends Pick<Removal, "immutable" | "related" | "loss" | "
 /** The run pauses after this many steps, so that requests are not starved. */
 export const readsTogether = 100;
 const selectionsTogether = 500;
-const pauseMs = 1;
 /** A reason of this length names no further rule. */
 const reasonCharsMax = 100;
 /** With more indexes, children and subjects than this, a run looks up each artifact's own. */
@@ -136,7 +137,7 @@ async function readPart(
       const isKnown = next === null && after === null && related.size <= relatedMax;
       return { candidates, evaluated, next, immutable, loss, related: isKnown ? related : null };
     }
-    await pause(run);
+    await run.pause();
   }
 }
 
@@ -162,7 +163,7 @@ function createJudge(
     const expiring = new Map<Item, number>();
     for (const item of items) {
       selections += 1;
-      if (selections % selectionsTogether === 0) await pause(run);
+      if (selections % selectionsTogether === 0) await run.pause();
       if (!selects(item)) continue;
       const expiresMs = ranking.rule.expiry ? await expiryOf(item.candidate) : null;
       if (expiresMs === null) selected.push(item);
@@ -207,12 +208,8 @@ function expiryReader(run: Evaluator, repository: RepositoryName): ExpiryOf {
     const { digest } = candidate;
     if (!known.has(digest)) {
       known.set(digest, await readExpiry(run.localRepository(repository, run.actor), candidate));
-      if (known.size % readsTogether === 0) await pause(run);
+      if (known.size % readsTogether === 0) await run.pause();
     }
     return known.get(digest) ?? null;
   };
-}
-
-export function pause({ env, signal }: Pick<Evaluator, "env" | "signal">): Promise<void> {
-  return env.clock.sleep(pauseMs, signal);
 }

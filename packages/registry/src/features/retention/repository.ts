@@ -20,7 +20,7 @@ import {
 import { userOf } from "./freed-bytes.store.ts";
 import type { PackedManifests } from "./packed-manifests.core.ts";
 import { PackedPages } from "./packed-pages.core.ts";
-import { type Evaluator, evaluatePart, type Part, pause, readsTogether } from "./part.ts";
+import { type Evaluator, evaluatePart, type Part, readsTogether } from "./part.ts";
 import type { Rule } from "./policy.core.ts";
 import type { RunParameters } from "./records.store.ts";
 import {
@@ -161,7 +161,7 @@ async function removeAll(
   }
   for (const pages of [left, partly]) {
     for (const page of pages) {
-      await pause(run);
+      await run.pause();
       for (const item of page.flatMap(itemsIn)) {
         run.signal.throwIfAborted();
         const verdict = run.unit === "tag" ? await removeTag(run, item) : "REFERENCED";
@@ -192,7 +192,7 @@ async function removeArtifacts(
       else await progress.decided(itemsIn(each), verdict, true);
     }
     if (run.unmarked.length >= readsTogether) await hideBlobs(run);
-    if ((start + together) % readsTogether === 0) await pause(run);
+    if ((start + together) % readsTogether === 0) await run.pause();
   }
   return referenced;
 }
@@ -207,7 +207,7 @@ async function hideBlobs({ env, store, signal, unmarked }: Run & Removal): Promi
 async function countFreed(run: Run & Removal, progress: Progress): Promise<void> {
   const blobs = [...run.sizes.keys()];
   for (let start = 0; start < blobs.length; start += readsTogether) {
-    if (start > 0) await pause(run);
+    if (start > 0) await run.pause();
     await withSnapshot(run.store, async (reader) => {
       const isBinned = await hasTrash(reader, run.repository);
       const counted = blobs.slice(start, start + readsTogether).map(async (blob) => {
