@@ -76,7 +76,7 @@ export const agentSettings = {
     absent: "none",
     description:
       "Directory of containerd's content store, whose layers are then shared and not cached twice. " +
-      "It is usually `/var/lib/containerd/io.containerd.content.v1.content`. The agent only reads it.",
+      "It is usually `io.containerd.content.v1.content` in `/var/lib/containerd`. The agent only reads it.",
   }),
   peerCompression: setting(toggle, {
     default: "true",
