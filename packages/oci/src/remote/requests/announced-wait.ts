@@ -33,9 +33,8 @@ export function parseAnnouncedWait(response: Head, nowMs = Number.NaN): number |
 
 /** Returns the status, but 429 for a 403 that announces a wait, which is how GitHub reports its limits. */
 export function effectiveStatus(response: Head): number {
-  return response.status === 403 && parseAnnouncedWait(response, 0) !== null
-    ? 429
-    : response.status;
+  const isLimited = response.status === 403 && (parseAnnouncedWait(response, 0) ?? 0) > 0;
+  return isLimited ? 429 : response.status;
 }
 
 /** Servers describe their quotas in every response, so only a quota that is used up means a wait. */
