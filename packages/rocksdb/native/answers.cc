@@ -43,7 +43,9 @@ Answers::Answers(napi_env env, napi_value make_error) : env_(env) {
   }
 }
 
-Answers::~Answers() { napi_delete_reference(env_, make_error_); }
+Answers::~Answers() {
+  if (make_error_ != nullptr) napi_delete_reference(env_, make_error_);
+}
 
 Failure Answers::Ready() const {
   if (function_ != nullptr) return Failure();
@@ -73,6 +75,11 @@ void Answers::Abandon() {
 
 void Answers::Release() {
   napi_release_threadsafe_function(function_, napi_tsfn_release);
+}
+
+void Answers::ReleaseWhenIdle() {
+  releases_when_idle_ = true;
+  if (expected_ == 0 && function_ != nullptr) Release();
 }
 
 napi_value Answers::MakeError(napi_env env, const Failure& failure) const {
@@ -115,16 +122,23 @@ void Answers::DeliverAll(napi_env env) {
   for (const auto& answer : answers) count += answer->Count();
   expected_ -= count;
   if (expected_ == 0) napi_unref_threadsafe_function(env, function_);
+  const bool releases = releases_when_idle_ && count > 0 && expected_ == 0;
   for (const auto& answer : answers) {
     napi_handle_scope scope = nullptr;
     napi_open_handle_scope(env, &scope);
     answer->Settle(env, *this);
     napi_close_handle_scope(env, scope);
   }
+  if (releases) Release();
 }
 
-void Answers::Finalize(napi_env, void* data, void*) {
-  const std::shared_ptr<void> owner = std::move(static_cast<Answers*>(data)->owner_);
+void Answers::Finalize(napi_env env, void* data, void*) {
+  Answers& answers = *static_cast<Answers*>(data);
+  const std::shared_ptr<void> owner = std::move(answers.owner_);
+  if (!answers.detaches_) return;
+  answers.Abandon();
+  answers.function_ = nullptr;
+  napi_delete_reference(env, std::exchange(answers.make_error_, nullptr));
 }
 
 }  // namespace sampan

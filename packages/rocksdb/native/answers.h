@@ -33,7 +33,7 @@ class Answers {
   // `make_error` is the JavaScript function (code, message) => Error. All methods except Post must
   // be called on the JavaScript thread.
   Answers(napi_env env, napi_value make_error);
-  // Runs on the JavaScript thread, which holds the last reference.
+  // Runs on the JavaScript thread, unless the object is detached.
   ~Answers();
   Answers(const Answers&) = delete;
   Answers& operator=(const Answers&) = delete;
@@ -55,6 +55,12 @@ class Answers {
 
   // Releases the event loop. Call after all threads have ended and all results are delivered.
   void Release();
+  // Like Release, once every expected result is delivered. Expect must not be called afterwards.
+  void ReleaseWhenIdle();
+
+  // Makes the object let go of the environment when the event loop is released or shuts down. From
+  // then on it drops results, and any thread may destroy it.
+  void DetachWhenReleased() { detaches_ = true; }
 
   napi_value MakeError(napi_env env, const Failure& failure) const;
   // Rejects instead if `value` is null, which means that JavaScript failed to create it.
@@ -70,6 +76,8 @@ class Answers {
   napi_ref make_error_ = nullptr;
   napi_threadsafe_function function_ = nullptr;
   size_t expected_ = 0;
+  bool releases_when_idle_ = false;
+  bool detaches_ = false;
   std::shared_ptr<void> owner_;
 
   std::mutex mutex_;

@@ -2,6 +2,7 @@
 
 #include "cursor.h"
 
+#include <cstring>
 #include <utility>
 
 #include "javascript.h"
@@ -19,10 +20,18 @@ double FilledNumber(const Filled& filled) {
 
 class PageFilled : public Answer {
  public:
-  PageFilled(napi_deferred deferred, napi_ref page, Filled filled)
-      : deferred_(deferred), page_(page), filled_(std::move(filled)) {}
+  // Read thread. A borrower's page may be gone by now, so its rows wait in a buffer until Settle.
+  PageFilled(napi_deferred deferred, napi_ref reference, Cursor* cursor, Page page)
+      : deferred_(deferred), page_(reference), target_(page.data) {
+    if (cursor->Owner()->IsBorrowed()) {
+      rows_.reset(new uint8_t[page.bytes]);
+      page.data = rows_.get();
+    }
+    filled_ = cursor->FillFull(page);
+  }
 
   void Settle(napi_env env, const Answers& answers) override {
+    if (rows_ != nullptr) std::memcpy(target_, rows_.get(), filled_.bytes);
     napi_delete_reference(env, page_);
     if (filled_.failure) {
       answers.Reject(env, deferred_, filled_.failure);
@@ -35,7 +44,9 @@ class PageFilled : public Answer {
   const napi_deferred deferred_;
   // Keeps the page from being garbage-collected while a thread writes to it.
   const napi_ref page_;
-  const Filled filled_;
+  uint8_t* const target_;
+  std::unique_ptr<uint8_t[]> rows_;
+  Filled filled_;
 };
 
 // openCursor(database, family, snapshot, lower, upper, reverse, keysOnly, readTs): CursorHandle. A
@@ -145,7 +156,7 @@ napi_value FillFull(napi_env env, napi_callback_info info) {
   const Promise promise(env);
   const napi_deferred deferred = promise.deferred;
   const Failure failure = cursor->Owner()->RunRead([cursor, page, reference, deferred] {
-    return std::make_unique<PageFilled>(deferred, reference, cursor->FillFull(page));
+    return std::make_unique<PageFilled>(deferred, reference, cursor.get(), page);
   });
   if (failure) {
     napi_delete_reference(env, reference);

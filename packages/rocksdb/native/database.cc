@@ -8,13 +8,11 @@
 #include "batch.h"
 #include "directories.h"
 #include "process_databases.h"
+#include "sharing.h"
 
 namespace sampan {
 
 namespace {
-
-// The limit of reads queued for the read threads. More are rejected as busy.
-constexpr size_t kReadsWaitingMax = 1 << 16;
 
 // The limit for a write on the JavaScript thread. A batch of 16 KiB takes about 0.1 ms.
 constexpr size_t kAtOnceBytesMax = 16 * 1024;
@@ -91,7 +89,8 @@ class Database::Closed : public Answer {
 
 std::shared_ptr<Database> Database::Create(napi_env env, OpenOptions options,
                                            napi_value make_error) {
-  std::shared_ptr<Database> database(new Database(env, std::move(options), make_error));
+  std::shared_ptr<Database> database(
+      new Database(env, std::make_shared<DatabaseCore>(std::move(options)), make_error, false));
   database->answers_.Hold(database);
   // Cleanup hooks run in reverse order of registration, so this one runs before the hook that
   // releases the event loop's handle.
@@ -99,12 +98,26 @@ std::shared_ptr<Database> Database::Create(napi_env env, OpenOptions options,
   return database;
 }
 
-Database::Database(napi_env env, OpenOptions options, napi_value make_error)
-    : options_(std::move(options)),
+std::shared_ptr<Database> Database::Borrow(napi_env env, std::shared_ptr<DatabaseCore> core,
+                                           napi_value make_error) {
+  std::shared_ptr<Database> database(new Database(env, std::move(core), make_error, true));
+  if (database->answers_.Ready()) return database;
+  database->answers_.Hold(database);
+  // The last reference may be that of a read, which ends on another thread or after the environment.
+  database->answers_.DetachWhenReleased();
+  return database;
+}
+
+Database::Database(napi_env env, std::shared_ptr<DatabaseCore> core, napi_value make_error,
+                   bool is_borrowed)
+    : core_(std::move(core)),
+      is_borrowed_(is_borrowed),
+      options_(core_->options),
       env_(env),
       answers_(env, make_error),
       queue_(options_.write_queue_bytes_max),
-      pool_(options_.read_threads, kReadsWaitingMax) {}
+      pool_(core_->pool),
+      store_(core_->store) {}
 
 void Database::Start(napi_deferred opened, std::function<napi_value(napi_env)> make_handle) {
   if (Failure failure = answers_.Ready()) {
@@ -126,13 +139,18 @@ void Database::Start(napi_deferred opened, std::function<napi_value(napi_env)> m
 
 void Database::Close(napi_deferred closed) {
   closing_ = true;
+  core_->is_closing = true;
   closed_ = closed;
   if (closed != nullptr) answers_.Expect(1);
   queue_.Close();
 }
 
 void Database::Forget() {
-  if (!closing_) Close(nullptr);
+  if (is_borrowed_) {
+    answers_.ReleaseWhenIdle();
+  } else if (!closing_) {
+    Close(nullptr);
+  }
 }
 
 void Database::Abandon() {
@@ -145,7 +163,7 @@ void Database::Abandon() {
 }
 
 Failure Database::Usable() const {
-  if (closing_) return Failure(Code::kClosed, options_.path + ": closed");
+  if (core_->is_closing) return Failure(Code::kClosed, options_.path + ": closed");
   return Failure();
 }
 
@@ -184,19 +202,10 @@ bool Database::WriteAtOnce(const uint8_t* batch, size_t length, Failure* failure
 
 Failure Database::RunRead(std::function<std::unique_ptr<Answer>()> read) {
   if (Failure failure = Usable()) return failure;
-  Failure failure = pool_.Run([this, read = std::move(read)] { answers_.Post(read()); });
+  Failure failure = pool_.Run(
+      [self = shared_from_this(), read = std::move(read)] { self->answers_.Post(read()); });
   if (!failure) answers_.Expect(1);
   return failure;
-}
-
-void Database::Add(Resource* resource) {
-  const std::lock_guard<std::mutex> lock(resources_mutex_);
-  resources_.insert(resource);
-}
-
-void Database::Free(Resource* resource) {
-  const std::lock_guard<std::mutex> lock(resources_mutex_);
-  if (resources_.erase(resource) == 1) resource->Free();
 }
 
 void Database::OnEnvironmentCleanup(void* database) {
@@ -212,8 +221,9 @@ void Database::Run(napi_deferred opened, std::function<napi_value(napi_env)> mak
   if (!is_open) return;
   while (std::unique_ptr<CommitGroup> group = queue_.Take()) Commit(std::move(group));
   store_.CancelCompactions();
+  AwaitBorrowerCalls();
   pool_.Drain();
-  FreeAll();
+  core_->FreeAll();
   store_.Close();
   ReleaseDirectory(directory_identity_);
   answers_.Post(std::make_unique<Closed>(shared_from_this()));
@@ -254,12 +264,6 @@ void Database::Commit(std::unique_ptr<CommitGroup> group) {
 // that, so nothing may be written after it.
 void Database::RejectLaterWrites(const Failure& failure) {
   broken_ = Failure(failure.code, "write rejected because an earlier write failed: " + failure.message);
-}
-
-void Database::FreeAll() {
-  const std::lock_guard<std::mutex> lock(resources_mutex_);
-  for (Resource* resource : resources_) resource->Free();
-  resources_.clear();
 }
 
 void Database::Finish() {

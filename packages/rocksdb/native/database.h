@@ -4,6 +4,8 @@
 //   JavaScript ──Write──► CommitQueue ──► commit thread ─┐
 //        │                                               ├─► Answers ──► promises
 //        └─────RunRead──► ReadPool ─────► read threads ──┘
+//
+// Another JavaScript thread can borrow it for reading; see sharing.h.
 
 #pragma once
 
@@ -13,26 +15,14 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
-#include <mutex>
-#include <set>
 #include <string>
 #include <thread>
 
 #include "answers.h"
 #include "commit_queue.h"
-#include "options.h"
-#include "read_pool.h"
-#include "store.h"
+#include "database_core.h"
 
 namespace sampan {
-
-// An object that must be freed before the database is closed: an iterator or a snapshot.
-class Resource {
- public:
-  virtual ~Resource() = default;
-  // Frees its RocksDB handles. Called once, by the first thread that releases it.
-  virtual void Free() = 0;
-};
 
 // Write counters for metrics: batches ≥ groups ≥ syncs.
 struct CommitCounts {
@@ -47,6 +37,10 @@ class Database : public std::enable_shared_from_this<Database> {
 
   // `make_error` is the JavaScript function (code, message) => Error.
   static std::shared_ptr<Database> Create(napi_env env, OpenOptions options, napi_value make_error);
+  // Returns a database that only reads, and that is open until its owner closes it. The caller must
+  // check that its Answers are ready.
+  static std::shared_ptr<Database> Borrow(napi_env env, std::shared_ptr<DatabaseCore> core,
+                                          napi_value make_error);
 
   // JavaScript thread, once. Resolves `opened` with the result of `make_handle`, or rejects it.
   void Start(napi_deferred opened, std::function<napi_value(napi_env)> make_handle);
@@ -56,7 +50,7 @@ class Database : public std::enable_shared_from_this<Database> {
   void Close(napi_deferred closed);
 
   // JavaScript thread. Called when the handle is garbage-collected. Closes the database if it is
-  // open.
+  // open and not borrowed.
   void Forget();
 
   // For environment or process shutdown: closes synchronously, without settling promises.
@@ -74,8 +68,12 @@ class Database : public std::enable_shared_from_this<Database> {
   // promise.
   Failure RunRead(std::function<std::unique_ptr<Answer>()> read);
 
-  void Add(Resource* resource);
-  void Free(Resource* resource);
+  void Add(Resource* resource) { core_->Add(resource); }
+  void Free(Resource* resource) { core_->Free(resource); }
+
+  const std::shared_ptr<DatabaseCore>& Core() const { return core_; }
+  // If true, the JavaScript thread may end during a read, which must not use JavaScript's memory.
+  bool IsBorrowed() const { return is_borrowed_; }
 
   Store& Rocks() { return store_; }
   const ReadTiers& Newest() const { return newest_; }
@@ -85,7 +83,7 @@ class Database : public std::enable_shared_from_this<Database> {
   const CommitCounts& Commits() const { return commits_; }
 
  private:
-  Database(napi_env env, OpenOptions options, napi_value make_error);
+  Database(napi_env env, std::shared_ptr<DatabaseCore> core, napi_value make_error, bool is_borrowed);
 
   class Opened;
   class Closed;
@@ -95,16 +93,17 @@ class Database : public std::enable_shared_from_this<Database> {
   Failure Open();
   void Commit(std::unique_ptr<CommitGroup> group);
   void RejectLaterWrites(const Failure& failure);
-  void FreeAll();
   // JavaScript thread, after the commit thread has finished its work.
   void Finish();
 
-  const OpenOptions options_;
+  const std::shared_ptr<DatabaseCore> core_;
+  const bool is_borrowed_;
+  const OpenOptions& options_;
   const napi_env env_;
   Answers answers_;
   CommitQueue queue_;
-  ReadPool pool_;
-  Store store_;
+  ReadPool& pool_;
+  Store& store_;
   const ReadTiers newest_{ReadView()};
   CommitCounts commits_;
   std::string directory_identity_;
@@ -120,9 +119,6 @@ class Database : public std::enable_shared_from_this<Database> {
   // Why writes are rejected until the database is reopened. Owned by the commit thread, and by the
   // JavaScript thread while the queue is idle.
   Failure broken_;
-
-  std::mutex resources_mutex_;
-  std::set<Resource*> resources_;
 };
 
 }  // namespace sampan

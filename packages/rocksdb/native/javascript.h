@@ -126,7 +126,7 @@ napi_value Promised(napi_env env, const std::shared_ptr<Database>& database, Rea
   return promise.value;
 }
 
-// The functions that database_calls.cc, read_calls.cc and cursor_calls.cc export to JavaScript.
+// The functions that the files *_calls.cc export to JavaScript.
 struct Call {
   const char* name;
   napi_callback function;
@@ -135,5 +135,6 @@ struct Call {
 extern const std::vector<Call> database_calls;
 extern const std::vector<Call> read_calls;
 extern const std::vector<Call> cursor_calls;
+extern const std::vector<Call> sharing_calls;
 
 }  // namespace sampan

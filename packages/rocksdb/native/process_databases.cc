@@ -1,8 +1,15 @@
 #include "process_databases.h"
 
+#include <sys/syscall.h>
+#include <unistd.h>
+
+#include <chrono>
+#include <future>
 #include <map>
 #include <mutex>
 #include <set>
+#include <system_error>
+#include <thread>
 #include <utility>
 #include <vector>
 
@@ -11,6 +18,8 @@
 namespace sampan {
 
 namespace {
+
+constexpr auto kExitWaitMax = std::chrono::seconds(10);
 
 struct ProcessDatabases {
   std::mutex mutex;
@@ -46,7 +55,7 @@ void UnregisterRunning(const Database* database) {
   Shared().running.erase(database);
 }
 
-void EndDatabasesOf(napi_env env) {
+void EndDatabasesOf(napi_env env, int exit_code) {
   std::vector<std::shared_ptr<Database>> databases;
   {
     const std::lock_guard<std::mutex> lock(Shared().mutex);
@@ -55,7 +64,20 @@ void EndDatabasesOf(napi_env env) {
       if (database != nullptr && database->Environment() == env) databases.push_back(database);
     }
   }
+  std::promise<void> ended;
+  std::thread watchdog;
+  if (!databases.empty() && syscall(SYS_gettid) == getpid()) {
+    try {
+      watchdog = std::thread([exit_code, waiting = ended.get_future()] {
+        if (waiting.wait_for(kExitWaitMax) == std::future_status::timeout) _exit(exit_code);
+      });
+    } catch (const std::system_error&) {
+      // Without the watchdog, the wait has no limit.
+    }
+  }
   for (const auto& database : databases) database->Abandon();
+  ended.set_value();
+  if (watchdog.joinable()) watchdog.join();
 }
 
 }  // namespace sampan

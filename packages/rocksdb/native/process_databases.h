@@ -22,7 +22,8 @@ void UnregisterRunning(const Database* database);
 
 // JavaScript thread, before the process or environment ends. Closes the environment's databases and
 // waits for them. Node ends with exit(), whose destructors would free state that running threads
-// still use.
-void EndDatabasesOf(napi_env env);
+// still use. If the main thread waits too long, as for a hung disk, the process ends at once with
+// `exit_code`, which has the effect of a crash.
+void EndDatabasesOf(napi_env env, int exit_code);
 
 }  // namespace sampan

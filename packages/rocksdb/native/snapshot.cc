@@ -11,8 +11,31 @@ Snapshot::Snapshot(std::shared_ptr<Database> database, bool fill_cache)
   database_->Add(this);
 }
 
-Snapshot::~Snapshot() { database_->Free(this); }
+Snapshot::Snapshot(std::shared_ptr<Database> database, std::shared_ptr<SharedSnapshot> shared)
+    : database_(std::move(database)),
+      view_(shared->View()),
+      tiers_(view_),
+      shared_(std::move(shared)) {
+  database_->Add(this);
+}
 
-void Snapshot::Free() { rocksdb_release_snapshot(database_->Rocks().Handle(), view_.snapshot); }
+Snapshot::~Snapshot() {
+  Unshare();
+  database_->Free(this);
+}
+
+Token Snapshot::Share() {
+  if (shared_ == nullptr) shared_ = std::make_shared<SharedSnapshot>(database_->Core(), view_);
+  if (token_ == 0) token_ = IssueToken(shared_);
+  return token_;
+}
+
+void Snapshot::Unshare() {
+  if (token_ != 0) RevokeToken(std::exchange(token_, 0));
+}
+
+void Snapshot::Free() {
+  if (shared_ == nullptr) rocksdb_release_snapshot(database_->Rocks().Handle(), view_.snapshot);
+}
 
 }  // namespace sampan

@@ -5,6 +5,7 @@
 #include <memory>
 
 #include "database.h"
+#include "sharing.h"
 
 namespace sampan {
 
@@ -14,6 +15,8 @@ class Snapshot : public Resource {
 
   // JavaScript thread.
   explicit Snapshot(std::shared_ptr<Database> database, bool fill_cache = true);
+  // A borrower's thread.
+  Snapshot(std::shared_ptr<Database> database, std::shared_ptr<SharedSnapshot> shared);
   // Runs on the thread that releases the last reference.
   ~Snapshot() override;
   Snapshot(const Snapshot&) = delete;
@@ -22,12 +25,21 @@ class Snapshot : public Resource {
   const ReadTiers& Tiers() const { return tiers_; }
   ReadView View() const { return view_; }
 
+  const std::shared_ptr<Database>& Owner() const { return database_; }
+
+  // JavaScript thread, while the database is usable. Returns the same token until Unshare.
+  Token Share();
+  void Unshare();
+
   void Free() override;
 
  private:
   const std::shared_ptr<Database> database_;
   const ReadView view_;
   const ReadTiers tiers_;
+  // If set, it owns the RocksDB snapshot.
+  std::shared_ptr<SharedSnapshot> shared_;
+  Token token_ = 0;
 };
 
 }  // namespace sampan

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
-import { runScenario } from "./testing/processes.ts";
+import { type Ended, runScenario } from "./testing/processes.ts";
 import { withDirectory } from "./testing/world.ts";
 
 const source = fileURLToPath(new URL("../native/testing/failing-disk.c", import.meta.url));
@@ -18,16 +18,20 @@ async function buildFailingDisk(directory: string): Promise<string> {
   return library;
 }
 
+async function runOnFailingDisk(scenario: string, directory: string): Promise<Ended> {
+  const preload = [process.env["LD_PRELOAD"], await buildFailingDisk(directory)];
+  return runScenario(scenario, directory, {
+    environment: {
+      LD_PRELOAD: preload.filter((library) => library !== undefined).join(" "),
+      FAILING_DISK: join(directory, "failing"),
+    },
+  });
+}
+
 function check(scenario: string, code: string): void {
   test(`${scenario} is ${code}: refused from there on, until it is opened again`, () =>
     withDirectory(async (directory) => {
-      const preload = [process.env["LD_PRELOAD"], await buildFailingDisk(directory)];
-      const ended = await runScenario(scenario, directory, {
-        environment: {
-          LD_PRELOAD: preload.filter((library) => library !== undefined).join(" "),
-          FAILING_DISK: join(directory, "failing"),
-        },
-      });
+      const ended = await runOnFailingDisk(scenario, directory);
       assert.deepEqual(
         ended.findings,
         [
@@ -49,3 +53,15 @@ check("no space for a write", "disk-full");
 check("no space for a synced write", "disk-full");
 check("a write that fails", "io");
 check("a sync that fails", "io");
+
+test("a worker whose reads hang can be ended, and its snapshot is released when they return", () =>
+  withDirectory(async (directory) => {
+    const ended = await runOnFailingDisk("end a worker whose reads hang", directory);
+    assert.deepEqual([ended.code, ended.findings], [0, [3000]], ended.errors);
+  }));
+
+test("a process exits with its code although reads hang", () =>
+  withDirectory(async (directory) => {
+    const ended = await runOnFailingDisk("exit while a worker's reads hang", directory);
+    assert.deepEqual([ended.signal, ended.code], [null, 7], ended.errors);
+  }));

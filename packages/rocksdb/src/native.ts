@@ -105,6 +105,13 @@ export interface Native {
   fillCached(cursor: CursorHandle, page: Buffer, rowsMax: number): number | undefined;
   fill(cursor: CursorHandle, page: Buffer, rowsMax: number): Promise<number>;
   closeCursor(cursor: CursorHandle): void;
+
+  shareSnapshot(snapshot: SnapshotHandle): number;
+  unshareSnapshot(snapshot: SnapshotHandle): void;
+  borrowDatabase(token: number, createError: CreateError): [DatabaseHandle, ...string[]] | null;
+  borrowSnapshot(database: DatabaseHandle, token: number): SnapshotHandle | null;
+  /** The functions for a borrowed database. It lacks those of native/database_calls.cc. */
+  readonly borrower: Native;
 }
 
 type FamilyRange = [database: DatabaseHandle, family: number, lower: Uint8Array, upper: Uint8Array];

@@ -1,6 +1,7 @@
 // The package's public API: RocksDB for Node.
 
 export { type Change, encodeBatch } from "./batch.ts";
+export { type BorrowedDatabase, type BorrowedSnapshot, borrowSnapshot } from "./borrow.ts";
 export type { Cursor } from "./cursor.ts";
 export {
   type CommitCounts,

@@ -1,5 +1,6 @@
 // The snapshots that `Database.snapshot` returns.
 
+import { RocksError } from "./error.ts";
 import type { Native, SnapshotHandle } from "./native.ts";
 
 /**
@@ -11,6 +12,7 @@ export class Snapshot {
   readonly database: object;
   readonly #native: Native;
   #handle: SnapshotHandle | null;
+  #isShared = false;
 
   /** @internal Use `Database.snapshot`. */
   constructor(database: object, native: Native, handle: SnapshotHandle) {
@@ -19,8 +21,19 @@ export class Snapshot {
     this.#handle = handle;
   }
 
-  /** Releases the snapshot. Reads in flight still complete. Idempotent. */
+  /**
+   * Returns a token with which any thread of this process can call `borrowSnapshot`, until this
+   * snapshot is released or its database is closed.
+   */
+  share(): number {
+    if (this.#handle === null) throw new RocksError("invalid", "the snapshot is released");
+    this.#isShared = true;
+    return this.#native.shareSnapshot(this.#handle);
+  }
+
+  /** Releases the snapshot. Reads in flight still complete, and borrowers keep it. Idempotent. */
   release(): void {
+    if (this.#handle !== null && this.#isShared) this.#native.unshareSnapshot(this.#handle);
     if (this.#handle !== null) this.#native.releaseSnapshot(this.#handle);
     this.#handle = null;
   }

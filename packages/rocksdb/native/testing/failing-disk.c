@@ -1,7 +1,8 @@
 // A preload library that lets a test switch disk failures on and off.
 //
 // While the file $FAILING_DISK exists and holds "<errno> <what>", calls of the kind `what` ("write"
-// or "sync") on write-ahead logs (files named *.log) fail with the errno.
+// or "sync") on write-ahead logs (files named *.log) fail with the errno. While it holds "1 read",
+// reads of SST files hang, and create the file $FAILING_DISK.hung.
 
 #define _GNU_SOURCE
 #include <dlfcn.h>
@@ -11,18 +12,18 @@
 #include <string.h>
 #include <unistd.h>
 
-static int is_log(int descriptor) {
+static int has_extension(int descriptor, const char* extension) {
   char link[64];
   char path[4096];
   snprintf(link, sizeof link, "/proc/self/fd/%d", descriptor);
   ssize_t length = readlink(link, path, sizeof path - 1);
   if (length < 4) return 0;
-  return memcmp(path + length - 4, ".log", 4) == 0;
+  return memcmp(path + length - 4, extension, 4) == 0;
 }
 
-static int failure(int descriptor, const char* what) {
+static int failure(int descriptor, const char* extension, const char* what) {
   const char* name = getenv("FAILING_DISK");
-  if (name == NULL || access(name, R_OK) != 0 || !is_log(descriptor)) return 0;
+  if (name == NULL || access(name, R_OK) != 0 || !has_extension(descriptor, extension)) return 0;
   FILE* file = fopen(name, "r");
   if (file == NULL) return 0;
   int number = 0;
@@ -35,16 +36,29 @@ static int failure(int descriptor, const char* what) {
 ssize_t write(int descriptor, const void* bytes, size_t count) {
   static ssize_t (*next)(int, const void*, size_t);
   if (next == NULL) *(void**)&next = dlsym(RTLD_NEXT, "write");
-  int number = failure(descriptor, "write");
+  int number = failure(descriptor, ".log", "write");
   if (number == 0) return next(descriptor, bytes, count);
   errno = number;
   return -1;
 }
 
+ssize_t pread(int descriptor, void* bytes, size_t count, off_t offset) {
+  static ssize_t (*next)(int, void*, size_t, off_t);
+  if (next == NULL) *(void**)&next = dlsym(RTLD_NEXT, "pread");
+  while (failure(descriptor, ".sst", "read") != 0) {
+    char name[4096];
+    snprintf(name, sizeof name, "%s.hung", getenv("FAILING_DISK"));
+    FILE* file = fopen(name, "w");
+    if (file != NULL) fclose(file);
+    usleep(20000);
+  }
+  return next(descriptor, bytes, count, offset);
+}
+
 int fdatasync(int descriptor) {
   static int (*next)(int);
   if (next == NULL) *(void**)&next = dlsym(RTLD_NEXT, "fdatasync");
-  int number = failure(descriptor, "sync");
+  int number = failure(descriptor, ".log", "sync");
   if (number == 0) return next(descriptor);
   errno = number;
   return -1;

@@ -1,11 +1,16 @@
 // Scenarios that run in a child process, because they end it or make its disk fail. Each prints its
 // findings as one line of JSON, which the tests check.
 
+import { once } from "node:events";
+import { existsSync } from "node:fs";
 import { rm, writeFile } from "node:fs/promises";
-import { Worker } from "node:worker_threads";
+import { setTimeout } from "node:timers/promises";
+import { parentPort, Worker } from "node:worker_threads";
 import { encodeBatch } from "../batch.ts";
+import { borrowSnapshot } from "../borrow.ts";
 import { type Database, open } from "../database.ts";
-import { families, numbered, openIn, put, rest } from "./world.ts";
+import { type Borrower, startBorrower } from "./borrower.ts";
+import { families, numbered, openIn, put, rest, untilNoSnapshots } from "./world.ts";
 
 const [name = "", directory = ""] = process.argv.slice(2);
 const failingDisk = process.env["FAILING_DISK"] ?? "";
@@ -45,6 +50,33 @@ async function failDisk(failure: string, sync: boolean): Promise<void> {
   const kept = (await again.get("default", Buffer.from(numbered(0)), null))?.toString();
   await again.close();
   print({ before, failing, later, read, reopened, kept });
+}
+
+/** Returns a database whose rows are on disk and not yet cached. */
+async function openFlushed(): Promise<Database> {
+  const database = await openIn(directory);
+  const rows = Array.from({ length: 3000 }, (_, index) => put(numbered(index), "1"));
+  await database.write(encodeBatch(rows), { sync: false });
+  await database.flush();
+  return database;
+}
+
+async function lendToWorkers(): Promise<void> {
+  const snapshot = (await openFlushed()).snapshot();
+  for (const behaviour of ["scans until it fails", "spins"] as const) {
+    await startBorrower(snapshot.share(), behaviour);
+  }
+  print("done");
+}
+
+/** Resolves once a read of the worker hangs. */
+async function hangWorker(database: Database): Promise<Borrower> {
+  const snapshot = database.snapshot();
+  await writeFile(failingDisk, "1 read");
+  const borrower = await startBorrower(snapshot.share(), "waits");
+  snapshot.release();
+  while (!existsSync(`${failingDisk}.hung`)) await setTimeout(5);
+  return borrower;
 }
 
 const scenarios: Record<string, () => Promise<void>> = {
@@ -148,7 +180,6 @@ const scenarios: Record<string, () => Promise<void>> = {
   },
 
   "in a worker": async () => {
-    const { parentPort } = await import("node:worker_threads");
     const database = await open({
       path: `${directory}/db`,
       families,
@@ -163,6 +194,64 @@ const scenarios: Record<string, () => Promise<void>> = {
       const writes = Array.from({ length: 100 }, (_, index) => write(database, index, false));
       await Promise.all(writes);
     }
+  },
+
+  "exit while workers read": async () => {
+    await lendToWorkers();
+    process.exit(7);
+  },
+
+  "throw while workers read": async () => {
+    await lendToWorkers();
+    throw new Error("uncaught");
+  },
+
+  "end a worker whose snapshot is borrowed": async () => {
+    const owner = new Worker(new URL(import.meta.url), { argv: ["lend from a worker", directory] });
+    const [token] = await once(owner, "message");
+    const { ended } = await startBorrower(token, "scans until it fails");
+    await owner.terminate();
+    if ((await ended).at(-1) === "closed") print("done");
+  },
+
+  "lend from a worker": async () => {
+    const snapshot = (await openFlushed()).snapshot();
+    parentPort?.postMessage(snapshot.share());
+    setInterval(() => snapshot, 1000);
+  },
+
+  "forget a borrowed database": async () => {
+    const database = await openFlushed();
+    const shared = database.snapshot();
+    const startRead = async () => {
+      const borrowed = await borrowSnapshot(shared.share());
+      return {
+        read: borrowed.database.getMany("default", [Buffer.alloc(70_000)], borrowed.snapshot),
+      };
+    };
+    const { read } = await startRead();
+    // Another error factory replaces the borrowed database that this thread keeps.
+    (await borrowSnapshot(shared.share(), (code) => new Error(code))).snapshot.release();
+    globalThis.gc?.();
+    print(await read);
+    shared.release();
+    globalThis.gc?.();
+    await untilNoSnapshots(database);
+    await database.close();
+  },
+
+  "end a worker whose reads hang": async () => {
+    const database = await openFlushed();
+    await (await hangWorker(database)).worker.terminate();
+    await rm(failingDisk);
+    await untilNoSnapshots(database);
+    print(await countRows(database));
+    await database.close();
+  },
+
+  "exit while a worker's reads hang": async () => {
+    await hangWorker(await openFlushed());
+    process.exit(7);
   },
 
   "no space for a write": () => failDisk("28 write", false),

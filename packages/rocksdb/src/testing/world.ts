@@ -3,6 +3,7 @@
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { setTimeout } from "node:timers/promises";
 import { type Change, encodeBatch } from "../batch.ts";
 import type { Cursor } from "../cursor.ts";
 import { type Database, open } from "../database.ts";
@@ -56,6 +57,11 @@ export async function withColdDatabase(
       await cold.close();
     }
   });
+}
+
+/** A read thread may hold a snapshot for a moment after the read's caller has gone. */
+export async function untilNoSnapshots(database: Database): Promise<void> {
+  while ((await database.property("rocksdb.num-snapshots")) !== "0") await setTimeout(5);
 }
 
 export function put(key: string, value: string, family = 0): Change {
