@@ -50,23 +50,81 @@ export function checkResponseSize(bytes: number, { responseBytesMax }: Limits): 
 /** A small value can keep a large one alive, as a substring does, so memory is also measured. */
 const workPerMeasurement = 16 * 1024 * 1024;
 
+/**
+ * The time is checked after this much effort, which is counted in bytes of strings. A small request may
+ * handle as many in one row, so slow rows are checked one by one.
+ */
+const effortPerTimeCheck = 4096;
+const effortOfRow = 32;
+const effortOfCall = 64;
+
+/** What a budget asks of the thread that it runs on. */
+export interface Gauges {
+  /** Measures what `Limits.externalBytesMax` limits. */
+  externalBytes?(): number;
+  /** Called between rows, the more often the more they cost. It throws to end the evaluation. */
+  checkTime?(): void;
+}
+
 export class Budget {
   readonly limits: Limits;
-  readonly #externalBytes: () => number;
+  #gauges: Gauges;
+  #effortPerRow = effortOfRow;
+  #effort = 0;
   #held = 0;
   #work = 0;
   #workBeforeRow = 0;
   #measuredWork = 0;
   #meters = 0;
 
-  constructor(limits: Limits, externalBytes: () => number) {
+  constructor(limits: Limits, gauges: Gauges) {
     this.limits = limits;
-    this.#externalBytes = externalBytes;
+    this.#gauges = gauges;
+  }
+
+  get work(): number {
+    return this.#work;
+  }
+
+  /** A row whose expressions read no more bytes than this stays within its limits. */
+  get rowBytesMax(): number {
+    const { heldBytesMax, rowWorkMax, valueBytesMax } = this.limits;
+    return Math.min(heldBytesMax, rowWorkMax, valueBytesMax);
+  }
+
+  /** Starts another evaluation of the same expressions, whose compilation has taken `work`. */
+  restart(work: number, gauges: Gauges): void {
+    this.#gauges = gauges;
+    this.#held = 0;
+    this.#work = work;
+    this.#workBeforeRow = 0;
+    this.#measuredWork = 0;
+    this.#effort = 0;
+  }
+
+  /** Notes that each row has this many more columns or operands to handle. */
+  widenRows(count: number): void {
+    this.#effortPerRow += count;
   }
 
   startRow(): void {
+    this.#effort += this.#effortPerRow + this.#work - this.#workBeforeRow;
     this.#held = 0;
     this.#workBeforeRow = this.#work;
+    if (this.#effort < effortPerTimeCheck) return;
+    this.#effort = 0;
+    this.#gauges.checkTime?.();
+  }
+
+  hasRoomFor(work: number): boolean {
+    return this.#work + work <= this.limits.workMax;
+  }
+
+  /** Counts the work of whole rows, each of which has kept to `rowBytesMax`. */
+  spendOnRows(work: number): void {
+    this.#work += work;
+    this.#workBeforeRow += work;
+    this.spend(0);
   }
 
   /** Counts work that is worth as much as handling this many bytes. */
@@ -78,7 +136,7 @@ export class Budget {
       throw new OverBudget("the work for one row", rowWorkMax);
     if (this.#work - this.#measuredWork < workPerMeasurement) return;
     this.#measuredWork = this.#work;
-    if (this.#externalBytes() > externalBytesMax)
+    if ((this.#gauges.externalBytes?.() ?? 0) > externalBytesMax)
       throw new OverBudget("the memory of the request's thread", externalBytesMax);
   }
 
@@ -86,6 +144,7 @@ export class Budget {
   meter(expression: Expression): Expression {
     const as = <Type extends EvalType>(type: Type): Evaluate<Values[Type]> => {
       const evaluate = expression.as(type);
+      this.#effortPerRow += 1;
       if (type !== "string" && type !== "json" && type !== "vector") return evaluate;
       this.#meters += 1;
       return (row) => {
@@ -99,6 +158,7 @@ export class Budget {
 
   /** Builds the evaluator of a call, whose arguments are no longer held once it has returned. */
   call(build: () => Evaluate<Value>): Evaluate<Value> {
+    this.#effortPerRow += effortOfCall;
     const metersBefore = this.#meters;
     const evaluate = build();
     if (this.#meters === metersBefore) return evaluate;

@@ -1,6 +1,6 @@
 // The settings of the statement that a request belongs to, and the warnings that it produces.
 
-import { Budget, type Limits, noLimits } from "./budget.ts";
+import { Budget, type Gauges, type Limits, noLimits } from "./budget.ts";
 
 /** An error that TiDB passes on to its client, with MySQL's code. */
 export class SqlError extends Error {
@@ -41,21 +41,44 @@ export interface Warning {
   readonly message: string;
 }
 
+export interface Checkpoint {
+  readonly work: number;
+  readonly warnings: readonly Warning[];
+  readonly warningCount: number;
+}
+
 /** Further warnings are only counted. */
 const warningsMax = 64;
 
 export class EvalContext {
   readonly statement: Statement;
   /** For SYSDATE and UUID, and for casts of a TIME value to a date. */
-  readonly host: Host;
+  host: Host;
   readonly budget: Budget;
-  readonly warnings: Warning[] = [];
+  warnings: Warning[] = [];
   warningCount = 0;
 
   constructor(statement: Statement, host: Host) {
     this.statement = statement;
     this.host = host;
-    this.budget = new Budget(host.limits ?? noLimits, () => host.externalBytes?.() ?? 0);
+    this.budget = new Budget(host.limits ?? noLimits, host);
+  }
+
+  /** Returns what compiling has used and reported, so that every execution can start with it. */
+  checkpoint(): Checkpoint {
+    return {
+      work: this.budget.work,
+      warnings: [...this.warnings],
+      warningCount: this.warningCount,
+    };
+  }
+
+  /** Forgets everything since the checkpoint. The host must have the same limits. */
+  restart({ work, warnings, warningCount }: Checkpoint, host: Host): void {
+    this.host = host;
+    this.warnings = warnings.slice();
+    this.warningCount = warningCount;
+    this.budget.restart(work, host);
   }
 
   has(flag: keyof typeof statementFlags): boolean {
@@ -75,11 +98,9 @@ export class EvalContext {
   }
 }
 
-export interface Host {
+export interface Host extends Gauges {
   nowMs(): number;
   uuid(): string;
   /** Beyond these, an evaluation throws `OverBudget`. */
   readonly limits?: Limits;
-  /** Measures what `Limits.externalBytesMax` limits. */
-  externalBytes?(): number;
 }

@@ -2,6 +2,7 @@
 
 export { startAnalysis } from "./analyze/analyze.ts";
 export { checkResponseSize, type Limits, noLimits, OverBudget } from "./budget.ts";
+export { Pairs, pairsMax } from "./codec/pairs.ts";
 export {
   EvalContext,
   type Host,
@@ -10,6 +11,14 @@ export {
   unknownErrorCode,
   type Warning,
 } from "./context.ts";
-export { createExecution } from "./executors/execution.ts";
-export type { ColumnInfo, DagRequest, DagResult, Execution, Executor } from "./request.ts";
+export { createExecution, startExecution } from "./executors/execution.ts";
+export { Plan } from "./executors/plan.ts";
+export type {
+  ColumnInfo,
+  DagRequest,
+  DagResult,
+  Execution,
+  Executor,
+  PageSize,
+} from "./request.ts";
 export type { FieldType } from "./types/field-type.ts";

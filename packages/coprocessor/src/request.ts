@@ -1,6 +1,7 @@
 // A DAG request, its result, and the interface through which the store supplies key-value pairs. The
 // request has the shape of TiDB's tipb.DAGRequest.
 
+import type { Pairs } from "./codec/pairs.ts";
 import type { Warning } from "./context.ts";
 import type { Expr } from "./expressions/expr.ts";
 
@@ -102,7 +103,7 @@ export interface ExecutionSummary {
 }
 
 export interface DagResult {
-  /** The `rows_data` of each chunk. */
+  /** The `rows_data` of each chunk. They are valid until the plan is executed again. */
   readonly chunks: readonly Buffer[];
   readonly encodeType: number;
   readonly warnings: readonly Warning[];
@@ -113,6 +114,12 @@ export interface DagResult {
   readonly executionSummaries: readonly ExecutionSummary[];
 }
 
+/** A page ends with the pair at which its output reaches either of these. */
+export interface PageSize {
+  readonly rows: number;
+  readonly bytes: number;
+}
+
 /**
  * A running request. The caller scans the ranges and pushes each visible pair, so it can pause between
  * any two. It may also finish after any pair, as for a page: TiDB merges partial results, and asks for
@@ -121,18 +128,23 @@ export interface DagResult {
 export interface Execution {
   /** If true, the caller pushes the ranges, and the pairs in each, from the last to the first. */
   readonly isDescending: boolean;
-  /** If false, `push` ignores its key, so the caller need not decode it. */
-  readonly readsKeys: boolean;
-  /** The rows of output that count towards the request's paging size. */
-  readonly outputRows: number;
-  /** The bytes of output so far. */
-  readonly outputBytes: number;
+  /** If false, the caller need not call `endRange`. */
+  readonly countsRanges: boolean;
+  /** True once a limit is reached, so that the result is complete. */
+  readonly isComplete: boolean;
+  /** How many of the pairs so far were evaluated in batches of columns. */
+  readonly batchedRows: number;
   /**
    * Processes a pair, whose key is TiDB's own, without MVCC encoding. The value is the part of `value`
    * from `start` to `end`, by default all of it. Neither buffer is kept. Returns false if the result is
-   * complete, because a limit is reached.
+   * complete or the page is full. The caller then pushes no more pairs.
    */
   push(key: Buffer, value: Buffer, start?: number, end?: number): boolean;
+  /**
+   * Has the effect of `push` for each pair, and is faster. It stops after a pair that completes the result
+   * or fills the page, and returns its index. Otherwise it returns the number of pairs.
+   */
+  pushPairs(pairs: Pairs): number;
   /** Marks the end of a range, for `outputCounts`. */
   endRange(): void;
   /** Emits the groups and sorted rows that were held back, and returns the output. */

@@ -1,5 +1,6 @@
 // The statistics of an index or a common handle, from its keys alone.
 
+import { PairView } from "../codec/pairs.ts";
 import {
   checkIndexKey,
   checkRecordKey,
@@ -30,6 +31,7 @@ export class IndexCollector implements Collector<IndexResult> {
   readonly #request: IndexRequest;
   readonly #isCommonHandle: boolean;
   readonly #datums = new DatumList();
+  readonly #pair = new PairView();
   readonly #histogram: Histogram;
   readonly #distinct: FmSketch;
   readonly #frequencies: CountMinSketch | null;
@@ -48,8 +50,9 @@ export class IndexCollector implements Collector<IndexResult> {
   }
 
   push(key: Buffer): void {
-    if (this.#isCommonHandle) checkRecordKey(key);
-    else checkIndexKey(key);
+    const pair = this.#pair.of(key, key, 0, 0);
+    if (this.#isCommonHandle) checkRecordKey(pair);
+    else checkIndexKey(pair);
     const start = this.#isCommonHandle ? recordPrefixBytes : indexPrefixBytes;
     this.#datums.load(key, start, key.length);
     let end = start;

@@ -1,6 +1,7 @@
 // Encodes the columns of a row as TiDB does when it looks a value up in its statistics.
 
 import { DatumWriter, datumFlags } from "../codec/datum.ts";
+import { PairView } from "../codec/pairs.ts";
 import { TableDecoder } from "../codec/table-decoder.ts";
 import { datumEncoderOf, type Encode } from "../codec/values.ts";
 import type { EvalContext } from "../context.ts";
@@ -54,6 +55,7 @@ export class ColumnDatum {
 export class RowDatums {
   readonly columns: readonly ColumnDatum[];
   readonly #decoder: TableDecoder;
+  readonly #pair = new PairView();
 
   /** The context's time zone must be UTC, in which timestamps are stored. */
   constructor(request: ColumnsRequest, context: EvalContext) {
@@ -69,7 +71,7 @@ export class RowDatums {
   }
 
   load(key: Buffer, value: Buffer, start: number, end: number): void {
-    this.#decoder.load(key, value, start, end);
+    this.#decoder.load(this.#pair.of(key, value, start, end));
     for (const column of this.columns) column.load();
   }
 }

@@ -2,6 +2,7 @@
 // layout, column by column: the counts of rows and of NULLs, a bitmap of the values that are not NULL if
 // any is, offsets if the values vary in length, and the values.
 
+import type { BatchColumn } from "../batch/column.ts";
 import { OverBudget } from "../budget.ts";
 import type { EvalContext } from "../context.ts";
 import { storedTypeOf } from "../expressions/typed.ts";
@@ -12,7 +13,8 @@ import { writeChunkTime } from "../types/time.ts";
 import { encodeUtf8 } from "../types/utf8.ts";
 import type { Bytes, Decimal, Duration, Int, Json, Row, Time, Value } from "../types/value.ts";
 import { encodeVector } from "../types/vector.ts";
-import { DatumWriter } from "./datum.ts";
+import { DatumWriter, datumFlags } from "./datum.ts";
+import type { Pairs } from "./pairs.ts";
 import { datumEncoderOf, type Encode } from "./values.ts";
 
 export interface OutputColumn {
@@ -22,10 +24,14 @@ export interface OutputColumn {
 }
 
 export interface ChunkEncoder {
+  /** The memory of its buffers, which it keeps for the next chunk. */
+  readonly heldBytes: number;
   /** Returns the bytes that the chunk has so far, or nearly. */
   add(row: Row): number;
-  /** Returns the chunk and starts another. */
-  take(): Buffer;
+  /** Like `add`, for a row of a batch, with a source for each column. Strings are copied as bytes. */
+  addFrom(sources: readonly BatchColumn[], row: number, pairs: Pairs): number;
+  /** Appends the chunk to `target` and starts another. */
+  moveTo(target: DatumWriter): void;
 }
 
 /** One row can repeat a large column many times, so it is checked after each. */
@@ -34,56 +40,108 @@ function checkRow(bytes: number, { budget }: EvalContext): void {
   if (bytes > outputRowBytesMax) throw new OverBudget("a row of the result", outputRowBytesMax);
 }
 
-export function createDefaultEncoder(
-  columns: readonly OutputColumn[],
-  context: EvalContext,
-): ChunkEncoder {
-  const writer = new DatumWriter();
-  const encoders = columns.map(({ offset, type }) => ({
-    offset,
-    encode: datumEncoderOf(type, context),
-  }));
-  return {
-    add(row) {
-      const start = writer.length;
-      for (const { offset, encode } of encoders) {
-        encode(writer, row[offset] ?? null);
-        checkRow(writer.length - start, context);
-      }
-      return writer.length;
-    },
-    take: () => writer.take(),
-  };
+export class DefaultEncoder implements ChunkEncoder {
+  private readonly context: EvalContext;
+  private readonly writer = new DatumWriter();
+  private readonly encoders: readonly { readonly offset: number; readonly encode: Encode }[];
+
+  constructor(columns: readonly OutputColumn[], context: EvalContext) {
+    this.context = context;
+    this.encoders = columns.map(({ offset, type }) => ({
+      offset,
+      encode: datumEncoderOf(type, context),
+    }));
+  }
+
+  get heldBytes(): number {
+    return this.writer.buffer.length;
+  }
+
+  add(row: Row): number {
+    const { writer } = this;
+    const start = writer.length;
+    for (const { offset, encode } of this.encoders) {
+      encode(writer, row[offset] ?? null);
+      checkRow(writer.length - start, this.context);
+    }
+    return writer.length;
+  }
+
+  addFrom(sources: readonly BatchColumn[], row: number, pairs: Pairs): number {
+    const { writer } = this;
+    const start = writer.length;
+    let index = 0;
+    for (const { encode } of this.encoders) {
+      const source = sources[index++] as BatchColumn;
+      if (source.isText && !source.isNull(row)) {
+        const from = source.starts[row] as number;
+        const to = source.ends[row] as number;
+        writer.byte(datumFlags.compactBytes);
+        writer.varint(to - from);
+        writer.copy(pairs, from, to);
+      } else encode(writer, source.valueAt(row, pairs));
+      checkRow(writer.length - start, this.context);
+    }
+    return writer.length;
+  }
+
+  moveTo(target: DatumWriter): void {
+    this.writer.moveTo(target);
+  }
 }
 
-export function createColumnarEncoder(
-  columns: readonly OutputColumn[],
-  context: EvalContext,
-): ChunkEncoder {
-  const builders = columns.map((column) => new ColumnBuilder(column));
-  let bytes = 0;
-  return {
-    add(row) {
-      const start = bytes;
-      for (const builder of builders) {
-        bytes += builder.add(row);
-        checkRow(bytes - start, context);
-      }
-      return bytes;
-    },
-    take() {
-      bytes = 0;
-      return Buffer.concat(builders.flatMap((builder) => builder.take()));
-    },
-  };
+export class ColumnarEncoder implements ChunkEncoder {
+  private readonly context: EvalContext;
+  private readonly builders: readonly ColumnBuilder[];
+  private bytes = 0;
+
+  constructor(columns: readonly OutputColumn[], context: EvalContext) {
+    this.context = context;
+    this.builders = columns.map((column) => new ColumnBuilder(column));
+  }
+
+  get heldBytes(): number {
+    return this.builders.reduce((sum, builder) => sum + builder.heldBytes, 0);
+  }
+
+  add(row: Row): number {
+    let added = 0;
+    for (const builder of this.builders) {
+      added += builder.add(row[builder.offset] ?? null);
+      checkRow(added, this.context);
+    }
+    this.bytes += added;
+    return this.bytes;
+  }
+
+  addFrom(sources: readonly BatchColumn[], row: number, pairs: Pairs): number {
+    let added = 0;
+    let index = 0;
+    for (const builder of this.builders) {
+      const source = sources[index++] as BatchColumn;
+      added +=
+        source.isText && !source.isNull(row)
+          ? builder.addText(pairs, source.starts[row] as number, source.ends[row] as number)
+          : builder.add(source.valueAt(row, pairs));
+      checkRow(added, this.context);
+    }
+    this.bytes += added;
+    return this.bytes;
+  }
+
+  moveTo(target: DatumWriter): void {
+    target.expect(this.builders.reduce((sum, builder) => sum + builder.headBytes, this.bytes));
+    for (const builder of this.builders) builder.moveTo(target);
+    this.bytes = 0;
+  }
 }
 
 class ColumnBuilder {
-  private readonly offset: number;
+  readonly offset: number;
   private readonly layout: Layout;
   private readonly data = new DatumWriter();
   private readonly ends = new DatumWriter();
-  private nullRows: number[] = [];
+  private readonly nullRows: number[] = [];
   private rows = 0;
 
   constructor({ offset, type }: OutputColumn) {
@@ -91,11 +149,23 @@ class ColumnBuilder {
     this.layout = layoutOf(type);
   }
 
+  get heldBytes(): number {
+    return this.data.buffer.length + this.ends.buffer.length;
+  }
+
+  /** The bytes of the counts, the bitmap and the first offset. */
+  get headBytes(): number {
+    return 8 + this.bitmapBytes + (this.layout.width === varying ? 8 : 0);
+  }
+
+  private get bitmapBytes(): number {
+    return this.nullRows.length > 0 ? Math.ceil(this.rows / 8) : 0;
+  }
+
   /** Returns the bytes that it has added. */
-  add(row: Row): number {
+  add(value: Value): number {
     const { data, ends, layout } = this;
     const before = data.length + ends.length;
-    const value = row[this.offset] ?? null;
     if (value === null) {
       this.nullRows.push(this.rows);
       for (let index = 0; index < layout.width; index += 1) data.byte(0);
@@ -107,30 +177,30 @@ class ColumnBuilder {
     return data.length + ends.length - before;
   }
 
-  /** The parts are valid until the next call of `add`. */
-  take(): Buffer[] {
-    const { data, ends, nullRows, rows } = this;
-    const bitmapEnd = 8 + (nullRows.length > 0 ? Math.ceil(rows / 8) : 0);
-    const head = Buffer.allocUnsafe(bitmapEnd + (this.layout.width === varying ? 8 : 0)).fill(0);
-    head.writeUInt32LE(rows, 0);
-    head.writeUInt32LE(nullRows.length, 4);
-    if (nullRows.length > 0) {
-      head.fill(0xff, 8, bitmapEnd);
+  addText(pairs: Pairs, start: number, end: number): number {
+    this.data.copy(pairs, start, end);
+    this.ends.littleEndian(this.data.length);
+    this.rows += 1;
+    return end - start + 8;
+  }
+
+  moveTo(target: DatumWriter): void {
+    const { bitmapBytes, nullRows, rows } = this;
+    target.littleEndian(nullRows.length * 2 ** 32 + rows);
+    if (bitmapBytes > 0) {
+      const at = target.reserve(bitmapBytes);
+      const { buffer } = target;
+      buffer.fill(0xff, at, at + bitmapBytes);
       // TiDB counts the set bits of whole bytes, so those after the last row must be clear.
-      head[bitmapEnd - 1] = 0xff >> (-rows & 7);
+      buffer[at + bitmapBytes - 1] = 0xff >> (-rows & 7);
       for (const row of nullRows)
-        head[8 + (row >> 3)] = (head[8 + (row >> 3)] as number) ^ (1 << (row & 7));
+        buffer[at + (row >> 3)] = (buffer[at + (row >> 3)] as number) ^ (1 << (row & 7));
+      nullRows.length = 0;
     }
-    const parts = [
-      head,
-      ends.buffer.subarray(0, ends.length),
-      data.buffer.subarray(0, data.length),
-    ];
-    this.nullRows = [];
+    if (this.layout.width === varying) target.littleEndian(0);
+    this.ends.moveTo(target);
+    this.data.moveTo(target);
     this.rows = 0;
-    data.length = 0;
-    ends.length = 0;
-    return parts;
   }
 }
 

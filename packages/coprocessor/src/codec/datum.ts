@@ -3,6 +3,7 @@
 
 import { SqlError, unknownErrorCode } from "../context.ts";
 import { type Bytes, type Int, toInt } from "../types/value.ts";
+import { noBytes, type Pairs } from "./pairs.ts";
 
 export const datumFlags = {
   null: 0,
@@ -35,7 +36,6 @@ export function intOfHalves(high: number, low: number): Int {
   return toInt((BigInt(high) << 32n) + BigInt(low));
 }
 
-const noBytes: Buffer = Buffer.alloc(0);
 const floatBits = new DataView(new ArrayBuffer(8));
 
 export function asBuffer(bytes: Uint8Array): Buffer {
@@ -161,21 +161,44 @@ export function latin1Of(buffer: Buffer, start: number, end: number): Bytes {
   return text;
 }
 
+/** Up to this length, a loop copies faster than a call that first creates a view. */
+const loopedBytesMax = 192;
+
+function viewOf({ buffer, byteOffset, length }: Buffer): DataView {
+  return new DataView(buffer, byteOffset, length);
+}
+
 /** Writes payloads to a buffer that grows. */
 export class DatumWriter {
   buffer: Buffer = Buffer.allocUnsafe(128);
+  #view: DataView = viewOf(this.buffer);
   length = 0;
 
   /** Adds room for some bytes and returns the offset of the first. It may replace `buffer`. */
   reserve(length: number): number {
     const start = this.length;
-    this.length += length;
-    if (this.length > this.buffer.length) {
-      const larger = Buffer.allocUnsafe(Math.max(this.length, this.buffer.length * 2));
-      this.buffer.copy(larger, 0, 0, start);
-      this.buffer = larger;
-    }
+    this.expect(length);
+    this.length = start + length;
     return start;
+  }
+
+  /** Makes sure that this many more bytes fit in `buffer`. */
+  expect(length: number): void {
+    if (this.length + length > this.buffer.length) this.#grow(this.length + length);
+  }
+
+  #grow(bytesMin: number): void {
+    const larger = Buffer.allocUnsafe(Math.max(bytesMin, this.buffer.length * 2));
+    this.buffer.copy(larger, 0, 0, this.length);
+    this.buffer = larger;
+    this.#view = viewOf(larger);
+  }
+
+  /** Appends what was written to another writer, and empties this one. */
+  moveTo(target: DatumWriter): void {
+    const at = target.reserve(this.length);
+    this.buffer.copy(target.buffer, at, 0, this.length);
+    this.length = 0;
   }
 
   /** Returns a copy of what was written, and empties the writer. */
@@ -195,6 +218,20 @@ export class DatumWriter {
     this.buffer.set(bytes, at);
   }
 
+  /** Writes a part of the pairs' buffer. */
+  copy({ bytes, view: source }: Pairs, start: number, end: number): void {
+    let to = this.reserve(end - start);
+    if (end - start > loopedBytesMax) {
+      bytes.copy(this.buffer, to, start, end);
+      return;
+    }
+    const target = this.#view;
+    let from = start;
+    for (; from + 4 <= end; from += 4, to += 4)
+      target.setInt32(to, source.getInt32(from, true), true);
+    for (; from < end; from += 1, to += 1) target.setUint8(to, source.getUint8(from));
+  }
+
   latin1(text: Bytes): void {
     const at = this.reserve(text.length);
     const buffer = this.buffer;
@@ -211,8 +248,8 @@ export class DatumWriter {
       this.buffer.writeBigUInt64LE(BigInt.asUintN(64, value), at);
       return;
     }
-    this.buffer.writeInt32LE(value | 0, at);
-    this.buffer.writeInt32LE(Math.floor(value / two32), at + 4);
+    this.#view.setInt32(at, value | 0, true);
+    this.#view.setInt32(at + 4, Math.floor(value / two32), true);
   }
 
   /** Writes a comparable unsigned integer. */

@@ -19,6 +19,7 @@ import {
   isTableIdColumn,
   type PairDecoder,
 } from "./pair-decoder.ts";
+import { noBytes, noPair, type PairView } from "./pairs.ts";
 import { CellRow, newRowVersion } from "./row.ts";
 import { checkIndexKey, DatumList, indexPrefixBytes, tableIdOf } from "./table-key.ts";
 import { datumDecoderOf, unsignedCell } from "./values.ts";
@@ -35,7 +36,7 @@ type Scan = Omit<IndexScan, "desc">;
 
 export class IndexDecoder implements PairDecoder {
   readonly types: readonly FieldType[];
-  readonly readsKeys = true;
+  readonly cellRow = null;
   private readonly scan: Scan;
   private readonly context: EvalContext;
   private readonly indexedCount: number;
@@ -45,8 +46,7 @@ export class IndexDecoder implements PairDecoder {
   private readonly keyDatums = new DatumList();
   private readonly valueHandle = new DatumList();
   private readonly restored = new CellRow();
-  private key: Buffer = Buffer.alloc(0);
-  private value: Buffer = Buffer.alloc(0);
+  private pair: PairView = noPair;
   private version = 0;
   private intHandleAt = none;
   private partitionId: Int | null = null;
@@ -65,17 +65,29 @@ export class IndexDecoder implements PairDecoder {
       throw undecodable("an index scan: it lacks columns of the primary key");
   }
 
-  load(key: Buffer, value: Buffer, start: number, end: number): void {
-    checkIndexKey(key);
-    this.key = key;
-    this.value = value;
-    this.keyDatums.load(key, indexPrefixBytes, key.length);
+  load(pair: PairView): void {
+    checkIndexKey(pair);
+    const { value, start, end } = pair;
+    this.pair = pair;
+    this.keyDatums.load(pair.key, pair.keyStart + indexPrefixBytes, pair.keyEnd);
     this.version = 0;
     this.partitionId = null;
     this.hasValueHandle = false;
     this.hasRestored = false;
     if (end - start > oldValueBytesMax) this.loadSegments(value, start, end);
     else this.intHandleAt = end - start >= 8 ? start : none;
+  }
+
+  unload(): void {
+    this.pair = noPair;
+    this.reader.reset(noBytes, 0, 0);
+    this.keyDatums.load(noBytes, 0, 0);
+    this.valueHandle.load(noBytes, 0, 0);
+    this.restored.buffer = noBytes;
+  }
+
+  cellIdOf(): null {
+    return null;
   }
 
   private loadSegments(value: Buffer, start: number, end: number): void {
@@ -111,7 +123,7 @@ export class IndexDecoder implements PairDecoder {
     const type = this.types[index] as FieldType;
     if (index >= this.handleEnd) {
       const convert = intHandleConverterOf(type);
-      return () => convert(this.partitionId ?? tableIdOf(this.key));
+      return () => convert(this.partitionId ?? tableIdOf(this.pair));
     }
     const part = index - this.indexedCount;
     if (part >= 0 && this.scan.primaryColumnIds.length === 0) {
@@ -127,10 +139,12 @@ export class IndexDecoder implements PairDecoder {
   }
 
   private intHandle(): Int {
-    const { key, value, intHandleAt: at } = this;
+    const { key, keyStart, keyEnd, value } = this.pair;
+    const at = this.intHandleAt;
     if (at !== none) return intOfHalves(value.readInt32BE(at), value.readUInt32BE(at + 4));
-    if (key.length < indexPrefixBytes + 9) throw undecodable("an index entry: it has no handle");
-    return this.reader.reset(key, key.length - 8, key.length).int();
+    if (keyEnd - keyStart < indexPrefixBytes + 9)
+      throw undecodable("an index entry: it has no handle");
+    return this.reader.reset(key, keyEnd - 8, keyEnd).int();
   }
 
   private restoring(index: number, fromKey: () => Value): () => Value {

@@ -5,6 +5,8 @@ import type { ColumnInfo } from "../request.ts";
 import { type FieldType, hasFlag } from "../types/field-type.ts";
 import type { Int, Value } from "../types/value.ts";
 import { undecodable } from "./datum.ts";
+import type { PairView } from "./pairs.ts";
+import type { CellRow } from "./row.ts";
 import { asUnsigned } from "./values.ts";
 
 /** The ids of the columns that TiDB adds to those of a table. Only older versions send -2. */
@@ -12,10 +14,14 @@ export const extraColumnIds = { handle: -1n, partitionId: -2n, physicalTableId: 
 
 export interface PairDecoder {
   readonly types: readonly FieldType[];
-  /** True if a column that `column` was called for comes from the key. */
-  readonly readsKeys: boolean;
-  /** Moves to a pair, whose value lies between `start` and `end`. It decodes no column yet. */
-  load(key: Buffer, value: Buffer, start: number, end: number): void;
+  /** The current pair's cells, if it is a table's row in the new format. */
+  readonly cellRow: CellRow | null;
+  /** Moves to a pair, which must not change while its columns are read. It decodes no column yet. */
+  load(pair: PairView): void;
+  /** Forgets the buffers of the pairs. */
+  unload(): void;
+  /** Returns the id under which `cellRow` holds a column, or null if it never does. */
+  cellIdOf(index: number): number | null;
   /** Returns a function that decodes a column of the current pair. */
   column(index: number): () => Value;
 }

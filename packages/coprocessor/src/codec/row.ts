@@ -5,6 +5,7 @@
 // cell, and the cells. A checksum may follow; as in TiKV, a scan does not verify it.
 
 import { DatumReader, datumFlags, undecodable } from "./datum.ts";
+import { noBytes } from "./pairs.ts";
 import { int32At, skipDatum, uint16At } from "./values.ts";
 
 export const newRowVersion = 128;
@@ -17,7 +18,7 @@ export const storedNull = -2;
 
 /** A view of one row in the new format at a time. */
 export class CellRow {
-  buffer: Buffer = Buffer.alloc(0);
+  buffer: Buffer = noBytes;
   /** The bounds of the cell that `find` last found. */
   start = 0;
   end = 0;
@@ -31,7 +32,7 @@ export class CellRow {
 
   load(buffer: Buffer, start: number, end: number): void {
     if (end - start < headerBytes) throw undecodable("a row: its header is incomplete");
-    this.buffer = buffer;
+    if (this.buffer !== buffer) this.buffer = buffer;
     this.isLarge = ((buffer[start + 1] as number) & largeFlag) !== 0;
     this.cellCount = uint16At(buffer, start + 2);
     this.idCount = this.cellCount + uint16At(buffer, start + 4);
@@ -99,6 +100,11 @@ export class DatumRow {
       this.offsets.set(id, reader.offset);
       skipDatum(reader);
     }
+  }
+
+  unload(): void {
+    this.reader.reset(noBytes, 0, 0);
+    if (this.offsets.size > 0) this.offsets.clear();
   }
 
   /** Returns a reader at a column's datum, or null if the row lacks the column. */

@@ -12,6 +12,7 @@ import {
   isTableIdColumn,
   type PairDecoder,
 } from "./pair-decoder.ts";
+import { noBytes, noPair, type PairView } from "./pairs.ts";
 import { absent, CellRow, DatumRow, newRowVersion, storedNull } from "./row.ts";
 import { checkRecordKey, DatumList, recordPrefixBytes, tableIdOf } from "./table-key.ts";
 import { cellDecoderOf, datumDecoderOf } from "./values.ts";
@@ -20,13 +21,14 @@ type Scan = Omit<TableScan, "desc">;
 
 export class TableDecoder implements PairDecoder {
   readonly types: readonly FieldType[];
-  readsKeys = false;
+  /** True if a column that `column` was called for comes from the key. */
+  private readsKeys = false;
   private readonly scan: Scan;
   private readonly context: EvalContext;
   private readonly cells = new CellRow();
   private readonly datums = new DatumRow();
   private readonly commonHandle = new DatumList();
-  private key: Buffer = Buffer.alloc(0);
+  private pair: PairView = noPair;
   private hasCells = false;
 
   constructor(scan: Scan, context: EvalContext) {
@@ -35,15 +37,32 @@ export class TableDecoder implements PairDecoder {
     this.types = scan.columns.map(fieldTypeOf);
   }
 
-  load(key: Buffer, value: Buffer, start: number, end: number): void {
+  get cellRow(): CellRow | null {
+    return this.hasCells ? this.cells : null;
+  }
+
+  load(pair: PairView): void {
     if (this.readsKeys) {
-      checkRecordKey(key);
-      this.key = key;
-      this.commonHandle.load(key, recordPrefixBytes, key.length);
+      checkRecordKey(pair);
+      this.pair = pair;
+      this.commonHandle.load(pair.key, pair.keyStart + recordPrefixBytes, pair.keyEnd);
     }
+    const { value, start, end } = pair;
     this.hasCells = start < end && value[start] === newRowVersion;
     if (this.hasCells) this.cells.load(value, start, end);
     else this.datums.load(value, start, end);
+  }
+
+  unload(): void {
+    this.pair = noPair;
+    this.cells.buffer = noBytes;
+    this.datums.unload();
+    this.commonHandle.load(noBytes, 0, 0);
+  }
+
+  cellIdOf(index: number): number | null {
+    const column = this.scan.columns[index] as ColumnInfo;
+    return isHandleColumn(column) || isTableIdColumn(column) ? null : Number(column.columnId);
   }
 
   column(index: number): () => Value {
@@ -53,7 +72,7 @@ export class TableDecoder implements PairDecoder {
     if (isTableIdColumn(column)) {
       this.readsKeys = true;
       const convert = intHandleConverterOf(type);
-      return () => convert(tableIdOf(this.key));
+      return () => convert(tableIdOf(this.pair));
     }
     const { cells, datums } = this;
     const id = Number(column.columnId);
@@ -76,7 +95,7 @@ export class TableDecoder implements PairDecoder {
     this.readsKeys = true;
     const convert = intHandleConverterOf(type);
     return () => {
-      if (this.key.length !== recordPrefixBytes + 8)
+      if (this.pair.keyEnd - this.pair.keyStart !== recordPrefixBytes + 8)
         throw undecodable("a key: it has no integer handle");
       return convert(this.commonHandle.at(0).int());
     };

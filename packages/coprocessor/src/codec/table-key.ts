@@ -3,29 +3,37 @@
 
 import type { Int } from "../types/value.ts";
 import { DatumReader, undecodable } from "./datum.ts";
+import type { PairView } from "./pairs.ts";
 import { skipDatum } from "./values.ts";
 
 export const recordPrefixBytes = 11;
 export const indexPrefixBytes = 19;
 
-function hasPrefix(key: Buffer, length: number, letter: number): boolean {
-  return key.length >= length && key[0] === 0x74 && key[9] === 0x5f && key[10] === letter;
+function hasPrefix(
+  { key, keyStart: at, keyEnd }: PairView,
+  length: number,
+  letter: number,
+): boolean {
+  return (
+    keyEnd - at >= length && key[at] === 0x74 && key[at + 9] === 0x5f && key[at + 10] === letter
+  );
 }
 
-export function checkRecordKey(key: Buffer): void {
-  if (!hasPrefix(key, recordPrefixBytes, 0x72)) throw undecodable("a key: it is not that of a row");
+export function checkRecordKey(pair: PairView): void {
+  if (!hasPrefix(pair, recordPrefixBytes, 0x72))
+    throw undecodable("a key: it is not that of a row");
 }
 
-export function checkIndexKey(key: Buffer): void {
-  if (!hasPrefix(key, indexPrefixBytes, 0x69))
+export function checkIndexKey(pair: PairView): void {
+  if (!hasPrefix(pair, indexPrefixBytes, 0x69))
     throw undecodable("a key: it is not that of an index");
 }
 
 const idReader = new DatumReader();
 
 /** Returns the id of the table or partition. */
-export function tableIdOf(key: Buffer): Int {
-  return idReader.reset(key, 1, key.length).int();
+export function tableIdOf({ key, keyStart, keyEnd }: PairView): Int {
+  return idReader.reset(key, keyStart + 1, keyEnd).int();
 }
 
 /** A list of datums, as in an index key or a common handle. It finds each only when asked to. */

@@ -31,7 +31,7 @@ import {
   undecodable,
 } from "./datum.ts";
 
-function isUnsigned(type: FieldType): boolean {
+export function isUnsigned(type: FieldType): boolean {
   return isHybrid(type) || (hasFlag(type, "unsigned") && type.tp !== mysqlTypes.year);
 }
 
@@ -187,7 +187,7 @@ export function int32At(buffer: Buffer, at: number): number {
   return uint16At(buffer, at) | (uint16At(buffer, at + 2) << 16);
 }
 
-function signedCell(buffer: Buffer, start: number, end: number): Int {
+export function signedCell(buffer: Buffer, start: number, end: number): Int {
   switch (end - start) {
     case 1:
       return ((buffer[start] as number) << 24) >> 24;
@@ -217,12 +217,15 @@ export function unsignedCell(buffer: Buffer, start: number, end: number): Int {
   }
 }
 
+/** All columns share it, so that a plan keeps no buffer alive between its executions. */
+const cellReader = new DatumReader();
+
+function reading(read: Read<Value>): DecodeCell {
+  return (buffer, start, end) => read(cellReader.reset(buffer, start, end));
+}
+
 /** Returns a function that decodes a cell of a type. The cell must lie within its buffer. */
 export function cellDecoderOf(type: FieldType, context: EvalContext): DecodeCell {
-  const reading = (read: Read<Value>): DecodeCell => {
-    const reader = new DatumReader();
-    return (buffer, start, end) => read(reader.reset(buffer, start, end));
-  };
   const fsp = fspOf(type.decimal);
   switch (storedTypeOf(type)) {
     case "int":

@@ -30,7 +30,8 @@ import { parseJson } from "../types/json-text.ts";
 import { makeTime, zeroTime } from "../types/time.ts";
 import type { Row, Value } from "../types/value.ts";
 import { aggregateTypes } from "./aggregates.ts";
-import { createExecution, executorsMax } from "./execution.ts";
+import { createExecution } from "./execution.ts";
+import { executorsMax } from "./plan.ts";
 import { detached, heldBytesMax } from "./stage.ts";
 import { heldRowsMax } from "./top-n.ts";
 
@@ -323,20 +324,24 @@ test("an aggregate of a TIMESTAMP is sent in UTC, even if it is declared as a DA
 test("stream aggregation emits a group when the next one starts", () => {
   const aggregation = { aggFunc: [countAll], groupBy: [columnExpr(0, int)] };
   const request = dagRequest([scanOf([int]), executor("streamAggregation", { aggregation })], 2);
-  const execution = createExecution(request, testContext().host);
-  for (const [key, value] of pairsOf([int], single([null, 7, 7, 8]))) execution.push(key, value);
-  assert.equal(execution.outputRows, 2);
+  const execution = createExecution(request, testContext().host, { rows: 2, bytes: 999 });
+  const answers = pairsOf([int], single([null, 7, 7, 8])).map((pair) => execution.push(...pair));
+  assert.deepEqual(answers, [true, true, true, false]);
   assert.deepEqual(rowsOf(execution.finish().chunks, [int, int]).flat(), [1, null, 2, 7, 1, 8]);
 });
 
-test("the sorted runs of a top N do not end a page", () => {
+test("the sorted runs of a top N end a page only by their bytes", () => {
   const topN = { orderBy: [{ expr: columnExpr(0, int), desc: false }], limit: 1n };
   const partitionBy = topN.orderBy;
   const stages = [scanOf([int]), executor("topN", { topN: { ...topN, partitionBy } })];
-  const execution = createExecution(dagRequest(stages, 1), testContext().host);
-  for (const [key, value] of pairsOf([int], single([1, 2, 3]))) execution.push(key, value);
-  assert.ok(execution.outputBytes > 0);
-  assert.equal(execution.outputRows, 0);
+  const takesAll = (bytes: number): boolean => {
+    const execution = createExecution(dagRequest(stages, 1), testContext().host, {
+      rows: 1,
+      bytes,
+    });
+    return pairsOf([int], single([1, 2, 3])).every((pair) => execution.push(...pair));
+  };
+  assert.deepEqual([takesAll(999), takesAll(1)], [true, false]);
 });
 
 test("hash aggregation passes on partial groups when it holds too much", () => {

@@ -1,94 +1,21 @@
-// Builds the pipeline of a DAG request: a scan that decodes the columns in use, the stages, and the output.
+// Runs a plan over pairs. The row path pushes one row at a time through the stages, and defines the result.
+// The batch path (batch/batch-path.ts) is a faster way to the same result for most rows of most plans.
 
-import { IndexDecoder } from "../codec/index-decoder.ts";
-import type { PairDecoder } from "../codec/pair-decoder.ts";
-import { TableDecoder } from "../codec/table-decoder.ts";
-import { EvalContext, type Host, type Statement } from "../context.ts";
-import {
-  type DagRequest,
-  type DagResult,
-  type Execution,
-  type Executor,
-  executorTypes,
-} from "../request.ts";
-import type { Row, Value } from "../types/value.ts";
-import { aggregation } from "./aggregation.ts";
+import type { BatchInput, PushRun } from "../batch/batch.ts";
+import { BatchPath, type RowPath } from "../batch/batch-path.ts";
+import { type Pairs, PairView } from "../codec/pairs.ts";
+import type { Host } from "../context.ts";
+import type { DagRequest, DagResult, Execution, PageSize } from "../request.ts";
+import type { Row } from "../types/value.ts";
 import { Output } from "./output.ts";
-import { limit, projection, selection } from "./row-stages.ts";
-import { Input, invalidRequest, type Sink, type Stage } from "./stage.ts";
-import { topN } from "./top-n.ts";
+import { type Filler, Plan } from "./plan.ts";
+import type { Sink } from "./stage.ts";
 
-/** A row passes through the executors by nested calls. TiDB sends a handful. */
-export const executorsMax = 64;
-/** Of a scan and of the output. A table of TiDB has at most 4,096 columns. */
-const columnsMax = 16_384;
-
-function statementOf(request: DagRequest): Statement {
-  return {
-    flags: Number(BigInt.asUintN(31, request.flags)),
-    sqlMode: request.sqlMode,
-    timeZoneName: request.timeZoneName,
-    timeZoneOffsetSeconds: Number(BigInt.asIntN(32, request.timeZoneOffset)),
-    divPrecisionIncrement: Math.min(request.divPrecisionIncrement ?? 4, 30),
-  };
-}
-
-function present<Part>(part: Part | null | undefined, name: string): Part {
-  if (part === null || part === undefined) throw invalidRequest(`its ${name} is missing`);
-  return part;
-}
-
-function scanOf(executor: Executor, context: EvalContext): { decoder: PairDecoder; desc: boolean } {
-  if (executor.tp === executorTypes.tableScan) {
-    const scan = present(executor.tblScan, "table scan");
-    return { decoder: new TableDecoder(scan, context), desc: scan.desc };
-  }
-  if (executor.tp !== executorTypes.indexScan)
-    throw invalidRequest("it does not start with a scan");
-  const scan = present(executor.idxScan, "index scan");
-  return { decoder: new IndexDecoder(scan, context), desc: scan.desc };
-}
-
-function stageOf(executor: Executor, input: Input): Stage {
-  switch (executor.tp) {
-    case executorTypes.selection:
-      return selection(present(executor.selection, "selection").conditions, input);
-    case executorTypes.projection:
-      return projection(present(executor.projection, "projection").exprs, input);
-    case executorTypes.limit:
-      return limit(present(executor.limit, "limit"), input);
-    case executorTypes.topN:
-      return topN(present(executor.topN, "top N"), input);
-    case executorTypes.hashAggregation:
-      return aggregation(present(executor.aggregation, "aggregation"), input, false);
-    case executorTypes.streamAggregation:
-      return aggregation(present(executor.aggregation, "aggregation"), input, true);
-    default:
-      throw invalidRequest(
-        `the store does not implement an executor of type ${executor.tp} after a scan`,
-      );
-  }
-}
-
-/** Decodes some columns of the current pair into the scan's row. */
-class Filler {
-  private readonly decoder: PairDecoder;
-  private readonly row: Value[];
-  private readonly columns: { readonly offset: number; decode(): Value }[] = [];
-
-  constructor(decoder: PairDecoder, row: Value[]) {
-    this.decoder = decoder;
-    this.row = row;
-  }
-
-  add(offset: number): void {
-    this.columns.push({ offset, decode: this.decoder.column(offset) });
-  }
-
-  fill(): void {
-    for (const { offset, decode } of this.columns) this.row[offset] = decode();
-  }
-}
+/** Fewer pairs than this do not repay the start of a batch. */
+const batchPairsMin = 16;
+/** A batch has not paid if it took less than this share of its rows. The next ones then go row by row. */
+const batchedShareMin = 0.25;
+const batchSkips = 15;
 
 /** Counts the rows that an executor produces, and decodes what the next one needs of them. */
 class Link implements Sink {
@@ -107,126 +34,141 @@ class Link implements Sink {
     return this.next.push(row);
   }
 
+  runs(input: BatchInput): PushRun | null {
+    const pushRun = this.next.runs?.(input);
+    if (!pushRun) return null;
+    return (from, to) => {
+      const taken = pushRun(from, to);
+      this.rows += taken - from;
+      return taken;
+    };
+  }
+
   finish(): void {
     this.next.finish();
   }
 }
 
-class DagExecution implements Execution {
+class DagExecution implements Execution, RowPath {
   readonly isDescending: boolean;
-  readonly readsKeys: boolean;
-  private readonly request: DagRequest;
-  private readonly context: EvalContext;
-  private readonly decoder: PairDecoder;
-  private readonly row: Row;
+  readonly countsRanges: boolean;
+  isComplete = false;
+  batchedRows = 0;
+  private readonly plan: Plan;
+  private readonly pair = new PairView();
   private readonly output: Output;
   /** The link after each executor. */
   private readonly links: Link[];
   private readonly first: Link;
-  private readonly keepsRows: boolean;
+  private batchPath: BatchPath | null = null;
   private readonly rangeCounts: number[] = [];
   private rowsBeforeRange = 0;
-  private wantsMore = true;
 
-  constructor(request: DagRequest, host: Host) {
-    const [scan, ...executors] = request.executors;
-    const context = new EvalContext(statementOf(request), host);
-    const { decoder, desc } = scanOf(present(scan, "scan"), context);
-    if (Math.max(decoder.types.length, request.outputOffsets.length) > columnsMax) {
-      throw invalidRequest(`it has more than ${columnsMax} columns`);
-    }
-
-    // Each link decodes the columns that no earlier one has and that its stage uses, so a row that a
-    // filter drops costs little. A stage that keeps rows decodes the rest when it keeps one.
-    const row: Value[] = decoder.types.map(() => null);
-    const decoded = new Set<number>();
-    let { types } = decoder;
-    let hasScannedRows = true;
-    let kept: Filler | undefined;
-    const fillerFor = (offsets: Iterable<number>): Filler => {
-      const filler = new Filler(decoder, row);
-      for (const offset of hasScannedRows ? offsets : []) {
-        if (!decoded.has(offset)) (kept ?? filler).add(offset);
-        decoded.add(offset);
-      }
-      return filler;
-    };
-    const steps = executors.map((executor) => {
-      const input = new Input(types, context);
-      const stage = stageOf(executor, input);
-      const step = { stage, before: fillerFor(input.used), rest: new Filler(decoder, row) };
-      if (stage.keepsRows) kept ??= step.rest;
-      hasScannedRows &&= stage.types === null;
-      types = stage.types ?? types;
-      return step;
-    });
-    this.output = new Output(request, types, context);
-
-    let link = new Link(this.output, fillerFor(request.outputOffsets));
-    this.links = [link];
-    for (const { stage, before, rest } of steps.reverse()) {
-      link = new Link(
-        stage.open(link, () => rest.fill()),
-        before,
-      );
-      this.links.unshift(link);
-    }
-    this.first = link;
-    this.keepsRows = kept !== undefined;
-
-    this.request = request;
-    this.context = context;
-    this.decoder = decoder;
-    this.row = row;
-    this.isDescending = desc;
-    this.readsKeys = decoder.readsKeys;
-  }
-
-  get outputRows(): number {
+  constructor(plan: Plan, host: Host, page: PageSize | null) {
+    plan.begin(host);
+    this.plan = plan;
+    this.isDescending = plan.isDescending;
+    this.countsRanges = plan.request.collectRangeCounts;
     // The next page would not know the cutoff of a top N, and so would return far more rows.
-    return this.keepsRows ? 0 : this.output.rows;
+    const size = page && plan.keepsRows ? { ...page, rows: Number.POSITIVE_INFINITY } : page;
+    this.output = new Output(plan.format, plan.context.budget.limits, size);
+    let link = new Link(this.output, plan.beforeOutput);
+    this.links = [link];
+    for (const { stage, before, decodeRest } of plan.steps.toReversed()) {
+      link = new Link(stage.open(link, decodeRest), before);
+      this.links.push(link);
+    }
+    this.links.reverse();
+    this.first = link;
   }
 
-  get outputBytes(): number {
-    return this.output.bytes;
+  get isPageFull(): boolean {
+    return this.output.isPageFull;
   }
 
   push(key: Buffer, value: Buffer, start = 0, end = value.length): boolean {
-    if (!this.wantsMore) return false;
-    this.context.budget.startRow();
-    this.decoder.load(key, value, start, end);
-    this.wantsMore = this.first.push(this.row);
-    return this.wantsMore;
+    return !this.isComplete && this.pushPair(this.pair.of(key, value, start, end));
+  }
+
+  pushRow(pairs: Pairs, row: number): boolean {
+    return this.pushPair(this.pair.at(pairs, row));
+  }
+
+  private pushPair(pair: PairView): boolean {
+    const { context, decoder, row } = this.plan;
+    context.budget.startRow();
+    decoder.load(pair);
+    this.isComplete = !this.first.push(row);
+    return !this.isComplete && !this.output.isPageFull;
+  }
+
+  pushPairs(pairs: Pairs): number {
+    if (pairs.count >= batchPairsMin) {
+      const { batchPlan, context } = this.plan;
+      if (batchPlan.skips === 0) {
+        this.batchPath ??= new BatchPath(batchPlan.batch, batchPlan.filter, this, context.budget);
+        const before = this.batchedRows;
+        const stop = this.batchPath.isUseful ? this.batchPath.push(pairs) : this.pushRows(pairs);
+        if (this.batchedRows - before < stop * batchedShareMin) batchPlan.skips = batchSkips;
+        return stop;
+      }
+      batchPlan.skips -= 1;
+    }
+    return this.pushRows(pairs);
+  }
+
+  private pushRows(pairs: Pairs): number {
+    let row = 0;
+    while (row < pairs.count && this.pushRow(pairs, row)) row += 1;
+    return row;
+  }
+
+  runs(input: BatchInput): PushRun | null {
+    return this.links[this.plan.batchPlan.filter === null ? 0 : 1]?.runs(input) ?? null;
+  }
+
+  countBatched(rows: number): void {
+    this.batchedRows += rows;
+    // A filter takes the place of the first link.
+    if (this.plan.batchPlan.filter !== null) this.first.rows += rows;
   }
 
   endRange(): void {
-    if (this.request.collectRangeCounts)
-      this.rangeCounts.push(this.first.rows - this.rowsBeforeRange);
+    if (this.countsRanges) this.rangeCounts.push(this.first.rows - this.rowsBeforeRange);
     this.rowsBeforeRange = this.first.rows;
   }
 
   finish(): DagResult {
+    const { context, format, request } = this.plan;
     for (const link of this.links) link.finish();
     if (this.first.rows > this.rowsBeforeRange) this.endRange();
-    const summaries = this.request.collectExecutionSummaries ? this.links : [];
-    return {
-      chunks: this.output.take(),
-      encodeType: this.output.encodeType,
-      warnings: this.context.warnings,
-      warningCount: this.context.warningCount,
+    const summaries = request.collectExecutionSummaries ? this.links : [];
+    const result = {
+      chunks: this.output.chunks,
+      encodeType: format.encodeType,
+      warnings: context.warnings,
+      warningCount: context.warningCount,
       outputCounts: this.rangeCounts,
       executionSummaries: summaries.map(({ rows }) => ({
         numProducedRows: rows,
         numIterations: 1,
       })),
     };
+    this.plan.end();
+    return result;
   }
 }
 
-/** Checks and compiles a request. Throws `SqlError` if the store cannot run it exactly. */
-export function createExecution(request: DagRequest, host: Host): Execution {
-  if (request.executors.length > executorsMax) {
-    throw invalidRequest(`it has more than ${executorsMax} executors`);
-  }
-  return new DagExecution(request, host);
+/** The host must have the limits that the plan was compiled with. Without `page`, no page ever fills. */
+export function startExecution(plan: Plan, host: Host, page: PageSize | null = null): Execution {
+  return new DagExecution(plan, host, page);
+}
+
+/** Checks, compiles and starts a request. Throws `SqlError` if the store cannot run it exactly. */
+export function createExecution(
+  request: DagRequest,
+  host: Host,
+  page: PageSize | null = null,
+): Execution {
+  return startExecution(new Plan(request, host), host, page);
 }

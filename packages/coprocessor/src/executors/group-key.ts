@@ -1,6 +1,8 @@
 // The keys by which rows are grouped and partitioned. TiDB merges what the store sends, so a key may
 // keep equal values apart, but must not join values that one of TiDB's aggregations keeps apart.
 
+import type { BatchColumn } from "../batch/column.ts";
+import type { Pairs } from "../codec/pairs.ts";
 import type { Evaluate, Expression } from "../expressions/expression.ts";
 import { storedTypeOf } from "../expressions/typed.ts";
 import { collationOf } from "../types/collation.ts";
@@ -58,12 +60,23 @@ export class Grouping {
   }
 
   keyOf(row: Row): GroupKey {
+    let index = 0;
+    for (const { evaluate } of this.parts) this.values[index++] = evaluate(row);
+    return this.keyOfValues();
+  }
+
+  /** Like `keyOf`, for a row of a batch that has a column for each expression. */
+  keyAt(columns: readonly BatchColumn[], row: number, pairs: Pairs): GroupKey {
+    let index = 0;
+    for (const column of columns) this.values[index++] = column.valueAt(row, pairs);
+    return this.keyOfValues();
+  }
+
+  private keyOfValues(): GroupKey {
     let joined = "";
     let index = 0;
-    for (const { evaluate, toKey } of this.parts) {
-      const value = evaluate(row);
-      this.values[index] = value;
-      index += 1;
+    for (const { toKey } of this.parts) {
+      const value = this.values[index++] ?? null;
       const key = value === null ? null : toKey(value);
       if (this.parts.length === 1) return key;
       // No part has a character above U+00FF, so none can be mistaken for these separators.

@@ -1,7 +1,7 @@
 // The executors that look at one row at a time: selection, projection and limit.
 
 import type { Expr } from "../expressions/expr.ts";
-import type { Evaluate } from "../expressions/expression.ts";
+import type { Evaluate, Expression } from "../expressions/expression.ts";
 import { isHybrid, mapValue, storedTypeOf } from "../expressions/typed.ts";
 import type { Limit } from "../request.ts";
 import { signOfDecimal } from "../types/decimal.ts";
@@ -10,13 +10,12 @@ import { compareJson, jsonInt } from "../types/json.ts";
 import { isZeroTime } from "../types/time.ts";
 import type { Int, Row, Value } from "../types/value.ts";
 import { Grouping, type GroupKey } from "./group-key.ts";
-import { type Input, type Stage, storedValueOf } from "./stage.ts";
+import { type Input, type Sink, type Stage, storedValueOf } from "./stage.ts";
 
 function holdsNothing(): void {}
 
 /** Evaluates a condition to a number, which is zero if it is false. */
-function truthOf(expr: Expr, input: Input): Evaluate<Int> {
-  const condition = input.compile(expr);
+function truthOf(expr: Expr, condition: Expression, input: Input): Evaluate<Int> {
   const { type } = condition;
   if (isHybrid(type) && evalTypeOf(type) === "string" && type.elems.includes("")) {
     // TiDB tests an ENUM or SET by its name, and takes the empty name as true if a member has it.
@@ -44,10 +43,16 @@ function truthOf(expr: Expr, input: Input): Evaluate<Int> {
   }
 }
 
-export function selection(conditions: readonly Expr[], input: Input): Stage {
-  const tests = conditions.map((condition) => truthOf(condition, input));
+export function selection(exprs: readonly Expr[], input: Input): Stage {
+  const conditions: Expression[] = [];
+  const tests = exprs.map((expr) => {
+    const condition = input.compile(expr);
+    conditions.push(condition);
+    return truthOf(expr, condition, input);
+  });
   return {
     types: null,
+    conditions,
     open: (next) => ({
       push(row) {
         for (const test of tests) if (!test(row)) return true;
@@ -70,6 +75,12 @@ export function projection(exprs: readonly Expr[], input: Input): Stage {
         for (const evaluate of evaluators) projected[index++] = evaluate(row);
         return next.push(projected);
       },
+      runs(batchInput) {
+        const columns = batchInput.allEvaluated(expressions);
+        if (columns === null) return null;
+        batchInput.project(columns);
+        return next.runs?.(batchInput) ?? null;
+      },
       finish: holdsNothing,
     }),
   };
@@ -80,19 +91,31 @@ export function limit(executor: Limit, input: Input): Stage {
   const rowsMax = Number(executor.limit);
   const partitions = new Grouping(executor.partitionBy.map(({ expr }) => input.compile(expr)));
   const isPartitioned = executor.partitionBy.length > 0;
-  let partition: GroupKey | undefined;
-  let rows = 0;
-  return {
-    types: null,
-    open: (next) => ({
+
+  function open(next: Sink): Sink {
+    let partition: GroupKey | undefined;
+    let rows = 0;
+    return {
       push(row: Row) {
-        const key = partitions.keyOf(row);
+        const key = isPartitioned ? partitions.keyOf(row) : partition;
         rows = key === partition ? rows + 1 : 1;
         partition = key;
         if (rows <= rowsMax && !next.push(row)) return false;
         return isPartitioned || rows < rowsMax;
       },
+      runs(batchInput) {
+        const pushRun = isPartitioned ? null : next.runs?.(batchInput);
+        if (!pushRun) return null;
+        // The row that reaches the limit is left to `push`.
+        return (from, to) => {
+          const taken = pushRun(from, from + Math.max(0, Math.min(to - from, rowsMax - rows - 1)));
+          rows += taken - from;
+          return taken;
+        };
+      },
       finish: holdsNothing,
-    }),
-  };
+    };
+  }
+
+  return { types: null, open };
 }

@@ -1,5 +1,6 @@
 // What the executors after a scan have in common. Each is a stage that rows are pushed through.
 
+import type { BatchInput, PushRun } from "../batch/batch.ts";
 import { type EvalContext, SqlError, unknownErrorCode } from "../context.ts";
 import { columnOffsetOf, compileExpression, type Expr, exprTypes } from "../expressions/compile.ts";
 import type { Evaluate, Expression } from "../expressions/expression.ts";
@@ -12,6 +13,8 @@ export interface Sink {
   push(row: Row): boolean;
   /** Passes on the rows that were held back. It does not finish the next sink. */
   finish(): void;
+  /** Returns its way of taking rows from a batch, or null if it has none for these columns. */
+  runs?(input: BatchInput): PushRun | null;
 }
 
 export interface Stage {
@@ -19,6 +22,9 @@ export interface Stage {
   readonly types: readonly FieldType[] | null;
   /** True if it passes on rows later. It must then call `decodeRest` before it copies the current one. */
   readonly keepsRows?: true;
+  /** Present for a selection. */
+  readonly conditions?: readonly Expression[];
+  /** Each execution opens the stage anew, so all that it remembers of rows belongs in the sink. */
   open(next: Sink, decodeRest: () => void): Sink;
 }
 

@@ -1,6 +1,7 @@
 // Keeps the first rows in an order. It collects candidates, and from time to time sorts them and drops
 // those beyond the limit. Of equal rows, the one scanned first wins.
 
+import type { BatchInput, PushRun } from "../batch/batch.ts";
 import type { Evaluate, Expression } from "../expressions/expression.ts";
 import { mapValue, storedTypeOf } from "../expressions/typed.ts";
 import type { TopN } from "../request.ts";
@@ -46,7 +47,13 @@ export function topN(executor: TopN, input: Input): Stage {
   const order = executor.orderBy.map(({ expr, desc }, index) => {
     const expression = input.compile(expr);
     const compare = comparatorOf(expression.type, storedTypeOf(expression.type));
-    return { index, evaluate: sortKeyOf(expression), compare, direction: desc ? -1 : 1 };
+    return {
+      index,
+      expression,
+      evaluate: sortKeyOf(expression),
+      compare,
+      direction: desc ? -1 : 1,
+    };
   });
 
   function compareKeys(a: Row, b: Row): number {
@@ -106,7 +113,29 @@ export function topN(executor: TopN, input: Input): Stage {
       return (bytes <= heldBytesMax && candidates.length < heldRowsMax) || flush();
     }
 
-    return { push, finish: flush };
+    /** Takes the rows whose first key alone shows that they are no candidates. */
+    function runs(batchInput: BatchInput): PushRun | null {
+      const [column] = batchInput.allEvaluated(order.map(({ expression }) => expression)) ?? [];
+      if (column === undefined || column.isText || executor.partitionBy.length > 0) return null;
+      const direction = order[0]?.direction ?? 1;
+      const { rows } = batchInput.batch.selected;
+      const nullPosition = Number.NEGATIVE_INFINITY;
+      return (from, to) => {
+        const last = cutoff?.[0];
+        if (last === undefined) return from;
+        const bound = direction * (last === null ? nullPosition : column.positionOf(last));
+        // An infinite cutoff could not be told from NULL.
+        if (last !== null && !Number.isFinite(bound)) return from;
+        for (let index = from; index < to; index += 1) {
+          const number = column.numbers[rows[index] as number] as number;
+          const position = direction * (Number.isNaN(number) ? nullPosition : number);
+          if (position < bound || (position === bound && order.length > 1)) return index;
+        }
+        return to;
+      };
+    }
+
+    return { push, runs, finish: flush };
   }
 
   return { types: null, keepsRows: true, open };

@@ -60,7 +60,10 @@ function compileColumn(expr: Expr, columns: readonly FieldType[]): Expression {
   const type =
     declared.elems.length < column.elems.length ? { ...declared, elems: column.elems } : declared;
   const produces = column.tp === mysqlTypes.null ? "null" : storedTypeOf(column);
-  return typedExpression(type, produces, (row) => row[offset] ?? null, false);
+  return {
+    ...typedExpression(type, produces, (row) => row[offset] ?? null, false),
+    column: offset,
+  };
 }
 
 /** TiDB sends a cast to BINARY with the connection's collation, although it compares the result as bytes. */

@@ -1,7 +1,7 @@
-// A compiled expression. It is compiled once per request, to a closure, so no text of a request becomes code.
+// A compiled expression. It is a closure, so no text of a request becomes code.
 
 import type { EvalType, FieldType } from "../types/field-type.ts";
-import type { Row, Values } from "../types/value.ts";
+import type { Row, Value, Values } from "../types/value.ts";
 
 /** Throws `SqlError`, and adds warnings to the context that it was compiled with. */
 export type Evaluate<Result> = (row: Row) => Result | null;
@@ -10,6 +10,10 @@ export interface Expression {
   readonly type: FieldType;
   /** True for a literal, which can be evaluated once, with an empty row. */
   readonly isConstant: boolean;
+  /** Present for a literal. Unlike `as`, reading it costs no budget and never converts. */
+  readonly literal?: { readonly type: EvalType | "null"; readonly value: Value };
+  /** Present for a column: its offset in the row. */
+  readonly column?: number;
   /** Present for a call. */
   readonly origin?: { readonly signature: string; readonly args: readonly Expression[] };
   /**

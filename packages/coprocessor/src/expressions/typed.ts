@@ -47,6 +47,7 @@ export function typedExpression(
   return {
     type,
     isConstant,
+    ...(isConstant && { literal: { type: produces, value: evaluate([]) } }),
     as: <Type extends EvalType>(wanted: Type) => read(wanted) as Evaluate<Values[Type]>,
   };
 }

@@ -18,6 +18,8 @@ export interface Collation {
   compare(left: Bytes, right: Bytes): number;
   /** Returns the key that an index holds. Keys compare bytewise as their strings do. */
   sortKey(text: Bytes): Bytes;
+  /** Present if the sort key is the string itself, with or without its trailing spaces. */
+  readonly bytewise?: "unpadded" | "padded";
   /** LIKE takes two characters as equal if this is equal. If it is absent, they must be the same. */
   readonly likeKey?: (codePoint: number) => Bytes | number;
 }
@@ -35,6 +37,7 @@ export function trimTrailingSpaces(text: Bytes): Bytes {
 function unpadded(name: string): Collation {
   return {
     name,
+    bytewise: "unpadded",
     compare: compareBytes,
     sortKey: (text) => text,
   };
@@ -43,6 +46,7 @@ function unpadded(name: string): Collation {
 function padded(name: string): Collation {
   return {
     name,
+    bytewise: "padded",
     compare: (left, right) => compareBytes(trimTrailingSpaces(left), trimTrailingSpaces(right)),
     sortKey: trimTrailingSpaces,
   };

@@ -69,6 +69,44 @@ export function decodeDecimal(buffer: Uint8Array, offset: number): Decimal {
   return { units: inversion === 0 ? units : negateInt(units), scale };
 }
 
+const groupLimits = Int32Array.from({ length: wordDigits + 1 }, (_, digits) => 10 ** digits);
+/** Up to this precision, the words before and after the point always fit. */
+const shortPrecisionMax = wordDigits * (wordsMax - 2);
+
+/**
+ * Like `decodeDecimal`, but returns only the units, which are exact if they are a safe integer. Returns
+ * NaN if the decimal has another scale, is malformed, or does not end by `end`.
+ */
+export function decodeShortUnits(
+  buffer: Uint8Array,
+  offset: number,
+  end: number,
+  scale: number,
+): number {
+  if (end - offset < 3 || buffer[offset + 1] !== scale) return Number.NaN;
+  const precision = buffer[offset] as number;
+  if (precision === 0 || precision < scale || precision > shortPrecisionMax) return Number.NaN;
+  let position = offset + 2;
+  const inversion = (buffer[position] as number) < 0x80 ? 0xff : 0;
+  let mask = inversion ^ 0x80;
+  let units = 0;
+  for (let done = 0; done < precision; ) {
+    const digits = groupDigits(done, precision, scale);
+    const groupEnd = position + Math.min((digits + 1) >> 1, 4);
+    if (groupEnd > end) return Number.NaN;
+    let group = 0;
+    for (; position < groupEnd; position += 1) {
+      group = (group << 8) | ((buffer[position] as number) ^ mask);
+      mask = inversion;
+    }
+    const limit = groupLimits[digits] as number;
+    if (group < 0 || group >= limit) return Number.NaN;
+    units = units * limit + group;
+    done += digits;
+  }
+  return inversion === 0 ? units : 0 - units;
+}
+
 /**
  * The form has at most 30 digits after the point. TiDB rounds what it reads to the digits that it shows,
  * so the others are cut if it shows fewer, which avoids rounding twice.

@@ -60,7 +60,7 @@ export class BatchWriter {
 export class BatchReader {
   readonly #bytes: Buffer;
   readonly #view: DataView;
-  #keyStart = 0;
+  keyStart = 0;
   valueStart = 0;
   valueEnd = 0;
   isEndOfRange = false;
@@ -78,14 +78,14 @@ export class BatchReader {
     const valueLength = this.#view.getUint32(at + 4, true);
     this.isEndOfRange = keyLength === endOfRange;
     this.isLong = valueLength >= longValue;
-    this.#keyStart = at + headerBytes;
-    this.valueStart = this.#keyStart + (this.isEndOfRange ? 0 : keyLength);
+    this.keyStart = at + headerBytes;
+    this.valueStart = this.keyStart + (this.isEndOfRange ? 0 : keyLength);
     this.valueEnd = this.valueStart + (valueLength & ~longValue);
     return true;
   }
 
   get key(): Buffer {
-    return this.#bytes.subarray(this.#keyStart, this.valueStart);
+    return this.#bytes.subarray(this.keyStart, this.valueStart);
   }
 
   get value(): Buffer {

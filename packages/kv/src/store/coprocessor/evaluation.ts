@@ -1,20 +1,22 @@
 // Evaluates one request over batches of pairs. It does no IO, so it runs on any thread.
 
 import { getHeapStatistics } from "node:v8";
-import { checkResponseSize, OverBudget, SqlError } from "@sampan/coprocessor";
+import { checkResponseSize, OverBudget, Pairs, pairsMax, SqlError } from "@sampan/coprocessor";
 import { type Env, errorMessage } from "@sampan/env";
 import { RequestType } from "../../proto/coprocessor.ts";
 import { SelectResponse } from "../../proto/tipb.ts";
 import { BatchReader } from "./batch.ts";
-import { type Operation, operationOf } from "./operations.ts";
+import {
+  type Operation,
+  type OperationHost,
+  type OperationRequest,
+  operationOf,
+} from "./operations.ts";
+import type { PlanCache } from "./plan-cache.ts";
 import type { Size } from "./sizes.ts";
 import { createTimeUuids } from "./time-uuid.ts";
 
-export interface Job {
-  readonly tp: bigint;
-  readonly data: Uint8Array;
-  /** The rows of output at which a page ends, or 0 if the client does not read in pages. */
-  readonly pageRows: number;
+export interface Job extends OperationRequest {
   readonly size: Size;
 }
 
@@ -40,11 +42,14 @@ export type Outcome =
   | { readonly type: "busy"; readonly why: "evicted" }
   | { readonly type: "failure"; readonly message: string };
 
-/** A page also ends at this size, so that wide rows need no more memory than narrow ones. */
-const pageBytesMax = 8 * 1024 * 1024;
-const noKey = Buffer.alloc(0);
+/** The evaluations of a thread share it, because each empties it before it returns. */
+const pairs = new Pairs();
 
-class TooSlow extends Error {}
+const externalBytes = (): number => getHeapStatistics().external_memory;
+
+class TooSlow extends Error {
+  override readonly message = "it takes too long";
+}
 
 export type EvaluationEnv = Pick<Env, "clock" | "random">;
 
@@ -55,25 +60,29 @@ export class Evaluation {
   #operation: Operation | null = null;
   #pairs = 0;
   #pairBytes = 0;
+  /** When the current step must end, on the monotonic clock. */
+  #endMs = Number.POSITIVE_INFINITY;
   /** The time spent so far. */
   processMs = 0;
   /** Set once the evaluation has ended. */
   outcome: Outcome | null = null;
 
-  constructor(env: EvaluationEnv, job: Job) {
+  /** All jobs that use one cache of plans must have the same size. */
+  constructor(env: EvaluationEnv, job: Job, plans: PlanCache | null = null) {
     this.#env = env;
     this.#job = job;
     const { clock, random } = env;
     const started = clock.monotonic();
     try {
-      const host = {
+      const host: OperationHost = {
         nowMs: () => clock.now(),
         uuid: createTimeUuids(env),
         random: () => random.fraction(),
         limits: job.size.limits,
-        externalBytes: () => getHeapStatistics().external_memory,
+        externalBytes,
+        checkTime: () => this.#checkTime(),
       };
-      this.#operation = operationOf(job.tp, job.data, host);
+      this.#operation = operationOf(job, host, plans);
     } catch (error) {
       this.outcome = this.#outcomeOf(error);
     }
@@ -89,8 +98,11 @@ export class Evaluation {
     const operation = this.#operation;
     if (operation === null || this.outcome !== null) return this.outcome;
     const started = this.#env.clock.monotonic();
+    const { msMax } = this.#job.size;
+    if (msMax !== null) this.#endMs = started + msMax - this.processMs;
     try {
-      const stop = this.#consume(operation, batch, started);
+      if (started > this.#endMs && batch.length > 0) throw new TooSlow();
+      const stop = this.#consume(operation, batch);
       this.processMs += this.#env.clock.monotonic() - started;
       if (stop === null && !isLast) return null;
       const data = operation.finish(this.processMs);
@@ -98,39 +110,42 @@ export class Evaluation {
       this.outcome = this.#result(data, stop);
     } catch (error) {
       this.outcome = this.#outcomeOf(error);
+    } finally {
+      pairs.reset();
     }
     return this.outcome;
   }
 
   // hot path
   /** Returns null if the batch has run out. */
-  #consume(operation: Operation, batch: Buffer, started: number): Stop | null {
-    const { size, tp } = this.#job;
-    const { msMax } = size;
-    const endMs = msMax === null ? null : started + msMax - this.processMs;
-    const pageRows = tp === RequestType.dag ? this.#job.pageRows : 0;
-    const { readsKeys } = operation;
+  #consume(operation: Operation, batch: Buffer): Stop | null {
+    const { countsRanges } = operation;
     this.#pairBytes += batch.length;
+    pairs.reset(batch);
     for (const reader = new BatchReader(batch); reader.next(); ) {
-      if (reader.isEndOfRange) {
-        operation.endRange();
-        continue;
-      }
-      if (endMs !== null && this.#env.clock.monotonic() > endMs)
-        throw new TooSlow("it takes too long");
-      this.#pairs += 1;
-      const key = readsKeys ? reader.key : noKey;
-      if (!operation.push(key, batch, reader.valueStart, reader.valueEnd)) {
-        return { lastKey: new Uint8Array(reader.key), isComplete: true };
-      }
-      if (
-        pageRows > 0 &&
-        (operation.outputRows >= pageRows || operation.outputBytes >= pageBytesMax)
-      ) {
-        return { lastKey: new Uint8Array(reader.key), isComplete: false };
-      }
+      const { isEndOfRange } = reader;
+      if (!isEndOfRange) pairs.add(reader.keyStart, reader.valueStart, reader.valueEnd);
+      if (isEndOfRange ? !countsRanges : pairs.count < pairsMax) continue;
+      const stop = this.#pushPairs(operation);
+      if (stop !== null) return stop;
+      if (isEndOfRange) operation.endRange();
+      else this.#checkTime();
     }
-    return null;
+    return this.#pushPairs(operation);
+  }
+
+  #pushPairs(operation: Operation): Stop | null {
+    const { count } = pairs;
+    const last = operation.pushPairs(pairs);
+    this.#pairs += Math.min(last + 1, count);
+    pairs.count = 0;
+    if (last === count) return null;
+    return { lastKey: new Uint8Array(pairs.keyAt(last)), isComplete: operation.isComplete };
+  }
+
+  #checkTime(): void {
+    if (this.#endMs !== Number.POSITIVE_INFINITY && this.#env.clock.monotonic() > this.#endMs)
+      throw new TooSlow();
   }
 
   #result(data: Uint8Array, stop: Stop | null): Outcome {

@@ -27,7 +27,7 @@ import { QueryThreads } from "./threads.ts";
 const MiB = 2 ** 20;
 const int = { tp: 8 };
 const string = { tp: 253, collate: -46, flen: -1 };
-const signatures = { HexStrArg: 7021, Right: 7048, Space: 7051 };
+const signatures = { HexStrArg: 7021, Right: 7048, Space: 7051, PlusInt: 203 };
 
 function intOf(value: number): Draft<Expr> {
   const val = Buffer.from("8000000000000000", "hex");
@@ -59,7 +59,17 @@ test("a small request ends as soon as one row is costly", () => {
     return evaluation.push(batch.finish(), true)?.type;
   };
   assert.equal(outcomeOf(projecting([text])), "result");
-  assert.equal(outcomeOf(projecting([text]), 1), "exceeded");
+  // The clock is read after each costly row, but not after each cheap one.
+  assert.equal(outcomeOf(projecting([text]), 1), "result");
+  assert.equal(outcomeOf(projecting([callOf("Right", spaces(4000), intOf(1))]), 1), "exceeded");
+  const sum = {
+    tp: 10000,
+    sig: signatures.PlusInt,
+    children: [intOf(1), intOf(2)],
+    fieldType: int,
+  };
+  assert.equal(outcomeOf(projecting(Array(64).fill(sum))), "result");
+  assert.equal(outcomeOf(projecting(Array(64).fill(sum)), 1), "exceeded");
   assert.equal(outcomeOf(projecting([callOf("HexStrArg", spaces(16 * MiB))])), "exceeded");
   assert.equal(outcomeOf(projecting([text], Array(16_000).fill(0))), "exceeded");
 });

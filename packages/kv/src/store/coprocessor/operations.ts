@@ -2,20 +2,27 @@
 
 import {
   checkResponseSize,
-  createExecution,
   type Execution,
   type Host,
   type Limits,
+  type PageSize,
+  type Pairs,
+  Plan,
   startAnalysis,
+  startExecution,
 } from "@sampan/coprocessor";
 import type { Message } from "../../proto/codec.ts";
 import { RequestType } from "../../proto/coprocessor.ts";
 import * as tipb from "../../proto/tipb.ts";
 import { crc64 } from "../raw/crc64.ts";
+import type { PlanCache } from "./plan-cache.ts";
 
 /** Its methods may throw. */
-export interface Operation extends Omit<Execution, "finish" | "push"> {
-  push(key: Buffer, value: Buffer, start: number, end: number): boolean;
+export interface Operation
+  extends Pick<
+    Execution,
+    "isDescending" | "countsRanges" | "isComplete" | "pushPairs" | "endRange"
+  > {
   finish(elapsedMs: number): Uint8Array;
 }
 
@@ -24,11 +31,31 @@ export interface OperationHost extends Host {
   random(): number;
 }
 
+export interface OperationRequest {
+  readonly tp: bigint;
+  readonly data: Uint8Array;
+  /** The rows of output at which a page ends, or 0 if the client does not read in pages. */
+  readonly pageRows: number;
+}
+
+/** A page also ends at this size, so that wide rows need no more memory than narrow ones. */
+const pageBytesMax = 8 * 1024 * 1024;
+
 /** Throws if the request is malformed or unsupported. */
-export function operationOf(tp: bigint, data: Uint8Array, host: OperationHost): Operation {
-  if (tp === RequestType.dag) return new Dag(decode(tipb.DAGRequest, data), host);
+export function operationOf(
+  { tp, data, pageRows }: OperationRequest,
+  host: OperationHost,
+  plans: PlanCache | null,
+): Operation {
+  if (tp === RequestType.dag)
+    return new Dag(
+      data,
+      host,
+      pageRows > 0 ? { rows: pageRows, bytes: pageBytesMax } : null,
+      plans,
+    );
   if (tp === RequestType.analyze) return analyze(decode(tipb.AnalyzeReq, data), host);
-  if (tp === RequestType.checksum) return checksum(decode(tipb.ChecksumRequest, data));
+  if (tp === RequestType.checksum) return checksum(decode(tipb.ChecksumRequest, data), host);
   throw new Error(`Sampan does not support coprocessor requests of type ${tp}`);
 }
 
@@ -40,29 +67,40 @@ function decode<Value>(message: Message<Value>, data: Uint8Array): Value {
 
 const littleEndian = 0;
 
+function compile(data: Uint8Array, host: Host): Plan {
+  const request = decode(tipb.DAGRequest, data);
+  // Chunks are written in little-endian order. Other clients get rows, which the response tells them.
+  const isNative = (request.chunkMemoryLayout?.endian ?? littleEndian) === littleEndian;
+  return new Plan(isNative ? request : { ...request, encodeType: 0 }, host);
+}
+
 class Dag implements Operation {
+  readonly #plans: PlanCache | null;
+  readonly #key: string | null;
+  readonly #plan: Plan;
   readonly #execution: Execution;
   readonly isDescending: boolean;
-  readonly readsKeys: boolean;
+  readonly countsRanges: boolean;
 
-  constructor(request: tipb.DAGRequest, host: Host) {
-    // Chunks are written in little-endian order. Other clients get rows, which the response tells them.
-    const isNative = (request.chunkMemoryLayout?.endian ?? littleEndian) === littleEndian;
-    this.#execution = createExecution(isNative ? request : { ...request, encodeType: 0 }, host);
+  constructor(data: Uint8Array, host: Host, page: PageSize | null, plans: PlanCache | null) {
+    this.#plans = plans;
+    this.#key = plans?.keyOf(data) ?? null;
+    // A plan refers to its request's bytes, which would keep a whole frame of requests in the cache.
+    this.#plan =
+      this.#key === null
+        ? compile(data, host)
+        : (plans?.take(this.#key) ?? compile(new Uint8Array(data), host));
+    this.#execution = startExecution(this.#plan, host, page);
     this.isDescending = this.#execution.isDescending;
-    this.readsKeys = this.#execution.readsKeys;
+    this.countsRanges = this.#execution.countsRanges;
   }
 
-  get outputRows(): number {
-    return this.#execution.outputRows;
+  get isComplete(): boolean {
+    return this.#execution.isComplete;
   }
 
-  get outputBytes(): number {
-    return this.#execution.outputBytes;
-  }
-
-  push(key: Buffer, value: Buffer, start: number, end: number): boolean {
-    return this.#execution.push(key, value, start, end);
+  pushPairs(pairs: Pairs): number {
+    return this.#execution.pushPairs(pairs);
   }
 
   endRange(): void {
@@ -71,7 +109,7 @@ class Dag implements Operation {
 
   finish(elapsedMs: number): Uint8Array {
     const result = this.#execution.finish();
-    return tipb.SelectResponse.encode({
+    const data = tipb.SelectResponse.encode({
       chunks: result.chunks.map((rowsData) => ({ rowsData })),
       encodeType: result.encodeType,
       warnings: result.warnings.map(({ code, message }) => ({ code, msg: message })),
@@ -84,26 +122,43 @@ class Dag implements Operation {
         numIterations: BigInt(numIterations),
       })),
     });
+    // The chunks lie in the plan's buffers, so no other request may have it before they are encoded.
+    if (this.#key !== null) this.#plans?.put(this.#key, this.#plan);
+    return data;
   }
 }
 
-/** The fields of an operation that reads every pair and has one result. */
-const wholeScan = {
-  isDescending: false,
-  readsKeys: true,
-  outputRows: 0,
-  outputBytes: 0,
-  endRange: () => undefined,
-};
+/** The key is a view of the batch, and the value is the part of `value` from `start` to `end`. */
+type PushPair = (key: Buffer, value: Buffer, start: number, end: number) => void;
+
+/** An operation that reads every pair and has one result. */
+function wholeScan(
+  host: Host,
+  { push, finish }: { push: PushPair; finish(): Uint8Array },
+): Operation {
+  return {
+    isDescending: false,
+    countsRanges: false,
+    isComplete: false,
+    pushPairs(pairs) {
+      const { bytes, count, valueEnds, valueStarts } = pairs;
+      for (let row = 0; row < count; row += 1) {
+        host.checkTime?.();
+        push(pairs.keyAt(row), bytes, valueStarts[row] as number, valueEnds[row] as number);
+      }
+      return count;
+    },
+    endRange: () => undefined,
+    finish,
+  };
+}
 
 function analyze(request: tipb.AnalyzeReq, host: OperationHost): Operation {
   const collector = startAnalysis(request, host, host.random);
-  return {
-    ...wholeScan,
+  return wholeScan(host, {
     push(key, value, start, end) {
       collector.push(key, value, start, end);
       checkResponseSize(collector.sampleBytes, host.limits);
-      return true;
     },
     finish() {
       const { columnsResp, indexResp } = collector.finish();
@@ -111,21 +166,20 @@ function analyze(request: tipb.AnalyzeReq, host: OperationHost): Operation {
       if (indexResp === null) return tipb.AnalyzeColumnsResp.encode(columnsResp);
       return tipb.AnalyzeMixedResp.encode({ columnsResp, indexResp });
     },
-  };
+  });
 }
 
 const crc64Xor = 0;
 const noPrefix = Buffer.alloc(0);
 
 /** A restore gives a table a new ID. The rule makes its keys count with the prefix that they had. */
-function checksum({ algorithm, rule }: tipb.ChecksumRequest): Operation {
+function checksum({ algorithm, rule }: tipb.ChecksumRequest, host: Host): Operation {
   if (algorithm !== crc64Xor) throw new Error(`the checksum algorithm ${algorithm} is unknown`);
   const { newPrefix, oldPrefix } = rule ?? { newPrefix: noPrefix, oldPrefix: noPrefix };
   let sum = 0n;
   let pairs = 0;
   let bytes = 0;
-  return {
-    ...wholeScan,
+  return wholeScan(host, {
     push(key, value, start, end) {
       if (!key.subarray(0, newPrefix.length).equals(newPrefix)) {
         throw new Error(
@@ -136,7 +190,6 @@ function checksum({ algorithm, rule }: tipb.ChecksumRequest): Operation {
       sum ^= crc64([oldPrefix, suffix, value.subarray(start, end)]);
       pairs += 1;
       bytes += oldPrefix.length + suffix.length + end - start;
-      return true;
     },
     finish: () => {
       return tipb.ChecksumResponse.encode({
@@ -145,5 +198,5 @@ function checksum({ algorithm, rule }: tipb.ChecksumRequest): Operation {
         totalBytes: BigInt(bytes),
       });
     },
-  };
+  });
 }
