@@ -18,17 +18,6 @@ constexpr auto kCachedFillMax = std::chrono::milliseconds(1);
 constexpr auto kCachedCountMax = std::chrono::microseconds(200);
 constexpr size_t kRowsPerClockReading = 16;
 
-Failure Malformed(ByteView key) {
-  static const char digits[] = "0123456789abcdef";
-  std::string message = "the record ";
-  for (size_t index = 0; index < key.length; index++) {
-    const uint8_t byte = static_cast<uint8_t>(key.data[index]);
-    message += digits[byte >> 4];
-    message += digits[byte & 15];
-  }
-  return Failure(Code::kCorrupt, message + " of the write family is malformed");
-}
-
 }  // namespace
 
 Cursor::Cursor(std::shared_ptr<Database> database, std::shared_ptr<Snapshot> snapshot,
@@ -177,7 +166,7 @@ Filled Cursor::WalkVisible(Writer* writer, ReadTier tier) {
     }
     if (step == VisibleVersions::Step::kMalformed) {
       if (writer->Rows() > 0) break;
-      filled.failure = Malformed(key);
+      filled.failure = MalformedRecord(key);
       return filled;
     }
     if (step == VisibleVersions::Step::kRow && !PutVisible(writer, &filled)) break;

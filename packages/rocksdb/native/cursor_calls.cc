@@ -1,11 +1,13 @@
-// The JavaScript functions that open, position and read cursors.
+// The JavaScript functions that open, position and read cursors, and that read visible rows.
 
 #include "cursor.h"
 
+#include <algorithm>
 #include <cstring>
 #include <utility>
 
 #include "javascript.h"
+#include "visible_read.h"
 
 namespace sampan {
 
@@ -171,12 +173,102 @@ napi_value CloseCursor(napi_env env, napi_callback_info info) {
   return nullptr;
 }
 
+// The arguments 0 to 5 of a read of visible rows: database, snapshot or null, the column families of
+// the write records and of the long values, request (visible_read.h), and the request's length.
+struct VisibleCall {
+  explicit VisibleCall(Arguments* arguments) : database(arguments->Object<Database>(0)) {
+    if (!arguments->Ok()) return;
+    if (!arguments->IsNull(1)) snapshot = arguments->Object<Snapshot>(1);
+    writes = arguments->Family(2, *database);
+    values = arguments->Family(3, *database);
+    uint8_t* data = nullptr;
+    arguments->Bytes(4, &data, &request.length);
+    request.data = reinterpret_cast<const char*>(data);
+    request.length = std::min<size_t>(request.length, arguments->Number(5));
+  }
+
+  VisibleSource Source(ReadTier tier) const {
+    const ReadView view = snapshot == nullptr ? ReadView() : snapshot->View();
+    return {&database->Rocks(), writes, values, view, tier};
+  }
+
+  std::shared_ptr<Database> database;
+  std::shared_ptr<Snapshot> snapshot;
+  size_t writes = 0;
+  size_t values = 0;
+  // Valid only during the call.
+  ByteView request;
+};
+
+// readVisibleCached(…, page): true if `page` was filled, or undefined if a thread must do that.
+napi_value ReadVisibleCached(napi_env env, napi_callback_info info) {
+  Arguments arguments(env, info);
+  const VisibleCall call(&arguments);
+  Page page;
+  arguments.Bytes(6, &page.data, &page.bytes);
+  if (!arguments.Ok()) return nullptr;
+  if (const Failure closed = call.database->Usable()) return Throw(env, *call.database, closed);
+  const Filled filled = ReadVisible(call.Source(ReadTier::kCached), call.request, page);
+  if (filled.needed > 0 || filled.failure.code == Code::kIncomplete) return nullptr;
+  if (filled.failure) return Throw(env, *call.database, filled.failure);
+  napi_value result = nullptr;
+  napi_get_boolean(env, true, &result);
+  return result;
+}
+
+class VisibleFilled : public Answer {
+ public:
+  // Read thread. The page grows if its first row needs that.
+  VisibleFilled(napi_deferred deferred, const VisibleSource& source, ByteView request, size_t bytes)
+      : deferred_(deferred) {
+    for (; bytes > 0; bytes = filled_.needed) {
+      page_.reset(new uint8_t[bytes]);
+      filled_ = ReadVisible(source, request, {page_.get(), bytes, 0});
+    }
+  }
+
+  void Settle(napi_env env, const Answers& answers) override {
+    napi_value page = nullptr;
+    Failure failure = filled_.failure;
+    if (!failure) failure = NewBuffer(env, reinterpret_cast<char*>(page_.get()), filled_.bytes, &page);
+    if (failure) {
+      answers.Reject(env, deferred_, failure);
+    } else {
+      answers.Resolve(env, deferred_, page);
+    }
+  }
+
+ private:
+  const napi_deferred deferred_;
+  std::unique_ptr<uint8_t[]> page_;
+  Filled filled_;
+};
+
+// readVisible(…, pageBytes): Promise<Buffer>, the page. A null snapshot takes a new one.
+napi_value ReadVisibleFull(napi_env env, napi_callback_info info) {
+  Arguments arguments(env, info);
+  VisibleCall call(&arguments);
+  const size_t bytes = std::max<size_t>(1, arguments.Number(6));
+  if (!arguments.Ok()) return nullptr;
+  if (const Failure closed = call.database->Usable()) return Throw(env, *call.database, closed);
+  if (call.snapshot == nullptr) call.snapshot = std::make_shared<Snapshot>(call.database);
+  std::string request(call.request.data, call.request.length);
+  return Promised(env, call.database,
+                  [call, request = std::move(request), bytes](napi_deferred deferred) {
+                    return std::make_unique<VisibleFilled>(deferred, call.Source(ReadTier::kFull),
+                                                           ByteView{request.data(), request.size()},
+                                                           bytes);
+                  });
+}
+
 }  // namespace
 
 const std::vector<Call> cursor_calls = {
     {"openCursor", OpenCursor},   {"aimCursor", AimCursor},   {"countCursor", CountCursor},
     {"seekCursor", SeekCursor},   {"fillCached", FillCached}, {"fill", FillFull},
     {"closeCursor", CloseCursor},
+    {"readVisibleCached", ReadVisibleCached},
+    {"readVisible", ReadVisibleFull},
 };
 
 }  // namespace sampan

@@ -7,19 +7,17 @@ namespace sampan {
 
 namespace {
 
-constexpr size_t kTimestampBytes = 8;
 constexpr char kDataPrefix = 'z';
 constexpr size_t kGroupBytes = 8;
 constexpr size_t kEncodedGroupBytes = kGroupBytes + 1;
 constexpr size_t kDataKeyBytesMin = 1 + kEncodedGroupBytes;
 constexpr uint8_t kMarkerFull = 0xff;
-// How many versions of a key are skipped with Next before a seek is cheaper.
-constexpr int kRowsPassedMax = 8;
 
 enum WriteType : uint8_t { kPut = 'P', kDelete = 'D', kLock = 'L', kRollback = 'R' };
 constexpr uint8_t kShortValue = 'v';
 constexpr uint8_t kOverlappedRollback = 'R';
 constexpr uint8_t kGcFence = 'F';
+constexpr uint8_t kLastChange = 'l';
 
 uint8_t At(ByteView bytes, size_t index) { return static_cast<uint8_t>(bytes.data[index]); }
 
@@ -71,6 +69,9 @@ struct Record {
   ByteView short_value;
   // The eight-byte GC fence, or null.
   const char* fence = nullptr;
+  // The eight-byte timestamp of the last put or delete, or null. A varint follows it: the number of
+  // versions up to there.
+  const char* last_change = nullptr;
 };
 
 bool ReadFields(ByteView bytes, size_t from, Record* record) {
@@ -94,6 +95,9 @@ bool ReadFields(ByteView bytes, size_t from, Record* record) {
         record->fence = bytes.data + at + 1;
         at += 1 + kTimestampBytes;
         break;
+      case kLastChange:
+        if (bytes.length - at - 1 > kTimestampBytes) record->last_change = bytes.data + at + 1;
+        return true;
       // Reads need neither the later fields nor unknown ones.
       default:
         return true;
@@ -111,35 +115,98 @@ bool ReadRecord(ByteView bytes, Record* record) {
   return is_known && at > 0 && ReadFields(bytes, at, record);
 }
 
+bool IsZero(const char* timestamp) {
+  static const char zero[kTimestampBytes] = {};
+  return std::memcmp(timestamp, zero, kTimestampBytes) == 0;
+}
+
 // The GC fence is the commit_ts of the version that followed this record. If that commit is visible
 // to the reader but this record is the newest found, both were garbage-collected before this record
 // was rewritten, so it is stale.
 bool IsFenced(const char* fence, const std::string& read_ts) {
-  static const char zero[kTimestampBytes] = {};
-  return fence != nullptr && std::memcmp(fence, zero, kTimestampBytes) != 0 &&
+  return fence != nullptr && !IsZero(fence) &&
          std::memcmp(fence, read_ts.data(), kTimestampBytes) <= 0;
 }
 
+enum class Visibility { kValue, kNone, kOlder };
+
+Visibility VisibilityOf(const Record& record, const std::string& read_ts) {
+  if (IsFenced(record.fence, read_ts) || record.type == kDelete) return Visibility::kNone;
+  if (record.type == kPut) return Visibility::kValue;
+  // This hint says that the key had no value before the record.
+  const char* hint = record.last_change;
+  const bool is_first = hint != nullptr && IsZero(hint) && hint[kTimestampBytes] != 0;
+  return is_first ? Visibility::kNone : Visibility::kOlder;
+}
+
 }  // namespace
+
+void EncodeDataKey(ByteView user_key, std::string* data_key) {
+  const size_t groups = user_key.length / kGroupBytes + 1;
+  data_key->assign(1 + groups * kEncodedGroupBytes, '\0');
+  char* at = data_key->data();
+  *at++ = kDataPrefix;
+  for (size_t group = 0; group < groups; group++, at += kEncodedGroupBytes) {
+    const size_t used = std::min(kGroupBytes, user_key.length - group * kGroupBytes);
+    if (used > 0) std::memcpy(at, user_key.data + group * kGroupBytes, used);
+    at[kGroupBytes] = static_cast<char>(kMarkerFull - (kGroupBytes - used));
+  }
+}
+
+bool DecodeDataKey(const std::string& data_key, std::string* user_key) {
+  return data_key.size() >= kDataKeyBytesMin &&
+         DecodeUserKey({data_key.data(), data_key.size()}, 0, user_key);
+}
+
+std::string DataKeysEnd() { return std::string(1, kDataPrefix + 1); }
+
+std::string Hex(ByteView bytes) {
+  static const char digits[] = "0123456789abcdef";
+  std::string text;
+  for (size_t index = 0; index < bytes.length; index++) {
+    text += digits[At(bytes, index) >> 4];
+    text += digits[At(bytes, index) & 15];
+  }
+  return text;
+}
+
+Failure MalformedRecord(ByteView key) {
+  return Failure(Code::kCorrupt, "the record " + Hex(key) + " of the write family is malformed");
+}
 
 void VisibleVersions::Begin(const std::string& read_ts) {
   read_ts_ = read_ts;
   inverted_read_ts_ = read_ts;
   for (char& byte : inverted_read_ts_) byte = static_cast<char>(~byte);
+  Restart();
+}
+
+void VisibleVersions::Restart() {
   data_key_.clear();
+  last_change_.clear();
   groups_read_ = 0;
   decided_ = false;
   passed_ = 0;
 }
 
+bool VisibleVersions::IsNewer(ByteView key) const {
+  const char* version = key.data + key.length - kTimestampBytes;
+  return std::memcmp(version, inverted_read_ts_.data(), kTimestampBytes) < 0;
+}
+
+// A malformed record decides too, so that Look reports it.
+bool VisibleVersions::Decides(ByteView bytes) const {
+  Record record;
+  return !ReadRecord(bytes, &record) || VisibilityOf(record, read_ts_) != Visibility::kOlder;
+}
+
 VisibleVersions::Step VisibleVersions::Look(ByteView key, ByteView record) {
+  last_change_.clear();
   if (key.length < kDataKeyBytesMin + kTimestampBytes) return Step::kMalformed;
   const ByteView data_key = {key.data, key.length - kTimestampBytes};
   SetKey(data_key);
-  if (decided_) return Pass();
-  const char* version = key.data + data_key.length;
-  if (std::memcmp(version, inverted_read_ts_.data(), kTimestampBytes) < 0) return Pass();
-  return Decide(record);
+  if (decided_ || IsNewer(key)) return Pass();
+  return Decide(key.data + data_key.length, record);
 }
 
 // Resets the per-key state if the key has changed.
@@ -154,13 +221,25 @@ void VisibleVersions::SetKey(ByteView data_key) {
   passed_ = 0;
 }
 
-VisibleVersions::Step VisibleVersions::Decide(ByteView bytes) {
+VisibleVersions::Step VisibleVersions::Decide(const char* version, ByteView bytes) {
   Record record;
   if (!ReadRecord(bytes, &record)) return Step::kMalformed;
-  const bool is_fenced = IsFenced(record.fence, read_ts_);
-  if (!is_fenced && (record.type == kLock || record.type == kRollback)) return Step::kNext;
+  const Visibility visibility = VisibilityOf(record, read_ts_);
+  if (visibility == Visibility::kOlder) {
+    // A varint's first byte exceeds the limit exactly if its value does.
+    const char* hint = record.last_change;
+    if (hint == nullptr || static_cast<uint8_t>(hint[kTimestampBytes]) <= kRowsPassedMax) {
+      return Step::kNext;
+    }
+    last_change_.assign(hint, kTimestampBytes);
+    for (char& byte : last_change_) byte = static_cast<char>(~byte);
+    // Even a wrong hint must not lead backwards.
+    if (std::memcmp(last_change_.data(), version, kTimestampBytes) > 0) return Step::kSeek;
+    last_change_.clear();
+    return Step::kNext;
+  }
   passed_ = 0;
-  if (is_fenced || record.type == kDelete) {
+  if (visibility == Visibility::kNone) {
     decided_ = true;
     return Step::kNext;
   }
@@ -188,7 +267,7 @@ VisibleVersions::Step VisibleVersions::Pass() {
 }
 
 std::string VisibleVersions::Target() const {
-  if (!decided_) return data_key_ + inverted_read_ts_;
+  if (!decided_) return data_key_ + (last_change_.empty() ? inverted_read_ts_ : last_change_);
   return data_key_ + std::string(kTimestampBytes + 1, static_cast<char>(0xff));
 }
 

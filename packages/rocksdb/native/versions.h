@@ -11,6 +11,8 @@
 #include <cstdint>
 #include <string>
 
+#include "failure.h"
+
 namespace sampan {
 
 // A non-owning view of bytes.
@@ -18,6 +20,20 @@ struct ByteView {
   const char* data = nullptr;
   size_t length = 0;
 };
+
+constexpr size_t kTimestampBytes = 8;
+// How many versions of a key are stepped over before a seek is cheaper.
+constexpr int kRowsPassedMax = 8;
+
+// Sets `data_key` to the common prefix of the versions of `user_key`.
+void EncodeDataKey(ByteView user_key, std::string* data_key);
+// Returns false if the data key is malformed.
+bool DecodeDataKey(const std::string& data_key, std::string* user_key);
+// Returns a key above all data keys.
+std::string DataKeysEnd();
+
+std::string Hex(ByteView bytes);
+Failure MalformedRecord(ByteView key);
 
 class VisibleVersions {
  public:
@@ -37,6 +53,13 @@ class VisibleVersions {
   // Resets the state for a new scan.
   void Begin(const std::string& read_ts);
 
+  // Like Begin, with the same timestamp.
+  void Restart();
+
+  // For a scan that meets a key's versions oldest first, and passes the deciding one to Look.
+  bool IsNewer(ByteView key) const;
+  bool Decides(ByteView record) const;
+
   // Examines a row of the write column family. The views below refer to that row.
   Step Look(ByteView key, ByteView record);
 
@@ -50,13 +73,19 @@ class VisibleVersions {
   void Took() { decided_ = true; }
 
   // The seek target after kSeek or an interrupted scan: past all versions of the last examined key
-  // if it is decided, and otherwise its newest version at or below the timestamp.
+  // if it is decided, and otherwise its last change if a record has named that, or else its newest
+  // version at or below the timestamp.
   std::string Target() const;
   bool HasLooked() const { return !data_key_.empty(); }
+  // The last examined key, and whether its result is known.
+  const std::string& DataKey() const { return data_key_; }
+  bool IsDecided() const { return decided_; }
+  // The suffix of the first version that a key may show.
+  const std::string& InvertedReadTs() const { return inverted_read_ts_; }
 
  private:
   void SetKey(ByteView data_key);
-  Step Decide(ByteView record);
+  Step Decide(const char* version, ByteView record);
   Step Pass();
 
   std::string read_ts_;
@@ -67,6 +96,8 @@ class VisibleVersions {
   // shares with the previous key, never including its last.
   size_t groups_read_ = 0;
   uint8_t inverted_start_[8] = {};
+  // The inverted timestamp of the last change, if the last examined record has named it.
+  std::string last_change_;
   ByteView value_;
   bool is_short_ = false;
   bool decided_ = false;

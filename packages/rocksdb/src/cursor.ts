@@ -24,14 +24,6 @@ export interface Latin1Rows {
   readonly longs: boolean[];
 }
 
-/** Rows in the format of native/cursor.h, as a view that the cursor's next call overwrites. */
-export interface RowPage {
-  readonly bytes: Buffer;
-  readonly rows: number;
-  /** True if `Cursor.isLong` holds for any row. */
-  readonly hasLongValues: boolean;
-}
-
 /** How keys are joined into one string. `separator` must be ASCII. */
 export interface Joining {
   /** The number of bytes to remove from the start of each key. */
@@ -136,15 +128,11 @@ export class Cursor {
    * retried.
    */
   next(): boolean | Promise<boolean> {
-    return this.#advance(false);
-  }
-
-  #advance(isBackground: boolean): boolean | Promise<boolean> {
     // After the database is closed, do not return rows even from a filled page.
     if (this.#next < this.#filled && !this.#deps.database.isClosed) return this.#step();
     if (this.#state === "ended") return false;
     this.#checkOpen();
-    return this.#fill(isBackground);
+    return this.#fill();
   }
 
   /**
@@ -155,16 +143,6 @@ export class Cursor {
     const more = this.next();
     if (typeof more === "boolean") return more && this.#appendLatin1(rows);
     return more.then((isRow) => isRow && this.#appendLatin1(rows));
-  }
-
-  /**
-   * Like `nextLatin1`, but returns the rows as they are in the page, or null at the end. With
-   * `isBackground`, even cached rows are read on a read thread.
-   */
-  nextPage(isBackground: boolean): RowPage | null | Promise<RowPage | null> {
-    const more = this.#advance(isBackground);
-    if (typeof more === "boolean") return more ? this.#restOfPage() : null;
-    return more.then((isRow) => (isRow ? this.#restOfPage() : null));
   }
 
   /** Like `nextLatin1`, but appends the joined keys of a cursor that was aimed with `joining`. */
@@ -309,17 +287,6 @@ export class Cursor {
     }
   }
 
-  #restOfPage(): RowPage {
-    const start = this.#keyStart - rowHeaderBytes;
-    let hasLongValues = this.#isLong;
-    let rows = 1;
-    for (; this.#next < this.#filled; rows++) {
-      this.#step();
-      hasLongValues ||= this.#isLong;
-    }
-    return { bytes: this.#page.buffer.subarray(start, this.#next), rows, hasLongValues };
-  }
-
   /** Appends all keys of the page. */
   #appendJoined(joined: JoinedKeys): true {
     const { buffer, words } = this.#page;
@@ -355,11 +322,11 @@ export class Cursor {
       throw createError("invalid", "the cursor has a read in progress");
   }
 
-  #fill(isBackground = false): boolean | Promise<boolean> {
+  #fill(): boolean | Promise<boolean> {
     const { rowsMax: most, pageBytes } = fillings[this.#filling] ?? fillings[0];
     const rowsMax = Math.max(1, Math.min(most, this.#rowsAhead()));
     this.#reserve(pageBytes);
-    if (isBackground || this.#hasCounted) return this.#fillFromDisk(rowsMax);
+    if (this.#hasCounted) return this.#fillFromDisk(rowsMax);
     const filled = this.#deps.native.fillCached(this.#handle, this.#page.buffer, rowsMax);
     return filled === undefined ? this.#fillFromDisk(rowsMax) : this.#accept(filled);
   }

@@ -14,6 +14,7 @@ import {
 import { packedBytes, packInto, unpack } from "./packed.ts";
 import { PagePool } from "./pages.ts";
 import { Snapshot } from "./snapshot.ts";
+import { packRead, readBytes, unpackPage, type VisiblePage, type VisibleRead } from "./visible.ts";
 
 /** The size of the buffer that carries a cached read's keys in and, if they fit, its values out. */
 const scratchBytes = 64 * 1024;
@@ -198,6 +199,32 @@ export class Database {
     const row = Buffer.from(scratch.subarray(0, got));
     const valueStart = keyLengthBytes + (this.#scratchUint32[0] ?? 0);
     return { key: row.subarray(keyLengthBytes, valueStart), value: row.subarray(valueStart) };
+  }
+
+  /**
+   * Reads one page of the rows that are visible at a timestamp, from TiKV's column families `write`
+   * and `default`. A page that is returned without a promise lies in `memory`. A promised one has its
+   * own buffer, which is larger than `memory` only if its single row is.
+   */
+  readVisible(
+    read: VisibleRead,
+    snapshot: Snapshot | null,
+    memory: Buffer,
+  ): VisiblePage | Promise<VisiblePage> {
+    const native = this.#native;
+    const at = this.#snapshotHandle(snapshot);
+    const writes = this.#familyIndex("write");
+    const values = this.#familyIndex("default");
+    const bytes = readBytes(read);
+    const request = bytes <= scratchBytes ? this.#scratch : Buffer.allocUnsafe(bytes);
+    packRead(request, read);
+    const isCached =
+      !read.isBackground &&
+      native.readVisibleCached(this.#handle, at, writes, values, request, bytes, memory);
+    if (isCached) return unpackPage(memory);
+    return native
+      .readVisible(this.#handle, at, writes, values, request, bytes, memory.length)
+      .then(unpackPage);
   }
 
   /**

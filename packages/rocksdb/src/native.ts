@@ -67,6 +67,9 @@ export interface Native {
   snapshot(database: DatabaseHandle, fillCache: boolean): SnapshotHandle;
   releaseSnapshot(snapshot: SnapshotHandle): void;
 
+  readVisibleCached(...args: [...VisibleCall, page: Buffer]): true | undefined;
+  readVisible(...args: [...VisibleCall, pageBytes: number]): Promise<Buffer>;
+
   openCursor(
     ...args: [
       ...ReadTarget,
@@ -116,6 +119,14 @@ export interface Native {
 
 type FamilyRange = [database: DatabaseHandle, family: number, lower: Uint8Array, upper: Uint8Array];
 type ReadTarget = [database: DatabaseHandle, family: number, snapshot: SnapshotHandle | null];
+type VisibleCall = [
+  database: DatabaseHandle,
+  snapshot: SnapshotHandle | null,
+  writes: number,
+  values: number,
+  request: Buffer,
+  requestBytes: number,
+];
 
 /** The exports of load.mjs. */
 interface Loader {

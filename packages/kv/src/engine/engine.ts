@@ -57,6 +57,18 @@ export interface Engine {
   iterateVisible?(options: VisibleOptions, snapshot?: EngineSnapshot): VisibleIterator;
 
   /**
+   * Reads one page of the rows that are visible at a timestamp, with their long values. It keeps no
+   * state: the caller continues with the ranges that the page leaves. A page that is returned without
+   * a promise may lie in `memory`, and only a page with a single row is larger than that. An engine
+   * implements this only if it is faster than core's scans over `iterate`; the rows are the same.
+   */
+  readVisible?(
+    read: VisibleRead,
+    snapshot: EngineSnapshot | null,
+    memory: Buffer,
+  ): Maybe<VisiblePage>;
+
+  /**
    * Returns a reader for one pass over much data. Its reads of the latest state do not fill the
    * engine's cache. An engine without a cache does not implement this.
    */
@@ -81,7 +93,10 @@ export interface Engine {
 }
 
 /** The read-only part of an engine. */
-export type EngineReader = Pick<Engine, "first" | "get" | "getMany" | "iterate" | "snapshot">;
+export type EngineReader = Pick<
+  Engine,
+  "first" | "get" | "getMany" | "iterate" | "readVisible" | "snapshot"
+>;
 
 /** The reads that scans and value lookups need. */
 export type RowReader = Pick<Engine, "get" | "getMany" | "iterate" | "iterateVisible">;
@@ -110,6 +125,45 @@ export interface IterateOptions {
   readonly snapshot: EngineSnapshot | null;
   /** Returns empty values. */
   readonly keysOnly?: boolean;
+}
+
+/** The user keys [start, end), where a null `end` is no bound, or a single user key. */
+export type ReadRange =
+  | { readonly start: Uint8Array; readonly end: Uint8Array | null }
+  | Uint8Array;
+
+export interface VisibleRead {
+  readonly readTs: bigint;
+  /** At least one. They are read in this order, and may overlap or be empty. */
+  readonly ranges: readonly ReadRange[];
+  /** Reads each range from its last key to its first. */
+  readonly reverse: boolean;
+  /** Returns empty values. */
+  readonly keysOnly: boolean;
+  /** Appends the commit timestamp to each value, as eight big-endian bytes. */
+  readonly withCommitTs: boolean;
+  /** The page ends once it has this many entries. Only the end of a range may come on top. */
+  readonly entriesMax: number;
+  /** Reads even cached rows on another thread. */
+  readonly isBackground: boolean;
+}
+
+/** A page may end early, even without an entry, but it always has `rangesDone` or `passed`. */
+export interface VisiblePage extends RowPage {
+  /** The number of ranges that were read to their end. */
+  readonly rangesDone: number;
+  /** The last key that was passed in the range after those, or null. It may lie in `memory`. */
+  readonly passed: Buffer | null;
+}
+
+/**
+ * Entries in one buffer. A row is the lengths of its key and its value (u32, little-endian), the key,
+ * the value, and padding to a multiple of four bytes. The end of a range is the lengths 0xffffffff and 0.
+ */
+export interface RowPage {
+  readonly bytes: Buffer;
+  /** The number of rows and ends of ranges. */
+  readonly entries: number;
 }
 
 export interface VisibleOptions {
@@ -176,11 +230,6 @@ export interface VisibleIterator {
   readonly isLong: boolean;
   /** Appends all buffered rows, at least one. Returns false at the end. */
   nextLatin1(rows: Latin1Rows): Maybe<boolean>;
-  /**
-   * Returns all buffered rows, at least one, or null at the end. With `isBackground`, even cached rows
-   * are read on another thread.
-   */
-  nextPage(isBackground: boolean): Maybe<RowPage | null>;
   /** Like `nextLatin1`, but appends only the keys to `joined`. */
   nextJoined(joined: JoinedKeys): Maybe<boolean>;
   /** Continues counting without blocking for long. At the end it adds nothing and returns false. */
@@ -191,17 +240,6 @@ export interface VisibleIterator {
    */
   aim(options: VisibleOptions): void;
   close(): void;
-}
-
-/**
- * Rows in a buffer that the iterator's next call overwrites. Each is the lengths of its key and its
- * value (u32, little-endian), the key, the value, and padding to a multiple of four bytes. The top bit
- * of a value's length is `VisibleIterator.isLong`.
- */
-export interface RowPage {
-  readonly bytes: Buffer;
-  readonly rows: number;
-  readonly hasLongValues: boolean;
 }
 
 /** Rows as latin1 strings. A row has the same index in all three arrays. */

@@ -22,6 +22,7 @@ import {
   type RowReader,
   type VisibleIterator,
   type VisibleOptions,
+  type VisibleRead,
   type WriteBatch,
 } from "./engine.ts";
 import { type ReclaimOptions, SpaceReclaimer } from "./space-reclaimer.ts";
@@ -134,6 +135,10 @@ class RocksEngine implements DiskEngine {
     const cursor = this.#database.iterate("write", { ...options, reverse: false, snapshot });
     if (options.joining !== undefined || options.counting !== undefined) cursor.aim(options);
     return cursor;
+  }
+
+  readVisible(read: VisibleRead, snapshot: EngineSnapshot | null, memory: Buffer) {
+    return this.#database.readVisible(read, snapshot as Snapshot | null, memory);
   }
 
   bulkReader(): RowReader {

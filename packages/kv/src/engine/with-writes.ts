@@ -11,6 +11,7 @@ export function withWrites(engine: Engine, write: Engine["write"]): Engine {
     snapshot: () => engine.snapshot(),
     iterate: (family, options) => engine.iterate(family, options),
     ...(engine.iterateVisible && { iterateVisible: engine.iterateVisible.bind(engine) }),
+    ...(engine.readVisible && { readVisible: engine.readVisible.bind(engine) }),
     ...(engine.bulkReader && { bulkReader: engine.bulkReader.bind(engine) }),
     ...(engine.approximateSize && { approximateSize: engine.approximateSize.bind(engine) }),
     checkpoint: (directory) => engine.checkpoint(directory),

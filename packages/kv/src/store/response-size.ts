@@ -1,6 +1,8 @@
 // hot path
 // Estimates a response's memory, closely enough to bound it: keys, values and an overhead per row.
 
+import { Encoded } from "../proto/encoded.ts";
+
 /** The overhead of one object and two buffers. */
 const rowBytes = 300;
 
@@ -22,6 +24,9 @@ interface Reply {
 }
 
 export function responseBytes(response: Reply): number {
+  if (response instanceof Encoded) {
+    return response.chunks.reduce((bytes, chunk) => bytes + chunk.length, rowBytes);
+  }
   const rows = response.pairs ?? response.kvs ?? response.locks ?? response.results;
   let bytes = (response.value ?? response.data)?.length ?? 0;
   if (response.batchResponses !== undefined) {

@@ -1,5 +1,6 @@
 // RawKV requests, which use no transactions.
 
+import { orEncoded } from "../encoded.ts";
 import * as errorpb from "../errorpb.ts";
 import {
   bool,
@@ -163,7 +164,9 @@ const rawScanResponse = {
   kvs: many(2, KvPair),
 };
 export interface RawScanResponse extends Values<typeof rawScanResponse> {}
-export const RawScanResponse = message<RawScanResponse>("kvrpcpb.RawScanResponse", rawScanResponse);
+export const RawScanResponse = orEncoded(
+  message<RawScanResponse>("kvrpcpb.RawScanResponse", rawScanResponse),
+);
 
 const rawDeleteRangeRequest = {
   context: one(1, Context),

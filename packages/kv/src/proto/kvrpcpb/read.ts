@@ -1,5 +1,6 @@
 // Reads at a timestamp.
 
+import { orEncoded } from "../encoded.ts";
 import * as errorpb from "../errorpb.ts";
 import { bool, bytes, many, one, repeated, uint32, uint64, type Values } from "../field.ts";
 import { message } from "../message.ts";
@@ -40,9 +41,8 @@ const batchGetResponse = {
   error: one(5, KeyError),
 };
 export interface BatchGetResponse extends Values<typeof batchGetResponse> {}
-export const BatchGetResponse = message<BatchGetResponse>(
-  "kvrpcpb.BatchGetResponse",
-  batchGetResponse,
+export const BatchGetResponse = orEncoded(
+  message<BatchGetResponse>("kvrpcpb.BatchGetResponse", batchGetResponse),
 );
 
 const scanRequest = {
@@ -64,7 +64,7 @@ const scanResponse = {
   error: one(3, KeyError),
 };
 export interface ScanResponse extends Values<typeof scanResponse> {}
-export const ScanResponse = message<ScanResponse>("kvrpcpb.ScanResponse", scanResponse);
+export const ScanResponse = orEncoded(message<ScanResponse>("kvrpcpb.ScanResponse", scanResponse));
 
 const bufferBatchGetRequest = {
   context: one(1, Context),

@@ -4,17 +4,18 @@
 //   queries.ts → pair-reader.ts → batches of pairs → evaluation.ts, here or in a thread (threads.ts)
 
 import type { Env } from "@sampan/env";
-import { collectedMessage, dataRange, type Key } from "../../core/index.ts";
-import type { Request } from "../../proto/coprocessor.ts";
+import { collectedMessage, type Key } from "../../core/index.ts";
+import type { Maybe } from "../../engine/engine.ts";
+import { andFinally, andThen } from "../../engine/maybe.ts";
+import type { Draft } from "../../proto/codec.ts";
+import type { Request, Response } from "../../proto/coprocessor.ts";
 import type { Command } from "../commands.ts";
 import { checkLeaderAfter, type KeyRange } from "../regions/region-guard.ts";
 import { checksNewer, findNewer } from "../transactional/check-newer.ts";
-import { ReadView } from "../transactional/read-view.ts";
+import { EngineView, locksFor, spanOf } from "../transactional/engine-view.ts";
 import type { TxnScheduler } from "../transactional/txn-scheduler.ts";
-import type { Queries, QueryOptions } from "./queries.ts";
+import type { Answer, Queries, QueryOptions } from "./queries.ts";
 
-/** If the store has no more locks than this, a query looks them up instead of scanning for them. */
-const listedLocksMax = 512;
 const noKey = Buffer.alloc(0);
 
 export function createCoprocessorCommand(
@@ -22,10 +23,42 @@ export function createCoprocessorCommand(
   scheduler: TxnScheduler,
   options: QueryOptions,
 ): Command<"coprocessor"> {
-  const { engine, locks, regions, safePoint, times } = scheduler;
-  let queries: Promise<Queries> | null = null;
+  const { engine, regions, safePoint, times } = scheduler;
+  const { clock } = env;
+  let queries: Maybe<Queries> | null = null;
 
-  return async (request, { signal }) => {
+  async function load(): Promise<Queries> {
+    const { Queries } = await import("./queries.ts");
+    queries = new Queries(env, options);
+    return queries;
+  }
+
+  function run(request: Request, ranges: KeyRange[], signal: AbortSignal): Maybe<Draft<Response>> {
+    const { context, startTs: readTs } = request;
+    // The safe point is raised before anything is collected, so the snapshot below is complete.
+    if (readTs < safePoint.value) {
+      return { otherError: `${collectedMessage}: ${readTs} is before ${safePoint.value}` };
+    }
+    const locks = locksFor(scheduler.locks, context, ranges);
+    const view = new EngineView(engine, clock, engine.snapshot());
+    const source = { view, clock, readTs, ranges, locks };
+    const respond = (answer: Answer): Maybe<Draft<Response>> => {
+      const { response } = answer;
+      if (!checksNewer(context) || response.regionError != null) return response;
+      return findNewer(source, source, answer.scanned()).then((newer) =>
+        newer === null ? response : { otherError: newer.retryable },
+      );
+    };
+    const evaluate = (loaded: Queries) => andThen(loaded.run(request, source, signal), respond);
+    queries ??= load();
+    const loading = queries;
+    return andFinally(
+      () => andThen(loading, evaluate),
+      () => view.release(),
+    );
+  }
+
+  return (request, { signal }) => {
     const { context, startTs: readTs } = request;
     const region = regions.range(context, "transactional", noKey);
     if (!("start" in region)) return { regionError: region };
@@ -36,44 +69,20 @@ export function createCoprocessorCommand(
     if (readTs === 0n) return { otherError: "the coprocessor request has no start_ts" };
 
     // An index lookup has thousands of ranges. Waiting for a write between them does no harm.
-    const span = spanOf(ranges);
-    const ready = times.begin(readTs, (key) => span !== null && contains(span, key));
-    const regionError = ready === null ? null : await checkLeaderAfter(regions, context, ready);
-    if (regionError !== null) return { regionError };
-    // The safe point is raised before anything is collected, so the snapshot below is complete.
-    if (readTs < safePoint.value) {
-      return { otherError: `${collectedMessage}: ${readTs} is before ${safePoint.value}` };
-    }
-    const view = new ReadView({ engine, locks, clock: env.clock }, { readTs, context });
-    const lockedKeys =
-      span === null ? [] : locks.listWithin(dataRange(span.start, span.end), listedLocksMax);
-    const source = { engine, view, readTs, ranges, lockedKeys };
-    try {
-      queries ??= import("./queries.ts").then(({ Queries }) => new Queries(env, options));
-      const { response, scanned } = await (await queries).run(request, source, signal);
-      if (!checksNewer(context) || response.regionError != null) return response;
-      const bounds = scanned().map(({ start, end }) => dataRange(start, end));
-      const at = { readTs, snapshot: view.snapshot };
-      const newer = await findNewer({ engine, clock: env.clock }, at, bounds);
-      return newer === null ? response : { otherError: newer.retryable };
-    } finally {
-      view.release();
-    }
+    let span: KeyRange | null = null;
+    const ready = times.begin(readTs, (key) => {
+      if (ranges.length > 0) span ??= spanOf(ranges);
+      return span !== null && contains(span, key);
+    });
+    if (ready === null) return run(request, ranges, signal);
+    return checkLeaderAfter(regions, context, ready).then((regionError) =>
+      regionError === null ? run(request, ranges, signal) : { regionError },
+    );
   };
 }
 
 function rangesOf({ ranges }: Request): KeyRange[] {
   return ranges.map(({ start, end }) => ({ start, end: end.length === 0 ? null : end }));
-}
-
-function spanOf(ranges: readonly KeyRange[]): KeyRange | null {
-  if (ranges[0] === undefined) return null;
-  let { start, end } = ranges[0];
-  for (const range of ranges) {
-    if (Buffer.compare(range.start, start) < 0) start = range.start;
-    if (end !== null && (range.end === null || Buffer.compare(range.end, end) > 0)) end = range.end;
-  }
-  return { start, end };
 }
 
 /** Returns a key of the ranges that the region lacks. Clipping them would silently lose rows. */

@@ -4,19 +4,15 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { createNodeEnv } from "@sampan/env/node";
 import { createSimulatedRandom } from "@sampan/env/simulated";
-import type { VisibleRow } from "../../core/index.ts";
 import type { Draft } from "../../proto/codec.ts";
 import { RequestType } from "../../proto/coprocessor.ts";
 import { AnalyzeReq, DAGRequest, type Expr } from "../../proto/tipb.ts";
-import type { ReadView } from "../transactional/read-view.ts";
 import { BatchWriter } from "./batch.ts";
 import { Evaluation } from "./evaluation.ts";
-import { PairReader } from "./pair-reader.ts";
 import { sizesOf } from "./sizes.ts";
 import {
   columns,
   openTableStore,
-  rangeOf,
   rowKey,
   rowValue,
   scanOf,
@@ -148,20 +144,4 @@ test("a thread that ends while it starts a request fails that request", async ()
   const starting = threads.start(job, 0);
   timers[0]?.();
   assert.equal((await (await starting).push(Buffer.alloc(0), true))?.type, "failure");
-});
-
-test("a batch ends with the first long value that fills it", async () => {
-  let reads = 0;
-  const rows: VisibleRow[] = [0, 1, 2].map((at) => ({
-    key: rowKey(at),
-    value: null,
-    valueKey: rowKey(at),
-  }));
-  const view = {
-    committedRows: async () => rows,
-    value: async () => Buffer.alloc(MiB, ++reads),
-  } as Partial<ReadView> as ReadView;
-  const source = { engine: {}, view, readTs: 1n, ranges: [rangeOf(0, 9)], lockedKeys: [] };
-  const batch = await new PairReader(source, { isDescending: false, isBackground: false }).next();
-  assert.deepEqual([batch.entries, batch.follows, reads], [1, "more", 1]);
 });

@@ -108,14 +108,13 @@ export class Queries {
     if (job.pageRows > smallInput.entriesMax) return null;
     if (this.#small.waiting >= waitingMax) return refused;
     await this.#small.acquire();
-    let reader: PairReader | null = null;
     try {
       while (this.#usedMs >= sliceMs) await this.#paused();
       const evaluation = new Evaluation(this.#env, job);
       this.#usedMs += evaluation.processMs;
       const { isDescending } = evaluation;
       if (evaluation.outcome !== null) return { ending: evaluation.outcome, isDescending };
-      reader = new PairReader(source, { isDescending, isBackground: false });
+      const reader = new PairReader(source, { isDescending, isBackground: false });
       for (let entries = 0, bytes = 0; ; ) {
         const ending = this.#interruption(query);
         if (ending !== null) return { ending, isDescending };
@@ -131,7 +130,6 @@ export class Queries {
         if (typeof batch.follows === "object") return { ending: batch.follows, isDescending };
       }
     } finally {
-      reader?.close();
       this.#small.release();
     }
   }
@@ -158,7 +156,6 @@ export class Queries {
       try {
         return { ending: await this.#feed(query, reader, evaluator), isDescending };
       } finally {
-        reader.close();
         evaluator.close();
       }
     });

@@ -154,8 +154,9 @@ class QueryThread {
   }
 }
 
-/** Returns bytes whose memory can be moved to another thread. Small buffers share Node's pool. */
+/** Returns bytes whose memory can be moved to another thread. Small buffers and pages share theirs. */
 export function movable(bytes: Uint8Array): Uint8Array<ArrayBuffer> {
-  const isPooled = bytes.buffer.byteLength <= Buffer.poolSize;
-  return isPooled ? new Uint8Array(bytes) : (bytes as Uint8Array<ArrayBuffer>);
+  const isShared =
+    bytes.buffer.byteLength > bytes.length + Buffer.poolSize || bytes.length < Buffer.poolSize;
+  return isShared ? new Uint8Array(bytes) : (bytes as Uint8Array<ArrayBuffer>);
 }

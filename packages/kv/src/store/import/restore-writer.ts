@@ -5,13 +5,8 @@
 
 import { type Clock, IoError } from "@sampan/env";
 import { backoffMs } from "@sampan/env/backoff";
-import {
-  dataRange,
-  encodeRegionKey,
-  type Key,
-  putCommitted,
-  timestampMax,
-} from "../../core/index.ts";
+import { encodeRegionKey, type Key, putCommitted, timestampMax } from "../../core/index.ts";
+import { PageReader } from "../../engine/row-page.ts";
 import type { Draft } from "../../proto/codec.ts";
 import type { RegionError } from "../../proto/errorpb.ts";
 import type { Context } from "../../proto/kvrpcpb.ts";
@@ -19,7 +14,8 @@ import type { ServeRegion } from "../backup/own-requests.ts";
 import type { Rejected } from "../commands.ts";
 import type { PlacementDriver } from "../placement.ts";
 import type { StoreRegions } from "../store-regions.ts";
-import { ReadView } from "../transactional/read-view.ts";
+import { EngineView, noLocks } from "../transactional/engine-view.ts";
+import { keyAfter, SnapshotReader } from "../transactional/snapshot-reader.ts";
 import type { TxnScheduler } from "../transactional/txn-scheduler.ts";
 import type { RestoredRow } from "./restored-rows.ts";
 import { rowTimestamp } from "./row-timestamp.ts";
@@ -100,34 +96,34 @@ async function writeInRegion(
 
 /** Leaves out the rows that an earlier attempt wrote, so that retries do not grow the region. */
 async function withoutPresent(
-  { engine, env, locks }: TxnScheduler,
+  { engine, env }: TxnScheduler,
   rows: readonly RestoredRow[],
 ): Promise<readonly RestoredRow[]> {
   const [first, last] = [rows[0], rows.at(-1)];
   if (first === undefined || last === undefined) return rows;
-  const view = new ReadView(
-    { engine, locks, clock: env.clock },
-    { readTs: timestampMax, context: null },
-  );
+  const view = new EngineView(engine, env.clock, engine.snapshot());
+  const reader = new SnapshotReader(view, env.clock, {
+    readTs: timestampMax,
+    ranges: [{ start: first.key, end: keyAfter(last.key) }],
+    reverse: false,
+    keysOnly: false,
+    withCommitTs: false,
+    locks: noLocks,
+  });
   try {
-    const range = dataRange(first.key, Buffer.concat([last.key, Buffer.of(0)]));
-    const found = await view.committedRows({
-      ...range,
-      limit: rows.length,
-      reverse: false,
-      keysOnly: false,
-    });
-    if (found.length === 0) return rows;
     const nameOf = (key: Key) => Buffer.from(key).toString("latin1");
-    const present = new Map(found.map((row) => [nameOf(row.key), row]));
-    const missing: RestoredRow[] = [];
-    for (const row of rows) {
-      const stored = present.get(nameOf(row.key));
-      const isPresent =
-        stored !== undefined && row.value !== null && (await view.value(stored)).equals(row.value);
-      if (!isPresent) missing.push(row);
+    const wanted = new Map(rows.map((row) => [nameOf(row.key), row]));
+    const present = new Set<RestoredRow>();
+    // The range may have many other rows, so the search ends after as many as are written.
+    for (let left = rows.length; left > 0; ) {
+      const batch = await reader.next(left, left < rows.length);
+      for (const stored = new PageReader(batch.bytes); stored.next() && !stored.isEndOfRange; ) {
+        const row = wanted.get(nameOf(stored.key));
+        if (row?.value != null && stored.value.equals(row.value)) present.add(row);
+      }
+      left = batch.follows === "end" ? 0 : left - batch.entries;
     }
-    return missing;
+    return rows.filter((row) => !present.has(row));
   } finally {
     view.release();
   }

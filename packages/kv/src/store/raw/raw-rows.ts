@@ -48,11 +48,11 @@ export class RawRows {
     return rows.map((bytes) => (bytes === null ? null : this.#alive(bytes)));
   }
 
-  /** Calls `visit` with a copy of each unexpired row, until it returns false. */
+  /** Calls `visit` with each unexpired row, until it returns false. It must copy what it keeps. */
   async scan(
     family: Family,
     { range, reverse, keyOnly }: RawScan,
-    visit: (key: Buffer, value: Buffer) => boolean,
+    visit: (key: Uint8Array, value: Uint8Array) => boolean,
   ): Promise<void> {
     const rows = this.#engine.iterate(family, {
       ...this.#bounds(range),
@@ -66,7 +66,7 @@ export class RawRows {
         const next = rows.next();
         if (!(next instanceof Promise ? await next : next)) return;
         const row = this.#alive(rows.value);
-        if (row !== null && !visit(this.#userKey(rows.key), Buffer.from(row.value))) return;
+        if (row !== null && !visit(this.#userKey(rows.key), row.value)) return;
       }
     } finally {
       rows.close();
@@ -124,9 +124,9 @@ export class RawRows {
     return bytes;
   }
 
-  #userKey(rowKey: Buffer): Buffer {
+  #userKey(rowKey: Buffer): Uint8Array {
     const key = decodeRegionKey(this.#coding, rowKey.subarray(1));
     assert(key.ok, "a raw key in the engine is malformed");
-    return Buffer.from(key.value);
+    return key.value;
   }
 }

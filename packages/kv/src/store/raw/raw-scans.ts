@@ -3,6 +3,7 @@
 import type { Draft } from "../../proto/codec.ts";
 import type { KvPair, RawScanRequest, RawScanResponse } from "../../proto/kvrpcpb.ts";
 import type { Commands } from "../commands.ts";
+import { PairsWriter } from "../encoded-pairs.ts";
 import type { KeyRange } from "../regions/region-guard.ts";
 import { type ResponseLimits, tooLargeReason } from "../response-limits.ts";
 import type { RawRequests } from "./raw-requests.ts";
@@ -10,44 +11,37 @@ import type { RawRows } from "./raw-rows.ts";
 
 type Response = Draft<RawScanResponse>;
 
-/** What one request has found so far. */
-interface Found {
-  readonly kvs: Draft<KvPair>[];
-  bytes: number;
-}
+const noValue = Buffer.alloc(0);
 
 export function createRawScans(rows: RawRows, requests: RawRequests, limits: ResponseLimits) {
   /** Adds the rows of one range to `found`. Returns null, or the response if the scan fails. */
-  function scanInto(found: Found, request: RawScanRequest) {
+  function scanInto(found: PairsWriter, request: RawScanRequest) {
     const { reverse, keyOnly, limit } = request;
-    const { kvs } = found;
-    const fits = () => kvs.length <= limits.rowsMax && found.bytes <= limits.bytesMax;
     return requests.onRange<Response | null>(
       request,
       { range: scanRange(request), from: request.startKey },
       (reason) => ({ kvs: refusedPairs(reason) }),
       async (family, range) => {
         if (limit === 0) return null;
-        const lengthMax = kvs.length + limit;
+        const lengthMax = found.rows + limit;
         await rows.scan(family, { range, reverse, keyOnly }, (key, value) => {
-          kvs.push(keyOnly ? { key } : { key, value });
-          found.bytes += key.length + (keyOnly ? 0 : value.length);
-          return kvs.length < lengthMax && fits();
+          found.add(key, keyOnly ? noValue : value);
+          return found.rows < lengthMax && found.fits(limits);
         });
-        return fits() ? null : tooLarge(request, limits);
+        return found.fits(limits) ? null : tooLarge(request, limits);
       },
     );
   }
 
   return {
     async rawScan(request): Promise<Response> {
-      const found: Found = { kvs: [], bytes: 0 };
-      return (await scanInto(found, request)) ?? { kvs: found.kvs };
+      const found = new PairsWriter();
+      return (await scanInto(found, request)) ?? found.finish();
     },
 
     /** As in TiKV, a range without an end key ends where the next range starts. */
     async rawBatchScan({ ranges, eachLimit: limit, ...options }): Promise<Response> {
-      const found: Found = { kvs: [], bytes: 0 };
+      const found = new PairsWriter();
       for (const [index, range] of ranges.entries()) {
         const { startKey } = range;
         const next = ranges[index + 1];
@@ -56,7 +50,7 @@ export function createRawScans(rows: RawRows, requests: RawRequests, limits: Res
         const failure = await scanInto(found, { ...options, startKey, endKey, limit });
         if (failure !== null) return failure;
       }
-      return { kvs: found.kvs };
+      return found.finish();
     },
   } satisfies Commands;
 }

@@ -4,6 +4,7 @@ import type { FlowKind } from "../../core/index.ts";
 import type { Context } from "../../proto/kvrpcpb.ts";
 import type { CommandRequest } from "../../proto/tikvpb.ts";
 import type { CommandName } from "../commands.ts";
+import { EncodedPairs } from "../encoded-pairs.ts";
 import type { KeyMode } from "../regions/region-guard.ts";
 
 export interface RequestSample {
@@ -73,6 +74,7 @@ export function sampleOf(command: CommandRequest, response: Response): RequestSa
 }
 
 function readBy(key: Uint8Array | undefined, response: Response): { bytes: number; keys: number } {
+  if (response instanceof EncodedPairs) return { bytes: response.rowBytes, keys: response.rows };
   const scanned = response.execDetailsV2?.scanDetailV2;
   if (scanned != null) {
     const { processedVersions = 0n, processedVersionsSize = 0n } = scanned;

@@ -3,13 +3,13 @@
 
 import type { Clock } from "@sampan/env";
 import {
-  type DataRange,
+  decodeDataKey,
   decodeVersionKey,
   decodeWrite,
   type Key,
   type Timestamp,
 } from "../../core/index.ts";
-import type { EngineReader, EngineSnapshot } from "../../engine/engine.ts";
+import type { ReadRange } from "../../engine/engine.ts";
 import type { Draft } from "../../proto/codec.ts";
 import {
   type Context,
@@ -17,8 +17,11 @@ import {
   type KeyError,
   WriteConflictReason,
 } from "../../proto/kvrpcpb.ts";
+import type { EngineView } from "./engine-view.ts";
 import { malformed, walkLocks } from "./read-view.ts";
+import { readLock } from "./record-reader.ts";
 import { walkRows } from "./row-walk.ts";
+import { boundsOf, keysWithin, type ReadLocks } from "./snapshot-reader.ts";
 
 export function checksNewer(context: Context | null): boolean {
   return context?.isolationLevel === IsolationLevel.rcCheckTs;
@@ -26,9 +29,9 @@ export function checksNewer(context: Context | null): boolean {
 
 /** Returns the conflict for a put or delete in the ranges that is after `readTs` or not yet committed. */
 export async function findNewer(
-  parts: { readonly engine: EngineReader; readonly clock: Clock },
-  { readTs, snapshot }: { readonly readTs: Timestamp; readonly snapshot: EngineSnapshot },
-  ranges: readonly DataRange[],
+  { view, clock }: { readonly view: EngineView; readonly clock: Clock },
+  { readTs, locks }: { readonly readTs: Timestamp; readonly locks: ReadLocks },
+  ranges: readonly ReadRange[],
 ): Promise<Draft<KeyError> | null> {
   let error: Draft<KeyError> | null = null;
   const check = (
@@ -45,9 +48,17 @@ export async function findNewer(
     };
     return false;
   };
-  for (const bounds of ranges) {
-    const range = { ...bounds, reverse: false, snapshot };
-    await walkLocks(parts, range, ({ key, lock }) => check(key, lock, 0n));
+  const parts = { engine: view, clock };
+  for (const bounds of ranges.map(boundsOf)) {
+    const range = { ...bounds, reverse: false, snapshot: view.snapshot };
+    if (locks.lockedKeys === null) {
+      await walkLocks(parts, range, ({ key, lock }) => check(key, lock, 0n));
+    }
+    for (const name of keysWithin(locks.lockedKeys ?? [], bounds)) {
+      const [key, lock] = [decodeDataKey(name), readLock(await view.get("lock", name))];
+      if (!key.ok) throw malformed(Buffer.from(name));
+      if (lock !== null && !check(key.value, lock, 0n)) break;
+    }
     await walkRows(parts, { ...range, family: "write" }, (row) => {
       const version = decodeVersionKey(row.key);
       if (version.ok && version.value.timestamp <= readTs) return error === null;

@@ -1,107 +1,128 @@
 // The transactional Get, BatchGet and Scan commands, which read at a timestamp.
+// hot path
 
-import { type DataRange, dataRange, type Key, type Timestamp } from "../../core/index.ts";
-import type { Maybe } from "../../engine/engine.ts";
+import { type Key, type Timestamp, timestampBytes } from "../../core/index.ts";
+import type { Maybe, ReadRange } from "../../engine/engine.ts";
+import { andFinally, andThen, runSteps, type Steps, wait } from "../../engine/maybe.ts";
+import { PageReader } from "../../engine/row-page.ts";
 import type { Draft } from "../../proto/codec.ts";
-import type { RegionError } from "../../proto/errorpb.ts";
-import type { Context, KeyError, KvPair } from "../../proto/kvrpcpb.ts";
-import type { RequestOf, ResponseOf } from "../commands.ts";
+import type { Context, KeyError, ScanResponse } from "../../proto/kvrpcpb.ts";
+import type { Rejected, ResponseOf } from "../commands.ts";
+import { PairsWriter } from "../encoded-pairs.ts";
 import { checkLeaderAfter, clipRange } from "../regions/region-guard.ts";
 import { type ResponseLimits, tooLargeReason } from "../response-limits.ts";
 import { checksNewer, findNewer } from "./check-newer.ts";
+import { EngineView, locksFor } from "./engine-view.ts";
 import { keyError } from "./key-errors.ts";
-import { quickGet } from "./quick-get.ts";
-import { type ReadResult, ReadView } from "./read-view.ts";
+import { recyclePage } from "./page-memory.ts";
+import { type Batch, SnapshotReader } from "./snapshot-reader.ts";
 import type { TxnCommand, TxnScheduler } from "./txn-scheduler.ts";
 
-/** This many values of the largest writable size add up to the default limit of a response. */
-const valuesAtOnce = 32;
-/**
- * How often a quick get may wait for the disk before it falls back to a `ReadView`: once for a lock
- * that turns out to be gone, and once for the write record.
- */
-const waitsMax = 2;
+/** A command reads this many batches on the store's thread. Later pages are read on another. */
+const foregroundBatches = 3;
+const noKey = Buffer.alloc(0);
 
-async function read<Reply>(
+interface ReadCommand<Reply> {
+  readonly context: Context | null;
+  readonly readTs: Timestamp;
+  readonly ranges: readonly ReadRange[];
+  readonly reverse: boolean;
+  readonly keysOnly: boolean;
+  readonly withCommitTs: boolean;
+  readonly respond: (reader: SnapshotReader) => Maybe<Reply>;
+}
+
+/**
+ * `ready` is the result of `ReadTimes.begin`.
+ *
+ * A single key that has no lock is read with one call and without a snapshot. Any commit that the engine
+ * gains until that call reads it is later than the read, and so is invisible to it:
+ *
+ * - In a two-phase commit, the client fetches commit_ts only after the lock is written.
+ * - A computed commit_ts is later than every read that has started, or else the read has waited for
+ *   the commit (read-times.ts).
+ */
+function read<Reply>(
   scheduler: TxnScheduler,
-  { context, version }: { readonly context: Context | null; readonly version: Timestamp },
-  {
-    ready,
-    ranges,
-  }: { readonly ready: Promise<unknown> | null; readonly ranges: () => DataRange[] },
-  look: (view: ReadView) => Promise<Reply>,
-): Promise<
-  Reply | { readonly regionError: Draft<RegionError> } | { readonly error: Draft<KeyError> }
-> {
-  const { engine, env, locks, regions } = scheduler;
-  const regionError = ready === null ? null : await checkLeaderAfter(regions, context, ready);
-  if (regionError !== null) return { regionError };
-  const view = new ReadView({ engine, locks, clock: env.clock }, { readTs: version, context });
-  try {
-    if (checksNewer(context)) {
-      const at = { readTs: version, snapshot: view.snapshot };
-      const error = await findNewer({ engine, clock: env.clock }, at, ranges());
-      if (error !== null) return { error };
-    }
-    return await look(view);
-  } finally {
-    view.release();
+  command: ReadCommand<Reply>,
+  ready: Promise<unknown> | null,
+): Maybe<Reply | Rejected | { readonly error: Draft<KeyError> }> {
+  const { engine, env, regions } = scheduler;
+  const { context, readTs, ranges, reverse, keysOnly, withCommitTs, respond } = command;
+  if (ready !== null) {
+    return checkLeaderAfter(regions, context, ready).then((regionError) =>
+      regionError === null ? read(scheduler, command, null) : { regionError },
+    );
   }
+  const { clock } = env;
+  const locks = locksFor(scheduler.locks, context, ranges);
+  const isOneKey = ranges.length === 1 && ranges[0] instanceof Uint8Array;
+  const isOneCall = isOneKey && locks.lockedKeys?.length === 0 && !checksNewer(context);
+  const view = new EngineView(engine, clock, isOneCall ? null : engine.snapshot());
+  const rows = { readTs, ranges, reverse, keysOnly, withCommitTs, locks };
+  const reader = new SnapshotReader(view, clock, rows);
+  if (isOneCall) return respond(reader);
+  return andFinally(
+    () =>
+      andThen<Draft<KeyError> | null, Reply | { readonly error: Draft<KeyError> }>(
+        checksNewer(context) ? findNewer({ view, clock }, rows, ranges) : null,
+        (error) => (error === null ? respond(reader) : { error }),
+      ),
+    () => view.release(),
+  );
 }
 
 export const get: TxnCommand<"get"> = (scheduler, request) => {
-  const { context, key, version } = request;
-  const regionError = scheduler.regions.check(context, "transactional", [key]);
+  const { context, key, needCommitTs: withCommitTs, version: readTs } = request;
+  const ranges = [key];
+  const regionError = scheduler.regions.check(context, "transactional", ranges);
   if (regionError !== null) return { regionError };
-  const ready = scheduler.times.begin(version, isOneOf([key]));
-  const isQuick = ready === null && !checksNewer(context);
-  return isQuick ? getQuickly(scheduler, request, waitsMax) : getInView(scheduler, request, ready);
+  const respond = (reader: SnapshotReader) =>
+    andThen(reader.next(1, false), (batch) => valueIn(batch, withCommitTs));
+  return read(
+    scheduler,
+    { context, readTs, ranges, reverse: false, keysOnly: false, withCommitTs, respond },
+    scheduler.times.begin(readTs, isOneOf(ranges)),
+  );
 };
 
-function getQuickly(
-  scheduler: TxnScheduler,
-  request: RequestOf<"get">,
-  waitsLeft: number,
-): Maybe<Draft<ResponseOf<"get">>> {
-  // Do not start a quick get whose promise is dropped: a disk error would be an unhandled
-  // rejection.
-  const found = waitsLeft === 0 ? null : quickGet(scheduler, request);
-  if (found === null) return getInView(scheduler, request, null);
-  if (!(found instanceof Promise)) return found;
-  return found.then((late) => late ?? getQuickly(scheduler, request, waitsLeft - 1));
+function valueIn({ bytes, follows }: Batch, hasCommitTs: boolean): Draft<ResponseOf<"get">> {
+  if (typeof follows === "object") return { error: keyError({ code: "locked", ...follows }) };
+  const row = new PageReader(bytes);
+  let response: Draft<ResponseOf<"get">> = { notFound: true };
+  if (row.next() && !row.isEndOfRange) {
+    const end = hasCommitTs ? row.valueEnd - timestampBytes : row.valueEnd;
+    const value = Buffer.allocUnsafe(end - row.valueStart);
+    bytes.copy(value, 0, row.valueStart, end);
+    response = { value, commitTs: hasCommitTs ? bytes.readBigUInt64BE(end) : 0n };
+  }
+  recyclePage(bytes);
+  return response;
 }
 
-function getInView(
-  scheduler: TxnScheduler,
-  request: RequestOf<"get">,
-  ready: Promise<unknown> | null,
-): Promise<Draft<ResponseOf<"get">>> {
-  const { key } = request;
-  return read(scheduler, request, { ready, ranges: () => [rangeOfKey(key)] }, async (view) => {
-    const result = await view.get(key);
-    if (result.type === "locked") return { error: keyError({ code: "locked", ...result }) };
-    if (result.type === "none") return { notFound: true };
-    const commitTs = request.needCommitTs ? result.commitTs : 0n;
-    return { value: await view.value(result.row), commitTs };
-  });
-}
-
-export const batchGet: TxnCommand<"batchGet"> = async (scheduler, request) => {
-  const { limits } = scheduler;
-  const { context, keys } = request;
+export const batchGet: TxnCommand<"batchGet"> = (scheduler, request) => {
+  const { context, keys, needCommitTs: withCommitTs, version: readTs } = request;
   const regionError = scheduler.regions.check(context, "transactional", keys);
   if (regionError !== null) return { regionError };
-  const ready = scheduler.times.begin(request.version, isOneOf(keys));
-  return read(scheduler, request, { ready, ranges: () => keys.map(rangeOfKey) }, async (view) => {
-    const results: ReadResult[] = [];
-    for (const key of keys) results.push(await view.get(key));
-    return pairsOf(view, results, request.needCommitTs, limits);
-  });
+  // Only a scan is limited in rows: the request has bounded the number of keys.
+  const limits = { rowsMax: keys.length, bytesMax: scheduler.limits.bytesMax };
+  // Each key also takes the entry that ends a range.
+  const page = { limit: keys.length, entriesPerRow: 2, withCommitTs };
+  const respond = (reader: SnapshotReader) =>
+    andThen(
+      runSteps(readPairs(reader, page, limits)),
+      (pairs) => pairs ?? tooLarge(scheduler.limits),
+    );
+  return read(
+    scheduler,
+    { context, readTs, ranges: keys, reverse: false, keysOnly: false, withCommitTs, respond },
+    scheduler.times.begin(readTs, isOneOf(keys)),
+  );
 };
 
-export const scan: TxnCommand<"scan"> = async (scheduler, request) => {
+export const scan: TxnCommand<"scan"> = (scheduler, request) => {
   const { limits } = scheduler;
-  const { context, startKey, endKey, reverse, keyOnly: keysOnly } = request;
+  const { context, startKey, endKey, reverse, keyOnly: keysOnly, version: readTs } = request;
   // One row past the limit of a response shows that the result does not fit.
   const limit = Math.min(request.limit, limits.rowsMax + 1);
   const region = scheduler.regions.range(context, "transactional", reverse ? noKey : startKey);
@@ -112,17 +133,38 @@ export const scan: TxnCommand<"scan"> = async (scheduler, request) => {
   const isIn = (key: Key) =>
     Buffer.compare(key, range.start) >= 0 &&
     (range.end === null || Buffer.compare(key, range.end) < 0);
-  const { lower, upper } = dataRange(range.start, range.end);
-  const ready = scheduler.times.begin(request.version, isIn);
-  return read(scheduler, request, { ready, ranges: () => [{ lower, upper }] }, async (view) => {
-    const results = await view.scan({ lower, upper, limit, reverse, keysOnly });
-    return results.length > limits.rowsMax
-      ? tooLarge(limits)
-      : pairsOf(view, results, false, limits);
-  });
+  const page = { limit, entriesPerRow: 1, withCommitTs: false };
+  const respond = (reader: SnapshotReader) =>
+    andThen(runSteps(readPairs(reader, page, limits)), (pairs) => pairs ?? tooLarge(limits));
+  return read(
+    scheduler,
+    { context, readTs, ranges: [range], reverse, keysOnly, withCommitTs: false, respond },
+    scheduler.times.begin(readTs, isIn),
+  );
 };
 
-const noKey = Buffer.alloc(0);
+/** A key with a blocking lock counts as one pair. Returns null if the pairs exceed the limits. */
+function* readPairs(
+  reader: SnapshotReader,
+  page: { readonly limit: number; readonly entriesPerRow: number; readonly withCommitTs: boolean },
+  limits: ResponseLimits,
+): Steps<Draft<ScanResponse> | null> {
+  const { limit, entriesPerRow, withCommitTs } = page;
+  const pairs = new PairsWriter();
+  for (let batches = 0; pairs.rows < limit; batches++) {
+    const entriesMax = entriesPerRow * (limit - pairs.rows);
+    const batch = yield* wait(reader.next(entriesMax, batches >= foregroundBatches));
+    const { follows } = batch;
+    pairs.addPage(batch, limit, withCommitTs);
+    recyclePage(batch.bytes);
+    if (typeof follows === "object" && pairs.rows < limit) {
+      pairs.addError(keyError({ code: "locked", ...follows }));
+    }
+    if (!pairs.fits(limits)) return null;
+    if (follows === "end") break;
+  }
+  return pairs.finish();
+}
 
 /**
  * The set is built lazily, as it is needed only while an async or one-phase commit is in flight.
@@ -135,45 +177,12 @@ function isOneOf(keys: readonly Key[]): (key: Key) => boolean {
   };
 }
 
-function rangeOfKey(key: Key): DataRange {
-  return dataRange(key, Buffer.concat([key, Buffer.of(0)]));
-}
-
 function nameOf(key: Key): string {
   return Buffer.from(key).toString("latin1");
 }
 
 /** Older clients look for the error only in the pairs. */
-function tooLarge(limits: ResponseLimits): { pairs: Draft<KvPair>[]; error: Draft<KeyError> } {
+function tooLarge(limits: ResponseLimits): Draft<ScanResponse> {
   const error = { abort: tooLargeReason(limits) };
   return { pairs: [{ error }], error };
-}
-
-async function pairsOf(
-  view: ReadView,
-  results: readonly ReadResult[],
-  needCommitTs: boolean,
-  limits: ResponseLimits,
-): Promise<{ pairs: Draft<KvPair>[]; error?: Draft<KeyError> }> {
-  const pairs: Draft<KvPair>[] = [];
-  let bytes = 0;
-  for (let start = 0; start < results.length; start += valuesAtOnce) {
-    const part = results.slice(start, start + valuesAtOnce);
-    const rows = part.filter((each) => each.type === "row").map(({ row }) => row);
-    const values = await view.values(rows);
-    let next = 0;
-    for (const result of part) {
-      if (result.type === "none") continue;
-      if (result.type === "locked") {
-        pairs.push({ error: keyError({ code: "locked", ...result }) });
-        continue;
-      }
-      const value = values[next] ?? noKey;
-      next += 1;
-      bytes += result.row.key.length + value.length;
-      pairs.push({ key: result.row.key, value, commitTs: needCommitTs ? result.commitTs : 0n });
-    }
-    if (bytes > limits.bytesMax) return tooLarge(limits);
-  }
-  return { pairs };
 }

@@ -8,7 +8,7 @@ const rowsPerTick = 1000;
 
 /** Calls `visit` for each row, until it returns false. */
 export async function walkRows(
-  { engine, clock }: { readonly engine: EngineReader; readonly clock: Clock },
+  { engine, clock }: { readonly engine: Pick<EngineReader, "iterate">; readonly clock: Clock },
   rows: IterateOptions & { readonly family: Family },
   visit: (iterator: EngineIterator) => boolean,
 ): Promise<void> {

@@ -10,7 +10,7 @@ import {
   type Timestamp,
   timestampMax,
 } from "../../core/index.ts";
-import type { Engine, EngineReader, WriteBatch } from "../../engine/engine.ts";
+import type { EngineReader, WriteBatch } from "../../engine/engine.ts";
 import { createWriteBatch } from "../../engine/write-batch.ts";
 import type { Draft } from "../../proto/codec.ts";
 import type { RegionError } from "../../proto/errorpb.ts";
@@ -78,7 +78,7 @@ export type TxnCommand<Name extends CommandName> = (
 
 export class TxnScheduler {
   readonly env: Env;
-  readonly engine: EngineReader & Pick<Engine, "iterateVisible">;
+  readonly engine: EngineReader;
   readonly proposer: Proposer;
   readonly regions: RegionGuard;
   readonly local: LocalRows;

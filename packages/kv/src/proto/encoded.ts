@@ -1,0 +1,28 @@
+// Lets a program encode a large message itself, which can be much faster than building its objects.
+
+import type { Message } from "./codec.ts";
+
+/** A message as its bytes. A codec from `orEncoded` accepts it in place of the message's fields. */
+export class Encoded {
+  readonly chunks: readonly Buffer[];
+
+  constructor(chunks: readonly Buffer[]) {
+    this.chunks = chunks;
+  }
+}
+
+export function orEncoded<Value>(plain: Message<Value>): Message<Value> {
+  return {
+    name: plain.name,
+    decode: (bytes) => plain.decode(bytes),
+    read: (reader, end) => plain.read(reader, end),
+    encode: (value) =>
+      value instanceof Encoded ? Buffer.concat(value.chunks) : plain.encode(value),
+    write(writer, value) {
+      if (!(value instanceof Encoded)) return plain.write(writer, value);
+      for (let index = value.chunks.length - 1; index >= 0; index--) {
+        writer.bytes(value.chunks[index] as Buffer);
+      }
+    },
+  };
+}

@@ -1,0 +1,109 @@
+// Prepares a snapshot read on the store's own thread: the view of the engine, and the locks to consider.
+// Both must be made in the same tick.
+// hot path
+
+import type { Clock } from "@sampan/env";
+import { dataKey } from "../../core/index.ts";
+import type {
+  EngineIterator,
+  EngineReader,
+  EngineSnapshot,
+  Family,
+  IterateOptions,
+  Maybe,
+  ReadRange,
+  VisiblePage,
+  VisibleRead,
+} from "../../engine/engine.ts";
+import { andFinally, andThen } from "../../engine/maybe.ts";
+import { type Context, IsolationLevel } from "../../proto/kvrpcpb.ts";
+import type { KeyRange } from "../regions/region-guard.ts";
+import type { HeldLocks } from "./held-locks.ts";
+import { boundsOf, type ReadLocks, type SnapshotView } from "./snapshot-reader.ts";
+import { readVisiblePage } from "./visible-pages.ts";
+
+/** If its ranges have more locks than this, a read searches the lock CF as it goes. */
+const listedLocksMax = 512;
+
+export const noLocks: ReadLocks = { lockedKeys: [], resolvedLocks: [], committedLocks: [] };
+
+export class EngineView implements SnapshotView {
+  readonly #engine: EngineReader;
+  readonly #clock: Clock;
+  /** Null shows the latest state, and so is only for a read that makes a single call. */
+  readonly snapshot: EngineSnapshot | null;
+
+  constructor(engine: EngineReader, clock: Clock, snapshot: EngineSnapshot | null) {
+    this.#engine = engine;
+    this.#clock = clock;
+    this.snapshot = snapshot;
+  }
+
+  readVisible(read: VisibleRead, memory: Buffer): Maybe<VisiblePage> {
+    const engine = this.#engine;
+    if (engine.readVisible !== undefined) return engine.readVisible(read, this.snapshot, memory);
+    const snapshot = this.snapshot ?? engine.snapshot();
+    const fill = () => readVisiblePage({ engine, snapshot }, read, memory.length);
+    return andFinally(
+      // Without a thread to wait for, a pause lets other work run.
+      () => andThen(read.isBackground ? this.#clock.sleep(0) : undefined, fill),
+      () => snapshot !== this.snapshot && snapshot.release(),
+    );
+  }
+
+  get(family: "lock" | "default", key: Uint8Array): Maybe<Buffer | null> {
+    return this.#engine.get(family, key, this.snapshot);
+  }
+
+  iterate(family: Family, options: Omit<IterateOptions, "snapshot">): EngineIterator {
+    return this.#engine.iterate(family, { ...options, snapshot: this.snapshot });
+  }
+
+  release(): void {
+    this.snapshot?.release();
+  }
+}
+
+export function locksFor(
+  held: HeldLocks,
+  context: Context | null,
+  ranges: readonly ReadRange[],
+): ReadLocks {
+  if (held.areNone || context?.isolationLevel === IsolationLevel.rc) return noLocks;
+  const { resolvedLocks, committedLocks } = context ?? noLocks;
+  return { lockedKeys: lockedKeysIn(held, ranges), resolvedLocks, committedLocks };
+}
+
+function lockedKeysIn(held: HeldLocks, ranges: readonly ReadRange[]): Buffer[] | null {
+  // An index lookup has thousands of ranges, and usually few locks lie between them.
+  if (ranges.length > 1 && ranges.every(isKeyRange)) {
+    const between = held.listWithin(boundsOf(spanOf(ranges)), listedLocksMax);
+    if (between !== null) return between;
+  }
+  const keys: Buffer[] = [];
+  for (const range of ranges) {
+    if (isKeyRange(range)) {
+      const inside = held.listWithin(boundsOf(range), Math.max(0, listedLocksMax - keys.length));
+      if (inside === null || ranges.length === 1) return inside;
+      keys.push(...inside);
+    } else {
+      const name = dataKey(range);
+      if (held.mayHave(name)) keys.push(name);
+    }
+  }
+  return keys.sort(Buffer.compare);
+}
+
+function isKeyRange(range: ReadRange): range is KeyRange {
+  return !(range instanceof Uint8Array);
+}
+
+/** Returns the smallest range that contains all the ranges. There must be at least one. */
+export function spanOf(ranges: readonly KeyRange[]): KeyRange {
+  let { start, end } = ranges[0] as KeyRange;
+  for (const range of ranges) {
+    if (Buffer.compare(range.start, start) < 0) start = range.start;
+    if (end !== null && (range.end === null || Buffer.compare(range.end, end) > 0)) end = range.end;
+  }
+  return { start, end };
+}
