@@ -46,6 +46,7 @@ export const slowTests = [
   "packages/kv/src/embedded/embedded.rocksdb.test.ts",
   "packages/kv/src/embedded/visible.rocksdb.test.ts",
   "packages/kv/src/store/coprocessor/coprocessor.test.ts",
+  "packages/kv/src/store/coprocessor/large-queries.test.ts",
   "packages/kv/src/store/replicas/replicas.test.ts",
   "packages/p2p/src/agent/segments.test.ts",
   "packages/p2p/src/agent/several-supernodes.test.ts",

@@ -21,4 +21,5 @@ export type {
   Executor,
   PageSize,
 } from "./request.ts";
+export { executorTypes } from "./request.ts";
 export type { FieldType } from "./types/field-type.ts";

@@ -46,6 +46,12 @@ export interface Engine {
   /** Takes a snapshot without waiting. It retains old data until it is released. */
   snapshot(): EngineSnapshot;
 
+  /**
+   * Returns a token for `borrowRocksSnapshot` on another thread. It is valid until the snapshot is
+   * released. An engine whose data only this thread can read does not implement this.
+   */
+  shareSnapshot?(snapshot: EngineSnapshot): number;
+
   /** Returns an iterator over [lower, upper) in byte order. The caller must close it. */
   iterate(family: Family, options: IterateOptions): EngineIterator;
 
@@ -95,7 +101,7 @@ export interface Engine {
 /** The read-only part of an engine. */
 export type EngineReader = Pick<
   Engine,
-  "first" | "get" | "getMany" | "iterate" | "readVisible" | "snapshot"
+  "first" | "get" | "getMany" | "iterate" | "readVisible" | "shareSnapshot" | "snapshot"
 >;
 
 /** The reads that scans and value lookups need. */

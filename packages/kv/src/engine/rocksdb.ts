@@ -3,6 +3,8 @@
 import { rm } from "node:fs/promises";
 import { AssertionError, type Env, errorCode, errorMessage, IoError } from "@sampan/env";
 import {
+  type BorrowedDatabase,
+  borrowSnapshot,
   type Database,
   encodeSst,
   open,
@@ -15,6 +17,7 @@ import {
   type Engine,
   type EngineBounds,
   type EngineIterator,
+  type EngineReader,
   type EngineSnapshot,
   type Family,
   families,
@@ -65,9 +68,8 @@ export async function openRocksEngine(env: Env, options: RocksEngineOptions): Pr
   const sizes = sizesFor(spareBytes);
   const started = env.clock.monotonic();
   let isOpen = false;
-  // Once the database is open, an invalid call is a bug in this program, not an IO failure.
   const createError = (code: RocksErrorCode, message: string): Error =>
-    isOpen && code === "invalid" ? new AssertionError(message) : new IoError(code, message);
+    isOpen ? createOpenError(code, message) : new IoError(code, message);
   const database = await open({
     path: directory,
     families,
@@ -95,17 +97,26 @@ async function checkFamilyIds(database: Database, directory: string): Promise<vo
   }
 }
 
-// hot path
-class RocksEngine implements DiskEngine {
-  readonly #env: Env;
-  readonly #database: Database;
-  readonly #fileBytes: number;
-  #refusesWrites = false;
-  #reclaimer: SpaceReclaimer | null = null;
+/** Once the database is open, an invalid call is a bug in this program, not an IO failure. */
+const createOpenError = (code: RocksErrorCode, message: string): Error =>
+  code === "invalid" ? new AssertionError(message) : new IoError(code, message);
 
-  constructor(env: Env, database: Database, fileBytes: number) {
-    this.#fileBytes = fileBytes;
-    this.#env = env;
+/**
+ * Exchanges a token of `Engine.shareSnapshot` for a snapshot, which the caller must release. Fails with the
+ * `IoError` code `closed` if the token is no longer valid.
+ */
+export async function borrowRocksSnapshot(
+  token: number,
+): Promise<{ readonly engine: EngineReader; readonly snapshot: EngineSnapshot }> {
+  const { database, snapshot } = await borrowSnapshot(token, createOpenError);
+  return { engine: new RocksReader(database), snapshot };
+}
+
+// hot path
+class RocksReader implements EngineReader {
+  readonly #database: BorrowedDatabase;
+
+  constructor(database: BorrowedDatabase) {
     this.#database = database;
   }
 
@@ -125,6 +136,10 @@ class RocksEngine implements DiskEngine {
     return this.#database.snapshot();
   }
 
+  shareSnapshot(snapshot: EngineSnapshot): number {
+    return (snapshot as Snapshot).share();
+  }
+
   iterate(family: Family, options: IterateOptions): EngineIterator {
     const snapshot = options.snapshot as Snapshot | null;
     return this.#database.iterate(family, { ...options, snapshot });
@@ -139,6 +154,22 @@ class RocksEngine implements DiskEngine {
 
   readVisible(read: VisibleRead, snapshot: EngineSnapshot | null, memory: Buffer) {
     return this.#database.readVisible(read, snapshot as Snapshot | null, memory);
+  }
+}
+
+// hot path
+class RocksEngine extends RocksReader implements DiskEngine {
+  readonly #env: Env;
+  readonly #database: Database;
+  readonly #fileBytes: number;
+  #refusesWrites = false;
+  #reclaimer: SpaceReclaimer | null = null;
+
+  constructor(env: Env, database: Database, fileBytes: number) {
+    super(database);
+    this.#fileBytes = fileBytes;
+    this.#env = env;
+    this.#database = database;
   }
 
   bulkReader(): RowReader {

@@ -12,6 +12,7 @@ export function withWrites(engine: Engine, write: Engine["write"]): Engine {
     iterate: (family, options) => engine.iterate(family, options),
     ...(engine.iterateVisible && { iterateVisible: engine.iterateVisible.bind(engine) }),
     ...(engine.readVisible && { readVisible: engine.readVisible.bind(engine) }),
+    ...(engine.shareSnapshot && { shareSnapshot: engine.shareSnapshot.bind(engine) }),
     ...(engine.bulkReader && { bulkReader: engine.bulkReader.bind(engine) }),
     ...(engine.approximateSize && { approximateSize: engine.approximateSize.bind(engine) }),
     checkpoint: (directory) => engine.checkpoint(directory),

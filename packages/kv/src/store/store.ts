@@ -93,6 +93,8 @@ export interface StoreOptions {
   readonly responseLimits?: ResponseLimits;
   /** The most threads that evaluate large coprocessor requests. If absent, this thread does. */
   readonly queryThreads?: number;
+  /** The memory for large coprocessor requests and their threads. By default there is no limit. */
+  readonly queryBytes?: number;
   /** What BR's backups and restores need. If absent, they fail. */
   readonly backups?: BackupDeps;
   /** Called before each write. If absent, the disk is never considered full. */
@@ -212,6 +214,7 @@ export async function createStore(
     coprocessor: createCoprocessorCommand(env, scheduler, {
       responseBytesMax: responseLimits.bytesMax,
       threads: options.queryThreads ?? 0,
+      memoryBytes: options.queryBytes ?? Number.POSITIVE_INFINITY,
       stopped: stop.signal,
     }),
     healthFeedback: createHealthFeedback(env.clock, record.id, backend.slowScore),

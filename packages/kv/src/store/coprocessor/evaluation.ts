@@ -38,8 +38,6 @@ export type Outcome =
     }
   /** The request does not fit its size. */
   | { readonly type: "exceeded"; readonly message: string }
-  /** Another request has ended the thread. */
-  | { readonly type: "busy"; readonly why: "evicted" }
   | { readonly type: "failure"; readonly message: string };
 
 /** The evaluations of a thread share it, because each empties it before it returns. */

@@ -2,7 +2,6 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { createNodeEnv } from "@sampan/env/node";
 import { createSimulatedRandom } from "@sampan/env/simulated";
 import type { Draft } from "../../proto/codec.ts";
 import { RequestType } from "../../proto/coprocessor.ts";
@@ -10,15 +9,7 @@ import { AnalyzeReq, DAGRequest, type Expr } from "../../proto/tipb.ts";
 import { BatchWriter } from "./batch.ts";
 import { Evaluation } from "./evaluation.ts";
 import { sizesOf } from "./sizes.ts";
-import {
-  columns,
-  openTableStore,
-  rowKey,
-  rowValue,
-  scanOf,
-  textsOf,
-} from "./testing/table-store.ts";
-import { QueryThreads } from "./threads.ts";
+import { columns, openTableStore, rowKey, rowValue, textsOf } from "./testing/table-store.ts";
 
 const MiB = 2 ** 20;
 const int = { tp: 8 };
@@ -108,40 +99,4 @@ test("a request gets the size that it needs, and an error beyond the largest", a
   const wide = await query({ data: projecting(Array(1000).fill(spaces(16 * MiB))) });
   assert.match(wide.otherError, /has more than 134217728 bytes/);
   assert.deepEqual(textsOf(await query({})), ["row"]);
-});
-
-/** The test fires the thread's timers itself. */
-function oneThread() {
-  const real = createNodeEnv({ service: "test", log: { level: "error", format: "json" } });
-  const timers: (() => void)[] = [];
-  const timer = (_ms: number, fire: () => void) => {
-    timers.push(fire);
-    return { cancel: () => undefined };
-  };
-  const threads = new QueryThreads(
-    { ...real, clock: { ...real.clock, timer } },
-    1,
-    AbortSignal.abort(),
-  );
-  const job = { tp: RequestType.dag, data: scanOf(false), pageRows: 0, size: sizesOf(MiB).large };
-  return { job, threads, timers };
-}
-
-test("a thread that is ended fails only the request that it was working for", async () => {
-  const { job, threads, timers } = oneThread();
-  const evaluators = await Promise.all([threads.start(job, 0), threads.start(job, 0)]);
-  const pushed = evaluators.map((evaluator) => evaluator.push(Buffer.alloc(0), true));
-  // The deadline of the second request passes first, while it only waits.
-  for (const fire of timers.toReversed()) fire();
-  assert.deepEqual(
-    (await Promise.all(pushed)).map((outcome) => outcome?.type),
-    ["failure", "busy"],
-  );
-});
-
-test("a thread that ends while it starts a request fails that request", async () => {
-  const { job, threads, timers } = oneThread();
-  const starting = threads.start(job, 0);
-  timers[0]?.();
-  assert.equal((await (await starting).push(Buffer.alloc(0), true))?.type, "failure");
 });

@@ -10,6 +10,8 @@ export interface Size {
 }
 
 export const runningMax = { small: 32, large: 8, huge: 1 } as const;
+/** Further requests of a size get ServerIsBusy, and clients back off. */
+export const waitingMax = 1024;
 
 export type Sizes = Readonly<Record<keyof typeof runningMax, Size>>;
 

@@ -1,162 +1,170 @@
-// The worker threads that evaluate large requests. A thread serves several requests, one batch at a time.
-// It starts when it is needed, and ends when it has been idle for a while.
+// The worker threads for large requests. A thread borrows a request's snapshot, reads and evaluates the
+// rows, and returns the encoded result. It takes turns between several requests, and never waits for the
+// disk itself. It starts when it is needed, and ends when it has been idle for a while.
 
 import { Worker } from "node:worker_threads";
-import { type Env, errorMessage, type Timer } from "@sampan/env";
-import type { Maybe } from "../../engine/engine.ts";
-import type { Job, Outcome } from "./evaluation.ts";
+import { type Env, errorMessage, IoError, type Timer } from "@sampan/env";
+import { busy, type Run } from "./run.ts";
+import {
+  packTask,
+  type Task,
+  type ThreadData,
+  type ThreadRequest,
+  type ThreadResponse,
+} from "./thread-messages.ts";
 
-/** An `Evaluation` on any thread. Its methods never fail. */
-export interface Evaluator {
-  readonly isDescending: boolean;
-  /** Takes the batch, which the caller must not use again. */
-  push(batch: Buffer, isLast: boolean): Maybe<Outcome | null>;
-  close(): void;
+export interface ThreadOptions {
+  readonly countMax: number;
+  /** A thread that exceeds this ends. The store is not affected. */
+  readonly heapMbMax: number;
+  /** Aborts when the store stops. */
+  readonly stopped: AbortSignal;
 }
 
-export type ThreadRequest = { readonly id: number } & (
-  | { readonly type: "start"; readonly job: Job }
-  | { readonly type: "push"; readonly batch: Uint8Array; readonly isLast: boolean }
-  | { readonly type: "close" }
-);
-
-/** The response to `start` and to `push`. */
-export interface ThreadResponse {
-  readonly id: number;
-  readonly isDescending: boolean;
-  readonly outcome: Outcome | null;
+export interface TaskLimits {
+  /** Asks the thread to end the task after its current batch. */
+  readonly signal: AbortSignal;
+  /** On the monotonic clock. */
+  readonly deadlineMs: number;
 }
 
-/** A thread that exceeds this ends. The store is not affected. */
-const heapMbMax = 512;
-const idleMsMax = 60_000;
-/** A thread that has not responded this long after a request's deadline is stuck in one batch. */
+/** By default, V8 lets the young generation of each thread grow to between 48 and 192 MB. */
+const youngHeapMbMax = 24;
+/** A new thread must load and optimize its code again. */
+const idleMsMax = 5 * 60_000;
+/** A thread that is still in one batch this long after the request's deadline is stuck. */
 const graceMs = 5_000;
-
-const evicted: Outcome = { type: "busy", why: "evicted" };
 
 export class QueryThreads {
   readonly #env: Env;
-  readonly #countMax: number;
-  readonly #stopped: AbortSignal;
+  readonly #options: ThreadOptions;
   #threads: QueryThread[] = [];
 
-  constructor(env: Env, countMax: number, stopped: AbortSignal) {
+  constructor(env: Env, options: ThreadOptions) {
     this.#env = env;
-    this.#countMax = countMax;
-    this.#stopped = stopped;
-    stopped.addEventListener("abort", () => {
-      for (const thread of this.#threads)
-        if (thread.load === 0) thread.end("the store has stopped");
+    this.#options = options;
+    options.stopped.addEventListener("abort", () => {
+      for (const thread of this.#threads) thread.endIfUnneeded();
     });
   }
 
-  start(job: Job, deadlineMs: number): Promise<Evaluator> {
+  /**
+   * Settles once the thread holds nothing of the task, which may be long after the signal has aborted if
+   * the disk hangs. Rejects only with the engine's `IoError`.
+   */
+  run(task: Task, limits: TaskLimits): Promise<Run> {
     this.#threads = this.#threads.filter(({ hasEnded }) => !hasEnded);
     let [thread] = this.#threads.toSorted((a, b) => a.load - b.load);
-    if (thread === undefined || (thread.load > 0 && this.#threads.length < this.#countMax)) {
-      thread = new QueryThread(this.#env, this.#stopped);
+    if (
+      thread === undefined ||
+      (thread.load > 0 && this.#threads.length < this.#options.countMax)
+    ) {
+      thread = new QueryThread(this.#env, this.#options);
       this.#threads.push(thread);
     }
-    return thread.start(job, deadlineMs);
+    return thread.run(task, limits);
   }
+}
+
+interface Running {
+  readonly signal: AbortSignal;
+  settle(response: ThreadResponse): void;
 }
 
 class QueryThread {
   readonly #env: Env;
   readonly #stopped: AbortSignal;
   readonly #worker: Worker;
-  /** In the order of the messages, so the thread is working for the first. */
-  readonly #waiting = new Map<number, (response: ThreadResponse) => void>();
+  readonly #evaluating = new Float64Array(new SharedArrayBuffer(8));
+  readonly #running = new Map<number, Running>();
   #lastId = 0;
   #idleTimer: Timer | null = null;
   hasEnded = false;
-  /** The number of open evaluators. */
-  load = 0;
 
-  constructor(env: Env, stopped: AbortSignal) {
+  constructor(env: Env, { heapMbMax, stopped }: ThreadOptions) {
     this.#env = env;
     this.#stopped = stopped;
     this.#worker = new Worker(new URL("./worker.js", import.meta.url), {
-      resourceLimits: { maxOldGenerationSizeMb: heapMbMax },
+      workerData: { evaluating: this.#evaluating } satisfies ThreadData,
+      resourceLimits: {
+        maxOldGenerationSizeMb: heapMbMax,
+        maxYoungGenerationSizeMb: youngHeapMbMax,
+      },
     });
-    this.#worker.on("message", (response: ThreadResponse) =>
-      this.#waiting.get(response.id)?.(response),
-    );
+    this.#worker.on("message", (response: ThreadResponse) => {
+      if (this.hasEnded) return;
+      this.#running.get(response.id)?.settle(response);
+      if (this.load === 0)
+        this.#idleTimer = env.clock.timer(idleMsMax, () => this.#end("it was idle"));
+      this.endIfUnneeded();
+    });
     this.#worker.on("error", (error) => {
       env.log.warn("a coprocessor thread failed", { error });
-      this.end(errorMessage(error));
+      this.#end(errorMessage(error));
     });
-    this.#worker.on("exit", () => this.end("it has exited"));
+    this.#worker.on("exit", () => this.#end("it has exited"));
   }
 
-  async start(job: Job, deadlineMs: number): Promise<Evaluator> {
+  get load(): number {
+    return this.#running.size;
+  }
+
+  run(task: Task, { signal, deadlineMs }: TaskLimits): Promise<Run> {
     const id = ++this.#lastId;
-    this.load += 1;
-    this.#idleTimer?.cancel();
     const { clock } = this.#env;
+    this.#idleTimer?.cancel();
+    const packed = packTask(task);
+    this.#send({ type: "run", id, task: packed }, [packed.bytes.buffer]);
+    const cancel = (): void => {
+      this.#send({ type: "cancel", id }, []);
+      this.endIfUnneeded();
+    };
+    signal.addEventListener("abort", cancel);
+    // A task that waits for the disk, or for another task, is no reason to end the thread.
     const endIfStuck = (): void => {
-      if (this.#waiting.keys().next().value === id) this.end("a request ran past its deadline");
+      if (this.#evaluating[0] === id) this.#end("a request ran past its deadline");
       else stuck = clock.timer(graceMs, endIfStuck);
     };
     let stuck = clock.timer(deadlineMs + graceMs - clock.monotonic(), endIfStuck);
-    // The data is a view of a whole frame, all of which would be copied.
-    const data = new Uint8Array(job.data);
-    const { isDescending, outcome } = await this.#ask({ type: "start", id, job: { ...job, data } });
-    return {
-      isDescending,
-      push: async (batch, isLast) => {
-        if (outcome !== null) return outcome;
-        const moved = movable(batch);
-        return (await this.#ask({ type: "push", id, batch: moved, isLast }, [moved.buffer]))
-          .outcome;
-      },
-      close: () => this.#close(id, stuck),
-    };
-  }
-
-  #ask(request: ThreadRequest, moved: readonly ArrayBuffer[] = []): Promise<ThreadResponse> {
-    const { id } = request;
-    if (this.hasEnded) return Promise.resolve({ id, isDescending: false, outcome: evicted });
-    return new Promise((resolve) => {
-      this.#waiting.set(id, (response) => {
-        this.#waiting.delete(id);
-        resolve(response);
-      });
-      this.#worker.postMessage(request, moved);
+    return new Promise((resolve, reject) => {
+      const settle = (response: ThreadResponse): void => {
+        this.#running.delete(id);
+        signal.removeEventListener("abort", cancel);
+        stuck.cancel();
+        if ("run" in response) resolve(response.run);
+        else reject(new IoError(response.ioError.code, response.ioError.message));
+      };
+      this.#running.set(id, { signal, settle });
     });
   }
 
-  #close(id: number, stuck: Timer): void {
-    stuck.cancel();
-    this.load -= 1;
-    if (this.hasEnded) return;
-    this.#worker.postMessage({ type: "close", id } satisfies ThreadRequest);
-    if (this.load > 0) return;
-    const idleMs = this.#stopped.aborted ? 0 : idleMsMax;
-    this.#idleTimer = this.#env.clock.timer(idleMs, () => this.end("it was idle"));
-  }
-
-  /** Fails the request that the thread was working for. Clients retry the others. */
-  end(why: string): void {
-    if (this.hasEnded) return;
-    let outcome: Outcome = {
-      type: "failure",
-      message: `the coprocessor's thread has ended: ${why}`,
-    };
-    this.hasEnded = true;
-    this.#idleTimer?.cancel();
-    void this.#worker.terminate();
-    for (const [id, respond] of this.#waiting) {
-      respond({ id, isDescending: false, outcome });
-      outcome = evicted;
+  /** A thread that is left with a hung read must not keep a stopped store's process alive. */
+  endIfUnneeded(): void {
+    if (
+      this.#stopped.aborted &&
+      [...this.#running.values()].every(({ signal }) => signal.aborted)
+    ) {
+      this.#end("the store has stopped");
     }
   }
-}
 
-/** Returns bytes whose memory can be moved to another thread. Small buffers and pages share theirs. */
-export function movable(bytes: Uint8Array): Uint8Array<ArrayBuffer> {
-  const isShared =
-    bytes.buffer.byteLength > bytes.length + Buffer.poolSize || bytes.length < Buffer.poolSize;
-  return isShared ? new Uint8Array(bytes) : (bytes as Uint8Array<ArrayBuffer>);
+  #send(request: ThreadRequest, moved: readonly ArrayBuffer[]): void {
+    this.#worker.postMessage(request, moved);
+  }
+
+  /** Fails the task that the thread was evaluating, or else its oldest. Clients retry the others. */
+  #end(why: string): void {
+    if (this.hasEnded) return;
+    this.hasEnded = true;
+    this.#idleTimer?.cancel();
+    const blamed = this.#evaluating[0] || this.#running.keys().next().value;
+    void this.#worker.terminate();
+    const ending = {
+      type: "failure",
+      message: `the coprocessor's thread has ended: ${why}`,
+    } as const;
+    for (const [id, { settle }] of this.#running) {
+      settle({ id, run: id === blamed ? { ending, isDescending: false } : busy("evicted") });
+    }
+  }
 }

@@ -1,29 +1,92 @@
-// The entry point of a thread that evaluates coprocessor requests. See threads.ts.
+// The entry point of a thread that reads and evaluates coprocessor requests. See threads.ts.
 
-import { parentPort } from "node:worker_threads";
+import { setImmediate } from "node:timers/promises";
+import { parentPort, workerData } from "node:worker_threads";
+import { type Clock, IoError } from "@sampan/env";
 import { createNodeClock, createNodeRandom } from "@sampan/env/node";
+import { borrowRocksSnapshot } from "../../engine/rocksdb.ts";
+import { EngineView } from "../transactional/engine-view.ts";
 import { Evaluation } from "./evaluation.ts";
-import { movable, type ThreadRequest, type ThreadResponse } from "./threads.ts";
+import { isDivisible } from "./pieces.ts";
+import { busy, type Run, runInSlices } from "./run.ts";
+import { Slices } from "./slices.ts";
+import {
+  type Task,
+  type ThreadData,
+  type ThreadRequest,
+  type ThreadResponse,
+  unpackTask,
+} from "./thread-messages.ts";
 
-const env = { clock: createNodeClock(), random: createNodeRandom() };
-const evaluations = new Map<number, Evaluation>();
+const { evaluating } = workerData as ThreadData;
+const real = createNodeClock();
+// A timer would leave the thread idle for a millisecond at each pause.
+const clock: Clock = {
+  ...real,
+  sleep: (ms, signal) => (ms === 0 ? setImmediate() : real.sleep(ms, signal)),
+};
+const env = { clock, random: createNodeRandom() };
+const slices = new Slices(clock);
+/** The tasks that are running and not cancelled. */
+const wanted = new Set<number>();
 
-parentPort?.on("message", (request: ThreadRequest) => {
+parentPort?.on("message", async (request: ThreadRequest) => {
   const { id } = request;
-  if (request.type === "close") evaluations.delete(id);
-  if (request.type === "start") evaluations.set(id, new Evaluation(env, request.job));
-  const evaluation = evaluations.get(id);
-  if (evaluation === undefined) return;
-  if (request.type === "push") {
-    const { buffer, byteOffset, length } = request.batch;
-    evaluation.push(Buffer.from(buffer, byteOffset, length), request.isLast);
+  if (request.type === "cancel") return void wanted.delete(id);
+  wanted.add(id);
+  try {
+    respondWith(id, await runTask(id, unpackTask(request.task)));
+  } catch (error) {
+    if (!(error instanceof IoError)) throw error;
+    respond({ id, ioError: { code: error.code, message: error.message } }, []);
+  } finally {
+    wanted.delete(id);
   }
-  const { isDescending, outcome } = evaluation;
-  if (request.type === "push" && outcome?.type === "result") {
-    const data = movable(outcome.data);
-    respond({ id, isDescending, outcome: { ...outcome, data } }, [data.buffer]);
-  } else respond({ id, isDescending, outcome: request.type === "push" ? outcome : null }, []);
 });
+
+async function runTask(id: number, task: Task): Promise<Run> {
+  const { job, ranges, readTs, locks, isBackground, pieceEntries } = task;
+  const { engine, snapshot } = await borrowRocksSnapshot(task.token);
+  try {
+    const evaluation = onBehalfOf(id, () => new Evaluation(env, job));
+    const { isDescending, outcome } = evaluation;
+    const push: Evaluation["push"] = (batch, isLast) =>
+      onBehalfOf(id, () => evaluation.push(batch, isLast));
+    const source = { view: new EngineView(engine, clock, snapshot), clock, readTs, ranges, locks };
+    let divides: boolean | undefined;
+    return await runInSlices({ isDescending, outcome, push }, source, {
+      slices,
+      isBackground,
+      interruption: () => (wanted.has(id) ? null : busy("cancelled")),
+      endsPiece(entries) {
+        if (pieceEntries === null || entries < pieceEntries) return false;
+        divides ??= isDivisible(job, ranges);
+        return divides;
+      },
+    });
+  } finally {
+    snapshot.release();
+  }
+}
+
+/** If the thread gets stuck or runs out of memory, the main thread sees which task has caused it. */
+function onBehalfOf<T>(id: number, evaluate: () => T): T {
+  evaluating[0] = id;
+  const result = evaluate();
+  evaluating[0] = 0;
+  return result;
+}
+
+function respondWith(id: number, run: Run): void {
+  const { ending } = run;
+  if (ending.type === "result") {
+    // A view may share its memory with others, as small buffers do, and then cannot be moved.
+    const { buffer, length } = ending.data;
+    const isOwn = buffer.byteLength === length && length > Buffer.poolSize;
+    const data = isOwn ? (ending.data as Uint8Array<ArrayBuffer>) : new Uint8Array(ending.data);
+    respond({ id, run: { ...run, ending: { ...ending, data } } }, [data.buffer]);
+  } else respond({ id, run }, []);
+}
 
 function respond(response: ThreadResponse, moved: readonly ArrayBuffer[]): void {
   parentPort?.postMessage(response, moved);

@@ -59,6 +59,11 @@ export class EngineView implements SnapshotView {
     return this.#engine.iterate(family, { ...options, snapshot: this.snapshot });
   }
 
+  /** Returns a token for reading the snapshot on another thread, or null if that is not possible. */
+  share(): number | null {
+    return this.snapshot && (this.#engine.shareSnapshot?.(this.snapshot) ?? null);
+  }
+
   release(): void {
     this.snapshot?.release();
   }

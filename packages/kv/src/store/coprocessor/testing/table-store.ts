@@ -138,5 +138,5 @@ export async function openTableStore(t: TestContext, options: TableStoreOptions 
       ...request,
       context: { ...context(), ...request.context },
     });
-  return { store, context, prewrite, write, query };
+  return { engine, store, context, prewrite, write, query };
 }
