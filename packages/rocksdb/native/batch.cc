@@ -15,6 +15,8 @@ namespace {
 struct Span {
   const uint8_t* data = nullptr;
   size_t length = 0;
+
+  std::string Copy() const { return std::string(data, data + length); }
 };
 
 class Reader {
@@ -99,7 +101,9 @@ Failure CheckEntry(Reader* reader, uint32_t index, const std::vector<uint32_t>& 
   if (is_range && IsAbove(first, second)) {
     return Malformed(index, "a range that ends before it starts");
   }
-  if (is_range) summary->range_deleted.push_back(place - family_ids.begin());
+  const size_t family_index = place - family_ids.begin();
+  summary->families |= uint64_t{1} << family_index;
+  if (is_range) summary->ranges.push_back({family_index, {first.Copy(), second.Copy()}});
   return Failure();
 }
 

@@ -5,8 +5,10 @@
 #include <cstddef>
 #include <cstdint>
 #include <string>
+#include <utility>
 #include <vector>
 
+#include "deleted_ranges.h"
 #include "failure.h"
 
 namespace sampan {
@@ -16,8 +18,10 @@ constexpr size_t kBatchHeaderBytes = 12;
 
 struct BatchSummary {
   uint32_t count = 0;
-  // The indexes in `family_ids` of the families with range deletions. May contain duplicates.
-  std::vector<size_t> range_deleted;
+  // A bit for each family that it changes, by the family's index in `family_ids`.
+  uint64_t families = 0;
+  // Its range deletions, each with that index.
+  std::vector<std::pair<size_t, DeletedRange>> ranges;
 };
 
 // Returns why the bytes are not a valid batch for these column families, or sets `summary`.

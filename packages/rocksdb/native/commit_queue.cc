@@ -32,16 +32,18 @@ bool CommitQueue::Append(const uint8_t* batch, size_t length, uint32_t count, bo
   group.bytes.append(reinterpret_cast<const char*>(batch) + kBatchHeaderBytes, entries_bytes);
   group.count += count;
   group.sync = group.sync || sync;
-  group.waiters.push_back(waiter);
+  if (waiter != nullptr) group.waiters.push_back(waiter);
   group.charge += charge;
   charge_ += charge;
   return true;
 }
 
 void CommitQueue::Kick() {
-  const std::lock_guard<std::mutex> lock(mutex_);
+  std::unique_lock<std::mutex> lock(mutex_);
   if (groups_.empty()) return;
   kicked_ = true;
+  // Otherwise the commit thread would wake up only to wait for the mutex.
+  lock.unlock();
   changed_.notify_one();
 }
 

@@ -31,7 +31,7 @@ class CommitQueue {
   explicit CommitQueue(size_t charge_max);
 
   // JavaScript thread. Copies a batch that has passed CheckBatch. Returns false if the queue is
-  // full. Does not wake the commit thread; see Kick.
+  // full. Does not wake the commit thread; see Kick. `waiter` may be null.
   bool Append(const uint8_t* batch, size_t length, uint32_t count, bool sync,
               napi_deferred waiter);
 

@@ -25,7 +25,8 @@ Cursor::Cursor(std::shared_ptr<Database> database, std::shared_ptr<Snapshot> sna
     : database_(std::move(database)),
       snapshot_(std::move(snapshot)),
       range_(std::move(range)),
-      range_deleted_(database_->Rocks().IsRangeDeleted(range_.family)) {
+      deleted_(database_->Rocks().Deleted(range_.family)),
+      tombstones_(FindTombstones()) {
   if (!range_.aim.read_ts.empty()) versions_.emplace(range_.aim.read_ts);
   database_->Add(this);
 }
@@ -35,7 +36,7 @@ Cursor::~Cursor() { database_->Free(this); }
 void Cursor::Free() {
   for (const Walk& walk : {cached_, full_}) {
     if (walk.iterator == nullptr) continue;
-    rocksdb_iter_destroy(walk.iterator);
+    database_->Rocks().DestroyIterator(walk.iterator, wal_phase_);
     rocksdb_readoptions_destroy(walk.options);
   }
 }
@@ -52,6 +53,12 @@ void Cursor::AimAt(Aim aim) {
   range_.aim = std::move(aim);
   versions_->Begin(range_.aim.read_ts);
   place_ = Place::kStart;
+  if (const Tombstones tombstones = FindTombstones(); tombstones != tombstones_) {
+    // An iterator ignores tombstones, or not, for as long as it lives.
+    Free();
+    cached_ = full_ = Walk();
+    tombstones_ = tombstones;
+  }
   for (const Walk& walk : {cached_, full_}) {
     if (walk.iterator != nullptr) SetBounds(walk.options);
   }
@@ -59,7 +66,7 @@ void Cursor::AimAt(Aim aim) {
 
 Filled Cursor::FillCached(const Page& page) {
   // If a cache-only read stopped here before, it would stop here again.
-  const bool needs_disk = range_deleted_ || place_ == Place::kAfter ||
+  const bool needs_disk = tombstones_ == Tombstones::kThreadOnly || place_ == Place::kAfter ||
                           (place_ == Place::kIterator && at_ == ReadTier::kFull);
   if (needs_disk) {
     Filled filled;
@@ -221,6 +228,11 @@ Failure Cursor::TakeEnd(rocksdb_iterator_t* iterator) {
   return failure;
 }
 
+Tombstones Cursor::FindTombstones() const {
+  if (!range_.has_upper) return deleted_->Within(range_.aim.lower, std::nullopt);
+  return deleted_->Within(range_.aim.lower, range_.aim.upper);
+}
+
 // RocksDB retains pointers to the bounds. `range_` lives as long as the iterator.
 void Cursor::SetBounds(rocksdb_readoptions_t* options) const {
   const std::string& lower = range_.aim.lower;
@@ -236,7 +248,7 @@ rocksdb_iterator_t* Cursor::Iterator(ReadTier tier) {
   if (walk.iterator != nullptr) return walk.iterator;
   walk.options = CreateReadOptions(tier, snapshot_->View());
   rocksdb_readoptions_set_background_purge_on_iterator_cleanup(walk.options, 1);
-  rocksdb_readoptions_set_ignore_range_deletions(walk.options, range_deleted_ ? 0 : 1);
+  rocksdb_readoptions_set_ignore_range_deletions(walk.options, tombstones_ == Tombstones::kNone);
   SetBounds(walk.options);
   walk.iterator = rocksdb_create_iterator_cf(database_->Rocks().Handle(), walk.options,
                                              database_->Rocks().FamilyHandle(range_.family));

@@ -129,6 +129,7 @@ class Cursor : public Resource {
     rocksdb_iterator_t* iterator = nullptr;
   };
 
+  Tombstones FindTombstones() const;
   void SetBounds(rocksdb_readoptions_t* options) const;
   rocksdb_iterator_t* Iterator(ReadTier tier);
   rocksdb_iterator_t* Placed(ReadTier tier);
@@ -147,11 +148,10 @@ class Cursor : public Resource {
   const std::shared_ptr<Database> database_;
   const std::shared_ptr<Snapshot> snapshot_;
   CursorRange range_;
-  // Before RocksDB 8.6 (pull request 11786), an iterator that encounters range tombstones can
-  // swallow a file's read error and skip all of its rows. In a cache-only read every cache miss is
-  // such an error. So cache-only iterators ignore range tombstones, and are not used in a column
-  // family that has any.
-  const bool range_deleted_;
+  // Taken before the iterators are created, so it covers them wherever they are aimed.
+  const std::shared_ptr<const DeletedRanges> deleted_;
+  Tombstones tombstones_;
+  const uint64_t wal_phase_ = database_->Rocks().WalPhase();
 
   Walk cached_;
   Walk full_;

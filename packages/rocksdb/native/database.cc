@@ -17,16 +17,20 @@ namespace {
 // The limit for a write on the JavaScript thread. A batch of 16 KiB takes about 0.1 ms.
 constexpr size_t kAtOnceBytesMax = 16 * 1024;
 
-class Committed : public Answer {
+}  // namespace
+
+class Database::Committed : public Answer {
  public:
-  Committed(std::vector<napi_deferred> waiters, Failure failure)
-      : waiters_(std::move(waiters)), failure_(std::move(failure)) {}
+  // The database outlives its results, because the last of them releases it.
+  Committed(Database* database, std::vector<napi_deferred> waiters, Failure failure)
+      : database_(database), waiters_(std::move(waiters)), failure_(std::move(failure)) {}
 
   size_t Count() const override { return waiters_.size(); }
 
   void Settle(napi_env env, const Answers& answers) override {
     napi_value undefined = nullptr;
     napi_get_undefined(env, &undefined);
+    database_->unsettled_writes_ -= waiters_.size();
     for (napi_deferred waiter : waiters_) {
       if (failure_) {
         answers.Reject(env, waiter, failure_);
@@ -37,11 +41,10 @@ class Committed : public Answer {
   }
 
  private:
+  Database* const database_;
   const std::vector<napi_deferred> waiters_;
   const Failure failure_;
 };
-
-}  // namespace
 
 class Database::Opened : public Answer {
  public:
@@ -176,28 +179,32 @@ Failure Database::Write(const uint8_t* batch, size_t length, bool sync, napi_def
   }
   BatchSummary summary;
   if (Failure failure = CheckBatch(batch, length, store_.FamilyIds(), &summary)) return failure;
-  // Set the flag before any read can encounter the batch's range tombstones.
-  for (const size_t family : summary.range_deleted) store_.SetRangeDeleted(family);
+  store_.NoteRanges(summary);
   if (!queue_.Append(batch, length, summary.count, sync, waiter)) {
     return Failure(Code::kBusy, options_.path + ": the write queue is full");
   }
   answers_.Expect(1);
+  unsettled_writes_ += 1;
   return Failure();
 }
 
 bool Database::WriteAtOnce(const uint8_t* batch, size_t length, Failure* failure) {
-  if (closing_ || length > kAtOnceBytesMax || !queue_.IsIdle() || broken_) return false;
+  if (!options_.buffer_wal || closing_ || length > kAtOnceBytesMax) return false;
+  if (unsettled_writes_ > 0 || !queue_.IsIdle() || broken_) return false;
   BatchSummary summary;
   if (CheckBatch(batch, length, store_.FamilyIds(), &summary)) return false;
-  for (const size_t family : summary.range_deleted) store_.SetRangeDeleted(family);
-  std::string bytes(reinterpret_cast<const char*>(batch), length);
-  PutBatchCount(&bytes, summary.count);
-  *failure = store_.WriteAtOnce(bytes);
+  if (!summary.ranges.empty() || !allowance_.Take(summary, length)) return false;
+  *failure = store_.WriteAtOnce({reinterpret_cast<const char*>(batch), length});
   if (failure->code == Code::kIncomplete) return false;
   commits_.batches += 1;
   commits_.groups += 1;
   if (*failure) RejectLaterWrites(*failure);
   return true;
+}
+
+void Database::FlushWal() {
+  const uint8_t empty[kBatchHeaderBytes] = {};
+  if (!closing_ && queue_.Append(empty, sizeof(empty), 0, false, nullptr)) queue_.Kick();
 }
 
 Failure Database::RunRead(std::function<std::unique_ptr<Answer>()> read) {
@@ -214,6 +221,8 @@ void Database::OnEnvironmentCleanup(void* database) {
 
 void Database::Run(napi_deferred opened, std::function<napi_value(napi_env)> make_handle) {
   pthread_setname_np(pthread_self(), "rocksdb-commit");
+  // See addon.cc.
+  rocksdb_set_perf_level(rocksdb_disable);
   Failure failure = Open();
   const bool is_open = !failure;
   answers_.Post(std::make_unique<Opened>(shared_from_this(), opened, std::move(failure),
@@ -243,21 +252,30 @@ Failure Database::Open() {
     ReleaseDirectory(identity);
   } else {
     directory_identity_ = std::move(identity);
+    if (const Failure unwritten = allowance_.Renew(0)) RejectLaterWrites(unwritten);
   }
   return failure;
 }
 
 void Database::Commit(std::unique_ptr<CommitGroup> group) {
   Failure failure = broken_;
-  if (!broken_) {
+  if (!broken_ && group->waiters.empty()) {
+    failure = store_.FlushWal();
+  } else if (!broken_) {
     failure = store_.Write(group->bytes, group->sync);
     commits_.batches += group->waiters.size();
     commits_.groups += 1;
     if (group->sync) commits_.syncs += 1;
   }
-  if (failure && !broken_) RejectLaterWrites(failure);
-  answers_.Post(std::make_unique<Committed>(std::move(group->waiters), std::move(failure)));
+  if (!broken_) {
+    const Failure first = failure ? failure : allowance_.Renew(group->bytes.size());
+    if (first) RejectLaterWrites(first);
+  }
+  std::vector<napi_deferred> waiters = std::move(group->waiters);
+  // The queue is idle before the writers resume, so that they can write at once.
   queue_.Done(std::move(group));
+  if (waiters.empty()) return;
+  answers_.Post(std::make_unique<Committed>(this, std::move(waiters), std::move(failure)));
 }
 
 // After a failed write it is unknown how much of it is in the WAL. Only a replay can determine

@@ -18,6 +18,7 @@
 #include <string>
 #include <thread>
 
+#include "allowance.h"
 #include "answers.h"
 #include "commit_queue.h"
 #include "database_core.h"
@@ -60,9 +61,11 @@ class Database : public std::enable_shared_from_this<Database> {
   Failure Usable() const;
   // JavaScript thread. After a failure the caller must still settle `waiter`.
   Failure Write(const uint8_t* batch, size_t length, bool sync, napi_deferred waiter);
-  // JavaScript thread. Writes a small batch inline, without fsync, if no other write is pending;
+  // JavaScript thread. Writes a small batch inline, to memory only, if no other write is pending;
   // that is faster than a thread handoff. Returns false if nothing was written; use Write then.
   bool WriteAtOnce(const uint8_t* batch, size_t length, Failure* failure);
+  // JavaScript thread. Has the commit thread pass what WriteAtOnce wrote to the operating system.
+  void FlushWal();
   void Kick() { queue_.Kick(); }
   // JavaScript thread. `read` runs on a read thread and returns the result that settles its
   // promise.
@@ -87,6 +90,7 @@ class Database : public std::enable_shared_from_this<Database> {
 
   class Opened;
   class Closed;
+  class Committed;
 
   static void OnEnvironmentCleanup(void* database);
   void Run(napi_deferred opened, std::function<napi_value(napi_env)> make_handle);
@@ -104,6 +108,7 @@ class Database : public std::enable_shared_from_this<Database> {
   CommitQueue queue_;
   ReadPool& pool_;
   Store& store_;
+  Allowance allowance_{options_, &store_};
   const ReadTiers newest_{ReadView()};
   CommitCounts commits_;
   std::string directory_identity_;
@@ -111,6 +116,7 @@ class Database : public std::enable_shared_from_this<Database> {
   // Used only on the JavaScript thread.
   bool closing_ = false;
   bool finished_ = false;
+  size_t unsettled_writes_ = 0;
   std::thread thread_;
 
   // Set before the queue is closed, read after it is drained.

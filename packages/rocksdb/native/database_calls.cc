@@ -57,6 +57,32 @@ class SizeRead : public Answer {
   const uint64_t bytes_;
 };
 
+class RangesFound : public Answer {
+ public:
+  RangesFound(napi_deferred deferred, std::shared_ptr<const DeletedRanges> ranges)
+      : deferred_(deferred), ranges_(std::move(ranges)) {}
+
+  void Settle(napi_env env, const Answers& answers) override {
+    napi_value bounds = nullptr;
+    napi_create_array(env, &bounds);
+    uint32_t count = 0;
+    for (const DeletedRange& range : ranges_->All()) {
+      for (const std::string* key : {&range.lower, &range.upper}) {
+        napi_value buffer = nullptr;
+        if (const Failure failure = NewBuffer(env, key->data(), key->size(), &buffer)) {
+          return answers.Reject(env, deferred_, failure);
+        }
+        napi_set_element(env, bounds, count++, buffer);
+      }
+    }
+    answers.Resolve(env, deferred_, bounds);
+  }
+
+ private:
+  const napi_deferred deferred_;
+  const std::shared_ptr<const DeletedRanges> ranges_;
+};
+
 // Reads the fields of the options object, which src/native.ts declares.
 class OptionsReader {
  public:
@@ -70,17 +96,17 @@ class OptionsReader {
 
   std::string Text(const char* name) const { return TextOf(Field(name)); }
 
-  std::vector<std::string> Texts(const char* name) const {
+  std::vector<OptionsReader> Objects(const char* name) const {
     const napi_value array = Field(name);
     uint32_t count = 0;
     napi_get_array_length(env_, array, &count);
-    std::vector<std::string> texts;
+    std::vector<OptionsReader> objects;
     for (uint32_t index = 0; index < count; index++) {
       napi_value element = nullptr;
       napi_get_element(env_, array, index, &element);
-      texts.push_back(TextOf(element));
+      objects.emplace_back(env_, element);
     }
-    return texts;
+    return objects;
   }
 
  private:
@@ -106,16 +132,21 @@ OpenOptions ReadOpenOptions(napi_env env, napi_value object) {
   const OptionsReader reader(env, object);
   OpenOptions options;
   options.path = reader.Text("path");
-  options.families = reader.Texts("families");
+  for (const OptionsReader& fields : reader.Objects("families")) {
+    FamilyOptions& family = options.families.emplace_back();
+    family.name = fields.Text("name");
+    family.write_buffer_bytes = fields.Number("writeBufferBytes");
+    family.compression = static_cast<int>(fields.Number("compression"));
+    family.level0_files = static_cast<int>(fields.Number("level0Files"));
+    family.has_versions = fields.Number("hasVersions") != 0;
+  }
   options.create_if_missing = reader.Number("createIfMissing") != 0;
+  options.buffer_wal = reader.Number("bufferWal") != 0;
   options.block_cache_bytes = reader.Number("blockCacheBytes");
   options.block_bytes = reader.Number("blockBytes");
-  options.write_buffer_bytes = reader.Number("writeBufferBytes");
-  options.write_buffers_bytes_max = reader.Number("writeBuffersBytesMax");
   options.file_bytes = reader.Number("fileBytes");
   options.wal_bytes_max = reader.Number("walBytesMax");
   options.write_queue_bytes_max = reader.Number("writeQueueBytesMax");
-  options.compression = static_cast<int>(reader.Number("compression"));
   options.log_level = static_cast<int>(reader.Number("logLevel"));
   options.bloom_bits = static_cast<int>(reader.Number("bloomBits"));
   options.open_files_max = static_cast<int>(reader.Number("openFilesMax"));
@@ -176,6 +207,14 @@ napi_value Kick(napi_env env, napi_callback_info info) {
   return nullptr;
 }
 
+// flushWal(database): void. Starts to write the WAL's buffer to its file.
+napi_value FlushWal(napi_env env, napi_callback_info info) {
+  Arguments arguments(env, info);
+  const auto database = arguments.Object<Database>(0);
+  if (arguments.Ok()) database->FlushWal();
+  return nullptr;
+}
+
 // flush(database): Promise<void>
 napi_value Flush(napi_env env, napi_callback_info info) {
   Arguments arguments(env, info);
@@ -210,13 +249,41 @@ bool ReadFamilyRange(napi_env env, napi_callback_info info, FamilyRange* range) 
   return arguments.Ok();
 }
 
-// compact(database, family, lower, upper): Promise<void>
+// compact(database, family, lower, upper, rewrite): Promise<void>
 napi_value Compact(napi_env env, napi_callback_info info) {
   FamilyRange range;
   if (!ReadFamilyRange(env, info, &range)) return nullptr;
-  return Promised(env, range.database, [range](napi_deferred deferred) {
-    range.database->Rocks().Compact(range.family, range.lower, range.upper);
+  Arguments arguments(env, info);
+  const bool rewrite = arguments.Flag(4);
+  if (!arguments.Ok()) return nullptr;
+  return Promised(env, range.database, [range, rewrite](napi_deferred deferred) {
+    range.database->Rocks().Compact(range.family, range.lower, range.upper, rewrite);
     return std::make_unique<Completed>(deferred, Failure());
+  });
+}
+
+// rangeSerial(database): number. Counts the accepted batches that have range deletions.
+napi_value RangeSerial(napi_env env, napi_callback_info info) {
+  Arguments arguments(env, info);
+  const auto database = arguments.Object<Database>(0);
+  if (!arguments.Ok()) return nullptr;
+  return NumberValue(env, static_cast<double>(database->Rocks().RangeSerial()));
+}
+
+// refreshDeleted(database, family, serial): Promise<Buffer[]>, the two bounds of each range that
+// still has tombstones. All batches up to `serial`, a result of rangeSerial, must be written.
+napi_value RefreshDeleted(napi_env env, napi_callback_info info) {
+  Arguments arguments(env, info);
+  const auto database = arguments.Object<Database>(0);
+  if (!arguments.Ok()) return nullptr;
+  const size_t family = arguments.Family(1, *database);
+  int64_t serial = 0;
+  napi_get_value_int64(env, arguments.Value(2), &serial);
+  if (!arguments.Ok()) return nullptr;
+  return Promised(env, database, [=](napi_deferred deferred) -> std::unique_ptr<Answer> {
+    Failure failure = database->Rocks().RefreshDeleted(family, serial);
+    if (failure) return std::make_unique<Completed>(deferred, std::move(failure));
+    return std::make_unique<RangesFound>(deferred, database->Rocks().Deleted(family));
   });
 }
 
@@ -329,6 +396,7 @@ const std::vector<Call> database_calls = {
     {"property", Property},   {"commits", Commits},   {"familyIds", FamilyIds},
     {"version", Version},     {"compact", Compact},   {"approximateSize", ApproximateSize},
     {"writeSst", WriteSst},   {"ingestSst", IngestSst},
+    {"flushWal", FlushWal},   {"rangeSerial", RangeSerial}, {"refreshDeleted", RefreshDeleted},
 };
 
 }  // namespace sampan

@@ -1,5 +1,6 @@
 #include "directories.h"
 
+#include <dirent.h>
 #include <fcntl.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -50,6 +51,20 @@ Failure DirectoryIdentity(const std::string& path, std::string* identity) {
   if (stat(path.c_str(), &status) != 0) return SystemFailure(errno, path);
   *identity = std::to_string(status.st_dev) + ":" + std::to_string(status.st_ino);
   return Failure();
+}
+
+std::optional<uint64_t> FileBytesIn(const std::string& path, std::string_view suffix) {
+  DIR* directory = opendir(path.c_str());
+  if (directory == nullptr) return std::nullopt;
+  uint64_t bytes = 0;
+  while (const dirent* entry = readdir(directory)) {
+    const std::string_view name = entry->d_name;
+    if (name.size() < suffix.size() || name.substr(name.size() - suffix.size()) != suffix) continue;
+    struct stat status;
+    if (fstatat(dirfd(directory), entry->d_name, &status, 0) == 0) bytes += status.st_size;
+  }
+  closedir(directory);
+  return bytes;
 }
 
 }  // namespace sampan

@@ -1,8 +1,11 @@
-// Creates directories so that they survive a power loss.
+// Creates directories so that they survive a power loss, and inspects them.
 
 #pragma once
 
+#include <cstdint>
+#include <optional>
 #include <string>
+#include <string_view>
 
 #include "failure.h"
 
@@ -16,5 +19,8 @@ Failure SyncParent(const std::string& path);
 
 // Returns the device and inode, which are the same for every path to the directory.
 Failure DirectoryIdentity(const std::string& path, std::string* identity);
+
+// Returns the total size of the files whose names end with `suffix`, unless they cannot be listed.
+std::optional<uint64_t> FileBytesIn(const std::string& path, std::string_view suffix);
 
 }  // namespace sampan

@@ -1,17 +1,42 @@
 #include "options.h"
 
+#include <algorithm>
+
+#include "key_prefix.h"
+
 namespace sampan {
 
 namespace {
 
 constexpr uint64_t kFilesPerCompaction = 4;
+// A memtable's Bloom filter as a share of its size: ten bits for an entry of 60 bytes.
+constexpr double kMemtableFilterShare = 0.02;
+
+rocksdb_slicetransform_t* CreatePrefixExtractor() {
+  const auto transform = [](void*, const char* key, size_t length, size_t* prefix_length) {
+    *prefix_length = KeyPrefixBytes({key, length});
+    return const_cast<char*>(key);
+  };
+  const auto has_prefix = [](void*, const char* key, size_t length) -> unsigned char {
+    return KeyPrefixBytes({key, length}) > 0;
+  };
+  const auto is_prefix = [](void*, const char* key, size_t length) -> unsigned char {
+    return length > 0 && KeyPrefixBytes({key, length}) == length;
+  };
+  return rocksdb_slicetransform_create(
+      nullptr, [](void*) {}, transform, has_prefix, is_prefix,
+      [](void*) -> const char* { return kKeyPrefixName; });
+}
 
 rocksdb_block_based_table_options_t* CreateTableOptions(const OpenOptions& options,
+                                                        const FamilyOptions& family,
                                                         rocksdb_cache_t* block_cache) {
   rocksdb_block_based_table_options_t* table = rocksdb_block_based_options_create();
   rocksdb_block_based_options_set_block_cache(table, block_cache);
   rocksdb_block_based_options_set_block_size(table, options.block_bytes);
+  // file_tombstones.cc reads this version.
   rocksdb_block_based_options_set_format_version(table, 5);
+  rocksdb_block_based_options_set_whole_key_filtering(table, family.has_versions ? 0 : 1);
   // Indexes and filters count against the block cache, so memory does not grow with the data.
   rocksdb_block_based_options_set_cache_index_and_filter_blocks(table, 1);
   rocksdb_block_based_options_set_cache_index_and_filter_blocks_with_high_priority(table, 1);
@@ -31,17 +56,23 @@ void SetDurability(rocksdb_options_t* options) {
   // consistent across column families.
   rocksdb_options_set_wal_recovery_mode(options, rocksdb_point_in_time_recovery);
   rocksdb_options_set_paranoid_checks(options, 1);
-  rocksdb_options_set_manual_wal_flush(options, 0);
   // A recycled WAL file has no clear end for recovery.
   rocksdb_options_set_recycle_log_file_num(options, 0);
 }
 
+// Keeps unsynced writes in the WAL's buffer until the commit thread writes it; see allowance.h.
+void BufferWal(rocksdb_options_t* rocks) {
+  // Any write might otherwise have to preallocate the WAL file. The C API has no setter for this.
+  char* message = nullptr;
+  rocksdb_options_t* base = rocksdb_options_create_copy(rocks);
+  rocksdb_get_options_from_string(base, "allow_fallocate=false", rocks, &message);
+  rocksdb_options_destroy(base);
+  rocksdb_free(message);
+  rocksdb_options_set_manual_wal_flush(rocks, 1);
+}
+
 void SetBackground(rocksdb_options_t* rocks, const OpenOptions& options) {
   rocksdb_options_set_max_background_jobs(rocks, options.background_jobs);
-  rocksdb_options_set_level_compaction_dynamic_level_bytes(rocks, 1);
-  // A compaction needs free space for its output until it ends, so bound what one can rewrite.
-  rocksdb_options_set_max_compaction_bytes(rocks, kFilesPerCompaction * options.file_bytes);
-  rocksdb_options_set_max_bytes_for_level_base(rocks, kFilesPerCompaction * options.file_bytes);
   // Sync files incrementally, instead of in one large fsync that stalls other writes.
   rocksdb_options_set_bytes_per_sync(rocks, 1 << 20);
   // Delete obsolete files on background threads, not in the thread that closes an iterator.
@@ -60,19 +91,38 @@ rocksdb_cache_t* CreateBlockCache(const OpenOptions& options) {
   return rocksdb_cache_create_lru(options.block_cache_bytes);
 }
 
-rocksdb_options_t* CreateRocksOptions(const OpenOptions& options, rocksdb_cache_t* block_cache) {
+rocksdb_options_t* CreateDatabaseOptions(const OpenOptions& options) {
   rocksdb_options_t* rocks = rocksdb_options_create();
+  if (options.buffer_wal) BufferWal(rocks);
   rocksdb_options_set_create_if_missing(rocks, options.create_if_missing ? 1 : 0);
   rocksdb_options_set_create_missing_column_families(rocks, options.create_if_missing ? 1 : 0);
-  rocksdb_options_set_compression(rocks, options.compression);
   rocksdb_options_set_max_open_files(rocks, options.open_files_max);
-  rocksdb_options_set_write_buffer_size(rocks, options.write_buffer_bytes);
-  rocksdb_options_set_db_write_buffer_size(rocks, options.write_buffers_bytes_max);
-  rocksdb_options_set_target_file_size_base(rocks, options.file_bytes);
   rocksdb_options_set_max_total_wal_size(rocks, options.wal_bytes_max);
   SetDurability(rocks);
   SetBackground(rocks, options);
-  rocksdb_block_based_table_options_t* table = CreateTableOptions(options, block_cache);
+  return rocks;
+}
+
+rocksdb_options_t* CreateFamilyOptions(const OpenOptions& options, const FamilyOptions& family,
+                                       rocksdb_cache_t* block_cache) {
+  rocksdb_options_t* rocks = rocksdb_options_create();
+  rocksdb_options_set_compression(rocks, family.compression);
+  rocksdb_options_set_write_buffer_size(rocks, family.write_buffer_bytes);
+  rocksdb_options_set_arena_block_size(rocks,
+                                       std::min(kArenaBlockBytes, family.write_buffer_bytes / 8));
+  rocksdb_options_set_level0_file_num_compaction_trigger(rocks, family.level0_files);
+  rocksdb_options_set_level_compaction_dynamic_level_bytes(rocks, 1);
+  rocksdb_options_set_target_file_size_base(rocks, options.file_bytes);
+  // A compaction needs free space for its output until it ends, so bound what one can rewrite.
+  rocksdb_options_set_max_compaction_bytes(rocks, kFilesPerCompaction * options.file_bytes);
+  rocksdb_options_set_max_bytes_for_level_base(rocks, kFilesPerCompaction * options.file_bytes);
+  if (options.bloom_bits > 0) {
+    rocksdb_options_set_memtable_prefix_bloom_size_ratio(rocks, kMemtableFilterShare);
+    rocksdb_options_set_memtable_whole_key_filtering(rocks, family.has_versions ? 0 : 1);
+  }
+  // The options own the extractor.
+  if (family.has_versions) rocksdb_options_set_prefix_extractor(rocks, CreatePrefixExtractor());
+  rocksdb_block_based_table_options_t* table = CreateTableOptions(options, family, block_cache);
   rocksdb_options_set_block_based_table_factory(rocks, table);
   rocksdb_block_based_options_destroy(table);
   return rocks;

@@ -1,11 +1,13 @@
 // The JavaScript functions for gets and snapshots. Cached data is returned synchronously through a
 // scratch buffer that carries keys in and values out. Other reads run on a read thread.
 
+#include <algorithm>
 #include <cstring>
 #include <string_view>
 #include <utility>
 
 #include "javascript.h"
+#include "key_prefix.h"
 #include "packed.h"
 #include "snapshot.h"
 
@@ -19,6 +21,8 @@ struct ReadTarget {
   std::shared_ptr<Snapshot> snapshot;
   size_t family = 0;
 
+  ReadView View() const { return snapshot != nullptr ? snapshot->View() : ReadView(); }
+  std::shared_ptr<const DeletedRanges> Deleted() const { return database->Rocks().Deleted(family); }
   const rocksdb_readoptions_t* Options(ReadTier tier) const {
     return snapshot != nullptr ? snapshot->Tiers().Of(tier) : database->Newest().Of(tier);
   }
@@ -34,9 +38,24 @@ ReadTarget ReadTargetOf(Arguments* arguments) {
   return place;
 }
 
+std::string_view ViewOf(Key key) { return {key.data, key.length}; }
+
+// Spares a cached get of another key the work of sorting and searching the range tombstones.
+Failure GetPastTombstones(const ReadTarget& place, Key key, rocksdb_pinnableslice_t** value) {
+  rocksdb_readoptions_t* options = CreateReadOptions(ReadTier::kCached, place.View());
+  rocksdb_readoptions_set_ignore_range_deletions(options, 1);
+  Failure failure = place.database->Rocks().Get(place.family, options, key, value);
+  rocksdb_readoptions_destroy(options);
+  return failure;
+}
+
 Failure Get(const ReadTarget& place, ReadTier tier, Key key, rocksdb_pinnableslice_t** value) {
+  const std::shared_ptr<const DeletedRanges> deleted = place.Deleted();
+  const bool is_past =
+      tier == ReadTier::kCached && !deleted->All().empty() && !deleted->Contains(ViewOf(key));
   const Failure failure =
-      place.database->Rocks().Get(place.family, place.Options(tier), key, value);
+      is_past ? GetPastTombstones(place, key, value)
+              : place.database->Rocks().Get(place.family, place.Options(tier), key, value);
   if (failure || tier != ReadTier::kCached || *value == nullptr) return failure;
   // RocksDB returns an empty value and no error if a file that may contain the key is not open
   // (db/table_cache.cc, TableCache::Get). So even a value that really is empty must be reread.
@@ -45,19 +64,31 @@ Failure Get(const ReadTarget& place, ReadTier tier, Key key, rocksdb_pinnablesli
   return length > 0 ? Failure() : Failure(Code::kIncomplete, "the value may be on the disk");
 }
 
-// A cache-only iterator for a single call, destroyed with this object. It becomes invalid once a
-// move has skipped `skipped_max` deleted or overwritten rows; 0 means no limit.
+// The keys [lower, upper) that a Search may return, and their tombstones.
+struct SearchRange {
+  SearchRange(const ReadTarget& place, Key from, Key to)
+      : lower(from), upper(to), tombstones(place.Deleted()->Within(ViewOf(from), ViewOf(to))) {}
+
+  const Key lower;
+  const Key upper;
+  const Tombstones tombstones;
+};
+
+// An iterator for a single call, destroyed with this object. It becomes invalid once a move has
+// skipped `skipped_max` deleted or overwritten rows; 0 means no limit. Within the versions of one
+// key, it skips the memtables and files whose Bloom filters lack the key.
 class Search {
  public:
-  Search(const ReadTarget& place, Key upper, uint64_t skipped_max = 0)
-      : options_(CreateReadOptions(ReadTier::kCached, place.snapshot == nullptr
-                                                          ? ReadView()
-                                                          : place.snapshot->View())) {
+  Search(const ReadTarget& place, ReadTier tier, const SearchRange& range, uint64_t skipped_max = 0)
+      : options_(CreateReadOptions(tier, place.View())) {
     Store& store = place.database->Rocks();
     rocksdb_readoptions_set_background_purge_on_iterator_cleanup(options_, 1);
-    rocksdb_readoptions_set_ignore_range_deletions(options_, 1);
     rocksdb_readoptions_set_max_skippable_internal_keys(options_, skipped_max);
-    rocksdb_readoptions_set_iterate_upper_bound(options_, upper.data, upper.length);
+    rocksdb_readoptions_set_iterate_upper_bound(options_, range.upper.data, range.upper.length);
+    if (range.tombstones == Tombstones::kNone) {
+      rocksdb_readoptions_set_ignore_range_deletions(options_, 1);
+      UsePrefixFilters(options_, HaveOnePrefix(ViewOf(range.lower), ViewOf(range.upper)));
+    }
     iterator_ = rocksdb_create_iterator_cf(store.Handle(), options_,
                                            store.FamilyHandle(place.family));
   }
@@ -70,6 +101,19 @@ class Search {
 
   rocksdb_iterator_t* Iterator() const { return iterator_; }
 
+  // Reads the first row at or after `from`. Its key's data stays null if there is none.
+  Failure First(Key from, Key* key, Key* value) const {
+    rocksdb_iter_seek(iterator_, from.data, from.length);
+    if (!rocksdb_iter_valid(iterator_)) {
+      char* message = nullptr;
+      rocksdb_iter_get_error(iterator_, &message);
+      return TakeFailure(message);
+    }
+    key->data = rocksdb_iter_key(iterator_, &key->length);
+    value->data = rocksdb_iter_value(iterator_, &value->length);
+    return Failure();
+  }
+
  private:
   rocksdb_readoptions_t* const options_;
   rocksdb_iterator_t* iterator_;
@@ -81,8 +125,6 @@ constexpr size_t kNeighboursMin = 8;
 constexpr int kRowsBetweenMax = 8;
 // Bounds the time that one move of the iterator spends on deleted rows.
 constexpr uint64_t kRowsSkippedMax = 64;
-
-std::string_view ViewOf(Key key) { return {key.data, key.length}; }
 
 // Compares the row of a valid iterator with `key`.
 int CompareRow(rocksdb_iterator_t* iterator, Key key) {
@@ -109,11 +151,10 @@ size_t ReadNeighbours(const ReadTarget& place, const std::vector<Key>& keys, Pac
   for (size_t index = 1; index < keys.size(); index++) {
     if (ViewOf(keys[index - 1]) >= ViewOf(keys[index])) return 0;
   }
-  // A cache-only iterator would have to ignore the range tombstones; see Cursor::range_deleted_.
-  if (place.database->Rocks().IsRangeDeleted(place.family)) return 0;
-
   const std::string upper = std::string(ViewOf(keys.back())) + '\0';
-  const Search search(place, {upper.data(), upper.size()}, kRowsSkippedMax);
+  const SearchRange range(place, keys.front(), {upper.data(), upper.size()});
+  if (range.tombstones == Tombstones::kThreadOnly) return 0;
+  const Search search(place, ReadTier::kCached, range, kRowsSkippedMax);
   rocksdb_iterator_t* iterator = search.Iterator();
   size_t seeks = 0;
   for (size_t index = 0; index < keys.size(); index++) {
@@ -225,10 +266,19 @@ napi_value GetFull(napi_env env, napi_callback_info info) {
                   });
 }
 
+// A row is its key's length (u32), its key and its value.
+size_t FirstRowBytes(Key key, Key value) { return sizeof(uint32_t) + key.length + value.length; }
+
+void PutFirstRow(Key key, Key value, void* to) {
+  const uint32_t key_length = static_cast<uint32_t>(key.length);
+  char* at = std::copy_n(reinterpret_cast<const char*>(&key_length), sizeof(key_length),
+                         static_cast<char*>(to));
+  std::copy_n(value.data, value.length, std::copy_n(key.data, key.length, at));
+}
+
 // firstCached(database, family, snapshot, scratch, lowerBytes, upperBytes). Reads the first row of
-// a range whose two bounds are at the start of `scratch`. Returns the number of bytes now in
-// `scratch` (key length as u32, key, value); null if there is no row; or undefined on a cache miss
-// or if the row does not fit.
+// a range whose two bounds are at the start of `scratch`. Returns the size of the row, which is now
+// in `scratch`; null if there is no row; or undefined on a cache miss or if the row does not fit.
 napi_value FirstCached(napi_env env, napi_callback_info info) {
   Arguments arguments(env, info);
   const ReadTarget place = ReadTargetOf(&arguments);
@@ -239,33 +289,44 @@ napi_value FirstCached(napi_env env, napi_callback_info info) {
   const size_t upper_bytes = arguments.Number(5);
   if (!arguments.Ok() || lower_bytes + upper_bytes > scratch_bytes) return nullptr;
   if (const Failure closed = place.database->Usable()) return Throw(env, *place.database, closed);
-  // A cache-only iterator would have to ignore the range tombstones; see Cursor::range_deleted_.
-  if (place.database->Rocks().IsRangeDeleted(place.family)) return nullptr;
 
   const char* lower = reinterpret_cast<const char*>(scratch);
-  const Search search(place, {lower + lower_bytes, upper_bytes});
-  rocksdb_iterator_t* iterator = search.Iterator();
-  rocksdb_iter_seek(iterator, lower, lower_bytes);
-  if (!rocksdb_iter_valid(iterator)) {
-    char* message = nullptr;
-    rocksdb_iter_get_error(iterator, &message);
-    const Failure failure = TakeFailure(message);
-    if (!failure) return Null(env);
+  const SearchRange range(place, {lower, lower_bytes}, {lower + lower_bytes, upper_bytes});
+  if (range.tombstones == Tombstones::kThreadOnly) return nullptr;
+  const Search search(place, ReadTier::kCached, range);
+  Key key = {};
+  Key value = {};
+  if (const Failure failure = search.First(range.lower, &key, &value)) {
     return failure.code == Code::kIncomplete ? nullptr : Throw(env, *place.database, failure);
   }
-  size_t key_bytes = 0;
-  size_t value_bytes = 0;
-  const char* key = rocksdb_iter_key(iterator, &key_bytes);
-  const char* value = rocksdb_iter_value(iterator, &value_bytes);
-  const uint32_t key_length = static_cast<uint32_t>(key_bytes);
-  const size_t row_bytes = sizeof(key_length) + key_bytes + value_bytes;
-  if (row_bytes > scratch_bytes) return nullptr;
-  std::memcpy(scratch, &key_length, sizeof(key_length));
-  std::memcpy(scratch + sizeof(key_length), key, key_bytes);
-  if (value_bytes > 0) {
-    std::memcpy(scratch + sizeof(key_length) + key_bytes, value, value_bytes);
-  }
-  return NumberValue(env, static_cast<double>(row_bytes));
+  if (key.data == nullptr) return Null(env);
+  if (FirstRowBytes(key, value) > scratch_bytes) return nullptr;
+  PutFirstRow(key, value, scratch);
+  return NumberValue(env, static_cast<double>(FirstRowBytes(key, value)));
+}
+
+// first(database, family, snapshot, lower, upper): Promise<Buffer | null>, the row.
+napi_value FirstFull(napi_env env, napi_callback_info info) {
+  Arguments arguments(env, info);
+  ReadTarget place = ReadTargetOf(&arguments);
+  const std::string lower = arguments.Copy(3);
+  const std::string upper = arguments.Copy(4);
+  if (!arguments.Ok()) return nullptr;
+  const std::shared_ptr<Database> database = place.database;
+  if (const Failure closed = database->Usable()) return Throw(env, *database, closed);
+  if (place.snapshot == nullptr) place.snapshot = std::make_shared<Snapshot>(database);
+  return Promised(env, database, [place = std::move(place), lower, upper](napi_deferred deferred) {
+    auto got = std::make_unique<Got>(deferred);
+    const SearchRange range(place, {lower.data(), lower.size()}, {upper.data(), upper.size()});
+    const Search search(place, ReadTier::kFull, range);
+    Key key = {};
+    Key value = {};
+    got->failure = search.First(range.lower, &key, &value);
+    got->found = key.data != nullptr;
+    got->value.resize(FirstRowBytes(key, value));
+    PutFirstRow(key, value, got->value.data());
+    return got;
+  });
 }
 
 // getManyCached(database, family, snapshot, scratch, packedBytes, count). The packed keys are at
@@ -359,7 +420,7 @@ napi_value ReleaseSnapshot(napi_env env, napi_callback_info info) {
 const std::vector<Call> read_calls = {
     {"getCached", GetCached},         {"get", GetFull},
     {"getManyCached", GetManyCached}, {"getMany", GetManyFull},
-    {"firstCached", FirstCached},
+    {"firstCached", FirstCached},     {"first", FirstFull},
     {"snapshot", TakeSnapshot},       {"releaseSnapshot", ReleaseSnapshot},
 };
 

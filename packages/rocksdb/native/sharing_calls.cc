@@ -53,8 +53,8 @@ napi_value BorrowDatabase(napi_env env, napi_callback_info info) {
   napi_create_array(env, &array);
   uint32_t index = 0;
   napi_set_element(env, array, index++, handle);
-  for (const std::string& name : database->Options().families) {
-    napi_set_element(env, array, index++, TextValue(env, name));
+  for (const FamilyOptions& family : database->Options().families) {
+    napi_set_element(env, array, index++, TextValue(env, family.name));
   }
   return array;
 }

@@ -1,12 +1,18 @@
 #include "store.h"
 
+#include <algorithm>
+#include <utility>
+
 #include "directories.h"
+#include "file_tombstones.h"
 
 namespace sampan {
 
 namespace {
 
 constexpr int kBlockCacheTier = 1;
+// BottommostLevelCompaction::kForceOptimized.
+constexpr unsigned char kRewriteLastLevel = 3;
 
 // A cache-only iterator fails with kIncomplete after skipping this many deleted entries in one
 // step, because even cached data can block the JavaScript thread for too long.
@@ -16,6 +22,7 @@ constexpr uint64_t kSkippedCachedMax = 256;
 
 rocksdb_readoptions_t* CreateReadOptions(ReadTier tier, ReadView view) {
   rocksdb_readoptions_t* options = rocksdb_readoptions_create();
+  rocksdb_readoptions_set_total_order_seek(options, 1);
   if (view.snapshot != nullptr) rocksdb_readoptions_set_snapshot(options, view.snapshot);
   if (!view.fill_cache) rocksdb_readoptions_set_fill_cache(options, 0);
   if (tier == ReadTier::kCached) {
@@ -23,6 +30,11 @@ rocksdb_readoptions_t* CreateReadOptions(ReadTier tier, ReadView view) {
     rocksdb_readoptions_set_max_skippable_internal_keys(options, kSkippedCachedMax);
   }
   return options;
+}
+
+void UsePrefixFilters(rocksdb_readoptions_t* options, bool use) {
+  rocksdb_readoptions_set_total_order_seek(options, !use);
+  rocksdb_readoptions_set_prefix_same_as_start(options, use);
 }
 
 ReadTiers::ReadTiers(ReadView view)
@@ -37,6 +49,43 @@ ReadTiers::~ReadTiers() {
 PinnedValues::~PinnedValues() {
   for (rocksdb_pinnableslice_t* slice : slices_) {
     if (slice != nullptr) rocksdb_pinnableslice_destroy(slice);
+  }
+}
+
+// Marks IO on a buffered WAL. RocksDB holds a lock during it, which the last iterator over a flushed
+// memtable takes when it is destroyed, together with the mutex that every snapshot needs. So that a
+// hung disk blocks no reader, older iterators are destroyed afterwards.
+class Store::WalIo {
+ public:
+  explicit WalIo(Store* store) : store_(store) {
+    if (!store_->is_wal_buffered_) return;
+    const std::lock_guard<std::mutex> lock(store_->wal_phase_mutex_);
+    store_->wal_phase_ += 1;
+  }
+  ~WalIo() {
+    if (!store_->is_wal_buffered_) return;
+    std::vector<rocksdb_iterator_t*> iterators;
+    {
+      const std::lock_guard<std::mutex> lock(store_->wal_phase_mutex_);
+      store_->wal_phase_ += 1;
+      iterators.swap(store_->undestroyed_);
+    }
+    for (rocksdb_iterator_t* iterator : iterators) rocksdb_iter_destroy(iterator);
+  }
+  WalIo(const WalIo&) = delete;
+  WalIo& operator=(const WalIo&) = delete;
+
+ private:
+  Store* const store_;
+};
+
+void Store::DestroyIterator(rocksdb_iterator_t* iterator, uint64_t created) {
+  if (!is_wal_buffered_) return rocksdb_iter_destroy(iterator);
+  const std::lock_guard<std::mutex> lock(wal_phase_mutex_);
+  if (wal_phase_ % 2 == 1 && created != wal_phase_) {
+    undestroyed_.push_back(iterator);
+  } else {
+    rocksdb_iter_destroy(iterator);
   }
 }
 
@@ -56,16 +105,23 @@ Store::~Store() {
 
 Failure Store::Open(const OpenOptions& options) {
   rocksdb_cache_t* cache = CreateBlockCache(options);
-  rocksdb_options_t* rocks = CreateRocksOptions(options, cache);
+  rocksdb_options_t* rocks = CreateDatabaseOptions(options);
+  path_ = options.path;
+  is_wal_buffered_ = options.buffer_wal;
   std::vector<const char*> names;
-  for (const std::string& name : options.families) names.push_back(name.c_str());
-  const std::vector<const rocksdb_options_t*> family_options(names.size(), rocks);
+  std::vector<rocksdb_options_t*> family_options;
+  for (const FamilyOptions& family : options.families) {
+    names_.push_back(family.name);
+    names.push_back(family.name.c_str());
+    family_options.push_back(CreateFamilyOptions(options, family, cache));
+  }
   families_.assign(names.size(), nullptr);
 
   char* message = nullptr;
   db_ = rocksdb_open_column_families(rocks, options.path.c_str(), static_cast<int>(names.size()),
                                      names.data(), family_options.data(), families_.data(),
                                      &message);
+  for (rocksdb_options_t* each : family_options) rocksdb_options_destroy(each);
   rocksdb_options_destroy(rocks);
   rocksdb_cache_destroy(cache);
   if (Failure failure = TakeFailure(message)) return failure;
@@ -73,8 +129,9 @@ Failure Store::Open(const OpenOptions& options) {
   for (rocksdb_column_family_handle_t* family : families_) {
     family_ids_.push_back(rocksdb_column_family_handle_get_id(family));
   }
+  // Opening a database flushes the replayed WAL, so the files have all tombstones.
   for (size_t family = 0; family < families_.size(); family++) {
-    range_deleted_.push_back(FindRangeDeletions(family));
+    deleted_.push_back(std::make_shared<DeletedRanges>(FindFileTombstones(family)));
   }
   // RocksDB syncs the contents of its directory, but not the directory's entry in its parent.
   if (Failure failure = SyncParent(options.path)) {
@@ -100,13 +157,28 @@ void Store::Close() {
   db_ = nullptr;
 }
 
-Failure Store::Write(const std::string& bytes, bool sync) {
-  return WriteWith(sync ? synced_ : unsynced_, bytes);
+Failure Store::Write(std::string_view bytes, bool sync) {
+  {
+    const WalIo io(this);
+    if (Failure failure = WriteWith(sync ? synced_ : unsynced_, bytes)) return failure;
+  }
+  return sync || !is_wal_buffered_ ? Failure() : FlushWal();
 }
 
-Failure Store::WriteAtOnce(const std::string& bytes) { return WriteWith(at_once_, bytes); }
+Failure Store::WriteAtOnce(std::string_view bytes) {
+  const std::unique_lock<std::shared_mutex> lock(flushing_, std::try_to_lock);
+  return lock ? WriteWith(at_once_, bytes) : Failure(Code::kIncomplete, "");
+}
 
-Failure Store::WriteWith(const rocksdb_writeoptions_t* options, const std::string& bytes) {
+Failure Store::FlushWal() {
+  const WalIo io(this);
+  char* message = nullptr;
+  rocksdb_flush_wal(db_, 0, &message);
+  if (message != nullptr) write_failed_ = true;
+  return TakeFailure(message);
+}
+
+Failure Store::WriteWith(const rocksdb_writeoptions_t* options, std::string_view bytes) {
   rocksdb_writebatch_t* batch = rocksdb_writebatch_create_from(bytes.data(), bytes.size());
   char* message = nullptr;
   rocksdb_write(db_, options, batch, &message);
@@ -116,11 +188,61 @@ Failure Store::WriteWith(const rocksdb_writeoptions_t* options, const std::strin
   return failure;
 }
 
-// Opening a database flushes the replayed WAL to SST files, so their properties cover all data.
-bool Store::FindRangeDeletions(size_t family) {
+std::shared_ptr<const DeletedRanges> Store::Deleted(size_t family) const {
+  const std::lock_guard<std::mutex> lock(deleted_mutex_);
+  return deleted_[family];
+}
+
+void Store::NoteRanges(const BatchSummary& batch) {
+  if (batch.ranges.empty()) return;
+  range_serial_ += 1;
+  const std::lock_guard<std::mutex> lock(deleted_mutex_);
+  // Readers keep the sets that they have taken, so these are copies.
+  std::vector<std::shared_ptr<DeletedRanges>> changed(deleted_.size());
+  for (const auto& [family, range] : batch.ranges) {
+    if (changed[family] == nullptr) {
+      changed[family] = std::make_shared<DeletedRanges>(*deleted_[family]);
+      deleted_[family] = changed[family];
+    }
+    changed[family]->Add({range.lower, range.upper, range_serial_});
+  }
+}
+
+Failure Store::RefreshDeleted(size_t family, uint64_t serial) {
+  const std::lock_guard<std::mutex> refreshing(refresh_mutex_);
+  const std::shared_ptr<const DeletedRanges> before = Deleted(family);
+  if (before->All().empty()) return Failure();
+  const auto is_recent = [](const DeletedRange& range) { return range.serial != 0; };
+  if (std::any_of(before->All().begin(), before->All().end(), is_recent)) {
+    if (Failure failure = FlushFamily(family)) return failure;
+  }
+  auto found = std::make_shared<DeletedRanges>(FindFileTombstones(family));
+  const std::lock_guard<std::mutex> lock(deleted_mutex_);
+  for (const DeletedRange& range : deleted_[family]->All()) {
+    if (range.serial > serial) found->Add(range);
+  }
+  deleted_[family] = std::move(found);
+  return Failure();
+}
+
+DeletedRanges Store::FindFileTombstones(size_t family) {
+  DeletedRanges ranges;
   std::string properties;
-  if (!Property(family, "rocksdb.aggregated-table-properties", &properties)) return true;
-  return properties.find("# range deletions=0;") == std::string::npos;
+  Property(family, "rocksdb.aggregated-table-properties", &properties);
+  if (properties.find("# range deletions=0;") != std::string::npos) return ranges;
+  const rocksdb_livefiles_t* files = rocksdb_livefiles(db_);
+  for (int file = 0; file < rocksdb_livefiles_count(files); file++) {
+    if (names_[family] != rocksdb_livefiles_column_family_name(files, file)) continue;
+    if (AddFileTombstones(path_ + "/" + rocksdb_livefiles_name(files, file), &ranges)) continue;
+    // A file's tombstones apply only between its first and its last key.
+    Key first = {};
+    Key last = {};
+    first.data = rocksdb_livefiles_smallestkey(files, file, &first.length);
+    last.data = rocksdb_livefiles_largestkey(files, file, &last.length);
+    ranges.Add({std::string(first.data, first.length), std::string(last.data, last.length) + '\0'});
+  }
+  rocksdb_livefiles_destroy(files);
+  return ranges;
 }
 
 Failure Store::Get(size_t family, const rocksdb_readoptions_t* options, Key key,
@@ -153,23 +275,29 @@ Failure Store::GetMany(size_t family, const rocksdb_readoptions_t* options,
 }
 
 Failure Store::Flush() {
-  rocksdb_flushoptions_t* options = rocksdb_flushoptions_create();
-  rocksdb_flushoptions_set_wait(options, 1);
-  Failure failure;
-  for (rocksdb_column_family_handle_t* family : families_) {
-    char* message = nullptr;
-    rocksdb_flush_cf(db_, options, family, &message);
-    failure = TakeFailure(message);
-    if (failure) break;
+  for (size_t family = 0; family < families_.size(); family++) {
+    if (Failure failure = FlushFamily(family)) return failure;
   }
-  rocksdb_flushoptions_destroy(options);
-  return failure;
+  return Failure();
 }
 
-void Store::Compact(size_t family, const std::string& first, const std::string& last) {
+Failure Store::FlushFamily(size_t family) {
+  const std::shared_lock<std::shared_mutex> lock(flushing_);
+  rocksdb_flushoptions_t* options = rocksdb_flushoptions_create();
+  rocksdb_flushoptions_set_wait(options, 1);
+  char* message = nullptr;
+  rocksdb_flush_cf(db_, options, families_[family], &message);
+  rocksdb_flushoptions_destroy(options);
+  return TakeFailure(message);
+}
+
+void Store::Compact(size_t family, const std::string& first, const std::string& last,
+                    bool rewrite) {
+  const std::shared_lock<std::shared_mutex> lock(flushing_);
   rocksdb_compactoptions_t* options = rocksdb_compactoptions_create();
   // Automatic compactions must continue meanwhile, or writes would stall.
   rocksdb_compactoptions_set_exclusive_manual_compaction(options, 0);
+  if (rewrite) rocksdb_compactoptions_set_bottommost_level_compaction(options, kRewriteLastLevel);
   rocksdb_compact_range_cf_opt(db_, families_[family], options, first.data(), first.size(),
                                last.data(), last.size());
   rocksdb_compactoptions_destroy(options);
@@ -186,6 +314,7 @@ Failure Store::ApproximateSize(size_t family, const std::string& lower, const st
 }
 
 Failure Store::Checkpoint(const std::string& directory) {
+  const std::shared_lock<std::shared_mutex> lock(flushing_);
   char* message = nullptr;
   rocksdb_checkpoint_t* checkpoint = rocksdb_checkpoint_object_create(db_, &message);
   if (Failure failure = TakeFailure(message)) return failure;
@@ -206,6 +335,12 @@ bool Store::Property(size_t family, const std::string& name, std::string* value)
   *value = text;
   rocksdb_free(text);
   return true;
+}
+
+uint64_t Store::MemtableBytes(size_t family) {
+  uint64_t bytes = 0;
+  rocksdb_property_int_cf(db_, families_[family], "rocksdb.cur-size-active-mem-table", &bytes);
+  return bytes;
 }
 
 }  // namespace sampan

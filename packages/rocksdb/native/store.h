@@ -3,11 +3,18 @@
 
 #pragma once
 
+#include <atomic>
 #include <cstddef>
 #include <cstdint>
+#include <memory>
+#include <mutex>
+#include <shared_mutex>
 #include <string>
+#include <string_view>
 #include <vector>
 
+#include "batch.h"
+#include "deleted_ranges.h"
 #include "failure.h"
 #include "options.h"
 #include "rocksdb/c.h"
@@ -30,8 +37,12 @@ struct ReadView {
   bool fill_cache = true;
 };
 
-// The caller destroys the result.
+// The caller destroys the result. Its iterators see all keys in order, whatever their prefixes.
 rocksdb_readoptions_t* CreateReadOptions(ReadTier tier, ReadView view);
+
+// Makes a seek skip the memtables and files whose Bloom filters lack its key's prefix (key_prefix.h).
+// The iterator then sees only keys with that prefix. It must go forward and ignore range tombstones.
+void UsePrefixFilters(rocksdb_readoptions_t* options, bool use);
 
 // Read options for both tiers. They are immutable, so any thread may use them.
 class ReadTiers {
@@ -80,10 +91,13 @@ class Store {
   // Syncs unsynced writes and closes; may block. All iterators and snapshots must be freed first.
   void Close();
 
-  // `bytes` must have passed CheckBatch.
-  Failure Write(const std::string& bytes, bool sync);
-  // Writes without fsync. kIncomplete means that RocksDB would have stalled and wrote nothing.
-  Failure WriteAtOnce(const std::string& bytes);
+  // `bytes` must have passed CheckBatch and NoteRanges. Also writes the WAL's buffer to its file.
+  Failure Write(std::string_view bytes, bool sync);
+  // Writes to the memtables and the WAL's buffer. kIncomplete means that it would have had to wait,
+  // and wrote nothing.
+  Failure WriteAtOnce(std::string_view bytes);
+  // Writes the WAL's buffer to its file, without fsync.
+  Failure FlushWal();
   // Reads all keys from one snapshot. Use only ReadTier::kFull, because RocksDB 7.8's MultiGet
   // reads the disk even with the cache-only tier.
   Failure GetMany(size_t family, const rocksdb_readoptions_t* options,
@@ -92,9 +106,9 @@ class Store {
   Failure Get(size_t family, const rocksdb_readoptions_t* options, Key key,
               rocksdb_pinnableslice_t** value);
   Failure Flush();
-  // Compacts the files that overlap [first, last] down to the last level. RocksDB's C API reports
-  // no failure.
-  void Compact(size_t family, const std::string& first, const std::string& last);
+  // Compacts the files that overlap [first, last] down to the last level. With `rewrite`, that
+  // includes the files which are already there. RocksDB's C API reports no failure.
+  void Compact(size_t family, const std::string& first, const std::string& last, bool rewrite);
   // Makes running and later calls of Compact return early.
   void CancelCompactions() { rocksdb_disable_manual_compaction(db_); }
   // Estimates the bytes that [lower, upper) takes in SST files, including deleted rows.
@@ -103,6 +117,13 @@ class Store {
   Failure Checkpoint(const std::string& directory);
   // Returns false if RocksDB has no such property.
   bool Property(size_t family, const std::string& name, std::string* value);
+  // The size of the memtable that takes the column family's writes.
+  uint64_t MemtableBytes(size_t family);
+
+  // Rises before and after each write to a buffered WAL's file, so it is odd during one.
+  uint64_t WalPhase() const { return wal_phase_; }
+  // For an iterator that may outlive a flush. `created` is WalPhase from before it was created.
+  void DestroyIterator(rocksdb_iterator_t* iterator, uint64_t created);
 
   rocksdb_t* Handle() { return db_; }
   rocksdb_column_family_handle_t* FamilyHandle(size_t family) { return families_[family]; }
@@ -110,19 +131,40 @@ class Store {
   // The column family IDs that batches use, in the order of OpenOptions::families.
   const std::vector<uint32_t>& FamilyIds() const { return family_ids_; }
 
-  // True if the column family may contain range tombstones, as found by Open or set by
-  // SetRangeDeleted. After Open, use only on the JavaScript thread.
-  bool IsRangeDeleted(size_t family) const { return range_deleted_[family]; }
-  void SetRangeDeleted(size_t family) { range_deleted_[family] = true; }
+  // Any thread. The result is valid for an iterator or a get that starts after this call, at a
+  // snapshot taken before it. On the JavaScript thread it is also valid for the latest data.
+  std::shared_ptr<const DeletedRanges> Deleted(size_t family) const;
+  // JavaScript thread. Adds a batch's range deletions to Deleted, before the batch is written.
+  void NoteRanges(const BatchSummary& batch);
+  // JavaScript thread. The DeletedRange::serial of the last batch with range deletions.
+  uint64_t RangeSerial() const { return range_serial_; }
+  // Flushes the column family's recent range tombstones, and drops from Deleted what no file has.
+  // All batches up to `serial` must be written.
+  Failure RefreshDeleted(size_t family, uint64_t serial);
 
  private:
-  bool FindRangeDeletions(size_t family);
-  Failure WriteWith(const rocksdb_writeoptions_t* options, const std::string& bytes);
+  class WalIo;
 
+  DeletedRanges FindFileTombstones(size_t family);
+  Failure FlushFamily(size_t family);
+  Failure WriteWith(const rocksdb_writeoptions_t* options, std::string_view bytes);
+
+  std::string path_;
+  std::vector<std::string> names_;
   rocksdb_t* db_ = nullptr;
   std::vector<rocksdb_column_family_handle_t*> families_;
   std::vector<uint32_t> family_ids_;
-  std::vector<bool> range_deleted_;
+  mutable std::mutex deleted_mutex_;
+  std::vector<std::shared_ptr<const DeletedRanges>> deleted_;
+  uint64_t range_serial_ = 0;
+  // Keeps an older list of files from replacing a newer one.
+  std::mutex refresh_mutex_;
+  // Shared by the calls that may flush. A flush makes writers wait while it creates a WAL file.
+  std::shared_mutex flushing_;
+  bool is_wal_buffered_ = false;
+  std::atomic<uint64_t> wal_phase_{0};
+  std::mutex wal_phase_mutex_;
+  std::vector<rocksdb_iterator_t*> undestroyed_;
   bool write_failed_ = false;
   rocksdb_writeoptions_t* synced_;
   rocksdb_writeoptions_t* unsynced_;

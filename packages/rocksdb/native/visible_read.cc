@@ -43,27 +43,37 @@ bool IsVersionOf(ByteView key, const std::string& data_key) {
          std::memcmp(key.data, data_key.data(), data_key.size()) == 0;
 }
 
+// What an iterator can do. Each includes the previous one, and is dearer.
+enum class Reach { kOneKey, kAnyKeys, kTombstones };
+
 // An iterator that is created on first use, so that its options can be set before.
 class LazyIterator {
  public:
-  LazyIterator(const VisibleSource& source, size_t family) : source_(source), family_(family) {}
+  LazyIterator(const VisibleSource& source, size_t family, Reach reach)
+      : source_(source), family_(family), reach_(reach) {}
   ~LazyIterator() {
-    if (iterator_ != nullptr) rocksdb_iter_destroy(iterator_);
+    Drop();
     if (options_ != nullptr) rocksdb_readoptions_destroy(options_);
   }
   LazyIterator(const LazyIterator&) = delete;
   LazyIterator& operator=(const LazyIterator&) = delete;
 
-  // See Cursor::range_deleted_.
-  bool IsUsable() const {
-    return source_.tier == ReadTier::kFull || !source_.store->IsRangeDeleted(family_);
+  const DeletedRanges& Deleted() {
+    if (deleted_ == nullptr) deleted_ = source_.store->Deleted(family_);
+    return *deleted_;
+  }
+
+  // Call before a seek.
+  void Require(Reach reach) {
+    if (reach <= reach_) return;
+    reach_ = reach;
+    Drop();
   }
 
   rocksdb_readoptions_t* Options() {
     if (options_ != nullptr) return options_;
     options_ = CreateReadOptions(source_.tier, source_.view);
     rocksdb_readoptions_set_background_purge_on_iterator_cleanup(options_, 1);
-    rocksdb_readoptions_set_ignore_range_deletions(options_, source_.tier == ReadTier::kCached);
     return options_;
   }
 
@@ -95,12 +105,23 @@ class LazyIterator {
   rocksdb_iterator_t* Opened() {
     if (iterator_ != nullptr) return iterator_;
     Store& store = *source_.store;
-    iterator_ = rocksdb_create_iterator_cf(store.Handle(), Options(), store.FamilyHandle(family_));
+    rocksdb_readoptions_set_ignore_range_deletions(Options(), reach_ != Reach::kTombstones);
+    UsePrefixFilters(options_, reach_ == Reach::kOneKey);
+    wal_phase_ = store.WalPhase();
+    iterator_ = rocksdb_create_iterator_cf(store.Handle(), options_, store.FamilyHandle(family_));
     return iterator_;
+  }
+
+  void Drop() {
+    if (iterator_ == nullptr) return;
+    source_.store->DestroyIterator(std::exchange(iterator_, nullptr), wal_phase_);
   }
 
   const VisibleSource& source_;
   const size_t family_;
+  Reach reach_;
+  std::shared_ptr<const DeletedRanges> deleted_;
+  uint64_t wal_phase_ = 0;
   rocksdb_readoptions_t* options_ = nullptr;
   rocksdb_iterator_t* iterator_ = nullptr;
 };
@@ -110,7 +131,7 @@ class LazyIterator {
 class LongValues {
  public:
   explicit LongValues(const VisibleSource& source)
-      : source_(source), neighbours_(source, source.values) {}
+      : source_(source), neighbours_(source, source.values, Reach::kAnyKeys) {}
   ~LongValues() {
     if (pinned_ != nullptr) rocksdb_pinnableslice_destroy(pinned_);
     if (options_ != nullptr) rocksdb_readoptions_destroy(options_);
@@ -123,7 +144,8 @@ class LongValues {
 
   // `value` is valid until the next call.
   Failure Find(const std::string& key, ByteView* value) {
-    if (run_++ == 0 || !neighbours_.IsUsable() || !MoveTo(key)) return LookUp(key, value);
+    const bool may_be_deleted = neighbours_.Deleted().Contains(key);
+    if (run_++ == 0 || may_be_deleted || !MoveTo(key)) return LookUp(key, may_be_deleted, value);
     *value = neighbours_.RowValue();
     return Failure();
   }
@@ -140,9 +162,10 @@ class LongValues {
     return neighbours_.IsValid() && TextOf(neighbours_.RowKey()) == key;
   }
 
-  Failure LookUp(const std::string& key, ByteView* value) {
+  Failure LookUp(const std::string& key, bool may_be_deleted, ByteView* value) {
     if (pinned_ != nullptr) rocksdb_pinnableslice_destroy(std::exchange(pinned_, nullptr));
     if (options_ == nullptr) options_ = CreateReadOptions(source_.tier, source_.view);
+    rocksdb_readoptions_set_ignore_range_deletions(options_, !may_be_deleted);
     Failure failure = source_.store->Get(source_.values, options_, {key.data(), key.size()}, &pinned_);
     if (failure) return failure;
     *value = ByteView();
@@ -172,11 +195,10 @@ class VisibleReader {
         flags_(WordAt(request.data)),
         entries_max_(WordAt(request.data + 4)),
         versions_(std::string(request.data + 8, kTimestampBytes)),
-        rows_(source, source.writes),
+        rows_(source, source.writes, Reach::kOneKey),
         values_(source) {}
 
   Filled Run() {
-    if (!rows_.IsUsable()) return {0, 0, Failure(Code::kIncomplete, "")};
     size_t ranges_done = 0;
     while (!request_.empty() && HasRoom(0) && ReadRange()) {
       PutLength(page_.data + used_, kEndOfRange);
@@ -224,6 +246,10 @@ class VisibleReader {
     rocksdb_readoptions_set_iterate_lower_bound(rows_.Options(), lower_.data(), lower_.size());
     rocksdb_readoptions_set_iterate_upper_bound(rows_.Options(), upper_.data(), upper_.size());
     if (lower_ >= upper_) return true;
+    const Tombstones tombstones = rows_.Deleted().Within(lower_, upper_);
+    if (tombstones == Tombstones::kThreadOnly && source_.tier == ReadTier::kCached) return false;
+    if (tombstones != Tombstones::kNone) rows_.Require(Reach::kTombstones);
+    if (end_word != kSingleKey) rows_.Require(Reach::kAnyKeys);
     values_.Jump();
     if (end_word == kSingleKey) return ReadKey(lower_);
     return (flags_ & kReverse) != 0 ? ReadBackward() : ReadForward();

@@ -1,6 +1,7 @@
 // An open database. Reads of cached data return synchronously. Everything that blocks on the disk
 // runs on the addon's threads.
 
+import { encodeBatch } from "./batch.ts";
 import { Cursor, type CursorDependencies } from "./cursor.ts";
 import type { CreateError } from "./error.ts";
 import { type DatabaseHandle, loadNative, type Native, type SnapshotHandle } from "./native.ts";
@@ -22,6 +23,8 @@ const scratchBytes = 64 * 1024;
 const keysCachedMax = 512;
 /** The size of the length prefix of a row's key. */
 const keyLengthBytes = 4;
+/** How long a batch that was written at once may stay in the WAL's buffer. */
+const bufferedMsMax = 100;
 
 export interface Family {
   readonly name: string;
@@ -88,11 +91,22 @@ export async function open(options: OpenOptions): Promise<Database> {
   const native = await loadNative();
   const handle = await native.open(checked, createError);
   const ids = native.familyIds(handle);
-  const families = checked.families.map((name, index) => ({ name, id: ids[index] ?? 0 }));
+  const families = checked.families.map(({ name }, index) => ({ name, id: ids[index] ?? 0 }));
   return new Database({ native, handle, families, createError });
 }
 
 const done = Promise.resolve();
+
+/** Up to this size, a loop is cheaper than the view that `copy` creates. */
+const loopBytesMax = 64;
+
+// hot path
+function copyOf(source: Buffer, start: number, end: number): Buffer {
+  const copy = Buffer.allocUnsafe(end - start);
+  if (copy.length > loopBytesMax) source.copy(copy, 0, start, end);
+  else for (let at = 0; at < copy.length; at++) copy[at] = source[start + at] as number;
+  return copy;
+}
 
 // hot path
 export class Database {
@@ -105,6 +119,7 @@ export class Database {
   readonly #scratch = Buffer.allocUnsafeSlow(scratchBytes);
   readonly #scratchUint32 = new Uint32Array(this.#scratch.buffer);
   #kickScheduled = false;
+  #walFlushScheduled = false;
   #closed: Promise<void> | null = null;
 
   /** @internal Use `open`. */
@@ -134,7 +149,7 @@ export class Database {
     const got = this.#native.getCached(this.#handle, index, snapshotHandle, scratch, key.length);
     if (got === undefined) return this.#native.get(this.#handle, index, snapshotHandle, key);
     if (typeof got !== "number") return got;
-    return Buffer.from(scratch.subarray(0, got));
+    return copyOf(scratch, 0, got);
   }
 
   /**
@@ -165,11 +180,14 @@ export class Database {
       keys.length,
     );
     if (got === undefined) return this.#getManyFromDisk(index, keys, snapshotHandle);
-    const packed = typeof got === "number" ? Buffer.from(scratch.subarray(0, got)) : got;
+    const packed = typeof got === "number" ? copyOf(scratch, 0, got) : got;
     return unpack(packed, keys.length);
   }
 
-  /** Returns a copy of the first row within the bounds, or null. Cheaper than a cursor. */
+  /**
+   * Returns a copy of the first row within the bounds, or null. Cheaper than a cursor, most of all
+   * within one key's versions in a column family with `hasVersions`.
+   */
   first(
     family: string,
     bounds: Bounds,
@@ -181,7 +199,7 @@ export class Database {
     this.#checkBytes(lower);
     this.#checkBytes(upper);
     if (lower.length + upper.length > scratchBytes) {
-      return this.#firstFromDisk(family, bounds, snapshot);
+      return this.#firstFromDisk(index, bounds, snapshotHandle);
     }
     const scratch = this.#scratch;
     scratch.set(lower);
@@ -194,11 +212,13 @@ export class Database {
       lower.length,
       upper.length,
     );
-    if (got === undefined) return this.#firstFromDisk(family, bounds, snapshot);
+    if (got === undefined) return this.#firstFromDisk(index, bounds, snapshotHandle);
     if (got === null) return null;
-    const row = Buffer.from(scratch.subarray(0, got));
     const valueStart = keyLengthBytes + (this.#scratchUint32[0] ?? 0);
-    return { key: row.subarray(keyLengthBytes, valueStart), value: row.subarray(valueStart) };
+    return {
+      key: copyOf(scratch, keyLengthBytes, valueStart),
+      value: copyOf(scratch, valueStart, got),
+    };
   }
 
   /**
@@ -264,8 +284,9 @@ export class Database {
   /**
    * Atomically writes a batch in RocksDB's format. Batches are applied and resolved in call order,
    * and queued ones are written together. With `sync`, it resolves after this and all earlier
-   * batches are on disk. The batch is copied before this returns; a small one without `sync` is
-   * even written by then, if no other write is pending.
+   * batches are on disk. The batch is copied before this returns. With `bufferWal`, a small one
+   * without `sync` is usually even written by then, if no other write is pending. It is only in this
+   * process's memory for up to 100 ms, and a later write reports a failure to store it.
    *
    * Rejects with `invalid` if the batch is malformed or uses a column family that is not open; with
    * `busy` or `closed`; or with `disk-full` or `io`. After the last two the batch may or may not be
@@ -274,7 +295,11 @@ export class Database {
   write(batch: Uint8Array, options: { readonly sync: boolean }): Promise<void> {
     this.#checkBytes(batch);
     const written = this.#native.write(this.#handle, batch, options.sync);
-    if (written === undefined) return done;
+    if (written === undefined) {
+      if (!this.#walFlushScheduled) setTimeout(this.#flushWal, bufferedMsMax).unref();
+      this.#walFlushScheduled = true;
+      return done;
+    }
     if (!this.#kickScheduled) {
       this.#kickScheduled = true;
       // Let all writers of this event-loop iteration join the group, since an fsync costs the same
@@ -292,11 +317,29 @@ export class Database {
   /**
    * Compacts the files that overlap the bounds, which frees the space of deleted rows that no
    * snapshot needs. It occupies a read thread, and ends early if it fails or the database is closed.
+   * With `rewrite`, it also rewrites the files that are already in the last level.
    */
-  compact(family: string, bounds: Bounds): Promise<void> {
+  compact(family: string, bounds: Bounds, options?: { readonly rewrite: boolean }): Promise<void> {
     this.#checkBounds(bounds);
     const { lower, upper } = bounds;
-    return this.#native.compact(this.#handle, this.#familyIndex(family), lower, upper);
+    const rewrite = options?.rewrite ?? false;
+    return this.#native.compact(this.#handle, this.#familyIndex(family), lower, upper, rewrite);
+  }
+
+  /**
+   * Returns the ranges, in ascending order, that still have range tombstones. It first flushes those
+   * that are in a memtable. From then on, reads in all other ranges are as cheap as if nothing had
+   * been deleted there.
+   */
+  async findRangeTombstones(family: string): Promise<Bounds[]> {
+    const index = this.#familyIndex(family);
+    const serial = this.#native.rangeSerial(this.#handle);
+    // Batches are written in order, so this waits for the deletions that `serial` counts.
+    await this.write(encodeBatch([]), { sync: false });
+    const keys = await this.#native.refreshDeleted(this.#handle, index, serial);
+    return keys.flatMap((upper, at) =>
+      at % 2 === 0 ? [] : { lower: keys[at - 1] as Buffer, upper },
+    );
   }
 
   /** Estimates the bytes that the range takes in SST files, including deleted rows. */
@@ -356,16 +399,14 @@ export class Database {
   }
 
   async #firstFromDisk(
-    family: string,
-    bounds: Bounds,
-    snapshot: Snapshot | null,
+    family: number,
+    { lower, upper }: Bounds,
+    snapshot: SnapshotHandle | null,
   ): Promise<Row | null> {
-    const cursor = this.iterate(family, { ...bounds, reverse: false, snapshot, rowsWanted: 1 });
-    try {
-      return (await cursor.next()) ? { key: cursor.copyKey(), value: cursor.copyValue() } : null;
-    } finally {
-      cursor.close();
-    }
+    const row = await this.#native.first(this.#handle, family, snapshot, lower, upper);
+    if (row === null) return null;
+    const valueStart = keyLengthBytes + row.readUInt32LE(0);
+    return { key: row.subarray(keyLengthBytes, valueStart), value: row.subarray(valueStart) };
   }
 
   #getManyFromDisk(
@@ -379,6 +420,11 @@ export class Database {
       .getMany(this.#handle, family, snapshot, packed, keys.length)
       .then((values) => unpack(values, keys.length));
   }
+
+  readonly #flushWal = () => {
+    this.#walFlushScheduled = false;
+    this.#native.flushWal(this.#handle);
+  };
 
   readonly #kick = () => {
     this.#kickScheduled = false;

@@ -7,18 +7,24 @@ export type DatabaseHandle = { readonly brand: "database" };
 export type SnapshotHandle = { readonly brand: "snapshot" };
 export type CursorHandle = { readonly brand: "cursor" };
 
+export interface NativeFamily {
+  readonly name: string;
+  readonly writeBufferBytes: number;
+  readonly compression: number;
+  readonly level0Files: number;
+  readonly hasVersions: 0 | 1;
+}
+
 export interface NativeOptions {
   readonly path: string;
-  readonly families: readonly string[];
+  readonly families: readonly NativeFamily[];
   readonly createIfMissing: 0 | 1;
+  readonly bufferWal: 0 | 1;
   readonly blockCacheBytes: number;
   readonly blockBytes: number;
-  readonly writeBufferBytes: number;
-  readonly writeBuffersBytesMax: number;
   readonly fileBytes: number;
   readonly walBytesMax: number;
   readonly writeQueueBytesMax: number;
-  readonly compression: number;
   readonly logLevel: number;
   readonly bloomBits: number;
   readonly openFilesMax: number;
@@ -33,7 +39,10 @@ export interface Native {
   write(database: DatabaseHandle, batch: Uint8Array, sync: boolean): Promise<void> | undefined;
   kick(database: DatabaseHandle): void;
   flush(database: DatabaseHandle): Promise<void>;
-  compact(...args: FamilyRange): Promise<void>;
+  flushWal(database: DatabaseHandle): void;
+  compact(...args: [...FamilyRange, rewrite: boolean]): Promise<void>;
+  rangeSerial(database: DatabaseHandle): number;
+  refreshDeleted(database: DatabaseHandle, family: number, serial: number): Promise<Buffer[]>;
   approximateSize(...args: FamilyRange): Promise<number>;
   checkpoint(database: DatabaseHandle, directory: string): Promise<void>;
   writeSst(
@@ -64,6 +73,7 @@ export interface Native {
   firstCached(
     ...args: [...ReadTarget, scratch: Buffer, lowerBytes: number, upperBytes: number]
   ): number | null | undefined;
+  first(...args: [...ReadTarget, lower: Uint8Array, upper: Uint8Array]): Promise<Buffer | null>;
   snapshot(database: DatabaseHandle, fillCache: boolean): SnapshotHandle;
   releaseSnapshot(snapshot: SnapshotHandle): void;
 

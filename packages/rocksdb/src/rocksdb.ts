@@ -12,7 +12,7 @@ export {
 } from "./database.ts";
 export { type CreateError, RocksError, type RocksErrorCode } from "./error.ts";
 export { trimAllocator } from "./native.ts";
-export type { Compression, LogLevel, OpenOptions } from "./options.ts";
+export type { Compression, FamilyOptions, LogLevel, OpenOptions } from "./options.ts";
 export type { Snapshot } from "./snapshot.ts";
 export {
   encodeSst,

@@ -29,28 +29,31 @@ test("writers in one tick share one group and one fsync", () =>
         database.write(encodeBatch([put(numbered(index), "1")]), { sync: index === 5 }),
       ),
     );
-    // The first of these is written on its own if the commit thread is already idle again.
-    const { groups, ...counts } = database.commits();
-    assert.deepEqual(counts, { batches: 7, syncs: 2 });
-    assert.ok(groups === 2 || groups === 3, `${groups} groups`);
+    assert.deepEqual(database.commits(), { batches: 7, groups: 2, syncs: 2 });
     await write(database, put(numbered(7), "1"));
-    assert.deepEqual(database.commits(), { batches: 8, groups: groups + 1, syncs: 2 });
+    assert.deepEqual(database.commits(), { batches: 8, groups: 3, syncs: 2 });
     const cursor = database.iterate("default", everything);
     assert.equal((await rest(cursor)).length, 8);
   }));
 
-test("a small batch without sync is there when the call returns, unless others write", () =>
-  withDatabase(async (database) => {
-    const count = () => database.commits().groups;
-    const small = encodeBatch([put("a", "1")]);
-    const large = encodeBatch([put("b", "2".repeat(20_000))]);
-    const first = database.write(small, { sync: false });
-    assert.equal(count(), 1);
-    const others = [database.write(large, { sync: false }), database.write(small, { sync: false })];
-    assert.equal(count(), 1);
-    await Promise.all([first, ...others]);
-    assert.equal(count(), 2);
-  }));
+test("with bufferWal, a small batch without sync is there when the call returns, unless others write", () =>
+  withDatabase(
+    async (database) => {
+      const count = () => database.commits().groups;
+      const small = encodeBatch([put("a", "1")]);
+      const large = encodeBatch([put("b", "2".repeat(20_000))]);
+      const first = database.write(small, { sync: false });
+      assert.equal(count(), 1);
+      const others = [
+        database.write(large, { sync: false }),
+        database.write(small, { sync: false }),
+      ];
+      assert.equal(count(), 1);
+      await Promise.all([first, ...others]);
+      assert.equal(count(), 2);
+    },
+    { bufferWal: true },
+  ));
 
 test("writers that complete together form one group again", () =>
   withDatabase(async (database) => {
@@ -64,22 +67,25 @@ test("writers that complete together form one group again", () =>
   }));
 
 test("batches apply and resolve in call order, synced or not", () =>
-  withDatabase(async (database) => {
-    const answered: number[] = [];
-    const writes: Promise<void>[] = [];
-    for (let index = 0; index < 500; index++) {
-      const batch = encodeBatch([put("last", `${index}`), put(numbered(index), "")]);
-      const written = database.write(batch, { sync: index % 7 === 0 });
-      writes.push(written.then(() => void answered.push(index)));
-      if (index % 50 === 0) await written;
-    }
-    await Promise.all(writes);
-    assert.deepEqual(
-      answered,
-      Array.from({ length: 500 }, (_, index) => index),
-    );
-    assert.deepEqual(database.get("default", bytes("last"), null), bytes("499"));
-  }));
+  withDatabase(
+    async (database) => {
+      const answered: number[] = [];
+      const writes: Promise<void>[] = [];
+      for (let index = 0; index < 500; index++) {
+        const batch = encodeBatch([put("last", `${index}`), put(numbered(index), "")]);
+        const written = database.write(batch, { sync: index % 7 === 0 });
+        writes.push(written.then(() => void answered.push(index)));
+        if (index % 50 === 0) await written;
+      }
+      await Promise.all(writes);
+      assert.deepEqual(
+        answered,
+        Array.from({ length: 500 }, (_, index) => index),
+      );
+      assert.deepEqual(database.get("default", bytes("last"), null), bytes("499"));
+    },
+    { bufferWal: true },
+  ));
 
 test("a batch is copied before the call returns", () =>
   withDatabase(async (database) => {

@@ -17,17 +17,19 @@ const { env } = createSimulatedWorld(1);
 const makeDirectory = () => mkdtemp(join(tmpdir(), "rocks-engine-"));
 const hasCode = (code: string) => (error: unknown) => errorCode(error) === code;
 
-engineConformance("rocksdb", async () => {
-  const root = await makeDirectory();
-  const directory = join(root, "engine");
-  return {
-    engine: await openRocksEngine(env, { directory }),
-    reopen: () => openRocksEngine(env, { directory }),
-    checkpointDirectory: join(root, "checkpoint"),
-    openCheckpoint: (copy) => openRocksEngine(env, { directory: copy }),
-    dispose: () => rm(root, { recursive: true }),
-  };
-});
+for (const isRarelySynced of [false, true]) {
+  engineConformance(isRarelySynced ? "rocksdb, rarely synced" : "rocksdb", async () => {
+    const root = await makeDirectory();
+    const options = { directory: join(root, "engine"), isRarelySynced };
+    return {
+      engine: await openRocksEngine(env, options),
+      reopen: () => openRocksEngine(env, options),
+      checkpointDirectory: join(root, "checkpoint"),
+      openCheckpoint: (copy) => openRocksEngine(env, { directory: copy }),
+      dispose: () => rm(root, { recursive: true }),
+    };
+  });
+}
 
 async function withRoot(body: (root: string) => Promise<void>): Promise<void> {
   const root = await makeDirectory();

@@ -7,6 +7,7 @@ import {
   borrowSnapshot,
   type Database,
   encodeSst,
+  type OpenOptions,
   open,
   openSst,
   type RocksErrorCode,
@@ -39,6 +40,15 @@ export interface RocksEngineOptions {
   readonly directory: string;
   /** The size limit of the block cache, which grows on demand. */
   readonly cacheBytes?: number;
+  /** About how much data the memtables of all column families may hold together. */
+  readonly memtableBytes?: number;
+  /** The number of flushes and compactions that may run at once. */
+  readonly backgroundJobs?: number;
+  /**
+   * Makes small unsynced writes much cheaper, as applied Raft entries need. An engine that is synced
+   * often must not set it; see `bufferWal` in @sampan/rocksdb.
+   */
+  readonly isRarelySynced?: boolean;
   /** The disk space that stays free for compactions. If it is small, the engine uses small files. */
   readonly spareBytes?: number;
 }
@@ -50,11 +60,39 @@ export interface DiskEngine extends Engine {
 
 const MiB = 1024 * 1024;
 
+const fileBytesMax = 64 * MiB;
+const memtableBytesDefault = 64 * MiB;
+const lockBufferBytesMax = 8 * MiB;
+
 /** Scales files and memtables down so that a compaction and a flush fit in the spare space. */
-function sizesFor(spareBytes: number) {
-  const fileBytes = Math.floor(Math.max(2 * MiB, spareBytes / 8));
-  if (fileBytes >= 64 * MiB) return { fileBytes: 64 * MiB };
-  return { fileBytes, walBytesMax: fileBytes, writeBufferBytes: Math.floor(fileBytes / 4) };
+function sizesFor({
+  spareBytes = Infinity,
+  memtableBytes = memtableBytesDefault,
+}: RocksEngineOptions) {
+  const share = Math.floor(Math.max(2 * MiB, spareBytes / 8));
+  const walBytesMax = Math.min(share, memtableBytes);
+  return {
+    fileBytes: Math.min(share, fileBytesMax),
+    walBytesMax,
+    writeBufferBytes: Math.floor(walBytesMax / 4),
+  };
+}
+
+/**
+ * As in TiKV. Unlike there, the default family keeps Bloom filters in its last level, because a raw get
+ * of a missing key would otherwise need the disk.
+ */
+function familyOptionsFor(writeBufferBytes: number): NonNullable<OpenOptions["familyOptions"]> {
+  return {
+    // Point reads and conflict checks seek within one key's versions.
+    write: { hasVersions: true },
+    // A lock is soon deleted, and scans step over it until a flush or a compaction drops it.
+    lock: {
+      writeBufferBytes: Math.min(writeBufferBytes, lockBufferBytesMax),
+      compression: "none",
+      level0Files: 1,
+    },
+  };
 }
 
 /**
@@ -64,8 +102,8 @@ function sizesFor(spareBytes: number) {
  * already open) and `invalid` (another program created the database).
  */
 export async function openRocksEngine(env: Env, options: RocksEngineOptions): Promise<DiskEngine> {
-  const { directory, cacheBytes, spareBytes = Number.POSITIVE_INFINITY } = options;
-  const sizes = sizesFor(spareBytes);
+  const { directory, cacheBytes, backgroundJobs, isRarelySynced = false } = options;
+  const sizes = sizesFor(options);
   const started = env.clock.monotonic();
   let isOpen = false;
   const createError = (code: RocksErrorCode, message: string): Error =>
@@ -76,6 +114,9 @@ export async function openRocksEngine(env: Env, options: RocksEngineOptions): Pr
     createIfMissing: true,
     createError,
     ...sizes,
+    bufferWal: isRarelySynced,
+    familyOptions: familyOptionsFor(sizes.writeBufferBytes),
+    ...(backgroundJobs === undefined ? {} : { backgroundJobs }),
     ...(cacheBytes === undefined ? {} : { blockCacheBytes: cacheBytes }),
   });
   await checkFamilyIds(database, directory);

@@ -54,6 +54,8 @@ async function openFilled(context: TestContext) {
     write,
     reopen,
     snapshot: () => engine.snapshot(),
+    first: (row: number) =>
+      engine.first("default", { lower: keyOf(row), upper: keyOf(row + 1) }, null),
     reclaim({ isFull }: { readonly isFull: boolean }) {
       running = engine.reclaimSpace({ isDiskFull: () => isFull, intervalMs: 10 }, stop.signal);
     },
@@ -88,6 +90,22 @@ test("the space of a deleted range is freed, and a later put stays", options, as
     batch.put("default", keyOf(10), randomBytes(rowBytes));
   });
   await disk.expectOnly(rows.filter((row) => row <= 10 || row >= 90));
+});
+
+test("seeks in a small deleted range soon need no thread again", options, async (context) => {
+  const disk = await openFilled(context);
+  disk.reclaim({ isFull: false });
+  await disk.write((batch) => {
+    batch.deleteRange("default", keyOf(10), keyOf(12));
+    batch.put("default", keyOf(10), Buffer.from("new"));
+  });
+  await disk.expectOnly(rows.filter((row) => row !== 11));
+  let found = disk.first(10);
+  while (found instanceof Promise && !context.signal.aborted) {
+    await Promise.all([found, env.clock.sleep(10)]);
+    found = disk.first(10);
+  }
+  assert.deepEqual(found, { key: keyOf(10), value: Buffer.from("new") });
 });
 
 test("rows that a snapshot still sees are freed after its release", options, async (context) => {

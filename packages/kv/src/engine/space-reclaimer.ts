@@ -1,6 +1,7 @@
 // Frees the disk space of deleted rows. RocksDB drops a row only when a compaction meets it together
 // with its tombstone, and it compacts only when new data arrives, which a full disk prevents. So
-// this records what was deleted, and compacts the ranges where that frees enough.
+// this records what was deleted, and compacts the ranges where that frees enough. It also compacts
+// range tombstones away however little that frees, because they slow the reads within their ranges.
 
 import { type Env, errorMessage, IoError } from "@sampan/env";
 import { sleepUnlessAborted } from "@sampan/env/async";
@@ -16,7 +17,12 @@ export interface ReclaimOptions {
 /** The calls of the RocksDB addon that this needs. */
 export interface Database {
   flush(): Promise<void>;
-  compact(family: Family, bounds: EngineBounds): Promise<void>;
+  compact(
+    family: Family,
+    bounds: EngineBounds,
+    options?: { readonly rewrite: boolean },
+  ): Promise<void>;
+  findRangeTombstones(family: Family): Promise<readonly EngineBounds[]>;
   approximateSize(family: Family, bounds: EngineBounds): Promise<number>;
   property(name: string, family?: Family): Promise<string | null>;
 }
@@ -61,6 +67,8 @@ export class SpaceReclaimer {
   readonly #isWritable: () => boolean;
   readonly #pieceBytes: number;
   readonly #deleted = new Map<Family, Deleted>();
+  /** The column families whose memtables may have range tombstones. */
+  readonly #unflushed = new Set<Family>();
   /** The number of deletes observed. */
   #count = 0;
 
@@ -79,6 +87,7 @@ export class SpaceReclaimer {
       if (change.type === "delete-range") {
         if (Buffer.compare(change.from, change.to) >= 0) return;
         hasRanges = true;
+        if (isReadOften(change.family)) this.#unflushed.add(change.family);
         const range = { lower: Buffer.from(change.from), upper: Buffer.from(change.to) };
         this.#add(change.family, { span: range, rows: 0, ranges: [range] });
       } else if (change.family !== "lock") {
@@ -102,10 +111,12 @@ export class SpaceReclaimer {
     let postponed = 0;
     let resumeMs = 0;
     while (await sleepUnlessAborted(clock, intervalMs, signal)) {
+      if (this.#unflushed.size > 0)
+        await Promise.race([this.#attempt(() => this.#flushRanges()), aborted]);
       const isFull = isDiskFull();
       const isBusy = this.#count !== lastCount;
       lastCount = this.#count;
-      if (lastCount === examined.count && (examined.isFull || !isFull)) continue;
+      if (lastCount === examined.count && examined.isFull === isFull) continue;
       postponed += 1;
       const began = clock.monotonic();
       if (!isFull && (began < resumeMs || (isBusy && postponed < postponedMax))) continue;
@@ -159,6 +170,26 @@ export class SpaceReclaimer {
       const left = await this.#reclaimFamily(family, deleted, isFull);
       if (left !== null) this.#add(family, left);
     }
+    if (isFull) return;
+    for (const family of families) await this.#removeRangeTombstones(family, signal);
+  }
+
+  /** While a range tombstone is in a memtable, reads within its range step over every deleted row. */
+  async #flushRanges(): Promise<void> {
+    const unflushed = [...this.#unflushed];
+    this.#unflushed.clear();
+    for (const family of unflushed) await this.#database.findRangeTombstones(family);
+  }
+
+  async #removeRangeTombstones(family: Family, signal: AbortSignal): Promise<void> {
+    for (let from = everything.lower; !signal.aborted && this.#isWritable(); ) {
+      // One compaction often removes the tombstones of the following ranges too.
+      const ranges = await this.#database.findRangeTombstones(family);
+      const range = ranges.find(({ lower }) => Buffer.compare(lower, from) >= 0);
+      if (range === undefined || !isReadOften(family)) return;
+      await this.#compactInPieces(family, range, { rewrite: true });
+      from = range.upper;
+    }
   }
 
   /** Returns the deletes that are not worth a compaction yet. */
@@ -189,18 +220,26 @@ export class SpaceReclaimer {
   }
 
   /** RocksDB would join distant files in one compaction, and copy everything between them. */
-  async #compactInPieces(family: Family, span: EngineBounds): Promise<void> {
+  async #compactInPieces(
+    family: Family,
+    span: EngineBounds,
+    options = { rewrite: false },
+  ): Promise<void> {
     const pieces = [span];
     for (let piece = pieces.pop(); piece !== undefined; piece = pieces.pop()) {
       const isLarge = (await this.#database.approximateSize(family, piece)) > this.#pieceBytes;
       const middle = isLarge ? middleOf(piece) : null;
-      if (middle === null) await this.#compact(family, piece);
+      if (middle === null) await this.#compact(family, piece, options);
       else pieces.push({ ...piece, lower: middle }, { ...piece, upper: middle });
     }
   }
 
-  async #compact(family: Family, bounds: EngineBounds): Promise<void> {
-    if (this.#isWritable()) await this.#database.compact(family, bounds);
+  async #compact(
+    family: Family,
+    bounds: EngineBounds,
+    options = { rewrite: false },
+  ): Promise<void> {
+    if (this.#isWritable()) await this.#database.compact(family, bounds, options);
   }
 
   /** Counts the entries in a column family's files. */
@@ -224,6 +263,11 @@ export class SpaceReclaimer {
       deleted.ranges.push(last === undefined ? range : widen(last, range));
     }
   }
+}
+
+/** Raft logs are truncated all the time, and are read only when a group opens. */
+function isReadOften(family: Family): boolean {
+  return family !== "raft";
 }
 
 /** Returns bounds that cover both. It copies the keys that it takes from `other`. */

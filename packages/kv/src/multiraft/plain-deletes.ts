@@ -1,6 +1,6 @@
-// Replaces range deletions with point deletions. While a column family has a range tombstone, the
-// engine runs its seeks on the thread pool instead of synchronously. That slows every region until
-// the tombstone is compacted away.
+// Replaces range deletions with point deletions. A snapshot fills the range that it deletes, and the
+// engine would run seeks there on its threads instead of synchronously until the range tombstone is
+// flushed or, with an older RocksDB, compacted away.
 
 import type { Engine, WriteBatch } from "../engine/engine.ts";
 import { createWriteBatch, decodeWriteBatch } from "../engine/write-batch.ts";

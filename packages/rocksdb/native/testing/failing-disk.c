@@ -3,10 +3,14 @@
 // While the file $FAILING_DISK exists and holds "<errno> <what>", calls of the kind `what` ("write"
 // or "sync") on write-ahead logs (files named *.log) fail with the errno. While it holds "1 read",
 // reads of SST files hang, and create the file $FAILING_DISK.hung.
+//
+// With "1 hang", writes to those logs hang in the same way. With that or with "1 watch", such a write
+// on the main thread aborts the process.
 
 #define _GNU_SOURCE
 #include <dlfcn.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -33,9 +37,20 @@ static int failure(int descriptor, const char* extension, const char* what) {
   return fields == 2 && strcmp(kind, what) == 0 ? number : 0;
 }
 
+static void hang(int descriptor, const char* extension, const char* what) {
+  if (failure(descriptor, extension, what) == 0) return;
+  char sign[4096];
+  snprintf(sign, sizeof sign, "%s.hung", getenv("FAILING_DISK"));
+  close(creat(sign, 0600));
+  while (failure(descriptor, extension, what) != 0) usleep(1000);
+}
+
 ssize_t write(int descriptor, const void* bytes, size_t count) {
   static ssize_t (*next)(int, const void*, size_t);
   if (next == NULL) *(void**)&next = dlsym(RTLD_NEXT, "write");
+  int is_watched = failure(descriptor, ".log", "hang") || failure(descriptor, ".log", "watch");
+  if (is_watched && gettid() == getpid()) abort();
+  hang(descriptor, ".log", "hang");
   int number = failure(descriptor, ".log", "write");
   if (number == 0) return next(descriptor, bytes, count);
   errno = number;
@@ -45,13 +60,7 @@ ssize_t write(int descriptor, const void* bytes, size_t count) {
 ssize_t pread(int descriptor, void* bytes, size_t count, off_t offset) {
   static ssize_t (*next)(int, void*, size_t, off_t);
   if (next == NULL) *(void**)&next = dlsym(RTLD_NEXT, "pread");
-  while (failure(descriptor, ".sst", "read") != 0) {
-    char name[4096];
-    snprintf(name, sizeof name, "%s.hung", getenv("FAILING_DISK"));
-    FILE* file = fopen(name, "w");
-    if (file != NULL) fclose(file);
-    usleep(20000);
-  }
+  hang(descriptor, ".sst", "read");
   return next(descriptor, bytes, count, offset);
 }
 

@@ -2,13 +2,14 @@
 // findings as one line of JSON, which the tests check.
 
 import { once } from "node:events";
-import { existsSync } from "node:fs";
+import { existsSync, readdirSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { rm, writeFile } from "node:fs/promises";
 import { setTimeout } from "node:timers/promises";
 import { parentPort, Worker } from "node:worker_threads";
 import { encodeBatch } from "../batch.ts";
 import { borrowSnapshot } from "../borrow.ts";
 import { type Database, open } from "../database.ts";
+import type { OpenOptions } from "../options.ts";
 import { type Borrower, startBorrower } from "./borrower.ts";
 import { families, numbered, openIn, put, rest, untilNoSnapshots } from "./world.ts";
 
@@ -18,8 +19,8 @@ const print = (findings: unknown) => process.stdout.write(`${JSON.stringify(find
 
 const everything = { lower: Buffer.alloc(0), upper: null, reverse: false, snapshot: null };
 
-function write(database: Database, index: number, sync: boolean): Promise<string> {
-  const batch = encodeBatch([put(numbered(index), "1")]);
+function write(database: Database, index: number, sync: boolean, value = "1"): Promise<string> {
+  const batch = encodeBatch([put(numbered(index), value)]);
   return database.write(batch, { sync }).then(
     () => "written",
     (error) => error.code,
@@ -37,10 +38,12 @@ function scribble(database: Database): void {
 
 /** Writes, injects the disk failure, and reports which operations still work. */
 async function failDisk(failure: string, sync: boolean): Promise<void> {
-  const database = await openIn(directory);
+  const database = await openIn(directory, { bufferWal: process.env["BUFFER_WAL"] === "true" });
   const before = await write(database, 0, true);
   await writeFile(failingDisk, failure);
-  const failing = await Promise.all([write(database, 1, sync), write(database, 2, sync)]);
+  // A small unsynced batch would go to memory only.
+  const large = "1".repeat(20_000);
+  const failing = await Promise.all([write(database, 1, sync, large), write(database, 2, sync)]);
   await rm(failingDisk);
   const later = await write(database, 3, true);
   const read = (await database.get("default", Buffer.from(numbered(0)), null))?.toString();
@@ -77,6 +80,29 @@ async function hangWorker(database: Database): Promise<Borrower> {
   snapshot.release();
   while (!existsSync(`${failingDisk}.hung`)) await setTimeout(5);
   return borrower;
+}
+
+/** Returns a promise of the write, or null if it was done at once. */
+function writeSmall(database: Database, index: number, family = 0): Promise<void> | null {
+  const { batches } = database.commits();
+  const batch = encodeBatch([put(numbered(index), "1".repeat(2000), family)]);
+  const written = database.write(batch, { sync: false });
+  // The commit thread is woken only after this turn of the event loop.
+  return database.commits().batches > batches ? null : written;
+}
+
+/** Fills many memtables and WAL files, while a write to the disk on this thread would abort. */
+async function fillWatched(options: Partial<OpenOptions>): Promise<void> {
+  const database = await openIn(directory, { ...options, bufferWal: true });
+  writeFileSync(failingDisk, "1 watch");
+  let atOnce = 0;
+  for (let index = 0; index < 3000; index++) {
+    const pending = writeSmall(database, index, index % 3 === 0 ? 1 : 0);
+    if (pending === null) atOnce += 1;
+    await pending;
+  }
+  await database.close();
+  print({ someAtOnce: atOnce > 100 });
 }
 
 const scenarios: Record<string, () => Promise<void>> = {
@@ -252,6 +278,40 @@ const scenarios: Record<string, () => Promise<void>> = {
   "exit while a worker's reads hang": async () => {
     await hangWorker(await openFlushed());
     process.exit(7);
+  },
+
+  "a disk that hangs": async () => {
+    const database = await openIn(directory, { bufferWal: true });
+    await writeSmall(database, 0);
+    // After the flush, this cursor is the last user of a memtable.
+    const cursor = database.iterate("default", everything);
+    await cursor.next();
+    await database.flush();
+    writeFileSync(failingDisk, "1 hang");
+    let count = 1;
+    let pending: Promise<void> | null = null;
+    while (pending === null) pending = writeSmall(database, count++);
+    while (!existsSync(`${failingDisk}.hung`)) await setTimeout(5);
+    cursor.close();
+    database.snapshot().release();
+    const later = writeSmall(database, count++);
+    const read = (await database.get("default", Buffer.from(numbered(0)), null))?.length;
+    rmSync(failingDisk);
+    await Promise.all([pending, later]);
+    print({ read, waited: later !== null, lost: count - (await countRows(database)) });
+    await database.close();
+  },
+
+  "fill memtables": () => fillWatched({ writeBufferBytes: 1024 * 1024 }),
+  "fill the WAL": () => fillWatched({ walBytesMax: 1024 * 1024 }),
+
+  "write at once, and be killed when it is in the WAL": async () => {
+    const database = await openIn(directory, { bufferWal: true });
+    await writeSmall(database, 0);
+    const path = `${directory}/db`;
+    const isInWal = (name: string) => name.endsWith(".log") && statSync(`${path}/${name}`).size > 0;
+    while (!readdirSync(path).some(isInWal)) await setTimeout(10);
+    process.kill(process.pid, "SIGKILL");
   },
 
   "no space for a write": () => failDisk("28 write", false),
