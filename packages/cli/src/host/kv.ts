@@ -1,7 +1,12 @@
 // `sampan kv up`, `serve kv` and `serve pd`: run a TiKV-compatible store or its placement driver.
 
-import { setFlagsFromString } from "node:v8";
-import type { SettingsTable } from "@sampan/server/config";
+import {
+  limitHeap,
+  planStoreMemory,
+  type SettingsTable,
+  storeMemoryBytes,
+  trimOnGrowth,
+} from "@sampan/server/config";
 import { kvSettings, type ResolvedKvConfig } from "@sampan/server/config/kv";
 import type { KvReady } from "@sampan/server/roles/kv";
 import type { Command } from "commander";
@@ -168,9 +173,9 @@ async function runKvProcess(
 ): Promise<void> {
   const env = await createProcessEnv(terminal, config, "kv");
   for (const warning of warnings) env.log.warn(warning);
-  // A follower creates little garbage, yet V8 would scan its in-memory Raft log once a second.
-  setFlagsFromString("--heap-growing-percent=200");
-  const { runKv } = await import("@sampan/server/roles/kv");
+  limitHeap(planStoreMemory(storeMemoryBytes(config), config));
+  const { runKv, trimAllocator } = await import("@sampan/server/roles/kv");
+  trimOnGrowth(() => void trimAllocator());
   const isSecure = config.tlsCertificate !== null;
   const role = {
     config,

@@ -36,7 +36,7 @@ const groups: readonly (readonly [heading: string, names: readonly (Name | RegEx
     ],
   ],
   ["Regions:", [/^region/, /[mM]erge/, "storeDownTime", "labels"]],
-  ["Storage:", [/^store/, /^blob/, "cacheSize", "reserveSpace", "apiVersion"]],
+  ["Storage:", [/^store/, /^blob/, "memoryLimit", "cacheSize", "reserveSpace", "apiVersion"]],
   ["Blobs in S3:", [/^s3/]],
   ["Backups:", [/^backup/]],
   [

@@ -81,7 +81,7 @@ export class Groups {
    */
   readonly #mayVoteMs: number;
   #compacting: Promise<void> | null = null;
-  readonly #snapshotBudget = new SnapshotBudget();
+  readonly #snapshotBudget: SnapshotBudget;
   /** True after `run` has ended, when no request could complete. */
   #isOver = false;
 
@@ -89,6 +89,7 @@ export class Groups {
     this.#env = env;
     this.#deps = deps;
     this.#options = options;
+    this.#snapshotBudget = new SnapshotBudget(options.memoryBytes);
     this.#leaseMs = leaseShare * electionTicks * options.tickMs;
     this.#mayVoteMs = env.clock.monotonic() + (electionTicks - 1) * options.tickMs;
     const { clock } = env;

@@ -4,6 +4,7 @@
 
 import type { Index } from "@sampan/raft";
 import type { Group } from "./group.ts";
+import { memoryBytesDefault } from "./snapshot-budget.ts";
 
 export interface LongLog {
   readonly group: Group;
@@ -16,12 +17,15 @@ export interface LogLimits {
   readonly logBytesMax: number;
   /** The number of entries that compaction retains for slightly lagging peers. */
   readonly entriesKept: number;
+  /**
+   * The budget for all logs together, except that each log may use `bytesMin`. The snapshots that are
+   * being sent have a budget of the same size.
+   */
+  readonly memoryBytes?: number;
 }
 
 export const logLimitsDefault: LogLimits = { logBytesMax: 8 * 1024 * 1024, entriesKept: 1_000 };
 
-/** The budget for all logs together, except that each log may use `bytesMin`. */
-const allBytesMax = 256 * 1024 * 1024;
 const bytesMin = 64 * 1024;
 /** The limit for a log that is retained for lagging peers: about the size of a region. */
 const laggingBytesMax = 64 * 1024 * 1024;
@@ -30,6 +34,7 @@ const laggingBytesMax = 64 * 1024 * 1024;
  * Returns the logs to compact. Logs are in memory, so each one's limit falls as groups are added.
  */
 export function longLogs(groups: readonly Group[], limits: LogLimits): readonly LongLog[] {
+  const allBytesMax = limits.memoryBytes ?? memoryBytesDefault;
   const share = Math.floor(allBytesMax / Math.max(1, groups.length));
   const bytesMax = Math.min(limits.logBytesMax, Math.max(share, bytesMin));
   // Every peer of a hibernating group has the whole log, so it only takes space.

@@ -56,7 +56,7 @@ import { writeBytesMaxDefault } from "./write-limits.ts";
 
 export type { ApiVersion, SplitLimits } from "../core/index.ts";
 export { supportedFeatures } from "../core/index.ts";
-export type { LogLimits } from "../multiraft/long-logs.ts";
+export { type LogLimits, logLimitsDefault } from "../multiraft/long-logs.ts";
 export type { Envelope } from "../multiraft/message-form.ts";
 export { isSlowScore } from "../multiraft/slow-score.ts";
 export { replicationHandlers, StoreLinks } from "../multiraft/store-links.ts";

@@ -29,6 +29,7 @@ export {
   formatStoreLocation,
   type StoreLocation,
 } from "./store-location.ts";
+export { planStoreMemory, storeMemoryBytes } from "./store-memory.ts";
 export { suggest } from "./suggestion.ts";
 export { environmentNameOf, flagOf, type SettingsTable } from "./table.ts";
 

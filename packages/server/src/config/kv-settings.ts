@@ -160,8 +160,12 @@ export const kvSettings = {
     default: "2560000",
     description: "Target number of key versions in a region after a split.",
   }),
-  cacheSize: setting(size({ min: "1MiB", max: "1TiB" }), {
-    default: "64MiB",
+  memoryLimit: optional(size({ min: "128MiB", max: "1TiB" }), {
+    absent: "the container's limit, or else half of the machine's memory",
+    description: "Memory from which a store sizes its caches, write buffers and heap.",
+  }),
+  cacheSize: optional(size({ min: "1MiB", max: "1TiB" }), {
+    absent: "a share of the memory limit, such as 205MiB of 1GiB",
     description: "Size of the store's block cache. Memory is allocated on demand.",
   }),
   reserveSpace: setting(size({ min: "0B", max: "1TiB" }), {

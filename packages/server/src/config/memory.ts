@@ -65,6 +65,6 @@ export function workerArguments(
   return [...given.execArgv, `--max-old-space-size=${workerHeapMiB}`];
 }
 
-function clamp(value: number, min: number, max: number): number {
+export function clamp(value: number, min: number, max: number): number {
   return Math.min(Math.max(value, min), max);
 }

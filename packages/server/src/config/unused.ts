@@ -136,6 +136,7 @@ export function unusedByPd(config: KvConfig): string[] {
       "regionSplitSize",
       "regionMaxKeys",
       "regionSplitKeys",
+      "memoryLimit",
       "cacheSize",
       "reserveSpace",
       "backupDirectories",

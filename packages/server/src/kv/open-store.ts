@@ -15,6 +15,7 @@ import {
   type ClusterPlacement,
   createStore,
   isSlowScore,
+  logLimitsDefault,
   type PlacementDriver,
   replicationHandlers,
   type SplitLimits,
@@ -29,6 +30,7 @@ import type { Health } from "../admin/health.ts";
 import type { Closers } from "../closers.ts";
 import { type Address, formatAddress, isLoopback } from "../config/config.ts";
 import type { KvConfig } from "../config/kv-config.ts";
+import type { StoreMemoryPlan } from "../config/store-memory.ts";
 import { listen } from "../http/listener.ts";
 import { naming, reachable } from "./address.ts";
 import { openBackupStorage } from "./backup-storage.ts";
@@ -55,6 +57,7 @@ export interface OpenStoreDeps {
   readonly isDiskFull: () => boolean;
   /** The directory of the engine. */
   readonly directory: string;
+  readonly memory: StoreMemoryPlan;
 }
 
 export interface OpenStore {
@@ -119,7 +122,7 @@ export async function openStore(
   return { store, links, address, statusAddress, statusUrl, drain };
 }
 
-function enginesOf(env: NodeEnv, { engine, others, placement }: OpenStoreDeps) {
+function enginesOf(env: NodeEnv, { engine, memory, others, placement }: OpenStoreDeps) {
   let opened: Store | null = null;
   const receives = (store: Store): void => {
     opened = store;
@@ -136,7 +139,8 @@ function enginesOf(env: NodeEnv, { engine, others, placement }: OpenStoreDeps) {
       ? null
       : chain.map(({ holder, key, waiter }) => ({ holder, key, waiter }));
   };
-  const replication = { logs, ask, send: links.send.bind(links) };
+  const logLimits = { ...logLimitsDefault, memoryBytes: memory.raftBytes };
+  const replication = { logs, logLimits, ask, send: links.send.bind(links) };
   const engines: StoreEngines = { engine, placement: others.placement, replication };
   return { engines, links, receives };
 }

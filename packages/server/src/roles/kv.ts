@@ -7,6 +7,7 @@
 // and a connection to every other store.
 
 import { setMaxListeners } from "node:events";
+import { availableParallelism } from "node:os";
 import { join } from "node:path";
 import { err, errorCode, errorMessage, IoError, ok, type Result } from "@sampan/env";
 import { runPeriodically } from "@sampan/env/async";
@@ -27,6 +28,8 @@ import {
 import { Closers } from "../closers.ts";
 import { formatAddress } from "../config/config.ts";
 import type { KvConfig } from "../config/kv-config.ts";
+import { clamp } from "../config/memory.ts";
+import { planStoreMemory, storeMemoryBytes } from "../config/store-memory.ts";
 import { unusedByPd, unusedByStore } from "../config/unused.ts";
 import { type DataDirectoryOptions, openDataDirectory } from "../data-directory/data-directory.ts";
 import { closeNode } from "../kv/close-node.ts";
@@ -39,6 +42,8 @@ import { openStore, type ReplicationDeps } from "../kv/open-store.ts";
 import { openPdStatusPort } from "../kv/pd-status.ts";
 import { agentDepsOf, connectStore, lockCleanerOf, openRemotePd } from "../kv/remote-pd.ts";
 import { type Background, createBackground, createLife, type Life, untilAborted } from "./life.ts";
+
+export { trimAllocator } from "@sampan/kv/engine/rocksdb";
 
 export interface KvRole {
   readonly config: KvConfig;
@@ -162,9 +167,18 @@ async function openNode(
   closers: Closers,
 ): Promise<OpenNode> {
   const spareBytes = await readSpareBytes(directory);
+  const limitBytes = storeMemoryBytes(config);
+  const memory = planStoreMemory(limitBytes, config);
+  const { blockCacheBytes, memtableBytes } = memory;
+  env.log.info("memory planned", { limitBytes, blockCacheBytes, memtableBytes });
   const engine = await openRocksEngine(env, {
     directory,
-    cacheBytes: config.cacheSize,
+    cacheBytes: blockCacheBytes,
+    memtableBytes,
+    // In a cluster, it is the Raft log that is synced.
+    isRarelySynced: config.pd !== null || (config.replicas ?? 1) > 1,
+    // As in TiKV, a core is left for requests.
+    backgroundJobs: clamp(availableParallelism() - 1, 2, backgroundJobsMax),
     spareBytes,
   });
   const engines = [engine];
@@ -188,6 +202,7 @@ async function openNode(
     const logs = await openRocksEngine(env, {
       directory: logDirectory,
       cacheBytes: logCacheBytes,
+      memtableBytes,
       spareBytes,
     });
     engines.push(logs);
@@ -206,6 +221,7 @@ async function openNode(
     health: life,
     isDiskFull,
     directory,
+    memory,
   };
   const opened = await openStore(env, parts, closers);
   const { address, links, statusAddress, statusUrl, store } = opened;
@@ -265,6 +281,7 @@ async function openNode(
 
 /** Log reads are served from memory, so this block cache can be small. */
 const logCacheBytes = 1024 * 1024;
+const backgroundJobsMax = 9;
 const fencing = "data format update";
 const diskReportMs = 1_000;
 

@@ -1,0 +1,50 @@
+// Divides a store's memory among its caches, heaps and queues (docs/reference/kv.md#memory). The parts
+// leave about a quarter of 1 GiB for the program, requests in flight and garbage.
+
+import { totalmem } from "node:os";
+import type { KvConfig } from "./kv-settings.ts";
+import { clamp, type MemoryPlan, readMemoryLimit } from "./memory.ts";
+
+const MiB = 1024 * 1024;
+const GiB = 1024 * MiB;
+/** What the other parts take before the block cache gets its share of the rest. */
+const fixedBytes = 512 * MiB;
+const cacheShare = 0.4;
+
+export interface StoreMemoryPlan extends Pick<MemoryPlan, "heapGrowthPercent" | "semiSpaceBytes"> {
+  readonly blockCacheBytes: number;
+  /** For each of the store's engines. */
+  readonly memtableBytes: number;
+  /** For the Raft logs in memory, and again for the snapshots that are being sent. */
+  readonly raftBytes: number;
+  /** For large coprocessor requests and their threads. */
+  readonly queryBytes: number;
+}
+
+/** Returns the bytes that a store may use. Without a limit, it leaves half of the machine to others. */
+export function storeMemoryBytes(
+  { memoryLimit }: Pick<KvConfig, "memoryLimit">,
+  containerBytes: number | null = readMemoryLimit(),
+): number {
+  if (memoryLimit === null) return containerBytes ?? Math.floor(totalmem() / 2);
+  return Math.min(memoryLimit, containerBytes ?? memoryLimit);
+}
+
+export function planStoreMemory(
+  bytes: number,
+  config: Pick<KvConfig, "cacheSize">,
+): StoreMemoryPlan {
+  const share = (divisor: number, min: number, max: number) =>
+    clamp(Math.floor(bytes / divisor), min, max);
+  const cacheBytes = Math.floor(Math.max(bytes / 8, cacheShare * (bytes - fixedBytes), 16 * MiB));
+  return {
+    blockCacheBytes: config.cacheSize ?? cacheBytes,
+    // A start after a crash replays this much.
+    memtableBytes: share(16, 16 * MiB, 256 * MiB),
+    raftBytes: share(16, 64 * MiB, 256 * MiB),
+    queryBytes: share(4, 64 * MiB, 4 * GiB),
+    // A follower creates little garbage, yet by default V8 would scan its Raft logs once a second.
+    heapGrowthPercent: clamp(Math.round((100 * bytes) / GiB), 50, 200),
+    semiSpaceBytes: share(64, 4 * MiB, 64 * MiB),
+  };
+}
