@@ -35,7 +35,7 @@ const groups: readonly (readonly [heading: string, names: readonly (Name | RegEx
       /^advisory/,
     ],
   ],
-  ["Regions:", [/^region/, /[mM]erge/, "storeDownTime", "labels"]],
+  ["Regions:", [/^region/, /Locks$/, /[mM]erge/, "storeDownTime", "labels"]],
   ["Storage:", [/^store/, /^blob/, "memoryLimit", "cacheSize", "reserveSpace", "apiVersion"]],
   ["Blobs in S3:", [/^s3/]],
   ["Backups:", [/^backup/]],

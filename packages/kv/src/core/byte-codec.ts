@@ -23,7 +23,9 @@ export class ByteReader {
   #failed = false;
 
   constructor(bytes: Uint8Array) {
-    this.#bytes = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+    this.#bytes = Buffer.isBuffer(bytes)
+      ? bytes
+      : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   }
 
   get failed(): boolean {
@@ -80,18 +82,20 @@ export class ByteReader {
       this.#failed = true;
       return empty;
     }
-    const from = this.#offset;
+    // These strings are short, so a loop is cheaper than a view and a native copy.
+    const copy = Buffer.allocUnsafe(count);
+    for (let at = 0; at < count; at++) copy[at] = this.#bytes[this.#offset + at] ?? 0;
     this.#offset += count;
-    return Buffer.from(this.#bytes.subarray(from, this.#offset));
+    return copy;
   }
 
   compact(): Buffer {
-    const zigzag = this.varint();
-    if ((zigzag & 1n) !== 0n || zigzag >> 1n > BigInt(this.#bytes.length)) {
+    const zigzag = Number(this.varint());
+    if (zigzag % 2 !== 0) {
       this.#failed = true;
       return empty;
     }
-    return this.take(Number(zigzag >> 1n));
+    return this.take(zigzag / 2);
   }
 
   /**
@@ -142,7 +146,7 @@ export class ByteWriter {
   }
 
   compact(bytes: Uint8Array): void {
-    this.varint(BigInt(bytes.length) << 1n);
+    this.varint(BigInt(2 * bytes.length));
     this.append(bytes);
   }
 

@@ -88,27 +88,37 @@ const tags = {
 /** The type byte, plus every tag with its fixed or varint field at maximum length. */
 const fixedBytesMax = 1 + 11 + 5 * u64Bytes + 8 * varintBytesMax + 1;
 
+type OptionalField =
+  | "forUpdateTs"
+  | "lastChange"
+  | "lockedWithConflict"
+  | "minCommitTs"
+  | "secondaries"
+  | "shortValue"
+  | "transactionSize";
+
 export type NewLock = Pick<Lock, "type" | "primary" | "startTs" | "ttlMs"> &
-  Partial<Pick<Lock, "minCommitTs" | "secondaries">>;
+  Partial<Pick<Lock, OptionalField>>;
+
+const noRollbacks: readonly Timestamp[] = [];
 
 /** Creates a lock with defaults for all other fields. */
 export function newLock(given: NewLock): Lock {
-  const { type, primary, startTs, ttlMs, minCommitTs = 0n, secondaries = null } = given;
   // The fields are listed one by one, because a spread takes twenty times as long here.
   return {
-    type,
-    primary,
-    startTs,
-    ttlMs,
-    shortValue: null,
-    forUpdateTs: 0n,
-    transactionSize: 0n,
-    minCommitTs,
-    secondaries,
-    rollbackTs: [],
-    lastChange: lastChangeUnknown,
+    type: given.type,
+    primary: given.primary,
+    startTs: given.startTs,
+    ttlMs: given.ttlMs,
+    shortValue: given.shortValue ?? null,
+    forUpdateTs: given.forUpdateTs ?? 0n,
+    transactionSize: given.transactionSize ?? 0n,
+    minCommitTs: given.minCommitTs ?? 0n,
+    secondaries: given.secondaries ?? null,
+    rollbackTs: noRollbacks,
+    lastChange: given.lastChange ?? lastChangeUnknown,
     source: 0n,
-    lockedWithConflict: false,
+    lockedWithConflict: given.lockedWithConflict ?? false,
     generation: 0n,
     holders: null,
   };

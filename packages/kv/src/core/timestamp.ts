@@ -14,7 +14,8 @@ export const logicalCount = 2 ** 18;
 const logicalBits = 18n;
 const logicalMask = (1n << logicalBits) - 1n;
 const physicalMsMax = 2 ** 46 - 1;
-const low32 = 0xffff_ffffn;
+/** Converts between a timestamp and its halves without the BigInts that shifts would allocate. */
+const halves = new DataView(new ArrayBuffer(timestampBytes));
 
 /** Builds a timestamp from milliseconds since the Unix epoch and a logical counter. */
 export function composeTimestamp(physicalMs: number, logical: number): Timestamp {
@@ -84,14 +85,18 @@ export function readInvertedTimestamp(bytes: Buffer, offset: number): Timestamp 
 
 /** The upper 32 bits, unsigned. */
 export function highHalf(timestamp: Timestamp): number {
-  return Number(timestamp >> 32n);
+  halves.setBigUint64(0, timestamp);
+  return halves.getUint32(0);
 }
 
 /** The lower 32 bits, unsigned. */
 export function lowHalf(timestamp: Timestamp): number {
-  return Number(timestamp & low32);
+  halves.setBigUint64(0, timestamp);
+  return halves.getUint32(4);
 }
 
 export function fromHalves(high: number, low: number): Timestamp {
-  return (BigInt(high) << 32n) | BigInt(low);
+  halves.setUint32(0, high);
+  halves.setUint32(4, low);
+  return halves.getBigUint64(0);
 }

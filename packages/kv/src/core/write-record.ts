@@ -119,11 +119,9 @@ export function decodeWrite(bytes: Uint8Array): Result<Write, WriteRecordError> 
   if (type === null) return err("unknown-type");
   const reader = new ByteReader(bytes);
   reader.u8();
-  const startTs = reader.varint();
-  const fields = readFields(reader);
-  if (fields === null) return err("bad-last-change");
+  const write = readFields(reader, type, reader.varint());
   if (reader.failed) return err("cut-short");
-  return ok({ type, startTs, ...fields });
+  return write === null ? err("bad-last-change") : ok(write);
 }
 
 function typeOf(byte: number | undefined): WriteType | null {
@@ -133,9 +131,7 @@ function typeOf(byte: number | undefined): WriteType | null {
   return byte === writeTypeBytes.rollback ? "rollback" : null;
 }
 
-type Fields = Omit<Write, "type" | "startTs">;
-
-function readFields(reader: ByteReader): Fields | null {
+function readFields(reader: ByteReader, type: WriteType, startTs: Timestamp): Write | null {
   let shortValue: Buffer | null = null;
   let overlappedRollback = false;
   let gcFence: Timestamp | null = null;
@@ -150,15 +146,7 @@ function readFields(reader: ByteReader): Fields | null {
     else if (tag === writeTags.lastChange) lastChange = readLastChange(reader);
     else if (tag === writeTags.source) source = reader.varint();
     else known = false;
-    if (lastChange === null) return reader.failed ? emptyFields : null;
+    if (lastChange === null) return null;
   }
-  return { shortValue, overlappedRollback, gcFence, lastChange, source };
+  return { type, startTs, shortValue, overlappedRollback, gcFence, lastChange, source };
 }
-
-const emptyFields: Fields = {
-  shortValue: null,
-  overlappedRollback: false,
-  gcFence: null,
-  lastChange: lastChangeUnknown,
-  source: 0n,
-};

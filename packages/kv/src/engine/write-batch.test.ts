@@ -134,15 +134,23 @@ test("a batch takes up all changes of another one", () => {
   assert.equal(firstChange(createWriteBatch().encoded()), null);
 });
 
-test("keys are seen without their values, and ranges not at all", () => {
+test("keys and ranges are seen without their values", () => {
   const batch = createWriteBatch();
   batch.put("default", bytes("a"), Buffer.alloc(200));
   batch.deleteRange("write", bytes("a"), bytes("b"));
   batch.delete("lock", bytes("b"));
   batch.put("raft", bytes("c"), bytes(""));
   const seen: string[] = [];
-  eachKey(batch.encoded(), ({ family, key, type }) => seen.push(`${type} ${family} ${key}`));
-  assert.deepEqual(seen, ["put default a", "delete lock b", "put raft c"]);
+  eachKey(batch.encoded(), (change) => {
+    const keys = change.type === "delete-range" ? [change.from, change.to] : [change.key];
+    seen.push([change.type, change.family, ...keys].join(" "));
+  });
+  assert.deepEqual(seen, [
+    "put default a",
+    "delete-range write a b",
+    "delete lock b",
+    "put raft c",
+  ]);
   const cut = batch.encoded().subarray(0, 100);
   assert.throws(() => eachKey(cut, () => undefined), AssertionError);
 });

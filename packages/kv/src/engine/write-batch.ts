@@ -146,22 +146,15 @@ export function firstChange(encoded: Uint8Array): WriteBatchEntry | null {
   return countOf(encoded) === 0 ? null : new BatchReader(encoded).entry();
 }
 
-/** A put or delete of a single key. */
-export interface KeyChange {
-  readonly type: "put" | "delete";
-  readonly family: Family;
-  readonly key: Buffer;
-}
+/** A change without its value. */
+export type KeyChange =
+  | { readonly type: "put" | "delete"; readonly family: Family; readonly key: Buffer }
+  | Extract<WriteBatchEntry, { type: "delete-range" }>;
 
-/**
- * Visits the puts and deletes in order, and skips range deletes. The keys are views of the batch.
- */
+/** Visits the changes in order. The keys are views of the batch. */
 export function eachKey(encoded: Uint8Array, visit: (change: KeyChange) => void): void {
   const reader = new BatchReader(encoded);
-  for (let left = countOf(encoded); left > 0; left--) {
-    const change = reader.keyChange();
-    if (change !== null) visit(change);
-  }
+  for (let left = countOf(encoded); left > 0; left--) visit(reader.keyChange());
 }
 
 /** Visits the deletes and range deletes in order. The keys are views of the batch. */
@@ -219,15 +212,13 @@ class BatchReader {
     }
   }
 
-  /** Returns null for a range delete. */
-  keyChange(): KeyChange | null {
+  keyChange(): KeyChange {
     const tag = this.#byte();
     const isPut = tag === tags.put || tag === familyTags.put;
     const isDelete = tag === tags.delete || tag === familyTags.delete;
     if (!isPut && !isDelete) {
       this.#offset -= 1;
-      this.entry();
-      return null;
+      return this.entry();
     }
     const family = tag === tags.put || tag === tags.delete ? "default" : this.#family();
     const key = this.#bytes();

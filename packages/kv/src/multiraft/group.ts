@@ -152,6 +152,9 @@ export class Group {
     const { role, term } = this.node.status;
     if (role !== "leader") return;
     this.wake();
+    this.machine.handingOver?.();
+    // Raft accepts no proposals during the transfer.
+    this.proposals.giveQueued();
     this.reads.revokeLease(term);
     this.node.transferLeader(to);
   }

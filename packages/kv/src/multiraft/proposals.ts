@@ -89,7 +89,7 @@ export class Proposals {
 
   /** Like `propose`, for a membership change. Rejects with `busy` if another one is in progress. */
   proposeChange(change: ConfChange): Promise<void> {
-    this.#giveQueued();
+    this.giveQueued();
     const rejection = this.#rejection() ?? this.#give(() => this.#node.proposeChange(change));
     if (rejection !== null) return Promise.reject(rejection);
     this.#onAccepted();
@@ -109,7 +109,7 @@ export class Proposals {
     if (this.#queued.length === 0) return;
     const { commit, lastIndex, role } = this.#node.status;
     const isFree = !isAppending && commit === lastIndex;
-    if (isFree || role !== "leader" || this.#queuedBytes >= entryBytesMax) this.#giveQueued();
+    if (isFree || role !== "leader" || this.#queuedBytes >= entryBytesMax) this.giveQueued();
   }
 
   /** Called when applied entries are visible in the engine. Completes their proposals. */
@@ -154,7 +154,8 @@ export class Proposals {
     this.#queued = [];
   }
 
-  #giveQueued(): void {
+  /** Passes the queued proposals to Raft now. */
+  giveQueued(): void {
     const { role, term } = this.#node.status;
     const isOfNow = (each: QueuedProposal) => role === "leader" && each.term === term;
     const queued = this.#queued.filter(isOfNow);

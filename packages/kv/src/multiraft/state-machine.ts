@@ -31,6 +31,8 @@ export interface StateMachine {
   readonly beginsGroups?: boolean;
   /** Called when everything added to a batch is visible in the engine. */
   applied(): void;
+  /** Called before a leader transfer. The next leader gets the entries that this proposes. */
+  handingOver?(): void;
   /** Adds a snapshot's metadata to the batch and returns the range whose rows must follow. */
   beginSnapshot(batch: WriteBatch, view: EngineSnapshot): Promise<GroupRange>;
   /** Adds changes to the batch that replace the local data with a snapshot. */

@@ -15,6 +15,7 @@ import type { RegionChanges } from "./regions/region-changes.ts";
 import type { KeyMode } from "./regions/region-guard.ts";
 import { putStoreRecord, type StoreRecord } from "./store-records.ts";
 import type { StoreRegions } from "./store-regions.ts";
+import type { MemoryLocks } from "./transactional/memory-locks.ts";
 
 type VersionedContext = Pick<Context, "apiVersion"> | null;
 
@@ -24,6 +25,7 @@ export interface AdmissionDeps {
   readonly regions: StoreRegions;
   readonly changes: RegionChanges;
   readonly isReplicated: boolean;
+  readonly memoryLocks: Pick<MemoryLocks, "areNone">;
 }
 
 const dataFamilies: readonly Family[] = families.filter((family) => family !== "raft");
@@ -37,6 +39,7 @@ export class Admission {
   readonly #regions: StoreRegions;
   readonly #changes: RegionChanges;
   readonly #isReplicated: boolean;
+  readonly #memoryLocks: AdmissionDeps["memoryLocks"];
   readonly #latches = new Latches();
   #record: StoreRecord;
   #hasFailed = false;
@@ -48,6 +51,7 @@ export class Admission {
     this.#regions = deps.regions;
     this.#changes = deps.changes;
     this.#isReplicated = deps.isReplicated;
+    this.#memoryLocks = deps.memoryLocks;
     this.#record = record;
   }
 
@@ -142,7 +146,7 @@ export class Admission {
   }
 
   /** Switches the store to this mode. An empty store may switch any number of times. */
-  #claim(mode: KeyMode): Promise<boolean> {
+  #claim(mode: KeyMode): Maybe<boolean> {
     return this.#latches.hold(claims, async () => {
       const before = this.#record;
       if (before.mode === mode) return true;
@@ -168,6 +172,7 @@ export class Admission {
 
   /** Returns true if the store holds no key of the other mode. */
   async #isFree(mode: KeyMode): Promise<boolean> {
+    if (mode === "raw" && !this.#memoryLocks.areNone) return false;
     if (!(await this.#hasRows(dataFamilies))) return true;
     if (!this.#isReplicated) return false;
     // Other stores have led the regions so far. Their transactional writes left locks or versions.

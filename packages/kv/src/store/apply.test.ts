@@ -61,6 +61,17 @@ test("of a lock that goes and one that comes in the same batch the last one coun
     assert.equal(applier.locks.areNone, true);
   }));
 
+test("a range deletion ends the tracking of its locks only", () =>
+  withEngine(async (engine) => {
+    const { applier, write } = await openApplier(engine);
+    const after = dataKey(Buffer.from("l"));
+    await write((batch) => {
+      for (const each of [name, after]) batch.put("lock", each, value);
+    });
+    await write((batch) => batch.deleteRange("lock", Buffer.from("z"), after));
+    assert.deepEqual([applier.locks.mayHave(name), applier.locks.mayHave(after)], [false, true]);
+  }));
+
 test("raw keys of any length may share the write CF", () =>
   withEngine(async (engine) => {
     const { write } = await openApplier(engine);

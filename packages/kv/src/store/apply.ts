@@ -6,17 +6,21 @@ import { runPeriodically } from "@sampan/env/async";
 import type { ApiVersion, Timestamp } from "../core/index.ts";
 import type { Engine, WriteBatch } from "../engine/engine.ts";
 import { withWrites } from "../engine/with-writes.ts";
-import { createWriteBatch, eachKey, type KeyChange } from "../engine/write-batch.ts";
-import { GarbageIndex } from "./garbage-index.ts";
+import { eachKey } from "../engine/write-batch.ts";
+import { awaitEarlierWrites, GarbageIndex } from "./garbage-index.ts";
 import { ExpiredRows } from "./raw/expired-rows.ts";
 import { CommitBound } from "./transactional/commit-bound.ts";
 import { HeldLocks } from "./transactional/held-locks.ts";
 import { NewestWrites } from "./transactional/newest-writes.ts";
+import { nameOf } from "./transactional/sorted-names.ts";
 
-/** How often the set of locks is rebuilt while it is over its limit. */
-const recoverIntervalMs = 10_000;
-/** No lock has this key, so deleting it is a write that changes nothing. */
-const noLock = Buffer.of(0);
+/** How often the crowded ranges of the set of locks are checked. */
+const recoverIntervalMs = 1_000;
+
+/** A change of the lock CF. It has names, because the batch may be reused before it is written. */
+type LockChange =
+  | { readonly type: "put" | "delete"; readonly name: string }
+  | { readonly type: "delete-range"; readonly from: string; readonly to: string };
 
 export class Applier {
   /** The engine that the rest of the store uses. It reads from the disk, and writes through `write`. */
@@ -49,14 +53,10 @@ export class Applier {
 
   /** Runs the background work until the signal is aborted. */
   run(signal: AbortSignal): Promise<void> {
-    // The engine applies writes in order.
-    const flushWrites = () => {
-      const batch = createWriteBatch();
-      batch.delete("lock", noLock);
-      return this.#disk.write(batch, { sync: false });
-    };
+    const engine = this.#disk;
+    const deps = { engine, clock: this.#clock, flushWrites: () => awaitEarlierWrites(engine) };
     const run = () =>
-      this.locks.recover(this.#disk, flushWrites).catch((error: unknown) => {
+      this.locks.recover(deps, signal).catch((error: unknown) => {
         if (!(error instanceof IoError)) throw error;
       });
     const times = { intervalMs: recoverIntervalMs, delayMs: recoverIntervalMs };
@@ -66,14 +66,19 @@ export class Applier {
   // hot path
   async write(batch: WriteBatch, options: { readonly sync: boolean }): Promise<void> {
     const { locks, newest } = this;
-    const lockChanges: KeyChange[] = [];
+    const lockChanges: LockChange[] = [];
     let last: Timestamp = 0n;
     eachKey(batch.encoded(), (change) => {
+      if (change.type === "delete-range") {
+        if (change.family !== "lock") return;
+        lockChanges.push({ type: change.type, from: nameOf(change.from), to: nameOf(change.to) });
+        return;
+      }
       const { family, key, type } = change;
       if (family === "lock") {
-        if (type === "put") locks.add(key);
-        // Copy the key, because the batch may be reused before the write completes.
-        lockChanges.push({ ...change, key: Buffer.from(key) });
+        const name = nameOf(key);
+        if (type === "put") locks.add(name);
+        lockChanges.push({ type, name });
       } else if (family === "write" && type === "put") {
         const timestamp = newest.note(key);
         this.versions.note(key, timestamp);
@@ -85,9 +90,10 @@ export class Applier {
     await this.#disk.write(batch, options);
     if (bound !== null) this.#bound.keep(bound);
     // Apply in order: one batch may delete a key's lock and then put another.
-    for (const { key, type } of lockChanges) {
-      if (type === "put") locks.add(key);
-      else locks.delete(key);
+    for (const change of lockChanges) {
+      if (change.type === "delete-range") locks.deleteRange(change.from, change.to);
+      else if (change.type === "put") locks.add(change.name);
+      else locks.delete(change.name);
     }
   }
 }

@@ -12,12 +12,12 @@ import {
   type Timestamp,
   timestampBytes,
 } from "../core/index.ts";
-import { type GarbageIndex, never } from "./garbage-index.ts";
+import type { Applier } from "./apply.ts";
+import { never } from "./garbage-index.ts";
 import type { PlacementDriver } from "./placement.ts";
-import type { ExpiredRows } from "./raw/expired-rows.ts";
 import type { KeyMode } from "./regions/region-guard.ts";
 import { collectVersions, type LocalRows } from "./transactional/collect-versions.ts";
-import { walkLocks } from "./transactional/read-view.ts";
+import { walkStoredLocks } from "./transactional/stored-locks.ts";
 
 /** How often the store polls PD for the safe point, and looks for expired values. */
 const intervalMs = 10_000;
@@ -31,8 +31,7 @@ const pauseMs = 10;
 
 export interface GarbageDeps extends LocalRows {
   readonly placement: Pick<PlacementDriver, "safePoint">;
-  readonly versions: GarbageIndex;
-  readonly expiry: ExpiredRows;
+  readonly applier: Pick<Applier, "expiry" | "locks" | "versions">;
   readonly apiVersion: ApiVersion;
   readonly mode: () => KeyMode;
   /** If true, GC stops at the oldest lock. Set it only if the store resolves abandoned locks. */
@@ -62,7 +61,7 @@ export async function collectGarbage(
   const removeExpired = async () => {
     const began = clock.monotonic();
     if (began < resumeMs) return;
-    const removed = await deps.expiry.remove(engine, signal);
+    const removed = await deps.applier.expiry.remove(engine, signal);
     const ended = clock.monotonic();
     resumeMs = ended + Math.min(expiryPauseMsMax, (ended - began) * expiryPauseShare);
     if (removed > 0) env.log.debug("expired values removed", { removed });
@@ -80,12 +79,12 @@ export async function collectGarbage(
  */
 async function limitToLocks(
   { clock }: Env,
-  { engine }: LocalRows,
+  { applier: { locks }, engine }: GarbageDeps,
   safePoint: Timestamp,
 ): Promise<Timestamp> {
   let oldest = safePoint;
-  const range = { ...dataRange(Buffer.alloc(0), null), reverse: false, snapshot: null };
-  await walkLocks({ engine, clock }, range, ({ lock }) => {
+  const range = { ...dataRange(Buffer.alloc(0), null), snapshot: null };
+  await walkStoredLocks({ engine, clock, locks }, range, ({ lock }) => {
     oldest = earliest(oldest, lock.startTs);
     return true;
   });
@@ -102,8 +101,8 @@ async function sweepVersions(
   { safePoint, signal }: { readonly safePoint: Timestamp; readonly signal: AbortSignal },
 ): Promise<{ readonly examined: number; readonly removed: number }> {
   const counts = { examined: 0, removed: 0 };
-  const { engine, versions } = deps;
-  await versions.sweep({ engine, now: safePoint, signal }, async (range, rowsMax) => {
+  const { applier, engine } = deps;
+  await applier.versions.sweep({ engine, now: safePoint, signal }, async (range, rowsMax) => {
     let due = never;
     let rest: Buffer | null = null;
     let rows = 0;

@@ -2,16 +2,23 @@
 // Per-key latches for read-modify-write commands: one holder per key, in FIFO order.
 
 import type { Maybe } from "../engine/engine.ts";
+import { nameOf } from "./transactional/sorted-names.ts";
 
 export class Latches {
   /** The tail of each key's queue. A key without a holder or waiter has no entry. */
   readonly #lasts = new Map<string, Holder>();
+  #count = 0;
+
+  /** The number of callers that hold latches or wait for them. */
+  get count(): number {
+    return this.#count;
+  }
 
   /**
-   * Calls `run` while holding all the keys. A caller joins all its queues in one synchronous step,
-   * so two callers cannot deadlock.
+   * Calls `run` while holding all the keys, and needs no promise if they are free and `run` needs none.
+   * A caller joins all its queues in one synchronous step, so two callers cannot deadlock.
    */
-  async hold<Reply>(keys: readonly Uint8Array[], run: () => Maybe<Reply>): Promise<Reply> {
+  hold<Reply>(keys: readonly Uint8Array[], run: () => Maybe<Reply>): Maybe<Reply> {
     const names = keys.map(nameOf);
     const holder = new Holder();
     const before: Promise<void>[] = [];
@@ -21,20 +28,32 @@ export class Latches {
       if (last !== undefined) before.push(last.gone());
       this.#lasts.set(name, holder);
     }
+    this.#count += 1;
+    let reply: Maybe<Reply>;
     try {
-      if (before.length > 0) await Promise.all(before);
-      return await run();
-    } finally {
-      for (const name of names) if (this.#lasts.get(name) === holder) this.#lasts.delete(name);
-      holder.leave();
+      reply = before.length === 0 ? run() : Promise.all(before).then(run);
+    } catch (error) {
+      this.#release(names, holder);
+      throw error;
     }
+    if (reply instanceof Promise) {
+      const release = () => this.#release(names, holder);
+      reply.then(release, release);
+    } else this.#release(names, holder);
+    return reply;
+  }
+
+  #release(names: readonly string[], holder: Holder): void {
+    for (const name of names) if (this.#lasts.get(name) === holder) this.#lasts.delete(name);
+    this.#count -= 1;
+    holder.leave();
   }
 }
 
 /** Most latches are uncontended, so the promise is created only when a waiter needs it. */
 class Holder {
   #gone: Promise<void> | null = null;
-  #leave = (): void => undefined;
+  #leave: (() => void) | null = null;
 
   gone(): Promise<void> {
     this.#gone ??= new Promise((resolve) => {
@@ -44,10 +63,6 @@ class Holder {
   }
 
   leave(): void {
-    this.#leave();
+    this.#leave?.();
   }
-}
-
-function nameOf(key: Uint8Array): string {
-  return Buffer.from(key.buffer, key.byteOffset, key.byteLength).toString("latin1");
 }

@@ -18,6 +18,7 @@ import type { Dispatcher } from "./dispatch.ts";
 import type { RegionChanges } from "./regions/region-changes.ts";
 import { regionToWire } from "./regions/region-message.ts";
 import type { StoreRegions } from "./store-regions.ts";
+import type { TxnScheduler } from "./transactional/txn-scheduler.ts";
 
 export interface RangeCallDeps {
   readonly engine: Engine;
@@ -25,6 +26,7 @@ export interface RangeCallDeps {
   readonly changes: RegionChanges;
   readonly admission: Admission;
   readonly dispatcher: Dispatcher;
+  readonly scheduler: Pick<TxnScheduler, "memoryLocks">;
 }
 
 type Destroyed = Draft<UnsafeDestroyRangeResponse>;
@@ -57,6 +59,7 @@ export function createRangeCalls(deps: RangeCallDeps) {
       if (family !== "raft") batch.deleteRange(family, bound(startKey), bound(endKey));
     }
     await engine.write(batch, { sync: true });
+    deps.scheduler.memoryLocks.deleteRange({ lower: bound(startKey), upper: bound(endKey) });
     return {};
   }
 

@@ -95,6 +95,8 @@ export interface StoreOptions {
   readonly queryThreads?: number;
   /** The memory for large coprocessor requests and their threads. By default there is no limit. */
   readonly queryBytes?: number;
+  /** If false, every pessimistic lock is written. The default is true. */
+  readonly inMemoryPessimisticLocks?: boolean;
   /** What BR's backups and restores need. If absent, they fail. */
   readonly backups?: BackupDeps;
   /** Called before each write. If absent, the disk is never considered full. */
@@ -114,8 +116,8 @@ export interface Store {
   /** Returns how slow the disk is (multiraft/slow-score.ts). A standalone store does not measure it. */
   slowScore(): number;
   /**
-   * Transfers the store's leaders to other stores before it stops, within a few seconds. The store
-   * must be running, and accepts no leaders afterwards.
+   * Writes the store's in-memory locks and transfers its leaders to other stores before it stops, within
+   * a few seconds. The store must be running, and accepts no leaders afterwards.
    */
   resign(): Promise<void>;
   /**
@@ -168,10 +170,10 @@ export async function createStore(
   const applier = new Applier(env.clock, parts.engine, apiVersion);
   await applier.open();
   const { engine } = applier;
-  const { isDiskFull = () => false } = options;
+  const { isDiskFull = () => false, inMemoryPessimisticLocks: keepsLocks = true } = options;
   const fullDisks = new FullDisks(env.clock, record.id, isDiskFull);
-  const backend = await openBackend(env, { ...parts, applier, fullDisks }, record.id);
-  const { held, isReplicated } = backend;
+  const backend = await openBackend(env, { ...parts, applier, fullDisks, keepsLocks }, record.id);
+  const { held } = backend;
   const regions = new StoreRegions(backend, {
     storeId: record.id,
     apiVersion,
@@ -179,7 +181,7 @@ export async function createStore(
     fullStore: (id) => fullDisks.blocking(held.byId(id)),
   });
   const changes = new RegionChanges({ engine, placement, regions, backend });
-  const admission = new Admission({ engine, regions, changes, isReplicated }, record);
+  const admission = new Admission({ ...backend, engine, regions, changes }, record);
   const kind = async () => ({ apiVersion, mode: await admission.modeOfData() });
   const rows = new RawRows(env.clock, engine, apiVersion);
   const requests = new RawRequests({ admission, regions }, apiVersion);
@@ -245,8 +247,7 @@ export async function createStore(
       const garbage = {
         ...scheduler.local,
         placement: { safePoint: () => stale.gcSafePoint() },
-        versions: applier.versions,
-        expiry: applier.expiry,
+        applier,
         apiVersion,
         mode,
         waitsForLocks: resolveLocks != null,
@@ -297,11 +298,10 @@ export async function createStore(
 
 function openBackend(
   env: Env,
-  parts: StoreDeps & { readonly applier: Applier; readonly fullDisks: FullDisks },
+  parts: StoreDeps & Pick<ReplicatedDeps, "applier" | "fullDisks" | "keepsLocks">,
   storeId: StoreId,
 ): Promise<RegionBackend> {
-  if (parts.replication === undefined)
-    return openStandaloneBackend(parts.applier, { ...parts, storeId });
+  if (parts.replication === undefined) return openStandaloneBackend(env, parts, storeId);
   const { fullDisks, replication } = parts;
   const send = (to: StoreId, envelope: Envelope) => replication.send(to, fullDisks.stamp(envelope));
   return openReplicatedBackend(env, { ...parts, ...replication, send }, storeId);

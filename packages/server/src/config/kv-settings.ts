@@ -168,6 +168,13 @@ export const kvSettings = {
     absent: "a share of the memory limit, such as 205MiB of 1GiB",
     description: "Size of the store's block cache. Memory is allocated on demand.",
   }),
+  inMemoryPessimisticLocks: setting(toggle, {
+    default: "true",
+    description:
+      "Keep new pessimistic locks in the memory of the region's leader, up to 1 MiB for a region " +
+      "and 32 MiB for the store, instead of writing them. After a crash, the transactions that " +
+      "held them may fail to commit.",
+  }),
   reserveSpace: setting(size({ min: "0B", max: "1TiB" }), {
     default: "512MiB",
     description:

@@ -138,6 +138,7 @@ export function unusedByPd(config: KvConfig): string[] {
       "regionSplitKeys",
       "memoryLimit",
       "cacheSize",
+      "inMemoryPessimisticLocks",
       "reserveSpace",
       "backupDirectories",
     ],

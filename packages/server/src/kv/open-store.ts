@@ -93,7 +93,8 @@ export async function openStore(
     openStorage: (backend: brpb.StorageBackend | null) =>
       openBackupStorage(env, backend, directories),
   };
-  const store = await createStore(env, engines, { ...options, backups });
+  const { inMemoryPessimisticLocks } = config;
+  const store = await createStore(env, engines, { ...options, backups, inMemoryPessimisticLocks });
   receives(store);
   const deliver = replicationHandlers(
     (envelope) => store.receive(envelope),
@@ -220,6 +221,7 @@ function shownConfig(parts: OpenStoreDeps): object {
       "region-max-keys": limits.regionRowsMax,
       "region-split-keys": limits.partRows,
     },
+    "pessimistic-txn": { "in-memory": parts.config.inMemoryPessimisticLocks },
     // BR sends a store eight requests at a time for each thread.
     import: { "num-threads": 1 },
   };

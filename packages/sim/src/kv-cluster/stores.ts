@@ -21,6 +21,7 @@ import { planDrift } from "../faults/drift.ts";
 import type { Faults } from "../faults/faults.ts";
 import type { Host } from "../faults/outages.ts";
 import { planFaults, planHangs } from "../faults/plan.ts";
+import { withRewrites } from "../kv-node/without.ts";
 import { Machine, type Running } from "../machine.ts";
 import type { ClusterWire } from "./cluster-wire.ts";
 import type { DiskSpace } from "./disk-space.ts";
@@ -202,7 +203,11 @@ export class Stores {
     const { signal } = stopping;
     const { placement, store } = await this.#open(env, { id, disk }, signal);
     const crash = () => this.#machines.get(id)?.crash(env.random.int(downMsMax));
-    wire.to(storeAddress(id)).serve(routes(tikvpb.Tikv, store.tikv), env);
+    const { without } = this.#parts;
+    const tikv = routes(tikvpb.Tikv, store.tikv);
+    wire
+      .to(storeAddress(id))
+      .serve(without === "lost-locks" ? withRewrites(tikv, without) : tikv, env);
     links.serve(id, { host: hostOf(id), clock: env.clock, store, crash });
     const options = { endpoints: this.#parts.pd.endpoints, ...this.#settings.node };
     const resolveLocks = createLockCleaner(env, wire.transportOf(env, hostOf(id)), options);
@@ -252,6 +257,8 @@ export class Stores {
       { engine: parts.data, placement: { ...placement, beat }, replication },
       {
         apiVersion,
+        // In a mixed cluster, some leaders write every lock.
+        inMemoryPessimisticLocks: node.inMemoryPessimisticLocks || id % 2 === 0,
         isDiskFull: () => space.isFull(id),
         ...(splitLimits && { splitLimits }),
       },

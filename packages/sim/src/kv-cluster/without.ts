@@ -13,6 +13,7 @@ export const checks = {
   quorum: "a leader counts sent entries as acknowledged",
   lease: "a leader's lease lasts too long",
   "split-locks": "a region loses its locks in a split",
+  "lost-locks": "prewrites ignore the loss of a pessimistic lock",
   "merge-write": "a merge drops a write",
   "safe-ts": "a safe timestamp passes a lock",
   "step-down": "a store with a slow disk keeps its leaders",
@@ -37,6 +38,7 @@ export function partsWithout(
   switch (without) {
     case null:
     case "lease":
+    case "lost-locks":
       return parts;
     case "votes":
       return { ...parts, logs: withoutVotes(logs) };

@@ -28,17 +28,19 @@ export interface NodeOptions {
   readonly without: Check | null;
   /** The limits for automatic region splits, or null to disable them. */
   readonly splitLimits: SplitLimits | null;
+  readonly inMemoryPessimisticLocks: boolean;
 }
 
 export async function openNode(
   env: Env,
   disk: Engine,
-  { apiVersion, without, splitLimits }: NodeOptions,
+  { apiVersion, without, splitLimits, inMemoryPessimisticLocks }: NodeOptions,
 ): Promise<Node> {
   const engine = engineWithout(disk, without);
   const placement = await createPlacementDriver(env, { engine, clientUrls: ["http://pd:2379"] });
   const limits = splitLimits === null ? {} : { splitLimits };
-  const openStore = () => createStore(env, { engine, placement }, { apiVersion, ...limits });
+  const options = { apiVersion, inMemoryPessimisticLocks, ...limits };
+  const openStore = () => createStore(env, { engine, placement }, options);
   const store = await openStore();
   const address = { address: "store:20160", statusAddress: "", labels: {} };
   await placement.register({ id: store.id, ...address });
@@ -53,6 +55,7 @@ export async function openNode(
   return {
     routes: [...routes(pdpb.PD, PD), ...routes(keyspacepb.Keyspace, Keyspace), ...tikv],
     stop: async () => {
+      await store.resign();
       stopping.abort();
       await running;
       await placement.close();

@@ -68,7 +68,12 @@ export function drawNodeSettings(
   const hasRealClients = without !== "read-times" && random.int(2) === 0;
   const isDying = random.int(2) === 0;
   return {
-    node: { apiVersion, without, splitLimits: without === "read-times" ? null : splitLimits },
+    node: {
+      apiVersion,
+      without,
+      splitLimits: without === "read-times" ? null : splitLimits,
+      inMemoryPessimisticLocks: random.int(4) > 0,
+    },
     keys,
     lives,
     hasRealClients,

@@ -10,6 +10,7 @@ export const checks = {
   "read-locks": "reads ignore locks",
   "read-times": "a one-phase commit can precede a read that missed it",
   conflicts: "prewrites ignore write conflicts",
+  "lost-locks": "prewrites ignore the loss of a pessimistic lock",
   sync: "writes are acknowledged before they are synced",
   "safe-point": "garbage collection ignores the safe point",
   "time-bound": "PD forgets its timestamp bound on restart",
@@ -56,6 +57,7 @@ const rewrites: { readonly [Without in Check]?: Readonly<Record<string, Rewrite>
   ),
   // A pessimistic prewrite skips the write conflict check.
   conflicts: { prewrite: asPessimistic },
+  "lost-locks": { prewrite: trustingLocks },
   "safe-point": { gc: (request) => ({ ...request, safePoint: timestampMax - 1n }) },
 };
 
@@ -71,6 +73,18 @@ function asPessimistic(request: Request): Request {
   };
   if (forUpdateTs !== 0n) return request;
   return { ...request, forUpdateTs: startVersion, pessimisticActions: [] };
+}
+
+/** The store checks neither the lock nor newer commits of a key that another lock is said to guard. */
+function trustingLocks(request: Request): Request {
+  const { context, pessimisticActions } = request as unknown as kvrpcpb.PrewriteRequest;
+  const { doPessimisticCheck, skipPessimisticCheck } = kvrpcpb.PrewriteRequestPessimisticAction;
+  // A retry needs its check, or it would write again after its own commit.
+  if (context?.isRetryRequest === true) return request;
+  const trusted = pessimisticActions.map((action) => {
+    return action === doPessimisticCheck ? skipPessimisticCheck : action;
+  });
+  return { ...request, pessimisticActions: trusted };
 }
 
 export function withRewrites(routes: readonly Route[], without: Check): readonly Route[] {

@@ -4,6 +4,7 @@ import type { Env } from "@sampan/env";
 import { createBank } from "../workloads/bank.ts";
 import { createGuardedPair } from "../workloads/guarded-pair.ts";
 import { createListAppend } from "../workloads/list-append.ts";
+import { createLockHolders } from "../workloads/lock-holders.ts";
 import { createNotes } from "../workloads/notes.ts";
 import { Registers } from "../workloads/registers.ts";
 import { Timestamps } from "../workloads/timestamps.ts";
@@ -27,6 +28,7 @@ export function createNodeWorkloads(
     createListAppend(lists),
     createNotes({ notes: 1 + random.int(6), writesOfTen }, problem),
     createGuardedPair(problem),
+    createLockHolders(1 + random.int(3)),
   ].map((workload) => on(workload, ({ store }) => store));
   const registers = new Registers({ keys: 1 + random.int(5), writesOfTen, hasSwaps });
   const raw = on(registers, (target) => target.raw);

@@ -23,6 +23,8 @@ export interface CommitPlan {
   readonly primary: Uint8Array;
   /** The for_update_ts of the pessimistic locks on all its keys; 0 in an optimistic transaction. */
   readonly forUpdateTs: Timestamp;
+  /** Returns the for_update_ts that a key's pessimistic lock must have, or null for any. */
+  readonly constraintOf?: (key: Uint8Array) => Timestamp | null;
   /** The transaction must not commit after this timestamp. */
   readonly maxCommitTs: Timestamp;
 }
@@ -40,6 +42,7 @@ export interface Written {
   readonly locks: {
     readonly primary: Uint8Array | null;
     readonly forUpdateTs: Timestamp;
+    constraintOf(key: Uint8Array): Timestamp | null;
   } | null;
   readonly maxCommitTs: Timestamp;
 }
@@ -56,7 +59,14 @@ export function planOf({ keys, locks, mutations, ...times }: Written): CommitPla
   if (Buffer.compare(planned[next]?.key ?? nothing, primary) !== 0) {
     planned.splice(next, 0, { op: Op.lock, key: primary, value: nothing });
   }
-  return { mutations: planned, primary, forUpdateTs: locks?.forUpdateTs ?? 0n, ...times };
+  const constraintOf = (key: Uint8Array) => locks?.constraintOf(key) ?? null;
+  return {
+    mutations: planned,
+    primary,
+    forUpdateTs: locks?.forUpdateTs ?? 0n,
+    constraintOf,
+    ...times,
+  };
 }
 
 export interface CommitDeps {

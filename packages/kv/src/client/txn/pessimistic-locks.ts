@@ -2,7 +2,7 @@
 // for the keys. Heartbeats extend the TTL of the primary lock.
 
 import type { Env, Timer } from "@sampan/env";
-import type { Timestamp } from "../../core/index.ts";
+import { latest, type Timestamp } from "../../core/index.ts";
 import { type KeyError, Op, PessimisticLockWakeUpMode as WakeUpMode } from "../../proto/kvrpcpb.ts";
 import { nameOf } from "../keys.ts";
 import { Backoffer } from "../routing/backoffer.ts";
@@ -44,7 +44,10 @@ export class PessimisticLocks {
   readonly #livesMs: number;
   /** Keys for which a lock was requested, and which may therefore be locked. */
   readonly #asked = new Map<string, Uint8Array>();
-  readonly #held = new Set<string>();
+  /** The for_update_ts of each lock. */
+  readonly #held = new Map<string, Timestamp>();
+  /** Keys that were requested in force-lock mode. */
+  readonly #forced = new Set<string>();
   /** The key that records the transaction's status, or null if no lock is held. */
   #primary: Uint8Array | null = null;
   #forUpdateTs: Timestamp;
@@ -80,9 +83,18 @@ export class PessimisticLocks {
   }
 
   /**
+   * Returns the for_update_ts that the prewrite must find in the key's lock, or null for any. If a store
+   * loses the lock, a delayed force-lock request may take it again after another transaction's commit.
+   */
+  constraintOf(key: Uint8Array): Timestamp | null {
+    const name = nameOf(key);
+    return this.#forced.has(name) ? (this.#held.get(name) ?? null) : null;
+  }
+
+  /**
    * Locks the keys and returns their latest values by `nameOf(key)`, omitting missing ones. Fails
    * with a `TransactionError`: `deadlock`; `locked` if others hold the keys for too long;
-   * `conflict` if a key was written after `readTs`.
+   * `conflict` if a key was written after `readTs`, or after the transaction first locked it.
    */
   async take(
     keys: readonly Uint8Array[],
@@ -93,19 +105,24 @@ export class PessimisticLocks {
     if (options.readTs === null) this.#raise(await this.#deps.timestamps.next());
     else this.#raise(options.readTs);
     for (const key of keys) this.#asked.set(nameOf(key), key);
-    const takeAll = async (items: readonly Uint8Array[]) => {
+    const takeAll = async (items: readonly Uint8Array[], heldTs: Timestamp | null = null) => {
       const wanted = { ...limits, items };
       await forBatches(this.#deps.commands.scope, wanted, backoffer, async (batch) => {
-        const answer = await this.#takeBatch(batch, options, backoffer);
+        const answer = await this.#takeBatch(batch, { ...options, heldTs }, backoffer);
         if (answer === null) return null;
         this.#heartbeat ??= this.#scheduleHeartbeat();
-        for (const key of batch.items) this.#held.add(nameOf(key));
-        for (const { lockedWithConflictTs } of answer.results) this.#raise(lockedWithConflictTs);
         for (const [name, value] of valuesOf(batch.items, answer)) values.set(name, value);
         return true;
       });
     };
-    await takeAll(await this.#lockPrimaryFirst(keys, takeAll));
+    const free: Uint8Array[] = [];
+    for (const key of keys) {
+      const heldTs = this.#held.get(nameOf(key));
+      // With a later timestamp, a lost lock would be taken again despite a commit in between.
+      if (heldTs === undefined) free.push(key);
+      else await takeAll([key], heldTs);
+    }
+    await takeAll(await this.#lockPrimaryFirst(free, takeAll));
     return values;
   }
 
@@ -151,17 +168,25 @@ export class PessimisticLocks {
 
   async #takeBatch(
     { region, items }: RegionBatch<Uint8Array>,
-    { readTs, waitMsMax }: LockOptions,
+    { heldTs, readTs: askedTs, waitMsMax }: LockOptions & { readonly heldTs: Timestamp | null },
     backoffer: Backoffer,
   ): Promise<ResponseOf<"pessimisticLock"> | null> {
     const { cluster, space } = this.#deps.commands.scope;
+    const readTs = heldTs ?? askedTs;
     const waitsUntilMs = this.#env.clock.monotonic() + (waitMsMax ?? Number.POSITIVE_INFINITY);
     for (;;) {
-      const command = { type: "pessimisticLock", value: this.#request(items, readTs) } as const;
+      const value = this.#request(items, { readTs, returnValues: askedTs === null });
+      const command = { type: "pessimisticLock", value } as const;
       const askedMs = this.#env.clock.monotonic();
       const answer = await cluster.command(space, region, command, backoffer);
       if (answer === null) return null;
-      if (answer.errors.length === 0) return answer;
+      if (answer.errors.length === 0) {
+        const lockTs = latest(value.forUpdateTs, answer.results[0]?.lockedWithConflictTs ?? 0n);
+        this.#raise(lockTs);
+        for (const name of items.map(nameOf))
+          this.#held.set(name, latest(lockTs, this.#held.get(name) ?? 0n));
+        return answer;
+      }
       const locks = locksOf(answer.errors);
       const nowMs = this.#env.clock.monotonic();
       if (locks !== null) {
@@ -178,18 +203,24 @@ export class PessimisticLocks {
     }
   }
 
-  #request(keys: readonly Uint8Array[], readTs: Timestamp | null) {
+  #request(
+    keys: readonly Uint8Array[],
+    { readTs, returnValues }: { readonly readTs: Timestamp | null; readonly returnValues: boolean },
+  ) {
     // For a single key, force-lock mode grants the lock in queue order, even after a newer commit.
     const isInLine = keys.length === 1 && readTs === null;
+    if (isInLine) for (const key of keys) this.#forced.add(nameOf(key));
+    const forUpdateTs = readTs ?? this.#forUpdateTs;
     return {
       mutations: keys.map((key) => ({ op: Op.pessimisticLock, key })),
       primaryLock: this.#primary ?? undefined,
       startVersion: this.#startTs,
-      forUpdateTs: readTs ?? this.#forUpdateTs,
+      forUpdateTs,
+      minCommitTs: forUpdateTs + 1n,
       lockTtl: this.#ttl(),
       // A negative timeout means no waiting.
       waitTimeout: readTs === null ? BigInt(waitMs) : -1n,
-      returnValues: readTs === null,
+      returnValues,
       wakeUpMode: isInLine ? WakeUpMode.wakeUpModeForceLock : WakeUpMode.wakeUpModeNormal,
     };
   }

@@ -143,6 +143,10 @@ export class Prewrite {
       forUpdateTs,
       pessimisticActions:
         forUpdateTs === 0n ? [] : items.map(() => PessimisticAction.doPessimisticCheck),
+      forUpdateTsConstraints: items.flatMap(({ key }, index) => {
+        const expectedForUpdateTs = this.#plan.constraintOf?.(key) ?? null;
+        return expectedForUpdateTs === null ? [] : [{ index, expectedForUpdateTs }];
+      }),
       minCommitTs: latest(now, forUpdateTs + 1n),
       maxCommitTs,
       useAsyncCommit: this.#isAsync,

@@ -124,7 +124,9 @@ export class KvTransaction {
   async lock(keys: readonly Bytes[]): Promise<void> {
     this.#check();
     const own = keys.map(bytesOf);
-    if (this.#locks !== null) await this.#take(own);
+    const { space } = this.#parts.commands.scope;
+    const free = own.filter((key) => this.#locks?.has(space.toWire(key)) === false);
+    if (free.length > 0) await this.#take(free);
     for (const key of own) this.#writes.lock(key);
   }
 

@@ -148,13 +148,16 @@ function pessimisticLock(
 ): Lock {
   const { lockTs, lastChange, held } = found;
   const { primary, startTs, ttlMs, forUpdateTs, minCommitTs } = options;
-  const lock: Lock = {
-    ...newLock({ type: "pessimistic", primary, startTs, ttlMs }),
+  const lock = newLock({
+    type: "pessimistic",
+    primary,
+    startTs,
+    ttlMs,
     forUpdateTs: lockTs,
     minCommitTs,
     lastChange,
     lockedWithConflict: held?.lockedWithConflict ?? lockTs > forUpdateTs,
-  };
+  });
   return held === null ? lock : inheritBounds(lock, held);
 }
 

@@ -8,7 +8,7 @@ import type { MvccReader } from "../mvcc-reader.ts";
 import { err, ok, type Result } from "../result.ts";
 import type { Timestamp } from "../timestamp.ts";
 import { transactionRecord } from "../transaction-record.ts";
-import { newWrite, type Write, type WriteType } from "../write-record.ts";
+import type { Write, WriteType } from "../write-record.ts";
 
 export interface CommitTimes {
   readonly startTs: Timestamp;
@@ -47,11 +47,17 @@ export function commit(
   if (commitTs < lock.minCommitTs) {
     return err({ code: "commit-ts-expired", key, minCommitTs: lock.minCommitTs, ...times });
   }
-  // The lock may record the rollback of another transaction whose start_ts equals this commit_ts.
-  const overlappedRollback = lock.rollbackTs.includes(commitTs);
-  const write: Write = { ...newWrite(type, startTs, lock.shortValue), overlappedRollback };
-  const { lastChange, source } = lock;
-  return ok([putWrite(key, commitTs, { ...write, lastChange, source }), deleteLock(key)]);
+  const write: Write = {
+    type,
+    startTs,
+    shortValue: lock.shortValue,
+    // The lock may record the rollback of another transaction whose start_ts equals this commit_ts.
+    overlappedRollback: lock.rollbackTs.includes(commitTs),
+    gcFence: null,
+    lastChange: lock.lastChange,
+    source: lock.source,
+  };
+  return ok([putWrite(key, commitTs, write), deleteLock(key)]);
 }
 
 function committedType(lock: Lock): WriteType | null {

@@ -66,6 +66,11 @@ export function checkPessimisticPrewrite(
 
 /** Carries over the TTL and timestamps, which may have been pushed while the lock was held. */
 export function inheritBounds(lock: Lock, held: Lock): Lock {
+  const isPushed =
+    held.ttlMs > lock.ttlMs ||
+    held.minCommitTs > lock.minCommitTs ||
+    held.forUpdateTs > lock.forUpdateTs;
+  if (!isPushed) return lock;
   return {
     ...lock,
     ttlMs: larger(lock.ttlMs, held.ttlMs),

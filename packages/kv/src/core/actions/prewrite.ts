@@ -88,7 +88,9 @@ export function checkPrewrite(
   held: Lock | null,
 ): PrewriteError | null {
   if (pessimistic !== null) {
-    return checkPessimisticPrewrite(reader, { key, held, startTs, ...pessimistic });
+    const { forUpdateTs, check, expectedForUpdateTs, isRetry } = pessimistic;
+    const request = { key, held, startTs, forUpdateTs, check, expectedForUpdateTs, isRetry };
+    return checkPessimisticPrewrite(reader, request);
   }
   if (held === null) return checkConflict(reader.seekWrite(key, timestampMax), key, startTs);
   return { code: held.startTs === startTs ? "lock-type-mismatch" : "locked", key, lock: held };
@@ -101,14 +103,17 @@ export function prewriteLock(
   { held, lastChange }: { readonly held: Lock | null; readonly lastChange: LastChange },
 ): Lock {
   const { primary, startTs, ttlMs, transactionSize, minCommitTs, asyncCommit } = options;
-  const asked: Lock = {
-    ...newLock({ type: mutation.type, primary, startTs, ttlMs }),
+  const asked = newLock({
+    type: mutation.type,
+    primary,
+    startTs,
+    ttlMs,
     shortValue: shortValueOf(mutation),
     transactionSize,
     minCommitTs,
     forUpdateTs: options.pessimistic?.forUpdateTs ?? 0n,
     lastChange,
-  };
+  });
   const lock = held === null ? asked : inheritBounds(asked, held);
   return asyncCommit === null ? lock : (asyncLock(lock, asyncCommit) ?? lock);
 }

@@ -31,7 +31,7 @@ import { checkLeaderAfter, clipRange, type KeyRange } from "../regions/region-gu
 import type { StoreRegions } from "../store-regions.ts";
 import { lockInfo } from "../transactional/key-errors.ts";
 import type { KeyLock } from "../transactional/read-times.ts";
-import { walkLocks } from "../transactional/read-view.ts";
+import { walkStoredLocks } from "../transactional/stored-locks.ts";
 import type { TxnScheduler } from "../transactional/txn-scheduler.ts";
 import { type BackupRows, type FileRows, readBackupRows } from "./backup-rows.ts";
 import { createFileCipher, ivBytes } from "./cipher.ts";
@@ -255,9 +255,9 @@ export class BackupService {
     const source = { engine, snapshot, clock: this.#env.clock, sstFiles: this.#deps.sstFiles };
     try {
       const locks: KeyLock[] = [];
-      await walkLocks(
-        source,
-        { ...dataRange(range.start, range.end), reverse: false, snapshot },
+      await walkStoredLocks(
+        { ...source, locks: this.#deps.scheduler.locks },
+        { ...dataRange(range.start, range.end), snapshot },
         (found) => {
           if (blocksRead(found.lock, found.key, endVersion)) locks.push(found);
           return locks.length < locksReportedMax;

@@ -7,6 +7,8 @@ import type { Context } from "../../proto/kvrpcpb.ts";
 import type { Applier } from "../apply.ts";
 import type { Replicas } from "../replicas/replicas.ts";
 
+type RegionContext = Pick<Context, "regionId">;
+
 export class Proposer {
   readonly #applier: Applier;
   readonly #replicas: Replicas | null;
@@ -24,7 +26,7 @@ export class Proposer {
    * The caller must have checked, in the same tick, that the region contains all the keys. The batch
    * is copied during the call.
    */
-  propose(context: Context | null, batch: WriteBatch): Promise<void> {
+  propose(context: RegionContext | null, batch: WriteBatch): Promise<void> {
     if (this.#replicas === null) return this.#applier.write(batch, { sync: true });
     const region = this.#replicas.held.byId(regionIdOf(context));
     if (region !== null) return this.#replicas.write(region, batch);
@@ -33,6 +35,6 @@ export class Proposer {
 }
 
 /** Returns the ID of the region that a request addresses. */
-export function regionIdOf(context: Context | null): RegionId {
+export function regionIdOf(context: RegionContext | null): RegionId {
   return Number(context?.regionId ?? 0n);
 }

@@ -45,6 +45,7 @@ import {
   type StoreRecord,
 } from "../store-records.ts";
 import type { LocalRows } from "../transactional/collect-versions.ts";
+import { MemoryLocks, soleLeader } from "../transactional/memory-locks.ts";
 import { Proposer } from "./propose.ts";
 
 export interface RegionBackend extends Pick<LocalRows, "ingested"> {
@@ -57,6 +58,7 @@ export interface RegionBackend extends Pick<LocalRows, "ingested"> {
   /** Like `RegionGuard.watch`, by region ID. */
   watch(id: RegionId): () => Draft<RegionError> | null;
   readonly proposer: Proposer;
+  readonly memoryLocks: MemoryLocks;
   readonly safeTsPeers: SafeTsPeers;
   /**
    * Replaces a region with `parts`, from core's `splitRegion` or `withFlashback`. Resolves once
@@ -102,8 +104,13 @@ const neverInterrupted = () => null;
 
 /** Loads the regions, which must cover the whole key space, and reports them to PD. */
 export async function openStandaloneBackend(
-  applier: Applier,
-  { placement, storeId }: { readonly placement: PlacementDriver; readonly storeId: StoreId },
+  env: Env,
+  {
+    applier,
+    keepsLocks,
+    placement,
+  }: Pick<ReplicatedDeps, "applier" | "keepsLocks"> & { readonly placement: PlacementDriver },
+  storeId: StoreId,
 ): Promise<RegionBackend> {
   const { engine } = applier;
   const regions = await readRegions(engine);
@@ -119,11 +126,15 @@ export async function openStandaloneBackend(
   }
   if (!held.isWhole) throw new IoError("corrupt", "the store's regions do not cover all keys");
   await placement.report(held.all, storeId);
+  const proposer = new Proposer(applier, null);
+  const lockDeps = { proposer, stored: applier.locks, leaderState: soleLeader };
+  const memoryLocks = new MemoryLocks(env.clock, lockDeps, { isEnabled: keepsLocks });
   return {
     isReplicated: false,
     recovery: null,
     held,
-    proposer: new Proposer(applier, null),
+    proposer,
+    memoryLocks,
     divide: async (_, parts) => {
       await engine.write(regionsBatch(parts), { sync: true });
       held.put(parts);
@@ -141,9 +152,9 @@ export async function openStandaloneBackend(
     isEnabled: () => true,
     hasFailed: () => false,
     slowScore: () => bestSlowScore,
-    resign: async () => undefined,
+    resign: () => memoryLocks.stop(),
     untilCaughtUp: async () => undefined,
-    run: async () => undefined,
+    run: (signal) => memoryLocks.run(signal),
     receive: () => undefined,
     lost: () => undefined,
   };
@@ -177,6 +188,8 @@ export interface ReplicatedDeps {
   readonly ask: SendWaitRequest;
   readonly placement: ClusterPlacement;
   readonly fullDisks: FullDisks;
+  /** See `StoreOptions.inMemoryPessimisticLocks`. */
+  readonly keepsLocks: boolean;
 }
 
 const beatMs = 2_000;
@@ -184,7 +197,16 @@ const settings = { tickMs: 100, hibernateAfterMs: 3_000 };
 
 export async function openReplicatedBackend(
   env: Env,
-  { applier, ask, fullDisks, logLimits = logLimitsDefault, logs, placement, send }: ReplicatedDeps,
+  {
+    applier,
+    ask,
+    fullDisks,
+    keepsLocks,
+    logLimits = logLimitsDefault,
+    logs,
+    placement,
+    send,
+  }: ReplicatedDeps,
   storeId: StoreId,
 ): Promise<RegionBackend> {
   const { engine } = applier;
@@ -205,6 +227,12 @@ export async function openReplicatedBackend(
   const merges = new MergeDriver(env, replicas, send);
   const statistics = new RegionStatistics();
   const stranded = new StrandedRequests(replicas);
+  const proposer = new Proposer(applier, replicas);
+  const leaderState = (id: RegionId) =>
+    replicas.planned.stateOf(replicas.held.byId(id), replicas.group(id));
+  const lockDeps = { proposer, stored: applier.locks, leaderState };
+  const memoryLocks = new MemoryLocks(env.clock, lockDeps, { isEnabled: keepsLocks });
+  replicas.planned.before = (id) => memoryLocks.persist(id);
   return {
     waits: new ClusterWaits({ clock: env.clock, storeId, detector, ask }),
     isReplicated: true,
@@ -212,7 +240,8 @@ export async function openReplicatedBackend(
     safeTsPeers: checkLeader,
     ingested: () => replicas.ingested,
     held: replicas.held,
-    proposer: new Proposer(applier, replicas),
+    proposer,
+    memoryLocks,
     divide: (region, divided) => replicas.split(region, divided),
     merge: (source, target) => merges.begin(source, target),
     statistics,
@@ -229,7 +258,9 @@ export async function openReplicatedBackend(
     isEnabled: (feature) => placement.isEnabled(feature),
     hasFailed: () => replicas.hasFailed,
     slowScore: () => replicas.health.slowScore,
-    resign: () => replicas.resign(),
+    resign: async () => {
+      await Promise.all([memoryLocks.stop(), replicas.resign()]);
+    },
     untilCaughtUp: (signal) => untilCaughtUp(env, replicas, signal),
     run: async (signal) => {
       await Promise.all([
@@ -237,6 +268,7 @@ export async function openReplicatedBackend(
         generation.run(replicas, signal),
         stranded.run(env.clock, signal),
         merges.run(signal),
+        memoryLocks.run(signal),
         fullDisks.run(replicas, signal),
         reportLeaders(env, { replicas, placement, statistics }, signal),
         leaveRemoved(env, { replicas, placement }, signal),

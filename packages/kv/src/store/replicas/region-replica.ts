@@ -31,6 +31,8 @@ export interface ReplicaDeps {
   readonly changed: (regions: readonly Region[]) => void;
   /** Called once the engine has the regions split off `parent`, so their groups can be opened. */
   readonly splitRegions: (parent: RegionId, regions: readonly Region[]) => void;
+  /** See `StateMachine.handingOver`. */
+  readonly handingOver: () => void;
   /** Called once the region's freeze is durable. */
   readonly frozen: (region: Region) => void;
   /** Destroys the local peer of a merge's source in the batch, and keeps its rows. */
@@ -102,6 +104,10 @@ export class RegionReplica implements StateMachine {
     if (!this.#isFreezing) return;
     this.#isFreezing = false;
     if (this.#region !== null) this.#parts.frozen(this.#region);
+  }
+
+  handingOver(): void {
+    this.#parts.handingOver();
   }
 
   async beginSnapshot(batch: WriteBatch, view: EngineSnapshot): Promise<GroupRange> {

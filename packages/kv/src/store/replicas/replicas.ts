@@ -41,6 +41,7 @@ import {
 } from "../store-records.ts";
 import { keepalive, Neighbours, noRegion } from "./neighbours.ts";
 import { PeerRoutes } from "./peer-routes.ts";
+import { PlannedChanges } from "./planned-changes.ts";
 import { confChangeOf, membersOf } from "./raft-members.ts";
 import { encodeChanges, encodeMergeStep, encodeSplit, type MergeStep } from "./region-entry.ts";
 import { RegionReplica, regionOfSnapshot, staleRegion } from "./region-replica.ts";
@@ -81,6 +82,7 @@ export class Replicas {
   /** The regions after all entries that have been submitted to the engine. */
   readonly held = new HeldRegions();
   readonly sources: MergeSources;
+  readonly planned = new PlannedChanges();
   /** Called when a region's freeze has become durable on this store. */
   onFrozen: (source: Region) => void = () => undefined;
   /** Called when a target applies a merge, before any request sees its new range. */
@@ -193,12 +195,16 @@ export class Replicas {
 
   /** Proposes a split. `parts` comes from core's `splitRegion`. */
   split(region: Region, parts: readonly Region[]): Promise<void> {
-    return this.#propose(region, () => encodeSplit(region, parts));
+    return this.planned.propose(region, () =>
+      this.#propose(region, () => encodeSplit(region, parts)),
+    );
   }
 
   /** Proposes a step of a merge for exactly this epoch of the region, and resolves like `write`. */
   proposeMerge(region: Region, step: MergeStep): Promise<void> {
-    return this.#propose(region, () => encodeMergeStep(region, step));
+    return this.planned.propose(region, () =>
+      this.#propose(region, () => encodeMergeStep(region, step)),
+    );
   }
 
   /** See `MergeSources.isAborted`. */
@@ -565,6 +571,7 @@ export class Replicas {
           }
         },
         splitRegions: (parent, regions) => this.#openSplitRegions(parent, regions),
+        handingOver: () => this.planned.before(id),
         frozen: (source) => this.onFrozen(source),
         absorb: (batch, source) => this.#absorb(batch, source, id),
         makeRoom: (batch, next) => this.#makeRoom(batch, next),

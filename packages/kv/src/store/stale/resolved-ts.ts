@@ -7,7 +7,6 @@
 
 import {
   dataRange,
-  decodeDataKey,
   encodeRegionKey,
   HeldRegions,
   type RegionId,
@@ -16,8 +15,7 @@ import {
 } from "../../core/index.ts";
 import type { PlacementDriver } from "../placement.ts";
 import type { KeyLock } from "../transactional/read-times.ts";
-import { malformed, walkLocks } from "../transactional/read-view.ts";
-import { readLock } from "../transactional/record-reader.ts";
+import { walkStoredLocks } from "../transactional/stored-locks.ts";
 import type { TxnScheduler } from "../transactional/txn-scheduler.ts";
 import type { PipelinedTxns } from "./pipelined-txns.ts";
 import type { SafeTsPeers } from "./safe-ts-peers.ts";
@@ -37,11 +35,6 @@ export interface Round {
   readonly scanMs: number;
 }
 
-/**
- * Up to this many locks are looked up by key. A scan would also step over the tombstones of all
- * recent transactions.
- */
-const lookupsMax = 4_096;
 /** The limit of `Round.locks`. */
 const reportedLocksMax = 1_024;
 
@@ -94,25 +87,13 @@ async function eachStoredLock(
   visit: (lock: KeyLock) => void,
 ): Promise<void> {
   if (locks.areNone) return;
-  const names = locks.list(lookupsMax);
   const snapshot = engine.snapshot();
   try {
-    if (names === null) {
-      const range = { ...dataRange(Buffer.alloc(0), null), reverse: false, snapshot };
-      await walkLocks({ engine, clock: env.clock }, range, (lock) => {
-        visit(lock);
-        return true;
-      });
-      return;
-    }
-    const values = await engine.getMany("lock", names, snapshot);
-    for (const [at, name] of names.entries()) {
-      const lock = readLock(values[at] ?? null);
-      if (lock === null) continue;
-      const key = decodeDataKey(name);
-      if (!key.ok) throw malformed(name);
-      visit({ key: key.value, lock });
-    }
+    const range = { ...dataRange(Buffer.alloc(0), null), snapshot };
+    await walkStoredLocks({ engine, clock: env.clock, locks }, range, (lock) => {
+      visit(lock);
+      return true;
+    });
   } finally {
     snapshot.release();
   }

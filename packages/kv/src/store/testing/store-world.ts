@@ -39,6 +39,7 @@ export interface StoreWorldOptions {
   readonly apiVersion?: ApiVersion;
   readonly splitLimits?: SplitLimits;
   readonly responseLimits?: ResponseLimits;
+  readonly inMemoryPessimisticLocks?: boolean;
   readonly backups?: BackupDeps;
   readonly isDiskFull?: () => boolean;
   /** Replaces PD's timestamps, which are otherwise the largest one. */

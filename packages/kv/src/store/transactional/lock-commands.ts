@@ -1,13 +1,21 @@
 // The ScanLock and ResolveLock commands, which find leftover locks and commit or roll them back.
 
-import { dataRange, type Key, resolveLock, type Timestamp } from "../../core/index.ts";
+import { assert } from "@sampan/env";
+import {
+  dataRange,
+  decodeDataKey,
+  type Key,
+  resolveLock,
+  type Timestamp,
+} from "../../core/index.ts";
 import type { Draft } from "../../proto/codec.ts";
 import type { RegionError } from "../../proto/errorpb.ts";
 import type { Context, LockInfo } from "../../proto/kvrpcpb.ts";
 import { checkLeaderAfter, clipRange } from "../regions/region-guard.ts";
 import { lockInfo } from "./key-errors.ts";
 import type { KeyLock } from "./read-times.ts";
-import { walkLocks } from "./read-view.ts";
+import { keyOf } from "./sorted-names.ts";
+import { walkStoredLocks } from "./stored-locks.ts";
 import type { TxnCommand, TxnScheduler } from "./txn-scheduler.ts";
 import { decideAll } from "./write-commands.ts";
 
@@ -82,17 +90,31 @@ export async function resolveRegionLocks<Failure>(
   }
 }
 
-/** Returns up to `limit` matching locks from the start of the range. */
-async function nextLocks(
-  { engine, env }: TxnScheduler,
+/** Returns up to `limit` matching locks from the start of the range, in memory or in the engine. */
+export async function nextLocks(
+  { engine, env, locks, memoryLocks }: TxnScheduler,
   region: { readonly start: Key; readonly end: Key | null },
-  wanted: { readonly limit: number; readonly isOne: (found: KeyLock) => boolean },
+  { limit, isOne }: { readonly limit: number; readonly isOne: (found: KeyLock) => boolean },
 ): Promise<KeyLock[]> {
-  const found: KeyLock[] = [];
-  const range = { ...dataRange(region.start, region.end), reverse: false, snapshot: null };
-  await walkLocks({ engine, clock: env.clock }, range, (each) => {
-    if (wanted.isOne(each)) found.push(each);
-    return found.length < wanted.limit;
+  const range = { ...dataRange(region.start, region.end), snapshot: null };
+  // Memory comes first, because a lock may move from there to the engine meanwhile.
+  const inMemory: KeyLock[] = [];
+  for (const name of memoryLocks.namesWithin(range)) {
+    const lock = memoryLocks.get(name);
+    const key = decodeDataKey(keyOf(name));
+    assert(key.ok, "a lock in memory has a data key");
+    if (lock !== null && isOne({ key: key.value, lock })) inMemory.push({ key: key.value, lock });
+    if (inMemory.length === limit) break;
+  }
+  const stored: KeyLock[] = [];
+  await walkStoredLocks({ engine, clock: env.clock, locks }, range, (each) => {
+    if (isOne(each)) stored.push(each);
+    return stored.length < limit;
   });
-  return found;
+  if (inMemory.length === 0) return stored;
+  const byKey = (left: KeyLock, right: KeyLock) => Buffer.compare(left.key, right.key);
+  return [...stored, ...inMemory]
+    .sort(byKey)
+    .filter((each, at, all) => at === 0 || byKey(each, all[at - 1] ?? each) !== 0)
+    .slice(0, limit);
 }

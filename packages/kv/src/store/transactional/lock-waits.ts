@@ -72,6 +72,7 @@ export class LockWaits {
 
   /** Wakes the waiters of the locks that these changes, already written, have deleted. */
   wake(modifies: readonly Modify[]): void {
+    if (this.#count === 0) return;
     for (const { type, family, key } of modifies) {
       if (type !== "delete" || family !== "lock") continue;
       const line = [...(this.#lines.get(key.toString("latin1")) ?? [])];

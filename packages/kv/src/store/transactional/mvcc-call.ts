@@ -26,9 +26,12 @@ import {
   Op,
 } from "../../proto/kvrpcpb.ts";
 import { lockTypes } from "./key-errors.ts";
-import { malformed, walkLocks } from "./read-view.ts";
+import { nextLocks } from "./lock-commands.ts";
+import type { KeyLock } from "./read-times.ts";
+import { malformed } from "./read-view.ts";
 import { readLock } from "./record-reader.ts";
 import { walkRows } from "./row-walk.ts";
+import { nameOf } from "./sorted-names.ts";
 import type { TxnScheduler } from "./txn-scheduler.ts";
 
 /** Limit per response. Versions are returned newest first, and older ones are omitted. */
@@ -53,11 +56,8 @@ export async function mvccGetByStartTs(
   if (!("start" in region)) return { regionError: region };
   const parts = { engine: scheduler.engine, clock: scheduler.env.clock };
   const range = { ...dataRange(region.start, region.end), reverse: false, snapshot: null };
-  const found: Key[] = [];
-  await walkLocks(parts, range, ({ key, lock }) => {
-    if (lock.startTs === startTs) found.push(key);
-    return found.length === 0;
-  });
+  const isOne = ({ lock }: KeyLock) => lock.startTs === startTs;
+  const found = (await nextLocks(scheduler, region, { limit: 1, isOne })).map(({ key }) => key);
   await walkRows(parts, { ...range, family: "write" }, (row) => {
     const version = decodeVersionKey(row.key);
     const write = decodeWrite(row.value);
@@ -69,7 +69,10 @@ export async function mvccGetByStartTs(
   return key === undefined ? {} : { key, info: await infoOf(scheduler, key) };
 }
 
-async function infoOf({ engine, env }: TxnScheduler, key: Key): Promise<Draft<MvccInfo>> {
+async function infoOf(
+  { engine, env, memoryLocks }: TxnScheduler,
+  key: Key,
+): Promise<Draft<MvccInfo>> {
   const snapshot = engine.snapshot();
   const versions = async <Row>(
     family: Family,
@@ -86,7 +89,9 @@ async function infoOf({ engine, env }: TxnScheduler, key: Key): Promise<Draft<Mv
     return rows;
   };
   try {
-    const lock = readLock(await engine.get("lock", dataKey(key), snapshot));
+    const name = dataKey(key);
+    const lock =
+      memoryLocks.get(nameOf(name)) ?? readLock(await engine.get("lock", name, snapshot));
     return {
       lock: lock === null ? null : shownLock(lock),
       writes: await versions("write", (commitTs, value) => {

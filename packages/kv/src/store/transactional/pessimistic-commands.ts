@@ -8,8 +8,8 @@ import {
   type MvccReader,
   type PessimisticLockResult,
   pessimisticRollback,
-  type Wait,
 } from "../../core/index.ts";
+import type { Maybe } from "../../engine/engine.ts";
 import type { Draft } from "../../proto/codec.ts";
 import {
   Assertion,
@@ -39,54 +39,82 @@ interface LockDecision extends Decision {
   readonly met: { readonly key: Key; readonly lock: Lock } | null;
 }
 
-export const pessimisticLock: TxnCommand<"pessimisticLock"> = async (
-  scheduler,
-  request,
-  { signal },
-) => {
-  const { context, mutations, waitTimeout, startVersion: waiter } = request;
-  const keys = mutations.map(({ key }) => key);
-  const waitMs = waitTimeout <= 0n ? waitMsMax : Math.min(Number(waitTimeout), waitMsMax);
-  const untilMs = scheduler.env.clock.monotonic() + (waitTimeout < 0n ? 0 : waitMs);
+interface LockCall {
+  readonly scheduler: TxnScheduler;
+  readonly request: Request;
+  readonly signal: AbortSignal;
+  /** The monotonic time at which waiting ends, or null before the first wait. */
+  untilMs: number | null;
+}
+
+export const pessimisticLock: TxnCommand<"pessimisticLock"> = (scheduler, request, { signal }) => {
   scheduler.times.raise(request.forUpdateTs);
-  // The lock that a request in the normal wake-up mode waited for, once it is released.
-  let released: LockDecision["met"] = null;
-  for (;;) {
-    const waiting: Waiting[] = [];
-    const written = await scheduler.write(
-      { context, keys },
-      (reader): LockDecision => {
-        const tooOld = scheduler.safePoint.check(request.startVersion);
-        if (tooOld !== null) return rejected(tooOld);
-        if (released === null) return lockAll(reader, request);
-        return conflictAfterWait(reader, request, released);
-      },
-      ({ met }) => {
-        if (met === null) return;
-        const wait: Wait = { waiter, holder: met.lock.startTs, key: met.key };
-        waiting.push(scheduler.waits.begin(wait, untilMs, signal));
-      },
-    );
-    if (!written.ok) return { regionError: written.error };
-    const { acquired, error } = written.value;
-    if (error === null) return lockResponse(scheduler, request, acquired);
-    const [wait] = waiting;
-    if (wait?.type === "deadlock") return { errors: [deadlockError(wait.chain)] };
-    const end = wait === undefined ? "over" : await wait.end;
-    if (end === "over") return failure(request, error);
-    if (end !== "released") return { errors: [deadlockError(end.chain)] };
-    if (request.wakeUpMode !== WakeUpMode.wakeUpModeForceLock) released = written.value.met;
-  }
+  return tryLock({ scheduler, request, signal, untilMs: null }, null);
 };
 
-async function lockResponse(
-  scheduler: TxnScheduler,
+/** `released` is the lock that a request in the normal wake-up mode has waited for. */
+function tryLock(call: LockCall, released: KeyLock | null): Maybe<Response> {
+  const { scheduler, request } = call;
+  let waiting: Waiting | null = null;
+  const written = scheduler.write(
+    { context: request.context, keys: request.mutations.map(({ key }) => key) },
+    (reader): LockDecision => {
+      const tooOld = scheduler.safePoint.check(request.startVersion);
+      if (tooOld !== null) return rejected(tooOld);
+      return released === null
+        ? lockAll(reader, request)
+        : conflictAfterWait(reader, request, released);
+    },
+    ({ met }) => {
+      if (met !== null) waiting = beginWait(call, met);
+    },
+  );
+  const respond = (result: Awaited<typeof written>): Maybe<Response> => {
+    if (!result.ok) return { regionError: result.error };
+    const { acquired, error, met } = result.value;
+    if (error === null) return withValues(call, acquired);
+    if (waiting === null) return failure(request, error);
+    if (waiting.type === "deadlock") return { errors: [deadlockError(waiting.chain)] };
+    return waiting.end.then((end) => {
+      if (end === "over") return failure(request, error);
+      if (end !== "released") return { errors: [deadlockError(end.chain)] };
+      return tryLock(call, request.wakeUpMode === WakeUpMode.wakeUpModeForceLock ? null : met);
+    });
+  };
+  return written instanceof Promise ? written.then(respond) : respond(written);
+}
+
+function beginWait(call: LockCall, { key, lock }: KeyLock): Waiting {
+  const { scheduler, request, signal } = call;
+  const { waitTimeout, startVersion: waiter } = request;
+  const waitMs = waitTimeout === 0n ? waitMsMax : Math.min(Number(waitTimeout), waitMsMax);
+  call.untilMs ??= scheduler.env.clock.monotonic() + Math.max(0, waitMs);
+  return scheduler.waits.begin({ waiter, holder: lock.startTs, key }, call.untilMs, signal);
+}
+
+/** Only long values need a read. */
+function withValues(
+  { request, scheduler }: LockCall,
+  acquired: readonly PessimisticLockResult[],
+): Maybe<Response> {
+  const respond = (values: Uint8Array[]) => lockResponse(request, acquired, values);
+  if (acquired.every(({ row }) => row === null || row.valueKey === null)) {
+    return respond(acquired.map(({ row }) => row?.value ?? noValue));
+  }
+  const readAll = async (): Promise<Uint8Array[]> => {
+    const values: Uint8Array[] = [];
+    for (const { row } of acquired)
+      values.push(row === null ? noValue : await rowValue(scheduler.engine, row, null));
+    return values;
+  };
+  return readAll().then(respond);
+}
+
+function lockResponse(
   request: Request,
   acquired: readonly PessimisticLockResult[],
-): Promise<Response> {
-  const values: Uint8Array[] = [];
-  for (const { row } of acquired)
-    values.push(row === null ? noValue : await rowValue(scheduler.engine, row, null));
+  values: Uint8Array[],
+): Response {
   if (request.wakeUpMode === WakeUpMode.wakeUpModeForceLock) {
     const results = acquired.map(({ row, conflictTs }, index) => ({
       type:
@@ -146,7 +174,16 @@ function lockAll(reader: MvccReader, request: Request): LockDecision {
     acquired.push(result.value);
     modifies.push(...result.value.modifies);
   }
-  return { modifies, acquired, error: null, met: null };
+  return { modifies, acquired, error: null, met: null, mayStayInMemory: detectsLoss(request) };
+}
+
+/**
+ * A delayed force-lock request can take a lost lock again, after another transaction's commit. Only a
+ * for_update_ts constraint in the prewrite reveals that. Sampan's client sends none up to release 0.3.0,
+ * and no min_commit_ts either.
+ */
+function detectsLoss({ wakeUpMode, minCommitTs }: Request): boolean {
+  return wakeUpMode !== WakeUpMode.wakeUpModeForceLock || minCommitTs !== 0n;
 }
 
 /**

@@ -20,6 +20,7 @@ import {
   timestampMax,
   visiblePut,
 } from "../../core/index.ts";
+import { compareKeys } from "../../engine/compare-keys.ts";
 import type { Draft } from "../../proto/codec.ts";
 import {
   Assertion,
@@ -182,7 +183,7 @@ function prewriteOne(
   | { readonly ok: false; readonly error: PrewriteError | KeyRejection } {
   const { key } = mutation;
   const op = request.mutations[index]?.op;
-  const isPrimary = Buffer.compare(key, request.primaryLock) === 0;
+  const isPrimary = compareKeys(key, request.primaryLock) === 0;
   const secondaries = isPrimary ? request.secondaries : [];
   const { maxCommitTs } = request;
   const isComputed = maxTs !== null && op !== Op.checkNotExists;
@@ -200,6 +201,8 @@ function prewriteOne(
   // A key that the transaction has locked pessimistically was checked for existence at that time.
   const isChecked = pessimistic === null || pessimistic.check === "conflict";
   const isInsert = isChecked && (op === Op.insert || op === Op.checkNotExists);
+  // As in TiKV, the fast level checks an assertion only where the conflict check has read the key.
+  if (!isChecked && request.assertionLevel !== AssertionLevel.strict) return result;
   const error = checkExistence(reader, request, { key, index, isInsert });
   return error === null ? result : { ok: false, error };
 }

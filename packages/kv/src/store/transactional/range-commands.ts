@@ -31,5 +31,6 @@ export const deleteRange: TxnCommand<"deleteRange"> = async (scheduler, request)
     batch.deleteRange(family, lower, upper);
   }
   await scheduler.proposer.propose(context, batch);
+  scheduler.memoryLocks.deleteRange({ lower, upper });
   return {};
 };

@@ -14,53 +14,75 @@ import {
   type MvccReader,
   nextMoment,
   type Timestamp,
+  timestampMax,
   versionRange,
 } from "../../core/index.ts";
 import type { EngineReader, EngineRow } from "../../engine/engine.ts";
 import type { HeldLocks } from "./held-locks.ts";
+import { nameOf } from "./sorted-names.ts";
 
 /** The largest read-ahead. */
 const runRowsMax = 1024;
 
+/** The locks that are not in the engine (memory-locks.ts). */
+interface UnstoredLocks {
+  readonly areNone: boolean;
+  get(name: string): Lock | null;
+}
+
+const noLocks: UnstoredLocks = { areNone: true, get: () => null };
+
 export class RecordReader implements MvccReader {
   readonly #engine: EngineReader;
   readonly #held: HeldLocks;
-  /** Caches only records from disk. Rereading the engine's memory costs no more than caching it. */
-  readonly #locks = new Map<string, Lock | null>();
-  readonly #writes = new Map<string, CommittedWrite | null>();
+  readonly #unstored: UnstoredLocks;
+  /** The records that came from disk. Rereading the engine's memory costs no more than caching it. */
+  #locks: Map<string, Lock | null> | null = null;
+  #writes: Map<string, CommittedWrite | null> | null = null;
+  /** The newest record of the last key. It answers most of an action's further seeks. */
+  #newest: { readonly key: Key; readonly found: CommittedWrite | null } | null = null;
   #fetches: Promise<void>[] = [];
   /** The number of records that the next `#fetchRun` reads. */
   #runRows = 1;
 
-  constructor(engine: EngineReader, held: HeldLocks) {
+  constructor(engine: EngineReader, held: HeldLocks, unstored = noLocks) {
     this.#engine = engine;
     this.#held = held;
+    this.#unstored = unstored;
   }
 
   lock(key: Key): Lock | null {
-    if (this.#held.areNone) return null;
-    const fetched = this.#locks.size === 0 ? undefined : this.#locks.get(nameOf(key));
-    if (fetched !== undefined) return fetched;
-    const name = dataKey(key);
-    if (!this.#held.mayHave(name)) return null;
-    const record = this.#engine.get("lock", name, null);
+    if (this.#held.areNone && this.#unstored.areNone) return null;
+    const engineKey = dataKey(key);
+    const name = nameOf(engineKey);
+    const known = this.#unstored.get(name) ?? this.#locks?.get(name);
+    if (known !== undefined) return known;
+    if (!this.#held.mayHaveName(name)) return null;
+    const record = this.#engine.get("lock", engineKey, null);
     if (!(record instanceof Promise)) return readLock(record);
-    this.#fetches.push(this.#fetchLock(key, record));
+    this.#fetches.push(this.#fetchLock(name, record));
     return null;
   }
 
   seekWrite(key: Key, timestamp: Timestamp): CommittedWrite | null {
-    const fetched =
-      this.#writes.size === 0 ? undefined : this.#writes.get(nameOfSeek(key, timestamp));
-    if (fetched !== undefined) return fetched;
-    const row = this.#engine.first("write", versionRange(key, timestamp), null);
-    if (!(row instanceof Promise)) return readWrite(row);
-    this.#fetches.push(this.#fetchRun(key, timestamp, row));
-    return null;
+    const newest = this.#newest;
+    if (newest?.key === key && (newest.found?.commitTs ?? 0n) <= timestamp) return newest.found;
+    let found = this.#writes?.get(nameOfSeek(key, timestamp));
+    if (found === undefined) {
+      const row = this.#engine.first("write", versionRange(key, timestamp), null);
+      if (row instanceof Promise) {
+        this.#fetches.push(this.#fetchRun(key, timestamp, row));
+        return null;
+      }
+      found = readWrite(row);
+    }
+    if (timestamp === timestampMax) this.#newest = { key, found };
+    return found;
   }
 
-  async #fetchLock(key: Key, record: Promise<Buffer | null>): Promise<void> {
-    this.#locks.set(nameOf(key), readLock(await record));
+  async #fetchLock(name: string, record: Promise<Buffer | null>): Promise<void> {
+    this.#locks ??= new Map();
+    this.#locks.set(name, readLock(await record));
   }
 
   /**
@@ -70,6 +92,7 @@ export class RecordReader implements MvccReader {
   async #fetchRun(key: Key, from: Timestamp, row: Promise<EngineRow | null>): Promise<void> {
     const rows = this.#runRows;
     this.#runRows = Math.min(2 * rows, runRowsMax);
+    this.#writes ??= new Map();
     let moment = from;
     let found = readWrite(await row);
     for (let count = 1; ; count += 1) {
@@ -107,8 +130,4 @@ function readWrite(row: EngineRow | null): CommittedWrite | null {
 
 function nameOfSeek(key: Key, timestamp: Timestamp): string {
   return `${timestamp} ${nameOf(key)}`;
-}
-
-function nameOf(key: Key): string {
-  return Buffer.from(key.buffer, key.byteOffset, key.byteLength).toString("latin1");
 }

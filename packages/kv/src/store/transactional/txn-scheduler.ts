@@ -1,5 +1,5 @@
 // The path of every transactional write command, like TiKV's scheduler: take the latches, read,
-// decide, and propose one batch.
+// decide, and propose one batch. A command that needs no disk and no write passes without a promise.
 
 import { type Env, err, errorCode, errorMessage, IoError, ok, type Result } from "@sampan/env";
 import {
@@ -10,7 +10,7 @@ import {
   type Timestamp,
   timestampMax,
 } from "../../core/index.ts";
-import type { EngineReader, WriteBatch } from "../../engine/engine.ts";
+import type { EngineReader, Maybe, WriteBatch } from "../../engine/engine.ts";
 import { createWriteBatch } from "../../engine/write-batch.ts";
 import type { Draft } from "../../proto/codec.ts";
 import type { RegionError } from "../../proto/errorpb.ts";
@@ -20,12 +20,13 @@ import type { Command, CommandName } from "../commands.ts";
 import { GcSafePoint } from "../gc-safe-point.ts";
 import { Latches } from "../latches.ts";
 import type { PlacementDriver } from "../placement.ts";
-import type { Proposer } from "../regions/propose.ts";
+import { type Proposer, regionIdOf } from "../regions/propose.ts";
 import type { RegionGuard } from "../regions/region-guard.ts";
 import { type ResponseLimits, responseLimitsDefault } from "../response-limits.ts";
 import type { LocalRows } from "./collect-versions.ts";
 import type { HeldLocks } from "./held-locks.ts";
 import { LockWaits, type WaitWatcher } from "./lock-waits.ts";
+import type { MemoryLocks } from "./memory-locks.ts";
 import { type KeyLock, ReadTimes } from "./read-times.ts";
 import { RecordReader } from "./record-reader.ts";
 
@@ -44,6 +45,7 @@ export interface TxnSchedulerDeps extends Pick<LocalRows, "ingested"> {
   readonly proposer: Proposer;
   /** It must be open before the first command. */
   readonly applier: Applier;
+  readonly memoryLocks: MemoryLocks;
   readonly limits?: ResponseLimits;
   readonly placement: PlacementDriver;
   readonly regions: RegionGuard;
@@ -59,6 +61,8 @@ export interface Decision {
   readonly isPipelined?: boolean;
   /** True for the rows of an import or a restore, which are written as already committed. */
   readonly isImported?: boolean;
+  /** True if it only puts pessimistic locks, and the transaction can detect their loss. */
+  readonly mayStayInMemory?: boolean;
 }
 
 export interface KeysToWrite {
@@ -86,12 +90,12 @@ export class TxnScheduler {
   readonly applier: Applier;
   readonly limits: ResponseLimits;
   readonly locks: HeldLocks;
+  readonly memoryLocks: MemoryLocks;
   readonly waits: LockWaits;
   readonly safePoint: GcSafePoint;
   readonly #placement: PlacementDriver;
   readonly #latches = new Latches();
   #batch = createWriteBatch();
-  #commands = 0;
   /** The last timestamp from PD, or null if none was fetched since the start. */
   #knownTime: Timestamp | null = null;
   /** Set after a failed write. The engine rejects all later writes, so they are not attempted. */
@@ -109,6 +113,7 @@ export class TxnScheduler {
     this.applier = deps.applier;
     this.limits = deps.limits ?? responseLimitsDefault;
     this.locks = deps.applier.locks;
+    this.memoryLocks = deps.memoryLocks;
   }
 
   /**
@@ -161,37 +166,29 @@ export class TxnScheduler {
    * Runs one write command. `decide` may be called more than once and must have no side effects.
    * `onDecided` is called with the final decision, while the latches are still held.
    */
-  async write<Decided extends Decision>(
+  write<Decided extends Decision>(
     { context, keys, hasValues = false }: KeysToWrite,
     decide: (reader: RecordReader) => Decided,
-    onDecided: (decided: Decided) => void = () => undefined,
-  ): Promise<Result<Decided, Draft<RegionError>>> {
-    if (this.#commands >= commandsMax)
+    onDecided?: (decided: Decided) => void,
+  ): Maybe<Result<Decided, Draft<RegionError>>> {
+    if (this.#latches.count >= commandsMax)
       throw new IoError("busy", "too many commands are waiting for key latches");
-    this.#commands += 1;
-    const run = async (): Promise<Result<Decided, Draft<RegionError>>> => {
-      const reader = new RecordReader(this.engine, this.locks);
+    return this.#latches.hold(keys, () => {
+      const reader = new RecordReader(this.engine, this.locks, this.memoryLocks);
       const othersWrote = this.regions.watch(context);
-      for (;;) {
+      const attempt = (): Maybe<Result<Decided, Draft<RegionError>>> => {
         const rejection = this.regions.check(context, "transactional", keys) ?? othersWrote();
         if (rejection !== null) return err(rejection);
         const decided = decide(reader);
         const fetches = reader.takeFetches();
-        if (fetches === null) {
-          const full = this.#grow(context, decided, hasValues);
-          if (full !== null) return err(full);
-          onDecided(decided);
-          await this.#propose(context, decided);
-          return ok(decided);
-        }
-        await fetches;
-      }
-    };
-    try {
-      return await this.#latches.hold(keys, run);
-    } finally {
-      this.#commands -= 1;
-    }
+        if (fetches !== null) return fetches.then(attempt);
+        const full = this.#grow(context, decided, hasValues);
+        if (full !== null) return err(full);
+        onDecided?.(decided);
+        return this.#carryOut(context, decided);
+      };
+      return attempt();
+    });
   }
 
   #grow(
@@ -211,25 +208,37 @@ export class TxnScheduler {
   }
 
   /**
-   * Submits the write in the caller's tick. Afterwards it wakes the waiters of the deleted locks.
+   * Changes the locks in memory, and submits the other changes in the caller's tick. Afterwards it wakes
+   * the waiters of the deleted locks.
    */
-  async #propose(context: Context | null, { modifies, computed = [] }: Decision): Promise<void> {
-    if (modifies.length === 0) return;
+  #carryOut<Decided extends Decision>(
+    context: Context | null,
+    decided: Decided,
+  ): Maybe<Result<Decided, never>> {
+    const { modifies, computed = [], mayStayInMemory = false } = decided;
+    if (modifies.length === 0) return ok(decided);
     if (this.#failure !== null) throw this.#failure;
+    if (mayStayInMemory && this.memoryLocks.add(regionIdOf(context), modifies)) return ok(decided);
+    const replacement = this.memoryLocks.replace(modifies);
+    const succeed = (): Result<Decided, never> => {
+      replacement?.end(true);
+      this.waits.wake(modifies);
+      return ok(decided);
+    };
+    const stored = replacement?.modifies ?? modifies;
+    if (stored.length === 0) return succeed();
     const batch = this.#emptyBatch();
-    for (const modify of modifies) {
+    for (const modify of stored) {
       if (modify.type === "put") batch.put(modify.family, modify.key, modify.value);
       else batch.delete(modify.family, modify.key);
     }
     const written = this.proposer.propose(context, batch);
     this.times.announce(computed, written);
-    try {
-      await written;
-    } catch (error) {
+    return written.then(succeed, (error: unknown) => {
+      replacement?.end(false);
       this.#rejectLaterWrites(error);
       throw error;
-    }
-    this.waits.wake(modifies);
+    });
   }
 
   /** One batch serves all writes, because `propose` copies its bytes during the call. */

@@ -6,7 +6,7 @@
 //                                   has a value, or none: put! put?
 //   again                           repeats the last request
 //   restart now=TIMESTAMP           discards the in-memory state
-//   rows                            lists the engine's rows
+//   rows                            writes the in-memory locks, and lists the engine's rows
 
 import type { Env } from "@sampan/env";
 import { createSimulatedWorld } from "@sampan/env/simulated";
@@ -23,6 +23,7 @@ import type { PlacementDriver } from "../../placement.ts";
 import { Proposer } from "../../regions/propose.ts";
 import type { RegionGuard } from "../../regions/region-guard.ts";
 import { putCommitBound } from "../../store-records.ts";
+import { MemoryLocks, soleLeader } from "../memory-locks.ts";
 import { TxnScheduler, type TxnSchedulerDeps } from "../txn-scheduler.ts";
 import { type Caller, createCaller } from "./command-caller.ts";
 
@@ -44,10 +45,15 @@ export async function beginCommits(engine: Engine): Promise<void> {
 /** The scheduler must be the only one that writes to the engine. */
 export function createScheduler(
   env: Env,
-  parts: Omit<TxnSchedulerDeps, "applier" | "proposer"> & { readonly engine: Engine },
+  parts: Omit<TxnSchedulerDeps, "applier" | "memoryLocks" | "proposer"> & {
+    readonly engine: Engine;
+  },
 ): TxnScheduler {
   const applier = new Applier(env.clock, parts.engine, "v1");
-  return new TxnScheduler(env, { ...parts, applier, proposer: new Proposer(applier, null) });
+  const proposer = new Proposer(applier, null);
+  const deps = { proposer, stored: applier.locks, leaderState: soleLeader };
+  const memoryLocks = new MemoryLocks(env.clock, deps, { isEnabled: true });
+  return new TxnScheduler(env, { ...parts, applier, memoryLocks, proposer });
 }
 
 /** A stand-in for PD that issues consecutive timestamps after `last`. */
@@ -69,23 +75,25 @@ export function createClockwork(last = 0n): PlacementDriver {
 export function createCommandWorld(): (command: Command) => Promise<string[]> {
   const world = createSimulatedWorld(1);
   const engine = createMemoryEngine(world.env, { delayMsMax: 4, readsPerWait: 3 });
-  const start = (now: bigint): Caller => {
+  const start = (now: bigint) => {
     const parts = { engine, placement: createClockwork(now), regions: wholeRange };
-    return createCaller(createScheduler(world.env, parts));
+    const scheduler = createScheduler(world.env, parts);
+    return { call: createCaller(scheduler), memoryLocks: scheduler.memoryLocks };
   };
-  let call = start(0n);
+  let store = start(0n);
   let last: Command | null = null;
   const begun = world.drive(beginCommits(engine));
   return async (command) => {
     await begun;
-    if (command.name === "rows") return world.drive(rowsOf(engine));
+    if (command.name === "rows")
+      return world.drive(store.memoryLocks.persistAll().then(() => rowsOf(engine)));
     if (command.name === "restart") {
-      call = start(BigInt(command.arguments.get("now") ?? 0));
+      store = start(BigInt(command.arguments.get("now") ?? 0));
       return ["ok"];
     }
     if (command.name !== "again") last = command;
     if (last === null) throw new Error("nothing was asked before");
-    return world.drive(callAsTold(call, last));
+    return world.drive(callAsTold(store.call, last));
   };
 }
 
