@@ -3,11 +3,13 @@
 
 import { writeFileSync } from "node:fs";
 import { parseArgs } from "node:util";
+import { createMemoryLimit } from "./harness/memory-limit.ts";
 import { renderPlot } from "./harness/plot.ts";
 import {
   type BenchOptions,
   BenchRefusal,
   type Row,
+  type Run,
   renderSetup,
   renderTable,
   runOf,
@@ -87,6 +89,8 @@ const benches: Record<string, (options: BenchOptions) => Promise<Row[]>> = {
   undo: benchUndo,
 };
 
+const storeMegabytesMax = 1000;
+
 const usage = `usage: npm run bench -- NAME [--peers a,b] [--rounds N] [--json FILE] [--plot FILE]
 
   registry       manifests, blobs, lists and memory; peers: a release such as 0.3.0, distribution, zot, harbor
@@ -100,8 +104,8 @@ const usage = `usage: npm run bench -- NAME [--peers a,b] [--rounds N] [--json F
   deletion       deleting a repository with 5,000 artifacts (SAMPAN_BENCH_DATA=DIR reuses the data)
   harbor-import  the import of an empty Harbor at HARBOR_URL that it fills, compared with skopeo sync
   management     list APIs on 100,000 artifacts, 16 clients (SAMPAN_BENCH_DATA=DIR reuses the data)
-  kv             a standalone node, 1 to 1,000 concurrent requests; peers: etcd
-  kv-cluster     three replicated stores, 16 to 1,000 concurrent requests; peers: etcd
+  kv             a standalone node, 1 to 1,000 concurrent requests; peers: etcd, 0.3.0
+  kv-cluster     three replicated stores, 16 to 1,000 concurrent requests; peers: etcd, 0.3.0
   kv-profile     CPU profile of that cluster, by process and by category (needs perf)
   kv-restart     failed and delayed writes while each store and PD member is restarted with SIGTERM
   kv-size        startup time and memory of a store, idle and with 1,000 regions
@@ -132,7 +136,8 @@ const usage = `usage: npm run bench -- NAME [--peers a,b] [--rounds N] [--json F
   scale          lists, retention, GC and a backup with --artifacts N, a tenth of them in one repository
                  (SAMPAN_BENCH_DATA=DIR reuses the data)
   scan           a first scan, a new advisory in 10,000 images, a large feed; peers: trivy
-  tidb           sysbench and an aggregate through TiDB, compared with unistore (needs sysbench, TiDB)
+  tidb           sysbench, its requests by type and an aggregate through TiDB (needs sysbench, TiDB), and
+                 TPC-C if GO_TPC names a built go-tpc; peers: unistore and 0.3.0 (default), none
   trust          manifest GETs with the signature gate on and off
   undo           manifest GETs and small pushes compared with 0.2.0; restoring 10,000 artifacts
                  (--only cost: CPU time of pushes and deletions, beside 0.1.0)
@@ -145,8 +150,9 @@ const usage = `usage: npm run bench -- NAME [--peers a,b] [--rounds N] [--json F
                rocksdb, tidb, trust and undo
   --only TEXT  run only workloads whose names contain TEXT; for registry, deletion, kv, kv-cluster,
                kv-ycsb, management, p2p, p2p-files, p2p-image, p2p-large, p2p-simulated, p2p-small,
-               portal, production, replication, scan, tidb and undo
-  --seconds N  for production: duration of each load (10)
+               portal, production, replication, scan, tidb and undo; kv, kv-cluster and tidb accept
+               alternatives: "read-write|TPC-C"
+  --seconds N  for production: duration of each load (10); for tidb: of the long load (600)
   --nodes N, --size MB, --rate MBIT  for p2p and p2p-files: number of nodes (16 and 8),
                blob size (100), link rate (50)
   --size MIB   for p2p-large: file size (1024); it needs four times as much disk space
@@ -158,7 +164,8 @@ const usage = `usage: npm run bench -- NAME [--peers a,b] [--rounds N] [--json F
   --plot FILE  plot the ratios as SVG
 
 Benchmarks run on the release's Node and RocksDB, which micromamba installs on first use. Without
-micromamba, or with SAMPAN_RUNTIME=local, they use this machine's. The results name both versions.`;
+micromamba, or with SAMPAN_RUNTIME=local, they use this machine's. The results name both versions.
+kv, kv-cluster and tidb limit each process of the store to ${storeMegabytesMax} MB, which needs root.`;
 
 function readArguments() {
   try {
@@ -168,7 +175,7 @@ function readArguments() {
         peers: { type: "string", default: "" },
         rounds: { type: "string" },
         "warm-up": { type: "string" },
-        seconds: { type: "string", default: "10" },
+        seconds: { type: "string" },
         quick: { type: "boolean", default: false },
         only: { type: "string", default: "" },
         nodes: { type: "string" },
@@ -212,13 +219,14 @@ const tableRows = Number(values.rows);
 const warmUpSeconds = Number(
   values["warm-up"] ?? (name === "production" ? 6 : warmUpSecondsDefault),
 );
-const production = { seconds: Number(values.seconds), isQuick: values.quick };
+const seconds = Number(values.seconds ?? (name === "tidb" ? 600 : 10));
+const production = { seconds, isQuick: values.quick };
 const counts = [
   warmUpSeconds,
   rounds,
   artifacts,
   tableRows,
-  production.seconds,
+  seconds,
   ...Object.values(swarm),
   ...Object.values(replication),
 ];
@@ -231,21 +239,35 @@ const peers = values.peers.split(",").filter((peer) => peer !== "");
 try {
   const rocksdb = await rocksdbVersion();
   const warmUp = createWarmUp(warmUpSeconds);
+  const memoryLimit = createMemoryLimit(storeMegabytesMax);
+  const save = (rows: readonly Row[]): Run => {
+    const limit = memoryLimit.wasApplied() && { memoryLimitMegabytes: memoryLimit.megabytes };
+    const run = runOf(name, rows, { rocksdb, warmUpSeconds: warmUp.seconds, ...limit });
+    if (values.json !== undefined) writeJson(values.json, run);
+    return run;
+  };
+  const reported: Row[] = [];
   const rows = await bench({
     peers,
     rounds,
     warmUp,
+    memoryLimit,
+    report(finished) {
+      console.error(`${renderTable(finished)}\n`);
+      reported.push(...finished);
+      save(reported);
+    },
     only: values.only,
     artifacts,
     tableRows,
+    longLoadSeconds: seconds,
     swarm,
     replication,
     production,
   });
   console.log(renderTable(rows));
-  const run = runOf(name, rows, { rocksdb, warmUpSeconds: warmUp.seconds });
+  const run = save(rows);
   console.log(`\n${renderSetup(run)}`);
-  if (values.json !== undefined) writeJson(values.json, run);
   if (values.plot !== undefined) writeFileSync(values.plot, renderPlot(run));
 } catch (error) {
   if (!(error instanceof BenchRefusal)) throw error;

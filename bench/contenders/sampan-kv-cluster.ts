@@ -9,7 +9,8 @@ import { waitFor } from "#harness/wait";
 import type { Command } from "../harness/process.ts";
 import { type Group, startGroup } from "../harness/process-group.ts";
 import type { KvContender } from "../kv/comparison.ts";
-import { sampanProgram } from "./sampan.ts";
+import { ownBuild } from "./sampan.ts";
+import type { StoreSetup } from "./sampan-kv.ts";
 
 const storeCount = 3;
 
@@ -31,6 +32,7 @@ interface ClusterContender extends KvContender {
 export function createSampanKvCluster(
   kind: "raw" | "transactional",
   shared: Record<string, string> = {},
+  setup: StoreSetup = {},
 ): ClusterContender {
   let chosen: Promise<Addresses> | null = null;
   return {
@@ -40,7 +42,7 @@ export function createSampanKvCluster(
       chosen ??= chooseAddresses(1);
       const cluster = await startGroup(
         kind,
-        commandsOf(await chosen, join(directory, kind), shared),
+        commandsOf(await chosen, join(directory, kind), shared, setup),
       );
       try {
         await untilReplicated(cluster.url);
@@ -66,6 +68,7 @@ export function commandsOf(
   { members, stores }: Addresses,
   directory: string,
   shared: Record<string, string>,
+  { build = ownBuild, memoryLimit }: StoreSetup = {},
 ): Command[] {
   const command = (role: "pd" | "kv", folder: string, env: Record<string, string>) => {
     const data = join(directory, folder);
@@ -75,8 +78,15 @@ export function commandsOf(
       file: process.execPath,
       // A profiler writes its files to each process's working directory.
       directory: data,
-      args: [sampanProgram, "serve", role],
-      env: { ...shared, ...env, SAMPAN_DATA: join(data, "data"), SAMPAN_LOG_LEVEL: "warn" },
+      args: [build.program, "serve", role],
+      memoryLimit,
+      env: {
+        ...build.settings,
+        ...shared,
+        ...env,
+        SAMPAN_DATA: join(data, "data"),
+        SAMPAN_LOG_LEVEL: "warn",
+      },
     };
   };
   const nameOf = (index: number) => (members.length === 1 ? "pd" : `pd-${index + 1}`);

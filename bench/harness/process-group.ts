@@ -1,9 +1,13 @@
-// Starts and stops the processes of a cluster together, and sums their CPU time.
+// Starts and stops the processes of a cluster together, and sums their CPU time. Their memory is that of
+// the largest.
 
-import { type Command, type Running, startServer } from "./process.ts";
+import { type Command, type Memory, type Running, startServer } from "./process.ts";
 
 /** The interface that a single process and a group share. */
-export type Served = Pick<Running, "name" | "url" | "cpuSeconds" | "stop">;
+export type Served = Pick<
+  Running,
+  "name" | "url" | "cpuSeconds" | "memory" | "startRecentPeak" | "stop"
+>;
 
 export interface Group extends Served {
   readonly members: readonly Running[];
@@ -21,11 +25,17 @@ export async function startGroup(name: string, commands: readonly Command[]): Pr
     await stop();
     throw failure.reason;
   }
+  const largest = (key: keyof Memory): number =>
+    Math.max(...members.map((member) => member.memory()[key]));
   return {
     name,
     members,
     url: commands[0]?.url ?? "",
     cpuSeconds: () => members.reduce((sum, member) => sum + member.cpuSeconds(), 0),
+    memory: () => ({ now: largest("now"), peak: largest("peak"), recent: largest("recent") }),
+    startRecentPeak: () => {
+      for (const member of members) member.startRecentPeak();
+    },
     stop,
   };
 }

@@ -2,6 +2,7 @@
 
 import { readFileSync, writeFileSync } from "node:fs";
 import { launch } from "#harness/command";
+import type { MemoryLimit } from "./memory-limit.ts";
 
 export interface Running {
   readonly name: string;
@@ -43,6 +44,7 @@ export interface Command {
   readonly env?: Record<string, string>;
   /** The working directory, where a profiled server leaves files. */
   readonly directory?: string;
+  readonly memoryLimit?: MemoryLimit | undefined;
   readonly url: string;
   /** A path that returns a status below 500 once the server is ready. */
   readonly readyPath: string;
@@ -56,12 +58,24 @@ const ticksPerSecond = 100;
 
 export async function startServer(command: Command): Promise<Running> {
   const { env: environment = {}, directory, readyMsMax: timeoutMs = readyMsDefault } = command;
+  const cgroup = (await command.memoryLimit?.createCgroup()) ?? null;
+  const [file = "", ...args] = [...(cgroup?.prefix ?? []), command.file, ...command.args];
   // Some peers log every request on standard output.
-  const child = launch(command.file, command.args, { environment, directory, stdout: "ignore" });
+  const child = launch(file, args, { environment, directory, stdout: "ignore" });
+  const stop = async (): Promise<void> => {
+    if (cgroup !== null && child.process.signalCode === "SIGKILL") {
+      console.error(`${command.name} was killed, probably because it reached its memory limit`);
+    }
+    await child.kill("SIGTERM");
+    await cgroup?.remove();
+  };
   const { pid } = child.process;
   if (pid === undefined) throw new Error(`${command.name}: ${command.file} did not start`);
   const isReady = async () => (await fetch(command.url + command.readyPath)).status < 500;
-  await child.ready(isReady, { timeoutMs, retryErrors: true });
+  await child.ready(isReady, { timeoutMs, retryErrors: true }).catch(async (error) => {
+    await stop();
+    throw error;
+  });
   let peakBefore = 0;
   const memory = () => {
     const { now, recent } = readMemory(pid);
@@ -77,7 +91,7 @@ export async function startServer(command: Command): Promise<Running> {
       peakBefore = memory().peak;
       resetPeak(pid);
     },
-    stop: () => child.kill("SIGTERM"),
+    stop,
   };
 }
 
@@ -146,8 +160,12 @@ const quietCpuShare = 1 / 30;
 const quietMsMax = 120_000;
 
 /** Waits until background work, such as compaction, has finished. Returns false if it gives up. */
-export async function untilQuiet(server: Running, forMs = quietMs): Promise<boolean> {
-  for (const endMs = performance.now() + quietMsMax; performance.now() < endMs; ) {
+export async function untilQuiet(
+  server: Running,
+  forMs = quietMs,
+  msMax = quietMsMax,
+): Promise<boolean> {
+  for (const endMs = performance.now() + msMax; performance.now() < endMs; ) {
     const before = server.cpuSeconds();
     await new Promise((resolve) => setTimeout(resolve, forMs));
     const share = ((server.cpuSeconds() - before) * 1000) / forMs;

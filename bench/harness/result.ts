@@ -2,6 +2,7 @@
 
 import { writeFileSync } from "node:fs";
 import { runSync } from "#harness/command";
+import type { MemoryLimit } from "./memory-limit.ts";
 import type { WarmUp } from "./warm-up.ts";
 
 export interface Row {
@@ -26,12 +27,18 @@ export interface BenchOptions {
   readonly peers: readonly string[];
   readonly rounds: number;
   readonly warmUp: WarmUp;
+  /** The limit of each process of this tree's store. */
+  readonly memoryLimit: MemoryLimit;
+  /** Shows and saves finished rows, in case the run is interrupted. The benchmark still returns them. */
+  report(rows: readonly Row[]): void;
   /** Runs only the workloads whose names contain this text. */
   readonly only: string;
   /** The size of the registry in the backup benchmark. */
   readonly artifacts: number;
   /** The size of the large table in the TiDB benchmark. */
   readonly tableRows: number;
+  /** The duration of the TiDB benchmark's long load. */
+  readonly longLoadSeconds: number;
   readonly swarm: SwarmOptions;
   readonly replication: ReplicationOptions;
   readonly production: ProductionOptions;
@@ -83,6 +90,20 @@ export function row(
   const { work, unit, rounds } = what;
   const bar = theirs === null ? null : (what.bar ?? null);
   return { work, unit, ours: mine, peer: theirs, peerName: peer?.name ?? null, ratio, bar, rounds };
+}
+
+/** Returns a row whose target is to stay below a limit. */
+export function limitedRow(
+  what: Pick<Measured, "work" | "unit" | "rounds">,
+  ours: readonly number[],
+  limit: number,
+): Row {
+  return row({ ...what, better: "less", bar: 1 }, ours, { name: "limit", figures: [limit] });
+}
+
+/** Whether the name contains one of the texts that `|` separates in `only`. */
+export function isChosen(name: string, only: string): boolean {
+  return only.split("|").some((text) => name.includes(text));
 }
 
 /** Equal figures have a ratio of 1, so that a target of zero can be met. */
@@ -139,6 +160,8 @@ export interface Run {
   readonly rocksdb?: string;
   /** By workload. A workload that is not listed had no timed warm-up. */
   readonly warmUpSeconds?: WarmUp["seconds"];
+  /** The store's limit, if it ran under one. */
+  readonly memoryLimitMegabytes?: number;
   /** ISO 8601. */
   readonly taken: string;
   readonly rows: readonly Row[];
@@ -147,7 +170,7 @@ export interface Run {
 export function runOf(
   bench: string,
   rows: readonly Row[],
-  setup: Pick<Run, "rocksdb" | "warmUpSeconds">,
+  setup: Pick<Run, "rocksdb" | "warmUpSeconds" | "memoryLimitMegabytes">,
 ): Run {
   const commit = runSync("git", ["rev-parse", "--short", "HEAD"]).trim();
   return {
@@ -160,10 +183,12 @@ export function runOf(
   };
 }
 
-export function renderSetup({ node, rocksdb, warmUpSeconds = {} }: Run): string {
+export function renderSetup(run: Run): string {
+  const { node, rocksdb, warmUpSeconds = {}, memoryLimitMegabytes: megabytes } = run;
   const durations = [...new Set(Object.values(warmUpSeconds))].join(" s and ");
   const warmUp = durations === "" ? "no timed warm-up" : `warm-up of ${durations} s`;
-  return `Node ${node}, RocksDB ${rocksdb}, ${warmUp}`;
+  const limit = megabytes === undefined ? "" : `, memory limit of ${figure(megabytes)} MB`;
+  return `Node ${node}, RocksDB ${rocksdb}, ${warmUp}${limit}`;
 }
 
 export function writeJson(file: string, run: Run): void {

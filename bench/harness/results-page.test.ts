@@ -87,6 +87,8 @@ test("a table names the RocksDB and the warm-up if its run recorded them", () =>
   const page = "<!-- a --><!-- /a -->";
   assert.match(withRun(page, "a", run), /Node 24 \(/);
   assert.match(withRun(page, "a", recorded), /Node 24, RocksDB 9\.11, warm-up of 60 s \(/);
+  const limited: Run = { ...recorded, memoryLimitMegabytes: 1000 };
+  assert.match(withRun(page, "a", limited), /60 s, memory limit of 1,000 MB \(/);
 });
 
 test("a figure appears once, beside each peer and without targets or earlier releases", () => {
@@ -113,10 +115,14 @@ test("a zero that is the target meets it, and is shown", () => {
 });
 
 test("workloads with the same units get a column for each unit", () => {
-  const rows = [measured("put", "/s", "etcd", [300, 200]), measured("put", "ms", "etcd", [2, 3])];
+  const rows = [
+    measured("put", "/s", "etcd", [300, 200]),
+    measured("put", "ms", "etcd", [2, 3]),
+    measured("put", "MB", "limit", [400, 1000]),
+  ];
   assert.deepEqual(renderRows(rows).split("\n"), [
-    "| Workload | /s | etcd: /s | ms | etcd: ms |",
-    "| --- | --: | --: | --: | --: |",
-    "| put | 300 | 200 | 2 | 3 |",
+    "| Workload | /s | etcd: /s | ms | etcd: ms | MB |",
+    "| --- | --: | --: | --: | --: | --: |",
+    "| put | 300 | 200 | 2 | 3 | 400 |",
   ]);
 });

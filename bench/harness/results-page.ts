@@ -9,7 +9,8 @@ import { figure, type Row, type Run, renderSetup } from "./result.ts";
  * What a benchmark compares itself with that is not a measurement of something else: its own
  * targets, and other rows of the same run.
  */
-const hiddenPeers = /^(bar|target|limit|first sketch|forwards|get|one by one|1 writer)$/;
+const hiddenPeers =
+  /^(bar|target|limit|first sketch|fresh store|forwards|get|one by one|1 writer)$/;
 /** Benchmarks run earlier releases to detect regressions. The pages describe only the current one. */
 const earlierRelease = /^\d+\.\d+\.\d+$/;
 /** Differences between two other rows, which exist only to be checked against a target. */
@@ -61,12 +62,17 @@ export function renderRows(all: readonly Row[]): string {
   // If every workload has the same units, a column per unit makes the table much shorter.
   const isGrid = works.every((work) => units.every((unit) => ours(work, unit) !== ""));
   if (isGrid && units.length > 1) {
-    const head = units.flatMap((unit) => [unit, ...peers.map((peer) => `${peer}: ${unit}`)]);
+    const peersIn = (unit: string) =>
+      peers.filter((peer) => rows.some((row) => row.unit === unit && row.peerName === peer));
+    const head = units.flatMap((unit) => [
+      unit,
+      ...peersIn(unit).map((peer) => `${peer}: ${unit}`),
+    ]);
     const lines = works.map((work) => [
       work,
       ...units.flatMap((unit) => [
         ours(work, unit),
-        ...peers.map((peer) => theirs(work, unit, peer)),
+        ...peersIn(unit).map((peer) => theirs(work, unit, peer)),
       ]),
     ]);
     return table(["Workload"], head, lines);

@@ -4,20 +4,21 @@
 import { createEtcd } from "../contenders/etcd.ts";
 import { createSampanKvCluster } from "../contenders/sampan-kv-cluster.ts";
 import type { BenchOptions, Row } from "../harness/result.ts";
-import { compareKv } from "./comparison.ts";
+import { compareKv, type KvComparison } from "./comparison.ts";
 
 export function benchKvCluster(options: BenchOptions): Promise<Row[]> {
-  const comparison = {
-    ours: [createSampanKvCluster("transactional"), createSampanKvCluster("raw")],
-    peer: createEtcd(3),
+  const comparison: KvComparison = {
+    sampan: (kind, setup) => createSampanKvCluster(kind, {}, setup),
+    etcd: createEtcd(3),
     flights: [16, 128, 1000],
     reads: ["get"],
     targets: {
-      "transactional put": { "/s": 1 },
-      "raw put": { "/s": 1 },
-      "transactional get": { "/s": 1 },
-      "raw get": { "/s": 1 },
+      "transactional put, 128, etcd": { "/s": 1 },
+      "raw put, 128, etcd": { "/s": 1 },
+      "transactional get, 128, etcd": { "/s": 1 },
+      "raw get, 128, etcd": { "/s": 1 },
+      "transactional read-modify-write, 16, etcd": { "/s": 1.2 },
     },
-  } as const;
+  };
   return compareKv(comparison, options);
 }

@@ -1,20 +1,32 @@
-// Compares Sampan's stores with etcd on durable puts, read-modify-write transactions and up-to-date
-// reads, at several concurrencies. kv.ts and cluster.ts choose the stores and the targets.
+// Compares Sampan's stores with etcd and an earlier release on durable puts, read-modify-write
+// transactions and up-to-date reads, at several concurrencies. kv.ts and cluster.ts choose the stores and
+// the targets.
 //
 // etcd reads more slowly after many writes, so reads are measured twice: right after the puts, and
 // after all servers have restarted on their data.
 
-import { mkdtempSync, rmSync } from "node:fs";
+import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import type { StoreSetup } from "../contenders/sampan-kv.ts";
+import { prepareReleasedBuild } from "../contenders/sampan-released.ts";
 import type { Contender } from "../harness/process.ts";
 import type { Served } from "../harness/process-group.ts";
-import { type BenchOptions, BenchRefusal, type Better, type Row, row } from "../harness/result.ts";
+import {
+  type BenchOptions,
+  BenchRefusal,
+  type Better,
+  isChosen,
+  limitedRow,
+  type Row,
+  row,
+} from "../harness/result.ts";
 import { type KvLoad, type KvLoadProgram, kvLoadProgram } from "./load.ts";
 
-/** The concurrency at which the targets apply. */
-const targetInFlight = 128;
 const secondsPerRound = 2;
+const release = "0.3.0";
+const kinds = ["transactional", "raw"] as const;
+type Kind = (typeof kinds)[number];
 
 export interface KvContender extends Pick<Contender, "name" | "missing"> {
   /** Starts on the data that an earlier start left in `directory`. */
@@ -24,12 +36,12 @@ export interface KvContender extends Pick<Contender, "name" | "missing"> {
 }
 
 export interface KvComparison {
-  readonly ours: readonly KvContender[];
-  readonly peer: KvContender;
+  sampan(kind: Kind, setup: StoreSetup): KvContender;
+  readonly etcd: KvContender;
   readonly flights: readonly number[];
   readonly reads: readonly KvLoad["work"][];
-  /** The target ratios at 128 in flight, by contender and workload. */
-  readonly targets: Readonly<Record<string, Partial<Figures>>>;
+  /** The target ratios, by kind and work, requests in flight, and peer. */
+  readonly targets: Readonly<Record<`${Kind} ${string}, ${number}, ${string}`, Partial<Figures>>>;
 }
 
 /** Measurements by unit. */
@@ -43,59 +55,104 @@ const units = {
 } as const satisfies Record<string, Better>;
 
 /** One load, which every server receives. */
-interface Cell {
-  readonly work: KvLoad["work"];
-  readonly inFlight: number;
+interface Cell extends KvLoad {
   /** The suffix of the row's name, such as " after the puts". */
   readonly when: string;
+  /** The kinds of Sampan's stores whose rows were chosen. */
+  readonly kinds: readonly Kind[];
 }
 
+interface Entrant {
+  readonly contender: KvContender;
+  /** Null for this tree. */
+  readonly peerName: string | null;
+  /** The kinds whose rows it appears in. */
+  readonly kinds: readonly Kind[];
+}
+
+type Started = Entrant & { readonly server: Served };
+
 export async function compareKv(comparison: KvComparison, options: BenchOptions): Promise<Row[]> {
-  const contenders = contendersOf(comparison, options.peers);
+  const cellsOf = (works: readonly KvLoad["work"][], when: string): Cell[] =>
+    chosenCells(works, { when, flights: comparison.flights, only: options.only });
+  const puts = cellsOf(["put"], "");
+  const readsAfter = cellsOf(comparison.reads, " after the puts");
+  const reads = cellsOf(comparison.reads, "");
+  const updates = cellsOf(["read-modify-write"], "");
+  const cells = [...puts, ...readsAfter, ...reads, ...updates];
+  if (cells.length === 0) throw new BenchRefusal(`no workload's name contains "${options.only}"`);
+  const entrants = await entrantsOf(comparison, cells, options);
   const program = await kvLoadProgram();
   const directory = mkdtempSync(join(tmpdir(), "sampan-kv-"));
-  const running: Served[] = [];
+  const running: Started[] = [];
   const start = async (): Promise<void> => {
-    for (const contender of contenders) running.push(await contender.start(directory));
+    for (const entrant of entrants) {
+      const folder = join(directory, entrant.peerName ?? "sampan");
+      mkdirSync(folder, { recursive: true });
+      running.push({ ...entrant, server: await entrant.contender.start(folder) });
+    }
   };
   const stop = async (): Promise<void> => {
-    await Promise.all(running.splice(0).map((server) => server.stop()));
+    await Promise.all(running.splice(0).map(({ server }) => server.stop()));
   };
-  const measure = (works: readonly KvLoad["work"][], when: string): Promise<Row[]> => {
-    const cells = works.flatMap((work) =>
-      comparison.flights.map((inFlight) => ({ work, inFlight, when })),
-    );
-    return measureAll(program, running, { ...options, comparison, cells });
-  };
+  const measure = (some: readonly Cell[]): Promise<Row[]> =>
+    measureAll(program, running, { ...options, comparison, cells: some });
   try {
     await start();
-    for (const server of running) await program.fill(server);
-    const puts = await measure(["put"], "");
-    const readsAfter = await measure(comparison.reads, " after the puts");
+    for (const { server } of running) await program.fill(server);
+    const putRows = await measure(puts);
+    const readAfterRows = await measure(readsAfter);
     await stop();
     await start();
-    const reads = await measure(comparison.reads, "");
+    const readRows = await measure(reads);
     // This comes last, because it begins with a read, and its writes would slow etcd's other reads.
-    const updates = await measure(["read-modify-write"], "");
-    return [...puts, ...updates, ...readsAfter, ...reads];
+    const updateRows = await measure(updates);
+    return [...putRows, ...updateRows, ...readAfterRows, ...readRows];
   } finally {
     await stop();
     rmSync(directory, { recursive: true, force: true });
   }
 }
 
-function contendersOf(
-  { ours, peer }: KvComparison,
-  peers: BenchOptions["peers"],
-): readonly KvContender[] {
-  const unknown = peers.find((name) => name !== peer.name);
+function chosenCells(
+  works: readonly KvLoad["work"][],
+  { when, flights, only }: { when: string; flights: readonly number[]; only: string },
+): Cell[] {
+  return works.flatMap((work) =>
+    flights.flatMap((inFlight) => {
+      const cell = { work, inFlight, seconds: secondsPerRound, when, kinds };
+      // The raw API has no transactions.
+      const able = kinds.filter((kind) => kind !== "raw" || work !== "read-modify-write");
+      const chosen = able.filter((kind) => isChosen(`${kind} ${describe(cell)}`, only));
+      return chosen.length === 0 ? [] : { ...cell, kinds: chosen };
+    }),
+  );
+}
+
+/** Returns only the servers that some cell needs. */
+async function entrantsOf(
+  { sampan, etcd }: KvComparison,
+  cells: readonly Cell[],
+  { peers, memoryLimit }: BenchOptions,
+): Promise<Entrant[]> {
+  const unknown = peers.find((name) => name !== etcd.name && name !== release);
   if (unknown !== undefined) {
-    throw new BenchRefusal(`unknown peer ${unknown}; available: ${peer.name}`);
+    throw new BenchRefusal(`unknown peer ${unknown}; available: ${etcd.name}, ${release}`);
   }
-  const contenders = peers.length === 0 ? ours : [...ours, peer];
-  const complaints = contenders.map((each) => each.missing()).filter((text) => text !== null);
-  if (complaints.length > 0) throw new BenchRefusal(complaints.join("\n"));
-  return contenders;
+  const stores = (peerName: string | null, setup: StoreSetup): Entrant[] =>
+    kinds
+      .filter((kind) => cells.some((cell) => cell.kinds.includes(kind)))
+      .map((kind) => ({ contender: sampan(kind, setup), peerName, kinds: [kind] }));
+  const entrants = stores(null, { memoryLimit });
+  if (peers.includes(etcd.name)) {
+    const complaint = etcd.missing();
+    if (complaint !== null) throw new BenchRefusal(complaint);
+    entrants.push({ contender: etcd, peerName: etcd.name, kinds });
+  }
+  if (peers.includes(release)) {
+    entrants.push(...stores(release, { build: await prepareReleasedBuild(release) }));
+  }
+  return entrants;
 }
 
 interface Measurement extends BenchOptions {
@@ -105,61 +162,51 @@ interface Measurement extends BenchOptions {
 
 async function measureAll(
   program: KvLoadProgram,
-  servers: readonly Served[],
-  { comparison, cells, only, rounds, warmUp }: Measurement,
+  running: readonly Started[],
+  measurement: Measurement,
 ): Promise<Row[]> {
-  const peer = servers.find(({ name }) => name === comparison.peer.name);
-  const runs = cells.flatMap((cell) => {
-    const isAsked = (each: Served) => nameOf(each, cell).includes(only);
-    // The raw API has no transactions.
-    const canRun = (each: Served) => each.name !== "raw" || cell.work !== "read-modify-write";
-    const ours = servers.filter((each) => each !== peer && canRun(each) && isAsked(each));
-    if (ours.length === 0) return [];
-    const asked = peer === undefined ? ours : [...ours, peer];
-    return { cell, ours, asked, load: { ...cell, seconds: secondsPerRound } };
-  });
-  for (const { cell, asked, load } of runs) {
-    await warmUp.run(describe(cell), asked, (server) => program.load(server, load));
+  const { comparison, cells, rounds, warmUp, report } = measurement;
+  const askedFor = (cell: Cell): Started[] =>
+    running.filter((each) => each.kinds.some((kind) => cell.kinds.includes(kind)));
+  for (const cell of cells) {
+    await warmUp.run(describe(cell), askedFor(cell), ({ server }) => program.load(server, cell));
   }
-  // The versions that the warm-up wrote must not slow the peer.
-  const hasWritten = runs.some(({ cell }) => !comparison.reads.includes(cell.work));
-  if (hasWritten && peer !== undefined) await comparison.peer.compact?.(peer);
+  // The versions that the warm-up wrote must not slow a peer.
+  if (cells.some(({ work }) => !comparison.reads.includes(work))) {
+    for (const { contender, server } of running) await contender.compact?.(server);
+  }
   const rows: Row[] = [];
-  for (const { cell, ours, asked, load } of runs) {
-    const seen = await alternate(program, asked, load, rounds);
-    for (const each of ours) {
-      const targets =
-        cell.inFlight === targetInFlight ? comparison.targets[`${each.name} ${cell.work}`] : {};
-      rows.push(...rowsOf(each, peer, { cell, seen, targets: targets ?? {} }));
-    }
+  for (const cell of cells) {
+    const seen = await alternate(program, askedFor(cell), cell, rounds);
+    const found = cell.kinds.flatMap((kind) => rowsOf(kind, cell, seen, measurement));
+    report(found);
+    rows.push(...found);
   }
   return rows;
-}
-
-function nameOf(server: Served, cell: Cell): string {
-  return `${server.name} ${describe(cell)}`;
 }
 
 function describe({ work, inFlight, when }: Cell): string {
   return `${work}${when}, ${inFlight} in flight`;
 }
 
-type Seen = ReadonlyMap<Served, readonly Figures[]>;
+/** A server and the figures of its rounds. */
+type Seen = Started & { readonly rounds: Figures[] };
 
 /** Runs each round on every server before starting the next round. */
 async function alternate(
   program: KvLoadProgram,
-  servers: readonly Served[],
+  asked: readonly Started[],
   load: KvLoad,
-  rounds: number,
-): Promise<Seen> {
-  const seen = new Map<Served, Figures[]>(servers.map((server) => [server, []]));
-  for (let round = 0; round < rounds; round += 1) {
-    for (const [server, figures] of seen) {
+  roundCount: number,
+): Promise<Seen[]> {
+  const seen = asked.map((each): Seen => ({ ...each, rounds: [] }));
+  for (const { server } of seen) server.startRecentPeak();
+  for (let round = 0; round < roundCount; round += 1) {
+    for (const { server, rounds } of seen) {
       const before = server.cpuSeconds();
       const times = await program.load(server, load);
       const { count, p50Ms, p99Ms } = times;
-      figures.push({
+      rounds.push({
         "/s": count / times.seconds,
         "ms, p50": p50Ms,
         "ms, p99": p99Ms,
@@ -167,24 +214,31 @@ async function alternate(
       });
     }
   }
-  console.error(`${load.work}, ${load.inFlight} in flight: ${rounds} rounds`);
   return seen;
 }
 
-interface Outcome {
-  readonly cell: Cell;
-  readonly seen: Seen;
-  readonly targets: Partial<Figures>;
-}
-
-function rowsOf(ours: Served, peer: Served | undefined, { cell, seen, targets }: Outcome): Row[] {
-  const figuresOf = (server: Served, unit: keyof Figures): number[] =>
-    (seen.get(server) ?? []).map((figures) => figures[unit]);
-  return Object.entries(units).map(([name, better]) => {
+function rowsOf(
+  kind: Kind,
+  cell: Cell,
+  seen: readonly Seen[],
+  { comparison, rounds, memoryLimit }: Measurement,
+): Row[] {
+  // This tree's store is the first entrant of each kind.
+  const [ours, ...peers] = seen.filter((each) => each.kinds.includes(kind));
+  if (ours === undefined) throw new Error(`no ${kind} store has run`);
+  const work = `${kind} ${describe(cell)}`;
+  const rows = Object.entries(units).flatMap(([name, better]) => {
     const unit = name as keyof Figures;
-    const rounds = seen.get(ours)?.length ?? 0;
-    const what = { work: nameOf(ours, cell), unit, better, bar: targets[unit] ?? null, rounds };
-    const beside = peer === undefined ? null : { name: peer.name, figures: figuresOf(peer, unit) };
-    return row(what, figuresOf(ours, unit), beside);
+    const figuresOf = (each: Seen): number[] => each.rounds.map((figures) => figures[unit]);
+    const what = { work, unit, better, rounds };
+    if (peers.length === 0) return row(what, figuresOf(ours), null);
+    return peers.map((peer) => {
+      const targets =
+        comparison.targets[`${kind} ${cell.work}, ${cell.inFlight}, ${peer.peerName}`];
+      const beside = { name: peer.peerName ?? "", figures: figuresOf(peer) };
+      return row({ ...what, bar: targets?.[unit] ?? null }, figuresOf(ours), beside);
+    });
   });
+  const memory = { work, unit: "MB, peak", rounds: 1 };
+  return [...rows, limitedRow(memory, [ours.server.memory().recent], memoryLimit.megabytes)];
 }

@@ -14,6 +14,8 @@ export interface Load {
   readonly seconds: number;
   /** Transactions a second, whose latency then includes their wait for a thread. 0 is no limit. */
   readonly rate: number;
+  /** More of sysbench's options. */
+  readonly options?: readonly string[];
 }
 
 export interface Report {
@@ -31,9 +33,10 @@ export async function prepare(
   await sysbench(table, ["oltp_read_write", index, "prepare"]);
 }
 
-export async function run(table: Table, { script, threads, seconds, rate }: Load): Promise<Report> {
-  const load = [`--threads=${threads}`, `--time=${seconds}`, `--rate=${rate}`];
-  const text = await sysbench(table, [script, ...load, "--percentile=99", "run"]);
+export async function run(table: Table, load: Load): Promise<Report> {
+  const { script, threads, seconds, rate, options = [] } = load;
+  const args = [`--threads=${threads}`, `--time=${seconds}`, `--rate=${rate}`, ...options];
+  const text = await sysbench(table, [script, ...args, "--percentile=99", "run"]);
   const figure = (pattern: RegExp): number => {
     const found = pattern.exec(text)?.[1];
     if (found === undefined) throw new Error(`sysbench's report lacks ${pattern}:\n${text}`);
