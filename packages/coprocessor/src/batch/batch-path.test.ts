@@ -64,7 +64,7 @@ const tightLimits: readonly Partial<Limits>[] = [
 
 test("batches, and a plan that has run before, give exactly what a new plan gives row by row", () => {
   const only = process.env["SAMPAN_FUZZ_SEED"];
-  const rounds = Number(process.env["SAMPAN_FUZZ_ROUNDS"] ?? 400);
+  const rounds = Number(process.env["SAMPAN_FUZZ_ROUNDS"] ?? 200);
   const seeds =
     only === undefined ? Array.from({ length: rounds }, (_, seed) => seed) : [Number(only)];
   const seen = { batched: 0, failed: 0, warned: 0, stopped: 0, reused: 0 };

@@ -93,7 +93,6 @@ export class BatchPath {
       batch.load(filter.columns, this.#textBytesMax);
       filter.apply();
     }
-    // Even without columns, loading finds the pairs that are damaged.
     if (filter === null || this.#columns.length > 0) batch.load(this.#columns, this.#textBytesMax);
     for (const column of this.#charged) batch.charge(column, batch.selected, 0);
   }

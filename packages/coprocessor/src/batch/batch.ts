@@ -3,24 +3,20 @@
 // never fails: a pair that is damaged or has an unusual value is set aside for the row path.
 
 import type { PairDecoder } from "../codec/pair-decoder.ts";
-import { Pairs, PairView, pairsMax } from "../codec/pairs.ts";
+import { Pairs, PairView, pairsMax, Selection } from "../codec/pairs.ts";
+import type { CellRows } from "../codec/row.ts";
 import { type EvalContext, SqlError } from "../context.ts";
 import type { Expression } from "../expressions/expression.ts";
-import { BatchColumn } from "./column.ts";
+import { BatchColumn, type ColumnSource } from "./column.ts";
 
 /** A plan that uses more columns goes row by row. */
 const columnsMax = 64;
 const noPairs = new Pairs();
 const everyRow = Int32Array.from({ length: pairsMax }, (_, row) => row);
 
-/** Rows of a batch, in ascending order. */
-export class Selection {
-  readonly rows = new Int32Array(pairsMax);
-  count = 0;
-}
-
-export class Batch {
+export class Batch implements ColumnSource {
   pairs: Pairs = noPairs;
+  cells: CellRows | null = null;
   /** Changes whenever the batch gets new pairs. */
   serial = 0;
   readonly selected = new Selection();
@@ -54,6 +50,7 @@ export class Batch {
   /** Selects all of the pairs. */
   start(pairs: Pairs): void {
     this.pairs = pairs;
+    this.cells = this.#decoder.loadAll(pairs);
     this.serial += 1;
     this.selected.rows.set(everyRow);
     this.selected.count = pairs.count;
@@ -68,32 +65,28 @@ export class Batch {
     this.#pair.at(noPairs, 0);
   }
 
-  /** Decodes columns of the selected rows. */
+  /** Decodes columns of the selected rows. Even without columns, it finds the pairs that are damaged. */
   load(columns: readonly BatchColumn[], textBytesMax: number): void {
-    const { pairs } = this;
+    for (const column of columns) column.read(this, textBytesMax);
     const { rows, count } = this.selected;
-    const decoder = this.#decoder;
-    const pair = this.#pair;
-    for (let index = 0; index < count; index += 1) {
+    for (let index = 0; columns.length === 0 && index < count; index += 1) {
       const row = rows[index] as number;
-      let isUsual = true;
-      try {
-        decoder.load(pair.at(pairs, row));
-        const { cellRow } = decoder;
-        for (let at = 0; isUsual && at < columns.length; at += 1)
-          isUsual = (columns[at] as BatchColumn).read(row, cellRow, textBytesMax);
-      } catch (error) {
-        if (!(error instanceof SqlError)) throw error;
-        isUsual = false;
-      }
-      if (!isUsual) this.#setAside(row, columns);
+      if (this.cells?.has(row) !== true) this.decodeAlone(null, row);
     }
   }
 
-  #setAside(row: number, columns: readonly BatchColumn[]): void {
+  decodeAlone(column: BatchColumn | null, row: number): void {
+    try {
+      if (this.#isAside[row] === 0) {
+        this.#decoder.load(this.#pair.at(this.pairs, row));
+        if (column === null || column.decode(row)) return;
+      }
+    } catch (error) {
+      if (!(error instanceof SqlError)) throw error;
+    }
     this.#isAside[row] = 1;
     this.#hasAside = true;
-    for (const column of columns) column.setNull(row);
+    column?.setNull(row);
   }
 
   /** Returns the first row from `row` on that is set aside, or the number of rows. */

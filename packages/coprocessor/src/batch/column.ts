@@ -4,57 +4,69 @@
 
 import { latin1Of } from "../codec/datum.ts";
 import type { PairDecoder } from "../codec/pair-decoder.ts";
-import { type Pairs, pairsMax } from "../codec/pairs.ts";
-import { absent, type CellRow } from "../codec/row.ts";
-import { int32At, isUnsigned, signedCell, unsignedCell } from "../codec/values.ts";
+import { type Pairs, pairsMax, type Selection } from "../codec/pairs.ts";
+import { type CellBounds, type CellRows, storedNull } from "../codec/row.ts";
+import { recordPrefixBytes } from "../codec/table-key.ts";
+import { isUnsigned } from "../codec/values.ts";
 import type { EvalContext } from "../context.ts";
 import { isHybrid } from "../expressions/typed.ts";
 import { compareDecimals, scaleMax, unitsAt } from "../types/decimal.ts";
 import { decodeShortUnits } from "../types/decimal-codec.ts";
 import { makeDuration } from "../types/duration.ts";
-import { type EvalType, evalTypeOf, type FieldType, mysqlTypes } from "../types/field-type.ts";
+import {
+  type EvalType,
+  evalTypeOf,
+  type FieldType,
+  hasFlag,
+  mysqlTypes,
+} from "../types/field-type.ts";
 import { fspMax, fspOf, unpackTimeWords } from "../types/time.ts";
 import { timeZoneOf, utc } from "../types/time-zone.ts";
 import type { Decimal, Duration, Int, Time, Value } from "../types/value.ts";
 
-/** The start of a string that is NULL. A number that is NULL is NaN. */
-export const nullStart = -1;
+/** The start and end of a string that is NULL. A number that is NULL is NaN. */
+export const nullStart = storedNull;
 
 /** Decimals and times stay below this, so that a double can also lie halfway between two of them. */
 const unitsMax = 2 ** 52 - 2;
 /** Times count from 2020. With microseconds, those within 80 years of it fit. */
 const epochSeconds = 2020 * 13 * 2 ** 22;
 
-/** How a cell becomes a number or offsets without an object between. */
-const forms = {
-  other: 0,
-  text: 1,
-  signed: 2,
-  unsigned: 3,
-  decimal: 4,
-  time: 5,
-  double: 6,
-} as const;
+/** How a row's bytes become a number or offsets without an object between. */
+type Form = "text" | "int" | "handle" | "decimal" | "time" | "double" | "other";
 
+/** The rows that a column is read from. */
+export interface ColumnSource {
+  readonly pairs: Pairs;
+  readonly cells: CellRows | null;
+  readonly selected: Selection;
+  /** Moves the decoder to a row and calls the column's `decode`. If that fails, it sets the row aside. */
+  decodeAlone(column: BatchColumn, row: number): void;
+}
+
+/** Columns of numbers need their cells only while they are read. */
+const sharedBounds: CellBounds = {
+  starts: new Int32Array(pairsMax),
+  ends: new Int32Array(pairsMax),
+};
 const noNumbers = new Float64Array(0);
-const noOffsets = new Int32Array(0);
 const doubleBits = new DataView(new ArrayBuffer(8));
 
 export class BatchColumn {
   readonly type: FieldType;
   readonly evalType: EvalType;
+  readonly isText: boolean;
   /** The digits after the point that the numbers of a decimal or a time include. */
   readonly scale: number;
   readonly numbers: Float64Array;
   readonly starts: Int32Array;
   readonly ends: Int32Array;
-  readonly #decode: () => Value;
+  readonly #decodeValue: () => Value;
   readonly #cellId: number;
-  readonly #form: number;
+  readonly #form: Form;
   /** For a time, its units in a second and the microseconds in a unit. */
   readonly #unitsPerSecond: number;
   readonly #unitMicroseconds: number;
-  #position = absent;
 
   /** Returns null if a batch cannot hold the column. */
   static of(decoder: PairDecoder, offset: number, context: EvalContext): BatchColumn | null {
@@ -64,30 +76,27 @@ export class BatchColumn {
     if (evalType === "json" || evalType === "vector") return null;
     if (evalType === "decimal" && (type.decimal < 0 || type.decimal > scaleMax)) return null;
     // A string in a key is not stored as its plain bytes.
-    if (evalType === "string" && decoder.cellIdOf(offset) === null) return null;
+    if (evalType === "string" && typeof decoder.placeOf(offset) !== "number") return null;
     return new BatchColumn(decoder, offset, context);
   }
 
   private constructor(decoder: PairDecoder, offset: number, context: EvalContext) {
     const type = decoder.types[offset] as FieldType;
-    const cellId = decoder.cellIdOf(offset);
+    const place = decoder.placeOf(offset);
     this.type = type;
     this.evalType = evalTypeOf(type);
     const fsp = this.evalType === "time" ? fspOf(type.decimal) : 0;
     this.scale = this.evalType === "decimal" ? type.decimal : fsp;
     const isText = this.evalType === "string";
+    this.isText = isText;
     this.numbers = isText ? noNumbers : new Float64Array(pairsMax);
-    this.starts = isText ? new Int32Array(pairsMax) : noOffsets;
-    this.ends = isText ? new Int32Array(pairsMax) : noOffsets;
-    this.#decode = decoder.column(offset);
-    this.#cellId = cellId ?? 0;
-    this.#form = cellId === null ? forms.other : formOf(type, context);
+    this.starts = isText ? new Int32Array(pairsMax) : sharedBounds.starts;
+    this.ends = isText ? new Int32Array(pairsMax) : sharedBounds.ends;
+    this.#decodeValue = decoder.column(offset);
+    this.#cellId = typeof place === "number" ? place : 0;
+    this.#form = typeof place === "number" ? formOf(type, context) : (place ?? "other");
     this.#unitsPerSecond = 10 ** fsp;
     this.#unitMicroseconds = 10 ** (fspMax - fsp);
-  }
-
-  get isText(): boolean {
-    return this.#form === forms.text;
   }
 
   isNull(row: number): boolean {
@@ -101,57 +110,124 @@ export class BatchColumn {
     } else this.numbers[row] = Number.NaN;
   }
 
+  /** Reads the selected rows. A string of more than `textBytesMax` counts as unusual. */
+  read(source: ColumnSource, textBytesMax: number): void {
+    const { cells, pairs, selected } = source;
+    const form = this.#form;
+    if (cells === null || form === "other") {
+      for (let index = 0; index < selected.count; index += 1)
+        source.decodeAlone(this, selected.rows[index] as number);
+      return;
+    }
+    if (form !== "handle") cells.find(this.#cellId, pairs, selected, this);
+    if (form === "handle") this.#readHandles(source, cells);
+    else if (form === "text") this.#readTexts(source, textBytesMax);
+    else if (form === "int") this.#readInts(source);
+    else if (form === "decimal") this.#readDecimals(source);
+    else this.#readWords(source, form === "time");
+  }
+
+  // Each form has a loop of its own, in which no number is boxed. They leave unusual cells to `decode`.
+
+  #readTexts(source: ColumnSource, textBytesMax: number): void {
+    const { rows, count } = source.selected;
+    const { starts, ends } = this;
+    for (let index = 0; index < count; index += 1) {
+      const row = rows[index] as number;
+      const start = starts[row] as number;
+      if (start === storedNull) ends[row] = nullStart;
+      else if (start < 0 || (ends[row] as number) - start > textBytesMax)
+        source.decodeAlone(this, row);
+    }
+  }
+
+  #readInts(source: ColumnSource): void {
+    const { rows, count } = source.selected;
+    const { view } = source.pairs;
+    const { starts, ends, numbers } = this;
+    const isSigned = !isUnsigned(this.type);
+    for (let index = 0; index < count; index += 1) {
+      const row = rows[index] as number;
+      const at = starts[row] as number;
+      const length = at < 0 ? 0 : (ends[row] as number) - at;
+      let int = Number.NaN;
+      if (length === 4) int = isSigned ? view.getInt32(at, true) : view.getUint32(at, true);
+      else if (length === 1) int = isSigned ? view.getInt8(at) : view.getUint8(at);
+      else if (length === 2) int = isSigned ? view.getInt16(at, true) : view.getUint16(at, true);
+      else if (length === 8) {
+        const high = isSigned ? view.getInt32(at + 4, true) : view.getUint32(at + 4, true);
+        int = high * 2 ** 32 + view.getUint32(at, true);
+      }
+      numbers[row] = int;
+      if (!(Math.abs(int) <= Number.MAX_SAFE_INTEGER) && at !== storedNull)
+        source.decodeAlone(this, row);
+    }
+  }
+
+  #readHandles(source: ColumnSource, cells: CellRows): void {
+    const { rows, count } = source.selected;
+    const { keyStarts, valueStarts, view } = source.pairs;
+    const min = hasFlag(this.type, "unsigned") ? 0 : -Number.MAX_SAFE_INTEGER;
+    for (let index = 0; index < count; index += 1) {
+      const row = rows[index] as number;
+      const at = (keyStarts[row] as number) + recordPrefixBytes;
+      const int =
+        cells.has(row) && valueStarts[row] === at + 8
+          ? (view.getInt32(at) ^ (1 << 31)) * 2 ** 32 + view.getUint32(at + 4)
+          : Number.NaN;
+      this.numbers[row] = int;
+      if (!(int >= min && int <= Number.MAX_SAFE_INTEGER)) source.decodeAlone(this, row);
+    }
+  }
+
+  #readDecimals(source: ColumnSource): void {
+    const { rows, count } = source.selected;
+    const { bytes } = source.pairs;
+    const { starts, ends, numbers, scale } = this;
+    for (let index = 0; index < count; index += 1) {
+      const row = rows[index] as number;
+      const at = starts[row] as number;
+      const units = at < 0 ? Number.NaN : decodeShortUnits(bytes, at, ends[row] as number, scale);
+      numbers[row] = units;
+      if (!(Math.abs(units) < unitsMax) && at !== storedNull) source.decodeAlone(this, row);
+    }
+  }
+
+  /** Reads times or doubles, whose cells have eight bytes. */
+  #readWords(source: ColumnSource, isTime: boolean): void {
+    const { rows, count } = source.selected;
+    const { view } = source.pairs;
+    const { starts, ends, numbers } = this;
+    for (let index = 0; index < count; index += 1) {
+      const row = rows[index] as number;
+      const at = starts[row] as number;
+      let number = Number.NaN;
+      let isUsual = at === storedNull;
+      if (at >= 0 && ends[row] === at + 8 && isTime) {
+        const low = view.getInt32(at, true);
+        const seconds = view.getUint32(at + 4, true) * 256 + (low >>> 24);
+        number = this.#unitsOfTime(seconds, low & 0xff_ffff);
+        isUsual = Math.floor(number) === number && Math.abs(number) < unitsMax;
+      } else if (at >= 0 && ends[row] === at + 8) {
+        // A positive double is stored with its sign bit set, and a negative one with all bits inverted.
+        const high = view.getInt32(at);
+        const mask = high < 0 ? 0 : -1;
+        doubleBits.setInt32(0, high ^ (mask | (1 << 31)));
+        doubleBits.setInt32(4, view.getInt32(at + 4) ^ mask);
+        number = doubleBits.getFloat64(0);
+        isUsual = Number.isFinite(number);
+      }
+      numbers[row] = number;
+      if (!isUsual) source.decodeAlone(this, row);
+    }
+  }
+
   /**
-   * Reads the column of the decoder's current pair. Returns false if the value has no exact form here, or
-   * is a string that is too long. Throws `SqlError` if the pair is damaged.
+   * Reads the column of the decoder's current pair, as the row path does. Returns false if the value has
+   * no exact form here. Throws `SqlError` if the pair is damaged.
    */
-  read(row: number, cells: CellRow | null, textBytesMax: number): boolean {
-    if (cells === null || this.#form === forms.other) return this.#readValue(row);
-    this.#position = cells.find(this.#cellId, this.#position);
-    if (this.#position < 0) return this.#readValue(row);
-    const { buffer, start, end } = cells;
-    if (this.#form === forms.text) {
-      this.starts[row] = start;
-      this.ends[row] = end;
-      return end - start <= textBytesMax;
-    }
-    if (this.#form > forms.unsigned) return this.#readScaled(row, cells) || this.#readValue(row);
-    const int =
-      this.#form === forms.signed
-        ? signedCell(buffer, start, end)
-        : unsignedCell(buffer, start, end);
-    if (typeof int !== "number") return false;
-    this.numbers[row] = int;
-    return true;
-  }
-
-  /** Returns false unless the cell has its usual form. */
-  #readScaled(row: number, { buffer, start, end }: CellRow): boolean {
-    if (this.#form === forms.decimal) {
-      const units = decodeShortUnits(buffer, start, end, this.scale);
-      this.numbers[row] = units;
-      return Math.abs(units) < unitsMax;
-    }
-    if (end - start !== 8) return false;
-    if (this.#form === forms.time) {
-      const low = int32At(buffer, start);
-      const seconds = (int32At(buffer, start + 4) >>> 0) * 256 + (low >>> 24);
-      const units = this.#unitsOfTime(seconds, low & 0xff_ffff);
-      this.numbers[row] = units;
-      return Number.isInteger(units) && Math.abs(units) < unitsMax;
-    }
-    // A positive double is stored with its sign bit set, and a negative one with all bits inverted.
-    const isPositive = (buffer[start] as number) >= 0x80;
-    const mask = isPositive ? 0 : -1;
-    doubleBits.setInt32(0, int32At(buffer, start) ^ (isPositive ? 0x80 : mask), true);
-    doubleBits.setInt32(4, int32At(buffer, start + 4) ^ mask, true);
-    const real = doubleBits.getFloat64(0);
-    this.numbers[row] = real;
-    return Number.isFinite(real);
-  }
-
-  #readValue(row: number): boolean {
-    const value = this.#decode();
+  decode(row: number): boolean {
+    const value = this.#decodeValue();
     if (value === null) {
       this.setNull(row);
       return true;
@@ -225,21 +301,19 @@ export class BatchColumn {
   }
 }
 
-function formOf(type: FieldType, context: EvalContext): number {
+function formOf(type: FieldType, context: EvalContext): Form {
   switch (evalTypeOf(type)) {
     case "string":
-      return forms.text;
+      return "text";
     case "int":
-      return isUnsigned(type) ? forms.unsigned : forms.signed;
+      return "int";
     case "decimal":
-      return forms.decimal;
+      return "decimal";
     case "real":
-      return type.tp === mysqlTypes.double ? forms.double : forms.other;
+      return type.tp === mysqlTypes.double ? "double" : "other";
     case "time":
-      return type.tp !== mysqlTypes.timestamp || timeZoneOf(context) === utc
-        ? forms.time
-        : forms.other;
+      return type.tp !== mysqlTypes.timestamp || timeZoneOf(context) === utc ? "time" : "other";
     default:
-      return forms.other;
+      return "other";
   }
 }

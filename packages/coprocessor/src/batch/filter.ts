@@ -2,13 +2,13 @@
 // Evaluates conditions over a batch. These forms cannot fail or warn: a column compared with a literal or
 // another column, IN with literals, IS NULL, and AND, OR and NOT of them.
 
-import { pairsMax } from "../codec/pairs.ts";
+import { pairsMax, Selection } from "../codec/pairs.ts";
 import type { Expression } from "../expressions/expression.ts";
 import { isHybrid } from "../expressions/typed.ts";
 import { collationOf, compareBytes } from "../types/collation.ts";
 import { type EvalType, evalTypeOf } from "../types/field-type.ts";
 import type { Bytes } from "../types/value.ts";
-import { type Batch, Selection } from "./batch.ts";
+import type { Batch } from "./batch.ts";
 import { type BatchColumn, nullStart } from "./column.ts";
 
 /** Conditions beyond this many calls go row by row. */

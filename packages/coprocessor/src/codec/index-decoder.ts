@@ -36,7 +36,6 @@ type Scan = Omit<IndexScan, "desc">;
 
 export class IndexDecoder implements PairDecoder {
   readonly types: readonly FieldType[];
-  readonly cellRow = null;
   private readonly scan: Scan;
   private readonly context: EvalContext;
   private readonly indexedCount: number;
@@ -86,7 +85,11 @@ export class IndexDecoder implements PairDecoder {
     this.restored.buffer = noBytes;
   }
 
-  cellIdOf(): null {
+  loadAll(): null {
+    return null;
+  }
+
+  placeOf(): null {
     return null;
   }
 

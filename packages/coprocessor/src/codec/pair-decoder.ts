@@ -5,8 +5,8 @@ import type { ColumnInfo } from "../request.ts";
 import { type FieldType, hasFlag } from "../types/field-type.ts";
 import type { Int, Value } from "../types/value.ts";
 import { undecodable } from "./datum.ts";
-import type { PairView } from "./pairs.ts";
-import type { CellRow } from "./row.ts";
+import type { Pairs, PairView } from "./pairs.ts";
+import type { CellRows } from "./row.ts";
 import { asUnsigned } from "./values.ts";
 
 /** The ids of the columns that TiDB adds to those of a table. Only older versions send -2. */
@@ -14,14 +14,14 @@ export const extraColumnIds = { handle: -1n, partitionId: -2n, physicalTableId: 
 
 export interface PairDecoder {
   readonly types: readonly FieldType[];
-  /** The current pair's cells, if it is a table's row in the new format. */
-  readonly cellRow: CellRow | null;
   /** Moves to a pair, which must not change while its columns are read. It decodes no column yet. */
   load(pair: PairView): void;
   /** Forgets the buffers of the pairs. */
   unload(): void;
-  /** Returns the id under which `cellRow` holds a column, or null if it never does. */
-  cellIdOf(index: number): number | null;
+  /** Returns the pairs' cells, or null if they are no rows of a table. `load` accepts each row that it has. */
+  loadAll(pairs: Pairs): CellRows | null;
+  /** Returns where a table's row has a column: in the cell with an id, in its integer handle, or neither. */
+  placeOf(index: number): number | "handle" | null;
   /** Returns a function that decodes a column of the current pair. */
   column(index: number): () => Value;
 }

@@ -37,6 +37,12 @@ export class Pairs {
   }
 }
 
+/** Rows of some pairs, in ascending order. */
+export class Selection {
+  readonly rows = new Int32Array(pairsMax);
+  count = 0;
+}
+
 /** A view of one pair at a time. */
 export class PairView {
   key: Buffer = noBytes;

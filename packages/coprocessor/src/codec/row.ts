@@ -5,7 +5,7 @@
 // cell, and the cells. A checksum may follow; as in TiKV, a scan does not verify it.
 
 import { DatumReader, datumFlags, undecodable } from "./datum.ts";
-import { noBytes } from "./pairs.ts";
+import { noBytes, type Pairs, pairsMax, type Selection } from "./pairs.ts";
 import { int32At, skipDatum, uint16At } from "./values.ts";
 
 export const newRowVersion = 128;
@@ -82,6 +82,72 @@ export class CellRow {
       else high = middle;
     }
     return absent;
+  }
+}
+
+/** The bounds of one column's cell in each of some pairs. */
+export interface CellBounds {
+  /** Instead of a start, a row may have `storedNull`, or `absent` if it must be decoded on its own. */
+  readonly starts: Int32Array;
+  readonly ends: Int32Array;
+}
+
+// hot path
+/** Like `CellRow` for many rows at once. It reads only those that are intact, in the new format and small. */
+export class CellRows {
+  /** It is `absent` for the rows that are not read. */
+  private readonly cellCounts = new Int32Array(pairsMax);
+  private readonly idCounts = new Int32Array(pairsMax);
+
+  load({ count, valueEnds, valueStarts, view }: Pairs): void {
+    const { cellCounts, idCounts } = this;
+    for (let row = 0; row < count; row += 1) {
+      const start = valueStarts[row] as number;
+      const length = (valueEnds[row] as number) - start;
+      cellCounts[row] = absent;
+      if (length < headerBytes) continue;
+      const head = view.getInt32(start, true);
+      const cellCount = head >>> 16;
+      const idCount = cellCount + view.getUint16(start + 4, true);
+      const isSmall = (head & (0xff | (largeFlag << 8))) === newRowVersion;
+      if (isSmall && headerBytes + idCount + 2 * cellCount <= length) cellCounts[row] = cellCount;
+      idCounts[row] = idCount;
+    }
+  }
+
+  has(row: number): boolean {
+    return this.cellCounts[row] !== absent;
+  }
+
+  exclude(row: number): void {
+    this.cellCounts[row] = absent;
+  }
+
+  find(id: number, pairs: Pairs, { rows, count }: Selection, { starts, ends }: CellBounds): void {
+    const { bytes, valueEnds, valueStarts, view } = pairs;
+    const { cellCounts, idCounts } = this;
+    let position = 0;
+    for (let index = 0; index < count; index += 1) {
+      const row = rows[index] as number;
+      const cellCount = cellCounts[row] as number;
+      starts[row] = absent;
+      if (cellCount === absent) continue;
+      const idsAt = (valueStarts[row] as number) + headerBytes;
+      const idCount = idCounts[row] as number;
+      if (position >= idCount || bytes[idsAt + position] !== id) {
+        for (position = 0; position < idCount && bytes[idsAt + position] !== id; ) position += 1;
+      }
+      if (position >= cellCount) {
+        if (position < idCount) starts[row] = storedNull;
+        continue;
+      }
+      const endAt = idsAt + idCount + 2 * position;
+      const cellsAt = idsAt + idCount + 2 * cellCount;
+      const start = cellsAt + (position === 0 ? 0 : view.getUint16(endAt - 2, true));
+      const end = cellsAt + view.getUint16(endAt, true);
+      if (start <= end && end <= (valueEnds[row] as number)) starts[row] = start;
+      ends[row] = end;
+    }
   }
 }
 

@@ -12,9 +12,15 @@ import {
   isTableIdColumn,
   type PairDecoder,
 } from "./pair-decoder.ts";
-import { noBytes, noPair, type PairView } from "./pairs.ts";
-import { absent, CellRow, DatumRow, newRowVersion, storedNull } from "./row.ts";
-import { checkRecordKey, DatumList, recordPrefixBytes, tableIdOf } from "./table-key.ts";
+import { noBytes, noPair, type Pairs, type PairView } from "./pairs.ts";
+import { absent, CellRow, CellRows, DatumRow, newRowVersion, storedNull } from "./row.ts";
+import {
+  checkRecordKey,
+  DatumList,
+  isRecordKey,
+  recordPrefixBytes,
+  tableIdOf,
+} from "./table-key.ts";
 import { cellDecoderOf, datumDecoderOf } from "./values.ts";
 
 type Scan = Omit<TableScan, "desc">;
@@ -29,16 +35,13 @@ export class TableDecoder implements PairDecoder {
   private readonly datums = new DatumRow();
   private readonly commonHandle = new DatumList();
   private pair: PairView = noPair;
+  private cellRows: CellRows | null = null;
   private hasCells = false;
 
   constructor(scan: Scan, context: EvalContext) {
     this.scan = scan;
     this.context = context;
     this.types = scan.columns.map(fieldTypeOf);
-  }
-
-  get cellRow(): CellRow | null {
-    return this.hasCells ? this.cells : null;
   }
 
   load(pair: PairView): void {
@@ -60,9 +63,21 @@ export class TableDecoder implements PairDecoder {
     this.commonHandle.load(noBytes, 0, 0);
   }
 
-  cellIdOf(index: number): number | null {
+  loadAll(pairs: Pairs): CellRows {
+    this.cellRows ??= new CellRows();
+    const { bytes, count, keyStarts, valueStarts } = pairs;
+    this.cellRows.load(pairs);
+    for (let row = 0; this.readsKeys && row < count; row += 1) {
+      if (!isRecordKey(bytes, keyStarts[row] as number, valueStarts[row] as number))
+        this.cellRows.exclude(row);
+    }
+    return this.cellRows;
+  }
+
+  placeOf(index: number): number | "handle" | null {
     const column = this.scan.columns[index] as ColumnInfo;
-    return isHandleColumn(column) || isTableIdColumn(column) ? null : Number(column.columnId);
+    if (isHandleColumn(column)) return "handle";
+    return isTableIdColumn(column) ? null : Number(column.columnId);
   }
 
   column(index: number): () => Value {

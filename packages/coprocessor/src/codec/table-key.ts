@@ -9,23 +9,20 @@ import { skipDatum } from "./values.ts";
 export const recordPrefixBytes = 11;
 export const indexPrefixBytes = 19;
 
-function hasPrefix(
-  { key, keyStart: at, keyEnd }: PairView,
-  length: number,
-  letter: number,
-): boolean {
-  return (
-    keyEnd - at >= length && key[at] === 0x74 && key[at + 9] === 0x5f && key[at + 10] === letter
-  );
+function hasPrefix(key: Buffer, at: number, letter: number): boolean {
+  return key[at] === 0x74 && key[at + 9] === 0x5f && key[at + 10] === letter;
 }
 
-export function checkRecordKey(pair: PairView): void {
-  if (!hasPrefix(pair, recordPrefixBytes, 0x72))
-    throw undecodable("a key: it is not that of a row");
+export function isRecordKey(key: Buffer, start: number, end: number): boolean {
+  return end - start >= recordPrefixBytes && hasPrefix(key, start, 0x72);
 }
 
-export function checkIndexKey(pair: PairView): void {
-  if (!hasPrefix(pair, indexPrefixBytes, 0x69))
+export function checkRecordKey({ key, keyStart, keyEnd }: PairView): void {
+  if (!isRecordKey(key, keyStart, keyEnd)) throw undecodable("a key: it is not that of a row");
+}
+
+export function checkIndexKey({ key, keyStart, keyEnd }: PairView): void {
+  if (keyEnd - keyStart < indexPrefixBytes || !hasPrefix(key, keyStart, 0x69))
     throw undecodable("a key: it is not that of an index");
 }
 

@@ -187,7 +187,7 @@ export function int32At(buffer: Buffer, at: number): number {
   return uint16At(buffer, at) | (uint16At(buffer, at + 2) << 16);
 }
 
-export function signedCell(buffer: Buffer, start: number, end: number): Int {
+function signedCell(buffer: Buffer, start: number, end: number): Int {
   switch (end - start) {
     case 1:
       return ((buffer[start] as number) << 24) >> 24;

@@ -60,6 +60,7 @@ export class Grouping {
   }
 
   keyOf(row: Row): GroupKey {
+    if (this.parts.length === 0) return "";
     let index = 0;
     for (const { evaluate } of this.parts) this.values[index++] = evaluate(row);
     return this.keyOfValues();
@@ -73,15 +74,18 @@ export class Grouping {
   }
 
   private keyOfValues(): GroupKey {
+    if (this.parts.length === 1) return this.partOfKey(0);
     let joined = "";
-    let index = 0;
-    for (const { toKey } of this.parts) {
-      const value = this.values[index++] ?? null;
-      const key = value === null ? null : toKey(value);
-      if (this.parts.length === 1) return key;
+    for (let index = 0; index < this.parts.length; index += 1) {
+      const key = this.partOfKey(index);
       // No part has a character above U+00FF, so none can be mistaken for these separators.
       joined += key === null ? "\u0101" : `${key}\u0100`;
     }
     return joined;
+  }
+
+  private partOfKey(index: number): GroupKey {
+    const value = this.values[index] ?? null;
+    return value === null ? null : (this.parts[index]?.toKey(value) ?? null);
   }
 }

@@ -73,7 +73,10 @@ export class RandomQuery {
       const pair = isIndex ? entryOf(stored, values, handle) : this.#row(values, handle);
       if (isDamaged && random.int(60) === 0) {
         const bytes = this.#pick(pair);
-        bytes[random.int(bytes.length)] = random.int(256);
+        const at = random.int(bytes.length);
+        // With ids that repeat or are out of order, the cell that is found depends on the row before.
+        const isId = bytes[0] === 128 && (at === 2 || at === 4 || (at >= 6 && at < 6 + stored.length));
+        if (!isId) bytes[at] = random.int(256);
       }
       return pair;
     });
@@ -139,7 +142,7 @@ export class RandomQuery {
   #row(values: readonly Value[], handle: number): Pair {
     const writer = new DatumWriter();
     writer.latin1("t\x80\0\0\0\0\0\0\x01_r");
-    writer.int(handle);
+    writer.int(this.#random.int(this.#rarity) === 0 ? -(2n ** 60n) : handle - 9);
     const key = writer.take();
     // A row may be older than its last column, or than the new format.
     const isOld = (): boolean => this.#random.int(2 * this.#rarity) === 0;
