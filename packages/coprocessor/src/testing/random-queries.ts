@@ -75,7 +75,8 @@ export class RandomQuery {
         const bytes = this.#pick(pair);
         const at = random.int(bytes.length);
         // With ids that repeat or are out of order, the cell that is found depends on the row before.
-        const isId = bytes[0] === 128 && (at === 2 || at === 4 || (at >= 6 && at < 6 + stored.length));
+        const isId =
+          bytes[0] === 128 && (at === 2 || at === 4 || (at >= 6 && at < 6 + stored.length));
         if (!isId) bytes[at] = random.int(256);
       }
       return pair;

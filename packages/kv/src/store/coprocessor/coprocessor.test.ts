@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { createSimulatedRandom } from "@sampan/env/simulated";
 import type { Draft } from "../../proto/codec.ts";
-import { Request, RequestType } from "../../proto/coprocessor.ts";
+import { Request, RequestType, Response } from "../../proto/coprocessor.ts";
 import { IsolationLevel, WriteConflictReason } from "../../proto/kvrpcpb.ts";
 import { depthMax } from "../../proto/message.ts";
 import * as tipb from "../../proto/tipb.ts";
@@ -148,6 +148,17 @@ test("a large query ends at its deadline, or when its client has gone", async (t
   const decoded = copied(Request, { ...request, ranges: [rangeOf(0, 300)] });
   const gone = await store.tikv.Coprocessor?.(decoded, { signal: AbortSignal.abort() });
   assert.match(gone?.regionError?.message ?? "", /cancelled/);
+});
+
+test("a small query over cached rows is answered without a promise", async (t) => {
+  const { context, query, store, write } = await openTableStore(t, { isStill: true });
+  await write(10n, rows(100));
+  const expected = textsOf(await query({}));
+  const request = { context: context(), tp: RequestType.dag, data: scanOf(false), startTs: 100n };
+  const decoded = copied(Request, { ...request, ranges: [rangeOf(0, 100)] });
+  const response = store.tikv.Coprocessor?.(decoded, { signal: new AbortController().signal });
+  assert.ok(response !== undefined && !(response instanceof Promise));
+  assert.deepEqual(textsOf(copied<Response>(Response, response)), expected);
 });
 
 test("each batched task is checked against its own region", async (t) => {

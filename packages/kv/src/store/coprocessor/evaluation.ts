@@ -3,9 +3,9 @@
 import { getHeapStatistics } from "node:v8";
 import { checkResponseSize, OverBudget, Pairs, pairsMax, SqlError } from "@sampan/coprocessor";
 import { type Env, errorMessage } from "@sampan/env";
+import { PageReader } from "../../engine/row-page.ts";
 import { RequestType } from "../../proto/coprocessor.ts";
 import { SelectResponse } from "../../proto/tipb.ts";
-import { BatchReader } from "./batch.ts";
 import {
   type Operation,
   type OperationHost,
@@ -120,7 +120,7 @@ export class Evaluation {
     const { countsRanges } = operation;
     this.#pairBytes += batch.length;
     pairs.reset(batch);
-    for (const reader = new BatchReader(batch); reader.next(); ) {
+    for (const reader = new PageReader(batch); reader.next(); ) {
       const { isEndOfRange } = reader;
       if (!isEndOfRange) pairs.add(reader.keyStart, reader.valueStart, reader.valueEnd);
       if (isEndOfRange ? !countsRanges : pairs.count < pairsMax) continue;

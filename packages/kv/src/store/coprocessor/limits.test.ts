@@ -3,10 +3,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { createSimulatedRandom } from "@sampan/env/simulated";
+import { PageWriter } from "../../engine/row-page.ts";
 import type { Draft } from "../../proto/codec.ts";
 import { RequestType } from "../../proto/coprocessor.ts";
 import { AnalyzeReq, DAGRequest, type Expr } from "../../proto/tipb.ts";
-import { BatchWriter } from "./batch.ts";
 import { Evaluation } from "./evaluation.ts";
 import { sizesOf } from "./sizes.ts";
 import { columns, openTableStore, rowKey, rowValue, textsOf } from "./testing/table-store.ts";
@@ -37,7 +37,7 @@ test("a small request ends as soon as one row is costly", () => {
   const text = { ...intOf(1), tp: 201, fieldType: { tp: 15, collate: -46 } };
   const outcomeOf = (data: Buffer, msPerLook = 0) => {
     let now = 0;
-    const batch = new BatchWriter();
+    const batch = new PageWriter();
     for (let handle = 0; handle < 20; handle++)
       batch.add(rowKey(handle), rowValue("x".repeat(100)));
     const clock = { monotonic: () => msPerLook * ++now } as never;
@@ -63,7 +63,7 @@ test("a small request ends as soon as one row is costly", () => {
 
 test("a top N stops at the response's limit while it emits its rows", () => {
   const text = { ...intOf(1), tp: 201, fieldType: { tp: 15, collate: -46 } };
-  const batch = new BatchWriter();
+  const batch = new PageWriter();
   for (let handle = 0; handle < 200; handle++) batch.add(rowKey(handle), rowValue("x".repeat(200)));
   const topN = { tp: 4, topN: { orderBy: [{ expr: text }], limit: 200n } };
   const data = DAGRequest.encode({
@@ -83,7 +83,7 @@ test("ANALYZE stops as soon as its samples exceed the response's limit", () => {
   const data = AnalyzeReq.encode({ tp: 5, colReq });
   const job = { tp: RequestType.analyze, data, pageRows: 0, size: sizesOf(MiB).large };
   const env = { clock: { monotonic: () => 0 } as never, random: createSimulatedRandom(1, "query") };
-  const batch = new BatchWriter();
+  const batch = new PageWriter();
   for (let handle = 0; handle < 10_000; handle++)
     batch.add(rowKey(handle), rowValue("x".repeat(200)));
   assert.equal(new Evaluation(env, job).push(batch.finish(), false)?.type, "exceeded");

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { createSimulatedRandom } from "@sampan/env/simulated";
+import { PageWriter } from "../../engine/row-page.ts";
 import type { Draft } from "../../proto/codec.ts";
 import { RequestType } from "../../proto/coprocessor.ts";
 import { DAGRequest, type Expr, SelectResponse } from "../../proto/tipb.ts";
-import { BatchWriter } from "./batch.ts";
 import { Evaluation } from "./evaluation.ts";
 import { PlanCache } from "./plan-cache.ts";
 import { sizesOf } from "./sizes.ts";
@@ -34,7 +34,7 @@ function start(plans: PlanCache | null, data: Buffer, nowMs = 0): Evaluation {
 }
 
 function batchOf(texts: readonly string[]): Buffer {
-  const batch = new BatchWriter();
+  const batch = new PageWriter();
   for (const [handle, each] of texts.entries()) batch.add(rowKey(handle), rowValue(each));
   return batch.finish();
 }

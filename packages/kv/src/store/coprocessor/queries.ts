@@ -1,25 +1,21 @@
 // Runs coprocessor requests so that they never stall the store or exhaust its memory. A request is first
-// evaluated at once, on this thread. If it exceeds the limits of its size (sizes.ts), it queues and starts
-// again at the next size, over the same snapshot (large-queries.ts).
+// evaluated at once, on this thread (small-queries.ts). If it exceeds the limits of its size (sizes.ts), it
+// queues and starts again at the next size, over the same snapshot (large-queries.ts).
 
 import type { Env } from "@sampan/env";
-import { Semaphore } from "@sampan/env/async";
+import type { Maybe } from "../../engine/engine.ts";
+import { andThen } from "../../engine/maybe.ts";
 import type { Draft } from "../../proto/codec.ts";
-import {
-  type ExecDetailsV2,
-  type KeyRange,
-  type Request,
-  RequestType,
-  type Response,
-} from "../../proto/coprocessor.ts";
+import type { ExecDetailsV2, KeyRange, Request, Response } from "../../proto/coprocessor.ts";
 import type { KeyRange as Range } from "../regions/region-guard.ts";
 import { lockInfo } from "../transactional/key-errors.ts";
-import { Evaluation, type Outcome } from "./evaluation.ts";
+import type { Outcome } from "./evaluation.ts";
 import { LargeQueries, type QueryOptions } from "./large-queries.ts";
-import { keyAfter, PairReader } from "./pair-reader.ts";
-import { busy, interruptionOf, type Query, type QuerySource, type Run } from "./run.ts";
-import { runningMax, type Sizes, sizesOf, smallInput, waitingMax } from "./sizes.ts";
+import { keyAfter } from "./pair-reader.ts";
+import type { QuerySource, Run } from "./run.ts";
+import { type Sizes, sizesOf } from "./sizes.ts";
 import { Slices } from "./slices.ts";
+import { SmallQueries } from "./small-queries.ts";
 
 export type { QueryOptions } from "./large-queries.ts";
 
@@ -43,18 +39,18 @@ export interface Answer {
 export class Queries {
   readonly #env: Env;
   readonly #sizes: Sizes;
-  readonly #small = new Semaphore(runningMax.small);
-  readonly #slices: Slices;
+  readonly #small: SmallQueries;
   readonly #large: LargeQueries;
 
   constructor(env: Env, options: QueryOptions) {
     this.#env = env;
     this.#sizes = sizesOf(options.responseBytesMax);
-    this.#slices = new Slices(env.clock);
-    this.#large = new LargeQueries(env, this.#slices, options);
+    const slices = new Slices(env.clock);
+    this.#small = new SmallQueries(env, slices);
+    this.#large = new LargeQueries(env, slices, options);
   }
 
-  async run(request: Request, source: QuerySource, signal: AbortSignal): Promise<Answer> {
+  run(request: Request, source: QuerySource, signal: AbortSignal): Maybe<Answer> {
     const { clock } = this.#env;
     const started = clock.monotonic();
     const { context, data, pagingSize, tp } = request;
@@ -62,50 +58,20 @@ export class Queries {
     const deadlineMs =
       started + (Number(context?.maxExecutionDurationMs ?? 0) || durationMsDefault);
     const query = { job, source, signal, deadlineMs };
-    let run = await this.#runSmall(query);
-    if (run === null || run.ending.type === "exceeded") run = await this.#large.run(query);
-    const { ending, isDescending } = run;
-    const stop = ending.type === "result" ? ending.stop : null;
-    return {
-      response: responseOf(request, run, clock.monotonic() - started),
-      scanned: () =>
-        stop === null ? source.ranges : upTo(source.ranges, stop.lastKey, isDescending),
+    const answerOf = (run: Run): Answer => {
+      const { ending, isDescending } = run;
+      const stop = ending.type === "result" ? ending.stop : null;
+      return {
+        response: responseOf(request, run, clock.monotonic() - started),
+        scanned: () =>
+          stop === null ? source.ranges : upTo(source.ranges, stop.lastKey, isDescending),
+      };
     };
-  }
-
-  /** Returns null if the request or its input is large. */
-  async #runSmall(query: Query): Promise<Run | null> {
-    const { job, source } = query;
-    // ANALYZE allocates its sketches and samples, however few rows there are.
-    if (job.data.length > smallInput.requestBytesMax || job.tp === RequestType.analyze) return null;
-    // TiDB enlarges its pages as it reads on, so a long page continues a long scan.
-    if (job.pageRows > smallInput.entriesMax) return null;
-    if (this.#small.waiting >= waitingMax) return busy("full");
-    await this.#small.acquire();
-    try {
-      while (this.#slices.isUsedUp) await this.#slices.pause();
-      const evaluation = new Evaluation(this.#env, job);
-      this.#slices.spend(evaluation.processMs);
-      const { isDescending } = evaluation;
-      if (evaluation.outcome !== null) return { ending: evaluation.outcome, isDescending };
-      const reader = new PairReader(source, { isDescending, isBackground: false });
-      for (let entries = 0, bytes = 0; ; ) {
-        const interrupted = interruptionOf(this.#env.clock, query);
-        if (interrupted !== null) return interrupted;
-        const batch = await reader.next();
-        entries += batch.entries;
-        bytes += batch.bytes.length;
-        if (entries > smallInput.entriesMax || bytes > smallInput.bytesMax) return null;
-        while (this.#slices.isUsedUp) await this.#slices.pause();
-        const started = this.#env.clock.monotonic();
-        const outcome = evaluation.push(batch.bytes, batch.follows === "end");
-        this.#slices.spend(this.#env.clock.monotonic() - started);
-        if (outcome !== null) return { ending: outcome, isDescending };
-        if (typeof batch.follows === "object") return { ending: batch.follows, isDescending };
-      }
-    } finally {
-      this.#small.release();
-    }
+    return andThen(this.#small.run(query), (run) =>
+      run === null || run.ending.type === "exceeded"
+        ? this.#large.run(query).then(answerOf)
+        : answerOf(run),
+    );
   }
 }
 
@@ -155,17 +121,24 @@ function pageRange(
     : { start: ranges[0]?.start, end: keyAfter(lastKey) };
 }
 
+function wholeOf(number: number): bigint {
+  return number < 1 ? 0n : BigInt(Math.floor(number));
+}
+
 /** TiDB shows these in EXPLAIN ANALYZE and in its slow log. */
 function detailsOf(
   result: Extract<Outcome, { type: "result" }>,
   totalMs: number,
 ): Draft<ExecDetailsV2> {
-  const processNs = BigInt(Math.round(result.processMs * 1e6));
-  const waitNs = BigInt(Math.round(Math.max(0, totalMs - result.processMs) * 1e6));
+  const { processMs } = result;
+  const waitMs = Math.max(0, totalMs - processMs);
   const pairs = BigInt(result.pairs);
   return {
-    timeDetail: { waitWallTimeMs: waitNs / 1_000_000n, processWallTimeMs: processNs / 1_000_000n },
-    timeDetailV2: { waitWallTimeNs: waitNs, processWallTimeNs: processNs },
+    timeDetail: { waitWallTimeMs: wholeOf(waitMs), processWallTimeMs: wholeOf(processMs) },
+    timeDetailV2: {
+      waitWallTimeNs: wholeOf(waitMs * 1e6),
+      processWallTimeNs: wholeOf(processMs * 1e6),
+    },
     scanDetailV2: {
       processedVersions: pairs,
       totalVersions: pairs,

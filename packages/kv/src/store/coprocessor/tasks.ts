@@ -13,14 +13,16 @@ import type { Call } from "../../rpc/handlers.ts";
 const tasksMax = 256;
 const responseBytesMax = 32 * 1024 * 1024;
 
-export async function runWithTasks(
-  request: Request,
-  call: Call,
-  run: (task: Request) => Maybe<Draft<Response>>,
-): Promise<Draft<Response>> {
+type RunTask = (task: Request) => Maybe<Draft<Response>>;
+
+export function runWithTasks(request: Request, call: Call, run: RunTask): Maybe<Draft<Response>> {
+  return request.tasks.length === 0 ? run(request) : runAll(request, call, run);
+}
+
+async function runAll(request: Request, call: Call, run: RunTask): Promise<Draft<Response>> {
   const response = await run(request);
   const { context, tasks } = request;
-  if (tasks.length === 0 || context === null) return response;
+  if (context === null) return response;
   const batchResponses: Draft<StoreBatchTaskResponse>[] = [];
   let bytes = response.data?.length ?? 0;
   let isBusy = response.regionError?.serverIsBusy != null;

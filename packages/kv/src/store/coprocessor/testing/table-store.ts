@@ -71,15 +71,18 @@ export interface TableStoreOptions extends Partial<StoreOptions> {
   readonly isOnDisk?: boolean;
   /** Each look at the clock takes 11 ms, so that any query of more than one batch is large. */
   readonly isSlow?: boolean;
+  /** The monotonic clock stands still, so that no query is large or pauses because of its time. */
+  readonly isStill?: boolean;
 }
 
 export async function openTableStore(t: TestContext, options: TableStoreOptions = {}) {
   let ticks = 0;
   const slowly = () => 11 * ++ticks;
   const real = createNodeEnv({ service: "test", log: { level: "error", format: "json" } });
+  const usually = options.isStill === true ? () => 0 : real.clock.monotonic;
   const env = {
     ...real,
-    clock: { ...real.clock, monotonic: options.isSlow === true ? slowly : real.clock.monotonic },
+    clock: { ...real.clock, monotonic: options.isSlow === true ? slowly : usually },
   };
   const directory =
     options.isOnDisk === true ? await mkdtemp(join(tmpdir(), "sampan-table-")) : null;
