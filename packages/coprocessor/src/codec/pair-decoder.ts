@@ -18,7 +18,7 @@ export interface PairDecoder {
   load(pair: PairView): void;
   /** Forgets the buffers of the pairs. */
   unload(): void;
-  /** Returns the pairs' cells, or null if they are no rows of a table. `load` accepts each row that it has. */
+  /** Returns the pairs' cells, or null for an index. `load` accepts each row that the result has. */
   loadAll(pairs: Pairs): CellRows | null;
   /** Returns where a table's row has a column: in the cell with an id, in its integer handle, or neither. */
   placeOf(index: number): number | "handle" | null;

@@ -24,7 +24,7 @@ export interface Stage {
   readonly keepsRows?: true;
   /** Present for a selection. */
   readonly conditions?: readonly Expression[];
-  /** Each execution opens the stage anew, so all that it remembers of rows belongs in the sink. */
+  /** Each execution opens the stage again, so all that it remembers of rows belongs in the sink. */
   open(next: Sink, decodeRest: () => void): Sink;
 }
 

@@ -38,7 +38,7 @@ export class PlanCache {
     return bytes.toString("latin1", start);
   }
 
-  /** Removes the plan, because it serves one request at a time. An equal request meanwhile compiles its own. */
+  /** Removes the plan, which serves one request at a time. An equal request meanwhile compiles its own. */
   take(key: string): Plan | null {
     const entry = this.#plans.peek(key);
     if (entry === undefined) return null;
