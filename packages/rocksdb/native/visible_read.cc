@@ -126,12 +126,12 @@ class LazyIterator {
   rocksdb_iterator_t* iterator_ = nullptr;
 };
 
-// Finds long values. Those of an ascending scan follow each other, and a step of an iterator costs a
+// Finds long values. Those of a scan follow each other, and a step of an iterator costs a
 // fraction of a lookup. A lookup decides whatever the iterator does not find, and reports errors.
 class LongValues {
  public:
-  explicit LongValues(const VisibleSource& source)
-      : source_(source), neighbours_(source, source.values, Reach::kAnyKeys) {}
+  LongValues(const VisibleSource& source, bool reverse)
+      : source_(source), reverse_(reverse), neighbours_(source, source.values, Reach::kAnyKeys) {}
   ~LongValues() {
     if (pinned_ != nullptr) rocksdb_pinnableslice_destroy(pinned_);
     if (options_ != nullptr) rocksdb_readoptions_destroy(options_);
@@ -152,10 +152,12 @@ class LongValues {
 
  private:
   bool MoveTo(const std::string& key) {
-    for (int passed = 0; run_ > 2 && passed <= kRowsPassedMax && neighbours_.IsValid(); passed++) {
+    // In a memtable, a step backwards costs as much as a seek.
+    for (int steps = reverse_ ? 1 : kRowsPassedMax; run_ > 2 && neighbours_.IsValid(); steps--) {
       const int order = TextOf(neighbours_.RowKey()).compare(key);
-      if (order >= 0) return order == 0;
-      neighbours_.Next();
+      if (order == 0 || (order < 0) == reverse_) return order == 0;
+      if (steps == 0) break;
+      reverse_ ? neighbours_.Prev() : neighbours_.Next();
     }
     rocksdb_readoptions_set_max_skippable_internal_keys(neighbours_.Options(), kValuesSkippedMax);
     neighbours_.Seek(key);
@@ -178,6 +180,7 @@ class LongValues {
   }
 
   const VisibleSource& source_;
+  const bool reverse_;
   LazyIterator neighbours_;
   rocksdb_readoptions_t* options_ = nullptr;
   rocksdb_pinnableslice_t* pinned_ = nullptr;
@@ -196,7 +199,7 @@ class VisibleReader {
         entries_max_(WordAt(request.data + 4)),
         versions_(std::string(request.data + 8, kTimestampBytes)),
         rows_(source, source.writes, Reach::kOneKey),
-        values_(source) {}
+        values_(source, (flags_ & kReverse) != 0) {}
 
   Filled Run() {
     size_t ranges_done = 0;
@@ -314,7 +317,6 @@ class VisibleReader {
       if (!rows_.IsValid() && !IsAtEnd()) return false;
 
       const size_t entries_before = entries_;
-      values_.Jump();
       if (!has_left && !is_newer) {
         if (!ReadKey(data_key)) return false;
       } else if (!version.empty()) {
@@ -335,11 +337,12 @@ class VisibleReader {
   }
 
   void Move(VisibleVersions::Step step) {
-    if (step == VisibleVersions::Step::kSeek) {
-      rows_.Seek(versions_.Target());
-    } else {
+    if (step != VisibleVersions::Step::kSeek) {
       rows_.Next();
+      // Until a compaction, the collected versions of a hot key are too many tombstones for one step.
+      if (rows_.IsValid() || !versions_.IsDecided() || rows_.Error().code != Code::kIncomplete) return;
     }
+    rows_.Seek(versions_.Target());
   }
 
   // Adds the row to the page if `step` says that the version `key` is one.

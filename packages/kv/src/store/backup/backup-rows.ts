@@ -17,7 +17,7 @@ import type { EngineIterator, EngineReader, EngineSnapshot } from "../../engine/
 import type { SstBuilder, SstFiles } from "../../engine/sst-files.ts";
 import { crc64 } from "../raw/crc64.ts";
 import type { KeyRange } from "../regions/region-guard.ts";
-import { malformed } from "../transactional/read-view.ts";
+import { malformed } from "../transactional/stored-rows.ts";
 
 export interface RowSource {
   readonly engine: EngineReader;

@@ -14,9 +14,9 @@ import {
 import type { Draft } from "../../proto/codec.ts";
 import type { RequestOf, ResponseOf } from "../commands.ts";
 import type { KeyRange } from "../regions/region-guard.ts";
-import { malformed } from "../transactional/read-view.ts";
 import { RecordReader } from "../transactional/record-reader.ts";
 import { walkRows } from "../transactional/row-walk.ts";
+import { malformed } from "../transactional/stored-rows.ts";
 import type { TxnScheduler } from "../transactional/txn-scheduler.ts";
 
 type Request = RequestOf<"flashbackToVersion">;

@@ -20,8 +20,8 @@ import type {
   KvPair,
 } from "../../proto/import-sstpb.ts";
 import { clipRange, type RegionGuard } from "../regions/region-guard.ts";
-import { malformed } from "../transactional/read-view.ts";
 import { walkRows } from "../transactional/row-walk.ts";
+import { malformed } from "../transactional/stored-rows.ts";
 
 export interface DuplicatesDeps {
   readonly engine: EngineReader;

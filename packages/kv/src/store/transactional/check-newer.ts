@@ -18,10 +18,10 @@ import {
   WriteConflictReason,
 } from "../../proto/kvrpcpb.ts";
 import type { EngineView } from "./engine-view.ts";
-import { malformed, walkLocks } from "./read-view.ts";
 import { readLock } from "./record-reader.ts";
 import { walkRows } from "./row-walk.ts";
 import { boundsOf, keysWithin, type ReadLocks } from "./snapshot-reader.ts";
+import { malformed, walkLocks } from "./stored-rows.ts";
 
 export function checksNewer(context: Context | null): boolean {
   return context?.isolationLevel === IsolationLevel.rcCheckTs;

@@ -28,10 +28,10 @@ import {
 import { lockTypes } from "./key-errors.ts";
 import { nextLocks } from "./lock-commands.ts";
 import type { KeyLock } from "./read-times.ts";
-import { malformed } from "./read-view.ts";
 import { readLock } from "./record-reader.ts";
 import { walkRows } from "./row-walk.ts";
 import { nameOf } from "./sorted-names.ts";
+import { malformed } from "./stored-rows.ts";
 import type { TxnScheduler } from "./txn-scheduler.ts";
 
 /** Limit per response. Versions are returned newest first, and older ones are omitted. */

@@ -23,7 +23,7 @@ import { deadlockError, keyError } from "./key-errors.ts";
 import { resolveRegionLocks } from "./lock-commands.ts";
 import type { Waiting } from "./lock-waits.ts";
 import type { KeyLock } from "./read-times.ts";
-import { rowValue } from "./read-view.ts";
+import { rowValue } from "./stored-rows.ts";
 import type { Decision, TxnCommand, TxnScheduler } from "./txn-scheduler.ts";
 
 /** The longest and the default wait. After it, the client checks the lock holder's status. */

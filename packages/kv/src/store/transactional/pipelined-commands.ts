@@ -8,8 +8,8 @@ import type { RequestOf } from "../commands.ts";
 import { tooLargeReason } from "../response-limits.ts";
 import { keyError } from "./key-errors.ts";
 import { checkExistence, mutationOf } from "./prewrite-decision.ts";
-import { rowValue } from "./read-view.ts";
 import { readLock } from "./record-reader.ts";
+import { rowValue } from "./stored-rows.ts";
 import type { Decision, TxnCommand } from "./txn-scheduler.ts";
 import { addsValue, checkKeySizes } from "./write-commands.ts";
 

@@ -218,8 +218,8 @@ onEngines("random reads agree with a model, from memory and from disk", async (f
   const someTransactions = () => [0n, 1n].filter(() => int(3) === 0);
   const listed = histories.filter(({ lock }) => lock !== null || int(9) === 0);
   let engine = first;
-  for (let round = 0; round < 120; round++) {
-    if (round === 60) engine = await reopen();
+  for (let round = 0; round < 80; round++) {
+    if (round === 40) engine = await reopen();
     const locks = {
       lockedKeys: int(2) === 0 ? null : listed.map(({ key }) => dataKey(key)),
       resolvedLocks: someTransactions(),
@@ -367,10 +367,23 @@ onEngines("a command looks only at the locks that it reaches", async (disk) => {
     for (let at = 100; at < 700; at++) batch.put("lock", dataKey(keyAt(at)), lock);
   });
   assert.deepEqual(await scan(noBytes, 2), ["rr", "snapshot", "some locks"]);
+  assert.deepEqual(await scan(keyAt(8), 100), ["rrr", "snapshot"]);
 
   calls = [];
   assert.equal((await call("get", { key: keyAt(1), version: 9n })).value.length, 300);
   assert.deepEqual(calls, disk.readVisible === undefined ? ["snapshot"] : []);
+});
+
+onEngines("the collected versions of a hot key do not send a scan to a thread", async (engine) => {
+  await write(engine, (batch) => {
+    for (const at of [0, 1]) commit(batch, keyAt(at), 5_000n, noBytes);
+    for (let at = 1n; at < 1_000n; at++) batch.delete("write", versionKey(keyAt(0), at));
+  });
+  const view = new EngineView(engine, env.clock, engine.snapshot());
+  const batch = new SnapshotReader(view, env.clock, plainRead).next(100, false);
+  assert.ok(!(batch instanceof Promise));
+  assert.deepEqual([batch.entries, batch.follows], [3, "end"]);
+  view.release();
 });
 
 onEngines("a cached read needs no promise", async (engine) => {

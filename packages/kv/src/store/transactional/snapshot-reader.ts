@@ -30,8 +30,8 @@ import type {
 import { andThen, runSteps, type Steps, wait } from "../../engine/maybe.ts";
 import { PageReader, PageWriter } from "../../engine/row-page.ts";
 import { claimPage, freeMemory } from "./page-memory.ts";
-import { malformed, missingValue, walkLocks } from "./read-view.ts";
 import { readLock } from "./record-reader.ts";
+import { malformed, missingValue, walkLocks } from "./stored-rows.ts";
 
 /** The reads of one snapshot. The methods are those of `Engine`. */
 export interface SnapshotView {

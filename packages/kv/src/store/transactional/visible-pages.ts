@@ -20,7 +20,7 @@ import type {
 } from "../../engine/engine.ts";
 import { runSteps, type Steps, wait } from "../../engine/maybe.ts";
 import { PageWriter, pageBytesOf } from "../../engine/row-page.ts";
-import { malformed, missingValue } from "./read-view.ts";
+import { malformed, missingValue } from "./stored-rows.ts";
 
 /** A page ends with the key at which it has examined this many records. That is about 3 ms of work. */
 const recordsPerPage = 1000;
