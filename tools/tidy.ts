@@ -16,6 +16,8 @@ const registryStorage =
 /** Code that also runs in the simulator, and so must get time and randomness from its Env. */
 export function runsSimulated(file: string): boolean {
   if (!isCode(file) || file.startsWith("packages/kv/src/engine/rocksdb")) return false;
+  // Only a store on RocksDB starts worker threads.
+  if (file === "packages/kv/src/store/coprocessor/worker.ts") return false;
   // The PostgreSQL store talks to a real server.
   if (file.startsWith("packages/kv/src/postgres/")) return false;
   return file.startsWith("packages/kv/") || registryStorage.test(file) || isCore(file);

@@ -219,8 +219,9 @@ napi_value ReadVisibleCached(napi_env env, napi_callback_info info) {
 class VisibleFilled : public Answer {
  public:
   // Read thread. The page grows if its first row needs that.
-  VisibleFilled(napi_deferred deferred, const VisibleSource& source, ByteView request, size_t bytes)
-      : deferred_(deferred) {
+  VisibleFilled(napi_deferred deferred, const VisibleSource& source, ByteView request, size_t bytes,
+                napi_ref memory)
+      : deferred_(deferred), memory_(memory) {
     for (; bytes > 0; bytes = filled_.needed) {
       page_.reset(new uint8_t[bytes]);
       filled_ = ReadVisible(source, request, {page_.get(), bytes, 0});
@@ -229,8 +230,19 @@ class VisibleFilled : public Answer {
 
   void Settle(napi_env env, const Answers& answers) override {
     napi_value page = nullptr;
+    void* data = nullptr;
+    size_t room = 0;
+    if (memory_ != nullptr) {
+      napi_get_reference_value(env, memory_, &page);
+      napi_delete_reference(env, memory_);
+      napi_get_buffer_info(env, page, &data, &room);
+    }
     Failure failure = filled_.failure;
-    if (!failure) failure = NewBuffer(env, reinterpret_cast<char*>(page_.get()), filled_.bytes, &page);
+    if (!failure && data != nullptr && filled_.bytes <= room) {
+      std::memcpy(data, page_.get(), filled_.bytes);
+    } else if (!failure) {
+      failure = NewBuffer(env, reinterpret_cast<char*>(page_.get()), filled_.bytes, &page);
+    }
     if (failure) {
       answers.Reject(env, deferred_, failure);
     } else {
@@ -240,11 +252,14 @@ class VisibleFilled : public Answer {
 
  private:
   const napi_deferred deferred_;
+  // The read thread does not write to it, because a borrower's memory may be gone by then.
+  const napi_ref memory_;
   std::unique_ptr<uint8_t[]> page_;
   Filled filled_;
 };
 
-// readVisible(…, pageBytes): Promise<Buffer>, the page. A null snapshot takes a new one.
+// readVisible(…, pageBytes, memory): Promise<Buffer>, the page. That is `memory`, unless it is null
+// or too small. A null snapshot takes a new one.
 napi_value ReadVisibleFull(napi_env env, napi_callback_info info) {
   Arguments arguments(env, info);
   VisibleCall call(&arguments);
@@ -253,12 +268,21 @@ napi_value ReadVisibleFull(napi_env env, napi_callback_info info) {
   if (const Failure closed = call.database->Usable()) return Throw(env, *call.database, closed);
   if (call.snapshot == nullptr) call.snapshot = std::make_shared<Snapshot>(call.database);
   std::string request(call.request.data, call.request.length);
-  return Promised(env, call.database,
-                  [call, request = std::move(request), bytes](napi_deferred deferred) {
-                    return std::make_unique<VisibleFilled>(deferred, call.Source(ReadTier::kFull),
-                                                           ByteView{request.data(), request.size()},
-                                                           bytes);
-                  });
+  napi_ref memory = nullptr;
+  if (!arguments.IsNull(7)) napi_create_reference(env, arguments.Value(7), 1, &memory);
+  const Promise promise(env);
+  const napi_deferred deferred = promise.deferred;
+  const Failure failure =
+      call.database->RunRead([call, request = std::move(request), bytes, memory, deferred] {
+        return std::make_unique<VisibleFilled>(deferred, call.Source(ReadTier::kFull),
+                                               ByteView{request.data(), request.size()}, bytes,
+                                               memory);
+      });
+  if (failure) {
+    if (memory != nullptr) napi_delete_reference(env, memory);
+    call.database->AnswersOut().Reject(env, deferred, failure);
+  }
+  return promise.value;
 }
 
 }  // namespace

@@ -52,6 +52,20 @@ test("a token that is made up, released or of a closed database is an error", ()
     borrowed.snapshot.release();
   }));
 
+test("a promised page lies in the borrower's memory only if it keeps that for the read", () =>
+  withDatabase(async (owner) => {
+    const shared = owner.snapshot();
+    const { database, snapshot } = await borrowSnapshot(shared.share());
+    const memory = Buffer.alloc(8192);
+    const how = { reverse: false, keysOnly: false, withCommitTs: false, isBackground: true };
+    const read = { ...how, readTs: 1n, ranges: [bytes("a"), bytes("b")], entriesMax: 9 };
+    for (const keepsMemory of [false, true]) {
+      const page = await database.readVisible({ ...read, keepsMemory }, snapshot, memory);
+      assert.deepEqual([page.rangesDone, page.bytes.buffer === memory.buffer], [2, keepsMemory]);
+    }
+    shared.release();
+  }));
+
 test("a thread borrows from several databases in turn", () =>
   withDatabase((first) =>
     withDatabase(async (second) => {

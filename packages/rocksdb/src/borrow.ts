@@ -6,21 +6,11 @@ import { type DatabaseHandle, loadNative } from "./native.ts";
 import { createRocksError } from "./options.ts";
 import { Snapshot } from "./snapshot.ts";
 
-type OwnerOnly =
-  | "approximateSize"
-  | "checkpoint"
-  | "close"
-  | "commits"
-  | "compact"
-  | "flush"
-  | "ingestSst"
-  | "isClosed"
-  | "property"
-  | "write"
-  | "writeSst";
-
 /** The reads of a database. They fail with `closed` once its owner has closed it. */
-export type BorrowedDatabase = Omit<Database, OwnerOnly>;
+export type BorrowedDatabase = Pick<
+  Database,
+  "families" | "first" | "get" | "getMany" | "iterate" | "readVisible" | "snapshot"
+>;
 
 export interface BorrowedSnapshot {
   readonly database: BorrowedDatabase;

@@ -224,7 +224,7 @@ export class Database {
   /**
    * Reads one page of the rows that are visible at a timestamp, from TiKV's column families `write`
    * and `default`. A page that is returned without a promise lies in `memory`. A promised one has its
-   * own buffer, which is larger than `memory` only if its single row is.
+   * own buffer, unless `keepsMemory` is set. It is larger than `memory` only if its single row is.
    */
   readVisible(
     read: VisibleRead,
@@ -242,8 +242,9 @@ export class Database {
       !read.isBackground &&
       native.readVisibleCached(this.#handle, at, writes, values, request, bytes, memory);
     if (isCached) return unpackPage(memory);
+    const kept = read.keepsMemory === true ? memory : null;
     return native
-      .readVisible(this.#handle, at, writes, values, request, bytes, memory.length)
+      .readVisible(this.#handle, at, writes, values, request, bytes, memory.length, kept)
       .then(unpackPage);
   }
 

@@ -78,7 +78,7 @@ export interface Native {
   releaseSnapshot(snapshot: SnapshotHandle): void;
 
   readVisibleCached(...args: [...VisibleCall, page: Buffer]): true | undefined;
-  readVisible(...args: [...VisibleCall, pageBytes: number]): Promise<Buffer>;
+  readVisible(...args: [...VisibleCall, pageBytes: number, memory: Buffer | null]): Promise<Buffer>;
 
   openCursor(
     ...args: [

@@ -152,6 +152,8 @@ export interface VisibleRead {
   readonly entriesMax: number;
   /** Reads even cached rows on another thread. */
   readonly isBackground: boolean;
+  /** The caller keeps `memory` for this read until it ends, so a promised page may lie there too. */
+  readonly keepsMemory?: boolean;
 }
 
 /** A page may end early, even without an entry, but it always has `rangesDone` or `passed`. */

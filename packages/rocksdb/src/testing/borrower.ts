@@ -17,6 +17,15 @@ function scan({ database, snapshot }: BorrowedSnapshot): Cursor {
 function startReads(borrowed: BorrowedSnapshot): void {
   for (let count = 0; count < 20; count++) void scan(borrowed).next();
   void borrowed.database.getMany("default", [Buffer.alloc(70_000)], borrowed.snapshot);
+  const how = {
+    reverse: false,
+    keysOnly: false,
+    withCommitTs: false,
+    isBackground: true,
+    keepsMemory: true,
+  };
+  const read = { ...how, readTs: 1n, ranges: [bytes("a")], entriesMax: 9 };
+  void borrowed.database.readVisible(read, borrowed.snapshot, Buffer.alloc(8192));
   tell("reading");
 }
 

@@ -73,7 +73,7 @@ export interface OpenStore {
   readonly drain: () => Promise<void>;
 }
 
-/** Each may use up to 512 MB. They start only when large coprocessor requests arrive. */
+/** They start only when large coprocessor requests arrive, and only as many as fit in the memory. */
 const queryThreadsMax = 8;
 
 export async function openStore(
@@ -85,7 +85,14 @@ export async function openStore(
   const { apiVersion, storeListen, storeAddress, drainTimeout } = config;
   const splitLimits = splitLimitsOf(parts);
   const queryThreads = Math.min(availableParallelism(), queryThreadsMax);
-  const options = { apiVersion, splitLimits, isDiskFull: parts.isDiskFull, queryThreads };
+  const { queryBytes } = parts.memory;
+  const options = {
+    apiVersion,
+    splitLimits,
+    isDiskFull: parts.isDiskFull,
+    queryThreads,
+    queryBytes,
+  };
   const { engines, links, receives } = enginesOf(env, parts);
   const directories = { allowed: config.backupDirectories, data: dirname(parts.directory) };
   const backups = {

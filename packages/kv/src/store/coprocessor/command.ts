@@ -1,7 +1,7 @@
 // The Coprocessor command, with which TiDB runs a part of a query next to the data. This file takes the
 // snapshot, by the rules of the other reads. The rest loads on first use:
 //
-//   queries.ts → pair-reader.ts → batches of pairs → evaluation.ts, here or in a thread (large-queries.ts)
+//   queries.ts → pair-reader.ts → pages of pairs → evaluation.ts, here or in a thread (large-queries.ts)
 
 import type { Env } from "@sampan/env";
 import { collectedMessage, type Key } from "../../core/index.ts";

@@ -91,7 +91,10 @@ export class Evaluation {
     return this.#operation?.isDescending ?? false;
   }
 
-  /** Returns the outcome, or null if more pairs are needed. `isLast` says that there are no more. */
+  /**
+   * Returns the outcome, or null if more pairs are needed. `isLast` says that there are no more. The caller
+   * may overwrite the batch afterwards.
+   */
   push(batch: Buffer, isLast: boolean): Outcome | null {
     const operation = this.#operation;
     if (operation === null || this.outcome !== null) return this.outcome;

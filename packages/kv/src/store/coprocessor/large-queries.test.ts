@@ -18,6 +18,7 @@ import {
   rowKey,
   rowValue,
   scanOf,
+  textsOf,
 } from "./testing/table-store.ts";
 import { QueryThreads } from "./threads.ts";
 
@@ -129,6 +130,14 @@ test("threads read and evaluate a large table", async (t) => {
     assert.deepEqual(produced, [BigInt(rowCount - 15), BigInt(counts.length)]);
     const onMainThread = await Promise.all(reads.mock.calls.map(({ result }) => result));
     assert.ok(sumOf(onMainThread.map((page) => page?.entries ?? 0)) < 4000);
+  });
+
+  await t.test("a scan returns the rows of all its pages, in either direction", async () => {
+    const texts = Array.from({ length: 6000 }, (_, at) => `text ${at % 7}`);
+    for (const desc of [false, true]) {
+      const response = await query({ data: scanOf(desc), ranges: [rangeOf(0, 6000)] });
+      assert.deepEqual(textsOf(response), desc ? texts.toReversed() : texts);
+    }
   });
 
   await t.test("an aggregation with many groups is not divided further", async (t) => {

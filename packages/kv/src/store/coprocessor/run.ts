@@ -5,6 +5,7 @@ import type { Clock } from "@sampan/env";
 import type { Maybe } from "../../engine/engine.ts";
 import { PageReader } from "../../engine/row-page.ts";
 import type { EngineView } from "../transactional/engine-view.ts";
+import type { SnapshotView } from "../transactional/snapshot-reader.ts";
 import type { Evaluation, Job, Outcome } from "./evaluation.ts";
 import { type Batch, type Blocked, keyAfter, PairReader, type PairSource } from "./pair-reader.ts";
 import type { Slices } from "./slices.ts";
@@ -62,7 +63,9 @@ export async function runInSlices(
   const { isDescending } = evaluation;
   if (evaluation.outcome !== null) return { ending: evaluation.outcome, isDescending };
   const { clock } = source;
-  const reader = new PairReader(source, { isDescending, isBackground });
+  const pages = [takePage(), takePage()];
+  const view = readingInto(pages, source.view);
+  const reader = new PairReader({ ...source, view }, { isDescending, isBackground });
   let ahead: Maybe<Batch> | null = null;
   try {
     for (let entries = 0; ; ) {
@@ -90,7 +93,30 @@ export async function runInSlices(
   } finally {
     // The caller releases the snapshot next.
     if (ahead instanceof Promise) await ahead.catch(() => undefined);
+    freePages.push(...pages);
   }
+}
+
+const pageBytes = 256 * 1024;
+/** It never has more than two for each run that this thread had at one time. */
+const freePages: Buffer[] = [];
+
+function takePage(): Buffer {
+  return freePages.pop() ?? Buffer.allocUnsafeSlow(pageBytes);
+}
+
+/**
+ * Reads into the pages in turn, so that one is filled while the other is evaluated. With a new buffer for
+ * each page, V8 would collect its whole heap several times a second.
+ */
+function readingInto(pages: readonly Buffer[], view: SnapshotView): SnapshotView {
+  let reads = 0;
+  return {
+    readVisible: (read) =>
+      view.readVisible({ ...read, keepsMemory: true }, pages[reads++ % pages.length] as Buffer),
+    get: (family, key) => view.get(family, key),
+    iterate: (family, options) => view.iterate(family, options),
+  };
 }
 
 /** A failure counts only if the query needs the batch. */

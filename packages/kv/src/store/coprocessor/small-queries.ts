@@ -32,6 +32,8 @@ export class SmallQueries {
     if (data.length > smallInput.requestBytesMax || tp === RequestType.analyze) return null;
     // TiDB enlarges its pages as it reads on, so a long page continues a long scan.
     if (pageRows > smallInput.entriesMax) return null;
+    // The end of each range counts as an entry, so the attempt would be thrown away.
+    if (query.source.ranges.length > smallInput.entriesMax) return null;
     const places = this.#places;
     if (!places.hasRoom()) {
       if (places.waiting >= waitingMax) return busy("full");

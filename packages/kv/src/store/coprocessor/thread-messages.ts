@@ -39,7 +39,7 @@ export interface PackedTask extends Omit<Task, "job" | "locks" | "ranges"> {
   readonly job: Omit<Job, "data">;
   readonly locks: Omit<Task["locks"], "lockedKeys">;
   /** The request, the start and end of each range, and the locked keys. */
-  readonly bytes: Uint8Array<ArrayBuffer>;
+  readonly bytes: Uint8Array;
   /** The length of each, or -1 for null. */
   readonly lengths: Int32Array;
   readonly rangeCount: number;

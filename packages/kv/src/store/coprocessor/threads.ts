@@ -113,10 +113,9 @@ class QueryThread {
     const id = ++this.#lastId;
     const { clock } = this.#env;
     this.#idleTimer?.cancel();
-    const packed = packTask(task);
-    this.#send({ type: "run", id, task: packed }, [packed.bytes.buffer]);
+    this.#send({ type: "run", id, task: packTask(task) });
     const cancel = (): void => {
-      this.#send({ type: "cancel", id }, []);
+      this.#send({ type: "cancel", id });
       this.endIfUnneeded();
     };
     signal.addEventListener("abort", cancel);
@@ -148,8 +147,8 @@ class QueryThread {
     }
   }
 
-  #send(request: ThreadRequest, moved: readonly ArrayBuffer[]): void {
-    this.#worker.postMessage(request, moved);
+  #send(request: ThreadRequest): void {
+    this.#worker.postMessage(request);
   }
 
   /** Fails the task that the thread was evaluating, or else its oldest. Clients retry the others. */

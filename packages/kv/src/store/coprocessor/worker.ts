@@ -77,14 +77,17 @@ function onBehalfOf<T>(id: number, evaluate: () => T): T {
   return result;
 }
 
+/** After its first transfer, V8 checks every access to a typed array, so small results are copied. */
+const transferBytesMin = 1024 * 1024;
+
 function respondWith(id: number, run: Run): void {
   const { ending } = run;
   if (ending.type === "result") {
-    // A view may share its memory with others, as small buffers do, and then cannot be moved.
-    const { buffer, length } = ending.data;
-    const isOwn = buffer.byteLength === length && length > Buffer.poolSize;
+    // A view may share its memory with others, all of which would be copied or transferred.
+    const isOwn = ending.data.buffer.byteLength === ending.data.length;
     const data = isOwn ? (ending.data as Uint8Array<ArrayBuffer>) : new Uint8Array(ending.data);
-    respond({ id, run: { ...run, ending: { ...ending, data } } }, [data.buffer]);
+    const moved = data.length < transferBytesMin ? [] : [data.buffer];
+    respond({ id, run: { ...run, ending: { ...ending, data } } }, moved);
   } else respond({ id, run }, []);
 }
 
