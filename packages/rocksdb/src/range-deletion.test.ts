@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import type { Change } from "./batch.ts";
 import type { Bounds, Database } from "./database.ts";
 import {
   bytes,
@@ -14,6 +15,7 @@ import {
   withDirectory,
   write,
 } from "./testing/world.ts";
+import type { ReadRange } from "./visible.ts";
 
 const range = (lower: string, upper: string): Bounds => ({
   lower: bytes(lower),
@@ -30,14 +32,20 @@ function rowsOf(database: Database, bounds: Bounds): Promise<string[]> {
   return rest(database.iterate("default", { ...bounds, reverse: false, snapshot: null }));
 }
 
-/** Checks that, once cached, a seek and a cursor find the key without a thread. */
+/**
+ * Checks that, once cached, a seek and a cursor find the key without a thread. A compaction may replace
+ * the cached file at any time, so it tries several times.
+ */
 async function assertReadAtOnce(database: Database, bounds: Bounds, key: string): Promise<void> {
-  await rowsOf(database, bounds);
-  assert.deepEqual(database.first("default", bounds, null), { key: bytes(key), value: bytes("1") });
-  const cursor = database.iterate("default", { ...bounds, reverse: false, snapshot: null });
-  assert.equal(cursor.next(), true);
-  assert.deepEqual(cursor.key, bytes(key));
-  cursor.close();
+  for (let attempt = 0; attempt < 20; attempt++) {
+    const cursor = database.iterate("default", { ...bounds, reverse: false, snapshot: null });
+    const reads = [database.first("default", bounds, null), cursor.next()];
+    assert.deepEqual(await Promise.all(reads), [{ key: bytes(key), value: bytes("1") }, true]);
+    assert.deepEqual(cursor.key, bytes(key));
+    cursor.close();
+    if (!reads.some((read) => read instanceof Promise)) return;
+  }
+  assert.fail(`every read of ${key} needed a thread`);
 }
 
 test("reads beside a deleted range need no thread, also after a restart", () =>
@@ -126,13 +134,38 @@ test("more deleted ranges than are tracked one by one all stay deleted", () =>
     }
   }));
 
+function version(key: string, family = 0): Change {
+  const stored = Buffer.from(`z${key}\0\0\0\0\0\0\0\xf8${"\xff".repeat(7)}\xfd`, "latin1");
+  return { type: "put", family, key: stored, value: bytes("P\x01v\x01v") };
+}
+
+test("a read of visible rows needs a thread only if it enters a deleted range", () =>
+  withDatabase(
+    async (database) => {
+      await write(database, ...[..."abcd"].map((key) => version(key, 2)));
+      await write(database, removeRange("zb", "zc", 2));
+      const read = (ranges: readonly ReadRange[], isBackground = false) => {
+        const flags = { reverse: false, keysOnly: true, withCommitTs: false, isBackground };
+        return database.readVisible(
+          { ...flags, readTs: 9n, ranges, entriesMax: 99 },
+          null,
+          Buffer.alloc(4096),
+        );
+      };
+      const beside = read([bytes("a"), { start: bytes("c"), end: null }]);
+      assert.ok(!(beside instanceof Promise));
+      // The end of each range is an entry too.
+      assert.equal(beside.entries, 3 + 2);
+      const across = await read([bytes("a"), bytes("b"), { start: bytes("a"), end: null }], true);
+      assert.equal(across.entries, 4 + 3);
+      assert.equal((await read([bytes("b")])).entries, 1);
+    },
+    { familyOptions: { write: { hasVersions: true } } },
+  ));
+
 test("an MVCC cursor that is aimed at a deleted range does not see its rows", () =>
   withDatabase(async (database) => {
     const readTs = Buffer.of(0, 0, 0, 0, 0, 0, 0, 9);
-    const version = (key: string) => {
-      const stored = Buffer.from(`z${key}\0\0\0\0\0\0\0\xf8${"\xff".repeat(7)}\xfd`, "latin1");
-      return { type: "put", family: 0, key: stored, value: bytes("P\x01v\x01v") } as const;
-    };
     await write(database, version("a"), version("b"), version("c"));
     await write(database, removeRange("zb", "zc"));
     const cursor = database.iterate("default", {

@@ -39,20 +39,25 @@ const callsNotModelled = [
   ...["link", "rmdir", "symlink", "symlinkat", "mknod", "mknodat", "io_uring_enter"],
 ];
 
-/** Writes numbered rows to both column families and prints each acknowledged number. */
-const writer = `
+/**
+ * Writes numbered rows to both column families. It syncs one in `syncEvery`, and then prints its number.
+ * Most of the others only reach the WAL's buffer.
+ */
+const writerOf = (syncEvery: number): string => `
   import { encodeBatch, open } from "@sampan/rocksdb";
   const [path, from, until] = process.argv.slice(1);
   const database = await open({
-    path, families: ${JSON.stringify(families)}, createIfMissing: true, writeBufferBytes: 65536,
+    path, families: ${JSON.stringify(families)}, createIfMissing: true,
+    writeBufferBytes: ${syncEvery > 1 ? 524288 : 65536}, bufferWal: ${syncEvery > 1},
   });
   const value = Buffer.alloc(1000, 7);
   for (let row = Number(from); row < Number(until); row += 1) {
     const key = Buffer.alloc(4);
     key.writeUInt32BE(row);
     const puts = [0, 1].map((family) => ({ type: "put", family, key, value }));
-    await database.write(encodeBatch(puts), { sync: true });
-    process.stdout.write(row + "\\n");
+    const sync = row % ${syncEvery} === 0;
+    await database.write(encodeBatch(puts), { sync });
+    if (sync) process.stdout.write(row + "\\n");
   }
   await database.close();
 `;
@@ -78,8 +83,7 @@ const blobWriter = `
   await unlink(path + "/../blobs/b");
 `;
 
-function writerArgs(paths: PowerLossPaths, from: number, until: number, more = ""): string[] {
-  const program = `${writer}${more}`;
+function writerArgs(paths: PowerLossPaths, from: number, until: number, program: string): string[] {
   const node = ["--input-type=module", "-e", program];
   return [...node, join(paths.root, "kv"), String(from), String(until)];
 }
@@ -99,13 +103,22 @@ async function withPaths(work: (paths: PowerLossPaths) => Promise<void>): Promis
 /** Returns the last row that was acknowledged before the kill, or `from - 1`. */
 async function writeUntilKilled(
   paths: PowerLossPaths,
-  how: { readonly from: number; readonly answers: number; readonly ignored: readonly string[] },
+  how: {
+    readonly from: number;
+    readonly answers: number;
+    readonly ignored: readonly string[];
+    readonly syncEvery: number;
+  },
 ): Promise<number> {
-  const child = launch(process.execPath, writerArgs(paths, how.from, 1e9), {
-    directory: root,
-    environment: powerLossEnvironment(paths, how.ignored),
-    stderr: "inherit",
-  });
+  const child = launch(
+    process.execPath,
+    writerArgs(paths, how.from, 1e9, writerOf(how.syncEvery)),
+    {
+      directory: root,
+      environment: powerLossEnvironment(paths, how.ignored),
+      stderr: "inherit",
+    },
+  );
   const newest = () => Number(child.output().split("\n").at(-2));
   await child
     .waitFor("the writes", () => newest() - how.from >= how.answers, { pollMs: 1 })
@@ -138,12 +151,13 @@ async function countRows(paths: PowerLossPaths): Promise<number> {
   return counts[0] ?? 0;
 }
 
-async function rounds(ignored: readonly string[]): Promise<void> {
+async function rounds(ignored: readonly string[], syncEvery = 1): Promise<void> {
   await withPaths(async (paths) => {
     let from = 0;
     for (let seed = 1; seed <= 6; seed += 1) {
       const random = createSimulatedRandom(seed, "rocksdb");
-      const newest = await writeUntilKilled(paths, { from, answers: random.int(300), ignored });
+      const answers = random.int(syncEvery > 1 ? 1000 : 300);
+      const newest = await writeUntilKilled(paths, { from, answers, ignored, syncEvery });
       restorePowerLoss(paths, seededChoice(random));
       const rows = await countRows(paths);
       assert.ok(
@@ -158,6 +172,10 @@ async function rounds(ignored: readonly string[]): Promise<void> {
 
 test("RocksDB loses no synced batch in a power failure, and no part of one", { skip }, () =>
   rounds([]),
+);
+
+test("with a buffered WAL, a prefix of the batches with every synced one is left", { skip }, () =>
+  rounds([], 70),
 );
 
 for (const ignored of ["*.log", "kv/", "./"]) {
@@ -179,7 +197,7 @@ test("the library sees the calls that strace sees", {
         ...["-f", "-qq", "-y", "-s", "0", "-o", trace, "-e", `trace=${calls}`],
         ...environment.flatMap(([name, value]) => ["-E", `${name}=${value}`]),
         process.execPath,
-        ...writerArgs(paths, 0, 400, blobWriter),
+        ...writerArgs(paths, 0, 400, writerOf(1) + blobWriter),
       ],
       { directory: root },
     );
