@@ -23,8 +23,6 @@ const program = join(root, "packages/cli/bin/sampan.cjs");
 const folder = await mkdtemp(join(tmpdir(), "sampan-restart-"));
 const content = randomBytes(300_000);
 const digest = `sha256:${createHash("sha256").update(content).digest("hex")}`;
-const [major = 0, minor = 0] = process.versions.node.split(".").map(Number);
-const sharesPorts = major > 22 || (major === 22 && minor >= 12);
 
 async function freeAddress(): Promise<string> {
   const server = createServer().listen(0, "127.0.0.1");
@@ -96,6 +94,16 @@ function keepPulling(context: TestContext, mirror: string): () => Promise<string
   };
 }
 
+/** Tries to listen on an agent's port as the same user. Node before 22.12 ignores `reusePort`. */
+async function bindBeside(mirror: string): Promise<string | null> {
+  const [host = "", port] = mirror.split(":");
+  const where = { host, port: Number(port), reusePort: true };
+  const server = createServer().listen(where);
+  const failure = await once(server, "listening").then(() => null, errorCode);
+  server.close();
+  return failure;
+}
+
 function logged(child: Child, pattern: RegExp, times = 1): Promise<unknown> {
   return child.waitFor(`${pattern}`, () => child.output().split(pattern).length > times);
 }
@@ -125,14 +133,20 @@ test("a second agent stands by, and takes over the data directory and the port",
   await logged(second, /standing by/);
   deepEqual(await readdir(join(folder, "second")), ["ready"]);
   for (let count = 0; count < 10; count++) equal(await pull(mirror), "ok");
+  equal(await bindBeside(mirror), "EADDRINUSE");
   const outcomes = keepPulling(context, mirror);
   await first.kill("SIGTERM");
   await logged(second, readyLine);
-  // The kernel may reset a connection that arrives while the old socket closes.
-  const seen = (await outcomes()).filter((outcome) => outcome !== "ECONNRESET");
-  deepEqual(sharesPorts ? seen : seen.filter((outcome) => outcome !== "ECONNREFUSED"), ["ok"]);
+  deepEqual(await outcomes(), ["ok"]);
+  equal(await bindBeside(mirror), "EADDRINUSE");
   equal(existsSync(join(folder, "second/active")), true);
   equal(existsSync(join(folder, "first/ready")), false);
+
+  // A socket that was passed is passed again, and stays open if its agent crashes.
+  const third = await start("third");
+  await logged(third, /standing by/);
+  await second.kill();
+  equal(await pull(mirror), "ok");
 });
 
 test("an agent with another data directory stands by until the port is free", async (context) => {

@@ -2,7 +2,6 @@
 
 import type { Server } from "node:http";
 import { isIP, type Server as NetServer } from "node:net";
-import { setImmediate as nextTurn } from "node:timers/promises";
 import { type Env, err, errorCode, errorMessage, ok, type Result } from "@sampan/env";
 import { Connections } from "@sampan/registry/http/connections";
 import { type Address, formatAddress } from "../config/config.ts";
@@ -14,16 +13,12 @@ export interface Listener {
   drain(timeoutMs: number): Promise<void>;
   /** True if a request is in flight, or a new connection has yet to send one. */
   isBusy(): boolean;
-  /** Resolves when no connection waits to be accepted. Closing the socket would reset those. */
-  acceptQueued(): Promise<void>;
 }
 
 export interface ListenOptions {
   readonly address: Address;
   /** The flag that sets the address, for error messages. */
   readonly flag: string;
-  /** Lets other processes of this user listen on the same port (SO_REUSEPORT). */
-  readonly reusePort?: boolean;
 }
 
 /**
@@ -44,8 +39,7 @@ export async function listen(
   const connections = new Connections(server);
   const failure = await new Promise<unknown>((resolve) => {
     server.once("error", resolve);
-    const where = { port, backlog, reusePort: options.reusePort === true };
-    server.listen({ ...where, ...(host === "" ? {} : { host }) }, () => {
+    server.listen({ port, backlog, ...(host === "" ? {} : { host }) }, () => {
       server.off("error", resolve);
       resolve(null);
     });
@@ -68,24 +62,7 @@ function controlsOf(env: Env, { server, connections }: Draining): Omit<Listener,
   return {
     drain: (timeoutMs) => drain(env, { server, connections }, timeoutMs),
     isBusy: () => connections.isBusy(),
-    acceptQueued: () => acceptQueued(server),
   };
-}
-
-/** Node accepts one connection in each turn of the event loop, so this waits for a turn without one. */
-async function acceptQueued(server: Server): Promise<void> {
-  let hasAccepted = true;
-  const note = (): void => {
-    hasAccepted = true;
-  };
-  server.on("connection", note);
-  // The current turn may already have polled the socket.
-  await nextTurn();
-  for (let turn = 0; hasAccepted && turn < backlog; turn++) {
-    hasAccepted = false;
-    await nextTurn();
-  }
-  server.off("connection", note);
 }
 
 /** How often a drain checks for idle connections, which keep-alive would hold for 75 s. */

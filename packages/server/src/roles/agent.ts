@@ -80,10 +80,7 @@ export async function runAgent(
   const { acceptsPreheat = true, config, version } = role;
   const closers = new Closers(env.log);
   const { drainTimeout, handover } = config;
-  const clientPorts = new ClientPorts(env, {
-    drainTimeoutMs: drainTimeout,
-    reusePort: handover !== null,
-  });
+  const clientPorts = new ClientPorts(env, { drainTimeoutMs: drainTimeout });
   const status = handover === null ? null : createStatusFiles(handover);
   try {
     closers.add("ports that were not served", () => clientPorts.close());
@@ -126,8 +123,8 @@ export async function runAgent(
     background.start("certificate renewal", (until) => member.run(addresses, until));
     const guarded = { pid: process.pid, ...watchdogDefaults };
     background.start("watchdog", (until) => runWatchdog(env, guarded, until));
-    const successors =
-      handover === null ? null : await openSuccessors(env, directory.path, closers);
+    const predecessor = { directory: directory.path, descriptors: () => clientPorts.descriptors() };
+    const successors = handover === null ? null : await openSuccessors(env, predecessor, closers);
     await status?.set("active", true);
     await status?.set("ready", true);
     life.state = "ready";
@@ -144,7 +141,6 @@ export async function runAgent(
     life.state = "stopping";
     env.log.info("stopping", { reason: errorMessage(signal.reason), drainMs: drainTimeout });
     if (clientPorts.hasPassedSocket || successors?.exist()) await clientPorts.serveUntilIdle();
-    await successors?.call();
     return ok(null);
   } catch (error) {
     return err(errorMessage(error));
@@ -175,14 +171,19 @@ async function awaitTurn(
   if (!isShared && taken === null) return ok(null);
   const rehearsed = await rehearse(env, role, joinPath(handover, "rehearsal"), signal);
   if (!rehearsed.ok) return rehearsed;
-  await createStatusFiles(handover).set("ready", true);
   const held = taken === null ? { data: directory } : { address: formatAddress(taken) };
-  env.log.info("standing by until the running agent stops", held);
-  const sharePorts = () => clientPorts.share(addressesOfClients);
+  const onReady = async (): Promise<void> => {
+    await createStatusFiles(handover).set("ready", true);
+    env.log.info("standing by until the running agent stops", held);
+  };
   const waiting = isShared
-    ? standBy(env, { directory, sharePorts }, signal)
-    : awaitPorts(env, { addresses, drainMs: drainTimeout }, signal);
-  await waiting.catch(() => undefined);
+    ? standBy(env, { directory, onReady }, signal).then((handles) =>
+        clientPorts.inherit(handles, addressesOfClients),
+      )
+    : onReady().then(() => awaitPorts(env, { addresses, drainMs: drainTimeout }, signal));
+  await waiting.catch((error: unknown) => {
+    if (!signal.aborted) throw error;
+  });
   return ok(null);
 }
 
@@ -235,7 +236,7 @@ async function rehearse(
     };
     const running = await openAgent(env, { ...parts, acceptsPreheat: false }, closers);
     const life = createLife({ stats: () => ({ hasFailed: false }) });
-    const clientPorts = new ClientPorts(env, { drainTimeoutMs: adminDrainMs, reusePort: false });
+    const clientPorts = new ClientPorts(env, { drainTimeoutMs: adminDrainMs });
     const ports = await openPorts(
       env,
       { life, role: { ...role, config }, running, clientPorts },

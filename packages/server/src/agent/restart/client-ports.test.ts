@@ -7,6 +7,7 @@ import { type TestContext, test } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { createNodeEnv } from "@sampan/env/node";
 import { ClientPorts, passedDescriptors } from "./client-ports.ts";
+import { handleOf } from "./pass-sockets.ts";
 
 const real = createNodeEnv({ service: "test", log: { level: "error", format: "json" } });
 
@@ -15,16 +16,15 @@ async function holding(context: TestContext) {
   const probe = createServer().listen(0, "127.0.0.1");
   await once(probe, "listening");
   const address = { host: "127.0.0.1", port: (probe.address() as AddressInfo).port };
-  await once(probe.close(), "close");
   const timers: (() => void)[] = [];
   const timer = (_ms: number, fire: () => void) => {
     timers.push(fire);
     return { cancel: () => undefined };
   };
   const env = { ...real, clock: { ...real.clock, timer } };
-  const ports = new ClientPorts(env, { drainTimeoutMs: 60_000, reusePort: true });
+  const ports = new ClientPorts(env, { drainTimeoutMs: 60_000 });
   context.after(() => ports.close());
-  await ports.share([address]);
+  await ports.inherit([handleOf(probe)], [address]);
   const ask = async (): Promise<Socket> => {
     const socket = connect(address);
     socket.write("GET / HTTP/1.0\r\n\r\n");

@@ -1,6 +1,6 @@
 // The ports that clients connect to: the mirror and the proxy. A runtime whose connection is refused
 // goes to the registry, which may be down. So a port may listen before the agent can serve, and
-// outlive it: systemd holds the socket, or the next agent shares the port (handover.ts).
+// outlive it: systemd holds the socket, or the next agent has been passed it (handover.ts).
 
 import { once } from "node:events";
 import type { Server } from "node:http";
@@ -14,6 +14,7 @@ import {
   listen,
   listenOn,
 } from "../../http/listener.ts";
+import { handleOf, type SocketHandle } from "./pass-sockets.ts";
 
 /** After this long, a starting agent closes its connections, so that runtimes use the registry. */
 const holdMs = 15_000;
@@ -25,8 +26,6 @@ const idleCheckMs = 20;
 
 export interface ClientPortsOptions {
   readonly drainTimeoutMs: number;
-  /** Sets SO_REUSEPORT. Node before 22.12 ignores it. */
-  readonly reusePort: boolean;
 }
 
 /** A socket that listens before its HTTP server exists. */
@@ -55,6 +54,7 @@ export class ClientPorts {
   readonly #options: ClientPortsOptions;
   readonly #early = new Set<EarlySocket>();
   readonly #listeners: Listener[] = [];
+  readonly #servers: Server[] = [];
   /** The addresses of passed sockets that the agent does not serve. */
   readonly #unwanted: Address[] = [];
   #hasPassedSocket = false;
@@ -104,30 +104,29 @@ export class ClientPorts {
     return ok(null);
   }
 
-  /** Listens beside the agent that has these ports, where possible. `serve` binds the others. */
-  async share(addresses: readonly Address[]): Promise<void> {
-    for (const address of addresses) {
-      if (this.#earlyFor(address) !== undefined) continue;
-      const { host, port } = address;
-      const where = { port, reusePort: true, ...(host === "" ? {} : { host }) };
-      await this.#listenEarly(where).catch((error: unknown) => {
-        const fields = { address: formatAddress(address), reason: errorMessage(error) };
-        this.#env.log.warn(
-          "cannot share the port; it is closed until this agent has started",
-          fields,
-        );
-      });
+  /** Takes the sockets of the previous agent that have a wanted address, and closes the others. */
+  async inherit(handles: readonly SocketHandle[], wanted: readonly Address[]): Promise<void> {
+    for (const handle of handles) {
+      const early = await this.#listenEarly(handle);
+      const isNeeded = (address: Address): boolean => this.#earlyFor(address) === early;
+      if (wanted.some(isNeeded)) continue;
+      this.#early.delete(early);
+      turnAway(early);
+      early.socket.close();
     }
+  }
+
+  /** Returns the descriptors of the sockets that are being served. */
+  descriptors(): readonly number[] {
+    return this.#servers.filter(({ listening }) => listening).map((server) => handleOf(server).fd);
   }
 
   /** Serves a port, and the connections that have waited for it. Returns its actual address. */
   async serve(server: Server, options: ListenOptions): Promise<Result<Address, string>> {
+    this.#servers.push(server);
     const early = this.#earlyFor(options.address);
     if (early === undefined) {
-      const listener = await listen(this.#env, server, {
-        ...options,
-        reusePort: this.#options.reusePort,
-      });
+      const listener = await listen(this.#env, server, options);
       if (!listener.ok) return err(this.#explainOverlap(options) ?? listener.error);
       this.#listeners.push(listener.value);
       return ok(listener.value.address);
@@ -167,11 +166,7 @@ export class ClientPorts {
       early.socket.close();
     }
     this.#early.clear();
-    const drain = async (listener: Listener): Promise<void> => {
-      if (this.#options.reusePort) await listener.acceptQueued();
-      await listener.drain(this.#drainMs);
-    };
-    await Promise.all(this.#listeners.splice(0).map(drain));
+    await Promise.all(this.#listeners.splice(0).map((listener) => listener.drain(this.#drainMs)));
   }
 
   /** Returns null unless systemd holds the same port on another address. */
@@ -190,9 +185,7 @@ export class ClientPorts {
     return [...this.#early].find(({ bound }) => serves(bound, address));
   }
 
-  async #listenEarly(
-    where: { readonly fd: number } | { readonly port: number },
-  ): Promise<EarlySocket> {
+  async #listenEarly(where: { readonly fd: number }): Promise<EarlySocket> {
     const socket = createServer({ allowHalfOpen: true, noDelay: true, pauseOnConnect: true });
     // For a descriptor, Node reads the backlog only from the second argument.
     await once(socket.listen(where, backlog), "listening");

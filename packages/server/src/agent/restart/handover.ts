@@ -2,33 +2,32 @@
 // The two meet on a Unix socket in the data directory, which also works between containers:
 //
 //   old agent                                new agent
-//   serves                                   connects, and stands by
+//   serves                             ◄───  connects
+//   sends its listening sockets        ───►  keeps them, accepts nothing, and stands by
 //   SIGTERM: serves until it is idle
-//   sends a byte                       ───►  shares the ports, and holds their connections
-//   closes its ports                   ◄───  sends a byte
-//   releases the data directory              opens it, and serves what it has held
+//   closes its ports                         new connections wait in the kernel's queue
+//   releases the data directory              opens it, and serves
 //
-// The kernel spreads connections over all sockets of a port, so the new agent binds no earlier. If
-// the old agent crashes or does not take part, the new one only waits for the directory. If the old
-// agent has another directory, the new one waits for the ports.
+// The sockets themselves are passed, so no other process can ever listen on their ports beside the
+// agent, as it could with SO_REUSEPORT. If the old agent does not take part, the new one only waits
+// for the directory. If the old agent has another directory, the new one waits for the ports.
 
 import { once } from "node:events";
-import { rm, writeFile } from "node:fs/promises";
+import { chmod, rm, writeFile } from "node:fs/promises";
 import { connect, createServer, type Socket } from "node:net";
 import { join } from "node:path";
 import { type Env, errorCode, errorMessage } from "@sampan/env";
 import type { Closers } from "../../closers.ts";
 import type { Address } from "../../config/config.ts";
 import { lockInKernel } from "../../data-directory/kernel-lock.ts";
+import { handleOf, receiveSockets, type SocketHandle, sendSockets } from "./pass-sockets.ts";
 
 const socketName = "handover.sock";
 /** The kernel's limit on the path of a Unix socket. Node would truncate a longer one. */
 const socketPathBytesMax = 103;
-/** How long the old agent waits for the new one to bind. */
-const answerMs = 2_000;
 const standbyPollMs = 500;
 const takeOverPollMs = 25;
-/** For this long after the old agent's call, the new one polls quickly. */
+/** For this long after the old agent has closed its ports, the new one polls quickly. */
 const takeOverMs = 10_000;
 const portsPollMs = 100;
 /** The time for the old agent to be told to stop. After that, the ports are another program's. */
@@ -81,99 +80,114 @@ export async function awaitPorts(
   }
 }
 
-/** Resolves when the directory is free. Throws if the signal aborts. */
-export async function standBy(
-  env: Env,
-  {
-    directory,
-    sharePorts,
-  }: { readonly directory: string; readonly sharePorts: () => Promise<void> },
-  signal: AbortSignal,
-): Promise<void> {
-  const path = socketIn(directory);
-  let hurryUntil = 0;
-  while (await isHeld(directory)) {
-    if (path !== null && (await awaitCall(path, sharePorts, signal))) {
-      hurryUntil = env.clock.monotonic() + takeOverMs;
-    }
-    await env.clock.sleep(
-      env.clock.monotonic() < hurryUntil ? takeOverPollMs : standbyPollMs,
-      signal,
-    );
-  }
+export interface Standby {
+  readonly directory: string;
+  /** Called once, when the old agent can stop without closing its ports, or does not take part. */
+  readonly onReady: () => Promise<void>;
 }
 
-/** Returns when the old agent has closed the connection, or false if there was none. */
-async function awaitCall(
-  path: string,
-  sharePorts: () => Promise<void>,
+/** Resolves with the old agent's sockets when the directory is free. Throws if the signal aborts. */
+export async function standBy(
+  env: Env,
+  { directory, onReady }: Standby,
   signal: AbortSignal,
-): Promise<boolean> {
-  signal.throwIfAborted();
-  const socket = connect(path);
-  const leave = (): void => void socket.destroy();
-  signal.addEventListener("abort", leave);
-  let isConnected = false;
-  let sharing: Promise<unknown> | null = null;
+): Promise<readonly SocketHandle[]> {
+  let handles: readonly SocketHandle[] = [];
+  const keep = (next: readonly SocketHandle[]): void => {
+    for (const handle of handles) handle.close();
+    handles = next;
+  };
+  let ready: Promise<void> | null = null;
+  let hurryUntil = 0;
+  try {
+    while (await isHeld(directory)) {
+      const socket = await connectTo(directory);
+      try {
+        if (socket !== null) {
+          const received = await receiveSockets(handleOf(socket).fd, signal);
+          signal.throwIfAborted();
+          if (received.length > 0) keep(received);
+          else env.log.warn("got no ports from the running agent; they close when it stops");
+        }
+        ready ??= onReady();
+        await ready;
+        if (socket !== null) {
+          await untilClosed(socket, signal);
+          hurryUntil = env.clock.monotonic() + takeOverMs;
+        }
+      } finally {
+        socket?.destroy();
+      }
+      const isSoon = env.clock.monotonic() < hurryUntil;
+      await env.clock.sleep(isSoon ? takeOverPollMs : standbyPollMs, signal);
+    }
+  } catch (error) {
+    keep([]);
+    throw error;
+  }
+  return handles;
+}
+
+/** Returns a connection from which nothing reads yet, or null if no agent listens. */
+async function connectTo(directory: string): Promise<Socket | null> {
+  const path = socketIn(directory);
+  if (path === null) return null;
+  const socket = connect(path).pause();
   socket.on("error", () => undefined);
-  socket.once("connect", () => {
-    isConnected = true;
-  });
-  socket.once("data", () => {
-    sharing = sharePorts().then(() => socket.end("."));
-  });
-  await new Promise((resolve) => socket.once("close", resolve));
-  signal.removeEventListener("abort", leave);
-  await sharing;
-  return isConnected;
+  return await once(socket, "connect").then(
+    () => socket,
+    () => null,
+  );
+}
+
+async function untilClosed(socket: Socket, signal: AbortSignal): Promise<void> {
+  // An old agent that is killed resets the connection.
+  await once(socket.resume(), "close", { signal }).catch(() => signal.throwIfAborted());
 }
 
 export interface Successors {
   /** True if another agent stands by. */
   exist(): boolean;
-  /** Resolves when they listen on the ports, or have had `answerMs` to do so. */
-  call(): Promise<void>;
 }
 
-/** The caller holds the directory. If the socket cannot be opened, logs that and has no successors. */
+export interface Predecessor {
+  /** The data directory, which the caller holds. */
+  readonly directory: string;
+  /** Returns the listening sockets to pass on. */
+  readonly descriptors: () => readonly number[];
+}
+
+/** If the socket cannot be opened, logs that and has no successors. */
 export async function openSuccessors(
   env: Env,
-  directory: string,
+  { descriptors, directory }: Predecessor,
   closers: Closers,
 ): Promise<Successors> {
   const waiting = new Set<Socket>();
-  const server = createServer((socket) => {
+  const server = createServer({ pauseOnConnect: true }, (socket) => {
     waiting.add(socket);
     socket.on("error", () => undefined);
     socket.once("close", () => waiting.delete(socket));
-    socket.resume();
+    void sendSockets(handleOf(socket).fd, descriptors()).then((isSent) => {
+      if (!isSent) env.log.warn("cannot pass the ports to the next agent");
+      socket.resume();
+    });
   });
-  const dismiss = (): void => {
-    for (const socket of waiting) socket.destroy();
-  };
   closers.add("handover socket", async () => {
     server.close();
-    dismiss();
+    for (const socket of waiting) socket.destroy();
   });
   try {
     const path = socketIn(directory);
     if (path === null) throw new Error("the path of the data directory is too long for a socket");
     await rm(path, { force: true });
     await once(server.listen(path), "listening");
+    await chmod(path, 0o600);
   } catch (error) {
+    server.close();
     env.log.warn("cannot hand over the ports to the next agent", { reason: errorMessage(error) });
   }
-  return {
-    exist: () => waiting.size > 0,
-    async call() {
-      server.close();
-      const timer = env.clock.timer(answerMs, dismiss);
-      const answered = (socket: Socket) =>
-        new Promise((resolve) => socket.once("close", resolve).write("."));
-      await Promise.all([...waiting].map(answered));
-      timer.cancel();
-    },
-  };
+  return { exist: () => waiting.size > 0 };
 }
 
 function socketIn(directory: string): string | null {
