@@ -267,8 +267,10 @@ kv:
     # Priority class of the pods.
     priorityClassName: ""
   store:
-    # Number of stores. Remove stores from the cluster before lowering it.
+    # Number of pods. Remove their stores from the cluster before lowering it.
     replicas: 3
+    # Stores in each pod, to use more cores. They share its volume and resources. Remove stores from the cluster before lowering it.
+    perPod: 1
     # Label each store with its zone and node. This needs a Role that lists the namespace's EndpointSlices.
     zoneLabels: true
     persistence:
@@ -390,7 +392,7 @@ p2p:
     maxUnavailable: 10%
     # Start each new pod beside the old one, so that the mirror's port stays open. A node needs room for both.
     surge: true
-    # The agent's uid. Choose one that nothing else on the nodes uses, because its processes can share the mirror's port.
+    # The agent's uid. Set it back before a rollback to 0.3.0, whose chart cannot take over another user's files.
     runAsUser: 65532
     # More settings by their names in the configuration reference, such as `uploadLimit`.
     settings: {}

@@ -154,6 +154,7 @@ export const slowTests = [
 /** Only a soak run has time for these. */
 export const soakTests = [
   "test/e2e/agent-restart.test.ts",
+  "test/e2e/kv-hosts.test.ts",
   "test/e2e/kv-recovery.test.ts",
   "packages/sim/src/kept-seeds.test.ts",
   "packages/sim/src/kv-cluster/without.test.ts",

@@ -13,6 +13,10 @@ spec:
   endpoints:
     - port: metrics
       interval: {{ quote $metrics.serviceMonitor.interval }}
+    {{- range $i := until (include "sampan.kv.furtherStores" (list . "store") | int) }}
+    - port: metrics-{{ add $i 2 }}
+      interval: {{ quote $metrics.serviceMonitor.interval }}
+    {{- end }}
 {{- end }}
 {{- if $metrics.prometheusRule.enabled }}
 ---

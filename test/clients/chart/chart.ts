@@ -131,6 +131,22 @@ async function prepare({ folder, atEnd }: Bench): Promise<readonly Check[]> {
       },
     },
     {
+      name: "gives each store of a pod its ports, and scrapes them all",
+      run: async () => {
+        const values = "kv.enabled=true,metrics.serviceMonitor.enabled=true,kv.store.perPod=";
+        const manifests = await render("sampan", `--set=${values}3`);
+        assert.deepEqual(await problemsOf(manifests), []);
+        const stores = manifests.filter(({ metadata }) => metadata.name === "sampan-store");
+        const ports = [20160, 20180, 20161, 20181, 20162, 20182];
+        assert.deepEqual(fieldsNamed("containerPort", stores), ports);
+        assert.match(JSON.stringify(stores), /"SAMPAN_STORES","value":"3"/);
+        const monitor = manifests.find(({ kind }) => kind === "ServiceMonitor");
+        assert.deepEqual(fieldsNamed("port", monitor), ["metrics", "metrics-2", "metrics-3"]);
+        const reused = JSON.stringify(await render("sampan", `--set=${values}null`));
+        assert.doesNotMatch(reused, /SAMPAN_STORES|metrics-2/);
+      },
+    },
+    {
       name: "grows PD to five members only from three that are ready",
       run: async () => {
         const five = [...withLookups, "--set=kv.enabled=true,kv.pd.replicas=5"];

@@ -26,6 +26,7 @@ export const refusals: readonly (readonly [values: string, says: RegExp])[] = [
   ["store.type=kv", /set kv.enabled/],
   ["kv.enabled=true,kv.store.replicas=2", /less than kv.regionReplicas/],
   ["kv.enabled=true,kv.pd.settings.tlsCa=", /kv.pd.settings.tlsCa is set by the chart/],
+  ["kv.enabled=true,kv.store.settings.stores=2", /kv.store.settings.stores is set by the chart/],
   ["store.type=external", /set store.external.url/],
   ["store.external.url=tikv://pd:2379", /set store.type to external/],
   [`${external},store.external.clientSecret=s`, /set store.external.caSecret/],

@@ -56,6 +56,7 @@ const constraints: Readonly<Record<string, Schema>> = {
   "blobs.s3.accessKey": text,
   "blobs.s3.secretKey": text,
   "kv.pd.replicas": { enum: [1, 3, 5] },
+  "kv.store.perPod": { minimum: 1, maximum: 16 },
   "kv.regionReplicas": { minimum: 1, maximum: 15 },
   "p2p.agent.runAsUser": { minimum: 1 },
   "p2p.agent.maxUnavailable": { type: ["string", "integer"] },
@@ -121,7 +122,8 @@ function isRequired(value: Value): boolean {
   // An upgrade from 0.2.0 with --reuse-values lacks this group.
   if (value.path.startsWith("configuration")) return false;
   // One from 0.3.0 lacks these values.
-  if (["p2p.agent.surge", "p2p.agent.runAsUser"].includes(value.path)) return false;
+  if (["kv.store.perPod", "p2p.agent.surge", "p2p.agent.runAsUser"].includes(value.path))
+    return false;
   return value.members.length > 0 || (typeof value.default !== "object" && value.default !== "");
 }
 

@@ -23,6 +23,11 @@
 {{- end }}
 {{- end }}
 
+{{/* (list $ COMPONENT): how many further stores a pod runs. With --reuse-values, `perPod` may be missing. */}}
+{{- define "sampan.kv.furtherStores" -}}
+{{ sub (get (get (first .).Values.kv (last .)) "perPod" | default 1 | int) 1 }}
+{{- end }}
+
 {{/* (list $ COMPONENT): the headless Service and the disruption budget of `pd` or `store`. */}}
 {{- define "sampan.kv.serviceAndBudget" -}}
 apiVersion: v1
@@ -39,6 +44,10 @@ spec:
   ports:
     - {name: grpc, port: {{ eq (last .) "pd" | ternary 2379 20160 }}, targetPort: grpc}
     - {name: metrics, port: 20180, targetPort: metrics}
+    {{- range $i := until (include "sampan.kv.furtherStores" . | int) }}
+    - {name: grpc-{{ add $i 2 }}, port: {{ add $i 20161 }}, targetPort: grpc-{{ add $i 2 }}}
+    - {name: metrics-{{ add $i 2 }}, port: {{ add $i 20181 }}, targetPort: metrics-{{ add $i 2 }}}
+    {{- end }}
 {{- if gt (int (get (first .).Values.kv (last .)).replicas) 1 }}
 ---
 apiVersion: policy/v1
@@ -106,7 +115,7 @@ insecureListen is for the metrics port; with TLS, the gRPC port still requires a
 {{- if $.Values.kv.tls.enabled }}
   {{- $settings = merge $settings (dict "tlsCa" "/etc/sampan/kv-tls/ca.crt" "tlsCertificate" "/etc/sampan/kv-tls/tls.crt" "tlsKey" "/etc/sampan/kv-tls/tls.key") }}
 {{- end }}
-{{- range $name := concat (keys $settings) (list "name" "join" "pdAddress" "storeAddress") }}
+{{- range $name := concat (keys $settings) (list "name" "join" "pdAddress" "storeAddress" "stores") }}
   {{- if and (hasKey $part.settings $name) (ne $name "logLevel") }}
     {{- fail (printf "kv.%s.settings.%s is set by the chart: remove it" $component $name) }}
   {{- end }}
@@ -119,7 +128,11 @@ env:
 ports:
   - {name: grpc, containerPort: {{ eq $component "pd" | ternary 2379 20160 }}}
   - {name: metrics, containerPort: 20180}
-# A store opens its ports only after PD has responded.
+  {{- range $i := until (include "sampan.kv.furtherStores" (list $ $component) | int) }}
+  - {name: grpc-{{ add $i 2 }}, containerPort: {{ add $i 20161 }}}
+  - {name: metrics-{{ add $i 2 }}, containerPort: {{ add $i 20181 }}}
+  {{- end }}
+# A store opens its ports only after PD has responded. The first store's checks cover the others.
 startupProbe:
   httpGet: {path: /healthz, port: metrics}
   periodSeconds: 2

@@ -2,7 +2,7 @@
 {{- $store := list . "store" }}
 {{- $name := include "sampan.name" $store }}
 {{- if lt (int .Values.kv.store.replicas) (int .Values.kv.regionReplicas) }}
-  {{- fail "kv.store.replicas is less than kv.regionReplicas: add stores, or lower kv.regionReplicas" }}
+  {{- fail "kv.store.replicas is less than kv.regionReplicas: add pods, or lower kv.regionReplicas" }}
 {{- end }}
 {{- include "sampan.kv.serviceAndBudget" $store }}
 ---
@@ -31,6 +31,9 @@
             - --config=/tmp/labels.yaml
             {{- end }}
           {{- $settings := dict "storeListen" ":20160" "statusListen" ":20180" "pd" (include "sampan.kv.endpoints" .) }}
+          {{- if ne (include "sampan.kv.furtherStores" $store) "0" }}
+          {{- $_ := set $settings "stores" (int .Values.kv.store.perPod) }}
+          {{- end }}
           {{- include "sampan.kv.container" (append $store $settings) | nindent 10 }}
       volumes:
         {{- include "sampan.kv.volumes" . | nindent 8 }}

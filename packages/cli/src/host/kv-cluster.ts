@@ -170,6 +170,8 @@ function storeProcesses(
         address,
         "--status-listen",
         "off",
+        // The next port is another node's, whatever SAMPAN_STORES says.
+        "--stores=1",
       ];
       const name = `store at ${address}`;
       return new ClusterProcess(terminal, directory, {

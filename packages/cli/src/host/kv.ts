@@ -73,7 +73,7 @@ export function addKv(program: Command, terminal: Terminal): void {
 const examples = `
 Examples:
   sampan kv up
-  sampan kv up --data /srv/kv
+  sampan kv up --data /srv/kv --stores 4
   sampan kv up --insecure-listen \\
     --pd-listen 10.0.0.5:2379 --store-listen 10.0.0.5:20160`;
 

@@ -11,7 +11,10 @@ const otherHeading = "Other options:";
 
 /** A name is in the first group that lists it or has a pattern that matches it. */
 const groups: readonly (readonly [heading: string, names: readonly (Name | RegExp)[]])[] = [
-  [commonHeading, ["data", "listen", "externalUrl", "adminPasswordFile", "pd", "replicas", /^tls/]],
+  [
+    commonHeading,
+    ["data", "listen", "externalUrl", "adminPasswordFile", "pd", "replicas", "stores", /^tls/],
+  ],
   [
     "Network:",
     [

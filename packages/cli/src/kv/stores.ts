@@ -9,6 +9,7 @@ import { printJson, printTable } from "../output.ts";
 import type { Terminal } from "../terminal.ts";
 import type { ClusterOptions } from "./cluster.ts";
 import { printPendingFeatures, readFeatures } from "./features.ts";
+import type { ListedStore } from "./hosts.ts";
 import { addPdOptions, callPd, type PdRequest, required } from "./pd-api.ts";
 import { printSites, readSites } from "./sites.ts";
 import { printUsage, readUsage, type UsageStatus } from "./store-usage.ts";
@@ -78,11 +79,7 @@ function addEviction(cluster: Command, terminal: Terminal): void {
 
 interface StoresResponse {
   readonly stores: readonly {
-    readonly store: {
-      readonly id: number;
-      readonly address: string;
-      readonly state_name: string;
-    };
+    readonly store: ListedStore;
     readonly status: UsageStatus & {
       readonly leader_count?: number;
       readonly region_count?: number;
@@ -122,8 +119,13 @@ async function status(terminal: Terminal, options: ClusterOptions): Promise<void
   const withoutMajority = await regionsWithoutMajority(terminal, options, { stores });
   const features = await readFeatures(terminal, options);
   const usage = await readUsage(terminal, options, stores);
-  if (options.json === true)
-    return printJson(terminal, { stores: found, usage, drivers, sites, features, withoutMajority });
+  const { hostsOf, printHosts } = await import("./hosts.ts");
+  const listed = stores.map(({ store }) => store);
+  const hosts = hostsOf(listed);
+  if (options.json === true) {
+    const parts = { usage, drivers, sites, hosts, features, withoutMajority };
+    return printJson(terminal, { stores: found, ...parts });
+  }
   const rows = found.map(({ address, evicted, id, leads, regions, ...store }) => {
     return [
       `${id}`,
@@ -140,6 +142,8 @@ async function status(terminal: Terminal, options: ClusterOptions): Promise<void
   });
   printTable(terminal, ["DRIVER", "ADDRESS", "STATE", "LEADS"], driverRows);
   printUsage(terminal, usage);
+  if (hosts.length < listed.length)
+    printHosts(terminal, listed, await readReplicas(terminal, options));
   printSites(terminal, sites);
   if (stores.length > 0) printPendingFeatures(terminal, features);
   else terminal.out("\nno store has joined; if PD has lost its data, run `sampan kv recover`\n");
@@ -252,20 +256,18 @@ export async function storeIds(
 async function remove(terminal: Terminal, store: string, options: ClusterOptions): Promise<void> {
   const path = `store/${idOf(store)}`;
   await callStoreApi(terminal, options, { method: "DELETE", path, store });
-  const { "max-replicas": replicas } = await read<ReplicationResponse>(
-    terminal,
-    options,
-    "config/replicate",
-  );
+  const replicas = await readReplicas(terminal, options);
   const { stores } = await read<StoresResponse>(terminal, options, "stores");
-  const others = stores.filter(({ store: { state_name } }) => state_name === "Up").length;
-  const missing = replicas - others;
+  const { hostsNeeded, hostsOf } = await import("./hosts.ts");
+  const listed = stores.map((each) => each.store);
+  const missing = hostsNeeded(listed, idOf(store), replicas);
+  const needed = hostsOf(listed).length < listed.length ? "hosts" : "stores";
   report(
     terminal,
     options,
-    { store: idOf(store), storesNeeded: Math.max(0, missing) },
+    { store: idOf(store), storesNeeded: missing },
     missing > 0
-      ? `store ${store} cannot be removed yet: each region needs ${replicas} stores, so ` +
+      ? `store ${store} cannot be removed yet: each region needs ${replicas} ${needed}, so ` +
           `start ${missing} more. To undo: sampan kv cluster keep ${store}\n`
       : `removing store ${store}: its regions are moving to other stores (see sampan kv ` +
           "cluster status)\n",
@@ -277,6 +279,10 @@ async function remove(terminal: Terminal, store: string, options: ClusterOptions
 
 interface ReplicationResponse {
   readonly "max-replicas": number;
+}
+
+async function readReplicas(terminal: Terminal, options: ClusterOptions): Promise<number> {
+  return (await read<ReplicationResponse>(terminal, options, "config/replicate"))["max-replicas"];
 }
 
 async function read<Page>(

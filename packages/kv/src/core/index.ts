@@ -103,6 +103,13 @@ export { type Modify, type MvccFamily, putCommitted, putValue } from "./modify.t
 export type { Key, Mutation } from "./mutation.ts";
 export type { CommittedWrite, MvccReader } from "./mvcc-reader.ts";
 export { type DiskSpace, diskSpaceOf } from "./placement/disk-space.ts";
+export {
+  type AreSiblings,
+  firstStoreLabel,
+  hostCount,
+  hostOf,
+  siblingsIn,
+} from "./placement/hosts.ts";
 export { type HotPlan, type LoadedRegion, planHotRegions } from "./placement/hot-regions.ts";
 export { bestLayout, type LabeledStore } from "./placement/layout.ts";
 export {

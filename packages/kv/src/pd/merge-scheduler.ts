@@ -5,6 +5,7 @@
 import { type Env, errorMessage, IoError } from "@sampan/env";
 import { runPeriodically } from "@sampan/env/async";
 import {
+  type AreSiblings,
   canMerge,
   decodeRegionKey,
   hotDegreeOf,
@@ -38,6 +39,7 @@ export interface MergeDeps {
   readonly isEnabled: () => boolean;
   /** Returns whether the store responds and stays in the cluster. */
   readonly isUsable: (store: StoreId) => boolean;
+  readonly areSiblings: AreSiblings;
   /** Returns whether the region needs no repair. */
   readonly isSettled: (region: Region) => boolean;
   readonly rules: Pick<Rules, "mayMerge">;
@@ -246,7 +248,9 @@ export class MergeScheduler {
     if (merge.sent?.state === state && atMs - merge.sent.atMs < resendMs) return;
     merge.sent = { state, atMs };
     const commands = this.#deps.commands.get(leader);
-    const step = canMerge(region, target) ? "merge" : nextAlignment(source, target);
+    const step = canMerge(region, target)
+      ? "merge"
+      : nextAlignment(source, target, this.#deps.areSiblings);
     let sent: Promise<void> | undefined;
     if (step === "merge") sent = commands?.merge?.(region, target);
     else if (step?.type === "add") {

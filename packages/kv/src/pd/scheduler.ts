@@ -7,6 +7,7 @@ import {
   type DiskSpace,
   defaultLocationLabels,
   diskSpaceOf,
+  hostOf,
   hotDegreeOf,
   isJoint,
   type LabeledStore,
@@ -422,6 +423,7 @@ export class Scheduler {
         space,
         leaderWeight,
         regionWeight,
+        host: hostOf(id, store.labels),
         place: defaultLocationLabels.flatMap((name) => labels.get(name) ?? []),
         labels,
       };

@@ -86,6 +86,7 @@ export async function openScheduling(
     regions,
     commands,
     isEnabled: () => features.isEnabled("merge") && !isRecovering(),
+    areSiblings: (one, other) => stores.areSiblings(one, other),
     isUsable: (id) =>
       isStandalone() || (scheduler.silenceMs(id) < silentMs && !stores.isLeaving(id)),
     isSettled: (region) =>

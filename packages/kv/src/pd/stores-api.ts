@@ -159,9 +159,11 @@ function stateOf(deps: StoresApiDeps, store: StoreMessage): string {
   return store.state === metapb.StoreState.offline ? "Offline" : livenessOf(deps, store);
 }
 
-/** With one replica, heartbeats are not required and the store is always "Up". */
-function livenessOf({ replicas, scheduler, settings }: StoresApiDeps, store: StoreMessage): string {
-  const silence = replicas === 1 ? 0 : scheduler.silenceMs(Number(store.id));
+/** A single store with one replica needs no heartbeats, and is always "Up". */
+function livenessOf(deps: StoresApiDeps, store: StoreMessage): string {
+  const { replicas, scheduler, settings, stores } = deps;
+  const isAlone = replicas === 1 && stores.all().length === 1;
+  const silence = isAlone ? 0 : scheduler.silenceMs(Number(store.id));
   if (silence >= settings.get("max-store-down-time")) return "Down";
   return silence >= silentMs ? "Disconnected" : "Up";
 }

@@ -1,7 +1,7 @@
 // PD's records of the cluster's stores: their addresses, labels and states.
 
 import { Mutex } from "@sampan/env/async";
-import type { StoreId } from "../core/index.ts";
+import { hostOf, type StoreId } from "../core/index.ts";
 import type { Engine } from "../engine/engine.ts";
 import { createWriteBatch } from "../engine/write-batch.ts";
 import { bestSlowScore } from "../multiraft/slow-score.ts";
@@ -64,6 +64,12 @@ export class Stores {
 
   byId(id: bigint): StoreMessage | null {
     return this.#byId.get(id) ?? null;
+  }
+
+  /** Returns whether two stores are on one host; see core/placement/hosts.ts. */
+  areSiblings(one: StoreId, other: StoreId): boolean {
+    const host = (id: StoreId) => hostOf(id, this.byId(BigInt(id))?.labels);
+    return one !== other && host(one) === host(other);
   }
 
   /** Records the disk usage from a heartbeat. A store that does not measure it sends 0. */

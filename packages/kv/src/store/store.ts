@@ -55,7 +55,7 @@ import { TxnScheduler } from "./transactional/txn-scheduler.ts";
 import { writeBytesMaxDefault } from "./write-limits.ts";
 
 export type { ApiVersion, SplitLimits } from "../core/index.ts";
-export { supportedFeatures } from "../core/index.ts";
+export { firstStoreLabel, supportedFeatures } from "../core/index.ts";
 export { type LogLimits, logLimitsDefault } from "../multiraft/long-logs.ts";
 export type { Envelope } from "../multiraft/message-form.ts";
 export { isSlowScore } from "../multiraft/slow-score.ts";
@@ -66,7 +66,7 @@ export type { ClusterPlacement, PlacementDriver } from "./placement.ts";
 export { initReplicatedStore } from "./regions/region-backend.ts";
 export { connectPlacement, type RemotePlacement } from "./remote-placement.ts";
 export type { WaitRequest } from "./replicas/cluster-waits.ts";
-export { readClusterOfStore, readRegions } from "./store-records.ts";
+export { readClusterOfStore, readRegions, readStoreRecord } from "./store-records.ts";
 
 /** The caller remains responsible for closing the engine. */
 export type StoreDeps = StandaloneDeps | ReplicatedStoreDeps;

@@ -1,7 +1,7 @@
 // Resolves and validates the configuration of a key-value store or PD member.
 
 import { err, ok, type Result } from "@sampan/env";
-import { formatAddress, isLoopback } from "./config.ts";
+import { type Address, formatAddress, isLoopback } from "./config.ts";
 import { type KvConfig, kvSettings } from "./kv-settings.ts";
 import type { Layer } from "./layer.ts";
 import { flagOf } from "./table.ts";
@@ -14,6 +14,8 @@ export interface ResolvedKvConfig {
   /** Lines for the log. */
   readonly warnings: readonly string[];
 }
+
+const portMax = 65_535;
 
 /** `layers` are in order of rising precedence. The error has one line for each problem. */
 export function resolveKvConfig(
@@ -29,7 +31,7 @@ export function resolveKvConfig(
     const all = `${origins.get("initialCluster")}: ${members.join(", ")}`;
     return err([`${flagOf("name")} ${config.name}: is not one of the members in ${all}`]);
   }
-  const unusable = advertisedProblem(config, origins);
+  const unusable = advertisedProblem(config, origins) ?? portsProblem(config, origins);
   if (unusable !== null) return err([unusable]);
   for (const name of ["statusListen", "pdStatusListen"] as const) {
     const status = config[name];
@@ -65,6 +67,28 @@ function advertisedProblem(config: KvConfig, origins: Origins): string | null {
   const listed = formatAddress(entry.address);
   if (listed === formatAddress(config.pdAddress)) return null;
   return `${origins.get("pdAddress")}: differs from ${listed} in ${flagOf("initialCluster")}; omit it`;
+}
+
+/** Each further store of a host takes the next port after each of the first store's. */
+function portsProblem(config: KvConfig, origins: Origins): string | null {
+  const { pd, pdListen, statusListen, storeAddress, storeListen, stores } = config;
+  if (stores === 1) return null;
+  const needs = `${origins.get("stores")}: ${stores} stores need as many consecutive ports`;
+  const status = statusListen === "auto" ? null : statusListen;
+  for (const [name, first, others] of [
+    ["storeListen", storeListen, { statusListen: status, pdListen: pd === null ? pdListen : null }],
+    ["statusListen", status, { storeListen, pdListen: pd === null ? pdListen : null }],
+    ["storeAddress", storeAddress, {}],
+  ] as const) {
+    if (first === null || first.port === 0) continue;
+    const from = `${needs} from ${flagOf(name)} ${formatAddress(first)}`;
+    if (first.port + stores - 1 > portMax) return `${from}; choose a lower port`;
+    for (const [other, taken] of Object.entries<Address | null>(others)) {
+      if (taken === null || taken.port <= first.port || taken.port >= first.port + stores) continue;
+      return `${from}, but ${flagOf(other)} has ${taken.port}; move one of them`;
+    }
+  }
+  return null;
 }
 
 function openPorts(config: KvConfig): string[] {

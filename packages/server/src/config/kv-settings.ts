@@ -34,6 +34,14 @@ export const kvSettings = {
       "several for fault tolerance. The PD's `replicas` setting determines how many stores hold " +
       "each region.",
   }),
+  stores: setting(count({ min: 1, max: 16 }), {
+    default: "1",
+    description:
+      "Number of stores on this host, each a process that can use one more core for writes. The " +
+      "further ones use the ports after those of the first, and directories inside its own. " +
+      "They share the memory and the disk, and hold at most one replica of a region together. " +
+      "Remove a store from the cluster before you lower the number.",
+  }),
   name: setting(plainName, {
     default: "pd",
     description: "Name of this PD member. It must be unique in the cluster and cannot change.",

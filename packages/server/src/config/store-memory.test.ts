@@ -34,3 +34,9 @@ test("the parts of a store's memory grow with it, and leave room for the rest", 
 test("a given size of the block cache holds, whatever the limit", () => {
   equal(planStoreMemory(GiB, { cacheSize: 3 * GiB }).blockCacheBytes, 3 * GiB);
 });
+
+test("the stores of a host divide its memory and a given block cache", () => {
+  equal(storeMemoryBytes({ memoryLimit: null, stores: 4 }, 8 * GiB), 2 * GiB);
+  equal(storeMemoryBytes({ memoryLimit: 4 * GiB, stores: 4 }, 8 * GiB), GiB);
+  equal(planStoreMemory(GiB, { cacheSize: GiB, stores: 4 }).blockCacheBytes, 256 * MiB);
+});

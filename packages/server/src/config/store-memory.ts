@@ -21,24 +21,27 @@ export interface StoreMemoryPlan extends Pick<MemoryPlan, "heapGrowthPercent" | 
   readonly queryBytes: number;
 }
 
-/** Returns the bytes that a store may use. Without a limit, it leaves half of the machine to others. */
+/** The settings are for the whole host, whose stores get equal shares. */
+type OfHost<Name extends keyof KvConfig> = Pick<KvConfig, Name> & Partial<Pick<KvConfig, "stores">>;
+
+/** Returns the bytes that a store may use. Without a limit, half of the machine is left to others. */
 export function storeMemoryBytes(
-  { memoryLimit }: Pick<KvConfig, "memoryLimit">,
+  { memoryLimit, stores = 1 }: OfHost<"memoryLimit">,
   containerBytes: number | null = readMemoryLimit(),
 ): number {
-  if (memoryLimit === null) return containerBytes ?? Math.floor(totalmem() / 2);
-  return Math.min(memoryLimit, containerBytes ?? memoryLimit);
+  const wantedBytes = memoryLimit ?? containerBytes ?? totalmem() / 2;
+  return Math.floor(Math.min(wantedBytes, containerBytes ?? wantedBytes) / stores);
 }
 
 export function planStoreMemory(
   bytes: number,
-  config: Pick<KvConfig, "cacheSize">,
+  { cacheSize, stores = 1 }: OfHost<"cacheSize">,
 ): StoreMemoryPlan {
   const share = (divisor: number, min: number, max: number) =>
     clamp(Math.floor(bytes / divisor), min, max);
   const cacheBytes = Math.floor(Math.max(bytes / 8, cacheShare * (bytes - fixedBytes), 16 * MiB));
   return {
-    blockCacheBytes: config.cacheSize ?? cacheBytes,
+    blockCacheBytes: cacheSize === null ? cacheBytes : Math.floor(cacheSize / stores),
     // A start after a crash replays this much.
     memtableBytes: share(16, 16 * MiB, 256 * MiB),
     raftBytes: share(16, 64 * MiB, 256 * MiB),

@@ -128,6 +128,7 @@ export function unusedByPd(config: KvConfig): string[] {
   const storeOnly = unused(
     [
       "pd",
+      "stores",
       "storeListen",
       "storeAddress",
       "statusListen",

@@ -8,6 +8,7 @@
 //     LOCK          {"pid":…,"started":…,"boot":"…","host":"…"} of the process that holds it
 //     kv/           RocksDB (which has its own LOCK file, held through the kernel)
 //     raft/         RocksDB with the Raft logs of a replicated store or a PD member
+//     stores/N/     the data directory of a host's further store, from 2 (kv/host)
 //     kv-node/      the key-value data directory that kv/ was moved to (roles/kv-adoption.ts)
 //     blobs/        blob contents
 //     BLOBS         the S3 location, if the blobs are not in blobs/ (storage/blob-store.ts)

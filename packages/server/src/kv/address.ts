@@ -6,9 +6,12 @@ import { type Address, formatAddress } from "../config/config.ts";
 import { explainListen, type ListenOptions } from "../http/listener.ts";
 
 /** Returns the address to advertise. A listener on all interfaces uses `ownHost`. */
-export function reachable({ host }: Address, port: number, ownHost = hostname()): string {
-  const everywhere = ["", "0.0.0.0", "::"].includes(host);
-  return formatAddress({ host: everywhere ? ownHost : host, port });
+export function reachable(listener: Address, port: number, ownHost?: string): string {
+  return formatAddress({ host: advertisedHost(listener, ownHost), port });
+}
+
+export function advertisedHost({ host }: Address, ownHost = hostname()): string {
+  return ["", "0.0.0.0", "::"].includes(host) ? ownHost : host;
 }
 
 /** Returns a handler that rethrows a listen error with the flag that changes the address. */

@@ -7,14 +7,18 @@ import type { Closers } from "../closers.ts";
 /** For the leader transfers and the engines. Kubernetes kills a pod after 30 s. */
 const closeMsMax = 20_000;
 
+export function closeLimitMs(drainMs: number): number {
+  // A process has up to two gRPC ports.
+  return closeMsMax + 2 * drainMs;
+}
+
 /** Returns a message for the operator if the node is still open at the time limit, otherwise null. */
 export function closeNode(
   { clock }: Pick<Env, "clock">,
   closers: Pick<Closers, "close">,
   drainMs: number,
 ): Promise<string | null> {
-  // A process has up to two gRPC ports.
-  const limitMs = closeMsMax + 2 * drainMs;
+  const limitMs = closeLimitMs(drainMs);
   const seconds = Math.round(limitMs / 1_000);
   const late = `could not close the data within ${seconds} s: check the disk; no acknowledged write is lost`;
   return new Promise((resolve, reject) => {

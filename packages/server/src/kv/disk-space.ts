@@ -9,12 +9,19 @@ import { sleepUnlessAborted } from "@sampan/env/async";
 export interface DiskSpaceMonitor {
   /** The result of the latest check. */
   isFull(): boolean;
-  /** The filesystem's size and free space in bytes. Undefined before the first check. */
+  /** This store's share of the filesystem's size and free space. Undefined before the first check. */
   usage():
     | { readonly capacity: bigint; readonly available: bigint; readonly isFull: boolean }
     | undefined;
   /** Polls until the signal is aborted. */
   run(signal: AbortSignal): Promise<void>;
+}
+
+export interface DiskSpaceOptions {
+  readonly directory: string;
+  readonly reserveBytes: number;
+  /** The number of stores that share the disk. Their reports add up to it. */
+  readonly stores?: number;
 }
 
 /** Checks are more frequent near the reserve, so that fast writers cannot use it up between two. */
@@ -32,7 +39,7 @@ export async function readSpareBytes(directory: string): Promise<number> {
 
 export function createDiskSpaceMonitor(
   env: Env,
-  { directory, reserveBytes }: { readonly directory: string; readonly reserveBytes: number },
+  { directory, reserveBytes, stores = 1 }: DiskSpaceOptions,
 ): DiskSpaceMonitor {
   let isFull = false;
   let pollMs = pollMsMax;
@@ -42,8 +49,9 @@ export function createDiskSpaceMonitor(
     const disk = await statfs(directory);
     const free = disk.bavail * disk.bsize;
     const reserve = Math.min(reserveBytes, disk.blocks * disk.bsize * reserveOfDiskMax);
-    const capacity = BigInt(disk.blocks * disk.bsize);
-    usage = { capacity, available: BigInt(free), isFull: free < reserve };
+    const share = (bytes: number) => BigInt(bytes) / BigInt(stores);
+    const capacity = share(disk.blocks * disk.bsize);
+    usage = { capacity, available: share(free), isFull: free < reserve };
     const untilFullMs = free < reserve ? pollMsMax : (free - reserve) / writtenBytesPerMsMax;
     pollMs = Math.max(pollMsMin, Math.min(pollMsMax, untilFullMs));
     if (free < reserve !== isFull) {

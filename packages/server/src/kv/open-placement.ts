@@ -30,6 +30,8 @@ export interface PdDeps {
   readonly identity: KvIdentity | null;
   /** The replica placement rules. Absent for a single store. */
   readonly placement?: PlacementDriverOptions["placement"];
+  /** Whether other stores may join. */
+  readonly isCluster?: boolean;
 }
 
 export interface OpenPlacement {
@@ -40,12 +42,11 @@ export interface OpenPlacement {
 
 export async function openPlacement(
   env: Env,
-  { config, engine, identity, placement = {} }: PdDeps,
+  { config, engine, identity, isCluster: persistFeatures = false, placement = {} }: PdDeps,
   closers: Closers,
 ): Promise<OpenPlacement> {
   // Filled before the first request is served, because port 0 is resolved only by listening.
   const clientUrls: string[] = [];
-  const persistFeatures = (placement.replicas ?? 1) > 1;
   const pd = await createPlacementDriver(env, { engine, clientUrls, persistFeatures, placement });
   closers.add("placement driver", () => pd.close());
   const { PD, Keyspace, Cluster, KV, Lease, Watch, Maintenance, MetaStorage, Health } = pd.handlers;

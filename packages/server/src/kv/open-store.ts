@@ -34,6 +34,7 @@ import type { StoreMemoryPlan } from "../config/store-memory.ts";
 import { listen } from "../http/listener.ts";
 import { naming, reachable } from "./address.ts";
 import { openBackupStorage } from "./backup-storage.ts";
+import type { HostPlace } from "./host/host-config.ts";
 import type { KvIdentity } from "./identity.ts";
 import { createSlowScoreGauge } from "./slow-score-gauge.ts";
 
@@ -58,6 +59,7 @@ export interface OpenStoreDeps {
   /** The directory of the engine. */
   readonly directory: string;
   readonly memory: StoreMemoryPlan;
+  readonly host: HostPlace;
 }
 
 export interface OpenStore {
@@ -84,7 +86,7 @@ export async function openStore(
   const { config, identity } = parts;
   const { apiVersion, storeListen, storeAddress, drainTimeout } = config;
   const splitLimits = splitLimitsOf(parts);
-  const queryThreads = Math.min(availableParallelism(), queryThreadsMax);
+  const queryThreads = Math.min(Math.ceil(availableParallelism() / config.stores), queryThreadsMax);
   const { queryBytes } = parts.memory;
   const options = {
     apiVersion,
@@ -94,9 +96,9 @@ export async function openStore(
     queryBytes,
   };
   const { engines, links, receives } = enginesOf(env, parts);
-  const directories = { allowed: config.backupDirectories, data: dirname(parts.directory) };
+  const directories = { allowed: config.backupDirectories, data: parts.host.path };
   const backups = {
-    sstFiles: await openSstFiles(join(directories.data, "sst-scratch")),
+    sstFiles: await openSstFiles(join(dirname(parts.directory), "sst-scratch")),
     openStorage: (backend: brpb.StorageBackend | null) =>
       openBackupStorage(env, backend, directories),
   };
@@ -201,7 +203,8 @@ async function openStatusPort(
   const { statusListen, storeListen } = parts.config;
   const isAuto = statusListen === "auto";
   if (statusListen === null || (isAuto && !isLoopback(storeListen.host))) return null;
-  const address = isAuto ? { host: storeListen.host, port: defaultStatusPort } : statusListen;
+  const port = defaultStatusPort + parts.host.number - 1;
+  const address = isAuto ? { host: storeListen.host, port } : statusListen;
   const server = statusServer(env, parts, address);
   const opened = await listen(env, server, { address, flag: "--status-listen" });
   if (opened.ok) {

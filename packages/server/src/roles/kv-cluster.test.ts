@@ -51,6 +51,7 @@ async function startNode(path: string, flags: Readonly<Record<string, string>>):
 
 interface RegionsPage {
   readonly regions: readonly {
+    readonly id: number;
     readonly leader: { readonly store_id?: number };
     readonly peers: readonly { readonly role_name: string }[];
   }[];
@@ -102,6 +103,27 @@ test("kv: a node takes two others in, and what it had survives the loss of one",
   } finally {
     await client?.close().catch(() => undefined);
     while (nodes.length > 0) await nodes.pop()?.stop();
+    await rm(root, { recursive: true });
+  }
+});
+
+test("kv: a second store on the host runs as a child, and is not abandoned with a replica", async () => {
+  const root = await mkdtemp(join(tmpdir(), "sampan-kv-"));
+  const node = await startNode(root, { stores: "2" });
+  try {
+    const api = async (path: string, init: RequestInit = {}) =>
+      JSON.parse(await (await fetch(`http://${node.ready.pd}/pd/api/v1/${path}`, init)).text());
+    const { stores } = await api("labels/stores?name=first-store");
+    const { address, id } = stores[0].store;
+    assert.equal(node.ready.store.split(",")[1], address);
+    const [region] = await untilVoters(node.ready.pd, 1);
+    const move = { name: "transfer-region", region_id: region?.id, to_store_ids: [id] };
+    await api("operators", { method: "POST", body: JSON.stringify(move) });
+    while ((await api("regions")).regions[0].leader.store_id !== id) await env.clock.sleep(50);
+    await node.stop();
+    await assert.rejects(startNode(root, {}), RegExp(`would abandon store ${id}, which holds 1 `));
+  } finally {
+    await node.stop();
     await rm(root, { recursive: true });
   }
 });

@@ -4,7 +4,7 @@
 //                       └────→ store ─→ store port
 //
 // In a cluster, the stores replicate each region. Each then has a second RocksDB for its Raft logs
-// and a connection to every other store.
+// and a connection to every other store. With `--stores`, further stores run as children (kv/host).
 
 import { setMaxListeners } from "node:events";
 import { availableParallelism } from "node:os";
@@ -12,6 +12,7 @@ import { join } from "node:path";
 import { err, errorCode, errorMessage, IoError, ok, type Result } from "@sampan/env";
 import { runPeriodically } from "@sampan/env/async";
 import type { NodeEnv } from "@sampan/env/node";
+import { parseAddress } from "@sampan/env/parse";
 import type { Engine } from "@sampan/kv/engine";
 import { openRocksEngine } from "@sampan/kv/engine/rocksdb";
 import { readClusterId } from "@sampan/kv/pd";
@@ -21,12 +22,14 @@ import {
   isSlowScore,
   type PlacementDriver,
   readClusterOfStore,
+  readStoreRecord,
   runRecoveryAgent,
   type Store,
   supportedFeatures,
 } from "@sampan/kv/store";
+import type { Health } from "../admin/health.ts";
 import { Closers } from "../closers.ts";
-import { formatAddress } from "../config/config.ts";
+import { type Address, formatAddress } from "../config/config.ts";
 import type { KvConfig } from "../config/kv-config.ts";
 import { clamp } from "../config/memory.ts";
 import { planStoreMemory, storeMemoryBytes } from "../config/store-memory.ts";
@@ -35,6 +38,9 @@ import { type DataDirectoryOptions, openDataDirectory } from "../data-directory/
 import { closeNode } from "../kv/close-node.ts";
 import { createDiskSpaceMonitor, type DiskSpaceMonitor, readSpareBytes } from "../kv/disk-space.ts";
 import { fenceOlderReleases } from "../kv/format-fence.ts";
+import { type HostPlace, withHostLabel } from "../kv/host/host-config.ts";
+import { createSiblings, type Siblings } from "../kv/host/siblings.ts";
+import { readStoreNumbers, refuseAbandonedStores } from "../kv/host/store-directories.ts";
 import { type KvIdentity, readIdentity } from "../kv/identity.ts";
 import { openMember } from "../kv/open-member.ts";
 import { openPlacement, type PdDeps } from "../kv/open-placement.ts";
@@ -50,13 +56,16 @@ export interface KvRole {
   readonly data: Pick<DataDirectoryOptions, "path" | "create">;
   /** The version of Sampan. */
   readonly version: string;
+  /** Set in the process of a host's further store. */
+  readonly host?: HostPlace;
   /** Called when clients can connect. */
-  readonly showReady: (ready: KvReady) => void;
+  readonly showReady: (ready: KvReady, health: Health) => void;
 }
 
 export interface KvReady {
   /** The `host:port` that clients connect to. */
   readonly pd: string;
+  /** The addresses of the host's stores, separated by commas. */
   readonly store: string;
   /** The base URL of the metrics and status endpoints. */
   readonly status: string;
@@ -67,12 +76,18 @@ export interface KvReady {
  * Runs until the signal is aborted. The error is one line for the operator about why the store
  * could not start or continue.
  */
-export function runKv(
+export async function runKv(
   env: NodeEnv,
   role: KvRole,
   signal: AbortSignal,
 ): Promise<Result<null, string>> {
-  return runNode(env, { ...role, signal }, (closers) => serveStore(env, role, closers, signal));
+  const serve = (closers: Closers) => serveStore(env, role, closers, signal);
+  const ended = await runNode(env, { ...role, signal }, serve);
+  const hasSiblings = role.host === undefined && role.config.stores > 1;
+  if (ended.ok || !hasSiblings || !ended.error.includes("empty directory")) return ended;
+  // The directories of the other stores are inside this one's.
+  const way = `delete only raft/ and the contents of kv/ in ${role.data.path}`;
+  return err(`${ended.error}; to keep the host's other stores, ${way}`);
 }
 
 /** Serves, and then closes whatever `serve` has opened. */
@@ -98,14 +113,20 @@ async function serveStore(
   closers: Closers,
   signal: AbortSignal,
 ): Promise<Result<null, string>> {
-  const { config, data, version } = role;
-  for (const warning of unusedByStore(config)) env.log.warn(warning);
+  const { data, version } = role;
+  const config = withHostLabel(role.config);
+  const isFirst = role.host === undefined;
+  if (isFirst) for (const warning of unusedByStore(config)) env.log.warn(warning);
   let opened: OpenNode | null = null;
-  const stats = () => ({
-    hasFailed: opened?.store.hasFailed() ?? false,
-    isAway: opened?.hasCaughtUp() !== true,
-    isDiskSlow: isSlowScore(opened?.store.slowScore() ?? 0),
-  });
+  let siblings: Siblings | null = null;
+  const stats = () => {
+    const others = siblings?.phases() ?? [];
+    return {
+      hasFailed: (opened?.store.hasFailed() ?? false) || others.includes("failed"),
+      isAway: opened?.hasCaughtUp() !== true || others.some((phase) => phase !== "ready"),
+      isDiskSlow: isSlowScore(opened?.store.slowScore() ?? 0) || others.includes("slow disk"),
+    };
+  };
   const life = createLife({ stats });
   const identity = await readIdentity(env, config);
   if (!identity.ok) return identity;
@@ -113,6 +134,10 @@ async function serveStore(
   if (!directory.ok) return directory;
   closers.add("data directory", () => directory.value.release());
   const { kv, path } = directory.value;
+  const checked = await refuseAbandonedStores(env, { path, version, stores: config.stores });
+  if (!checked.ok) return checked;
+  if (isFirst && config.stores > 1)
+    siblings = createSiblings(env, { config, path, version }, signal);
   const directories = { directory: kv, logDirectory: join(path, "raft") };
   const fatal = new AbortController();
   const node = {
@@ -120,6 +145,8 @@ async function serveStore(
     ...directories,
     path,
     version,
+    host: role.host ?? { number: 1, path },
+    siblings,
     identity: identity.value,
     life,
     signal,
@@ -129,7 +156,7 @@ async function serveStore(
   const ready = { ...opened.places, dataDirectory: directory.value.path };
   life.state = "ready";
   env.log.info("ready", { version, ...ready });
-  role.showReady(ready);
+  role.showReady(ready, life);
   await untilAborted(AbortSignal.any([signal, fatal.signal]));
   life.state = "stopping";
   env.log.info("stopping");
@@ -146,6 +173,9 @@ interface Node {
   readonly directory: string;
   /** The RocksDB directory for Raft logs. */
   readonly logDirectory: string;
+  readonly host: HostPlace;
+  /** Null unless this is the first of several stores. */
+  readonly siblings: Siblings | null;
   readonly identity: KvIdentity | null;
   readonly life: Life;
   /** Cancels the wait for a remote PD. */
@@ -161,12 +191,11 @@ interface OpenNode {
   readonly hasCaughtUp: () => boolean;
 }
 
-async function openNode(
-  env: NodeEnv,
-  { config, directory, fatal, identity, life, logDirectory, path, signal, version }: Node,
-  closers: Closers,
-): Promise<OpenNode> {
-  const spareBytes = await readSpareBytes(directory);
+async function openNode(env: NodeEnv, node: Node, closers: Closers): Promise<OpenNode> {
+  const { config, directory, fatal, host, identity, life, logDirectory, path } = node;
+  const { siblings, signal, version } = node;
+  const { reserveSpace: reserveBytes, stores } = config;
+  const spareBytes = (await readSpareBytes(directory)) / stores;
   const limitBytes = storeMemoryBytes(config);
   const memory = planStoreMemory(limitBytes, config);
   const { blockCacheBytes, memtableBytes } = memory;
@@ -176,14 +205,18 @@ async function openNode(
     cacheBytes: blockCacheBytes,
     memtableBytes,
     // In a cluster, it is the Raft log that is synced.
-    isRarelySynced: config.pd !== null || (config.replicas ?? 1) > 1,
+    isRarelySynced: config.pd !== null || (config.replicas ?? 1) > 1 || stores > 1,
     // As in TiKV, a core is left for requests.
-    backgroundJobs: clamp(availableParallelism() - 1, 2, backgroundJobsMax),
+    backgroundJobs: clamp(Math.floor(availableParallelism() / stores) - 1, 2, backgroundJobsMax),
     spareBytes,
   });
   const engines = [engine];
   closers.add("engine", () => engine.close());
-  const diskSpace = createDiskSpaceMonitor(env, { directory, reserveBytes: config.reserveSpace });
+  const stopSiblings = async () => await siblings?.stop();
+  closers.add("other stores", stopSiblings);
+  const known = await readStoreRecord(engine);
+  if (known !== null && config.pd !== null) await siblings?.resume({ id: known.id, pd: config.pd });
+  const diskSpace = createDiskSpaceMonitor(env, { directory, reserveBytes, stores });
   // A signal ends the wait of a store that is starting. One that serves needs PD while it drains.
   const pdCalls = new AbortController();
   setMaxListeners(0, pdCalls.signal);
@@ -192,7 +225,7 @@ async function openNode(
   signal.addEventListener("abort", endPdCalls);
   const openedPd = await openPd(
     env,
-    { config, engine, identity, diskSpace, signal: pdCalls.signal },
+    { config, engine, identity, diskSpace, path, signal: pdCalls.signal },
     closers,
   );
   const isDiskFull = () => diskSpace.isFull();
@@ -222,6 +255,7 @@ async function openNode(
     isDiskFull,
     directory,
     memory,
+    host,
   };
   const opened = await openStore(env, parts, closers);
   const { address, links, statusAddress, statusUrl, store } = opened;
@@ -270,13 +304,22 @@ async function openNode(
   signal.removeEventListener("abort", endPdCalls);
   // These run first, in reverse order, while Raft still runs.
   closers.add("calls to the placement driver", endPdCalls);
+  closers.add("other stores", stopSiblings);
   closers.add("store's port", opened.drain);
   closers.add("region leaderships", () => store.resign());
+  const further = (await siblings?.start({ id: store.id, pd: endpointsOf(pd) })) ?? [];
   return {
     store,
-    places: { pd, store: address, status: statusUrl },
+    places: { pd, store: [address, ...further].join(","), status: statusUrl },
     hasCaughtUp: () => hasCaughtUp,
   };
+}
+
+function endpointsOf(pd: string): readonly Address[] {
+  return pd
+    .split(",")
+    .map((endpoint) => parseAddress(endpoint))
+    .flatMap((parsed) => (parsed.ok ? [parsed.value] : []));
 }
 
 /** Log reads are served from memory, so this block cache can be small. */
@@ -302,18 +345,22 @@ interface Pd {
 /** Starts an in-process PD, or connects to a remote one. */
 async function openPd(
   env: NodeEnv,
-  parts: PdDeps & Pick<Node, "config" | "signal"> & { readonly diskSpace: DiskSpaceMonitor },
+  parts: PdDeps &
+    Pick<Node, "config" | "path" | "signal"> & { readonly diskSpace: DiskSpaceMonitor },
   closers: Closers,
 ): Promise<Pd> {
   const { config, identity, signal } = parts;
   if (config.pd === null) {
     await refuseStoreOfOthers(parts.engine);
     const rules = placementOf(config, 1);
-    const openedPd = await openPlacement(env, { ...parts, placement: rules }, closers);
+    // A node that has had several stores keeps its regions in Raft groups, also with one replica.
+    const isCluster =
+      rules.replicas > 1 || config.stores > 1 || (await readStoreNumbers(parts.path)) !== null;
+    const openedPd = await openPlacement(env, { ...parts, placement: rules, isCluster }, closers);
     const { listen, pd } = openedPd;
     return {
       placement: pd,
-      cluster: rules.replicas > 1 ? pd : null,
+      cluster: isCluster ? pd : null,
       async join({ store, address, statusAddress }, background) {
         const labels = Object.fromEntries(config.labels.map(({ key, value }) => [key, value]));
         await pd.register({ id: store.id, address, statusAddress, labels });

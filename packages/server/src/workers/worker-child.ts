@@ -3,7 +3,8 @@
 import { fork } from "node:child_process";
 import type { Server } from "node:net";
 import { fileURLToPath } from "node:url";
-import { type Env, err, errorMessage, ok, type Result } from "@sampan/env";
+import { type Env, err, ok, type Result } from "@sampan/env";
+import { endOf } from "../child/supervision.ts";
 import { planMemory, workerArguments } from "../config/memory.ts";
 import type { FromWorker, ToWorker, WorkerStart } from "./messages.ts";
 
@@ -44,15 +45,10 @@ export function spawnWorker(env: Env, server: Server, start: WorkerStart): Worke
     if (child.connected) child.send(message, socket, () => undefined);
   }
 
-  const ended = new Promise<string>((resolve) => {
-    child.on("error", (error) => {
-      if (child.pid === undefined) resolve(errorMessage(error));
-    });
-    child.once("close", (code, signal) => {
-      isServing = false;
-      onMetrics(null);
-      resolve(failure ?? (signal === null ? `exited with status ${code}` : `killed by ${signal}`));
-    });
+  const ended = endOf(child).then((reason) => {
+    isServing = false;
+    onMetrics(null);
+    return failure ?? reason;
   });
   const started = new Promise<Result<null, string>>((resolve) => {
     void ended.then((reason) => resolve(err(reason)));

@@ -3,7 +3,8 @@
 import { setMaxListeners } from "node:events";
 import type { Server } from "node:net";
 import { keepNextTickFast } from "@sampan/env/next-tick";
-import { createNodeEnv, type NodeEnv } from "@sampan/env/node";
+import type { NodeEnv } from "@sampan/env/node";
+import { createChildEnv } from "../child/child-env.ts";
 import { limitHeap } from "../config/heap.ts";
 import { planMemory } from "../config/memory.ts";
 import { withTracing } from "../tracing/tracing.ts";
@@ -46,21 +47,8 @@ function send(message: FromWorker): Promise<void> {
 async function run(start: WorkerStart): Promise<void> {
   limitHeap(planMemory(start.config));
   keepNextTickFast();
-  const { logFormat, logLevel: level } = start.config;
-  const color = process.stderr.isTTY === true;
-  const format = logFormat === "auto" ? (color ? "pretty" : "json") : logFormat;
-  const plain = createNodeEnv({
-    service: "registry",
-    processMetrics: { lagLookMs: 10 },
-    log: { level, format, color },
-  });
-  const log = plain.log.with({ worker: start.worker });
-  env = await withTracing({ ...plain, log }, { service: "registry", version: start.version });
-  process.on("uncaughtException", (error) => {
-    log.error("exiting because of an uncaught error", { error });
-    plain.flush();
-    process.exit(1);
-  });
+  const plain = createChildEnv("registry", start.config, { worker: start.worker });
+  env = await withTracing(plain, { service: "registry", version: start.version });
   const ended = await runWorker(
     env,
     {

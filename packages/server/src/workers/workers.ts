@@ -5,10 +5,9 @@
 import { setMaxListeners } from "node:events";
 import type { Server } from "node:net";
 import { err, ok, type Result } from "@sampan/env";
-import { sleepUnlessAborted } from "@sampan/env/async";
-import { backoffMs } from "@sampan/env/backoff";
 import type { NodeEnv } from "@sampan/env/node";
 import { createHttpServer, type HttpHandler } from "@sampan/registry";
+import { keepRunning } from "../child/supervision.ts";
 import type { Config } from "../config/config.ts";
 import { listen } from "../http/listener.ts";
 import { mergeMetrics } from "./merge-metrics.ts";
@@ -16,8 +15,6 @@ import type { WorkerStart } from "./messages.ts";
 import { onlyFromWorkers, relayHost } from "./relay.ts";
 import { spawnWorker, type WorkerChild } from "./worker-child.ts";
 
-/** The pause before a worker is replaced doubles while workers end within `maxMs`. */
-const restartBackoff = { firstMs: 250, maxMs: 30_000 };
 /** The relay port closes after the workers, so only abandoned requests can be left on it. */
 const relayDrainMs = 1_000;
 
@@ -72,17 +69,9 @@ export function createWorkers(
   /** Replaces a worker whenever it ends, unless its first start fails. */
   async function supervise(start: WorkerStart, first: WorkerChild): Promise<void> {
     if (!(await first.started).ok) return;
-    let failures = 0;
-    for (let child = first; ; child = spawn(start)) {
-      const sinceMs = env.clock.monotonic();
-      const reason = await child.ended;
-      if (stopping.signal.aborted) return;
-      if (env.clock.monotonic() - sinceMs > restartBackoff.maxMs) failures = 0;
-      const pauseMs = backoffMs(restartBackoff, failures++);
+    const report = (reason: string, pauseMs: number): void =>
       env.log.error("a worker ended; replacing it", { worker: start.worker, reason, pauseMs });
-      await sleepUnlessAborted(env.clock, pauseMs, stopping.signal);
-      if (stopping.signal.aborted) return;
-    }
+    await keepRunning(env, { first, spawn: () => spawn(start), report }, stopping.signal);
   }
 
   return {

@@ -6,6 +6,7 @@ import { staysVoter } from "../region/change-peers.ts";
 import { closeness, least, type ReportedRegion } from "../region/next-operator.ts";
 import type { StoreId } from "../region/region.ts";
 import { hotDegreeOf, type RegionLoad, workOf } from "../region/region-stats.ts";
+import { replicaBeside } from "./hosts.ts";
 import type { LabeledStore } from "./layout.ts";
 
 export interface LoadedRegion extends ReportedRegion {
@@ -114,6 +115,7 @@ function canTake(
   const from = placed.find(({ store }) => store.id === leader);
   if (from === undefined || placed.length < region.peers.length) return false;
   const others = placed.filter((each) => each !== from);
+  if (replicaBeside(to, others) !== undefined) return false;
   const hasSpace = (to.space ?? "ample") === "ample";
   return hasSpace && closeness(to, others) <= closeness(from.store, others);
 }

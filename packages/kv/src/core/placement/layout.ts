@@ -1,7 +1,8 @@
-// Chooses the stores on which a region's rules are best met. A store holds at most one peer, so
-// rules compete for stores, and the choice is an assignment problem. It is solved as a flow:
+// Chooses the stores on which a region's rules are best met. A store and its siblings (hosts.ts) hold
+// at most one peer, so rules compete for stores, and the choice is an assignment problem. It is solved
+// as a flow:
 //
-//   source ─► rule ─► the rule's locations ─► store ─► the locations of all voters ─► sink
+//   source ─► rule ─► the rule's locations ─► store ─► its host ─► the locations of all voters ─► sink
 //
 // Each further peer in one location costs more. The goals, most important first:
 //
@@ -15,6 +16,7 @@ import { staysVoter } from "../region/change-peers.ts";
 import { regionScore, type StorePlacement } from "../region/next-operator.ts";
 import type { Peer, StoreId } from "../region/region.ts";
 import { spaceCost } from "./disk-space.ts";
+import { isSibling } from "./hosts.ts";
 import { type Arc, minCostFlow } from "./min-cost-flow.ts";
 import {
   defaultLocationLabels,
@@ -56,7 +58,10 @@ export function bestLayout(input: LayoutInput): Layout {
   // first, and the voters are then spread over the others.
   const learners = new Map([...solve(input, [])].filter(([, rule]) => !isVoterRule(rule)));
   const rules = input.rules.filter(isVoterRule);
-  const stores = input.stores.filter(({ id }) => !learners.has(id));
+  const taken = input.stores.filter(({ id }) => learners.has(id));
+  const stores = input.stores.filter((store) => {
+    return taken.every((each) => each !== store && !isSibling(each, store));
+  });
   return new Map([...solve({ ...input, rules, stores }, defaultLocationLabels), ...learners]);
 }
 
@@ -101,7 +106,11 @@ function solve(input: LayoutInput, sharedLabels: readonly string[]): Layout {
       link(location, node, peerCount(rules), weight(ranks.voters - 2 * level));
       node = location;
     }
-    link(`store ${store.id}`, node, 1, 0n);
+    if (stores.some((each) => isSibling(each, store))) {
+      link(`store ${store.id}`, `host ${store.host}`, 1, 0n);
+      link(`host ${store.host}`, `peer of ${store.host}`, 1, 0n);
+      link(`peer of ${store.host}`, node, 1, 0n);
+    } else link(`store ${store.id}`, node, 1, 0n);
   }
   const used = minCostFlow(arcs, "source", "sink");
   return new Map([...choices].filter(([arc]) => used.has(arc)).map(([, choice]) => choice));

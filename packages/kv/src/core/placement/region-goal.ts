@@ -4,6 +4,7 @@
 import { isJoint, staysVoter } from "../region/change-peers.ts";
 import type { OperatorPlan, ReportedRegion } from "../region/next-operator.ts";
 import type { Peer, Region, StoreId } from "../region/region.ts";
+import type { AreSiblings } from "./hosts.ts";
 
 export interface RegionGoal {
   readonly voters: readonly StoreId[];
@@ -32,6 +33,7 @@ export function nextGoalStep(
   { leader, pending, region }: ReportedRegion,
   goal: RegionGoal,
   isUp: (store: StoreId) => boolean,
+  areSiblings: AreSiblings = () => false,
 ): OperatorPlan | "done" | null {
   const { peers } = region;
   const isReady = ({ id, storeId }: Peer) => isUp(storeId) && !pending.includes(id);
@@ -53,8 +55,9 @@ export function nextGoalStep(
   const outgoing = surplus.find((peer) => !isReady(peer)) ?? surplus[0];
   if (incoming !== undefined) {
     if (!isReady(incoming)) return null;
-    if (outgoing === undefined) return { type: "promote", peer: incoming.id };
-    return { type: "enter-joint", promote: incoming.id, demote: outgoing.id };
+    const old = surplus.find(({ storeId }) => areSiblings(storeId, incoming.storeId)) ?? outgoing;
+    if (old === undefined) return { type: "promote", peer: incoming.id };
+    return { type: "enter-joint", promote: incoming.id, demote: old.id };
   }
   if (outgoing !== undefined) {
     const others = peers.filter((peer) => staysVoter(peer) && peer !== outgoing);

@@ -22,6 +22,7 @@ import {
   shareLeaders,
 } from "../region/next-operator.ts";
 import type { Peer } from "../region/region.ts";
+import { isSibling, replicaBeside } from "./hosts.ts";
 import { bestLayout, type LabeledStore, type Layout } from "./layout.ts";
 import { isVoterRule, matchesLabels, type PlacementRule, peerCount } from "./rule.ts";
 
@@ -156,7 +157,10 @@ function placeVoters(fit: RegionFit): OperatorPlan | null {
   const addition = addMissing(fit, true);
   if (current.length < wanted) {
     const next = least(caughtUp, ({ store }) => [closeness(store, current)]);
-    return addition ?? (next === null ? null : { type: "promote", peer: next.peer.id });
+    if (addition !== null || next === null) return addition;
+    const old = replicaBeside(next.store, surplus);
+    if (old === undefined) return { type: "promote", peer: next.peer.id };
+    return { type: "enter-joint", promote: next.peer.id, demote: old.peer.id };
   }
   if (addition !== null) return addition;
   if (incoming.length === 0) {
@@ -167,7 +171,11 @@ function placeVoters(fit: RegionFit): OperatorPlan | null {
   const outgoing = surplus.filter(
     (each) => caughtUp.length === incoming.length || !ready(fit, each),
   );
-  const swaps = outgoing.flatMap((old) => caughtUp.map((next) => ({ old, next })));
+  const swaps = outgoing
+    .flatMap((old) => caughtUp.map((next) => ({ old, next })))
+    .filter(({ old, next }) => {
+      return isSibling(old.store, next.store) || replicaBeside(next.store, current) === undefined;
+    });
   const swap = least(swaps, ({ old, next }) => {
     const others = current.filter((each) => each !== old);
     const crowding = closeness(next.store, others) - closeness(old.store, others);

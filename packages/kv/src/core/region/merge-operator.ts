@@ -1,5 +1,6 @@
 // The membership changes that bring the source of a merge onto the stores of its target.
 
+import type { AreSiblings } from "../placement/hosts.ts";
 import { isJoint } from "./change-peers.ts";
 import type { OperatorPlan, ReportedRegion } from "./next-operator.ts";
 import { type Peer, peerOnStore, type Region } from "./region.ts";
@@ -11,16 +12,19 @@ import { type Peer, peerOnStore, type Region } from "./region.ts";
 export function nextAlignment(
   { pending, region: source }: ReportedRegion,
   target: Region,
+  areSiblings: AreSiblings = () => false,
 ): OperatorPlan | null {
   if (isJoint(source.peers)) return { type: "leave-joint" };
   const wantedRole = ({ storeId }: Peer) => peerOnStore(target, storeId)?.role ?? null;
   const learners = source.peers.filter(({ role }) => role === "learner");
-  const spareVoter = source.peers.find((peer) => {
+  const spareVoters = source.peers.filter((peer) => {
     return peer.role === "voter" && wantedRole(peer) !== "voter";
   });
   const newVoter = learners.find((peer) => wantedRole(peer) === "voter");
   if (newVoter !== undefined) {
     if (pending.includes(newVoter.id)) return null;
+    const spareVoter =
+      spareVoters.find(({ storeId }) => areSiblings(storeId, newVoter.storeId)) ?? spareVoters[0];
     if (spareVoter === undefined) return { type: "promote", peer: newVoter.id };
     return { type: "enter-joint", promote: newVoter.id, demote: spareVoter.id };
   }

@@ -10,15 +10,17 @@
 //   a move          off a store that is leaving, short of space, or too close to others: add a learner
 //                   ─► enter the joint state ─► a demoted leader transfers its leadership
 //                   ─► leave the joint state ─► remove the old peer, now a learner
+//
+// A store whose sibling (placement/hosts.ts) has a voter can only take that voter's place.
 
 import { type DiskSpace, spaceCost } from "../placement/disk-space.ts";
+import { type HostedStore, isSibling, replicaBeside } from "../placement/hosts.ts";
 import { isJoint, type PeerChange, staysVoter } from "./change-peers.ts";
 import type { Peer, PeerId, Region, StoreId } from "./region.ts";
 import type { RegionStats } from "./region-stats.ts";
 import type { SmallSize } from "./small-size.ts";
 
-export interface StorePlacement {
-  readonly id: StoreId;
+export interface StorePlacement extends HostedStore {
   /** The store is responding and may be given peers. */
   readonly isUp: boolean;
   /** Its peers must move elsewhere, because it was down for too long or is being removed. */
@@ -116,7 +118,11 @@ export function nextOperator(
   if (learner !== undefined) return settleLearner(reported, learner, { placed, replicas });
   const staying = placed.filter(({ store }) => !store.isLeaving);
   if (staying.length < replicas) {
-    const target = freestOf(freeStores(region, stores), staying);
+    const free = freeStores(region, stores);
+    // With too few hosts, the replicas that exist are still spread over their hosts' stores.
+    const target =
+      freestOf(onOtherHosts(free, staying), staying) ??
+      betterStore(region, stores, staying, mayBalance && balances.peers);
     return target === null ? null : addTo(target);
   }
   const gone = firstToLeave(reported, placed);
@@ -144,13 +150,13 @@ function betterStore(
 ): StorePlacement | null {
   if (!mayBalance && staying.every(({ store }) => spaceCost(store.space, false) === 0)) return null;
   const free = freeStores(region, stores);
-  const freest = freestOf(free, staying);
+  const freest = freestOf(onOtherHosts(free, staying), staying);
   // With disk space to weigh, the store farthest from all peers may not be the one that helps.
   const isAmple = [...free, ...staying.map(({ store }) => store)].every(
     ({ space }) => spaceCost(space, true) === 0,
   );
   const better = free.filter((store) => {
-    if (isAmple && store !== freest) return false;
+    if (isAmple && store !== freest && replicaBeside(store, staying) === undefined) return false;
     const old = displacedBy(store, staying, true);
     return old !== null && (spaceCost(old.store.space, false) > 0 || mayBalance);
   });
@@ -189,13 +195,18 @@ function settleLearner(
   const hasData = !pending.includes(learner.id);
   if (home.space === "full" && !hasData) return removal;
   const voterCount = region.peers.filter(staysVoter).length;
-  if (voterCount < replicas) return hasData ? { type: "promote", peer: learner.id } : null;
   const voters = placed.filter(({ peer }) => staysVoter(peer));
+  const beside = voters.filter(({ store }) => isSibling(home, store));
+  if (voterCount < replicas && beside.length === 0) {
+    return hasData ? { type: "promote", peer: learner.id } : null;
+  }
+  const leaving =
+    beside.length === 0
+      ? firstToLeave(reported, placed)
+      : beside.find(({ store }) => store.isLeaving)?.peer;
   // Score the store as it was before it got the learner.
   const old =
-    firstToLeave(reported, placed) ??
-    displacedBy({ ...home, peers: home.peers - 1 }, voters, false)?.peer ??
-    null;
+    leaving ?? displacedBy({ ...home, peers: home.peers - 1 }, voters, false)?.peer ?? null;
   if (old === null) return removal;
   return hasData ? { type: "enter-joint", promote: learner.id, demote: old.id } : null;
 }
@@ -221,7 +232,9 @@ function displacedBy(
   voters: readonly PeerWithStore[],
   isNew: boolean,
 ): PeerWithStore | null {
-  const worse = voters.filter((each) => isBetter(store, each, voters, isNew));
+  const beside = voters.filter((each) => isSibling(store, each.store));
+  const rivals = beside.length > 0 ? beside : voters;
+  const worse = rivals.filter((each) => isBetter(store, each, voters, isNew));
   return least(worse, (each) => {
     const near = closeness(each.store, voters) + closeness(store, [each]);
     return [
@@ -271,6 +284,13 @@ function freeStores(region: Region, stores: readonly StorePlacement[]): readonly
     if (!isUp || isLeaving || space === "full") return false;
     return region.peers.every(({ storeId }) => storeId !== id);
   });
+}
+
+function onOtherHosts(
+  stores: readonly StorePlacement[],
+  staying: readonly PeerWithStore[],
+): readonly StorePlacement[] {
+  return stores.filter((store) => replicaBeside(store, staying) === undefined);
 }
 
 function freestOf(

@@ -4,6 +4,7 @@
 
 import type { Env } from "@sampan/env";
 import {
+  currentGoal,
   type LabeledStore,
   nextGoalStep,
   type OperatorPlan,
@@ -12,6 +13,7 @@ import {
   type RegionId,
   type ReportedRegion,
   type StoreId,
+  siblingsIn,
 } from "../../core/index.ts";
 
 /** Without keys, the region's leader splits it in the middle. */
@@ -125,9 +127,8 @@ export class Operators {
       this.#end(operator, "CANCEL", problem);
       return null;
     }
-    const step = nextGoalStep(one, goal, (id) =>
-      stores.some((each) => each.id === id && each.isUp),
-    );
+    const isUp = (id: StoreId) => stores.some((each) => each.id === id && each.isUp);
+    const step = nextGoalStep(one, goal, isUp, siblingsIn(stores));
     if (step !== "done") return step;
     this.#end(operator, "SUCCESS");
     this.#doneMs.set(region.id, this.#env.clock.monotonic());
@@ -160,6 +161,13 @@ export function goalProblem(
     if (!store.isUp || store.isLeaving) return `store ${id} is not up`;
     if (store.space === "full") return `store ${id}'s disk is full`;
     if (store.isEvicted && id === goal.leader) return `store ${id} is evicted or slow`;
+  }
+  const areSiblings = siblingsIn(stores);
+  const newVoters = goal.voters.filter((id) => !currentGoal(region).voters.includes(id));
+  for (const id of [...newStores(region, goal), ...newVoters]) {
+    const other = [...goal.voters, ...goal.learners].find((each) => areSiblings(each, id));
+    if (other === undefined) continue;
+    return `stores ${other} and ${id} are on one host, which holds only one replica of a region`;
   }
   return null;
 }

@@ -2,6 +2,7 @@
 
 import {
   bestLayout,
+  hostCount,
   isVoterRule,
   type LabeledStore,
   matchesLabels,
@@ -72,9 +73,14 @@ function warningsFor(
 }
 
 function shortage(rule: PlacementRule, stores: readonly LabeledStore[]): string {
-  const matching = stores.filter(({ labels }) => matchesLabels(rule, labels)).length;
+  const usable = stores.filter(({ labels }) => matchesLabels(rule, labels));
+  const matching = usable.length;
   if (matching === 0) {
     return `no available store has the labels that it requires${labelsInUse(rule, stores)}`;
+  }
+  const hosts = hostCount(usable);
+  if (hosts < Math.min(matching, rule.count)) {
+    return `it needs ${rule.count} hosts, but its ${matching} stores are on only ${hosts}`;
   }
   if (matching < rule.count) return `it needs ${rule.count} stores, but can use only ${matching}`;
   const alone = bestLayout({ rules: [rule], stores, peers: [], mayBalance: false });
