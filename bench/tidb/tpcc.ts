@@ -5,6 +5,7 @@ import type { Side } from "./side.ts";
 
 export const tpccThreads = 8;
 const database = "tpcc";
+const shownCharsMax = 2_000;
 
 /** Returns null if GO_TPC is not set. */
 export function goTpcProgram(): string | null {
@@ -38,8 +39,10 @@ async function goTpc({ name, tidb }: Side, args: readonly string[]): Promise<str
   const size = ["--warehouses=1", `--threads=${tpccThreads}`];
   const child = launch(goTpcProgram() ?? "go-tpc", ["tpcc", ...args, ...server, ...size]);
   await child.succeeded();
-  // go-tpc exits with 0 after a failed transaction or check.
-  const failure = /^.*\bfailed\b.*$/m.exec(child.output());
-  if (failure !== null) throw new Error(`${name}: go-tpc ${args[0]}: ${failure[0]}`);
-  return child.output();
+  // go-tpc also exits with 0 after a failed transaction, a failed check or an unknown flag.
+  const output = child.output();
+  if (!output.includes("Finished") || /(execute \w+|check prepare) failed/.test(output)) {
+    throw new Error(`${name}: go-tpc ${args[0]} failed: ${output.slice(-shownCharsMax)}`);
+  }
+  return output;
 }
