@@ -7,9 +7,17 @@ import { type Host, SqlError } from "../context.ts";
 import { createExecution, startExecution } from "../executors/execution.ts";
 import { Plan } from "../executors/plan.ts";
 import type { Execution } from "../request.ts";
-import { testContext, types } from "../testing/expressions.ts";
-import { RandomQuery } from "../testing/random-queries.ts";
-import { columnInfo, dagRequest, hex, type Pair, pairsOf, tableScan } from "../testing/requests.ts";
+import { callExpr, columnExpr, stringExpr, testContext, types } from "../testing/expressions.ts";
+import { RandomTable } from "../testing/random-queries.ts";
+import {
+  columnInfo,
+  dagRequest,
+  executor,
+  hex,
+  type Pair,
+  pairsOf,
+  tableScan,
+} from "../testing/requests.ts";
 
 /** Pushes the pairs of a range, and returns the index at which the execution has stopped. */
 type PushRange = (execution: Execution, range: readonly Pair[]) => number;
@@ -64,13 +72,18 @@ const tightLimits: readonly Partial<Limits>[] = [
 
 test("batches, and a plan that has run before, give exactly what a new plan gives row by row", () => {
   const only = process.env["SAMPAN_FUZZ_SEED"];
-  const rounds = Number(process.env["SAMPAN_FUZZ_ROUNDS"] ?? 200);
+  const rounds = Number(process.env["SAMPAN_FUZZ_ROUNDS"] ?? 400);
   const seeds =
     only === undefined ? Array.from({ length: rounds }, (_, seed) => seed) : [Number(only)];
   const seen = { batched: 0, failed: 0, warned: 0, stopped: 0, reused: 0 };
+  let table: RandomTable | undefined;
   for (const seed of seeds) {
     const random = createSimulatedRandom(seed, "batches");
-    const { request, pairs } = new RandomQuery(random);
+    // Building a table costs more than querying it, so consecutive seeds share one.
+    if (table === undefined || seed % 8 === 0)
+      table = new RandomTable(createSimulatedRandom(seed >> 3, "table"));
+    const { pairs } = table;
+    const request = table.request(random);
     const limits = { ...noLimits, ...tightLimits[random.int(4 * tightLimits.length)] };
     const host: Host = { ...testContext().host, limits };
     const page =
@@ -105,7 +118,51 @@ test("batches, and a plan that has run before, give exactly what a new plan give
   }
   if (only !== undefined) return;
   assert.ok(seen.batched > rounds / 3, `${seen.batched} executions were mostly batched`);
-  assert.ok(Math.min(...Object.values(seen)) > rounds / 50, JSON.stringify(seen));
+  assert.ok(Math.min(...Object.values(seen)) > rounds / 100, JSON.stringify(seen));
+});
+
+test("a batch compares every string as its collation does", () => {
+  const texts = ["", " ", "a", "a ", "a  ", "a\t", "a\0", "a b", "A", "ab", "b", "\xff", "\xff "];
+  const [[key]] = pairsOf([], [[]]) as [Pair];
+  const rows = [...texts, ...texts].map((text): Pair => {
+    const header = Buffer.from([128, 0, 1, 0, 0, 0, 1, text.length, 0]);
+    return [key, Buffer.concat([header, Buffer.from(text, "latin1")])];
+  });
+  const { host } = testContext();
+  for (const type of [types.string, types.binary]) {
+    const result = { ...types.int, collate: type.collate };
+    for (const signature of ["LTString", "EQString", "GTString", "InString"]) {
+      for (const text of texts) {
+        const literal = { ...stringExpr("", type), val: Buffer.from(text, "latin1") };
+        const conditions = [callExpr(signature, result, columnExpr(0, type), literal)];
+        const filter = executor("selection", { selection: { conditions } });
+        const plan = new Plan(dagRequest([tableScan([columnInfo(1, type)]), filter], 1), host);
+        const expected = observe(plan, startExecution(plan, host), [rows], byRow);
+        const execution = startExecution(plan, host);
+        assert.deepEqual(observe(plan, execution, [rows], byBatch), expected);
+        assert.equal(execution.batchedRows, rows.length);
+      }
+    }
+  }
+});
+
+test("a top N drops rows in a batch only if their first key rules them out", () => {
+  const columns = [types.int, types.int];
+  const scan = tableScan(columns.map((type, at) => columnInfo(at + 1, type)));
+  const values = Array.from({ length: 250 }, (_, at) => [at % 9 === 0 ? null : at % 7, -at]);
+  const rows = pairsOf(columns, values);
+  const { host } = testContext();
+  for (const desc of [false, true]) {
+    for (const second of [[], [{ expr: columnExpr(1, types.int), desc: false }]]) {
+      const orderBy = [{ expr: columnExpr(0, types.int), desc }, ...second];
+      const top = executor("topN", { topN: { orderBy, limit: 5n, partitionBy: [] } });
+      const plan = new Plan(dagRequest([scan, top], 2), host);
+      const expected = observe(plan, startExecution(plan, host), [rows], byRow);
+      const execution = startExecution(plan, host);
+      assert.deepEqual(observe(plan, execution, [rows], byBatch), expected);
+      assert.ok(execution.batchedRows > 100);
+    }
+  }
 });
 
 test("a plan whose rows all need the row path stops decoding batches, and later tries again", () => {

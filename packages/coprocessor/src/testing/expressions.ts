@@ -68,8 +68,10 @@ export function columnExpr(offset: number, type: FieldType): Expr {
   return { ...intExpr(offset, type), tp: exprTypes.columnRef };
 }
 
+const signatureNumbers = new Map([...signatureNames].map(([sig, name]) => [name, sig]));
+
 export function callExpr(signature: string, type: FieldType, ...children: readonly Expr[]): Expr {
-  const sig = [...signatureNames].find(([, name]) => name === signature)?.[0];
+  const sig = signatureNumbers.get(signature);
   if (sig === undefined) throw new Error(`no signature is named ${signature}`);
   return { tp: exprTypes.scalarFunction, val: Buffer.alloc(0), children, sig, fieldType: type };
 }

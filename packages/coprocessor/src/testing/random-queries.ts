@@ -44,13 +44,13 @@ const safe = Number.MAX_SAFE_INTEGER;
 const texts = ["", " ", "a", "a ", "a\t", "A", "ab", "b  ", "\xc3\xa9", "1x", "5", "row".repeat(9)];
 const context = testContext();
 
-export class RandomQuery {
-  readonly request: DagRequest;
+export class RandomTable {
   readonly pairs: Pair[];
-  readonly #random: Random;
+  #random: Random;
   /** One value or row in this many is unusual. */
   readonly #rarity: number;
   readonly #types: FieldType[];
+  readonly #scan: Executor;
 
   constructor(random: Random) {
     this.#random = random;
@@ -68,23 +68,30 @@ export class RandomQuery {
     const isDamaged = random.int(8) === 0;
     const repeats = this.#pick([1, 1, 12]);
     let values: Value[] = [];
-    this.pairs = Array.from({ length: 20 + random.int(200) }, (_, handle) => {
-      if (handle % repeats === 0) values = stored.map((type) => this.#nullOr(type));
-      const pair = isIndex ? entryOf(stored, values, handle) : this.#row(values, handle);
-      if (isDamaged && random.int(60) === 0) {
-        const bytes = this.#pick(pair);
-        const at = random.int(bytes.length);
-        // With ids that repeat or are out of order, the cell that is found depends on the row before.
-        const isId =
-          bytes[0] === 128 && (at === 2 || at === 4 || (at >= 6 && at < 6 + stored.length));
-        if (!isId) bytes[at] = random.int(256);
-      }
-      return pair;
-    });
+    this.pairs = Array.from(
+      { length: 20 + random.int(random.int(4) === 0 ? 230 : 60) },
+      (_, handle) => {
+        if (handle % repeats === 0) values = stored.map((type) => this.#nullOr(type));
+        const pair = isIndex ? entryOf(stored, values, handle) : this.#row(values, handle);
+        if (isDamaged && random.int(60) === 0) {
+          const bytes = this.#pick(pair);
+          const at = random.int(bytes.length);
+          // With ids that repeat or are out of order, the cell that is found depends on the row before.
+          const isId =
+            bytes[0] === 128 && (at === 2 || at === 4 || (at >= 6 && at < 6 + stored.length));
+          if (!isId) bytes[at] = random.int(256);
+        }
+        return pair;
+      },
+    );
+    this.#scan = (isIndex ? indexScan : tableScan)(columns);
+  }
+
+  request(random: Random): DagRequest {
+    this.#random = random;
     const stages = random.int(4) === 0 ? [] : [this.#selection()];
     const { rest, width } = this.#rest();
-    const scan = (isIndex ? indexScan : tableScan)(columns);
-    this.request = dagRequest([scan, ...stages, ...rest], width, {
+    return dagRequest([this.#scan, ...stages, ...rest], width, {
       encodeType: random.int(2),
       timeZoneOffset: this.#pick([0n, 0n, 19_800n]),
       collectRangeCounts: true,
