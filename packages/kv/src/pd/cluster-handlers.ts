@@ -29,13 +29,19 @@ export function clusterHandlers(deps: ClusterDeps) {
     GetMembers: () => ({ header: headers.ok, ...membersResponse(members()) }),
     GetClusterInfo: () => ({ header: headers.ok, serviceModes: [ServiceMode.pdSvcMode] }),
 
-    Tso: headers.checkedStream(async ({ count }) => {
-      if (count === 0 || count > logicalCount) {
-        throw new CallRefused("invalid-argument", `invalid timestamp count: ${count}`);
+    // hot path
+    async *Tso(requests) {
+      for await (const request of requests) {
+        headers.check(request);
+        const { count } = request;
+        if (count === 0 || count > logicalCount) {
+          throw new CallRefused("invalid-argument", `invalid timestamp count: ${count}`);
+        }
+        const catchingUp = oracle.catchUp();
+        if (catchingUp !== null) await catchingUp;
+        yield { header: headers.ok, count, timestamp: toTimestampMessage(oracle.nextRun(count)) };
       }
-      await oracle.catchUp();
-      return { count, timestamp: toTimestampMessage(oracle.nextRun(count)) };
-    }),
+    },
     GetMinTS: headers.checked(async () => {
       await oracle.catchUp();
       return { timestamp: toTimestampMessage(oracle.next()) };

@@ -42,12 +42,18 @@ export class Headers {
     answer: (request: Request) => Reply | Promise<Reply>,
   ): (request: Request) => Promise<{ readonly header: Header } & Reply> {
     return async (request) => {
-      if (this.#retirement !== null) throw new CallRefused("failed-precondition", this.#retirement);
-      const given = request.header?.clusterId ?? 0n;
-      if (given === this.#clusterId) return { header: this.ok, ...(await answer(request)) };
-      const message = `mismatch cluster id, need ${this.#clusterId} but got ${given}`;
-      throw new CallRefused("failed-precondition", message);
+      this.check(request);
+      return { header: this.ok, ...(await answer(request)) };
     };
+  }
+
+  /** The check of `checked`. Throws `CallRefused`. */
+  check({ header }: WithHeader): void {
+    if (this.#retirement !== null) throw new CallRefused("failed-precondition", this.#retirement);
+    const given = header?.clusterId ?? 0n;
+    if (given === this.#clusterId) return;
+    const message = `mismatch cluster id, need ${this.#clusterId} but got ${given}`;
+    throw new CallRefused("failed-precondition", message);
   }
 
   /** Like `checked`, for each request of a stream in order. A mismatch ends the stream. */

@@ -8,6 +8,13 @@ const low7 = 0x7f;
 /** Shared by all readers, because creating a DataView costs as much as reading a small message. */
 const scratch = new DataView(new ArrayBuffer(8));
 
+/** The values of one-byte varints. `BigInt()` is a call into V8's runtime. */
+const smallNumbers: readonly bigint[] = Array.from({ length: 0x80 }, (_, value) => BigInt(value));
+
+/** Every request names its source, usually the same one, and `toString` is a call into Node. */
+let lastString = "";
+const repeatedBytesMax = 64;
+
 export class WireReader {
   readonly #bytes: Buffer;
   #elementsLeft: number;
@@ -54,7 +61,7 @@ export class WireReader {
     const first = this.#bytes[this.offset] ?? 0x80;
     if (first < 0x80) {
       this.offset += 1;
-      return BigInt(first);
+      return smallNumbers[first] ?? 0n;
     }
     this.#readHalves();
     return scratch.getBigUint64(0, true);
@@ -91,9 +98,12 @@ export class WireReader {
   }
 
   string(end: number): string {
-    const text = this.#bytes.toString("utf8", this.offset, end);
+    const start = this.offset;
     this.offset = end;
-    return text;
+    if (end - start > repeatedBytesMax) return this.#bytes.toString("utf8", start, end);
+    if (!isAsciiOf(lastString, this.#bytes, start, end))
+      lastString = this.#bytes.toString("utf8", start, end);
+    return lastString;
   }
 
   /** Skips an unknown field. Groups (wire types 3 and 4) do not exist in proto3. */
@@ -140,4 +150,13 @@ export class WireReader {
     this.fail("unterminated varint");
     scratch.setBigUint64(0, 0n);
   }
+}
+
+function isAsciiOf(text: string, bytes: Buffer, start: number, end: number): boolean {
+  if (text.length !== end - start) return false;
+  for (let at = start; at < end; at++) {
+    const code = text.charCodeAt(at - start);
+    if (code !== bytes[at] || code >= 0x80) return false;
+  }
+  return true;
 }

@@ -56,6 +56,13 @@ export class WireWriter {
     this.#varint(value >>> 0, value < 0 ? 0xffff_ffff : 0);
   }
 
+  /** Not a protobuf type: it is the length in gRPC's prefix. */
+  uint32BigEndian(value: number): void {
+    this.#reserve(4);
+    this.#start -= 4;
+    this.#bytes.writeUInt32BE(value, this.#start);
+  }
+
   double(value: number): void {
     this.#reserve(8);
     this.#start -= 8;

@@ -6,8 +6,10 @@ import {
   Client as Connection,
   connectivityState,
   credentials,
+  logVerbosity,
   Metadata,
   type ServiceError,
+  setLogVerbosity,
 } from "@grpc/grpc-js";
 import type { Draft, Message } from "../proto/codec.ts";
 import type { Method, Service } from "../proto/service.ts";
@@ -65,6 +67,8 @@ export function connectRpc(
   { host, port }: RpcAddress,
   options: ConnectOptions = {},
 ): RpcConnection {
+  // Everything that grpc-js logs is also thrown or returned here.
+  setLogVerbosity(logVerbosity.NONE);
   const identity = () => (typeof options.tls === "function" ? options.tls() : options.tls);
   const open = (tls: TlsIdentity | undefined) => ({
     tls,

@@ -156,8 +156,9 @@ class BatchStream {
     const healthFeedback = this.#healthFeedback;
     const frame = { responses: this.#responses, requestIds: this.#requestIds, healthFeedback };
     this.#healthFeedback = null;
-    this.#responses = frame.responses.splice(count);
-    this.#requestIds = frame.requestIds.splice(count);
+    const isAll = count === frame.responses.length;
+    this.#responses = isAll ? [] : frame.responses.splice(count);
+    this.#requestIds = isAll ? [] : frame.requestIds.splice(count);
     this.#notifyChange();
     return frame;
   }

@@ -10,6 +10,8 @@ import type { PdLeader } from "./pd-leader.ts";
 export interface Leading<Methods> {
   /** Returns the leader after confirming its leadership, or fails with `CallRefused`. */
   readonly driver: () => Promise<PdLeader>;
+  /** Returns true if that leader's lease holds, so that `driver` need not be awaited. */
+  readonly hasLease: (pdLeader: PdLeader) => boolean;
   readonly handlers: (pdLeader: PdLeader) => Handlers<Methods>;
 }
 
@@ -52,10 +54,14 @@ export function leaderHandlers<Methods extends object>(
   const stream = (name: string): Stream => {
     return async function* (requests, call) {
       const pdLeader = await leading.driver();
-      const checked = checkEach(requests, () => stillLeads(pdLeader));
-      const answers = (handlerOf(pdLeader, name) as Stream)(checked, call);
+      const check = () => (leading.hasLease(pdLeader) ? null : stillLeads(pdLeader));
+      const answers = (handlerOf(pdLeader, name) as Stream)(checkEach(requests, check), call);
       try {
-        yield* checkEach(until(answers, pdLeader.signal), () => stillLeads(pdLeader));
+        for await (const answer of until(answers, pdLeader.signal)) {
+          const checking = check();
+          if (checking !== null) await checking;
+          yield answer;
+        }
       } catch (error) {
         throw asRejection(error);
       }
@@ -75,10 +81,11 @@ export function asRejection(error: unknown): unknown {
 
 async function* checkEach<Item>(
   items: AsyncIterable<Item>,
-  check: () => Promise<void>,
+  check: () => Promise<void> | null,
 ): AsyncGenerator<Item> {
   for await (const item of items) {
-    await check();
+    const checking = check();
+    if (checking !== null) await checking;
     yield item;
   }
 }

@@ -38,7 +38,11 @@ export function memberRoutes(
     service: Service<Methods>,
     handlers: (pdLeader: PdLeader) => Handlers<Methods>,
   ): Handlers<Methods> => {
-    return leaderHandlers(service, { driver: async () => await present().driver(), handlers });
+    return leaderHandlers(service, {
+      driver: async () => await present().driver(),
+      hasLease: (pdLeader) => present().hasLease(pdLeader),
+      handlers,
+    });
   };
   const anyMember = <Methods extends object>(
     service: Service<Methods>,

@@ -203,6 +203,12 @@ export class PdMember {
     return pdLeader;
   }
 
+  /** Returns true if `driver` would return this leader without asking a quorum. */
+  hasLease(pdLeader: PdLeader): boolean {
+    if (this.#pdLeader !== pdLeader || pdLeader.signal.aborted) return false;
+    return this.#opened.group.leaderTerm === pdLeader.term;
+  }
+
   /**
    * Returns true if this member votes and has applied all that a quorum has committed, so that the
    * group can rely on it while another member restarts. Takes at most a few seconds.

@@ -1,0 +1,169 @@
+// hot path
+// gRPC's messages on an HTTP/2 stream (grpc/doc/PROTOCOL-HTTP2.md):
+//
+//   message   compressed (u8) | length (u32, big-endian) | bytes
+
+import type { Readable } from "node:stream";
+import { promisify } from "node:util";
+import { gunzip, inflate } from "node:zlib";
+import { errorCode } from "@sampan/env";
+import type { Message } from "../proto/codec.ts";
+import { WireWriter } from "../proto/writer.ts";
+import { CallRefused } from "./handlers.ts";
+
+/** Clients do not limit what they send. This limit stops a bad length from exhausting memory. */
+export const messageBytesMax = 256 * 2 ** 20;
+/** While the handler is not waiting for a request, the stream is paused at this many unread bytes. */
+const unreadBytesMax = 64 * 1024;
+const prefixBytes = 5;
+
+const decompressors = new Map([
+  ["gzip", promisify(gunzip)],
+  ["deflate", promisify(inflate)],
+]);
+export const acceptedEncodings = ["identity", ...decompressors.keys()].join(",");
+
+/** Encodes an uncompressed message with its prefix. */
+export function encodeFramed(message: Message<unknown>, value: object): Buffer {
+  const writer = new WireWriter();
+  message.write(writer, value);
+  writer.uint32BigEndian(writer.length);
+  writer.varint32(0);
+  return writer.finish();
+}
+
+type Step = IteratorResult<unknown, undefined>;
+
+interface Reader {
+  readonly resolve: (step: Step | Promise<Step>) => void;
+  readonly reject: (error: unknown) => void;
+}
+
+/**
+ * The decoded requests of one call, for one reader. It is not a generator, because that costs several
+ * promises for each request. A bad message rejects with `CallRefused`.
+ */
+export class IncomingMessages implements AsyncIterableIterator<unknown> {
+  readonly #stream: Readable;
+  readonly #message: Message<unknown>;
+  readonly #encoding: string;
+  #chunks: Buffer[] = [];
+  /** The number of bytes of the first chunk that have been read. */
+  #offset = 0;
+  #unreadBytes = 0;
+  #state: "open" | "ended" | "closed" = "open";
+  #reader: Reader | null = null;
+
+  /** `encoding` is the call's `grpc-encoding` header. */
+  constructor(stream: Readable, message: Message<unknown>, encoding: string) {
+    this.#stream = stream;
+    this.#message = message;
+    this.#encoding = encoding;
+    stream.on("data", (chunk: Buffer) => this.#add(chunk));
+    stream.on("end", () => {
+      if (this.#state === "open") this.#state = "ended";
+      this.#serve();
+    });
+  }
+
+  [Symbol.asyncIterator](): this {
+    return this;
+  }
+
+  next(): Promise<Step> {
+    return new Promise((resolve, reject) => {
+      this.#reader = { resolve, reject };
+      this.#serve();
+    });
+  }
+
+  /** Fails all further reads, and discards what the client still sends. */
+  close(): void {
+    this.#state = "closed";
+    this.#chunks = [];
+    this.#serve();
+    this.#stream.resume();
+  }
+
+  #add(chunk: Buffer): void {
+    if (this.#state === "closed") return;
+    this.#chunks.push(chunk);
+    this.#unreadBytes += chunk.length;
+    this.#serve();
+    if (this.#reader === null && this.#unreadBytes >= unreadBytesMax) this.#stream.pause();
+  }
+
+  #serve(): void {
+    const reader = this.#reader;
+    if (reader === null) return;
+    try {
+      const step = this.#step();
+      if (step === null) {
+        if (this.#stream.isPaused()) this.#stream.resume();
+        return;
+      }
+      reader.resolve(step);
+    } catch (error) {
+      reader.reject(error);
+    }
+    this.#reader = null;
+  }
+
+  /** Returns null if the next message has not arrived in full. */
+  #step(): Step | Promise<Step> | null {
+    if (this.#state === "closed") throw new Error("the call has ended");
+    const length = this.#contiguous(prefixBytes)?.readUInt32BE(this.#offset + 1) ?? 0;
+    if (length > messageBytesMax) throw tooLarge();
+    const chunk = this.#contiguous(prefixBytes + length);
+    if (chunk === null) {
+      if (this.#state === "open") return null;
+      if (this.#unreadBytes === 0) return { done: true, value: undefined };
+      throw new CallRefused("invalid-argument", "the last message of the call is cut short");
+    }
+    const isCompressed = chunk[this.#offset] === 1;
+    const end = this.#offset + prefixBytes + length;
+    const bytes = chunk.subarray(end - length, end);
+    this.#unreadBytes -= prefixBytes + length;
+    this.#offset = end === chunk.length ? 0 : end;
+    if (this.#unreadBytes === 0) this.#chunks = [];
+    else if (end === chunk.length) this.#chunks.shift();
+    if (!isCompressed || this.#encoding === "identity") return this.#decode(bytes);
+    return decompress(this.#encoding, bytes).then((plain) => this.#decode(plain));
+  }
+
+  /** Returns the first chunk, joined with the others if it has fewer than `count` unread bytes. */
+  #contiguous(count: number): Buffer | null {
+    const first = this.#chunks[0];
+    if (first === undefined || this.#unreadBytes < count) return null;
+    if (first.length - this.#offset >= count) return first;
+    this.#chunks[0] = first.subarray(this.#offset);
+    const joined = Buffer.concat(this.#chunks);
+    this.#chunks = [joined];
+    this.#offset = 0;
+    return joined;
+  }
+
+  #decode(bytes: Buffer): Step {
+    const decoded = this.#message.decode(bytes);
+    if (decoded.ok) return { done: false, value: decoded.value };
+    throw new CallRefused("invalid-argument", decoded.error.text);
+  }
+}
+
+async function decompress(encoding: string, bytes: Buffer): Promise<Buffer> {
+  const decompressor = decompressors.get(encoding);
+  if (decompressor === undefined) {
+    const reason = `the compression "${encoding}" is not supported: use one of ${acceptedEncodings}`;
+    throw new CallRefused("unimplemented", reason);
+  }
+  try {
+    return await decompressor(bytes, { maxOutputLength: messageBytesMax });
+  } catch (error) {
+    if (errorCode(error) === "ERR_BUFFER_TOO_LARGE") throw tooLarge();
+    throw new CallRefused("invalid-argument", `the message is not valid ${encoding} data`);
+  }
+}
+
+function tooLarge(): CallRefused {
+  return new CallRefused("resource-exhausted", `a message is larger than ${messageBytesMax} bytes`);
+}
