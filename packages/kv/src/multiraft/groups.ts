@@ -291,6 +291,8 @@ export class Groups {
   read(group: Group, index: number | null = null): Promise<void> {
     const rejection = this.#rejection;
     if (rejection !== null) return Promise.reject(rejection);
+    // A leader also reads before it grants a follower's read, which needs the appends first.
+    this.#rounds.hurry(group);
     const read = group.reads.read(index);
     this.wake(group);
     return read;
@@ -326,6 +328,7 @@ export class Groups {
       }
       this.#startCompaction();
     }
+    this.#rounds.stop();
     await this.#compacting;
     // A failure is safe to ignore: a disk that cannot store the mark cannot store a vote either.
     if (this.#isStale) await this.#engines.writeLog(staleMark(), true).catch(() => undefined);

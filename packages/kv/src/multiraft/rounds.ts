@@ -4,10 +4,13 @@
 //         ├─► appends ─► one synced write (log) ──► responses ─► groups, transport
 //         └─► committed entries ─► one write (data) ─► waiting callers
 //
-// While a write is in flight the next batch accumulates. Messages do not wait for it.
+// While a write is in flight the next batch accumulates. Messages do not wait for it. Work that no
+// request waits for is delayed, so that several rounds share it: the appends to a follower that the
+// quorum does not need, and a follower's data writes.
 
 import type { Clock } from "@sampan/env";
-import type { Message } from "@sampan/raft";
+import { type Entry, type Message, noPeer } from "@sampan/raft";
+import { DelayedAppends } from "./delayed-appends.ts";
 import type { Group } from "./group.ts";
 import type { GroupEngines } from "./group-engines.ts";
 import type { GroupId } from "./group-records.ts";
@@ -30,13 +33,16 @@ const snapshotBytesPerMs = 2_000;
 export class Rounds {
   readonly storage: StorageWork;
   readonly #deps: RoundsDeps;
+  readonly #appends: DelayedAppends;
   #due = new Set<Group>();
+  #isStopped = false;
 
   constructor(deps: RoundsDeps) {
     this.#deps = deps;
-    this.storage = new StorageWork(deps.engines, (group, message) =>
+    this.storage = new StorageWork(deps.clock, deps.engines, (group, message) =>
       this.#deliverResponses(group, message),
     );
+    this.#appends = new DelayedAppends(deps.clock, deps.send);
   }
 
   /** Adds the group to the next round, unless it is closed. */
@@ -50,6 +56,20 @@ export class Rounds {
 
   cancel(group: Group): void {
     this.#due.delete(group);
+    this.hurry(group);
+  }
+
+  /** Starts the group's delayed work, because something now waits for it. */
+  hurry(group: Group): void {
+    this.#appends.flush(group);
+    if (group.works > group.appends) this.storage.startApplying();
+  }
+
+  /** Starts all delayed work, and delays no more, because the engines are about to close. */
+  stop(): void {
+    this.#isStopped = true;
+    this.#appends.flushAll();
+    this.storage.startApplying();
   }
 
   /** Runs a round now. */
@@ -72,9 +92,11 @@ export class Rounds {
   #dispatch(group: Group, message: Message): void {
     const { snapshot, to, type } = message;
     if (type === "storage-append") this.storage.append(group, message);
-    else if (type === "storage-apply") this.storage.apply(group, message);
-    else if (!carriesOnlyCommit(group, message)) {
-      this.#deps.send(group.id, message);
+    else if (type === "storage-apply") {
+      this.storage.apply(group, message, !this.#isStopped && mayApplyLater(group, message));
+    } else if (!carriesOnlyCommit(group, message)) {
+      if (!this.#isStopped && isBeyondQuorum(group, message)) this.#appends.delay(group, message);
+      else this.#appends.send(group, message);
       if (snapshot !== null) this.#probeAfterSnapshot(group, to);
     }
   }
@@ -114,4 +136,31 @@ function carriesOnlyCommit(
   const { lastIndex, progress } = node.status;
   const follower = progress.get(to);
   return follower?.state === "replicate" && follower.next > lastIndex;
+}
+
+/**
+ * Returns true for an append of writes to a follower that has not acknowledged the last committed entry.
+ * The peers that have are a quorum without it, and get the append at once. If one of them fails, this
+ * follower is needed for the next commit, and is from then on served at once itself.
+ */
+function isBeyondQuorum(
+  { applied, node, storage }: Group,
+  { entries, to, type }: Message,
+): boolean {
+  if (type !== "append" || entries.length === 0) return false;
+  const { commit, progress, transferee } = node.status;
+  const follower = progress.get(to);
+  if (follower?.state !== "replicate" || follower.match >= commit || transferee !== noPeer)
+    return false;
+  return entries.every(isWrite) && !storage.mayChangeMembers(applied.index + 1, commit);
+}
+
+/** Returns true for writes that no read waits for, on a follower that will soon have more to apply. */
+function mayApplyLater({ node, reads }: Group, { entries }: Message): boolean {
+  const { commit, lastIndex, role } = node.status;
+  return role === "follower" && lastIndex > commit && !reads.hasPending && entries.every(isWrite);
+}
+
+function isWrite({ change }: Entry): boolean {
+  return change === null;
 }

@@ -5,6 +5,7 @@
 // without fsync, in the same batch as the applied index, so a crash rolls both back together and
 // the log replays the rest.
 
+import type { Clock, Timer } from "@sampan/env";
 import { entriesBytes, type Message, type Snapshot } from "@sampan/raft";
 import type { WriteBatch } from "../engine/engine.ts";
 import { createWriteBatch } from "../engine/write-batch.ts";
@@ -23,16 +24,27 @@ interface Work {
 
 /** Roughly the memory that a queued operation takes, apart from its entries. */
 const workBytes = 4_096;
+/** Committed entries that may wait are applied after this long, or once they have this size. */
+const applyDelayMs = 25;
+const delayedBytesMax = 32 * 1024;
 
 export class StorageWork {
+  readonly #clock: Clock;
   readonly #engines: GroupEngines;
   readonly #onDone: (group: Group, message: Message) => void;
   readonly #appends: Queue = { waiting: [], isBusy: false };
   readonly #applies: Queue = { waiting: [], isBusy: false };
   readonly #ingests = { begun: 0, ended: 0 };
+  #applyTimer: Timer | null = null;
+  #delayedBytes = 0;
 
   /** `onDone` must deliver the responses that the completed operation's message carries. */
-  constructor(engines: GroupEngines, onDone: (group: Group, message: Message) => void) {
+  constructor(
+    clock: Clock,
+    engines: GroupEngines,
+    onDone: (group: Group, message: Message) => void,
+  ) {
+    this.#clock = clock;
     this.#engines = engines;
     this.#onDone = onDone;
   }
@@ -64,11 +76,22 @@ export class StorageWork {
     if (!this.#appends.isBusy) void this.#drain(this.#appends, (works) => this.#append(works));
   }
 
-  /** Queues a `storage-apply` message. */
-  apply(group: Group, message: Message): void {
+  /** Queues a `storage-apply` message. If it may wait, later ones share its write. */
+  apply(group: Group, message: Message, mayWait: boolean): void {
     group.works += 1;
     this.#applies.waiting.push({ group, message, restored: null });
-    if (!this.#applies.isBusy) void this.#drain(this.#applies, (works) => this.#apply(works));
+    if (mayWait) this.#delayedBytes += entriesBytes(message.entries);
+    if (!mayWait || this.#delayedBytes >= delayedBytesMax) this.startApplying();
+    else this.#applyTimer ??= this.#clock.timer(applyDelayMs, () => this.startApplying());
+  }
+
+  /** Applies the queued entries of all groups without further delay. */
+  startApplying(): void {
+    this.#applyTimer?.cancel();
+    this.#applyTimer = null;
+    this.#delayedBytes = 0;
+    if (this.#applies.isBusy || this.#applies.waiting.length === 0) return;
+    void this.#drain(this.#applies, (works) => this.#apply(works));
   }
 
   async #drain(queue: Queue, run: (works: readonly Work[]) => Promise<void>): Promise<void> {
@@ -89,7 +112,7 @@ export class StorageWork {
 
   async #append(works: readonly Work[]): Promise<void> {
     for (const { group, message, restored } of works) {
-      await restored;
+      if (restored !== null) await restored;
       if (message.snapshot !== null) await this.#begin(group, message.snapshot);
     }
     const batch = createWriteBatch();
