@@ -155,10 +155,14 @@ function isBeyondQuorum(
   return entries.every(isWrite) && !storage.mayChangeMembers(applied.index + 1, commit);
 }
 
-/** Returns true for writes that no read waits for, on a follower that will soon have more to apply. */
+/**
+ * Returns true for writes that no read waits for, on a follower that will soon have more to apply. The
+ * replay after a restart never waits, because it restores state that this node has already reported.
+ */
 function mayApplyLater({ node, reads }: Group, { entries }: Message): boolean {
-  const { commit, lastIndex, role } = node.status;
-  return role === "follower" && lastIndex > commit && !reads.hasPending && entries.every(isWrite);
+  const { commit, lastIndex, leader, role } = node.status;
+  if (role !== "follower" || leader === noPeer) return false;
+  return lastIndex > commit && !reads.hasPending && entries.every(isWrite);
 }
 
 function isWrite({ change }: Entry): boolean {
