@@ -121,8 +121,15 @@ check("a peer that is removed during a read does not answer it", async (scene) =
   writer.put(key, "there");
   await writer.commit();
   const { data } = follower.store.node;
-  const firstRow = data.first.bind(data);
-  data.first = (...asked) => clock.sleep(10_000).then(() => firstRow(...asked));
+  const iterate = data.iterate.bind(data);
+  data.iterate = (family, options) => {
+    const rows = iterate(family, options);
+    const next = rows.next.bind(rows);
+    // Only the read waits, not the removal.
+    data.iterate = iterate;
+    rows.next = () => clock.sleep(10_000).then(next);
+    return rows;
+  };
   const version = await client.timestamp();
   const reading = follower.tikv.KvGet({ context: follower.context, key, version });
   await clock.sleep(500);
