@@ -11,6 +11,8 @@ import { BatchColumn, type ColumnSource } from "./column.ts";
 
 /** A plan that uses more columns goes row by row. */
 const columnsMax = 64;
+/** So does one whose stages read columns more often for each row, because no time is checked in a batch. */
+const readsMax = 2 * columnsMax;
 const noPairs = new Pairs();
 const everyRow = Int32Array.from({ length: pairsMax }, (_, row) => row);
 
@@ -187,13 +189,16 @@ export class BatchInput {
   /** A string column for each time that the row path would count it. */
   readonly charged: BatchColumn[] = [];
   #projected: readonly BatchColumn[] | null = null;
+  #reads = 0;
 
   constructor(batch: Batch) {
     this.batch = batch;
   }
 
-  /** Returns null if a batch cannot hold the column. */
+  /** Returns null if a batch cannot hold the column, or if the stages have asked for too many. */
   column(offset: number): BatchColumn | null {
+    this.#reads += 1;
+    if (this.#reads > readsMax) return null;
     const column = this.#projected ? (this.#projected[offset] ?? null) : this.batch.column(offset);
     if (column !== null) this.used.add(column);
     return column;

@@ -130,7 +130,7 @@ export class Evaluation {
       const stop = this.#pushPairs(operation);
       if (stop !== null) return stop;
       if (isEndOfRange) operation.endRange();
-      else this.#checkTime();
+      this.#checkTime();
     }
     return this.#pushPairs(operation);
   }

@@ -61,6 +61,26 @@ test("a small request ends as soon as one row is costly", () => {
   assert.equal(outcomeOf(projecting([text], Array(16_000).fill(0))), "exceeded");
 });
 
+test("batches keep to a small request's time, however wide its rows or short its ranges", () => {
+  const outcomeOf = (fields: Draft<DAGRequest>, ranges: number, msPerLook: number) => {
+    let now = 0;
+    const batch = new PageWriter();
+    for (let handle = 0; handle < 20 * ranges; handle++) {
+      batch.add(rowKey(handle), rowValue("x"));
+      if (handle % 20 === 19) batch.endRange();
+    }
+    const data = DAGRequest.encode({ executors: [{ tblScan: { columns } }], ...fields });
+    const job = { tp: RequestType.dag, data, pageRows: 0, size: sizesOf(256 * MiB).small };
+    const clock = { monotonic: () => msPerLook * ++now } as never;
+    const evaluation = new Evaluation({ clock, random: createSimulatedRandom(1, "query") }, job);
+    return evaluation.push(batch.finish(), true)?.type;
+  };
+  const wide = { outputOffsets: Array(4096).fill(0) };
+  const counting = { outputOffsets: [0], collectRangeCounts: true };
+  assert.deepEqual([outcomeOf(wide, 1, 0), outcomeOf(counting, 50, 0)], ["result", "result"]);
+  assert.deepEqual([outcomeOf(wide, 1, 1), outcomeOf(counting, 50, 1)], ["exceeded", "exceeded"]);
+});
+
 test("a top N stops at the response's limit while it emits its rows", () => {
   const text = { ...intOf(1), tp: 201, fieldType: { tp: 15, collate: -46 } };
   const batch = new PageWriter();
