@@ -2,13 +2,16 @@ import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { createNodeEnv } from "@sampan/env/node";
 import { encodeWrite, lastChangeUnknown, versionKey } from "../../core/index.ts";
+import type { VisibleRead } from "../../engine/engine.ts";
 import { createWriteBatch } from "../../engine/write-batch.ts";
 import type { Draft } from "../../proto/codec.ts";
 import { RequestType, type Response } from "../../proto/coprocessor.ts";
 import { DAGRequest, type Executor, type Expr, SelectResponse } from "../../proto/tipb.ts";
+import type { KeyRange } from "../regions/region-guard.ts";
 import { EngineView, noLocks } from "../transactional/engine-view.ts";
 import { capacityOf } from "./capacity.ts";
 import { LargeQueries } from "./large-queries.ts";
+import { runInSlices } from "./run.ts";
 import { sizesOf } from "./sizes.ts";
 import { Slices } from "./slices.ts";
 import {
@@ -190,6 +193,43 @@ test("threads read and evaluate a large table", async (t) => {
       await stale;
     },
   );
+
+  await t.test("requests that use up every slice take turns", async (t) => {
+    const view = new EngineView(engine, env.clock, engine.snapshot());
+    t.after(() => view.release());
+    const slices = new Slices(env.clock);
+    const source = {
+      view,
+      clock: env.clock,
+      readTs: 100n,
+      ranges: [rangeOf(0, 1500)],
+      locks: noLocks,
+    };
+    const options = {
+      slices,
+      isBackground: false,
+      interruption: () => null,
+      endsPiece: () => false,
+    };
+    const turns: string[] = [];
+    const run = (name: string) => {
+      const push = (_batch: Buffer, isLast: boolean) => {
+        turns.push(name);
+        slices.spend(1000);
+        return isLast ? ({ type: "failure", message: name } as const) : null;
+      };
+      return runInSlices({ isDescending: false, outcome: null, push }, source, options);
+    };
+    // The pages come without a promise and have a fixed size, so only the slices decide the order.
+    t.mock.method(view, "readVisible", ({ ranges }: VisibleRead) => {
+      const next = Buffer.from((ranges[0] as KeyRange).start).readUInt32BE(15) + 1;
+      const passed = next < 4 ? rowKey(next) : null;
+      return { bytes: Buffer.alloc(0), entries: 0, rangesDone: passed === null ? 1 : 0, passed };
+    });
+    slices.spend(1000);
+    await Promise.all([run("a"), run("b")]);
+    assert.equal(turns.join(""), "abababab");
+  });
 
   await t.test("a lock in any piece blocks the request", async () => {
     await prewrite(30n, [[rowCount + 5, "locked"]]);

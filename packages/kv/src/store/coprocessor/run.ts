@@ -72,7 +72,8 @@ export async function runInSlices(
       const reading: Maybe<Batch> = ahead ?? reader.next();
       const batch: Batch = reading instanceof Promise ? await reading : reading;
       ahead = null;
-      while (slices.isUsedUp) await slices.pause();
+      // It goes on even if another request has used up the new slice, which could starve it otherwise.
+      if (slices.isUsedUp) await slices.pause();
       const interrupted = interruption();
       if (interrupted !== null) return interrupted;
       const { bytes, follows } = batch;
