@@ -82,8 +82,9 @@ test("joined results add up their warnings, and end with the first error or the 
   assert.equal(joinResults([warned("a"), failed, resultOf({ error: { code: 1 } })]), failed);
 });
 
-test("a task reaches a thread unchanged", () => {
-  for (const lockedKeys of [null, [], [key("x"), key("y")]]) {
+test("a task reaches a thread unchanged, except for a very long list of locks", () => {
+  const many = [Array.from({ length: 5_000 }, () => "x")];
+  for (const lockedKeys of [null, [], [["x"], ["y", "é"]], many]) {
     const task = {
       job: jobOf(key("request")),
       token: 7,
@@ -93,7 +94,8 @@ test("a task reaches a thread unchanged", () => {
       isBackground: true,
       pieceEntries: null,
     };
-    assert.deepEqual(unpackTask(structuredClone(packTask(task))), task);
+    const locks = lockedKeys === many ? { ...task.locks, lockedKeys: null } : task.locks;
+    assert.deepEqual(unpackTask(structuredClone(packTask(task))), { ...task, locks });
   }
 });
 

@@ -1,6 +1,7 @@
 // The messages between the main thread (threads.ts) and a worker thread (worker.ts).
 
 import type { KeyRange } from "../regions/region-guard.ts";
+import { countOf } from "../transactional/sorted-names.ts";
 import type { Job } from "./evaluation.ts";
 import type { PairSource } from "./pair-reader.ts";
 import type { Run } from "./run.ts";
@@ -35,21 +36,21 @@ export interface ThreadData {
  * A task with all of its bytes in one buffer. They are views of a network frame, which a clone would copy
  * whole, and an index lookup has thousands.
  */
-export interface PackedTask extends Omit<Task, "job" | "locks" | "ranges"> {
+export interface PackedTask extends Omit<Task, "job" | "ranges"> {
   readonly job: Omit<Job, "data">;
-  readonly locks: Omit<Task["locks"], "lockedKeys">;
-  /** The request, the start and end of each range, and the locked keys. */
+  /** The request, and the start and end of each range. */
   readonly bytes: Uint8Array;
   /** The length of each, or -1 for null. */
   readonly lengths: Int32Array;
-  readonly rangeCount: number;
-  readonly areLocksListed: boolean;
 }
+
+/** Cloning more names would take this thread over a millisecond. The worker searches the lock CF instead. */
+const clonedLocksMax = 4096;
 
 export function packTask({ job, locks, ranges, ...rest }: Task): PackedTask {
   const { data, ...settings } = job;
-  const { lockedKeys, ...transactions } = locks;
-  const parts = [data, ...ranges.flatMap(({ start, end }) => [start, end]), ...(lockedKeys ?? [])];
+  const lockedKeys = countOf(locks.lockedKeys ?? []) > clonedLocksMax ? null : locks.lockedKeys;
+  const parts = [data, ...ranges.flatMap(({ start, end }) => [start, end])];
   const bytes = new Uint8Array(parts.reduce((sum, part) => sum + (part?.length ?? 0), 0));
   const lengths = new Int32Array(parts.length);
   let at = 0;
@@ -58,17 +59,10 @@ export function packTask({ job, locks, ranges, ...rest }: Task): PackedTask {
     if (part !== null) bytes.set(part, at);
     at += part?.length ?? 0;
   });
-  const counts = { rangeCount: ranges.length, areLocksListed: lockedKeys !== null };
-  return { ...rest, job: settings, locks: transactions, bytes, lengths, ...counts };
+  return { ...rest, job: settings, locks: { ...locks, lockedKeys }, bytes, lengths };
 }
 
-export function unpackTask({
-  bytes,
-  lengths,
-  rangeCount,
-  areLocksListed,
-  ...rest
-}: PackedTask): Task {
+export function unpackTask({ bytes, lengths, ...rest }: PackedTask): Task {
   let [index, at] = [0, 0];
   const take = (): Buffer => {
     const length = Math.max(0, lengths[index++] ?? 0);
@@ -76,10 +70,9 @@ export function unpackTask({
     return Buffer.from(bytes.buffer, at - length, length);
   };
   const data = take();
-  const ranges = Array.from({ length: rangeCount }, (): KeyRange => {
+  const ranges = Array.from({ length: (lengths.length - 1) / 2 }, (): KeyRange => {
     const [start, end] = [take(), take()];
     return { start, end: lengths[index - 1] === -1 ? null : end };
   });
-  const lockedKeys = areLocksListed ? Array.from({ length: lengths.length - index }, take) : null;
-  return { ...rest, job: { ...rest.job, data }, ranges, locks: { ...rest.locks, lockedKeys } };
+  return { ...rest, job: { ...rest.job, data }, ranges };
 }

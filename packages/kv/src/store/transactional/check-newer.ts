@@ -20,7 +20,8 @@ import {
 import type { EngineView } from "./engine-view.ts";
 import { readLock } from "./record-reader.ts";
 import { walkRows } from "./row-walk.ts";
-import { boundsOf, keysWithin, type ReadLocks } from "./snapshot-reader.ts";
+import { boundsOf, lookupsPerTurn, type ReadLocks } from "./snapshot-reader.ts";
+import { keyOf, namesWithin } from "./sorted-names.ts";
 import { malformed, walkLocks } from "./stored-rows.ts";
 
 export function checksNewer(context: Context | null): boolean {
@@ -49,14 +50,17 @@ export async function findNewer(
     return false;
   };
   const parts = { engine: view, clock };
+  let lookups = 0;
   for (const bounds of ranges.map(boundsOf)) {
     const range = { ...bounds, reverse: false, snapshot: view.snapshot };
     if (locks.lockedKeys === null) {
       await walkLocks(parts, range, ({ key, lock }) => check(key, lock, 0n));
     }
-    for (const name of keysWithin(locks.lockedKeys ?? [], bounds)) {
+    for (const locked of namesWithin(locks.lockedKeys ?? [], bounds, false)) {
+      if (++lookups % lookupsPerTurn === 0) await clock.sleep(0);
+      const name = keyOf(locked);
       const [key, lock] = [decodeDataKey(name), readLock(await view.get("lock", name))];
-      if (!key.ok) throw malformed(Buffer.from(name));
+      if (!key.ok) throw malformed(name);
       if (lock !== null && !check(key.value, lock, 0n)) break;
     }
     await walkRows(parts, { ...range, family: "write" }, (row) => {

@@ -20,10 +20,11 @@ import { type Context, IsolationLevel } from "../../proto/kvrpcpb.ts";
 import type { KeyRange } from "../regions/region-guard.ts";
 import type { HeldLocks } from "./held-locks.ts";
 import { boundsOf, type ReadLocks, type SnapshotView } from "./snapshot-reader.ts";
+import { countOf, type NameRuns, nameOf } from "./sorted-names.ts";
 import { readVisiblePage } from "./visible-pages.ts";
 
-/** If its ranges have more locks than this, a read searches the lock CF as it goes. */
-const listedLocksMax = 512;
+/** A read of several ranges copies and sorts at most this many of their locked keys. */
+const copiedLocksMax = 512;
 
 export const noLocks: ReadLocks = { lockedKeys: [], resolvedLocks: [], committedLocks: [] };
 
@@ -79,24 +80,30 @@ export function locksFor(
   return { lockedKeys: lockedKeysIn(held, ranges), resolvedLocks, committedLocks };
 }
 
-function lockedKeysIn(held: HeldLocks, ranges: readonly ReadRange[]): Buffer[] | null {
+function lockedKeysIn(held: HeldLocks, ranges: readonly ReadRange[]): NameRuns | null {
+  if (ranges.length === 0) return [];
+  if (!ranges.every(isKeyRange)) return copyLockedKeys(held, ranges);
   // An index lookup has thousands of ranges, and usually few locks lie between them.
-  if (ranges.length > 1 && ranges.every(isKeyRange)) {
-    const between = held.listWithin(boundsOf(spanOf(ranges)), listedLocksMax);
-    if (between !== null) return between;
-  }
-  const keys: Buffer[] = [];
+  const between = held.listWithin(boundsOf(spanOf(ranges)));
+  if (ranges.length === 1 || (between !== null && countOf(between) <= copiedLocksMax))
+    return between;
+  return copyLockedKeys(held, ranges) ?? between;
+}
+
+/** Returns null if a range is crowded, or if the ranges that are not single keys have too many locks. */
+function copyLockedKeys(held: HeldLocks, ranges: readonly ReadRange[]): NameRuns | null {
+  const names: string[] = [];
   for (const range of ranges) {
     if (isKeyRange(range)) {
-      const inside = held.listWithin(boundsOf(range), Math.max(0, listedLocksMax - keys.length));
-      if (inside === null || ranges.length === 1) return inside;
-      keys.push(...inside);
+      const inside = held.listWithin(boundsOf(range));
+      if (inside === null || names.length + countOf(inside) > copiedLocksMax) return null;
+      for (const run of inside) names.push(...run);
     } else {
-      const name = dataKey(range);
-      if (held.mayHave(name)) keys.push(name);
+      const name = nameOf(dataKey(range));
+      if (held.mayHaveName(name)) names.push(name);
     }
   }
-  return keys.sort(Buffer.compare);
+  return names.length === 0 ? [] : [names.sort()];
 }
 
 function isKeyRange(range: ReadRange): range is KeyRange {

@@ -70,17 +70,24 @@ async function withLocks(body: (parts: Parts) => Promise<void>, seed = 1): Promi
   );
 }
 
+const namesOf = (rows: readonly string[]) => rows.map((row) => nameOf(keyOf(row)));
+
 test("until the disk has been read, every key may have a lock", () => {
   const locks = new HeldLocks();
   assert.equal(locks.mayHave(keyOf("k")), true);
   assert.equal(locks.areNone, false);
 });
 
-test("the list of a range is in byte order, and its limit ignores other ranges", () =>
+test("the list of a range is in byte order, and later changes leave it alone", () =>
   withLocks(async ({ locks, write }) => {
     await write("put", [...rowsOf("a", 600), "b/é", "b/a", "b/z", ...rowsOf("c", 600)]);
-    assert.deepEqual(locks.listWithin(rangeOf("b"), 3), ["b/a", "b/z", "b/é"].map(keyOf));
-    assert.equal(locks.listWithin(rangeOf("b"), 2), null);
+    assert.deepEqual(locks.listWithin(rangeOf("b"))?.flat(), namesOf(["b/a", "b/z", "b/é"]));
+    const [a, c] = [locks.listWithin(rangeOf("a")), locks.listWithin(rangeOf("c"))];
+    await write("put", [`${rowOf("a", 200)}+`]);
+    await write("delete", rowsOf("a", 600));
+    locks.deleteRange(nameOf(all.lower), nameOf(all.upper));
+    assert.deepEqual(a?.flat(), namesOf(rowsOf("a", 600)));
+    assert.deepEqual(c?.flat(), namesOf(rowsOf("c", 600)));
   }));
 
 test("beyond the memory limit only the crowded tables degrade, also after a restart", () =>
@@ -90,9 +97,9 @@ test("beyond the memory limit only the crowded tables degrade, also after a rest
     const restarted = new HeldLocks(bytesMax);
     await restarted.read(engine);
     for (const each of [locks, restarted]) {
-      assert.equal(each.listWithin(rangeOf("a"), 10_000), null);
-      assert.deepEqual(each.listWithin(rangeOf("b"), 10), [keyOf("b/1")]);
-      assert.deepEqual(each.listWithin(rangeOf("c"), 10), []);
+      assert.equal(each.listWithin(rangeOf("a")), null);
+      assert.deepEqual(each.listWithin(rangeOf("b")), [namesOf(["b/1"])]);
+      assert.deepEqual(each.listWithin(rangeOf("c")), []);
       assert.ok(rows.every((row) => each.mayHave(keyOf(row))));
     }
     assert.deepEqual((await walk(all)).rows, rows);
@@ -105,7 +112,7 @@ test("a table recovers when its locks go, while another stays crowded", () =>
     await write("delete", rowsOf("a", 4_000).slice(1));
     await recover();
     assert.deepEqual(await walk(rangeOf("a")), { rows: [rowOf("a", 0)], scans: 0 });
-    assert.equal(locks.listWithin(rangeOf("b"), 10_000), null);
+    assert.equal(locks.listWithin(rangeOf("b")), null);
   }));
 
 test("a crowded range recovers after a range deletion", () =>
@@ -126,7 +133,7 @@ test("the number of crowded ranges is limited, and the joined ones spare other t
     for (const table of ["a", "c"]) for (const row of rowsOf(table, 75_000)) locks.add(`z${row}`);
     const { spans } = locks.spansWithin(all, Number.POSITIVE_INFINITY);
     assert.equal(spans.filter((span) => !Array.isArray(span)).length, 1_024);
-    assert.deepEqual(locks.listWithin(rangeOf("b"), 1), []);
+    assert.deepEqual(locks.listWithin(rangeOf("b")), []);
   });
 });
 

@@ -13,7 +13,14 @@ import type { Clock } from "@sampan/env";
 import type { DataRange } from "../../core/index.ts";
 import type { EngineReader } from "../../engine/engine.ts";
 import { walkRows } from "./row-walk.ts";
-import { afterAllNames, keyOf, leafNamesMax, nameOf, SortedNames } from "./sorted-names.ts";
+import {
+  afterAllNames,
+  keyOf,
+  leafNamesMax,
+  type NameRuns,
+  nameOf,
+  SortedNames,
+} from "./sorted-names.ts";
 
 /** The memory limit, which is enough for about 170,000 of TiDB's rows. */
 const bytesMaxDefault = 16 * 1024 * 1024;
@@ -91,16 +98,15 @@ export class HeldLocks {
   }
 
   /**
-   * Returns the sorted data keys that may be locked in the range. Returns null if there are more than
-   * `countMax`, or if a part of the range is crowded.
+   * Returns the names of the data keys that may be locked in the range now, or null if a part of it is
+   * crowded. This is cheap even for many, and later changes do not affect the result.
    */
-  listWithin({ lower, upper }: DataRange, countMax: number): Buffer[] | null {
+  listWithin({ lower, upper }: DataRange): NameRuns | null {
     if (this.areNone) return [];
     const from = nameOf(lower);
     const to = nameOf(upper);
     if ((this.#crowded[this.#firstCrowdedAfter(from)]?.from ?? to) < to) return null;
-    const names = this.#names.list(from, to, countMax + 1);
-    return names.length > countMax ? null : names.map(keyOf);
+    return this.#names.runs(from, to);
   }
 
   /**

@@ -29,6 +29,7 @@ import { withWrites } from "../../engine/with-writes.ts";
 import { createWriteBatch } from "../../engine/write-batch.ts";
 import { EngineView, noLocks } from "./engine-view.ts";
 import { type Batch, type SnapshotRead, SnapshotReader } from "./snapshot-reader.ts";
+import { nameOf } from "./sorted-names.ts";
 import { createCaller } from "./testing/command-caller.ts";
 import { createClockwork, createScheduler, wholeRange } from "./testing/command-world.ts";
 
@@ -217,11 +218,16 @@ onEngines("random reads agree with a model, from memory and from disk", async (f
     int(2) === 0 ? someKey() : { start: someKey(), end: int(6) === 0 ? null : someKey() };
   const someTransactions = () => [0n, 1n].filter(() => int(3) === 0);
   const listed = histories.filter(({ lock }) => lock !== null || int(9) === 0);
+  const runs: string[][] = [];
+  for (const { key } of listed) {
+    if (runs.length === 0 || int(4) === 0) runs.push([]);
+    runs.at(-1)?.push(nameOf(dataKey(key)));
+  }
   let engine = first;
   for (let round = 0; round < 80; round++) {
     if (round === 40) engine = await reopen();
     const locks = {
-      lockedKeys: int(2) === 0 ? null : listed.map(({ key }) => dataKey(key)),
+      lockedKeys: int(2) === 0 ? null : runs,
       resolvedLocks: someTransactions(),
       committedLocks: someTransactions(),
     };
@@ -347,8 +353,7 @@ onEngines("a command looks only at the locks that it reaches", async (disk) => {
     return disk.get(family, key, snapshot);
   };
   engine.iterate = (family, options) => {
-    const isPast = Buffer.compare(options.upper ?? noBytes, dataKey(keyAt(8))) > 0;
-    if (family === "lock") calls.push(isPast ? "all locks" : "some locks");
+    if (family === "lock") calls.push("search");
     return disk.iterate(family, options);
   };
   const parts = { engine, placement: createClockwork(), regions: wholeRange };
@@ -366,7 +371,9 @@ onEngines("a command looks only at the locks that it reaches", async (disk) => {
   await write(scheduler.applier.engine, (batch) => {
     for (let at = 100; at < 700; at++) batch.put("lock", dataKey(keyAt(at)), lock);
   });
-  assert.deepEqual(await scan(noBytes, 2), ["rr", "snapshot", "some locks"]);
+  assert.deepEqual(await scan(noBytes, 2), ["rr", "snapshot"]);
+  // A search of the lock CF would also step over deleted locks.
+  assert.deepEqual(await scan(noBytes, 4), ["rrr!", "snapshot", "lock"]);
   assert.deepEqual(await scan(keyAt(8), 100), ["rrr", "snapshot"]);
 
   calls = [];
@@ -386,6 +393,16 @@ onEngines("the collected versions of a hot key do not send a scan to a thread", 
   view.release();
 });
 
+onEngines("a read lets other work run between the many locks of one page", async (engine) => {
+  const names = Array.from({ length: 1_100 }, (_, at) => nameOf(dataKey(keyAt(at))));
+  const view = new EngineView(engine, env.clock, engine.snapshot());
+  const locks = { ...noLocks, lockedKeys: [names] };
+  const batch = new SnapshotReader(view, env.clock, { ...plainRead, locks }).next(100, false);
+  assert.ok(batch instanceof Promise);
+  assert.equal((await batch).follows, "end");
+  view.release();
+});
+
 onEngines("a cached read needs no promise", async (engine) => {
   await write(engine, (batch) => {
     for (let at = 0; at < 4; at++) commit(batch, keyAt(at), 5n, Buffer.alloc(300));
@@ -393,7 +410,7 @@ onEngines("a cached read needs no promise", async (engine) => {
     batch.put("lock", dataKey(keyAt(1)), encodeLock(lock));
   });
   const view = new EngineView(engine, env.clock, engine.snapshot());
-  const locks = { ...noLocks, lockedKeys: [dataKey(keyAt(1))] };
+  const locks = { ...noLocks, lockedKeys: [[nameOf(dataKey(keyAt(1)))]] };
   for (const reverse of [false, true]) {
     const read = { ...plainRead, reverse, locks };
     const batch = new SnapshotReader(view, env.clock, read).next(100, false);

@@ -31,6 +31,7 @@ import { andThen, runSteps, type Steps, wait } from "../../engine/maybe.ts";
 import { PageReader, PageWriter } from "../../engine/row-page.ts";
 import { claimPage, freeMemory } from "./page-memory.ts";
 import { readLock } from "./record-reader.ts";
+import { keyOf, type NameRuns, namesWithin } from "./sorted-names.ts";
 import { malformed, missingValue, walkLocks } from "./stored-rows.ts";
 
 /** The reads of one snapshot. The methods are those of `Engine`. */
@@ -44,10 +45,10 @@ export interface SnapshotView {
 /** What a read needs to know about locks. It can be cloned to another thread. */
 export interface ReadLocks {
   /**
-   * The sorted data keys that may be locked in the read's ranges, as of the snapshot. With null, the
-   * reader searches the lock CF. It is empty for a read that ignores locks.
+   * The names of the data keys that may be locked in the read's ranges, as of the snapshot. With null,
+   * the reader searches the lock CF. It is empty for a read that ignores locks.
    */
-  readonly lockedKeys: readonly Uint8Array[] | null;
+  readonly lockedKeys: NameRuns | null;
   /** The transactions whose locks the client says to ignore. */
   readonly resolvedLocks: readonly Timestamp[];
   /** The transactions whose locks the client says to read as committed. */
@@ -92,8 +93,8 @@ interface FoundLock {
   readonly lock: Lock;
 }
 
-/** The reader lets other work run after this many lookups of locks. */
-const lookupsPerTurn = 1024;
+/** A read lets other work run after this many lookups of locks. */
+export const lookupsPerTurn = 1024;
 /** A page with less than this, and a quarter of its entries, has run out of time or of cached data. */
 const sparseBytesMax = 64 * 1024;
 const rangesPerPageMin = 16;
@@ -127,8 +128,7 @@ export class SnapshotReader {
    */
   next(entriesMax: number, isBackground: boolean): Maybe<Batch> {
     if (this.#lookups >= lookupsPerTurn) {
-      this.#lookups = 0;
-      return this.#clock.sleep(0).then(() => this.next(entriesMax, isBackground));
+      return this.#pause().then(() => this.next(entriesMax, isBackground));
     }
     if (this.#unchecked !== null) return this.#checkLocks(this.#unchecked);
     const { readTs, reverse, keysOnly, withCommitTs } = this.#read;
@@ -149,6 +149,11 @@ export class SnapshotReader {
     if (page instanceof Promise) return page.then((late) => this.#accept(late, read));
     claimPage(page.bytes);
     return this.#accept(page, read);
+  }
+
+  #pause(): Promise<void> {
+    this.#lookups = 0;
+    return this.#clock.sleep(0);
   }
 
   #accept(page: VisiblePage, { ranges, entriesMax }: VisibleRead): Maybe<Batch> {
@@ -180,16 +185,18 @@ export class SnapshotReader {
   }
 
   /** Returns the first lock in the page's spans that the read cannot ignore. */
-  *#lookUpLocks(page: Unchecked, lockedKeys: readonly Uint8Array[]): Steps<FoundLock | null> {
+  *#lookUpLocks(page: Unchecked, lockedKeys: NameRuns): Steps<FoundLock | null> {
     for (let index = page.index; index < page.spans.length; index++) {
       const span = page.spans[index] ?? null;
-      const inside = span === null ? [] : keysWithin(lockedKeys, boundsOf(span));
-      for (const name of this.#read.reverse ? inside.reverse() : inside) {
+      if (span === null) continue;
+      for (const locked of namesWithin(lockedKeys, boundsOf(span), this.#read.reverse)) {
+        if (this.#lookups >= lookupsPerTurn) yield this.#pause();
         this.#lookups += 1;
+        const name = keyOf(locked);
         const lock = readLock(yield* wait(this.#view.get("lock", name)));
         if (lock === null) continue;
         const key = decodeDataKey(name);
-        if (!key.ok) throw malformed(Buffer.from(name));
+        if (!key.ok) throw malformed(name);
         if (!this.#ignores(key.value, lock)) return { index, key: key.value, lock };
       }
     }
@@ -287,18 +294,4 @@ export function keyAfter(key: Key): Buffer {
 export function boundsOf(range: ReadRange): DataRange {
   if (!(range instanceof Uint8Array)) return dataRange(range.start, range.end);
   return { lower: dataKey(range), upper: dataKey(keyAfter(range)) };
-}
-
-export function keysWithin(sorted: readonly Uint8Array[], bounds: DataRange): Uint8Array[] {
-  return sorted.slice(countBelow(sorted, bounds.lower), countBelow(sorted, bounds.upper));
-}
-
-function countBelow(sorted: readonly Uint8Array[], bound: Buffer): number {
-  let low = 0;
-  for (let high = sorted.length; low < high; ) {
-    const middle = (low + high) >>> 1;
-    if (bound.compare(sorted[middle] as Uint8Array) > 0) low = middle + 1;
-    else high = middle;
-  }
-  return low;
 }
