@@ -27,21 +27,19 @@ export interface PairOptions {
   readonly isDescending: boolean;
   /** The engine scans long ranges on its own threads. */
   readonly isBackground: boolean;
-  /** The size of the first batch, if the query is known to need few pairs. */
-  readonly entriesFirst?: number;
 }
 
-const entriesFirstDefault = 128;
+const entriesFirst = 128;
 const entriesMax = 1024;
 
 /** It holds no resource, so it needs no closing. */
 export class PairReader {
   readonly #reader: SnapshotReader;
   readonly #isBackground: boolean;
-  #entriesWanted: number;
+  #entriesWanted = entriesFirst;
 
   constructor({ view, clock, readTs, ranges, locks }: PairSource, options: PairOptions) {
-    const { isDescending: reverse, entriesFirst = entriesFirstDefault } = options;
+    const { isDescending: reverse } = options;
     this.#reader = new SnapshotReader(view, clock, {
       readTs,
       ranges: reverse ? ranges.toReversed() : ranges,
@@ -51,7 +49,6 @@ export class PairReader {
       locks,
     });
     this.#isBackground = options.isBackground;
-    this.#entriesWanted = Math.max(1, Math.min(entriesFirst, entriesMax));
   }
 
   /** Returns the next batch, without a promise if it is cached. The caller owns its bytes. */
