@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"strconv"
+	"strings"
 	"time"
 
 	tikverr "github.com/tikv/client-go/v2/error"
@@ -85,11 +87,12 @@ func count(
 	return expectValue(ctx, reader, key, []byte(strconv.Itoa(counters*countsEach)))
 }
 
-// isAborted returns true if the transaction did not commit and can be retried: it had a conflict, or it
-// was so slow that its lock expired and another client rolled it back.
+// isAborted returns true if the transaction did not commit and can be retried: it had a conflict, it
+// was so slow that its lock expired and another client rolled it back, or a killed store lost its lock.
 func isAborted(err error) bool {
 	var retryable *tikverr.ErrRetryable
-	return tikverr.IsErrWriteConflict(err) || errors.As(err, &retryable)
+	isLost := os.Getenv("KV_BREAKS") != "" && strings.Contains(err.Error(), "PessimisticLockNotFound")
+	return tikverr.IsErrWriteConflict(err) || errors.As(err, &retryable) || isLost
 }
 
 func addOne(
