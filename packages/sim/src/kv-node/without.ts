@@ -1,10 +1,12 @@
 // Disables one safeguard of a node, to prove that the simulation detects the bug. The bugs are
 // planted in wrappers, so the product contains no code for them.
 
+import { assert } from "@sampan/env";
 import { type Timestamp, timestampMax } from "@sampan/kv/core";
 import type { Engine } from "@sampan/kv/engine";
-import { kvrpcpb, type tikvpb } from "@sampan/kv/proto";
+import { type Draft, kvrpcpb, type tikvpb } from "@sampan/kv/proto";
 import type { Route } from "@sampan/kv/rpc";
+import { isHolderKey } from "../workloads/lock-holders.ts";
 
 export const checks = {
   "read-locks": "reads ignore locks",
@@ -48,7 +50,7 @@ export function changed(engine: Engine, changes: Partial<Engine>): Engine {
 }
 
 type Request = Record<string, unknown>;
-type Rewrite = (request: Request) => Request;
+type Rewrite = (request: Request) => Request | Promise<Request>;
 
 /** Request rewrites, keyed by the command's name in BatchCommands. */
 const rewrites: { readonly [Without in Check]?: Readonly<Record<string, Rewrite>> } = {
@@ -57,7 +59,6 @@ const rewrites: { readonly [Without in Check]?: Readonly<Record<string, Rewrite>
   ),
   // A pessimistic prewrite skips the write conflict check.
   conflicts: { prewrite: asPessimistic },
-  "lost-locks": { prewrite: trustingLocks },
   "safe-point": { gc: (request) => ({ ...request, safePoint: timestampMax - 1n }) },
 };
 
@@ -75,20 +76,26 @@ function asPessimistic(request: Request): Request {
   return { ...request, forUpdateTs: startVersion, pessimisticActions: [] };
 }
 
-/** The store checks neither the lock nor newer commits of a key that another lock is said to guard. */
-function trustingLocks(request: Request): Request {
-  const { context, pessimisticActions } = request as unknown as kvrpcpb.PrewriteRequest;
-  const { doPessimisticCheck, skipPessimisticCheck } = kvrpcpb.PrewriteRequestPessimisticAction;
-  // A retry needs its check, or it would write again after its own commit.
-  if (context?.isRetryRequest === true) return request;
-  const trusted = pessimisticActions.map((action) => {
-    return action === doPessimisticCheck ? skipPessimisticCheck : action;
-  });
-  return { ...request, pessimisticActions: trusted };
+/**
+ * Tries each prewrite of the lock holders first. If it has lost a lock, the keys are marked as guarded by
+ * another lock, which the store does not check.
+ */
+function ignoringLostLocks(routes: readonly Route[]): Rewrite {
+  const route = routes.find(({ path }) => path.endsWith("/KvPrewrite"));
+  assert(route?.streams === false, "the store has no prewrite");
+  return async (request) => {
+    const { context, primaryLock } = request as unknown as kvrpcpb.PrewriteRequest;
+    if (!isHolderKey(primaryLock)) return request;
+    const tryOnce = async () => route.answer(request, { signal: new AbortController().signal });
+    const response = (await tryOnce().catch(() => ({}))) as Draft<kvrpcpb.PrewriteResponse>;
+    if (response.errors?.[0]?.abort?.startsWith("PessimisticLockNotFound") !== true) return request;
+    return { ...request, pessimisticActions: [], context: { ...context, isRetryRequest: false } };
+  };
 }
 
 export function withRewrites(routes: readonly Route[], without: Check): readonly Route[] {
-  const byName = rewrites[without];
+  const byName: Readonly<Record<string, Rewrite>> | undefined =
+    without === "lost-locks" ? { prewrite: ignoringLostLocks(routes) } : rewrites[without];
   if (byName === undefined) return routes;
   const byMethod = new Map(
     Object.entries(byName).map(([name, each]) => [name.toLowerCase(), each]),
@@ -99,8 +106,8 @@ export function withRewrites(routes: readonly Route[], without: Check): readonly
     const method = /\/Kv(\w+)$/.exec(route.path)?.[1] ?? "";
     const rewrite = byMethod.get(method.toLowerCase());
     if (rewrite === undefined) return route;
-    const answer: typeof route.answer = (request, call) =>
-      route.answer(rewrite(request as Request), call);
+    const answer: typeof route.answer = async (request, call) =>
+      route.answer(await rewrite(request as Request), call);
     return { ...route, answer };
   });
 }
@@ -111,12 +118,12 @@ function inFrames(
 ): Route {
   const rewritten = async function* (frames: AsyncIterable<unknown>) {
     for await (const frame of frames as AsyncIterable<tikvpb.BatchCommandsRequest>) {
-      const requests = frame.requests.map((request) => {
+      const requests = frame.requests.map(async (request) => {
         const rewrite = request === null ? undefined : byName[request.type];
         if (request === null || rewrite === undefined) return request;
-        return { ...request, value: rewrite(request.value as unknown as Request) };
+        return { ...request, value: await rewrite(request.value as unknown as Request) };
       });
-      yield { ...frame, requests };
+      yield { ...frame, requests: await Promise.all(requests) };
     }
   };
   const answer: typeof route.answer = (frames, call) => route.answer(rewritten(frames), call);

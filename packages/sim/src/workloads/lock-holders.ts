@@ -25,6 +25,12 @@ interface Committed extends Held {
   readonly commitTs: Timestamp;
 }
 
+/** The key may have a keyspace's prefix. */
+export function isHolderKey(key: Uint8Array): boolean {
+  const text = Buffer.from(key).toString("latin1");
+  return names.some((name) => text.endsWith(name));
+}
+
 export function createLockHolders(keyCount: number): Workload<Store> {
   const committed: Committed[] = [];
   let writes = 0;
