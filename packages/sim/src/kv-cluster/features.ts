@@ -1,6 +1,7 @@
 // The features of the cluster simulation. Each name selects a random stream.
 
 import type { CreateFeature } from "./feature.ts";
+import { createLongLocks } from "./long-locks.ts";
 import { createMerges } from "./merges.ts";
 import { createRuleChanges } from "./rule-changes.ts";
 import { createSickMembers } from "./sick-members.ts";
@@ -11,6 +12,7 @@ export const features: Readonly<Record<string, CreateFeature>> = {
   rules: createRuleChanges,
   "stale-reads": createStaleBank,
   merges: createMerges,
+  "long-locks": createLongLocks,
   "sick-members": createSickMembers,
   // This is last, because its check leaves a site cut off.
   "site-loss": createSiteLoss,

@@ -28,7 +28,8 @@ export function createNodeWorkloads(
     createListAppend(lists),
     createNotes({ notes: 1 + random.int(6), writesOfTen }, problem),
     createGuardedPair(problem),
-    createLockHolders(1 + random.int(3)),
+    // The reference client gives up on a transaction after two seconds.
+    createLockHolders({ name: "short", keyCount: 1 + random.int(3), holdMsMax: 1_500 }),
   ].map((workload) => on(workload, ({ store }) => store));
   const registers = new Registers({ keys: 1 + random.int(5), writesOfTen, hasSwaps });
   const raw = on(registers, (target) => target.raw);

@@ -7,10 +7,17 @@ import type { Store, Timestamp } from "@sampan/kv/txn";
 import { attempt } from "./attempt.ts";
 import type { Client, StepResult, Workload } from "./workload.ts";
 
-/** These keys lie among those of the other workloads, and so in different regions. */
-const names = ["bank/~held", "list/~held", "pair/~held"];
-/** Below the age at which the reference client gives up. */
-const holdMsMax = 1_500;
+/** The keys lie among those of the other workloads, and so in different regions. */
+const areas = ["bank", "list", "pair"];
+const mark = "/~held-";
+
+export interface LockHoldersOptions {
+  /** Separates the keys of several instances. */
+  readonly name: string;
+  /** From 1 to 3. */
+  readonly keyCount: number;
+  readonly holdMsMax: number;
+}
 
 interface Held {
   readonly name: string;
@@ -25,13 +32,13 @@ interface Committed extends Held {
   readonly commitTs: Timestamp;
 }
 
-/** The key may have a keyspace's prefix. */
 export function isHolderKey(key: Uint8Array): boolean {
-  const text = Buffer.from(key).toString("latin1");
-  return names.some((name) => text.endsWith(name));
+  return Buffer.from(key).includes(mark);
 }
 
-export function createLockHolders(keyCount: number): Workload<Store> {
+export function createLockHolders(options: LockHoldersOptions): Workload<Store> {
+  const { keyCount, holdMsMax } = options;
+  const names = areas.map((area) => `${area}${mark}${options.name}`);
   const committed: Committed[] = [];
   let writes = 0;
 
