@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { dataKey, encodeRegionKey, type Region } from "../core/index.ts";
 import { readRegions, type Store } from "../store/store.ts";
+import { readLock } from "../store/transactional/record-reader.ts";
 import type { KvClient } from "./client.ts";
 import {
   first,
@@ -53,7 +54,9 @@ async function holdKeys({ client, cluster }: Parts): Promise<KvTransaction> {
   for (const key of keys) holder.put(key, `${await holder.getForUpdate(key)}, held`);
   await cluster.world.env.clock.sleep(100);
   for (const { node } of cluster.stores) {
-    assert.equal(await node.data.get("lock", dataKey(Buffer.from("z")), null), null);
+    // A follower may still have the lock of the previous commit.
+    const stored = readLock(await node.data.get("lock", dataKey(Buffer.from("z")), null));
+    assert.notEqual(stored?.startTs, holder.startTs);
   }
   return holder;
 }
