@@ -8,12 +8,12 @@
 //   closes its ports                         new connections wait in the kernel's queue
 //   releases the data directory              opens it, and serves
 //
-// The sockets themselves are passed, so no other process can ever listen on their ports beside the
-// agent, as it could with SO_REUSEPORT. If the old agent does not take part, the new one only waits
-// for the directory. If the old agent has another directory, the new one waits for the ports.
+// The sockets themselves are passed, so a process that cannot reach the data directory cannot listen
+// on their ports, as it could with SO_REUSEPORT. If the old agent does not take part, the new one only
+// waits for the directory. If the old agent has another directory, the new one waits for the ports.
 
 import { once } from "node:events";
-import { chmod, rm, writeFile } from "node:fs/promises";
+import { rm, writeFile } from "node:fs/promises";
 import { connect, createServer, type Socket } from "node:net";
 import { join } from "node:path";
 import { type Env, errorCode, errorMessage } from "@sampan/env";
@@ -181,8 +181,14 @@ export async function openSuccessors(
     const path = socketIn(directory);
     if (path === null) throw new Error("the path of the data directory is too long for a socket");
     await rm(path, { force: true });
-    await once(server.listen(path), "listening");
-    await chmod(path, 0o600);
+    // Every client gets the ports, so the socket must be private from its creation.
+    const umask = process.umask(0o077);
+    try {
+      server.listen(path);
+    } finally {
+      process.umask(umask);
+    }
+    await once(server, "listening");
   } catch (error) {
     server.close();
     env.log.warn("cannot hand over the ports to the next agent", { reason: errorMessage(error) });
