@@ -1,5 +1,5 @@
-// Runs each kind of plan on hosts with several stores. After every step, neither the old nor the new
-// voters of any region may have two stores of one host.
+// Runs each kind of plan on hosts with several stores. No step may give a host a further voter of a
+// region.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -82,6 +82,11 @@ class Hosts {
     return peers.map(({ storeId }) => this.letters.charAt(storeId - 1)).sort();
   }
 
+  #doubled({ peers }: Region): number {
+    const voters = this.#hostsOf(peers.filter(staysVoter));
+    return voters.length - new Set(voters).size;
+  }
+
   #step(one: Led, planOf: Plan): boolean {
     const plan = planOf({ ...one, pending: [] }, this.stores);
     if (plan === null) return false;
@@ -92,8 +97,7 @@ class Hosts {
     const peer = { id: this.#nextId++, storeId: plan.type === "add" ? plan.storeId : 0 };
     const next = changePeers(one.region, plan.type === "add" ? { type: "add", peer } : plan);
     assert.ok(next !== null, `invalid operator ${JSON.stringify(plan)}`);
-    const voters = this.#hostsOf(next.peers.filter(staysVoter));
-    assert.deepEqual([...new Set(voters)], voters, "a host has two voters");
+    assert.ok(this.#doubled(next) <= this.#doubled(one.region), "a host got a second voter");
     one.region = next;
     return true;
   }
@@ -148,6 +152,21 @@ for (const [name, plan] of [
     }
   });
 }
+
+test("two voters on one host are repaired, also while nothing is balanced", () => {
+  const plans: readonly Plan[] = [
+    (one, stores) => nextOperator(one, stores, { replicas: 3, mayBalance: false }),
+    (one, stores) => nextRuleOperator(fitRegion(one, stores, [defaultRule(3)])),
+  ];
+  for (const plan of plans) {
+    const hosts = new Hosts("aaabb").add(2, 1, 2, 4);
+    assert.deepEqual(hosts.settle(plan), ["aab"]);
+    assert.deepEqual(hosts.counts, [2, 2, 0, 2, 0]);
+    hosts.letters += "c";
+    assert.deepEqual(hosts.settle(plan), ["abc"]);
+    assert.deepEqual(new Hosts("bcaa").add(1, 1, 2, 3, 4).add(2, 1, 2, 3).settle(plan), ["abc"]);
+  }
+});
 
 test("a learner is not placed beside a voter", () => {
   const plan = under(defaultRule(2), { ...defaultRule(1), id: "copy", role: "learner" });

@@ -141,14 +141,19 @@ export function nextOperator(
   return balances.leaders ? shareLeaders(reported, staying) : null;
 }
 
-/** Returns a store to which a peer should move: to relieve a disk, or for balance if that may be. */
+/**
+ * Returns a store to which a peer should move: to relieve a disk, to leave a host that has two, or for
+ * balance if that may be.
+ */
 function betterStore(
   region: Region,
   stores: readonly StorePlacement[],
   staying: readonly PeerWithStore[],
   mayBalance: boolean,
 ): StorePlacement | null {
-  if (!mayBalance && staying.every(({ store }) => spaceCost(store.space, false) === 0)) return null;
+  const isShort = ({ store }: PeerWithStore) => spaceCost(store.space, false) > 0;
+  const isDoubled = ({ store }: PeerWithStore) => replicaBeside(store, staying) !== undefined;
+  if (!mayBalance && !staying.some(isShort) && !staying.some(isDoubled)) return null;
   const free = freeStores(region, stores);
   const freest = freestOf(onOtherHosts(free, staying), staying);
   // With disk space to weigh, the store farthest from all peers may not be the one that helps.
@@ -158,7 +163,8 @@ function betterStore(
   const better = free.filter((store) => {
     if (isAmple && store !== freest && replicaBeside(store, staying) === undefined) return false;
     const old = displacedBy(store, staying, true);
-    return old !== null && (spaceCost(old.store.space, false) > 0 || mayBalance);
+    if (old === null) return false;
+    return mayBalance || isShort(old) || (isDoubled(old) && !isSibling(store, old.store));
   });
   return freestOf(better, staying);
 }
@@ -360,14 +366,14 @@ export function shareLeaders(
 
 /**
  * Scores how close a store is to the other peers' stores, by the location labels that they share.
+ * Siblings are closest, whatever their labels.
  */
-export function closeness(
-  { id, place }: StorePlacement,
-  staying: readonly PeerWithStore[],
-): number {
+export function closeness(own: StorePlacement, staying: readonly PeerWithStore[]): number {
+  const { id, place } = own;
   let sum = 0;
   for (const { store } of staying) {
     if (store.id === id) continue;
+    if (isSibling(own, store)) sum += 100 ** (levelsMax + 1);
     const apart = place.findIndex((name, at) => name !== store.place[at]);
     const shared = apart < 0 ? place.length : apart;
     // A shared zone outweighs any number of shared racks or hosts, because losing a zone that has a

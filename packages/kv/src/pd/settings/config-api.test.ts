@@ -102,3 +102,16 @@ test("a label that was set through the API outlasts a restart, unless the store 
     ]);
   });
 });
+
+test("the API cannot change the label that joins a store to its host", async () => {
+  await withPd(async ({ pd }) => {
+    await pd.register({ ...store, labels: { "first-store": "7", zone: "a" } });
+    assert.equal((await page(pd, "POST store/1/label", { "first-store": "8" }))[0], 400);
+    assert.equal((await page(pd, "DELETE store/1/label", "first-store"))[0], 400);
+    assert.equal((await page(pd, "POST store/1/label?force=true", { rack: "r1" }))[0], 200);
+    assert.deepEqual((await page(pd, "GET labels"))[1], [
+      { key: "first-store", value: "7" },
+      { key: "rack", value: "r1" },
+    ]);
+  });
+});

@@ -1,5 +1,6 @@
 // The endpoints of pd-ctl's `store label`, `store weight` and `store limit`.
 
+import { firstStoreLabel } from "../../core/index.ts";
 import type { Reply, RouteTable } from "../route-table.ts";
 import type { StoreMessage, Stores } from "../stores.ts";
 import { withStore } from "../stores-api.ts";
@@ -14,6 +15,8 @@ const limitTypes = ["add-peer", "remove-peer"] as const;
 /** The same as for a store's `--labels`. */
 const labelPattern = /^[\w./-]{1,64}$/;
 const labelsMax = 64;
+/** Without this label, a host could get two replicas of a region. */
+const hostRefusal: Reply = [400, `the label "${firstStoreLabel}" is set only by --stores`];
 
 export const storeSettingsRoutes: RouteTable<StoreSettingsApiDeps> = {
   "POST store/{}/label": (deps, { body, parameters: [id], query }) =>
@@ -21,8 +24,10 @@ export const storeSettingsRoutes: RouteTable<StoreSettingsApiDeps> = {
       const labels = parseLabels(body);
       if (labels === null) return [400, 'the body must be JSON such as {"zone":"east"}'];
       if (labels.has("engine")) return [400, 'the label "engine" is reserved'];
-      const dropped = query.has("force") ? (store.labels ?? []).map(({ key = "" }) => key) : [];
-      if (labels.size + (store.labels?.length ?? 0) - dropped.length > labelsMax) {
+      if (labels.has(firstStoreLabel)) return hostRefusal;
+      const names = (store.labels ?? []).map(({ key = "" }) => key);
+      const dropped = query.has("force") ? names.filter((name) => name !== firstStoreLabel) : [];
+      if (labels.size + names.length - dropped.length > labelsMax) {
         return [400, `a store has at most ${labelsMax} labels`];
       }
       const change = () => deps.stores.changeLabels(store.id, dropped, labels);
@@ -33,6 +38,7 @@ export const storeSettingsRoutes: RouteTable<StoreSettingsApiDeps> = {
       if (typeof name !== "string" || !store.labels?.some(({ key }) => key === name)) {
         return [400, `the body must be the name of a label of store ${id}, as a JSON string`];
       }
+      if (name === firstStoreLabel) return hostRefusal;
       const change = () => deps.stores.changeLabels(store.id, [name], new Map());
       return apply(deps, change, `The label ${name} is deleted for store ${id}.`);
     }),

@@ -118,7 +118,7 @@ export async function openStandaloneBackend(
   const held = new HeldRegions();
   held.put(regions);
   if (await hasGroups(engine, held.all)) {
-    const way = "start it with --replicas or --pd, as before";
+    const way = "start it with --replicas, --stores or --pd, as before";
     throw new IoError(
       "replicated",
       `cannot start standalone: the store has replicated regions; ${way}`,
