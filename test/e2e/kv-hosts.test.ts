@@ -64,8 +64,9 @@ async function addressesOf(host: Child): Promise<readonly string[]> {
 }
 
 async function hasEnded(pid: number): Promise<boolean> {
-  const stat = await readFile(`/proc/${pid}/stat`, "utf8").catch(() => null);
-  return stat === null || /\) Z /.test(stat);
+  const status = await readFile(`/proc/${pid}/status`, "utf8").catch(() => null);
+  // The files stay open until the last thread has ended.
+  return status === null || /^State:\sZ.*^Threads:\s1$/ms.test(status);
 }
 
 test("a node gains a store, survives its crashes, and gives it up once it is empty", async (context) => {

@@ -1,10 +1,13 @@
 // Second starts, leftovers of crashes, newer formats, foreign and broken directories.
 
 import { deepEqual, equal, match } from "node:assert/strict";
+import { spawn } from "node:child_process";
+import { once } from "node:events";
 import { chmod, mkdir, mkdtemp, readdir, readFile, rm, stat, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
+import { setTimeout as sleep } from "node:timers/promises";
 import type { Log } from "@sampan/env";
 import { createNodeEnv } from "@sampan/env/node";
 import {
@@ -109,6 +112,25 @@ test("the lock of a process that is gone is taken over", async (context) => {
     equal(line.pid, holder.pid);
     await directory.release();
   }
+});
+
+const skip = process.platform !== "linux" && "needs /proc";
+
+test("the lock of a dead process that was not reaped is taken over", { skip }, async (context) => {
+  const world = await createWorld(context);
+  await (await opened(world)).release();
+  // The shell becomes a program that never waits for its child.
+  const parent = spawn("sh", ["-c", "sleep 600 & echo $!; exec sleep 600"]);
+  context.after(() => void parent.kill());
+  const pid = Number(`${await once(parent.stdout, "data")}`);
+  const until = async (id: number | undefined, text: string) => {
+    while (!(await readFile(`/proc/${id}/stat`, "utf8")).includes(text)) await sleep(10);
+  };
+  await until(parent.pid, "(sleep)");
+  process.kill(pid, "SIGKILL");
+  await until(pid, ") Z ");
+  await writeFile(join(world.path, "LOCK"), JSON.stringify({ pid, host: "here" }));
+  await (await opened(world)).release();
 });
 
 test("a lock that a power failure left empty or torn is taken over", async (context) => {

@@ -66,7 +66,7 @@ function held(path: string, text: string, tookOver: Holder | null): Lock {
 async function describeSelf(): Promise<Holder> {
   return {
     pid: process.pid,
-    started: await processStart(process.pid),
+    started: (await readProcess(process.pid)).started,
     boot: await bootId(),
     host: hostname(),
   };
@@ -75,7 +75,8 @@ async function describeSelf(): Promise<Holder> {
 async function isAlive(holder: Holder, self: Holder): Promise<boolean> {
   if (holder.boot !== null && self.boot !== null && holder.boot !== self.boot) return false;
   if (!processExists(holder.pid)) return false;
-  const started = await processStart(holder.pid);
+  const { hasEnded, started } = await readProcess(holder.pid);
+  if (hasEnded) return false;
   return holder.started === null || started === null || holder.started === started;
 }
 
@@ -89,11 +90,17 @@ function processExists(pid: number): boolean {
   }
 }
 
-/** Field 22 of /proc/PID/stat, see proc_pid_stat(5); field 2, the name, may hold brackets. */
-async function processStart(pid: number): Promise<string | null> {
+interface ProcessState extends Pick<Holder, "started"> {
+  /** True for a zombie. An orphan stays one until pid 1 reaps it, which in a container may be never. */
+  readonly hasEnded: boolean;
+}
+
+/** Fields 3, 20 and 22 of /proc/PID/stat, see proc_pid_stat(5); field 2, the name, may hold brackets. */
+async function readProcess(pid: number): Promise<ProcessState> {
   const stat = await readOrEmpty(`/proc/${pid}/stat`);
   const fields = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
-  return fields[19] ?? null;
+  const [state, threads, started = null] = [fields[0], fields[17], fields[19]];
+  return { hasEnded: state === "Z" && threads === "1", started };
 }
 
 async function bootId(): Promise<string | null> {
