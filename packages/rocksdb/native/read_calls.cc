@@ -80,8 +80,9 @@ struct SearchRange {
 class Search {
  public:
   Search(const ReadTarget& place, ReadTier tier, const SearchRange& range, uint64_t skipped_max = 0)
-      : options_(CreateReadOptions(tier, place.View())) {
-    Store& store = place.database->Rocks();
+      : store_(place.database->Rocks()),
+        wal_phase_(store_.WalPhase()),
+        options_(CreateReadOptions(tier, place.View())) {
     rocksdb_readoptions_set_background_purge_on_iterator_cleanup(options_, 1);
     rocksdb_readoptions_set_max_skippable_internal_keys(options_, skipped_max);
     rocksdb_readoptions_set_iterate_upper_bound(options_, range.upper.data, range.upper.length);
@@ -89,11 +90,11 @@ class Search {
       rocksdb_readoptions_set_ignore_range_deletions(options_, 1);
       UsePrefixFilters(options_, HaveOnePrefix(ViewOf(range.lower), ViewOf(range.upper)));
     }
-    iterator_ = rocksdb_create_iterator_cf(store.Handle(), options_,
-                                           store.FamilyHandle(place.family));
+    iterator_ = rocksdb_create_iterator_cf(store_.Handle(), options_,
+                                           store_.FamilyHandle(place.family));
   }
   ~Search() {
-    rocksdb_iter_destroy(iterator_);
+    store_.DestroyIterator(iterator_, wal_phase_);
     rocksdb_readoptions_destroy(options_);
   }
   Search(const Search&) = delete;
@@ -115,6 +116,8 @@ class Search {
   }
 
  private:
+  Store& store_;
+  const uint64_t wal_phase_;
   rocksdb_readoptions_t* const options_;
   rocksdb_iterator_t* iterator_;
 };

@@ -15,7 +15,7 @@ namespace sampan {
 namespace {
 
 constexpr size_t kRequestHeaderBytes = 16;
-constexpr size_t kPageHeaderBytes = 20;
+constexpr size_t kPageHeaderBytes = 24;
 constexpr uint32_t kReverse = 1;
 constexpr uint32_t kKeysOnly = 2;
 constexpr uint32_t kWithCommitTs = 4;
@@ -219,7 +219,7 @@ class VisibleReader {
       return {0, needed_, std::move(failure_)};
     }
     size_t at = 0;
-    for (const size_t word : {entries_, ranges_done, used_, passed_at_, passed_bytes_}) {
+    for (const size_t word : {entries_, ranges_done, used_, passed_at_, passed_bytes_, looks_}) {
       PutLength(page_.data + at, word);
       at += 4;
     }

@@ -6,8 +6,8 @@
 //   range    start length (u32) | end length (u32) | start | end              user keys, not aligned
 //            The end length 0xffffffff means no bound, and 0xfffffffe that `start` is the only key.
 //
-//   page     entries | ranges done | end of the entries | start and length of the passed key (u32 each)
-//            | entry*
+//   page     entries | ranges done | end of the entries | start and length of the passed key
+//            | versions examined (u32 each) | entry*
 //   entry    a row as in cursor.h, or the end of a range: the lengths 0xffffffff and 0
 //
 // The passed key is the last one that was dealt with in an unfinished range. Its start is 0 if there

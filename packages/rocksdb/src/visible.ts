@@ -26,6 +26,8 @@ export interface VisiblePage {
   /** The rows, and an entry for the end of each range. */
   readonly bytes: Buffer;
   readonly entries: number;
+  /** About how many versions were examined. */
+  readonly records: number;
   readonly rangesDone: number;
   /** The last key that was passed in the range after those, or null. */
   readonly passed: Buffer | null;
@@ -33,7 +35,7 @@ export interface VisiblePage {
 
 const readHeaderBytes = 16;
 const rangeHeaderBytes = 8;
-const pageHeaderBytes = 20;
+const pageHeaderBytes = 24;
 const noEnd = 0xffff_ffff;
 const singleKey = 0xffff_fffe;
 const timestamp = new DataView(new ArrayBuffer(8));
@@ -76,6 +78,7 @@ export function unpackPage(page: Buffer): VisiblePage {
   return {
     bytes: page.subarray(pageHeaderBytes, page.readUInt32LE(8)),
     entries: page.readUInt32LE(0),
+    records: page.readUInt32LE(20),
     rangesDone: page.readUInt32LE(4),
     passed: passedAt === 0 ? null : page.subarray(passedAt, passedAt + page.readUInt32LE(16)),
   };

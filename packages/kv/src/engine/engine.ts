@@ -158,6 +158,8 @@ export interface VisibleRead {
 
 /** A page may end early, even without an entry, but it always has `rangesDone` or `passed`. */
 export interface VisiblePage extends RowPage {
+  /** About how many records of the write CF were examined. */
+  readonly records: number;
   /** The number of ranges that were read to their end. */
   readonly rangesDone: number;
   /** The last key that was passed in the range after those, or null. It may lie in `memory`. */

@@ -11,6 +11,7 @@ import { awaitEarlierWrites, GarbageIndex } from "./garbage-index.ts";
 import { ExpiredRows } from "./raw/expired-rows.ts";
 import { CommitBound } from "./transactional/commit-bound.ts";
 import { HeldLocks } from "./transactional/held-locks.ts";
+import { HotRows } from "./transactional/hot-rows.ts";
 import { NewestWrites } from "./transactional/newest-writes.ts";
 import { nameOf } from "./transactional/sorted-names.ts";
 
@@ -29,6 +30,8 @@ export class Applier {
   readonly locks = new HeldLocks();
   /** When keys were last written. */
   readonly newest = new NewestWrites();
+  /** The newest rows of ranges with many versions. */
+  readonly hot: HotRows;
   /** Where the write CF has versions that GC has yet to examine, by commit timestamp. */
   readonly versions = new GarbageIndex();
   /** Where raw values will expire. */
@@ -37,7 +40,8 @@ export class Applier {
   readonly #disk: Engine;
   readonly #bound = new CommitBound();
 
-  constructor(clock: Clock, disk: Engine, apiVersion: ApiVersion) {
+  constructor(clock: Clock, disk: Engine, apiVersion: ApiVersion, hot = new HotRows()) {
+    this.hot = hot;
     this.#clock = clock;
     this.#disk = disk;
     this.expiry = new ExpiredRows(clock, apiVersion);
@@ -49,6 +53,7 @@ export class Applier {
     const bound = await this.#bound.read(this.#disk);
     await this.locks.read(this.#disk);
     this.newest.begin(bound);
+    this.hot.begin(bound);
   }
 
   /** Runs the background work until the signal is aborted. */
@@ -65,11 +70,13 @@ export class Applier {
 
   // hot path
   async write(batch: WriteBatch, options: { readonly sync: boolean }): Promise<void> {
-    const { locks, newest } = this;
+    const { hot, locks, newest } = this;
+    const write = hot.startWrite();
     const lockChanges: LockChange[] = [];
     let last: Timestamp = 0n;
     eachKey(batch.encoded(), (change) => {
       if (change.type === "delete-range") {
+        if (change.family === "write") hot.clear();
         if (change.family !== "lock") return;
         lockChanges.push({ type: change.type, from: nameOf(change.from), to: nameOf(change.to) });
         return;
@@ -82,12 +89,14 @@ export class Applier {
       } else if (family === "write" && type === "put") {
         const timestamp = newest.note(key);
         this.versions.note(key, timestamp);
+        hot.note(key, timestamp);
         if (timestamp > last) last = timestamp;
-      }
+      } else if (family === "write") hot.note(key, 0n);
     });
     this.expiry.note(batch);
     const bound = this.#bound.raise(batch, last);
     await this.#disk.write(batch, options);
+    hot.finishWrite(write);
     if (bound !== null) this.#bound.keep(bound);
     // Apply in order: one batch may delete a key's lock and then put another.
     for (const change of lockChanges) {

@@ -40,7 +40,7 @@ export function createCoprocessorCommand(
       return { otherError: `${collectedMessage}: ${readTs} is before ${safePoint.value}` };
     }
     const locks = locksFor(scheduler.locks, context, ranges);
-    const view = new EngineView(engine, clock, engine.snapshot());
+    const view = new EngineView(engine, clock, engine.snapshot(), scheduler.applier.hot);
     const source = { view, clock, readTs, ranges, locks };
     const respond = (answer: Answer): Maybe<Draft<Response>> => {
       const { response } = answer;

@@ -224,7 +224,13 @@ test("threads read and evaluate a large table", async (t) => {
     t.mock.method(view, "readVisible", ({ ranges }: VisibleRead) => {
       const next = Buffer.from((ranges[0] as KeyRange).start).readUInt32BE(15) + 1;
       const passed = next < 4 ? rowKey(next) : null;
-      return { bytes: Buffer.alloc(0), entries: 0, rangesDone: passed === null ? 1 : 0, passed };
+      return {
+        bytes: Buffer.alloc(0),
+        entries: 0,
+        records: 0,
+        rangesDone: passed === null ? 1 : 0,
+        passed,
+      };
     });
     slices.spend(1000);
     await Promise.all([run("a"), run("b")]);

@@ -63,7 +63,8 @@ interface Response extends Row {
 /** Returns null for a request that is no load on a region's data, or that the region rejected. */
 export function sampleOf(command: CommandRequest, response: Response): RequestSample | null {
   const kind = kinds[command.type];
-  const { context, keys, mutations, pairs, ranges, ...request } = command.value as Request;
+  const request = command.value as Request;
+  const { context, keys, mutations, pairs, ranges } = request;
   if (kind === undefined || context == null || response.regionError != null) return null;
   const [range] = ranges ?? [];
   const first = request.key ?? keys?.[0] ?? (pairs ?? mutations)?.[0]?.key;

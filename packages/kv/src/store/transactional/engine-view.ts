@@ -19,6 +19,7 @@ import { andFinally, andThen } from "../../engine/maybe.ts";
 import { type Context, IsolationLevel } from "../../proto/kvrpcpb.ts";
 import type { KeyRange } from "../regions/region-guard.ts";
 import type { HeldLocks } from "./held-locks.ts";
+import type { HotRows, PageSource } from "./hot-rows.ts";
 import { boundsOf, type ReadLocks, type SnapshotView } from "./snapshot-reader.ts";
 import { countOf, type NameRuns, nameOf } from "./sorted-names.ts";
 import { readVisiblePage } from "./visible-pages.ts";
@@ -33,14 +34,35 @@ export class EngineView implements SnapshotView {
   readonly #clock: Clock;
   /** Null shows the latest state, and so is only for a read that makes a single call. */
   readonly snapshot: EngineSnapshot | null;
+  readonly #hot: HotRows | null;
+  /** The snapshot contains this write of `#hot`, and all before it. */
+  readonly #write: number;
 
-  constructor(engine: EngineReader, clock: Clock, snapshot: EngineSnapshot | null) {
+  /** With `hot`, the snapshot must have been taken in this tick. */
+  constructor(
+    engine: EngineReader,
+    clock: Clock,
+    snapshot: EngineSnapshot | null,
+    hot: HotRows | null = null,
+  ) {
+    this.#hot = hot;
+    this.#write = hot?.lastFinished ?? 0;
     this.#engine = engine;
     this.#clock = clock;
     this.snapshot = snapshot;
   }
 
   readVisible(read: VisibleRead, memory: Buffer): Maybe<VisiblePage> {
+    if (this.#hot === null) return this.#readEngine(read, memory);
+    const source: PageSource = {
+      timestamp: read.readTs,
+      write: this.#write,
+      read: (part, into) => this.#readEngine(part, into),
+    };
+    return this.#hot.read(source, read, memory);
+  }
+
+  #readEngine(read: VisibleRead, memory: Buffer): Maybe<VisiblePage> {
     const engine = this.#engine;
     if (engine.readVisible !== undefined) return engine.readVisible(read, this.snapshot, memory);
     const snapshot = this.snapshot ?? engine.snapshot();

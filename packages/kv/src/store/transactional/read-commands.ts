@@ -58,7 +58,8 @@ function read<Reply>(
   const locks = locksFor(scheduler.locks, context, ranges);
   const isOneKey = ranges.length === 1 && ranges[0] instanceof Uint8Array;
   const isOneCall = isOneKey && locks.lockedKeys?.length === 0 && !checksNewer(context);
-  const view = new EngineView(engine, clock, isOneCall ? null : engine.snapshot());
+  const snapshot = isOneCall ? null : engine.snapshot();
+  const view = new EngineView(engine, clock, snapshot, scheduler.applier.hot);
   const rows = { readTs, ranges, reverse, keysOnly, withCommitTs, locks };
   const reader = new SnapshotReader(view, clock, rows);
   if (isOneCall) return respond(reader);

@@ -65,7 +65,14 @@ class PageFiller {
       const isFull = page.entries >= this.#read.entriesMax || !this.#fits(0);
       if (isFull || ++this.#records >= recordsPerPage) break;
     }
-    return { bytes: page.finish(), entries: page.entries, rangesDone, passed: this.#passed };
+    const { entries } = page;
+    return {
+      bytes: page.finish(),
+      entries,
+      records: this.#records,
+      rangesDone,
+      passed: this.#passed,
+    };
   }
 
   *#readKey(key: Uint8Array): Steps<boolean> {
