@@ -9,6 +9,7 @@ import { createMemoryEngine } from "../engine/memory.ts";
 import { withWrites } from "../engine/with-writes.ts";
 import { appendDelayMsMax } from "./delayed-appends.ts";
 import { Groups } from "./groups.ts";
+import { healthyNode, type NodeHealth } from "./slow-score.ts";
 import { createPlainStateMachine } from "./state-machine.ts";
 import { type Peer, put } from "./testing/three-peers.ts";
 
@@ -19,6 +20,7 @@ const options = { tickMs: 100, logBytesMax: 10_000_000, entriesKept: 100 };
 interface Node extends Peer {
   /** How long a message takes to reach the node. Null drops it. */
   distanceMs: number | null;
+  health: NodeHealth;
   appends: number;
   dataWrites: number;
 }
@@ -42,6 +44,7 @@ function withCluster(body: (cluster: Cluster) => Promise<void>): Promise<void> {
     if (message.entries.length > 0) node.appends += 1;
     clock.timer(node.distanceMs, () => node.groups.receive(id, message));
   };
+  const healthOf = (_: number, peer: number) => nodes.get(peer)?.health ?? null;
   const open = async (peer: number, distanceMs: number): Promise<Node> => {
     const disk = createMemoryEngine(life.env, {});
     const data = withWrites(disk, (batch, how) => {
@@ -51,13 +54,21 @@ function withCluster(body: (cluster: Cluster) => Promise<void>): Promise<void> {
     });
     const groups = new Groups(
       life.env,
-      { logs: createMemoryEngine(life.env, {}), data, send },
+      { logs: createMemoryEngine(life.env, {}), data, send, healthOf },
       options,
     );
     await groups.create(id, [1, 2, 3]);
     const group = await groups.open({ id, peer, machine: createPlainStateMachine(range) });
     void groups.run(new AbortController().signal);
-    const node = { peer, groups, group, distanceMs, appends: 0, dataWrites: 0 };
+    const node = {
+      peer,
+      groups,
+      group,
+      distanceMs,
+      health: healthyNode,
+      appends: 0,
+      dataWrites: 0,
+    };
     nodes.set(peer, node);
     return node;
   };
@@ -150,4 +161,25 @@ test("a read starts the delayed work that it waits for", () =>
     await leader.groups.read(leader.group, leader.group.visibleIndex);
     await clock.sleep(3);
     assert.equal(far.group.node.status.lastIndex, leader.group.visibleIndex);
+  }));
+
+test("a leader transfer does not wait for the delayed append", () =>
+  withCluster(async (cluster) => {
+    const { clock, far, leader } = cluster;
+    await write(cluster, 5);
+    leader.group.handOver(far.peer);
+    leader.groups.wake(leader.group);
+    await clock.sleep(8);
+    assert.equal(far.group.node.status.role, "leader");
+  }));
+
+test("a busy leader that is stopping finds its successor outside the quorum", () =>
+  withCluster(async (cluster) => {
+    const { clock, far, leader, near } = cluster;
+    near.health = { ...healthyNode, isStopping: true };
+    far.distanceMs = 30;
+    const writing = assert.rejects(write(cluster, 1_000), { code: "not-leader" });
+    await clock.sleep(50);
+    await Promise.all([leader.groups.resign(), writing]);
+    assert.equal(far.group.node.status.role, "leader");
   }));

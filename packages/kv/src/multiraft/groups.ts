@@ -269,6 +269,11 @@ export class Groups {
     this.#rounds.schedule(group);
   }
 
+  /** See `StorageWork.startApplying`. */
+  startApplying(): void {
+    this.#rounds.storage.startApplying();
+  }
+
   /** See `Proposals.propose`. */
   propose(group: Group, change: Uint8Array): Promise<void> {
     const rejection = this.#rejection;

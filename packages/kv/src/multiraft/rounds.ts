@@ -123,9 +123,9 @@ export class Rounds {
 /**
  * Returns true for an empty append that only carries the commit index to a follower that was sent
  * all entries. It can be dropped, which also saves the response: the next append or heartbeat
- * carries the index too. There are two exceptions. After a heartbeat response, the append is what
- * detects lost entries. And if it commits a membership change, a removed peer gets no later
- * message.
+ * carries the index too. There are three exceptions. After a heartbeat response, the append is what
+ * detects lost entries. If it commits a membership change, a removed peer gets no later message. And
+ * one to the next leader takes along the delayed append, for which the transfer and all writes wait.
  */
 function carriesOnlyCommit(
   { responded, applied, node, storage }: Group,
@@ -133,9 +133,9 @@ function carriesOnlyCommit(
 ): boolean {
   if (type !== "append" || entries.length > 0 || responded.has(to)) return false;
   if (storage.mayChangeMembers(applied.index + 1, commit)) return false;
-  const { lastIndex, progress } = node.status;
+  const { lastIndex, progress, transferee } = node.status;
   const follower = progress.get(to);
-  return follower?.state === "replicate" && follower.next > lastIndex;
+  return follower?.state === "replicate" && follower.next > lastIndex && to !== transferee;
 }
 
 /**

@@ -5,7 +5,7 @@
 // the successor, so the transfer starts only if they are a majority without the slow node.
 
 import type { Env } from "@sampan/env";
-import { noPeer, type PeerId } from "@sampan/raft";
+import { type Index, noPeer, type PeerId } from "@sampan/raft";
 import type { Group } from "./group.ts";
 import { isBetterLeader, isSlowScore, type NodeHealth, wantsToStepDown } from "./slow-score.ts";
 
@@ -23,6 +23,8 @@ const transfersPerTickMax = 256;
 const retryTimeouts = 2;
 /** A slow node campaigns after at least this many election timeouts, so that others come first. */
 const reluctantTimeouts = 3;
+/** A successor may lack what was committed this recently: its appends may be delayed, or on their way. */
+const lagTicksMax = 2;
 
 export class StepDown {
   readonly #env: Env;
@@ -31,6 +33,8 @@ export class StepDown {
   #wasReluctant = false;
   /** The tick of each group's last transfer. */
   readonly #begunAt = new WeakMap<Group, number>();
+  /** The commit index that each group's successor must reach, and the tick at which it was read. */
+  readonly #targets = new WeakMap<Group, { readonly index: Index; readonly tick: number }>();
 
   constructor(env: Env, deps: StepDownDeps) {
     this.#env = env;
@@ -49,11 +53,11 @@ export class StepDown {
     const { electionTicks, groups, wake } = this.#deps;
     let left = transfersPerTickMax;
     for (const group of groups()) {
-      const { commit, progress, transferee } = group.node.status;
+      const { progress, transferee } = group.node.status;
       const sinceTicks = this.#ticks - (this.#begunAt.get(group) ?? Number.NEGATIVE_INFINITY);
       if (transferee !== noPeer || sinceTicks < retryTimeouts * electionTicks) continue;
       const ready = this.#successors(group, own).filter((peer) => {
-        return (progress.get(peer)?.match ?? 0) >= commit;
+        return (progress.get(peer)?.match ?? 0) >= this.#targetOf(group);
       });
       if (ready.length === 0) continue;
       group.handOver(ready[this.#env.random.int(ready.length)] ?? noPeer);
@@ -71,6 +75,15 @@ export class StepDown {
       if (isElecting || this.#successors(group, own).length > 0) return false;
     }
     return true;
+  }
+
+  /** The target stays for a while: under load, a follower outside the quorum is always behind. */
+  #targetOf(group: Group): Index {
+    const target = this.#targets.get(group);
+    if (target !== undefined && this.#ticks - target.tick <= lagTicksMax) return target.index;
+    const { commit: index } = group.node.status;
+    this.#targets.set(group, { index, tick: this.#ticks });
+    return index;
   }
 
   /** Returns no peers unless this node leads the group. */

@@ -93,3 +93,29 @@ test("replicated regions: leadership is not transferred to a store that is down"
   };
   await stores.world.drive(play());
 });
+
+test("replicated regions: a new region's election does not wait for busy followers", async () => {
+  const stores = new FailingStores(1);
+  const { clock } = stores.env;
+  stores.network.isCalm = true;
+  for (const { node } of stores.all) for (const disk of [node.data, node.logs]) disk.setDelay(0);
+  const leaderOf = (id: number) => {
+    return stores.all.find(({ replicas }) => replicas?.group(id)?.node.status.role === "leader");
+  };
+  const play = async () => {
+    await stores.start();
+    await clock.sleep(5_000);
+    const leader = leaderOf(first.id)?.replicas;
+    const parts = splitRegion(first, [Buffer.from("m")], [{ regionId: 2, peerIds: [21, 22, 23] }]);
+    assert.ok(leader && parts.ok);
+    const split = leader.split(first, parts.value);
+    // The next entry tells the followers that the split is committed, and that more is to come.
+    while (leader.group(first.id)?.proposals.hasQueued) await Promise.resolve();
+    const late = leader.write(first, createWriteBatch());
+    await Promise.all([split, assert.rejects(late, { code: "stale-region" })]);
+    await clock.sleep(15);
+    assert.ok(leaderOf(2));
+    stores.end();
+  };
+  await stores.world.drive(play());
+});

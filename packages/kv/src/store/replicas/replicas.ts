@@ -446,6 +446,8 @@ export class Replicas {
     const left = this.#left.get(id) ?? 0;
     if (own?.id !== message.to || region.epoch.confVersion < left) return;
     if (message.type !== "heartbeat" && this.#early.size < earlyMax) this.#early.set(id, envelope);
+    // A new region's election may be waiting for a split that this follower has put off.
+    this.#groups.startApplying();
     if (this.#isBlocked(region)) return;
     this.#later(async () => {
       if (this.#groups.has(id) || this.held.byId(id) !== null) return;
