@@ -35,6 +35,7 @@ async function withLockers(body: (lockers: Lockers) => Promise<void>): Promise<v
       primaryLock: Buffer.from(key),
       startVersion,
       forUpdateTs: startVersion,
+      minCommitTs: startVersion + 1n,
       lockTtl: 3000n,
       wakeUpMode,
     });

@@ -8,7 +8,12 @@ import type { Engine } from "../../engine/engine.ts";
 import { createMemoryEngine } from "../../engine/memory.ts";
 import { withWrites } from "../../engine/with-writes.ts";
 import { decodeWriteBatch } from "../../engine/write-batch.ts";
-import { Op, PessimisticLockWakeUpMode as WakeUpMode } from "../../proto/kvrpcpb.ts";
+import {
+  Assertion,
+  AssertionLevel,
+  Op,
+  PessimisticLockWakeUpMode as WakeUpMode,
+} from "../../proto/kvrpcpb.ts";
 import { CommandRequest } from "../../proto/tikvpb.ts";
 import type { TransactionalCommand } from "../commands.ts";
 import { call, contextOf, copied, type StoreWorld, withStore } from "../testing/store-world.ts";
@@ -130,12 +135,55 @@ test("a lock is written if the setting is off, or if its client could not detect
   const cases = [
     [true, forced, false],
     [true, { ...forced, minCommitTs: 0n }, true],
+    [true, { ...lockOf(10n), minCommitTs: 0n }, true],
     [false, lockOf(10n), true],
   ] as const;
   for (const [inMemoryPessimisticLocks, request, expected] of cases) {
     await withStore({ inMemoryPessimisticLocks }, async (world) => {
       await lock(world, request);
       assert.equal(await isStored(world), expected);
+    });
+  }
+});
+
+test("a crash lets no writer pass a client that locks its keys again, as client-rust does", () =>
+  withStore(options, async (before) => {
+    await lock(before, { ...lockOf(10n), minCommitTs: 0n, returnValues: true });
+    assert.equal(await lock(await reopen(before), lockOf(20n)), "locked");
+  }));
+
+test("an assertion is checked where TiKV checks it, and a newer commit takes precedence", async () => {
+  const { fast, strict } = AssertionLevel;
+  const cases = [
+    [fast, "locked", "passes"],
+    [fast, "lost", "fails"],
+    [fast, "guarded", "passes"],
+    [fast, "guarded and retried", "fails"],
+    [strict, "locked", "fails"],
+    [strict, "guarded", "fails"],
+    [strict, "guarded and overtaken", "PessimisticLockNotFound: key 6b"],
+  ] as const;
+  for (const [assertionLevel, state, expected] of cases) {
+    await withStore(options, async (world) => {
+      const context = { ...at(world).context, isRetryRequest: state === "guarded and retried" };
+      if (state === "locked") await lock(world, lockOf(10n));
+      if (state === "guarded and overtaken")
+        await call(world.store, "KvPrewrite", {
+          context,
+          ...prewriteOf(20n, Op.del),
+          tryOnePc: true,
+        });
+      const { errors } = await call(world.store, "KvPrewrite", {
+        context,
+        ...prewriteOf(10n),
+        mutations: [{ op: Op.put, key, value, assertion: Assertion.exist }],
+        pessimisticActions: [state.startsWith("guarded") ? 0 : 1],
+        assertionLevel,
+      });
+      const outcomes = errors.map((error) =>
+        error.assertionFailed === null ? error.abort : "fails",
+      );
+      assert.equal(outcomes[0] ?? "passes", expected, `${state} at level ${assertionLevel}`);
     });
   }
 });

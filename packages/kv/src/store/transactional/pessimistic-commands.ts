@@ -178,12 +178,12 @@ function lockAll(reader: MvccReader, request: Request): LockDecision {
 }
 
 /**
- * A delayed force-lock request can take a lost lock again, after another transaction's commit. Only a
- * for_update_ts constraint in the prewrite reveals that. Sampan's client sends none up to release 0.3.0,
- * and no min_commit_ts either.
+ * A client that locks a key again after another transaction's commit hides the loss of its first lock.
+ * client-rust does that in every put, and so does Sampan's client up to release 0.3.0 in every read for
+ * update. Unlike client-go, they send no min_commit_ts.
  */
-function detectsLoss({ wakeUpMode, minCommitTs }: Request): boolean {
-  return wakeUpMode !== WakeUpMode.wakeUpModeForceLock || minCommitTs !== 0n;
+function detectsLoss({ minCommitTs }: Request): boolean {
+  return minCommitTs !== 0n;
 }
 
 /**

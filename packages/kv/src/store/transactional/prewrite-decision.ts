@@ -188,7 +188,7 @@ function prewriteOne(
   const { maxCommitTs } = request;
   const isComputed = maxTs !== null && op !== Op.checkNotExists;
   const pessimistic = pessimisticPrewrite(request, index);
-  const result = prewrite(reader, mutation, {
+  const options = {
     primary: request.primaryLock,
     startTs: request.startVersion,
     ttlMs: request.lockTtl,
@@ -196,15 +196,41 @@ function prewriteOne(
     minCommitTs: request.minCommitTs,
     pessimistic,
     asyncCommit: isComputed ? { secondaries, maxTs, maxCommitTs } : null,
-  });
+  };
+  const result = prewrite(reader, mutation, options);
   if (!result.ok || result.value.modifies.length === 0) return result;
   // A key that the transaction has locked pessimistically was checked for existence at that time.
   const isChecked = pessimistic === null || pessimistic.check === "conflict";
   const isInsert = isChecked && (op === Op.insert || op === Op.checkNotExists);
-  // As in TiKV, the fast level checks an assertion only where the conflict check has read the key.
-  if (!isChecked && request.assertionLevel !== AssertionLevel.strict) return result;
+  if (!isChecked && !checksAssertion(reader, request, { index, key, pessimistic })) return result;
   const error = checkExistence(reader, request, { key, index, isInsert });
-  return error === null ? result : { ok: false, error };
+  if (error === null) return result;
+  if (isChecked) return { ok: false, error };
+  // If the lock that guards the key is lost, a newer commit explains the assertion, and is no corruption.
+  const again = prewrite(reader, mutation, {
+    ...options,
+    pessimistic: { ...pessimistic, isRetry: true },
+  });
+  return again.ok ? { ok: false, error } : again;
+}
+
+/**
+ * For a key that is locked or guarded. As in TiKV, the fast level checks its assertion only if the
+ * prewrite has read its records anyway: after a lost lock, or in the retry of a guarded key.
+ */
+function checksAssertion(
+  reader: MvccReader,
+  { assertionLevel, mutations }: Request,
+  {
+    index,
+    key,
+    pessimistic,
+  }: { readonly index: number; readonly key: Key; readonly pessimistic: PessimisticPrewrite },
+): boolean {
+  if (assertionLevel === AssertionLevel.off || mutations[index]?.assertion === Assertion.none)
+    return false;
+  if (assertionLevel === AssertionLevel.strict) return true;
+  return pessimistic.check === "lock" ? reader.lock(key) === null : pessimistic.isRetry;
 }
 
 /** Checks that an inserted key has no value, and that the client's assertion holds. */

@@ -231,6 +231,7 @@ class NodeTransaction extends NodeReader implements Transaction {
           primaryLock: this.#held[0] ?? key,
           startVersion: this.#startTs,
           forUpdateTs: this.#forUpdateTs,
+          minCommitTs: this.#forUpdateTs + 1n,
           lockTtl: BigInt(options.ttlMs + options.ageMsMax),
           waitTimeout: BigInt(1 + cluster.env.random.int(options.ttlMs)),
         }),

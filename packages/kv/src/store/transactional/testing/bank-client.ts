@@ -157,6 +157,7 @@ export class BankClient {
           primaryLock: keys[0],
           startVersion,
           forUpdateTs,
+          minCommitTs: forUpdateTs + 1n,
           lockTtl: 10n * ttlMs,
           waitTimeout: 100n,
         });
