@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"strconv"
 	"strings"
 	"time"
@@ -91,8 +90,11 @@ func count(
 // was so slow that its lock expired and another client rolled it back, or a killed store lost its lock.
 func isAborted(err error) bool {
 	var retryable *tikverr.ErrRetryable
-	isLost := os.Getenv("KV_BREAKS") != "" && strings.Contains(err.Error(), "PessimisticLockNotFound")
-	return tikverr.IsErrWriteConflict(err) || errors.As(err, &retryable) || isLost
+	return tikverr.IsErrWriteConflict(err) || errors.As(err, &retryable) || isLost(err)
+}
+
+func isLost(err error) bool {
+	return err != nil && areStoresKilled() && strings.Contains(err.Error(), "PessimisticLockNotFound")
 }
 
 func addOne(
@@ -145,6 +147,22 @@ func lock(
 	}
 }
 
+var errNotHeld = errors.New("another transaction took a key that was locked")
+
+// againIfLost repeats a check twice at most if a killed store may have lost a lock with its memory.
+func againIfLost(
+	run func(context.Context, *txnkv.Client) error,
+) func(context.Context, *txnkv.Client) error {
+	return func(ctx context.Context, client *txnkv.Client) error {
+		for tries := 1; ; tries++ {
+			err := run(ctx, client)
+			if tries == 3 || !(isLost(err) || areStoresKilled() && errors.Is(err, errNotHeld)) {
+				return err
+			}
+		}
+	}
+}
+
 func lockFirst(ctx context.Context, client *txnkv.Client) error {
 	key := []byte("locked")
 	txn, err := client.Begin()
@@ -159,6 +177,9 @@ func lockFirst(ctx context.Context, client *txnkv.Client) error {
 		return err
 	}
 	err = lock(ctx, client, other, kv.LockNoWait, key)
+	if err == nil {
+		return errors.Join(errNotHeld, other.Rollback(), txn.Rollback())
+	}
 	if !errors.Is(err, tikverr.ErrLockAcquireFailAndNoWaitSet) {
 		return fmt.Errorf("the second lock was not refused: %v", err)
 	}
@@ -194,6 +215,9 @@ func deadlock(ctx context.Context, client *txnkv.Client) error {
 		}()
 	}
 	first, second := <-outcomes, <-outcomes
+	if first == nil && second == nil {
+		return errNotHeld
+	}
 	var told *tikverr.ErrDeadlock
 	if !errors.As(first, &told) || second != nil {
 		return fmt.Errorf("one was to be told of the deadlock, not %v and %v", first, second)

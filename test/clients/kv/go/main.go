@@ -23,9 +23,13 @@ var checksOf = map[string][]check{
 	"protocol":     protocolChecks,
 }
 
+func areStoresKilled() bool {
+	return os.Getenv("KV_BREAKS") != ""
+}
+
 // timesLonger multiplies timeouts if stores are killed during the checks.
 func timesLonger() time.Duration {
-	if os.Getenv("KV_BREAKS") != "" {
+	if areStoresKilled() {
 		return 4
 	}
 	return 1

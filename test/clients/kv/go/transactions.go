@@ -22,8 +22,8 @@ var transactionChecks = []check{
 	{"sees a conflict of two transactions", withTransactions(conflict)},
 	{"counts right with optimistic transactions that conflict", withTransactions(countOptimistic)},
 	{"counts right with pessimistic transactions that wait", withTransactions(countPessimistic)},
-	{"locks a key before it writes", withTransactions(lockFirst)},
-	{"is told of a deadlock", withTransactions(deadlock)},
+	{"locks a key before it writes", withTransactions(againIfLost(lockFirst))},
+	{"is told of a deadlock", withTransactions(againIfLost(deadlock))},
 	{"undoes what a client left that died before its commit", undoneAfter("before-commit")},
 	{"completes what a client left that died in its commit", completedAfter("in-commit")},
 	{
