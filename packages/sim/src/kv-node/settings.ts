@@ -52,7 +52,10 @@ export function drawNodeSettings(
   lives = drawLives(env),
 ): NodeSettings {
   const { random } = env;
-  const [apiVersion, keys] = kinds[random.int(kinds.length)] ?? (["v1", "transactional"] as const);
+  // Few seeds lose a lock that matters, so none is spent on settings that cannot.
+  const losesLocks = without === "lost-locks";
+  const usable = losesLocks ? kinds.filter(([, each]) => each !== "raw") : kinds;
+  const [apiVersion, keys] = usable[random.int(usable.length)] ?? (["v2", "both"] as const);
   const regionRowsMax = 100 + random.int(1_000);
   const splitLimits =
     random.int(2) === 0
@@ -72,7 +75,7 @@ export function drawNodeSettings(
       apiVersion,
       without,
       splitLimits: without === "read-times" ? null : splitLimits,
-      inMemoryPessimisticLocks: random.int(4) > 0,
+      inMemoryPessimisticLocks: random.int(4) > 0 || losesLocks,
     },
     keys,
     lives,

@@ -7,7 +7,8 @@ import { runSeed } from "../run-seed.ts";
 import { kvNode } from "../simulations/kv-node.ts";
 import { checks } from "./without.ts";
 
-const seedsMax = 30;
+/** Every change to the store changes which seeds fail, and few of them lose a lock. */
+const seedsMax = 100;
 
 for (const [check, what] of Object.entries(checks)) {
   test(`the simulation fails if ${what}`, async () => {

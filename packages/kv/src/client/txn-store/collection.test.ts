@@ -6,6 +6,7 @@ import { composeTimestamp, physicalMs } from "../../core/index.ts";
 import { etcdserverpb, pdpb } from "../../proto/index.ts";
 import { APIVersion } from "../../proto/kvrpcpb.ts";
 import { Tikv } from "../../proto/tikvpb.ts";
+import { transactionAgeMsMax, transactionGoneMs } from "../../txn/txn.ts";
 import { withSimulatedCluster } from "../testing/simulated-cluster.ts";
 
 test("any client advances the safe point, resolving the locks of dead clients", () =>
@@ -70,6 +71,21 @@ test("a transaction that began before the safe point can neither read nor commit
     writing.put("a", "3");
     await assert.rejects(writing.commit(), { code: "too-old" });
     await store.close();
+  }));
+
+test("a commit that began late gives up before its transaction's versions may be collected", () =>
+  withSimulatedCluster({}, async ({ client, pass, world }) => {
+    const { clock } = world.env;
+    const holder = await client.begin({ pessimistic: true });
+    await holder.lock(["a"]);
+    const beganMs = clock.monotonic();
+    const committing = client.store().transact(async (transaction) => {
+      await pass(transactionAgeMsMax - 1_000);
+      transaction.put(Buffer.from("a"), Buffer.from("1"));
+    });
+    await assert.rejects(committing, { code: "too-old" });
+    assert.ok(clock.monotonic() - beganMs <= transactionGoneMs);
+    await holder.rollback();
   }));
 
 test("GC resolves the locks of other keyspaces too", () =>
