@@ -230,6 +230,8 @@ async function removeMember(
   name: string,
   options: ClusterOptions,
 ): Promise<void> {
+  if (name.includes(":"))
+    throw new CommandFailure(`${name} is an address; expected ${memberHelp}`, 2);
   const asked = { method: "DELETE", path: `members/name/${encodeURIComponent(name)}` } as const;
   const answer = await callPd(terminal, options, asked);
   if (answer.status === 404) {

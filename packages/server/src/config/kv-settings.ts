@@ -170,7 +170,9 @@ export const kvSettings = {
   }),
   memoryLimit: optional(size({ min: "128MiB", max: "1TiB" }), {
     absent: "the container's limit, or else half of the machine's memory",
-    description: "Memory from which a store sizes its caches, write buffers and heap.",
+    description:
+      "Memory from which a store sizes its caches, write buffers and heap. It is a plan, not a cap. " +
+      "Several stores on a host divide it equally.",
   }),
   cacheSize: optional(size({ min: "1MiB", max: "1TiB" }), {
     absent: "a share of the memory limit, such as 205MiB of 1GiB",

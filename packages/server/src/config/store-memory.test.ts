@@ -1,7 +1,7 @@
-import { deepEqual, equal, ok } from "node:assert/strict";
+import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { totalmem } from "node:os";
 import { test } from "node:test";
-import { planStoreMemory, storeMemoryBytes } from "./store-memory.ts";
+import { planStoreMemory, smallShareWarning, storeMemoryBytes } from "./store-memory.ts";
 
 const MiB = 1024 * 1024;
 const GiB = 1024 * MiB;
@@ -39,4 +39,10 @@ test("the stores of a host divide its memory and a given block cache", () => {
   equal(storeMemoryBytes({ memoryLimit: null, stores: 4 }, 8 * GiB), 2 * GiB);
   equal(storeMemoryBytes({ memoryLimit: 4 * GiB, stores: 4 }, 8 * GiB), GiB);
   equal(planStoreMemory(GiB, { cacheSize: GiB, stores: 4 }).blockCacheBytes, 256 * MiB);
+});
+
+test("a host warns if its stores' shares are too small to keep", () => {
+  match(smallShareWarning(32 * MiB, 4) ?? "", /each of the 4 stores has only 32MiB/);
+  equal(smallShareWarning(512 * MiB, 4), null);
+  equal(smallShareWarning(128 * MiB, 1), null);
 });

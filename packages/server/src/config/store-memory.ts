@@ -33,6 +33,15 @@ export function storeMemoryBytes(
   return Math.floor(Math.min(wantedBytes, containerBytes ?? wantedBytes) / stores);
 }
 
+/** Returns a warning if `--stores` leaves each store less than it takes besides its block cache. */
+export function smallShareWarning(bytes: number, stores: number): string | null {
+  if (stores === 1 || bytes >= fixedBytes) return null;
+  return (
+    `each of the ${stores} stores has only ${Math.floor(bytes / MiB)}MiB of memory, and may use more ` +
+    "under load; allow 1GiB for each, or lower --stores"
+  );
+}
+
 export function planStoreMemory(
   bytes: number,
   { cacheSize, stores = 1 }: OfHost<"cacheSize">,

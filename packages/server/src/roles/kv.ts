@@ -32,7 +32,7 @@ import { Closers } from "../closers.ts";
 import { type Address, formatAddress } from "../config/config.ts";
 import type { KvConfig } from "../config/kv-config.ts";
 import { clamp } from "../config/memory.ts";
-import { planStoreMemory, storeMemoryBytes } from "../config/store-memory.ts";
+import { planStoreMemory, smallShareWarning, storeMemoryBytes } from "../config/store-memory.ts";
 import { unusedByPd, unusedByStore } from "../config/unused.ts";
 import { type DataDirectoryOptions, openDataDirectory } from "../data-directory/data-directory.ts";
 import { closeNode } from "../kv/close-node.ts";
@@ -116,7 +116,11 @@ async function serveStore(
   const { data, version } = role;
   const config = withHostLabel(role.config);
   const isFirst = role.host === undefined;
-  if (isFirst) for (const warning of unusedByStore(config)) env.log.warn(warning);
+  if (isFirst) {
+    const smallShare = smallShareWarning(storeMemoryBytes(config), config.stores);
+    for (const warning of unusedByStore(config)) env.log.warn(warning);
+    if (smallShare !== null) env.log.warn(smallShare);
+  }
   let opened: OpenNode | null = null;
   let siblings: Siblings | null = null;
   const stats = () => {

@@ -43,7 +43,9 @@ export async function refuseAbandonedStores(env: Env, host: Host): Promise<Resul
     if (found.value === null) continue;
     const { id, replicas } = found.value;
     if (replicas === 0) {
-      const way = "once `sampan kv cluster status` does not list it, delete its directory";
+      const way =
+        `if \`sampan kv cluster status\` lists it, run \`sampan kv cluster remove ${id}\`; ` +
+        "once it is not listed, delete its directory";
       env.log.warn(`an empty store is beyond --stores, and does not run; ${way}`, { id, path });
       continue;
     }
