@@ -22,5 +22,8 @@ function isSameKind(one: SqlError, other: SqlError): boolean {
 
 /** Omits the values, because the two sides may fail on different rows. */
 function wordingOf({ message }: SqlError): string {
-  return message.replace(/['"].*['"]|(?<=Invalid \w+ text: ).*|-?\d[\d.e+-]*/gs, "");
+  // TiDB passes on Go's message for a malformed part of a time, which the store words differently.
+  return message
+    .replace(/^strconv\.Atoi: parsing (".*"):/s, "cannot read $1 as part of a time:")
+    .replace(/['"].*['"]|(?<=Invalid \w+ text: ).*|-?\d[\d.e+-]*/gs, "");
 }

@@ -54,6 +54,12 @@ test("errors with the general code agree only if they differ in nothing but valu
   const dimensions = error(1105, "vectors have different dimensions: 3 and 2");
   assert.ok(agree(dimensions, error(1105, "vectors have different dimensions: 1 and 3")));
   assert.ok(agree(badJson, error(1105, "Invalid JSON text: The document root must not be")));
+  const tooLong = error(
+    1105,
+    "cannot read '1844674407370955161620' as part of a time: value out of range",
+  );
+  assert.ok(agree(tooLong, error(1105, 'strconv.Atoi: parsing "1844": value out of range')));
+  assert.ok(!agree(tooLong, error(1105, 'strconv.Atoi: parsing "a": invalid syntax')));
   assert.ok(!agree(dimensions, error(1105, "cannot decode a row")));
   assert.ok(!agree(overflow, error(1105, "runtime error: index out of range [1] with length 1")));
 });
