@@ -17,7 +17,10 @@ interface Setup {
 
 const keyOf = (at: number) => `key-${`${at}`.padStart(6, "0")}`;
 
-function withData(body: (setup: Setup) => Promise<void>): Promise<void> {
+/** With values of this size, 100 requests a second are enough work for a split. */
+const heavyBytes = 330_000;
+
+function withData(body: (setup: Setup) => Promise<void>, valueBytes = 20_000): Promise<void> {
   return withReplicatedCluster(1, async (cluster) => {
     cluster.network.isCalm = true;
     const { clock } = cluster.world.env;
@@ -28,7 +31,7 @@ function withData(body: (setup: Setup) => Promise<void>): Promise<void> {
     const stop = new AbortController();
     const running = pd.run(stop.signal);
     const client = await cluster.connect();
-    for (let at = 0; at < 100; at++) await client.raw.put(keyOf(at), "x".repeat(20_000));
+    for (let at = 0; at < 100; at++) await client.raw.put(keyOf(at), "x".repeat(valueBytes));
     const load: Setup["load"] = async (forMs, request) => {
       const requests: Promise<unknown>[] = [];
       for (let at = 0; at < forMs / 10; at++) {
@@ -74,10 +77,10 @@ test("a hot region is split where its requests divide, and the halves get differ
     const [left, right] = (await ask("GET regions")).regions;
     assert.match(Buffer.from(left.end_key, "hex").toString(), /^key-0000(8[5-9]|9[0-5])$/);
     assert.notEqual(left.leader.store_id, right.leader.store_id);
-  }));
+  }, heavyBytes));
 
 test("requests for ascending keys do not split a region", () =>
   withData(async ({ ask, load, raw }) => {
     await load(35_000, (at) => raw.get(keyOf(Math.floor(at / 35))));
     assert.equal((await ask("GET regions")).count, 1);
-  }));
+  }, heavyBytes));

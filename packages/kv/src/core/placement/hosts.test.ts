@@ -193,8 +193,8 @@ test("an operator and a merge replace each voter with the one on its own host", 
   }
 });
 
-function hotPlans(hosts: Hosts, splitKey: Uint8Array | null): readonly string[] {
-  const read = { bytes: 0, keys: 10_000, queries: 10_000, hotDegree: 5 };
+function hotPlans(hosts: Hosts, splitKey: Uint8Array | null, queries = 40_000): readonly string[] {
+  const read = { bytes: 0, keys: queries, queries, hotDegree: 5 };
   const load = { ...noStats, read, splitKey };
   const regions = hosts.regions.map((one) => ({ ...one, pending: [], load }));
   const input = { regions, stores: hosts.stores, mayChange: () => true, mayLeadAt: () => true };
@@ -204,6 +204,10 @@ function hotPlans(hosts: Hosts, splitKey: Uint8Array | null): readonly string[] 
 test("a hot region is split, and hot regions spread over the stores of their host", () => {
   assert.deepEqual(hotPlans(new Hosts("aaaa").add(1, 1), Buffer.of(0, 7)), ["split"]);
   assert.deepEqual(hotPlans(new Hosts("aaaa").add(4, 1), null), ["to 2", "to 3", "to 4"]);
+});
+
+test("a region with under 3,000 requests a second is not split", () => {
+  assert.deepEqual(hotPlans(new Hosts("aaaa").add(1, 1), Buffer.of(0, 7), 29_000), []);
 });
 
 test("a hot leader does not move beside one of its followers", () => {

@@ -30,6 +30,11 @@ export interface HotInput {
 const busyWorkMin = 200;
 /** Nor does one within this factor of the mean. */
 const tolerance = 1.25;
+/**
+ * A region with less work is not split, as in TiKV. One store serves that easily, and its parts would batch
+ * their writes less, which can double the CPU time.
+ */
+const splitWorkMin = 3000;
 /** The first hot window may be a burst, or cover only part of the time since a leader change. */
 const hotDegreeMin = 2;
 /** Only this many of a store's busiest regions are considered. */
@@ -93,7 +98,7 @@ function relieve(input: HotInput, { busiest, candidates, workAt }: Relief): HotP
   if (move !== undefined) return { type: "move", region: move.region, to: move.to };
   for (const { gap, region, to, work } of options) {
     const key = region.load.splitKey;
-    const isTooBusy = 3 * work >= 2 * gap && 5 * gap > workAt(busiest.id);
+    const isTooBusy = work >= splitWorkMin && 3 * work >= 2 * gap && 5 * gap > workAt(busiest.id);
     if (key !== null && isTooBusy && input.mayLeadAt(region, to))
       return { type: "split", region, key };
   }
