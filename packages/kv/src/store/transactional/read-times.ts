@@ -4,7 +4,7 @@
 // here, where reads that start in the meantime find them.
 
 import { errorCode, IoError } from "@sampan/env";
-import { blocksRead, type Key, type Lock, type Timestamp, timestampMax } from "../../core/index.ts";
+import { blocksRead, type Key, type Lock, type Timestamp } from "../../core/index.ts";
 
 export interface KeyLock {
   readonly key: Key;
@@ -29,6 +29,9 @@ const untouched: ReadonlySet<string | null> = new Set([
   "undetermined",
 ]);
 
+/** Clients ask for the latest data with the largest timestamp, and TiDB's DDL with the largest signed one. */
+const latestMin: Timestamp = 2n ** 63n - 1n;
+
 export class ReadTimes {
   readonly #writing = new Set<Writing>();
   #maxTs: Timestamp = 0n;
@@ -38,9 +41,9 @@ export class ReadTimes {
     return this.#maxTs;
   }
 
-  /** Raises max_ts. The largest timestamp only means "latest" and is ignored. */
+  /** Raises max_ts, unless the timestamp only means "latest". */
   raise(readTs: Timestamp): void {
-    if (readTs !== timestampMax && readTs > this.#maxTs) this.#maxTs = readTs;
+    if (readTs > this.#maxTs && readTs < latestMin) this.#maxTs = readTs;
   }
 
   /**
