@@ -52,7 +52,7 @@ test("a token that is made up, released or of a closed database is an error", ()
     borrowed.snapshot.release();
   }));
 
-test("a promised page lies in the borrower's memory only if it keeps that for the read", () =>
+test("a promised page is in the borrower's memory only if it keeps that for the read", () =>
   withDatabase(async (owner) => {
     const shared = owner.snapshot();
     const { database, snapshot } = await borrowSnapshot(shared.share());

@@ -223,7 +223,7 @@ export class Database {
 
   /**
    * Reads one page of the rows that are visible at a timestamp, from TiKV's column families `write`
-   * and `default`. A page that is returned without a promise lies in `memory`. A promised one has its
+   * and `default`. A page that is returned without a promise is in `memory`. A promised one has its
    * own buffer, unless `keepsMemory` is set. It is larger than `memory` only if its single row is.
    */
   readVisible(

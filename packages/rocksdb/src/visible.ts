@@ -18,7 +18,7 @@ export interface VisibleRead {
   readonly entriesMax: number;
   /** Reads even cached rows on a read thread. */
   readonly isBackground: boolean;
-  /** The caller keeps `memory` for this read until it ends, so a promised page may lie there too. */
+  /** The caller keeps `memory` for this read until it ends, so a promised page may be there too. */
   readonly keepsMemory?: boolean;
 }
 

@@ -16,7 +16,7 @@ export class Pairs {
   readonly valueStarts = new Int32Array(pairsMax);
   readonly valueEnds = new Int32Array(pairsMax);
 
-  /** Removes all pairs. The next ones lie in `bytes`. */
+  /** Removes all pairs. The next ones are in `bytes`. */
   reset(bytes: Buffer = noBytes): void {
     this.bytes = bytes;
     this.view =

@@ -65,7 +65,7 @@ export interface Engine {
   /**
    * Reads one page of the rows that are visible at a timestamp, with their long values. It keeps no
    * state: the caller continues with the ranges that the page leaves. A page that is returned without
-   * a promise may lie in `memory`, and only a page with a single row is larger than that. An engine
+   * a promise may be in `memory`, and only a page with a single row is larger than that. An engine
    * implements this only if it is faster than core's scans over `iterate`; the rows are the same.
    */
   readVisible?(
@@ -152,7 +152,7 @@ export interface VisibleRead {
   readonly entriesMax: number;
   /** Reads even cached rows on another thread. */
   readonly isBackground: boolean;
-  /** The caller keeps `memory` for this read until it ends, so a promised page may lie there too. */
+  /** The caller keeps `memory` for this read until it ends, so a promised page may be there too. */
   readonly keepsMemory?: boolean;
 }
 
@@ -162,7 +162,7 @@ export interface VisiblePage extends RowPage {
   readonly records: number;
   /** The number of ranges that were read to their end. */
   readonly rangesDone: number;
-  /** The last key that was passed in the range after those, or null. It may lie in `memory`. */
+  /** The last key that was passed in the range after those, or null. It may be in `memory`. */
   readonly passed: Buffer | null;
 }
 

@@ -122,7 +122,7 @@ class Dag implements Operation {
         numIterations: BigInt(numIterations),
       })),
     });
-    // The chunks lie in the plan's buffers, so no other request may have it before they are encoded.
+    // The chunks are in the plan's buffers, so no other request may have it before they are encoded.
     if (this.#key !== null) this.#plans?.put(this.#key, this.#plan);
     return data;
   }

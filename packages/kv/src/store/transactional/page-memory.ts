@@ -25,7 +25,7 @@ export function freeMemory(): Buffer {
   return free;
 }
 
-/** Protects the page from later reads, if it lies in `freeMemory`. */
+/** Protects the page from later reads, if it is in `freeMemory`. */
 export function claimPage(page: Buffer): void {
   if (page.buffer !== block.buffer) return;
   claimed = page;
