@@ -13,6 +13,9 @@ export const copiesPerTransaction = 2;
 export async function fillAndDropTable(side: Side, source: Table): Promise<void> {
   const { session } = side;
   const [from, table] = [`${source.database}.sbtest1`, `${source.database}.dropped`];
+  // TiDB leaves gaps in automatic IDs, and sysbench adds rows there.
+  const sourceRows = Number(await session.value(`SELECT COUNT(*) FROM ${from}`));
+  const expected = copiesPerTransaction * sourceRows;
   await session.rows(`CREATE TABLE ${table} LIKE ${from}`);
   await session.rows("BEGIN PESSIMISTIC");
   for (let copy = 0; copy < copiesPerTransaction; copy += 1) {
@@ -20,7 +23,6 @@ export async function fillAndDropTable(side: Side, source: Table): Promise<void>
   }
   await session.rows("COMMIT");
   const count = Number(await session.value(`SELECT COUNT(*) FROM ${table}`));
-  const expected = copiesPerTransaction * source.rows;
   if (count !== expected) throw new Error(`the transaction wrote ${count} rows, not ${expected}`);
   await session.rows(`DROP TABLE ${table}`);
   await destroyDroppedRanges(side);
