@@ -7,6 +7,7 @@ import type { ProjectName } from "../core/project-name.ts";
 import { removeImmutableRules } from "../features/immutability/immutable-tags.store.ts";
 import { removeImportOf } from "../features/imported-content/import-keys.store.ts";
 import { removeLabelsOf } from "../features/labels/artifact-labels.store.ts";
+import { removeConversionOf } from "../features/lazy-pull/conversions.store.ts";
 import { removeQuota } from "../features/quotas/quotas.store.ts";
 import { removeSbomOf } from "../features/sbom/sbom-records.store.ts";
 import { removeProjectScanner } from "../features/scanners/registrations.store.ts";
@@ -16,6 +17,7 @@ import { removeVerdictOf } from "../features/signing/verdicts.store.ts";
 import { removeRestoredOf } from "../features/trash/restore/restored.store.ts";
 import { removeVexDocuments } from "../features/vulnerability-policy/vex.store.ts";
 import { removeProjectWebhooks } from "../features/webhooks/policies.store.ts";
+import { untieCopy } from "./manifests/lazy-copies.ts";
 import type { ManifestOf } from "./manifests/manifest-records.ts";
 
 export type ManifestCleanup = (transaction: Transaction, manifest: ManifestOf) => Promise<void>;
@@ -38,6 +40,9 @@ export const manifestCleanups: readonly ManifestCleanup[] = [
   removeImportOf,
   // The time of a restore
   removeRestoredOf,
+  // The request to convert it, and the tie of a copy to its original
+  removeConversionOf,
+  untieCopy,
 ];
 
 export const projectCleanups: readonly ProjectCleanup[] = [

@@ -7,6 +7,7 @@
 // - the children of a new index are locked, to conflict with a deletion that found them
 //   unreferenced;
 // - the project is locked if the repository is new, to conflict with a deletion of the project;
+// - the original of an eStargz copy is locked, to conflict with its deletion and with another copy;
 // - condemned blobs and content are rewritten, to conflict with garbage collection;
 // - the quota record is written if the project has a limit (quota-charge.store.ts);
 // - blob links and an existing repository are only read. Their deletion waits instead
@@ -74,6 +75,14 @@ import {
   encodeOutline,
   outlineOf,
 } from "./content-records.ts";
+import {
+  copyAddedDetails,
+  findCopy,
+  originIn,
+  originKey,
+  putOrigin,
+  tieCopy,
+} from "./lazy-copies.ts";
 import { putChartRow } from "./list-rows.ts";
 import { decodeManifest, encodeManifest } from "./manifest-records.ts";
 import { manifestInlineBytesMax } from "./manifests.ts";
@@ -97,6 +106,11 @@ export interface ManifestPush {
   readonly content: ManifestContent;
   /** The content belongs to a manifest of another repository. The push fails if it is gone. */
   readonly isCopy?: boolean;
+  /**
+   * Attaches the manifest as the eStargz copy of this original (lazy-copies.ts), without tags. Only a
+   * conversion and a restore may set it.
+   */
+  readonly convertedFrom?: Digest | undefined;
   /** If true, the children of an index need not be in the repository (a sparse index). */
   readonly sparse?: boolean;
   /** The user name for the audit log, or `anonymous`. */
@@ -143,7 +157,7 @@ export type ManifestPushFailure =
   /** The tag may not be moved to another manifest. */
   | TagImmutable
   | TagSuperseded
-  /** The source of a copy has been deleted. */
+  /** The source of a copy has been deleted, or `convertedFrom` is gone or has another eStargz copy. */
   | { readonly code: "content-unknown" }
   /** A referrer's annotations are too large for the referrers list. */
   | { readonly code: "annotations-too-large" };
@@ -284,6 +298,7 @@ async function runPush(
   if (mismatch !== null) return err({ code: "size-mismatch", ...mismatch });
 
   if (push.isCopy === true && seen.content[0] === null) return err({ code: "content-unknown" });
+  if (!(await mayAttach(transaction, push))) return err({ code: "content-unknown" });
   // An earlier attempt may have committed, and the manifest and its bytes may since have been
   // deleted.
   const mayBeFreed = attempt.mayBeDone && push.content.type === "location";
@@ -304,6 +319,13 @@ async function runPush(
     await lockChildren(transaction, plan);
     linkManifest(transaction, plan, children);
   }
+  const isClaimed = await recordOrigin(transaction, push, seen);
+  if (push.convertedFrom !== undefined) {
+    if (!linked)
+      await unlistChildren(transaction, { repository: push.repository, digests: outline.children });
+    addCopyEvents(transaction, plan, charged.value);
+    return ok({ subject: outline.subject, surplus });
+  }
   await noteImportOf(transaction, push, { isNew: !linked });
   const { moved, raised } = await moveTags(
     transaction,
@@ -314,7 +336,7 @@ async function runPush(
   if (linked && moved.length > 0) {
     await transaction.lock([manifestKey(push.repository, push.digest)]);
   }
-  const isChanged = !linked || moved.length > 0;
+  const isChanged = !linked || isClaimed || moved.length > 0;
   if (isChanged) await listManifest(transaction, plan, seen);
   const pushedMs = push.pushedMs;
   if (pushedMs !== undefined && (isChanged || raised.length > 0 || push.tags.length === 0)) {
@@ -322,8 +344,39 @@ async function runPush(
     // The grace periods of garbage collection and retention count from the arrival.
     putRepush(transaction, push, push.nowMs);
   }
-  addEvents(transaction, plan, { isNew: !linked, moved, raised, charged: charged.value });
+  addEvents(transaction, plan, { isNew: !linked || isClaimed, moved, raised });
+  addQuotaWarning(transaction, plan, { tag: moved[0], charged: charged.value });
   return ok({ subject: outline.subject, surplus });
+}
+
+/** Returns false if the push attaches a copy to an original that is gone or has another one. */
+async function mayAttach(transaction: Transaction, push: ManifestPush): Promise<boolean> {
+  const { repository, convertedFrom: digest } = push;
+  if (digest === undefined) return true;
+  const [link, copy] = await Promise.all([
+    transaction.get(manifestKey(repository, digest)),
+    findCopy(transaction, { repository, digest }),
+  ]);
+  return link !== null && (copy ?? push.digest) === push.digest;
+}
+
+/** Ties a copy to its original. Returns true if the push is a user's first of a manifest that is a copy. */
+async function recordOrigin(
+  transaction: Transaction,
+  push: ManifestPush,
+  seen: Seen,
+): Promise<boolean> {
+  const { repository, digest, convertedFrom: original } = push;
+  const origin = originIn(seen.origin[0]);
+  if (original === undefined) {
+    if (origin === null || origin.isPushed) return false;
+    putOrigin(transaction, push, { ...origin, isPushed: true });
+    return true;
+  }
+  await transaction.lock([manifestKey(repository, original), manifestKey(repository, digest)]);
+  const isPushed = seen.manifest[0] !== null && (origin?.isPushed ?? true);
+  tieCopy(transaction, push, { original, isPushed });
+  return false;
 }
 
 /** Adds the optional blobs that the repository has to the outline's blobs: the push treats them alike. */
@@ -363,6 +416,7 @@ function readPush(transaction: Transaction, { push, project, outline }: Plan) {
     repository: [repositoryKey(repository)],
     manifest: [manifestKey(repository, digest)],
     pull: [manifestPullKey(repository, digest)],
+    origin: [originKey(push)],
     content: [contentKey(digest)],
     outline: [outlineKey(digest)],
     tags: push.tags.map((tag) => tagKey(repository, tag)),
@@ -504,13 +558,8 @@ async function listManifest(transaction: Transaction, plan: Plan, seen: Seen): P
 
 function addEvents(
   transaction: Transaction,
-  { push, project }: Plan,
-  {
-    isNew,
-    moved,
-    raised,
-    charged,
-  }: TagChanges & { readonly isNew: boolean; readonly charged: QuotaCharged | null },
+  { push }: Plan,
+  { isNew, moved, raised }: TagChanges & { readonly isNew: boolean },
 ): void {
   const outbox = createOutbox(transaction, { actor: push.actor, occurredMs: push.nowMs });
   const { repository, digest, manifest } = push;
@@ -519,8 +568,31 @@ function addEvents(
   if (!isNew && moved.length === 0) return;
   const restored = push.restored && { restored: push.restored };
   outbox.add({ type: "artifact.pushed", repository, digest, mediaType, tags: moved, ...restored });
+}
+
+/** A copy is no artifact, so its event is a change of the original. A restore has events of its own. */
+function addCopyEvents(transaction: Transaction, plan: Plan, charged: QuotaCharged | null): void {
+  const { push, project } = plan;
+  addQuotaWarning(transaction, plan, { tag: undefined, charged });
+  if (push.restored !== undefined) return;
+  createOutbox(transaction, { actor: push.actor, occurredMs: push.nowMs }).add({
+    type: "managed",
+    resource: "artifact",
+    operation: "update",
+    name: `${push.repository}@${push.convertedFrom}`,
+    details: `${copyAddedDetails} ${push.digest}`,
+    project,
+  });
+}
+
+function addQuotaWarning(
+  transaction: Transaction,
+  { push, project }: Plan,
+  { tag, charged }: { readonly tag: Tag | undefined; readonly charged: QuotaCharged | null },
+): void {
   if (charged?.warns !== true) return;
   const { usedBytes, hardBytes } = charged.quota;
-  const pushed = { repository, digest, tag: moved[0] };
-  outbox.add({ type: "quota.nearly-full", project, usedBytes, hardBytes, ...pushed });
+  const { repository, digest } = push;
+  const outbox = createOutbox(transaction, { actor: push.actor, occurredMs: push.nowMs });
+  outbox.add({ type: "quota.nearly-full", project, usedBytes, hardBytes, repository, digest, tag });
 }

@@ -2,7 +2,7 @@
 
 import { IoError } from "@sampan/env";
 import type { Reader } from "@sampan/kv/txn";
-import type { Digest, Reference, RepositoryName } from "@sampan/oci/model";
+import type { Digest, Reference, RepositoryName, Tag } from "@sampan/oci/model";
 import { contentKey, manifestKey, manifestsRange, readKey, tagKey } from "../../meta/keys.ts";
 import { decodeContent, type ManifestContent } from "./content-records.ts";
 import type { ManifestRecord } from "./manifest-records.ts";
@@ -21,6 +21,8 @@ export interface ManifestStat {
   /** These are set if the manifest was looked up by tag. */
   readonly tagVersion?: number;
   readonly isReplicated?: boolean;
+  /** Set if the manifest was looked up by the name `TAG-esgz`. */
+  readonly lazyTag?: { readonly base: Tag; readonly original: Digest };
 }
 
 export interface FoundManifest extends ManifestStat {

@@ -21,6 +21,7 @@ import {
 } from "../../content/manifests/manifests.ts";
 import { renewUntagged } from "../../content/manifests/repeated-pushes.ts";
 import { findRepository } from "../../content/repositories/repositories.ts";
+import { findByLazyTag, resolveLazyTag } from "../../content/tags/lazy-tags.ts";
 import {
   type ArtifactDeletionFailure,
   deleteArtifact,
@@ -54,7 +55,9 @@ export async function getManifest(context: DistributionContext, call: Call): Pro
   let found: FoundManifest | null;
   let isCounted = headerOf(call.request, uncountedHeader) === null;
   try {
-    found = await findManifest(reader, call.repository, reference.value);
+    found =
+      (await findManifest(reader, call.repository, reference.value)) ??
+      (await findByLazyTag(reader, call.repository, reference.value, findManifest));
     if (isCounted && scannedRepositoryOf(call.identity) !== null) {
       isCounted = !(await readConfiguration(reader)).scanner_skip_update_pulltime;
     }
@@ -99,7 +102,9 @@ export async function headManifest(context: DistributionContext, call: Call): Pr
   const reader = await openSnapshot(context.store);
   let found: ManifestStat | null;
   try {
-    found = await statUndamagedManifest(reader, call.repository, reference.value);
+    found =
+      (await statUndamagedManifest(reader, call.repository, reference.value)) ??
+      (await findByLazyTag(reader, call.repository, reference.value, statUndamagedManifest));
     const checking = found === null ? null : context.pullPolicy.check(reader, call, found);
     const denial = checking === null ? null : await checking;
     if (denial !== null) return pullDeniedReply(context, call, denial);
@@ -180,8 +185,13 @@ export async function deleteManifest(context: DistributionContext, call: Call): 
   if (removed.ok) return emptyReply(202);
   switch (removed.error.code) {
     case "manifest-unknown":
-    case "tag-unknown":
       return await missing(context, call);
+    case "tag-unknown":
+      // For replication, a name that is not stored is simply gone.
+      return (
+        (tagVersion === undefined && (await refuseLazyTag(context, call, reference.value))) ||
+        missing(context, call)
+      );
     case "tag-immutable":
       return tagImmutableReply(call.repository, removed.error.tag);
     case "tag-superseded":
@@ -200,6 +210,24 @@ export async function deleteManifest(context: DistributionContext, call: Call): 
     case "undetermined":
       return tryAgainReply("the manifest is being modified concurrently; try again");
   }
+}
+
+/** The name of a copy cannot be deleted alone, and the copy may have other names. */
+async function refuseLazyTag(
+  context: DistributionContext,
+  { repository }: Call,
+  reference: Reference,
+): Promise<Reply | null> {
+  if (reference.type !== "tag") return null;
+  const { tag } = reference;
+  const found = await withSnapshot(context.store, (reader) =>
+    resolveLazyTag(reader, repository, tag),
+  );
+  if (found === null) return null;
+  return failureReply("unsupported", {
+    message: `${tag} names the eStargz copy of ${found.base}; delete that tag, or the copy ${found.copy}`,
+    detail: { tag },
+  });
 }
 
 type Removal = Result<null, ArtifactDeletionFailure | TagDeletionFailure | CommitFailure>;

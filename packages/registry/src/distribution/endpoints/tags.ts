@@ -1,6 +1,6 @@
 // GET /v2/<name>/tags/list (OCI distribution-spec, end-8): lexical order, `n`, `last`, `Link`.
 
-import { listTags } from "../../content/tags/tags.ts";
+import { listTagsAndCopies } from "../../content/tags/lazy-tags.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import type { DistributionContext } from "../context.ts";
 import { nextLink } from "../links.ts";
@@ -13,7 +13,7 @@ export async function getTags(context: DistributionContext, call: Call): Promise
   if (!page.ok) return failureReply(page.error);
   const { limit } = page.value;
   const found = await withSnapshot(context.store, (reader) =>
-    listTags(reader, call.repository, page.value),
+    listTagsAndCopies(reader, call.repository, page.value),
   );
   if (found === null) return failureReply("name-unknown", { detail: { name: call.repository } });
   const { json, last, more } = found;

@@ -1,0 +1,105 @@
+// The records that tie an eStargz copy to its original, in the same repository (ADR 0047). A converted
+// child of an index is tied to the original child in the same way. Only a conversion, or the restore of
+// a copy, writes them: nothing in a manifest makes it a copy. The keys follow
+// `featurePrefix("lazyPull", kind)`:
+//
+//   1  repository:text original:digest   the digest of its copy
+//   2  repository:text copy:digest       `CopyOrigin`
+//
+// Both exist as long as the copy does, so a deletion of the original still finds it. Release 0.3.0
+// deletes manifests without them, so readers also check that the other manifest is there.
+
+import type { Key, Reader, Transaction } from "@sampan/kv/txn";
+import type { Digest, RepositoryName } from "@sampan/oci/model";
+import { digestSegment, textSegment } from "../../meta/key-segments.ts";
+import { bytes, featurePrefix, manifestKey, under } from "../../meta/keys.ts";
+import { decodeJson, encodeJson, readable } from "../../meta/record-bytes.ts";
+import type { ManifestOf } from "./manifest-records.ts";
+
+const recordVersion = 1;
+
+/** The `details` of the audit event for a new copy are this, a space and its digest. */
+export const copyAddedDetails = "added the eStargz copy";
+
+export interface CopyOrigin {
+  /** A copy names its original in an annotation, so two originals never have the same copy. */
+  readonly original: Digest;
+  /** A user has pushed the same manifest, so it is an artifact too and outlives the original. */
+  readonly isPushed: boolean;
+}
+
+const copiesPrefix = (repository: RepositoryName): string =>
+  featurePrefix("lazyPull", 1) + textSegment(repository);
+
+export function copyKey({ repository, digest }: ManifestOf): Key {
+  return bytes(copiesPrefix(repository) + digestSegment(digest));
+}
+
+export function originKey({ repository, digest }: ManifestOf): Key {
+  return bytes(featurePrefix("lazyPull", 2) + textSegment(repository) + digestSegment(digest));
+}
+
+/** Decodes the value of `copyKey`. An unreadable record ties nothing. */
+export function copyIn(value: Uint8Array | null | undefined): Digest | null {
+  return readable(value, (record) => decodeJson<{ copy: Digest }>(record, recordVersion).copy);
+}
+
+/** Decodes the value of `originKey`. An unreadable record ties nothing. */
+export function originIn(value: Uint8Array | null | undefined): CopyOrigin | null {
+  return readable(value, (record) => decodeJson<CopyOrigin>(record, recordVersion));
+}
+
+/** In most repositories this one scan saves a read per artifact or tag. */
+export async function hasCopies(reader: Reader, repository: RepositoryName): Promise<boolean> {
+  const range = under(copiesPrefix(repository));
+  return (await reader.scan(range, { limit: 1, keysOnly: true })).length > 0;
+}
+
+/** Returns the copies that exist, in the order of `originals`. An original need not exist any more. */
+export async function findCopies(
+  reader: Reader,
+  repository: RepositoryName,
+  originals: readonly Digest[],
+): Promise<(Digest | null)[]> {
+  if (originals.length === 0) return [];
+  const values = await reader.getMany(originals.map((digest) => copyKey({ repository, digest })));
+  const copies = values.map(copyIn);
+  const tied = copies.filter((copy) => copy !== null);
+  if (tied.length === 0) return copies;
+  const links = await reader.getMany(tied.map((copy) => manifestKey(repository, copy)));
+  const present = new Set(tied.filter((_, index) => links[index] !== null));
+  return copies.map((copy) => (copy !== null && present.has(copy) ? copy : null));
+}
+
+export async function findCopy(reader: Reader, original: ManifestOf): Promise<Digest | null> {
+  return (await findCopies(reader, original.repository, [original.digest]))[0] ?? null;
+}
+
+/** Returns null unless the manifest is the copy of an original that the repository still has. */
+export async function findOrigin(reader: Reader, copy: ManifestOf): Promise<CopyOrigin | null> {
+  const origin = originIn(await reader.get(originKey(copy)));
+  if (origin === null) return null;
+  return (await reader.get(manifestKey(copy.repository, origin.original))) === null ? null : origin;
+}
+
+/** The transaction must also link or lock the copy, and lock the original. */
+export function tieCopy(transaction: Transaction, copy: ManifestOf, origin: CopyOrigin): void {
+  const original = { repository: copy.repository, digest: origin.original };
+  transaction.put(copyKey(original), encodeJson(recordVersion, { copy: copy.digest }));
+  putOrigin(transaction, copy, origin);
+}
+
+export function putOrigin(transaction: Transaction, copy: ManifestOf, origin: CopyOrigin): void {
+  transaction.put(originKey(copy), encodeJson(recordVersion, origin));
+}
+
+/** Removes both records if the manifest is a copy. The transaction that deletes a manifest calls it. */
+export async function untieCopy(transaction: Transaction, copy: ManifestOf): Promise<void> {
+  const value = await transaction.get(originKey(copy));
+  if (value === null) return;
+  transaction.delete(originKey(copy));
+  const origin = originIn(value);
+  if (origin === null) return;
+  const key = copyKey({ repository: copy.repository, digest: origin.original });
+  if (copyIn(await transaction.get(key)) === copy.digest) transaction.delete(key);
+}

@@ -1,0 +1,76 @@
+// Queues conversions. A manifest has at most one task in progress.
+
+import type { Transaction } from "@sampan/kv/txn";
+import type { Tag } from "@sampan/oci/model";
+import { decodeOutline } from "../../content/manifests/content-records.ts";
+import { findCopy, findOrigin } from "../../content/manifests/lazy-copies.ts";
+import { describeManifest, type ManifestOf } from "../../content/manifests/manifest-records.ts";
+import { subjectOfTag } from "../../content/tags/accessory-tags.ts";
+import { projectOf } from "../../core/project-name.ts";
+import type { Actor } from "../../jobs/actor.ts";
+import { addExecution } from "../../jobs/executions.ts";
+import { isFinal } from "../../jobs/jobs.core.ts";
+import { findTask, type Trigger } from "../../jobs/records.ts";
+import { manifestKey, outlineKey } from "../../meta/keys.ts";
+import { readable } from "../../meta/record-bytes.ts";
+import { lazyTagSuffix } from "../../schema/lazy-pull.ts";
+import { findProject } from "../projects/projects.store.ts";
+import { findConversionRecord, putConversionRecord } from "./conversions.store.ts";
+import { conversionJobName, mayBeImage, whyNoCopiesIn } from "./lazy-pull.core.ts";
+
+export interface ConversionRequest extends ManifestOf, Actor {
+  readonly trigger: Trigger;
+}
+
+export type RequestOutcome =
+  | "queued"
+  | "in-progress"
+  | "converted"
+  | "manifest-unknown"
+  /** It is no image or is itself a copy, or its project keeps no copies. */
+  | "not-convertible";
+
+/**
+ * Queues the conversion, whatever the project's setting. It does not read the manifest's content: the job
+ * finds out whether its layers can be converted.
+ */
+export async function requestConversion(
+  transaction: Transaction,
+  request: ConversionRequest,
+): Promise<RequestOutcome> {
+  const { repository, digest, trigger, actor, nowMs } = request;
+  const name = projectOf(repository);
+  const link = manifestKey(repository, digest);
+  const [[linked = null, outline], project, copy, origin, record] = await Promise.all([
+    transaction.getMany([link, outlineKey(digest)]),
+    name === null ? null : findProject(transaction, name),
+    findCopy(transaction, request),
+    findOrigin(transaction, request),
+    findConversionRecord(transaction, request),
+  ]);
+  if (linked === null || project === null) return "manifest-unknown";
+  if (copy !== null) return "converted";
+  const isAccessory = readable(outline, decodeOutline)?.isAccessory === true;
+  const isImage = !isAccessory && mayBeImage(describeManifest(linked));
+  if (!isImage || origin !== null || whyNoCopiesIn(project) !== null) return "not-convertible";
+  // A task ends a moment after it has recorded its outcome.
+  const isOpen = record !== null && (record.failure ?? record.warning) === undefined;
+  const task = isOpen ? await findTask(transaction, record.task) : null;
+  if (task !== null && !isFinal(task.status)) return "in-progress";
+  // The lock conflicts with a concurrent deletion, which would leave the record behind.
+  await transaction.lock([link]);
+  const execution = await addExecution(transaction, {
+    vendor: { type: conversionJobName, id: 0 },
+    trigger,
+    attributes: { repository, digest },
+    tasks: [{ kind: conversionJobName, parameters: { repository, digest } }],
+    nowMs,
+  });
+  putConversionRecord(transaction, request, { task: execution.firstTask, actor });
+  return "queued";
+}
+
+/** Returns false for the tags of signatures and the like, and for those of images converted elsewhere. */
+export function isImageTag(tag: Tag): boolean {
+  return subjectOfTag(tag) === null && !tag.endsWith(lazyTagSuffix);
+}
