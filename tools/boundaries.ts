@@ -100,6 +100,11 @@ export const areas: readonly Area[] = [
     why: "it only builds test images",
   },
   {
+    path: "packages/oci/src/layers",
+    values: ["packages/oci/src/model", "packages/env"],
+    why: "the scanner, the registry and the CLI read layers from any stream",
+  },
+  {
     path: "packages/oci/src/remote",
     values: ["packages/oci/src/model", "packages/env"],
     why: "the client must work with any registry",
@@ -381,6 +386,7 @@ export const areas: readonly Area[] = [
     values: [
       "packages/cli",
       "packages/env",
+      "packages/oci/src/layers",
       "packages/oci/src/model",
       "packages/oci/src/remote",
       "packages/trust",

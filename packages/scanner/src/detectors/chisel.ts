@@ -5,7 +5,7 @@
 // packages are listed here, and any other package gives a warning.
 
 import { errorMessage } from "@sampan/env";
-import { ByteReader } from "../layers/byte-reader.ts";
+import { ByteReader, decompressZstd } from "@sampan/oci/layers";
 import { ScanError } from "../model.ts";
 import type { Detector } from "./detector.ts";
 import { numberedLines } from "./lines.ts";
@@ -79,7 +79,6 @@ function sourceOf(name: string, version: string): string | undefined {
 }
 
 async function expand(compressed: Buffer): Promise<string> {
-  const { decompressZstd } = await import("../layers/zstd.ts");
   async function* input(): AsyncGenerator<Buffer> {
     yield compressed;
   }

@@ -4,8 +4,8 @@
 import { fstatSync } from "node:fs";
 import type { FileHandle } from "node:fs/promises";
 import { extname } from "node:path";
-import { Worker } from "node:worker_threads";
 import { assert, errorCode } from "@sampan/env";
+import { startWorker } from "@sampan/oci/layers";
 import { ScanError } from "../model.ts";
 import type { Conversion, Observer, Output } from "./convert.ts";
 import type { WorkerMessage, WorkerTask } from "./convert-worker.ts";
@@ -27,7 +27,6 @@ const inlineBytesMax = 16 * 1024;
 const resourceLimits = { maxOldGenerationSizeMb: 256, maxYoungGenerationSizeMb: 48 };
 /** This file runs as TypeScript from the source tree and as JavaScript once it is compiled. */
 const workerUrl = new URL(`./convert-worker${extname(import.meta.url)}`, import.meta.url);
-const starterUrl = new URL("../layers/worker-start.mjs", import.meta.url);
 
 /** With `readStored`, the records that are stored unchanged are neither parsed nor returned. */
 export async function convertInput(
@@ -58,7 +57,7 @@ async function convertInWorker(
   signal: AbortSignal,
 ): Promise<Output> {
   signal.throwIfAborted();
-  const worker = new Worker(starterUrl, { workerData: workerUrl.href, resourceLimits });
+  const worker = startWorker(workerUrl, resourceLimits);
   worker.postMessage({ ...conversion, skipsUnchanged: readStored !== null } satisfies WorkerTask);
   const stop = () => void worker.terminate();
   signal.addEventListener("abort", stop);

@@ -7,27 +7,18 @@ import { randomUUID } from "node:crypto";
 import { rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { extname, join } from "node:path";
-import { Readable } from "node:stream";
-import { Worker } from "node:worker_threads";
+import type { Worker } from "node:worker_threads";
 import { type Env, errorCode, IoError, type Timer } from "@sampan/env";
 import { Semaphore } from "@sampan/env/async";
+import { ChunkSource, type LayerSource, startWorker } from "@sampan/oci/layers";
 import { ScanError } from "../model.ts";
 import type { LayerIndex } from "./layer-index.ts";
 import { defaultLayerLimits, type LayerLimits } from "./limits.ts";
 import type { FromWorker, IndexRequest, ToWorker } from "./worker-messages.ts";
 
 const idleMs = 30_000;
-const messageBytes = 512 * 1024;
 /** This file runs as TypeScript from the source tree and as JavaScript once it is compiled. */
 const workerUrl = new URL(`./worker${extname(import.meta.url)}`, import.meta.url);
-
-export type LayerStream = AsyncIterable<Uint8Array>;
-/**
- * A layer as stored: gzip, zstd or plain tar. Prefer the function. It is called only when the
- * worker is free, and again if hard links require a second pass. With a stream, packages that were
- * installed as hard links (pnpm, uv) may be skipped with a warning.
- */
-export type LayerSource = LayerStream | (() => LayerStream | Promise<LayerStream>);
 
 export interface LayerIndexerOptions {
   /** Where large files are held while they are parsed. The default is the system's directory. */
@@ -39,6 +30,10 @@ export interface LayerIndexer {
   /**
    * Rejects with `ScanError` if the layer is damaged or exceeds a limit, with the signal's reason
    * if it is aborted, and with the stream's own error if that fails. Always closes the stream.
+   *
+   * Prefer a function as the layer. It is called only when the worker is free, and again if hard
+   * links require a second pass. With a stream, packages that were installed as hard links (pnpm,
+   * uv) may be skipped with a warning.
    */
   index(layer: LayerSource, signal?: AbortSignal): Promise<LayerIndex>;
   /** Rejects the calls in progress and stops the worker. */
@@ -53,13 +48,10 @@ export function createLayerIndexer(env: Env, options: LayerIndexerOptions = {}):
   let idle: Timer | null = null;
   let isClosed = false;
 
-  function startWorker(): Worker {
-    const started = new Worker(new URL("./worker-start.mjs", import.meta.url), {
-      workerData: workerUrl.href,
-      resourceLimits: {
-        maxOldGenerationSizeMb: limits.heapMebibytesMax,
-        maxYoungGenerationSizeMb: 8,
-      },
+  function start(): Worker {
+    const started = startWorker(workerUrl, {
+      maxOldGenerationSizeMb: limits.heapMebibytesMax,
+      maxYoungGenerationSizeMb: 8,
     });
     started.on("error", (error) => {
       env.log.warn("the scanner's worker thread failed", { error: error.message });
@@ -85,7 +77,7 @@ export function createLayerIndexer(env: Env, options: LayerIndexerOptions = {}):
       call.abort(new ScanError(`reading the layer took more than ${limits.timeoutMs / 1000} s`));
     }, limits.timeoutMs);
     try {
-      worker ??= startWorker();
+      worker ??= start();
       const { canReopen } = input;
       const request: IndexRequest = { type: "index", limits, temporaryDirectory, canReopen };
       const index = await exchange(worker, request, input, call.signal);
@@ -164,59 +156,4 @@ async function exchange(
     worker.postMessage(request);
   });
   return JSON.parse(await json.finally(removeListeners));
-}
-
-/** Copies a layer into buffers that can be transferred to the worker. */
-class ChunkSource {
-  readonly #source: LayerSource;
-  #stream: LayerStream | null = null;
-  #chunks: AsyncIterator<Uint8Array> | null = null;
-  #pending: Uint8Array = new Uint8Array(0);
-  #isClosed = false;
-
-  constructor(source: LayerSource) {
-    this.#source = source;
-    if (typeof source !== "function") this.#attach(source);
-  }
-
-  get canReopen(): boolean {
-    return typeof this.#source === "function";
-  }
-
-  /** Returns no bytes at the end of the layer. */
-  async read(fromStart: boolean): Promise<Uint8Array<ArrayBuffer>> {
-    if (fromStart && typeof this.#source === "function") {
-      this.#attach(await this.#source());
-      if (this.#isClosed) this.close();
-    }
-    const buffer = Buffer.allocUnsafeSlow(messageBytes);
-    let length = 0;
-    while (length < messageBytes && this.#chunks !== null) {
-      if (this.#pending.length === 0) {
-        const next = await this.#chunks.next();
-        if (next.done) break;
-        this.#pending = next.value;
-      }
-      const part = this.#pending.subarray(0, messageBytes - length);
-      buffer.set(part, length);
-      length += part.length;
-      this.#pending = this.#pending.subarray(part.length);
-    }
-    return buffer.subarray(0, length);
-  }
-
-  /** Does not wait, because a stalled stream answers only after its pending read. */
-  close(): void {
-    this.#isClosed = true;
-    if (this.#stream instanceof Readable) this.#stream.destroy();
-    this.#chunks?.return?.().catch(() => {});
-    this.#chunks = null;
-  }
-
-  #attach(stream: LayerStream): void {
-    // A stream may fail before its first read, which then reports the error.
-    if (stream instanceof Readable) stream.on("error", () => {});
-    this.#stream = stream;
-    this.#chunks = stream[Symbol.asyncIterator]();
-  }
 }

@@ -1,14 +1,13 @@
 // The limits on one layer. A layer that exceeds any of them fails with a `ScanError`.
 
-export interface LayerLimits {
+import type { ExpansionLimits } from "@sampan/oci/layers";
+
+export interface LayerLimits extends ExpansionLimits {
   /** Tar entries of any type. */
   readonly entriesMax: number;
   readonly packagesMax: number;
   /** The size of the index as JSON, without its path hashes. */
   readonly indexBytesMax: number;
-  /** A layer may expand to this size, plus `expansionRatioMax` times the bytes read so far. */
-  readonly expansionBytesMax: number;
-  readonly expansionRatioMax: number;
   /** The time to index the layer, not counting the wait for the worker thread. */
   readonly timeoutMs: number;
   /** The JavaScript heap of the worker thread. */

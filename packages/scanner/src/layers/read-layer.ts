@@ -4,6 +4,7 @@
 import { posix } from "node:path";
 import { pipeline } from "node:stream";
 import { errorMessage } from "@sampan/env";
+import { decompress, LayerError } from "@sampan/oci/layers";
 import { extract, type Header } from "tar-stream";
 import type {
   BuildInformation,
@@ -16,7 +17,6 @@ import { isFixture } from "../detectors/locations.ts";
 import { isOsRelease, osReleaseBytesMax, parseOsRelease } from "../detectors/os-release.ts";
 import { unsupportedSoftwareWarning } from "../detectors/unsupported.ts";
 import { type Package, ScanError } from "../model.ts";
-import { decompress } from "./decompress.ts";
 import { type IndexedFile, indexVersion, type LayerIndex } from "./layer-index.ts";
 import type { LayerLimits } from "./limits.ts";
 import { OwnedFilesBuilder } from "./owned-files.ts";
@@ -94,6 +94,7 @@ class LayerReader {
       }
     } catch (error) {
       if (error instanceof ScanError || isSystemError(error)) throw error;
+      if (error instanceof LayerError) throw new ScanError(error.message);
       throw new ScanError(`the layer is truncated or damaged: ${errorMessage(error)}`);
     }
     const files = [...this.#files].map(([path, content]) => ({ path, ...content }));

@@ -1,5 +1,9 @@
 // Reads exact numbers of bytes from a stream of chunks.
 
+export class EndOfStreamError extends Error {
+  override readonly name = "EndOfStreamError";
+}
+
 export class ByteReader {
   readonly #chunks: AsyncIterator<Buffer>;
   #buffered: Buffer = Buffer.alloc(0);
@@ -22,12 +26,23 @@ export class ByteReader {
   /** Throws if the stream ends first. */
   async read(length: number): Promise<Buffer> {
     const bytes = await this.peek(length);
-    if (bytes.length < length) throw new Error("unexpected end of file");
+    if (bytes.length < length) throw new EndOfStreamError("unexpected end of file");
     this.#buffered = this.#buffered.subarray(length);
     return bytes;
   }
 
+  /** Returns at least one byte, without copying. Throws if the stream has ended. */
+  async readSome(lengthMax: number): Promise<Buffer> {
+    await this.peek(1);
+    return await this.read(Math.max(Math.min(lengthMax, this.#buffered.length), 1));
+  }
+
   async *rest(): AsyncGenerator<Buffer> {
     while ((await this.peek(1)).length > 0) yield await this.read(this.#buffered.length);
+  }
+
+  async skipRest(): Promise<void> {
+    this.#buffered = Buffer.alloc(0);
+    while (!(await this.#chunks.next()).done);
   }
 }

@@ -3,23 +3,28 @@
 // fzstd decodes all the input that it is given at once, and allocates whatever window a frame asks
 // for. So this file reads the frame and block headers, checks them, and passes one block at a time.
 
-import { Decompress } from "fzstd";
-import { ScanError } from "../model.ts";
+import type { Decompress } from "fzstd";
 import type { ByteReader } from "./byte-reader.ts";
+import { LayerError } from "./layer-error.ts";
 
 /** The default limit of the zstd command. */
-const windowBytesMax = 128 * 1024 * 1024;
+const defaultWindowBytesMax = 128 * 1024 * 1024;
 const blockBytesMax = 128 * 1024;
 const blockHeaderBytes = 3;
 const frameMagic = 0xfd2fb528;
 const runLengthBlock = 1;
+const shortFrameBlocksMax = 16;
 
-export async function* decompressZstd(input: ByteReader): AsyncGenerator<Buffer> {
+export async function* decompressZstd(
+  input: ByteReader,
+  windowBytesMax: number = defaultWindowBytesMax,
+): AsyncGenerator<Buffer> {
+  const fzstd = await import("fzstd");
   while ((await input.peek(1)).length > 0) {
     const start = await input.read(4);
     const magic = start.readUInt32LE(0);
     if (magic === frameMagic) {
-      yield* decompressFrame(start, input);
+      yield* decompressFrame(fzstd.Decompress, start, input, windowBytesMax);
     } else if (magic >>> 4 === 0x184d2a5) {
       // zstd:chunked stores its table of contents in skippable frames.
       let left = (await input.read(4)).readUInt32LE(0);
@@ -30,39 +35,65 @@ export async function* decompressZstd(input: ByteReader): AsyncGenerator<Buffer>
   }
 }
 
-async function* decompressFrame(magic: Buffer, input: ByteReader): AsyncGenerator<Buffer> {
+async function* decompressFrame(
+  Decoder: typeof Decompress,
+  magic: Buffer,
+  input: ByteReader,
+  windowBytesMax: number,
+): AsyncGenerator<Buffer> {
   const descriptor = (await input.read(1)).readUInt8(0);
   const isSingleSegment = (descriptor & 0x20) !== 0;
   const checksumBytes = descriptor & 0x04 ? 4 : 0;
   const dictionaryIdBytes = (1 << (descriptor & 3)) >> 1;
   const sizeFlag = descriptor >> 6;
   const sizeBytes = sizeFlag === 0 ? Number(isSingleSegment) : 1 << sizeFlag;
-  const fields = await input.read(Number(!isSingleSegment) + dictionaryIdBytes + sizeBytes);
+  const fieldBytes = Number(!isSingleSegment) + dictionaryIdBytes + sizeBytes;
+  const fields = Buffer.from(await input.read(fieldBytes));
   const windowBytes = isSingleSegment
     ? fields.subarray(dictionaryIdBytes).reduceRight((size, byte) => size * 256 + byte, 0)
     : windowBytesOf(fields.readUInt8(0));
   if (windowBytes > windowBytesMax) {
-    throw new ScanError(
+    throw new LayerError(
       `the layer needs a zstd window of ${windowBytes} bytes, and the limit is ${windowBytesMax}`,
     );
   }
+  if (!isSingleSegment) fields[0] = Math.min(fields.readUInt8(0), await neededWindow(input));
 
   const output: Buffer[] = [];
-  const decoder = new Decompress((block) => {
+  const decoder = new Decoder((block) => {
     if (block.length > 0) output.push(Buffer.from(block.buffer, block.byteOffset, block.length));
   });
   let piece = await input.read(blockHeaderBytes);
   decoder.push(Buffer.concat([magic, Buffer.of(descriptor), fields, piece]));
   for (let isLast = false; !isLast; ) {
     const header = piece.readUIntLE(piece.length - blockHeaderBytes, blockHeaderBytes);
-    if (header >> 3 > blockBytesMax) throw new Error("invalid zstd block size");
-    const bodyBytes = ((header >> 1) & 3) === runLengthBlock ? 1 : header >> 3;
+    const bodyBytes = bodyBytesOf(header);
     isLast = (header & 1) === 1;
     // A piece includes the next header, because fzstd retains input that ends exactly at a block.
     piece = await input.read(bodyBytes + (isLast ? checksumBytes : blockHeaderBytes));
     decoder.push(piece, isLast);
     yield* output.splice(0);
   }
+}
+
+/**
+ * Returns the descriptor of a window that is large enough for the blocks that follow. fzstd moves
+ * its whole window for each block, and zstd:chunked has a frame with a large window for every file.
+ */
+async function neededWindow(input: ByteReader): Promise<number> {
+  for (let blocks = 1, start = 0; blocks <= shortFrameBlocksMax; blocks++) {
+    const bytes = await input.peek(start + blockHeaderBytes);
+    if (bytes.length < start + blockHeaderBytes) break;
+    const header = bytes.readUIntLE(start, blockHeaderBytes);
+    if (header & 1) return (Math.ceil(Math.log2(blocks * blockBytesMax)) - 10) << 3;
+    start += blockHeaderBytes + bodyBytesOf(header);
+  }
+  return 0xff;
+}
+
+function bodyBytesOf(header: number): number {
+  if (header >> 3 > blockBytesMax) throw new Error("invalid zstd block size");
+  return ((header >> 1) & 3) === runLengthBlock ? 1 : header >> 3;
 }
 
 function windowBytesOf(descriptor: number): number {

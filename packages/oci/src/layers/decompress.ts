@@ -2,16 +2,24 @@
 
 import { pipeline } from "node:stream";
 import { createGunzip } from "node:zlib";
-import { ScanError } from "../model.ts";
 import { ByteReader } from "./byte-reader.ts";
-import type { LayerLimits } from "./limits.ts";
+import { LayerError } from "./layer-error.ts";
+import { decompressZstd } from "./zstd.ts";
+
+export interface ExpansionLimits {
+  /** A layer may expand to this size, plus `expansionRatioMax` times the bytes read so far. */
+  readonly expansionBytesMax: number;
+  readonly expansionRatioMax: number;
+  /** The decoder holds a frame's whole window in memory. */
+  readonly zstdWindowBytesMax?: number;
+}
 
 /** Each chunk costs a round trip to the thread pool, so zlib's default of 16 KiB is slow. */
 const gunzipChunkBytes = 512 * 1024;
 
 export async function* decompress(
   layer: AsyncIterable<Buffer>,
-  limits: LayerLimits,
+  limits: ExpansionLimits,
 ): AsyncGenerator<Buffer> {
   let readBytes = 0;
   async function* counted(): AsyncGenerator<Buffer> {
@@ -22,10 +30,10 @@ export async function* decompress(
   }
 
   let expandedBytes = 0;
-  for await (const chunk of await decoderFor(new ByteReader(counted()))) {
+  for await (const chunk of await decoderFor(new ByteReader(counted()), limits)) {
     expandedBytes += chunk.length;
     if (expandedBytes > limits.expansionBytesMax + limits.expansionRatioMax * readBytes) {
-      throw new ScanError(
+      throw new LayerError(
         `the layer looks like a decompression bomb: ${readBytes} bytes expand to more than ${expandedBytes}`,
       );
     }
@@ -33,15 +41,17 @@ export async function* decompress(
   }
 }
 
-async function decoderFor(input: ByteReader): Promise<AsyncIterable<Buffer>> {
+async function decoderFor(
+  input: ByteReader,
+  limits: ExpansionLimits,
+): Promise<AsyncIterable<Buffer>> {
   const magic = (await input.peek(4)).toString("hex");
   if (magic.startsWith("1f8b")) {
     // The pipeline reports an error through its last stream, which the caller reads.
     return pipeline(input.rest(), createGunzip({ chunkSize: gunzipChunkBytes }), () => {});
   }
   if (/^(28b52ffd|5.2a4d18)$/.test(magic)) {
-    const { decompressZstd } = await import("./zstd.ts");
-    return decompressZstd(input);
+    return decompressZstd(input, limits.zstdWindowBytesMax);
   }
   return input.rest();
 }

@@ -1,4 +1,4 @@
-// Starts worker.ts, whose URL is the worker's data. `--import tsx` applies only to the main thread,
+// Imports the module whose URL is the worker's data. `--import tsx` applies only to the main thread,
 // so a process that runs from source needs tsx registered again here. An installed one never does.
 
 import { workerData } from "node:worker_threads";
