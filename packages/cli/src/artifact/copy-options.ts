@@ -22,7 +22,8 @@ export function addCopy(artifact: Command, terminal: Terminal): void {
       "copy only this platform of an index, such as linux/arm64 or linux/arm/v7",
     )
     .option("--referrers", "also copy signatures, SBOMs and attestations")
-    .option("--jobs <N>", "number of blobs to copy concurrently", parseJobs, jobsDefault)
+    .option("--estargz", "convert the layers to eStargz, for lazy pulls")
+    .option("--jobs <N>", "number of blobs to copy or convert concurrently", parseJobs, jobsDefault)
     .option("--src-creds-stdin", "read USER:PASSWORD for SRC from a line of standard input")
     .option("--dst-creds-stdin", "read USER:PASSWORD for DST (line 2 with --src-creds-stdin)")
     .option("--ca-file <FILE>", "PEM file of CAs to trust for both registries")
@@ -60,6 +61,10 @@ contacted without TLS unless a certificate option is given. Without a
 cert-dir option, certificates are read from HOST[:PORT] in the certs.d
 directories of podman and Docker.
 
+With --estargz, DST gets a new digest, which the command prints. Signatures and
+attestations of SRC do not apply to it, so sign the result. The converted
+layers are held in $TMPDIR until they are uploaded.
+
 Progress goes to standard error and the result to standard output. The exit code
 is 0 on success, 1 on failure, 2 for invalid usage and 130 if interrupted.
 
@@ -67,4 +72,5 @@ Examples:
   sampan artifact copy docker.io/alpine:3 registry.example.com/base/alpine:3
   sampan artifact copy --platform linux/arm64 quay.io/a/app:1.0 localhost:8080/a
   sampan artifact copy --referrers --json r1.example.com/app:2 r2.example.com/b
+  sampan artifact copy --estargz r1.example.com/app:2 r1.example.com/app:2-lazy
   printf 'ci:%s\\n' "$TOKEN" | sampan artifact copy --dst-creds-stdin SRC DST`;

@@ -4,7 +4,7 @@ import type { Env } from "@sampan/env";
 import type { Tag } from "@sampan/oci/model";
 import type { CopyFailure, CopyReport } from "@sampan/oci/remote";
 import { CommandFailure } from "../failure.ts";
-import { warnUnused } from "../ignored-flags.ts";
+import { warn, warnUnused } from "../ignored-flags.ts";
 import { readSecretLine, rejectUnused } from "../input.ts";
 import { printable, printJson } from "../output.ts";
 import type { Terminal } from "../terminal.ts";
@@ -17,12 +17,14 @@ import {
   readCa,
   readPair,
 } from "./connection.ts";
+import type { EstargzReport } from "./copy-estargz.ts";
 import { type Location, parseLocation } from "./location.ts";
 import { createProgress, formatBytes, type Progress, silent } from "./progress.ts";
 
 export interface CopyOptions {
   readonly platform?: string;
   readonly referrers?: boolean;
+  readonly estargz?: boolean;
   readonly jobs: number;
   readonly srcCredsStdin?: boolean;
   readonly dstCredsStdin?: boolean;
@@ -46,6 +48,10 @@ export async function copy(
   options: CopyOptions,
 ): Promise<void> {
   checkTlsOptions(terminal, options);
+  if (options.estargz && options.referrers) {
+    const cause = "the signatures and SBOMs of SRC do not apply to the new digest";
+    throw new CommandFailure(`--referrers cannot be used with --estargz: ${cause}`, 2);
+  }
   const source = parseLocation(named.source, "SRC", {
     plainHttp: options.srcPlainHttp === true,
     tls: (options.caFile ?? options.srcCertDir) !== undefined || options.srcInsecure === true,
@@ -79,14 +85,24 @@ export async function copy(
     certDir: dstCertDir,
     insecure: options.dstInsecure,
   });
+  const repository = from.repository(source.repository);
+  const conversion = options.estargz
+    ? new (await import("./copy-estargz.ts")).EstargzConversion({
+        source: repository,
+        jobs: options.jobs,
+        signal,
+        onConverted: progress.converted,
+      })
+    : null;
   const startedAt = env.clock.monotonic();
   try {
     const copied = await copyArtifact(
       {
-        repository: from.repository(source.repository),
+        repository,
         reference: source.reference ?? latest,
         platform,
         referrers: options.referrers === true,
+        rewrite: conversion?.rewrite.bind(conversion),
         signal,
       },
       {
@@ -100,7 +116,8 @@ export async function copy(
     progress.close();
     if (!copied.ok) throw refusal(copied.error, logins);
     const ms = env.clock.monotonic() - startedAt;
-    show(terminal, { source, target, report: copied.value, ms }, options);
+    const estargz = conversion?.report ?? undefined;
+    show(terminal, { source, target, report: copied.value, estargz, ms }, options);
   } catch (error) {
     progress.close();
     if (signal.aborted)
@@ -109,6 +126,7 @@ export async function copy(
   } finally {
     from.close();
     to.close();
+    await conversion?.close();
   }
 }
 
@@ -186,20 +204,27 @@ interface Done {
   readonly source: Location;
   readonly target: Location;
   readonly report: CopyReport;
+  readonly estargz: EstargzReport | undefined;
   readonly ms: number;
 }
 
 function show(terminal: Terminal, done: Done, options: CopyOptions): void {
-  const { source, target, report, ms } = done;
+  const { source, target, report, estargz, ms } = done;
+  for (const { digest, reason } of estargz?.kept ?? []) {
+    warn(terminal, printable(`layer ${digest} was not converted: ${reason}`));
+  }
   const seconds = Math.round(ms) / 1000;
   if (options.json === true) {
-    printJson(terminal, { source: source.text, target: target.text, ...report, seconds });
+    printJson(terminal, { source: source.text, target: target.text, ...report, estargz, seconds });
     return;
   }
   const { copied, mounted, present } = report.blobs;
   const rate = ms > 0 ? `, ${formatBytes((report.bytes / ms) * 1000)}/s` : "";
   const facts = [
     ["digest", report.digest],
+    ...(estargz
+      ? [["eStargz", `${estargz.converted} layers converted, ${estargz.kept.length} kept`]]
+      : []),
     ["manifests", String(report.manifests)],
     ["blobs", `${copied} copied, ${mounted} mounted, ${present} already there`],
     ["bytes", `${formatBytes(report.bytes)} in ${seconds.toFixed(1)} s${rate}`],

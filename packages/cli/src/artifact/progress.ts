@@ -6,6 +6,8 @@ import type { Descriptor } from "@sampan/oci/model";
 import type { BlobOutcome, CopyObserver } from "@sampan/oci/remote";
 
 export interface Progress extends CopyObserver {
+  /** Reports a layer that was converted before the copy began. */
+  converted(layer: Pick<Descriptor, "digest" | "size">): void;
   /** Erases the bars; the lines for finished blobs remain. */
   close(): void;
 }
@@ -26,6 +28,7 @@ export const silent: Progress = {
   planned: () => {},
   moved: () => {},
   finished: () => {},
+  converted: () => {},
   close: () => {},
 };
 
@@ -74,6 +77,7 @@ export function createProgress({ clock, write, columns }: ProgressOptions): Prog
   };
 
   return {
+    converted: (layer) => write(`${shortDigest(layer)}  converted, ${formatBytes(layer.size)}\n`),
     planned: (blobs) => {
       total.blobs = blobs.length;
       total.bytes = blobs.reduce((sum, blob) => sum + blob.size, 0);
@@ -112,7 +116,7 @@ function finishedLine(blob: Descriptor, outcome: BlobOutcome): string {
   return `${shortDigest(blob)}  ${outcomeLabels[outcome]}, ${formatBytes(blob.size)}\n`;
 }
 
-function shortDigest({ digest }: Descriptor): string {
+function shortDigest({ digest }: Pick<Descriptor, "digest">): string {
   return digest.slice(0, digestColumns);
 }
 

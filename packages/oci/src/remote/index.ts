@@ -16,7 +16,7 @@ export { copyArtifact } from "./copy/copy.ts";
 export type { BlobOutcome, CopyObserver } from "./copy/copy-blobs.ts";
 export type { CopyFailure, FailureClass } from "./copy/copy-failure.ts";
 export { classifyError, classifyFailure } from "./copy/copy-failure.ts";
-export type { CopySource } from "./copy/copy-plan.ts";
+export type { CopyPlan, CopySource, PlannedManifest } from "./copy/copy-plan.ts";
 export type { CopyTarget } from "./copy/copy-target.ts";
 export type { MountCache, MountCandidates } from "./copy/mount-cache.ts";
 export { createMountCache } from "./copy/mount-cache.ts";

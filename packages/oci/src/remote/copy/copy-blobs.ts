@@ -9,7 +9,7 @@ import type { Descriptor } from "../../model/index.ts";
 import { isDigestMismatch, isResumable } from "../distribution/push.ts";
 import type { BlobSource } from "../distribution/uploads.ts";
 import type { RemoteFailure } from "../requests/failure.ts";
-import type { CopySource } from "./copy-plan.ts";
+import type { CopyPlan, CopySource } from "./copy-plan.ts";
 import type { CopyTarget } from "./copy-target.ts";
 
 /** `present` means that the target already had the blob. */
@@ -27,6 +27,7 @@ interface Copying {
   readonly source: CopySource;
   readonly target: CopyTarget;
   readonly observer: CopyObserver;
+  readonly plan: Pick<CopyPlan, "localBlobs">;
 }
 
 /** The number of blobs by outcome, and the total size of those that were copied. */
@@ -116,8 +117,9 @@ async function pushBlob(
   signal: AbortSignal,
 ): Promise<Result<BlobOutcome, RemoteFailure>> {
   const { repository, mountFrom, mounts, chunkBytes, sessions } = copying.target;
+  const isLocal = copying.plan.localBlobs?.has(blob.digest) === true;
   const pushed = await repository.pushBlob(blob.digest, blobSource(copying, blob, signal), {
-    mountFrom: mountFrom ?? mounts?.find(blob.digest) ?? undefined,
+    mountFrom: (isLocal ? null : mountFrom) ?? mounts?.find(blob.digest) ?? undefined,
     chunkBytes,
     sessions,
     signal,
@@ -133,7 +135,7 @@ async function pushBlob(
 
 /** Streams the source's blob from whichever offset the upload needs. */
 function blobSource(
-  { source, target, observer }: Copying,
+  { source, target, observer, plan }: Copying,
   blob: Descriptor,
   signal: AbortSignal,
 ): BlobSource {
@@ -145,14 +147,19 @@ function blobSource(
     // A caller with sessions retries later, so it should learn soon that the source is down.
     faultsMax: target.sessions === undefined ? undefined : 1,
   };
+  const open = async (start: number, end: number): Promise<AsyncIterable<Uint8Array>> => {
+    const local = plan.localBlobs?.get(digest);
+    if (local !== undefined) return local.read(start, end);
+    const range = start === 0 && end === size ? {} : { range: { start, end } };
+    const part = await source.repository.getBlob(digest, { ...options, ...range });
+    if (!part.ok) throw new IoError("refused", part.error.message);
+    return part.value.stream;
+  };
   return {
     bytes: size,
     read: async function* (start, end) {
       if (start === end) return;
-      const range = start === 0 && end === size ? {} : { range: { start, end } };
-      const part = await source.repository.getBlob(digest, { ...options, ...range });
-      if (!part.ok) throw new IoError("refused", part.error.message);
-      const { stream } = part.value;
+      const stream = await open(start, end);
       let passed = start;
       for await (const chunk of target.limiter?.throttle(stream, signal) ?? stream) {
         yield chunk;

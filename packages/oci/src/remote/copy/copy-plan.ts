@@ -14,6 +14,7 @@ import {
 } from "../../model/index.ts";
 import type { RemoteManifest } from "../distribution/manifests.ts";
 import { referrersTag } from "../distribution/referrers.ts";
+import type { BlobSource } from "../distribution/uploads.ts";
 import type { RemoteRepository } from "../remote.ts";
 import type { CopyFailure } from "./copy-failure.ts";
 import type { PlatformChoice } from "./platform.ts";
@@ -45,6 +46,8 @@ export interface CopySource {
   readonly sparse?: boolean;
   /** Children of an index that the target is known to have. They are neither read nor pushed. */
   readonly copiedChildren?: readonly Digest[];
+  /** Changes what is copied, before anything is written. */
+  readonly rewrite?: ((plan: CopyPlan) => Promise<CopyPlan>) | undefined;
   readonly signal: AbortSignal | undefined;
 }
 
@@ -64,6 +67,8 @@ export interface CopyPlan {
   readonly requested: Digest;
   /** The planned manifests that have a subject, by the subject's digest. */
   readonly referrers: ReadonlyMap<Digest, readonly Descriptor[]>;
+  /** Blobs that a rewrite has created, and that the source therefore lacks. */
+  readonly localBlobs?: ReadonlyMap<Digest, BlobSource>;
 }
 
 /** Limits that stop a source with an endless graph of manifests. */

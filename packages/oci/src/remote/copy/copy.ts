@@ -36,10 +36,11 @@ export async function copyArtifact(
 ): Promise<Result<CopyReport, CopyFailure>> {
   const planned = await planCopy(source);
   if (!planned.ok) return failedAt("source", planned.error);
-  const plan = planned.value;
+  const plan = (await source.rewrite?.(planned.value)) ?? planned.value;
   const { root } = plan;
   if (target.reference?.type === "digest" && target.reference.digest !== root.digest) {
-    const message = `the source is ${root.digest}, not ${target.reference.digest}`;
+    const what = root.digest === planned.value.root.digest ? "source" : "result";
+    const message = `the ${what} is ${root.digest}, not ${target.reference.digest}`;
     return err({ code: "digest-differs", message });
   }
   const found = await findWrites(target, plan, source.signal);
@@ -52,7 +53,7 @@ export async function copyArtifact(
   const writes = found.value;
   const needed = blobsOf(writes.filter((write) => !write.isPresent).map((write) => write.planned));
   observer.planned(needed, writes.length);
-  const tally = await copyBlobs({ source, target, observer }, needed);
+  const tally = await copyBlobs({ source, target, observer, plan }, needed);
   if (!tally.ok) return failedAt("target", tally.error);
   if (source.verifyTag === true && writes.length > 0) {
     const verified = await verifyTag(source, plan.requested);
