@@ -6,6 +6,8 @@ import { chart } from "./chart/chart.ts";
 import type { Client, Need } from "./client.ts";
 import { install, searchPath } from "./install.ts";
 import { kvClients } from "./kv/kv.ts";
+import { lazyPodman } from "./lazy/podman.ts";
+import { lazyStargz } from "./lazy/stargz.ts";
 import { logins } from "./logins/logins.ts";
 import { monitoring } from "./monitoring/monitoring.ts";
 import { canHaveOwnMachine, isOwnMachine, runOnOwnMachine } from "./own-machine.ts";
@@ -48,7 +50,10 @@ const parts: Readonly<Record<string, readonly Client[]>> = {
     ...[goClient, harborCli],
     chart,
   ],
-  swarm: [agent, agentOutage, dockerEngine, dfget, huggingFace, preheat, preheatPull, ...upgrades],
+  swarm: [
+    ...[agent, agentOutage, dockerEngine, dfget, huggingFace, preheat, preheatPull, ...upgrades],
+    ...[lazyStargz, lazyPodman],
+  ],
   // Chromium aborts its requests when an interface changes, so it must not follow a container.
   features: [scan, trust, undo, portal, replication, mirror, monitoring, ...logins, scanPeers],
   kv: kvClients,
@@ -72,6 +77,7 @@ It includes scan-peers, which compares images of real packages with Syft, Trivy 
 The name trust signs images with cosign and notation-go, and tests the signature gate.
 The name undo restores signed images that a retention rule deleted, and pulls them with podman.
 The name upgrade replaces the P2P nodes of each release one at a time; it needs git history.
+The name lazy pulls with podman 5, and with the stargz-snapshotter in the folder STARGZ_BIN.
 The name portal drives Chromium through the web portal.
 The name replication copies between two Sampans and the CNCF distribution registry, and pulls
 through a proxy cache project.
@@ -88,6 +94,7 @@ The name harbor runs a fourth, which tests with a running Harbor, and writes to 
                         The ways with TLS need root, to create a network namespace
   --short               run every client and every way, but not every combination of the two,
                         transfer the largest image with one client only, and leave out scan-peers
+                        and lazy
   --require             fail if a client is not installed, instead of skipping it; applies to
                         ${optionalClients.map((client) => client.name).join(" and ")} only if they are named
   --install             install missing packages with apt-get and micromamba, and build the Go,

@@ -11,6 +11,10 @@ export interface SetupRequest {
   readonly registries: readonly string[];
   /** The runtime's configuration file, or null for the default. */
   readonly config: string | null;
+  /** The configuration file of stargz-snapshotter, if it is not that of the running one. */
+  readonly snapshotterConfig?: string | undefined;
+  /** Also enable podman's partial pulls. */
+  readonly partialPulls?: boolean | undefined;
   /** Configure only the current user, even if that is root. */
   readonly user: boolean;
   readonly environment: Terminal["environment"];
@@ -19,8 +23,8 @@ export interface SetupRequest {
 }
 
 export interface SetupPlan {
-  /** Null if nothing can be written until the user has followed `notes`. */
-  readonly file: FilePlan | null;
+  /** In the order of writing. Empty if nothing can be written until the user has followed `notes`. */
+  readonly files: readonly FilePlan[];
   /** Lines that describe the effect and any remaining manual steps. */
   readonly notes: readonly string[];
 }
@@ -32,6 +36,8 @@ export interface ContainerRuntime {
   plan(request: SetupRequest): Promise<SetupPlan>;
   /** Returns the files that setup may have written, even if the configuration has changed since. */
   managedFiles(request: SetupRequest): Promise<readonly string[]>;
+  /** Returns the steps that must follow an undo. Throws if the undo would break the runtime. */
+  planUndo?(request: SetupRequest): Promise<readonly string[]>;
   /** Returns null if the runtime uses the agent, otherwise a one-line reason. */
   checkMirror(request: SetupRequest): Promise<string | null>;
 }

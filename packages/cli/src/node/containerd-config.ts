@@ -1,5 +1,5 @@
-// Finds the hosts directory that containerd's CRI plugin reads. containerd's configuration is never
-// edited, because a mistake in it would stop containerd from starting.
+// Finds the hosts directory that containerd's CRI plugin reads. containerd's configuration is edited
+// only for lazy pulls (stargz-containerd.ts), because a mistake in it would stop containerd from starting.
 
 import { execFile } from "node:child_process";
 import { existsSync } from "node:fs";
@@ -43,6 +43,10 @@ export interface HostsLocation {
 
 export interface ContainerdConfig extends HostsLocation {
   readonly file: string;
+  /** That file and its imports, in order. */
+  readonly files: readonly ConfigFile[];
+  /** The version of that file or, if it is empty, the version to give it. */
+  readonly version: number;
   /** `k3s` or `rke2`, if that program generates the file. */
   readonly generator: string | null;
   /** The directory of the content store. */
@@ -63,7 +67,10 @@ export async function readContainerdConfig(request: SetupRequest): Promise<Conta
   const generator = generatorOf(text ?? "");
   // k3s and RKE2 bring their own containerd, so the one on the PATH says nothing about them.
   const dump = generator === null ? await dumpConfig(request, file) : null;
-  return { file, generator, ...locateHosts(files, dump), ...describeStore(files, dump) };
+  const [main = { path: file, settings: {} }] = files;
+  const version = isEmpty(main.settings) ? Number(dump?.["version"] ?? 2) : versionOf(main);
+  const found = { ...locateHosts(files, dump), ...describeStore(files, dump) };
+  return { file, files, version, generator, ...found };
 }
 
 function describeStore(
@@ -183,9 +190,11 @@ function registrySection(version: number): string {
 
 /** Returns one file's image settings. containerd ignores the tables of other versions. */
 function imageSettings(file: ConfigFile): Table {
-  const version = versionOf(file);
-  const plugin = version >= 3 ? imagesPlugin : version === 2 ? criPlugin : "cri";
-  return flattened(tableAt(file.settings, "plugins", plugin));
+  return flattened(tableAt(file.settings, "plugins", imagePluginOf(versionOf(file))));
+}
+
+export function imagePluginOf(version: number): string {
+  return version >= 3 ? imagesPlugin : version === 2 ? criPlugin : "cri";
 }
 
 function dumpedImages(dump: Table): Table {

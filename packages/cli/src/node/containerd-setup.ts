@@ -26,12 +26,12 @@ export const containerd: ContainerRuntime = {
     const { advice, folders, generator, hostsFolder } = await readContainerdConfig(request);
     if (hostsFolder === null && generator !== null) {
       const remedy = `${generator} generates that file; ${registriesYamlAdvice(generator, mirror)}.`;
-      return { file: null, notes: [...advice.slice(0, 1), remedy] };
+      return { files: [], notes: [...advice.slice(0, 1), remedy] };
     }
-    if (hostsFolder === null) return { file: null, notes: advice };
+    if (hostsFolder === null) return { files: [], notes: advice };
     await refuseHiding(hostsFolder, folders.slice(1));
     return {
-      file: await planHostsFile(hostsFolder, mirror),
+      files: [await planHostsFile(hostsFolder, mirror)],
       notes: [
         "containerd now pulls through the agent, and falls back to the upstream registry if " +
           "the agent",

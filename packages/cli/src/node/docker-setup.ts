@@ -39,11 +39,11 @@ export const docker: ContainerRuntime = {
     const host = await inspect(request);
     const problem = await findDisabledSettings(host);
     if (problem !== null) throw new CommandFailure(problem);
-    const { file, notes } = usesHosts(host)
+    const { files, notes } = usesHosts(host)
       ? await planHosts(host, request)
       : await planHubMirror(host, request);
     return {
-      file,
+      files,
       notes: host.isAgentUnreachable ? [...notes, "", `Warning: ${unreachable}.`] : notes,
     };
   },
@@ -134,7 +134,7 @@ async function planHosts(
   { mirror }: SetupRequest,
 ): Promise<SetupPlan> {
   return {
-    file: await planHostsFile(hostsFolder, mirror),
+    files: [await planHostsFile(hostsFolder, mirror)],
     notes: [
       "Docker uses the containerd image store, so it now pulls through the agent for every " +
         "registry,",
@@ -165,7 +165,7 @@ async function planHubMirror(host: DockerHost, { mirror, root }: SetupRequest): 
         `    in ${file}, restart Docker and run this again. Existing images must be pulled again.`,
       ];
   return {
-    file: { path: file, compose: (original) => withHubMirror(file, original, mirror) },
+    files: [{ path: file, compose: (original) => withHubMirror(file, original, mirror) }],
     notes: [
       `To apply it, run: ${reload}. Docker uses this mirror only for Docker Hub images.`,
       ...(host.otherMirrors.length === 0

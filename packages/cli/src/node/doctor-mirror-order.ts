@@ -6,12 +6,21 @@ import type { SetupRequest } from "./container-runtime.ts";
 import { readContainerdConfig } from "./containerd-config.ts";
 import { parseTable, readTomlText } from "./containerd-toml.ts";
 import { hostsOf, isAgent } from "./hosts-toml.ts";
+import { mirrorsOf } from "./stargz-config.ts";
+import { findSnapshotter, readSnapshotterSettings } from "./stargz-host.ts";
 
-/** Reads only containerd's hosts.toml. Returns null if the agent is the first mirror there. */
+/** Returns null if the agent is the first mirror, and for podman and Docker. */
 export async function findEarlierMirror(
+  runtime: string,
   request: SetupRequest,
   registry: string,
 ): Promise<string | null> {
+  if (runtime === "stargz") {
+    const settings = await readSnapshotterSettings(await findSnapshotter(request));
+    const first = String(mirrorsOf(settings, registry)[0]?.["host"]);
+    return first === request.mirror ? null : first;
+  }
+  if (runtime !== "containerd") return null;
   const { hostsFolder } = await readContainerdConfig(request);
   if (hostsFolder === null) return null;
   for (const name of [registry.replace(/:(\d+)$/, "_$1_"), registry, "_default"]) {

@@ -1,15 +1,14 @@
-// Starts pulls in each container runtime the way its users do: through CRI for containerd, and with
-// their own commands for podman and Docker.
+// Starts pulls in each container runtime the way its users do: through CRI for containerd, through the
+// snapshot service for stargz-snapshotter, and with their own commands for podman and Docker.
 
 import { execFile } from "node:child_process";
-import { access, constants, readFile } from "node:fs/promises";
+import { access, constants } from "node:fs/promises";
 import { delimiter, join } from "node:path";
 import { errorMessage } from "@sampan/env";
-import { createImageService } from "@sampan/server/cri";
-import { parse, TomlError } from "smol-toml";
+import { createImageService, createSnapshotService } from "@sampan/server/cri";
 import type { SetupRequest } from "./container-runtime.ts";
-import { readContainerdConfig } from "./containerd-config.ts";
-import { argumentsOfRunning, flagIn } from "./running-program.ts";
+import { containerdSocket } from "./containerd-socket.ts";
+import { findSnapshotter } from "./stargz-host.ts";
 
 /** Both methods return null on success, otherwise a one-line error. */
 export interface Puller {
@@ -48,6 +47,16 @@ export async function findPuller(runtime: string, request: SetupRequest): Promis
     return {
       name: "CRI",
       pull: (image, signal) => service.pull(image, null, signal).then(() => null, errorMessage),
+      check: (signal) => service.check(signal).then(() => null, errorMessage),
+    };
+  }
+  if (runtime === "stargz") {
+    const service = createSnapshotService((await findSnapshotter(request)).socket);
+    return {
+      name: "snapshotter",
+      // The snapshotter reports no error if it cannot mount the layer.
+      pull: (image, signal) =>
+        service.tryMount(image, signal).then(() => "it went elsewhere", errorMessage),
       check: (signal) => service.check(signal).then(() => null, errorMessage),
     };
   }
@@ -91,38 +100,4 @@ function run(
       resolve(error === null ? null : stderr.trim().split("\n").at(-1) || error.message.trim());
     });
   });
-}
-
-const defaultSocket = "/run/containerd/containerd.sock";
-
-/** As in containerd, `--address` overrides the configuration file. */
-async function containerdSocket(request: SetupRequest): Promise<string> {
-  const { config, root } = request;
-  const { file } = await readContainerdConfig(request);
-  const running = (await argumentsOfRunning(root, "containerd")).find((args) => {
-    return config === null || flagIn(args, ["--config", "-c"]) === file;
-  });
-  const text = await readFile(file, "utf8").catch(() => "");
-  return (
-    flagIn(running ?? [], ["--address", "-a"]) ??
-    configuredSocket(text) ??
-    join(root, defaultSocket)
-  );
-}
-
-interface SocketSettings {
-  readonly grpc?: { readonly address?: unknown };
-  readonly plugins?: Readonly<Record<string, { readonly address?: unknown }>>;
-}
-
-/** Configuration version 4 moved the address from `[grpc]` to a plugin's table. */
-function configuredSocket(toml: string): string | null {
-  try {
-    const { grpc, plugins }: SocketSettings = parse(toml, { integersAsBigInt: "asNeeded" });
-    const address = plugins?.["io.containerd.server.v1.grpc"]?.address || grpc?.address;
-    return typeof address === "string" && address !== "" ? address : null;
-  } catch (error) {
-    if (error instanceof TomlError) return null;
-    throw error;
-  }
 }

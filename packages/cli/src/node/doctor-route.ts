@@ -12,6 +12,8 @@ import type { ContainerRuntime, SetupRequest } from "./container-runtime.ts";
 import { findEarlierMirror } from "./doctor-mirror-order.ts";
 import { findPuller, type Puller } from "./doctor-pullers.ts";
 import { defaultRegistries } from "./setup.ts";
+import { findSnapshotter, readSnapshotterSettings } from "./stargz-host.ts";
+import { routedRegistries } from "./stargz-setup.ts";
 
 export type Route =
   | { readonly type: "verified"; readonly puller: string; readonly registries: readonly string[] }
@@ -55,8 +57,8 @@ export async function verifyRoute(check: RouteCheck): Promise<Route> {
       if (failure === null) return { type: "bypassed", puller: puller.name, registry, detail };
       return { type: "unverified", reason: `cannot use ${puller.name}: ${failure}` };
     }
-    for (const registry of check.name === "containerd" ? registries : []) {
-      const earlier = await findEarlierMirror(check.request, registry);
+    for (const registry of registries) {
+      const earlier = await findEarlierMirror(check.name, check.request, registry);
       if (earlier === null) continue;
       const reason = `the agent gets only the requests for ${registry} that ${earlier} does not serve`;
       return { type: "unverified", reason };
@@ -110,6 +112,10 @@ async function readProbes(admin: string): Promise<Probes> {
 /** Returns the registries that the user named, or else one that is configured to use the agent. */
 async function chooseRegistries({ name, request, runtime }: RouteCheck): Promise<string[]> {
   if (request.registries.length > 0) return [...new Set(request.registries)];
+  if (name === "stargz") {
+    const settings = await readSnapshotterSettings(await findSnapshotter(request));
+    return routedRegistries(settings, request.mirror).slice(0, 1);
+  }
   const listed = name === "podman" ? await podmanRegistries(runtime, request) : [];
   for (const registry of [...defaultRegistries, ...listed]) {
     const problem = await runtime.checkMirror({ ...request, registries: [registry] });

@@ -8,22 +8,25 @@ import { asCalledHere, programName } from "../program-name.ts";
 import type { Terminal } from "../terminal.ts";
 import { userAgentHeaders } from "../version.ts";
 import { parseAdminAddress, queryAdminPort } from "./admin-port.ts";
-import type { ContainerRuntime } from "./container-runtime.ts";
+import type { ContainerRuntime, SetupRequest } from "./container-runtime.ts";
 import { readContainerdConfig } from "./containerd-config.ts";
 import { type ContentStoreStatus, checkContentStore } from "./doctor-content-store.ts";
 import { checkOfflineLogins } from "./doctor-outage.ts";
 import type { Route } from "./doctor-route.ts";
-import { mirrorOf } from "./podman-setup.ts";
+import { checkStargz, isStargzInUse } from "./doctor-stargz.ts";
+import { readWritten } from "./managed-file.ts";
+import { mirrorOf, storageRequest } from "./podman-setup.ts";
+import { checkPartialPulls, storageFile } from "./podman-storage.ts";
 import { findProgram } from "./running-program.ts";
 import {
   addRuntimeOptions,
+  checkUnusedOptions,
   defaultMirror,
   defaultRegistries,
   type RuntimeOptions,
   runtimeArgument,
   runtimes,
   setupRequestOf,
-  warnOfUnusedOptions,
 } from "./setup.ts";
 
 /** The fields of an agent's `GET /status` response that the checks use. */
@@ -264,7 +267,7 @@ async function checkRuntimes(
   named: string | null,
   options: DoctorOptions,
 ): Promise<Finding[]> {
-  if (named !== null) warnOfUnusedOptions(terminal, named, options);
+  if (named !== null) checkUnusedOptions(terminal, named, options);
   const registries = [
     ...(options.registry ?? []),
     ...(options.image === undefined ? [] : [registryOf(options.image)]),
@@ -272,22 +275,7 @@ async function checkRuntimes(
   const request = { ...setupRequestOf(terminal, options), registries };
   const repository = options.image === undefined ? null : await repositoryOf(options.image);
   const { verifyRoute } = await import("./doctor-route.ts");
-  const found: Finding[] = [];
-  for (const [check, runtime] of Object.entries(runtimes)) {
-    if (named === null ? !(await isHere(runtime, terminal)) : named !== check) continue;
-    const why = await runtime.checkMirror(request).catch((error: unknown) => {
-      if (error instanceof CommandFailure) return error.message;
-      throw error;
-    });
-    if (why === null) {
-      const { admin, mirror } = options;
-      const route = await verifyRoute({ name: check, runtime, request, admin, repository });
-      found.push(routeFinding(check, route, mirror));
-    } else found.push({ check, good: null, says: why });
-  }
-  if (found.some(({ verified }) => verified !== undefined)) return found;
-  if (found.length === 0) return [noRuntime];
-  return found.map((finding) => ({
+  const failure = (finding: Finding): Finding => ({
     ...finding,
     good: false,
     // If podman ignores the system's files, the reason asks for --user.
@@ -295,7 +283,50 @@ async function checkRuntimes(
       ...options,
       user: options.user === true || finding.says.includes("--user"),
     }),
-  }));
+  });
+  const found: Finding[] = [];
+  const lazy: Finding[] = [];
+  for (const [check, runtime] of Object.entries(runtimes)) {
+    if (named !== null && named !== check) continue;
+    const isLazy = check === "stargz" && (await isStargzInUse(request));
+    // A snapshotter that containerd does not use is not worth a line.
+    const isWanted = check === "stargz" ? isLazy : await isHere(runtime, terminal);
+    if (named === null && !isWanted) continue;
+    const why = await runtime.checkMirror(request).catch(reasonOf);
+    if (why === null) {
+      const { admin, mirror } = options;
+      const route = await verifyRoute({ name: check, runtime, request, admin, repository });
+      found.push(routeFinding(check, route, mirror));
+    } else {
+      const finding = { check, good: null, says: why };
+      found.push(isLazy ? failure(finding) : finding);
+    }
+    if (isLazy) lazy.push(...(await checkStargz(request)));
+    if (check === "podman") lazy.push(...(await checkPodmanStorage(terminal, request, options)));
+  }
+  if (found.length === 0) return [noRuntime];
+  const isAnySetUp = found.some(({ verified }) => verified !== undefined);
+  return [...(isAnySetUp ? found : found.map(failure)), ...lazy];
+}
+
+function reasonOf(error: unknown): string {
+  if (error instanceof CommandFailure) return error.message;
+  throw error;
+}
+
+/** Returns a finding only if the user has asked for partial pulls, now or in a setup. */
+async function checkPodmanStorage(
+  terminal: Terminal,
+  request: SetupRequest,
+  options: DoctorOptions,
+): Promise<Finding[]> {
+  const storage = storageRequest(request);
+  const written = await readWritten(storageFile(storage)).catch(() => null);
+  if (written === null && request.partialPulls !== true) return [];
+  const why = await checkPartialPulls(storage).catch(reasonOf);
+  if (why === null) return [{ check: "podman", good: true, says: "partial pulls are enabled" }];
+  const command = setupCommand(terminal, "podman", { ...options, user: storage.isRootless });
+  return [{ check: "podman", good: false, says: why, next: `${command} --partial-pulls` }];
 }
 
 /** Returns `REGISTRY/REPOSITORY`. Throws if the image name is invalid. */
@@ -312,6 +343,7 @@ const bypassRemedies: Readonly<Record<string, string>> = {
   podman:
     "a user with ~/.config/containers/registries.conf or CONTAINERS_REGISTRIES_CONF may not read " +
     "the drop-in; try: sampan agent setup podman --user",
+  stargz: "drain the node, and restart the snapshotter so that it reads its configuration",
   docker: "reload Docker; its classic image store uses the mirror only for Docker Hub",
 };
 
@@ -334,17 +366,22 @@ function routeFinding(check: string, route: Route, mirror: string): Finding {
 function setupCommand(
   terminal: Terminal,
   runtime: string,
-  { config, image, mirror, registry = [], user }: DoctorOptions,
+  { config, image, mirror, registry = [], snapshotterConfig, user }: DoctorOptions,
 ): string {
   const isPodman = runtime === "podman";
   const isForUser = isPodman && user === true;
   const checked = new Set([...registry, ...(image === undefined ? [] : [registryOf(image)])]);
-  const extra = isPodman ? [...checked].filter((host) => !defaultRegistries.includes(host)) : [];
+  const isStargz = runtime === "stargz";
+  const isNew = (host: string) => isStargz || (isPodman && !defaultRegistries.includes(host));
+  const extra = [...checked].filter(isNew);
   return [
     `${isForUser ? "" : "sudo "}${programName(terminal)} agent setup ${runtime}`,
     ...(mirror === defaultMirror ? [] : [`--mirror ${mirror}`]),
     ...extra.map((host) => `--registry ${host}`),
     ...(config === undefined || isPodman ? [] : [`--config ${config}`]),
+    ...(snapshotterConfig === undefined || !isStargz
+      ? []
+      : [`--snapshotter-config ${snapshotterConfig}`]),
     ...(isForUser ? ["--user"] : []),
   ].join(" ");
 }

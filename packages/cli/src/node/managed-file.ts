@@ -23,6 +23,8 @@ export interface FilePlan {
   readonly path: string;
   /** Returns the new text, given the text without Sampan's edit (null if there was no file). */
   readonly compose: (original: string | null) => string;
+  /** If true, a file that needs no change is up to date, even if it was edited since. */
+  readonly hasOtherEditors?: true;
 }
 
 /** Maps each byte to one character, so that text that is not UTF-8 is restored unchanged. */
@@ -36,13 +38,14 @@ interface Found {
 }
 
 /** Returns false if the file is already up to date. After a crash, the next call completes it. */
-export async function writeManagedFile({ path, compose }: FilePlan): Promise<boolean> {
+export async function writeManagedFile(plan: FilePlan): Promise<boolean> {
+  const { path, compose } = plan;
   return await explained(path, async () => {
     const target = await realpath(path).catch(() => path);
     const found = await readVersions(target);
     const original = isOurs(found) ? found.original : found.current;
     const text = compose(original);
-    if (text === found.current && text === found.wrote) return false;
+    if (text === found.current && (text === found.wrote || plan.hasOtherEditors)) return false;
     refuseChanged(path, found);
     const first = await mkdir(dirname(resolve(target)), { recursive: true, mode: 0o755 });
     if (original === null && found.wrote === null) {

@@ -7,6 +7,8 @@ import { basename, join } from "node:path";
 import { CommandFailure } from "../failure.ts";
 import { homeDirectory } from "../home.ts";
 import type { ContainerRuntime, SetupRequest } from "./container-runtime.ts";
+import { type FilePlan, readWritten } from "./managed-file.ts";
+import { planPartialPulls, type StorageRequest, storageFile } from "./podman-storage.ts";
 import {
   dropInsOf,
   findTable,
@@ -33,13 +35,25 @@ export const podman: ContainerRuntime = {
       else skipped.push(`Skipped ${registry}: ${reason}`);
     }
     // An earlier drop-in is rewritten even if nothing remains, because it may hide a block.
-    if (free.length === 0 && earlier.length === 0) return { file: null, notes: skipped };
-    return {
-      file: { path, compose: () => registriesConf(free, request.mirror) },
-      notes: [...usageNotes(request, free), ...skipped.flatMap((note) => ["", note])],
-    };
+    const isUnused = free.length === 0 && earlier.length === 0;
+    const files: FilePlan[] = isUnused
+      ? []
+      : [{ path, compose: () => registriesConf(free, request.mirror) }];
+    const notes = isUnused
+      ? skipped
+      : [...usageNotes(request, free), ...skipped.flatMap((note) => ["", note])];
+    if (request.partialPulls !== true) return { files, notes };
+    const storage = await planPartialPulls(storageRequest(request));
+    if (!isInScope(request, storage.path)) {
+      throw new CommandFailure(`root's podman reads ${storage.path}; run this without --user`);
+    }
+    return { files: [...files, storage], notes: [...notes, "", ...partialPullNotes] };
   },
-  managedFiles: async (request) => [dropIn(request)],
+  async managedFiles(request) {
+    const storage = storageFile(storageRequest(request));
+    const isWritten = (await readWritten(storage).catch(() => null)) !== null;
+    return [dropIn(request), ...(isWritten && isInScope(request, storage) ? [storage] : [])];
+  },
   async checkMirror(request) {
     const files = await loadedFiles(request);
     const tables = await readTables(files);
@@ -95,8 +109,22 @@ function isForUser({ user }: SetupRequest): boolean {
   return user || process.getuid?.() !== 0;
 }
 
+export function storageRequest({ environment, root }: SetupRequest): StorageRequest {
+  return { environment, root, isRootless: process.getuid?.() !== 0 };
+}
+
+const partialPullNotes = [
+  "From its next pull, podman 5 fetches only the missing files of zstd:chunked images. Running",
+  "containers are not affected. A running podman service or CRI-O needs a restart.",
+];
+
 function systemFolder({ root }: SetupRequest): string {
   return join(root, "etc/containers");
+}
+
+/** With --user, root leaves the system's files alone. */
+function isInScope(request: SetupRequest, path: string): boolean {
+  return !request.user || !path.startsWith(systemFolder(request));
 }
 
 function userFolder({ environment }: SetupRequest): string {

@@ -23,14 +23,26 @@ export async function findProgram(
 
 /** Returns the arguments of each visible process that runs `program`. */
 export async function argumentsOfRunning(root: string, program: string): Promise<string[][]> {
+  return (await findRunning(root, program)).map(({ words }) => words);
+}
+
+interface RunningProgram {
+  /** Its directory in /proc. */
+  readonly folder: string;
+  readonly words: string[];
+}
+
+export async function findRunning(root: string, program: string): Promise<RunningProgram[]> {
   const ids = (await readdir(join(root, "proc")).catch(() => [])).filter((name) =>
     /^\d+$/.test(name),
   );
-  const found: string[][] = [];
+  const found: RunningProgram[] = [];
   for (const id of ids) {
-    const line = await readFile(join(root, "proc", id, "cmdline"), "utf8").catch(() => "");
+    const folder = join(root, "proc", id);
+    const line = await readFile(join(folder, "cmdline"), "utf8").catch(() => "");
     const [command = "", ...words] = line.split("\0");
-    if (basename(command) === program) found.push(words.filter((word) => word !== ""));
+    if (basename(command) === program)
+      found.push({ folder, words: words.filter((word) => word !== "") });
   }
   return found;
 }

@@ -11,8 +11,14 @@ import { containerd } from "./containerd-setup.ts";
 import { docker } from "./docker-setup.ts";
 import { composeFile, restoreFile, writeManagedFile } from "./managed-file.ts";
 import { podman } from "./podman-setup.ts";
+import { stargz } from "./stargz-setup.ts";
 
-export const runtimes: Readonly<Record<string, ContainerRuntime>> = { containerd, podman, docker };
+export const runtimes: Readonly<Record<string, ContainerRuntime>> = {
+  containerd,
+  podman,
+  docker,
+  stargz,
+};
 const runtimeNames = Object.keys(runtimes);
 
 /** `word` is `<ENGINE>`, or `[ENGINE]` if the argument is optional. */
@@ -27,6 +33,8 @@ export interface RuntimeOptions {
   readonly mirror: string;
   readonly registry?: readonly string[];
   readonly config?: string;
+  readonly snapshotterConfig?: string;
+  readonly partialPulls?: boolean;
   readonly user?: boolean;
 }
 
@@ -44,7 +52,8 @@ export function addSetup(agent: Command, terminal: Terminal): void {
     .addArgument(
       runtimeArgument(
         "<ENGINE>",
-        "the container runtime; podman also covers buildah, skopeo and CRI-O",
+        "the container runtime; podman also covers buildah, skopeo and CRI-O, and stargz is " +
+          "containerd's stargz-snapshotter, for lazy pulls",
       ),
     )
     .summary("configure a container runtime to pull through the agent")
@@ -64,7 +73,10 @@ export function addSetup(agent: Command, terminal: Terminal): void {
     .option("--ready <FILE>", "with --after: create FILE once the previous process can stop")
     .addHelpText("after", examples)
     .action(async (name: string, options: SetupOptions) => {
-      warnOfUnusedOptions(terminal, name, options);
+      checkUnusedOptions(terminal, name, options);
+      if (options.untilStopped === true && (name === "stargz" || options.partialPulls === true)) {
+        throw new CommandFailure("--until-stopped cannot be used for lazy or partial pulls", 2);
+      }
       const runtime = runtimes[name];
       if (runtime !== undefined) await setUp(terminal, runtime, options);
     });
@@ -77,11 +89,16 @@ export function addRuntimeOptions(command: Command): void {
     .option("--mirror <HOST:PORT>", "address of the agent's mirror", parseMirror, defaultMirror)
     .option(
       "--registry <HOST>",
-      "podman only: a registry to mirror, in addition to those of earlier runs; repeatable; " +
+      "podman and stargz: a registry to mirror, in addition to those of earlier runs; repeatable; " +
         `default: ${defaultRegistries.join(", ")}`,
       parseRegistry,
     )
     .option("--config <FILE>", "the runtime's configuration file, if it is not the default")
+    .option(
+      "--snapshotter-config <FILE>",
+      "stargz only: the snapshotter's configuration file (--config is containerd's)",
+    )
+    .option("--partial-pulls", "podman only: fetch just the missing files of zstd:chunked images")
     .option(
       "--user",
       "podman only: configure just the current user (the default for non-root users)",
@@ -91,17 +108,24 @@ export function addRuntimeOptions(command: Command): void {
 export function setupRequestOf(terminal: Terminal, options: RuntimeOptions): SetupRequest {
   const { config = null, mirror, registry = defaultRegistries, user = false } = options;
   const { environment, root = "/" } = terminal;
-  return { config, mirror, registries: registry, user, environment, root };
+  const { partialPulls, snapshotterConfig } = options;
+  const lazy = { partialPulls, snapshotterConfig };
+  return { config, mirror, registries: registry, user, environment, root, ...lazy };
 }
 
-/** Warns if an option does not apply to the named container runtime. */
-export function warnOfUnusedOptions(
+/** Rejects an option that does not apply to the named container runtime, or warns of it. */
+export function checkUnusedOptions(
   terminal: Terminal,
   name: string,
-  { registry, user }: RuntimeOptions,
+  { partialPulls, registry, snapshotterConfig, user }: RuntimeOptions,
 ): void {
-  if (name !== "podman")
-    warnUnused(terminal, { "--registry": registry, "--user": user }, `for ${name}`);
+  const when = `for ${name}`;
+  if (name !== "podman") rejectUnused({ "--partial-pulls": partialPulls }, when);
+  if (name === "stargz") rejectUnused({ "--user": user }, when);
+  else rejectUnused({ "--snapshotter-config": snapshotterConfig }, when);
+  if (name === "containerd" || name === "docker") {
+    warnUnused(terminal, { "--registry": registry, "--user": user }, when);
+  }
 }
 
 function parseMirror(text: string): string {
@@ -130,27 +154,38 @@ async function setUp(
   if (options.undo === true) {
     const flags = { "--registry": options.registry };
     warnUnused(terminal, flags, "with --undo, which restores the whole file");
-    await undo(terminal, await runtime.managedFiles(request), options);
+    rejectUnused(
+      { "--partial-pulls": options.partialPulls },
+      "with --undo, which restores every file",
+    );
+    const notes = (await runtime.planUndo?.(request)) ?? [];
+    const isUndone = await undo(terminal, await runtime.managedFiles(request), options);
+    if (isUndone && notes.length > 0) terminal.out(`${notes.join("\n")}\n`);
     return;
   }
   // The handlers are installed before the write, so that an early signal is undone too.
   const stop = options.untilStopped === true ? terminal.stopSignal() : null;
-  const { file, notes } = await runtime.plan(request);
-  if (file !== null && stop !== null && options.after !== undefined) {
+  const { files, notes } = await runtime.plan(request);
+  const [file] = files;
+  if (file !== undefined && stop !== null && options.after !== undefined) {
     const { shareSetup } = await import("./shared-setup.ts");
     const { after, ready = null } = options;
     await shareSetup(terminal, { file, notes, after, ready }, stop);
     return;
   }
-  if (file !== null && options.dryRun === true) {
-    const text = Buffer.from(await composeFile(file), "latin1").toString();
-    terminal.out(`would write ${file.path}:\n\n${text.replace(/^(?=.)/gm, "  ")}\n`);
-  } else if (file !== null) {
-    const written = await writeManagedFile(file);
-    terminal.out(`${written ? "wrote" : "already up to date:"} ${file.path}\n`);
+  // No file is written unless all of them can be composed.
+  const texts = await Promise.all(files.map(composeFile));
+  for (const [index, each] of files.entries()) {
+    if (options.dryRun === true) {
+      const text = Buffer.from(texts[index] ?? "", "latin1").toString();
+      terminal.out(`would write ${each.path}:\n\n${text.replace(/^(?=.)/gm, "  ")}\n`);
+    } else {
+      const written = await writeManagedFile(each);
+      terminal.out(`${written ? "wrote" : "already up to date:"} ${each.path}\n`);
+    }
   }
   terminal.out(`${notes.join("\n")}\n`);
-  if (file === null) throw new CommandFailure("nothing was written");
+  if (file === undefined) throw new CommandFailure("nothing was written");
   if (stop === null) return;
   terminal.out("\nThe change is undone when this process stops.\n");
   // Signal handlers alone do not keep a process running, but a timer does.
@@ -160,11 +195,12 @@ async function setUp(
 
 const dayMs = 86_400_000;
 
+/** Returns false if there was nothing to undo. */
 async function undo(
   terminal: Terminal,
   places: readonly string[],
   { dryRun = false }: SetupOptions,
-): Promise<void> {
+): Promise<boolean> {
   let found = false;
   for (const path of places) {
     const done = await restoreFile(path, { dryRun });
@@ -173,10 +209,12 @@ async function undo(
     terminal.out(`${dryRun ? "would have " : ""}${done} ${path}\n`);
   }
   if (!found) terminal.out(`nothing to undo: sampan wrote nothing to ${places.join(" or ")}\n`);
+  return found;
 }
 
 const examples = `
 Examples:
   sudo sampan agent setup containerd
   sudo sampan agent setup podman --registry registry.example.com
+  sudo sampan agent setup stargz --registry registry.example.com
   sudo sampan agent setup containerd --undo`;
