@@ -4,7 +4,7 @@
 // here, where reads that start in the meantime find them.
 
 import { errorCode, IoError } from "@sampan/env";
-import { blocksRead, type Key, type Lock, type Timestamp } from "../../core/index.ts";
+import { blocksRead, type Key, type Lock, latest, type Timestamp } from "../../core/index.ts";
 
 export interface KeyLock {
   readonly key: Key;
@@ -35,6 +35,8 @@ const latestMin: Timestamp = 2n ** 63n - 1n;
 export class ReadTimes {
   readonly #writing = new Set<Writing>();
   #maxTs: Timestamp = 0n;
+  /** The latest read timestamp since `restart` last began. It is never above max_ts. */
+  #recentTs: Timestamp = 0n;
 
   /** The latest read timestamp. A command must read it and call `announce` in the same tick. */
   get maxTs(): Timestamp {
@@ -43,7 +45,20 @@ export class ReadTimes {
 
   /** Raises max_ts, unless the timestamp only means "latest". */
   raise(readTs: Timestamp): void {
-    if (readTs > this.#maxTs && readTs < latestMin) this.#maxTs = readTs;
+    if (readTs <= this.#recentTs || readTs >= latestMin) return;
+    this.#recentTs = readTs;
+    if (readTs > this.#maxTs) this.#maxTs = readTs;
+  }
+
+  /**
+   * Forgets the earlier reads, as a restart does, if `fetchTime` returns a time that max_ts is more than
+   * `aheadMax` ahead of. That time is later than every timestamp that PD had issued to those reads, and
+   * a read at any other is not repeatable anyway. Only one call may run at a time.
+   */
+  async restart(fetchTime: () => Promise<Timestamp>, aheadMax: Timestamp): Promise<void> {
+    this.#recentTs = 0n;
+    const now = await fetchTime();
+    if (this.#maxTs > now + aheadMax) this.#maxTs = latest(now, this.#recentTs);
   }
 
   /**

@@ -2,6 +2,7 @@
 // decide, and propose one batch. A command that needs no disk and no write passes without a promise.
 
 import { type Env, err, errorCode, errorMessage, IoError, ok, type Result } from "@sampan/env";
+import { SingleFlight } from "@sampan/env/async";
 import {
   composeTimestamp,
   type Key,
@@ -95,6 +96,7 @@ export class TxnScheduler {
   readonly safePoint: GcSafePoint;
   readonly #placement: PlacementDriver;
   readonly #latches = new Latches();
+  readonly #syncs = new SingleFlight<null, void>();
   #batch = createWriteBatch();
   /** The last timestamp from PD, or null if none was fetched since the start. */
   #knownTime: Timestamp | null = null;
@@ -118,10 +120,11 @@ export class TxnScheduler {
 
   /**
    * Must be awaited before a commit timestamp is computed. A restart loses max_ts, but no earlier
-   * read can be later than PD's current time.
+   * read can be later than PD's current time. This also undoes a read far in the future.
    */
   async syncMaxTs(): Promise<void> {
-    if (this.newestRead === null) await this.fetchTime();
+    if (this.newestRead !== null) return;
+    await this.#syncs.run(null, () => this.times.restart(() => this.fetchTime(), aheadMax));
   }
 
   /** Like `syncMaxTs`, for a new leader: the previous leader may have served later reads. */
