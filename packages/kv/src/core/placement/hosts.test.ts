@@ -193,9 +193,14 @@ test("an operator and a merge replace each voter with the one on its own host", 
   }
 });
 
-function hotPlans(hosts: Hosts, splitKey: Uint8Array | null, queries = 40_000): readonly string[] {
-  const read = { bytes: 0, keys: queries, queries, hotDegree: 5 };
-  const load = { ...noStats, read, splitKey };
+function hotPlans(
+  hosts: Hosts,
+  splitKey: Uint8Array | null,
+  reads = 40_000,
+  writes = 0,
+): readonly string[] {
+  const flowOf = (queries: number) => ({ bytes: 0, keys: queries, queries, hotDegree: 5 });
+  const load = { ...noStats, read: flowOf(reads), write: flowOf(writes), splitKey };
   const regions = hosts.regions.map((one) => ({ ...one, pending: [], load }));
   const input = { regions, stores: hosts.stores, mayChange: () => true, mayLeadAt: () => true };
   return planHotRegions(input, 8).map((plan) => (plan.type === "move" ? `to ${plan.to}` : "split"));
@@ -208,6 +213,15 @@ test("a hot region is split, and hot regions spread over the stores of their hos
 
 test("a region with under 3,000 requests a second is not split", () => {
   assert.deepEqual(hotPlans(new Hosts("aaaa").add(1, 1), Buffer.of(0, 7), 29_000), []);
+});
+
+test("writes split a region only if a store without a replica can take a part", () => {
+  const key = Buffer.of(0, 7);
+  const three = () => new Hosts("abc").add(1, 1, 2, 3);
+  assert.deepEqual(hotPlans(three(), key, 0, 200_000), []);
+  assert.deepEqual(hotPlans(three(), key, 50_000, 50_000), []);
+  assert.deepEqual(hotPlans(three(), key, 50_000, 10_000), ["split"]);
+  assert.deepEqual(hotPlans(new Hosts("abcd").add(1, 1, 2, 3), key, 0, 40_000), ["split"]);
 });
 
 test("a hot leader does not move beside one of its followers", () => {

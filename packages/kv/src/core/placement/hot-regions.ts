@@ -5,7 +5,7 @@
 import { staysVoter } from "../region/change-peers.ts";
 import { closeness, least, type ReportedRegion } from "../region/next-operator.ts";
 import type { StoreId } from "../region/region.ts";
-import { hotDegreeOf, type RegionLoad, workOf } from "../region/region-stats.ts";
+import { hotDegreeOf, noFlow, type RegionLoad, workOf } from "../region/region-stats.ts";
 import { replicaBeside } from "./hosts.ts";
 import type { LabeledStore } from "./layout.ts";
 
@@ -96,9 +96,11 @@ function relieve(input: HotInput, { busiest, candidates, workAt }: Relief): HotP
     .toSorted((a, b) => Number(a.isCopy) - Number(b.isCopy) || b.gap - a.gap)
     .find(({ region, to }) => input.mayLeadAt(region, to));
   if (move !== undefined) return { type: "move", region: move.region, to: move.to };
-  for (const { gap, region, to, work } of options) {
+  for (const { gap, isCopy, region, to, work } of options) {
     const key = region.load.splitKey;
-    const isTooBusy = work >= splitWorkMin && 3 * work >= 2 * gap && 5 * gap > workAt(busiest.id);
+    // A follower already stores every write, so there a split only makes them dearer.
+    const gain = isCopy ? work : work - 2 * workOf({ ...region.load, read: noFlow });
+    const isTooBusy = gain >= splitWorkMin && 3 * work >= 2 * gap && 5 * gap > workAt(busiest.id);
     if (key !== null && isTooBusy && input.mayLeadAt(region, to))
       return { type: "split", region, key };
   }
