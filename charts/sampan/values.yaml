@@ -280,7 +280,7 @@ kv:
       storageClass: ""
     # More settings by their names in the configuration reference, such as `cacheSize: 1GiB`.
     settings: {}
-    # Requests and limits of the container.
+    # Requests and limits of the container. In production, give each store at least 1 GiB.
     resources:
       requests:
         cpu: 250m

@@ -1,9 +1,11 @@
 // Runs `sampan serve kv --stores` as real processes: it grows a node, kills a child and the parent, and
 // shrinks the node again.
 
-import { deepEqual, equal, match } from "node:assert/strict";
+import { deepEqual, doesNotMatch, equal, match } from "node:assert/strict";
+import { once } from "node:events";
 import { existsSync } from "node:fs";
 import { mkdtemp, readFile, rm } from "node:fs/promises";
+import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
@@ -106,9 +108,33 @@ test("a node gains a store, survives its crashes, and gives it up once it is emp
   await host.succeeded();
   match(host.output(), /"storeNumber":2.*"msg":"stopped"|"msg":"stopped".*"storeNumber":2/);
 
+  // A removed store does not keep its host from becoming ready.
+  host = start(2);
+  equal((await addressesOf(host)).length, 1);
+  await host.stop();
+
   host = start(1);
   equal((await addressesOf(host)).length, 1);
   match(await kv("get", "key"), /value/);
+});
+
+test("a host fails to start if the port of a further store is taken", async (context) => {
+  const { pd, start } = await setUp(context);
+  const port = await freePort(2);
+  const other = createServer().listen(port + 1, "127.0.0.1");
+  context.after(() => other.close());
+  await once(other, "listening");
+  const ports = [`--pd-listen=${pd}`, `--store-listen=127.0.0.1:${port}`, "--status-listen=off"];
+  const { stderr } = await start(
+    "node",
+    "serve",
+    "kv",
+    "--stores=2",
+    "--drain-timeout=0s",
+    ...ports,
+  ).ended;
+  match(stderr, RegExp(`store 2 of --stores 2: 127.0.0.1:${port + 1} is in use`));
+  doesNotMatch(stderr, /"msg":"ready"/);
 });
 
 test("two hosts hold two replicas of a region, and the status asks for a third", async (context) => {

@@ -311,10 +311,11 @@ async function openNode(env: NodeEnv, node: Node, closers: Closers): Promise<Ope
   closers.add("other stores", stopSiblings);
   closers.add("store's port", opened.drain);
   closers.add("region leaderships", () => store.resign());
-  const further = (await siblings?.start({ id: store.id, pd: endpointsOf(pd) })) ?? [];
+  const further = (await siblings?.start({ id: store.id, pd: endpointsOf(pd) })) ?? ok([]);
+  if (!further.ok) throw new IoError("listen", further.error);
   return {
     store,
-    places: { pd, store: [address, ...further].join(","), status: statusUrl },
+    places: { pd, store: [address, ...further.value].join(","), status: statusUrl },
     hasCaughtUp: () => hasCaughtUp,
   };
 }

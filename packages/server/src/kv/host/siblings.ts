@@ -5,7 +5,7 @@
 import { fork } from "node:child_process";
 import { setMaxListeners } from "node:events";
 import { fileURLToPath } from "node:url";
-import type { Env } from "@sampan/env";
+import { type Env, err, ok, type Result } from "@sampan/env";
 import type { Phase } from "../../admin/health.ts";
 import { endOf, keepRunning } from "../../child/supervision.ts";
 import type { KvConfig } from "../../config/kv-config.ts";
@@ -17,6 +17,11 @@ import { directoryOfStore, readStoreNumbers } from "./store-directories.ts";
 const program = fileURLToPath(new URL("./sibling-process.js", import.meta.url));
 /** A store that has sent nothing for this long is frozen, and is killed. */
 const silenceMsMax = 60_000;
+/** The end of that wait has its own timer, so that a main process that was paused reads its messages first. */
+const lastChanceMs = 5_000;
+/** The errors of a store that cannot open a port, and of one that an operator has removed. */
+const portError = /choose (another|a port above \d+) with --/;
+const removedError = /has left the cluster/;
 
 export interface SiblingsOptions {
   readonly config: KvConfig;
@@ -28,22 +33,24 @@ export interface SiblingsOptions {
 export interface Siblings {
   /**
    * Starts the stores, once however often it is called. Resolves when each serves or has failed to
-   * start, with the addresses of those that serve.
+   * start, with the addresses of those that serve. A port that cannot be opened is an error for the
+   * whole host. After other failures, such as a damaged directory, the other stores keep their data served.
    */
-  start(first: FirstStore): Promise<readonly string[]>;
+  start(first: FirstStore): Promise<Result<readonly string[], string>>;
   /**
    * Starts the stores without waiting for them, unless one is new. A PD that has lost its data is
    * rebuilt from all stores, so they must run before the first one can finish its start.
    */
   resume(first: FirstStore): Promise<void>;
+  /** Leaves out the stores that were removed from the cluster, since nothing waits for them. */
   phases(): readonly Phase[];
   /** Resolves when the stores have handed over their leaders and exited. */
   stop(): Promise<void>;
 }
 
 interface SiblingChild {
-  /** Resolves with the store's address, or with null if the process ends first. */
-  readonly started: Promise<string | null>;
+  /** Resolves with the store's address, or with the reason if the process ends first. */
+  readonly started: Promise<Result<string, string>>;
   readonly ended: Promise<string>;
   phase(): Phase;
 }
@@ -53,18 +60,23 @@ export function createSiblings(env: Env, options: SiblingsOptions, signal: Abort
   const { config, path, version } = options;
   const numbers = Array.from({ length: config.stores - 1 }, (_, at) => at + 2);
   const children = new Map<number, SiblingChild>();
+  const removed = new Set<number>();
   const supervisions: Promise<void>[] = [];
   const stopping = new AbortController();
   setMaxListeners(0, stopping.signal);
   signal.addEventListener("abort", () => stopping.abort());
-  let started: Promise<readonly string[]> | null = null;
+  let started: ReturnType<Siblings["start"]> | null = null;
 
-  function supervise(number: number, firstStore: FirstStore): Promise<string | null> {
+  function supervise(number: number, firstStore: FirstStore): SiblingChild["started"] {
     const own = configOfSibling(config, number, firstStore);
     const message: SiblingStart = { type: "start", host: { number, path }, config: own, version };
     const spawn = (): SiblingChild => {
       const child = spawnSibling(env, message, stopping.signal);
       children.set(number, child);
+      void child.started.then((result) => {
+        if (!result.ok && removedError.test(result.error)) removed.add(number);
+        else removed.delete(number);
+      });
       return child;
     };
     const report = (reason: string, pauseMs: number): void => {
@@ -76,11 +88,18 @@ export function createSiblings(env: Env, options: SiblingsOptions, signal: Abort
     return first.started;
   }
 
-  function start(first: FirstStore): Promise<readonly string[]> {
-    if (signal.aborted) return Promise.resolve([]);
-    started ??= Promise.all(numbers.map((number) => supervise(number, first))).then((addresses) =>
-      addresses.filter((address) => address !== null),
-    );
+  async function startAll(first: FirstStore): ReturnType<Siblings["start"]> {
+    const results = await Promise.all(numbers.map((number) => supervise(number, first)));
+    for (const [at, result] of results.entries()) {
+      if (!result.ok && portError.test(result.error))
+        return err(`store ${numbers[at]} of --stores ${config.stores}: ${result.error}`);
+    }
+    return ok(results.flatMap((result) => (result.ok ? [result.value] : [])));
+  }
+
+  function start(first: FirstStore): ReturnType<Siblings["start"]> {
+    if (signal.aborted) return Promise.resolve(ok([]));
+    started ??= startAll(first);
     return started;
   }
 
@@ -90,7 +109,8 @@ export function createSiblings(env: Env, options: SiblingsOptions, signal: Abort
       const existing = (await readStoreNumbers(path)) ?? [];
       if (numbers.every((number) => existing.includes(number))) void start(first);
     },
-    phases: () => [...children.values()].map((child) => child.phase()),
+    phases: () =>
+      [...children].flatMap(([number, child]) => (removed.has(number) ? [] : [child.phase()])),
     async stop() {
       stopping.abort();
       await Promise.all(supervisions);
@@ -112,10 +132,14 @@ function spawnSibling(env: Env, start: SiblingStart, stopping: AbortSignal): Sib
   const send = (message: ToSibling): void => void child.send(message, () => undefined);
   const killAfter = (waitMs: number, why: string) =>
     clock.timer(waitMs, () => {
-      log.error(`killing a store that ${why}`, { ...fields, waitMs });
+      log.error(`killing a store that ${why}`, fields);
       child.kill("SIGKILL");
     });
-  let deadline = killAfter(silenceMsMax, "does not respond");
+  const killIfSilent = () =>
+    clock.timer(silenceMsMax - lastChanceMs, () => {
+      deadline = killAfter(lastChanceMs, "does not respond");
+    });
+  let deadline = killIfSilent();
   const stop = (): void => {
     if (child.connected) send({ type: "stop" });
     deadline.cancel();
@@ -130,18 +154,18 @@ function spawnSibling(env: Env, start: SiblingStart, stopping: AbortSignal): Sib
     if (stopping.aborted && failure !== null) log.error(failure, fields);
     return failure ?? reason;
   });
-  const started = new Promise<string | null>((resolve) => {
-    void ended.then(() => resolve(null));
+  const started = new Promise<Result<string, string>>((resolve) => {
+    void ended.then((reason) => resolve(err(reason)));
     child.on("message", (message: FromSibling) => {
       if (!stopping.aborted) {
         deadline.cancel();
-        deadline = killAfter(silenceMsMax, "does not respond");
+        deadline = killIfSilent();
       }
       if (message.type === "phase") phase = message.phase;
       else if (message.type === "failed") failure = message.error;
       else {
         log.info("store started", { ...fields, address: message.address });
-        resolve(message.address);
+        resolve(ok(message.address));
       }
     });
   });
