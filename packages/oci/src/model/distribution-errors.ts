@@ -1,6 +1,8 @@
 // Maps each /v2/ error to its HTTP status, code and message (OCI distribution-spec, "Error Codes";
 // 401 and 429 as Docker clients expect them).
 
+import { rangesMax } from "./range.ts";
+
 export interface WireError {
   readonly status: number;
   readonly code: string;
@@ -91,6 +93,11 @@ export const distributionErrors = {
     status: 416,
     code: "UNSUPPORTED",
     message: "requested range is outside the content",
+  },
+  "too-many-ranges": {
+    status: 400,
+    code: "UNSUPPORTED",
+    message: `a request can have at most ${rangesMax} ranges; ask for fewer`,
   },
   "pagination-invalid": {
     status: 400,

@@ -35,6 +35,8 @@ export {
   manifestMediaTypes,
   mediaTypes,
 } from "./media-types.ts";
+export type { Multipart, ReadAheadBudget } from "./multipart.ts";
+export { createReadAheadBudget, multipartOf } from "./multipart.ts";
 export type { Reference, RepositoryName, Tag } from "./names.ts";
 export {
   formatReference,
@@ -59,7 +61,7 @@ export {
   uncountedHeader,
   uncountedHeaders,
 } from "./pull-report.ts";
-export type { ByteRange, RangeRequest } from "./range.ts";
+export type { ByteRange, RangeRequest, RangesRequest } from "./range.ts";
 export {
   formatChunkRange,
   formatContentRange,
@@ -68,7 +70,9 @@ export {
   parseChunkRange,
   parseContentRange,
   parseRange,
+  parseRanges,
   parseUploadRange,
+  rangesMax,
 } from "./range.ts";
 export type { Result } from "./result.ts";
 export { statusTextWith } from "./status-text.ts";

@@ -11,7 +11,9 @@ import {
   parseChunkRange,
   parseContentRange,
   parseRange,
+  parseRanges,
   parseUploadRange,
+  rangesMax,
 } from "./range.ts";
 
 function check(header: string | undefined, size: number, expected: string): void {
@@ -55,6 +57,29 @@ test("what is no single byte range is ignored, as RFC 9110 section 14.2 asks", (
   check("bytes 0-1", 10, "whole");
   check("bytes=1.5-2", 10, "whole");
   check(`bytes=${"0".repeat(200)}-`, 10, "whole");
+});
+
+test("several ranges keep their order, and only overlapping ones are merged", () => {
+  for (const [header, expected] of [
+    ["bytes=0-1,3-4", "0..2 3..5"],
+    ["bytes=0-1,2-3", "0..2 2..4"],
+    ["bytes=8-, 0-0 ,\t,4-5,", "8..10 0..1 4..6"],
+    ["bytes=0-0,-2", "0..1 8..10"],
+    ["bytes=7-8,0-1,5-7,4-5", "4..9 0..2"],
+    ["bytes=0-1,20-30,-0,3-99", "0..2 3..10"],
+    ["bytes=0-1,20-30", "partial"],
+    [`bytes=${"0-,".repeat(rangesMax)}`, "partial"],
+    [`bytes=${"0-,".repeat(rangesMax + 1)}`, "too-many"],
+    ["bytes=10-,20-30", "unsatisfiable"],
+    ["bytes=0-1,4-3", "unsatisfiable"],
+    ["bytes=0-1,x", "whole"],
+    ["bytes=,", "whole"],
+  ] as const) {
+    const parsed = parseRanges(header, 10);
+    const ranges = parsed.type === "multipart" ? parsed.ranges : [];
+    const text = ranges.map(({ start, end }) => `${start}..${end}`).join(" ");
+    assert.equal(text || parsed.type, expected, header.slice(0, 40));
+  }
 });
 
 test("what we answer is what a client reads", () => {

@@ -13,30 +13,76 @@ export interface ByteRange {
 }
 
 export type RangeRequest =
-  /**
-   * No range, or one that section 14.2 allows ignoring: multiple ranges, another unit or bad
-   * syntax.
-   */
+  /** No range, or one that section 14.2 allows ignoring: another unit or bad syntax. */
   | { readonly type: "whole" }
   | { readonly type: "partial"; readonly range: ByteRange }
   /** Respond with 416 and `formatUnsatisfiedRange`. */
   | { readonly type: "unsatisfiable" };
 
-const headerCharsMax = 128;
+export type RangesRequest =
+  | RangeRequest
+  /** Two or more ranges that do not overlap, in the order of the request. */
+  | { readonly type: "multipart"; readonly ranges: readonly ByteRange[] }
+  /** Respond with 400, after which podman halves its ranges and stargz-snapshotter sends one. */
+  | { readonly type: "too-many" };
 
-/** `header` is the request's `Range`, `size` the length of the content in bytes. */
+/** podman merges its ranges until they are no more than this. */
+export const rangesMax = 1_024;
+const rangeCharsMax = 128;
+const whole = { type: "whole" } as const;
+const unsatisfiable = { type: "unsatisfiable" } as const;
+
+/** Like `parseRanges`, for a server that ignores a header with several ranges. */
 export function parseRange(header: string | undefined, size: number): RangeRequest {
-  if (header === undefined || header.length > headerCharsMax) return { type: "whole" };
-  const match = /^bytes=\s*([0-9]*)\s*-\s*([0-9]*)\s*$/i.exec(header);
-  const [, first = "", last = ""] = match ?? [];
-  if (first === "" && last === "") return { type: "whole" };
-  if (first === "") return suffixRange(Number(last), size);
-  const start = Number(first);
-  const lastByte = last === "" ? size - 1 : Math.min(Number(last), size - 1);
-  // Section 14.2 allows rejecting a reversed range. The client would not want the full content.
-  if (last !== "" && Number(last) < start) return { type: "unsatisfiable" };
-  if (start >= size) return { type: "unsatisfiable" };
-  return { type: "partial", range: { start, end: lastByte + 1 } };
+  const parsed = header?.includes(",") ? whole : parseRanges(header, size);
+  return parsed.type === "multipart" || parsed.type === "too-many" ? whole : parsed;
+}
+
+/**
+ * `header` is the request's `Range`, `size` the length of the content in bytes. Ranges outside the
+ * content are left out, and overlapping ones are merged, so no byte is sent twice.
+ */
+export function parseRanges(header: string | undefined, size: number): RangesRequest {
+  if (header === undefined || !/^bytes=/i.test(header)) return whole;
+  const items = header.slice("bytes=".length).split(",");
+  // A list may have empty elements (section 5.6.1.2).
+  const texts = items.filter((item) => item.trim() !== "");
+  if (texts.length === 0) return whole;
+  if (texts.length > rangesMax) return { type: "too-many" };
+  const ranges: ByteRange[] = [];
+  for (const text of texts) {
+    if (text.length > rangeCharsMax) return whole;
+    const [, first = "", last = ""] = /^([0-9]*)\s*-\s*([0-9]*)$/.exec(text.trim()) ?? [];
+    if (first === "" && last === "") return whole;
+    const isClosed = first !== "" && last !== "";
+    // Section 14.2 allows rejecting a reversed range. The client would not want the full content.
+    if (isClosed && Number(last) < Number(first)) return unsatisfiable;
+    const start = first === "" ? Math.max(size - Number(last), 0) : Number(first);
+    const end = isClosed ? Math.min(Number(last) + 1, size) : size;
+    if (start < end) ranges.push({ start, end });
+  }
+  const merged = ranges.length > 1 ? mergeOverlaps(ranges) : ranges;
+  if (merged.length > 1) return { type: "multipart", ranges: merged };
+  const [range] = merged;
+  return range === undefined ? unsatisfiable : { type: "partial", range };
+}
+
+/**
+ * A merged range takes the place of its first member. Ranges that only touch stay apart, because podman
+ * ignores the `Content-Range` of a part and expects one part for each of its ranges.
+ */
+function mergeOverlaps(ranges: readonly ByteRange[]): ByteRange[] {
+  const placed = ranges.map((range, place) => ({ ...range, place }));
+  const merged: typeof placed = [];
+  for (const next of placed.sort((a, b) => a.start - b.start)) {
+    const last = merged.at(-1);
+    if (last === undefined || next.start >= last.end) merged.push(next);
+    else {
+      last.end = Math.max(last.end, next.end);
+      last.place = Math.min(last.place, next.place);
+    }
+  }
+  return merged.sort((a, b) => a.place - b.place).map(({ start, end }) => ({ start, end }));
 }
 
 /** Returns the `Content-Range` of a 206 response. */
@@ -95,12 +141,6 @@ export function parseUploadRange(header: string): Result<number, "content-range-
   if (!range.ok) return range;
   if (range.value.start !== 0) return err("content-range-invalid");
   return ok(range.value.end === 1 ? 0 : range.value.end);
-}
-
-// The last `count` bytes, or all if there are fewer. An empty range is unsatisfiable.
-function suffixRange(count: number, size: number): RangeRequest {
-  if (count === 0 || size === 0) return { type: "unsatisfiable" };
-  return { type: "partial", range: { start: Math.max(size - count, 0), end: size } };
 }
 
 function closedRange(first: string | undefined, last: string | undefined): ByteRange | null {

@@ -66,7 +66,7 @@ export { createRemote } from "./remote.ts";
 export { effectiveStatus, parseAnnouncedWait } from "./requests/announced-wait.ts";
 export type { Authorization, Credentials } from "./requests/authorization.ts";
 export { createAuthorization } from "./requests/authorization.ts";
-export { parseChallenges } from "./requests/challenge.ts";
+export { parseChallenges, parseNextLink } from "./requests/challenge.ts";
 export type { RemoteFailure } from "./requests/failure.ts";
 export { sendFollowing } from "./requests/redirects.ts";
 export {

@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { parseRepositoryName, uncountedHeaders } from "@sampan/oci/model";
+import { checkParts } from "@sampan/oci/testing";
 import { streamBlobBody } from "../blobs/body-stream.ts";
 import { overriding } from "../blobs/overriding.ts";
 import { findBlob } from "../content/blobs/blob-links.ts";
@@ -87,3 +88,19 @@ worldTest(
     assert.equal(reads, 0);
   },
 );
+
+worldTest("several ranges are not redirected", cached("http://127.0.0.1/signed"), async (world) => {
+  const path = `/v2/${repository}/blobs/${await world.pushBlob(repository, layer)}`;
+  await world.expect(307, "GET", path, { headers: { range: "bytes=0-2" } });
+  const { headers, body } = await world.expect(206, "GET", path, {
+    headers: { range: "bytes=0-2,4-8" },
+  });
+  assert.equal(checkParts(headers["content-type"], body, layer), "0-2,4-8");
+});
+
+worldTest("several ranges of a lost object get an error status", cached(), async (world) => {
+  const digest = await world.pushBlob(repository, layer);
+  for (const location of await world.blobs.list(null, 10)) await world.blobs.delete(location);
+  const headers = { range: "bytes=0-2,4-8" };
+  await world.expect(500, "GET", `/v2/${repository}/blobs/${digest}`, { headers });
+});

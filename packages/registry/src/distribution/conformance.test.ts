@@ -4,6 +4,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { computeDigest } from "@sampan/oci/model";
+import { checkParts, spacedRanges } from "@sampan/oci/testing";
 import { routes } from "./routes.ts";
 import { errorCodes, jsonOf } from "./testing/http-client.ts";
 import {
@@ -79,7 +80,7 @@ check(`GET ${blob}`, "gives ranges", async (world) => {
     ["bytes=-3", 206, "789", "bytes 7-9/10"],
     ["bytes=-30", 206, "0123456789", "bytes 0-9/10"],
     ["bytes=8-100", 206, "89", "bytes 8-9/10"],
-    ["bytes=0-1,3-4", 200, "0123456789", undefined],
+    ["bytes=0-2,1-4,20-", 206, "01234", "bytes 0-4/10"],
     ["lines=1-2", 200, "0123456789", undefined],
   ] as const;
   for (const [range, status, text, contentRange] of cases) {
@@ -96,6 +97,19 @@ check(`GET ${blob}`, "gives ranges", async (world) => {
   assert.equal(beyond.headers["content-range"], "bytes */10");
   const changed = { range: "bytes=1-2", "if-range": `"${absentDigest}"` };
   await world.expect(200, "GET", `${base}/blobs/${digest}`, { headers: changed });
+});
+
+check(`GET ${blob}`, "gives as many ranges as podman asks for at once", async (world) => {
+  const bytes = Buffer.alloc(100_000, "0123456789abc");
+  const path = `${base}/blobs/${await world.pushBlob(repository, bytes)}`;
+  const ranges = spacedRanges(1_024, 7, 90);
+  // The zeros make the header as long as for a layer of 10 GB.
+  const headers = { range: `bytes=${ranges.replace(/\d+/g, (text) => text.padStart(11, "0"))}` };
+  const answer = await world.expect(206, "GET", path, { headers });
+  assert.equal(checkParts(answer.headers["content-type"], answer.body, bytes), ranges);
+  const head = await world.expect(200, "HEAD", path, { headers });
+  assert.equal(head.headers["content-length"], "100000");
+  await world.expect(400, "GET", path, { headers: { range: `bytes=${ranges},-1` } });
 });
 
 check(`GET ${blob}`, "knows only the blobs of the repository", async (world) => {

@@ -3,7 +3,7 @@
 import { availableParallelism } from "node:os";
 import type { Env } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import type { Digest, DigestAlgorithm } from "@sampan/oci/model";
+import { createReadAheadBudget, type Digest, type DigestAlgorithm } from "@sampan/oci/model";
 import type { Auth } from "../auth/auth.ts";
 import type { BlobBody, BlobStore } from "../blobs/blobs.ts";
 import { type BlobCache, type BlobCacheOptions, createBlobCache } from "../blobs/cache/cache.ts";
@@ -106,6 +106,7 @@ export function createDistributionServices(
     mayStage: deps.mayStage,
     sparseIndexes: options.sparseIndexes,
     pool,
+    readAhead: createReadAheadBudget(),
     hashes,
     intake: createUploadIntake(env, { pool }),
     sessions,

@@ -16,7 +16,7 @@ import { createClientOfSocket, limitConnections } from "./connection-limit.ts";
 import { Connections, type Exchange } from "./connections.ts";
 import { createResolveForwarding } from "./forwarding.ts";
 import type { Network } from "./networks.ts";
-import { takeOriginForm } from "./target.ts";
+import { headBytesMax, refuseLargeHead, takeOriginForm } from "./target.ts";
 
 export interface HttpHandler {
   handle(request: IncomingMessage, response: ServerResponse, expectsContinue?: boolean): void;
@@ -54,7 +54,6 @@ const headMsDefault = 30_000;
 const handshakeMsDefault = 10_000;
 /** The interval at which connections are checked for the header timeout. */
 const headCheckMs = 2_000;
-const headerBytesMax = 16 * 1024;
 /** Each connection uses 64 KiB of buffers while it transfers a blob. */
 const connectionsMaxDefault = 4_096;
 const connectionsPerAddressMaxDefault = 1_024;
@@ -115,7 +114,7 @@ function httpOptions(options: HttpServerOptions): ServerOptions {
     headersTimeout: options.headMs ?? headMsDefault,
     connectionsCheckingInterval: Math.min(headCheckMs, options.headMs ?? headMsDefault),
     requestTimeout: 0,
-    maxHeaderSize: headerBytesMax,
+    maxHeaderSize: headBytesMax,
     noDelay: true,
   };
 }
@@ -135,6 +134,7 @@ function equip(env: Env, server: Server, { handler, options }: Equipment): void 
     expectsContinue: boolean,
   ): void => {
     if (!server.listening) response.shouldKeepAlive = false;
+    if (refuseLargeHead(request, response)) return;
     takeOriginForm(request);
     resolveForwarding(request);
     handler.handle(request, response, expectsContinue);

@@ -1,8 +1,24 @@
 // Parses the request target (RFC 9112, section 3.2). All of the registry's APIs get the path here.
+// It also has the limits on a request's head, which an agent's mirror shares.
 
-import type { IncomingMessage } from "node:http";
+import type { IncomingMessage, ServerResponse } from "node:http";
 
 const absoluteForm = /^https?:\/\/([^/?#]*)(.*)$/is;
+
+/** The target and all headers, without the value of `Range`. The messages between P2P nodes rely on it. */
+const othersBytesMax = 16 * 1024;
+/** The `maxHeaderSize` of a server that calls `refuseLargeHead`. It has room for podman's 1,024 ranges. */
+export const headBytesMax = othersBytesMax + 32 * 1024;
+
+/** Returns true if it has answered the request with 431. Hot path. */
+export function refuseLargeHead(request: IncomingMessage, response: ServerResponse): boolean {
+  const { headers, rawHeaders, url = "" } = request;
+  let bytes = url.length - (headers.range?.length ?? 0);
+  for (const text of rawHeaders) bytes += text.length;
+  if (bytes <= othersBytesMax) return false;
+  response.writeHead(431, { "content-length": 0, connection: "close" }).end();
+  return true;
+}
 
 /**
  * Converts an absolute-form target, which every server must accept, to origin form. Its host

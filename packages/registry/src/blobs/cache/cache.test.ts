@@ -280,6 +280,15 @@ test("a few ranges do not fetch a large blob, and one far ahead does not wait fo
   assert.equal(world.reads, 3);
 });
 
+test("a few ranges do not fetch a blob into memory", async (context) => {
+  const world = await startWorld(context, {});
+  const blob = world.add(MiB);
+  assert.equal(await world.pull(blob, 0, MiB / 8), 1);
+  assert.equal(world.metric("bytes", { tier: "memory" }), 0);
+  assert.equal(await world.pull(blob, MiB / 8, MiB / 4), 1);
+  assert.equal(await world.pull(blob), 0);
+});
+
 test("a restart keeps complete files within the limit, and leaves foreign files alone", async (context) => {
   const world = await startWorld(context, { ...onDisk, worker: 2, workers: 2 });
   await world.pull(world.add(largeBytes));

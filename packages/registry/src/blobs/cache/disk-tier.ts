@@ -3,7 +3,6 @@
 // disk, a client gets the rest from S3.
 
 import { type Env, errorCode, errorMessage, IoError } from "@sampan/env";
-import { BoundedCache } from "@sampan/env/cache";
 import type { ByteRange, Digest } from "@sampan/oci/model";
 import {
   blockBytes,
@@ -23,6 +22,7 @@ import {
   parseCacheFile,
 } from "./file-format.ts";
 import type { CacheMetrics } from "./metrics.ts";
+import { RangeTotals } from "./range-totals.ts";
 
 /** A further miss bypasses the cache. */
 const fillsMax = 32;
@@ -30,9 +30,6 @@ const fillsMax = 32;
 const filesMax = 50_000;
 /** A range that starts further ahead of a fill is read from S3. */
 const aheadBytesMax = 4 * 1024 * 1024;
-/** Ranges start a fill once they add up to this share of the blob, so a lazy pull does not read it all. */
-const rangesShareMin = 0.25;
-const rangedBlobsMax = 5_000;
 /** The cache leaves a twentieth of the disk free, up to this much, for the metadata store beside it. */
 const reserveBytesMax = 4 * 1024 ** 3;
 /** After a failed write, no fill starts for this long. It is also the time between warnings. */
@@ -71,7 +68,7 @@ export class DiskTier {
   readonly #filling = new Set<Entry>();
   /** The files that have no entry. A fill removes them before it writes, which keeps the limit. */
   readonly #garbage = new Set<string>();
-  readonly #rangeBytes = new BoundedCache<Digest, number>({ max: rangedBlobsMax });
+  readonly #ranges = new RangeTotals();
   #state: "unloaded" | "loading" | "loaded" | "closed" = "unloaded";
   #usedBytes = 0;
   #pausedUntilMs = 0;
@@ -168,12 +165,10 @@ export class DiskTier {
     const { digest, bytes } = blob;
     // One blob must not displace all the others.
     if (this.#state !== "loaded" || bytes > bytesMax / 2) return null;
-    const rangeBytes = (this.#rangeBytes.get(digest) ?? 0) + range.end - range.start;
-    this.#rangeBytes.set(digest, rangeBytes);
-    if (rangeBytes < bytes * rangesShareMin || this.#filling.size >= fillsMax) return null;
+    if (!this.#ranges.add(blob, range) || this.#filling.size >= fillsMax) return null;
     const excessBytes = this.#usedBytes + fileBytes(bytes) - bytesMax;
     if (!this.#evict(Math.max(excessBytes, this.#entries.size >= filesMax ? 1 : 0))) return null;
-    this.#rangeBytes.delete(digest);
+    this.#ranges.reset(digest);
     const entry = this.#add(newCacheFile(this.#env.random, { worker, digest, bytes }), 0);
     this.#filling.add(entry);
     void this.#fill(entry, blob);

@@ -2,9 +2,10 @@
 
 import { Semaphore, SingleFlight } from "@sampan/env/async";
 import { BoundedCache } from "@sampan/env/cache";
-import type { Digest } from "@sampan/oci/model";
+import type { ByteRange, Digest } from "@sampan/oci/model";
 import type { FetchBlocks, ReadBlock, StoredBlob } from "./blocks.ts";
 import type { CacheMetrics } from "./metrics.ts";
+import { RangeTotals } from "./range-totals.ts";
 
 /** What the key and the objects of an entry take. */
 const entryBytes = 500;
@@ -22,6 +23,7 @@ export class MemoryTier {
   readonly #fills = new SingleFlight<Digest, void>();
   /** The bytes of the misses in progress. A miss that does not fit bypasses the cache. */
   readonly #filling: Semaphore;
+  readonly #ranges = new RangeTotals();
   #usedBytes = 0;
 
   constructor(
@@ -52,11 +54,14 @@ export class MemoryTier {
   }
 
   /** Returns null if the read must bypass the cache. */
-  open(blob: StoredBlob): ReadBlock | null {
+  open(blob: StoredBlob, range: ByteRange): ReadBlock | null {
     const { digest } = blob;
     const isCached = this.#entries.get(digest) !== undefined;
     const isShared = this.#fills.get(digest) !== undefined;
-    if (!isCached && !isShared && !this.#filling.hasRoom(blob.bytes)) return null;
+    if (!isCached && !isShared) {
+      if (!this.#ranges.add(blob, range) || !this.#filling.hasRoom(blob.bytes)) return null;
+      this.#ranges.reset(digest);
+    }
     this.#metrics.reads.add(1, { result: isCached ? "hit" : isShared ? "shared" : "miss" });
     const filled = isCached
       ? null

@@ -6,9 +6,13 @@ import {
   type Digest,
   formatContentRange,
   formatUnsatisfiedRange,
+  multipartOf,
   parseDigest,
-  parseRange,
+  parseRanges,
+  type RangesRequest,
 } from "@sampan/oci/model";
+import type { BlobBody } from "../../blobs/blobs.ts";
+import { streamBlobBody } from "../../blobs/body-stream.ts";
 import {
   deleteBlob as deleteBlobRecord,
   type FoundBlob,
@@ -52,7 +56,7 @@ export async function getBlob(context: DistributionContext, call: Call): Promise
     return unknownBlob(digest.value);
   }
   const stored = { digest: digest.value, location: blob.location, bytes: blob.bytes };
-  return await blobReply(call, {
+  return await blobReply(context, call, {
     digest: digest.value,
     bytes: blob.bytes,
     body: (range) => pulledBody(context, call, stored, range),
@@ -66,33 +70,36 @@ function unknownBlob(digest: Digest): Reply {
 export interface ServedBlob {
   readonly digest: Digest;
   readonly bytes: number;
-  /** Called only if the response has a body. */
-  body(range: ByteRange): Reply["body"];
+  /** Called only if the response has a body. Null if the request is a HEAD. */
+  readonly body: ((range: ByteRange) => BlobBody) | null;
 }
 
-/** Builds the response for a blob, applying the request's conditions and range. */
-export async function blobReply(call: Call, blob: ServedBlob): Promise<Reply> {
-  const { digest } = blob;
-  const { method } = call.request;
+/** Returns what the request asks for of the blob. `Range` applies only to GET (RFC 9110, section 14.2). */
+export function rangesOf(
+  { request }: Call,
+  { digest, bytes }: Omit<ServedBlob, "body">,
+): RangesRequest {
+  const applies = request.method === "GET" && isRangeWanted(headerOf(request, "if-range"), digest);
+  return parseRanges(applies ? request.headers.range : undefined, bytes);
+}
+
+/** Builds the response for a blob, applying the request's conditions and ranges. */
+export async function blobReply(
+  { readAhead }: DistributionContext,
+  call: Call,
+  blob: ServedBlob,
+  wanted: RangesRequest = rangesOf(call, blob),
+): Promise<Reply> {
+  const { digest, body: bodyOf } = blob;
   const etag = etagOf(digest);
   if (isKnownToClient(headerOf(call.request, "if-none-match"), digest)) {
     return bareReply(304, ["ETag", etag, "Cache-Control", cacheControl]);
   }
-  // RFC 9110, section 14.2: `Range` applies only to GET.
-  const ranged = method === "GET" && isRangeWanted(headerOf(call.request, "if-range"), digest);
-  const wanted = parseRange(ranged ? call.request.headers.range : undefined, blob.bytes);
+  if (wanted.type === "too-many") return failureReply("too-many-ranges");
   if (wanted.type === "unsatisfiable") {
     return failureReply("range-unsatisfiable", {
       headers: ["Content-Range", formatUnsatisfiedRange(blob.bytes)],
     });
-  }
-  const whole: ByteRange = { start: 0, end: blob.bytes };
-  const range = wanted.type === "partial" ? wanted.range : whole;
-  const body = method === "GET" ? blob.body(range) : null;
-  if (body?.type === "stream" && body.signedUrl !== undefined) {
-    // No `Cache-Control`, because the signed URL expires. The client repeats its `Range` there.
-    const location = await body.signedUrl();
-    return emptyReply(307, ["Location", location, "Docker-Content-Digest", digest, "ETag", etag]);
   }
   const answer = [
     "Docker-Content-Digest",
@@ -104,6 +111,20 @@ export async function blobReply(call: Call, blob: ServedBlob): Promise<Reply> {
     "Accept-Ranges",
     "bytes",
   ];
+  if (wanted.type === "multipart" && bodyOf !== null) {
+    // This is never redirected, because S3 answers several ranges with the whole object.
+    const { type, bytes, chunks } = multipartOf(blob, wanted.ranges);
+    const open = () => begin(chunks((range) => streamBlobBody(bodyOf(range)), readAhead));
+    return contentReply(206, { type, bytes, body: { type: "stream", bytes, open } }, answer);
+  }
+  const whole: ByteRange = { start: 0, end: blob.bytes };
+  const range = wanted.type === "partial" ? wanted.range : whole;
+  const body = call.request.method === "GET" && bodyOf !== null ? bodyOf(range) : null;
+  if (body?.type === "stream" && body.signedUrl !== undefined) {
+    // No `Cache-Control`, because the signed URL expires. The client repeats its `Range` there.
+    const location = await body.signedUrl();
+    return emptyReply(307, ["Location", location, "Docker-Content-Digest", digest, "ETag", etag]);
+  }
   if (wanted.type === "partial") {
     answer.push("Content-Range", formatContentRange(range, blob.bytes));
   }
@@ -113,6 +134,20 @@ export async function blobReply(call: Call, blob: ServedBlob): Promise<Reply> {
     body,
   };
   return contentReply(wanted.type === "partial" ? 206 : 200, content, answer);
+}
+
+/** Waits for the first chunk, so that a blob that cannot be read gets an error status. */
+async function begin(chunks: AsyncGenerator<Uint8Array>): Promise<AsyncIterable<Uint8Array>> {
+  const first = await chunks.next();
+  async function* all(): AsyncGenerator<Uint8Array> {
+    try {
+      if (first.done !== true) yield first.value;
+      yield* chunks;
+    } finally {
+      await chunks.return(undefined);
+    }
+  }
+  return all();
 }
 
 /**

@@ -38,6 +38,7 @@ function distributionFor(context: DistributionContext, actor: string): Distribut
     sparseIndexes: context.sparseIndexes,
     isLocal: true,
     pool: context.pool,
+    readAhead: context.readAhead,
     hashes: context.hashes,
     intake: context.intake,
     sessions: context.sessions,

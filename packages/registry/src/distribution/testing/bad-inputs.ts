@@ -66,8 +66,11 @@ const blobs: BadInputs = {
     get("a reversed range", blob, { range: "bytes=5-2" }),
     get("a suffix range of 0 bytes", blob, { range: "bytes=-0" }),
     get("a range that ends past the end", blob, { range: "bytes=8-100" }),
-    get("several ranges (returns the whole blob)", blob, { range: "bytes=0-1,3-4" }),
-    get("1,000 ranges (returns the whole blob)", blob, { range: `bytes=${"0-,".repeat(1_000)}0-` }),
+    get("several ranges", blob, { range: "bytes=0-1,3-4" }),
+    get("1,000 overlapping ranges (returns each byte once)", blob, {
+      range: `bytes=${"0-,".repeat(999)}0-`,
+    }),
+    get("1,025 ranges", blob, { range: `bytes=${"0-,".repeat(1_024)}0-` }),
     get("an unknown range unit (returns the whole blob)", blob, { range: "lines=0-1" }),
     get("a malformed range (returns the whole blob)", blob, { range: "bytes=a-b" }),
     get("`If-Range` does not match (returns the whole blob)", blob, {

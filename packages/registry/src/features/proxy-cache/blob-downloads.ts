@@ -20,6 +20,11 @@ export interface Download {
   /** Resolves when the bytes begin to arrive, or with null if the repository has the blob now. */
   readonly started: Promise<Fetched<BlobReader | null>>;
   readonly stored: Promise<Fetched<null>>;
+  /**
+   * Waits for the download, and returns where ranges of the verified blob can be read: in the repository,
+   * through the `BlobReader` if it could not be stored, or nowhere if the local storage has failed.
+   */
+  verifiedCopy(): Promise<Fetched<"stored" | "spooled" | "none">>;
   /** The monotonic time at which bytes last arrived, or -Infinity. */
   progressMs(): number;
 }
@@ -33,11 +38,14 @@ export interface BlobDownloads {
 
 /** The limit of running and queued downloads. Further misses get a 429. */
 const downloadsMax = 512;
-/**
- * A finished download stays readable for this long: for requests that have just joined it, and for the
- * range requests of a blob that could not be stored.
- */
+/** A finished download stays readable for this long, for requests that have just joined it. */
 const lingerMs = 5_000;
+/**
+ * A blob that could not be stored stays this much longer if ranges of it were requested, because each
+ * further range would cost another download. Only `keptMax` blobs do so at a time.
+ */
+const keptMs = 5 * 60_000;
+const keptMax = 16;
 /** Beyond this many remembered failures the oldest is forgotten. */
 const failuresMax = 10_000;
 
@@ -50,11 +58,13 @@ export function createBlobDownloads(env: Env, deps: CacheDeps): BlobDownloads {
   const transfers = createBlobTransfers(env, deps);
   const downloads = new Map<string, Download>();
   const failures = new BoundedCache<string, true>({ max: failuresMax });
+  let keptCount = 0;
 
   function start(key: string, wanted: Wanted): Download {
     const { repository, digest } = wanted;
     const state = newState();
     let spool: Spool | null = null;
+    let hasRangeReaders = false;
     let announce: (started: Fetched<BlobReader | null>) => void = () => {};
     const started = new Promise<Fetched<BlobReader | null>>((resolve) => {
       announce = resolve;
@@ -93,13 +103,21 @@ export function createBlobDownloads(env: Env, deps: CacheDeps): BlobDownloads {
       if (!isSpoolOnly) downloads.delete(key);
       announce(isServed ? ok({ bytes: state.bytes, read }) : result);
       spool?.finish(state.isVerified ? "verified" : "failed");
-      if (spool !== null) void linger(spool, () => isSpoolOnly && downloads.delete(key));
+      const forget = () => isSpoolOnly && downloads.delete(key);
+      if (spool !== null) void linger(spool, forget, () => isSpoolOnly && hasRangeReaders);
       return result;
     });
-    return { started, stored, progressMs: () => state.progressMs };
+    const verifiedCopy: Download["verifiedCopy"] = async () => {
+      hasRangeReaders = true;
+      const result = await stored;
+      if (result.ok) return ok("stored");
+      if (state.isVerified) return ok("spooled");
+      return result.error.code === "unstored" ? ok("none") : result;
+    };
+    return { started, stored, verifiedCopy, progressMs: () => state.progressMs };
   }
 
-  async function linger(spool: Spool, forget: () => void): Promise<void> {
+  async function linger(spool: Spool, forget: () => void, isWanted: () => boolean): Promise<void> {
     let isReleased = false;
     const release = async (): Promise<Fetched<null>> => {
       isReleased = true;
@@ -107,9 +125,15 @@ export function createBlobDownloads(env: Env, deps: CacheDeps): BlobDownloads {
       await spool.release();
       return ok(null);
     };
-    await tasks.run(null, (signal) =>
-      sleepUnlessAborted(env.clock, lingerMs, signal).then(release),
-    );
+    await tasks.run(null, async (signal) => {
+      await sleepUnlessAborted(env.clock, lingerMs, signal);
+      if (isWanted() && keptCount < keptMax) {
+        keptCount++;
+        await sleepUnlessAborted(env.clock, keptMs, signal);
+        keptCount--;
+      }
+      return await release();
+    });
     // No task starts during a shutdown.
     if (!isReleased) await release().catch(() => {});
   }
@@ -123,7 +147,8 @@ export function createBlobDownloads(env: Env, deps: CacheDeps): BlobDownloads {
       if (downloads.size >= downloadsMax) {
         const message = "too many downloads from upstream registries are in progress";
         const busy = Promise.resolve(err({ code: "busy", message } as const));
-        return { started: busy, stored: busy, progressMs: () => Number.NEGATIVE_INFINITY };
+        const progressMs = (): number => Number.NEGATIVE_INFINITY;
+        return { started: busy, stored: busy, verifiedCopy: () => busy, progressMs };
       }
       const begun = start(key, { repository, digest, size });
       downloads.set(key, begun);

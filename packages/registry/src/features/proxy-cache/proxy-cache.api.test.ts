@@ -134,7 +134,9 @@ for (const onDisk of [false, true]) {
       (await once(httpGet(origin + path, { agent: false }), "response"))[0] as IncomingMessage;
     const [gone, slow, fast] = await Promise.all([open(), open(), open()]);
     gone.destroy();
-    const part = await send("GET", path, { headers: { range: "bytes=10-19" } });
+    const part = await send("GET", path, {
+      headers: { range: "bytes=10-19", "user-agent": "sampan/0.3.0" },
+    });
     assert.equal(part.headers["content-range"], `bytes 10-19/${bytes.length}`);
     assert.ok(part.body.equals(bytes.subarray(10, 20)));
     finish();

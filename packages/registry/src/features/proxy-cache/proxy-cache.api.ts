@@ -1,17 +1,16 @@
 // Answers the /v2/ requests of proxy cache projects. Stored content is served by the ordinary handlers.
 
 import { type Env, IoError } from "@sampan/env";
-import { parseDigest } from "@sampan/oci/model";
 import type { PullReportStore, UnsentPull } from "@sampan/oci/remote";
 import type { PullCheck } from "../../auth/permissions/pull-check.ts";
 import type { ProjectName } from "../../core/project-name.ts";
 import type { MissHandler } from "../../distribution/context.ts";
-import { blobReply, getBlob } from "../../distribution/endpoints/blobs.ts";
+import { getBlob } from "../../distribution/endpoints/blobs.ts";
 import { getManifest, headManifest } from "../../distribution/endpoints/manifests.ts";
 import { getReferrers } from "../../distribution/endpoints/referrers.ts";
 import { getTags } from "../../distribution/endpoints/tags.ts";
 import { afterDeletion } from "../../distribution/miss-handler.ts";
-import { failureReply, type Reply, tooBusyReply } from "../../distribution/reply.ts";
+import { failureReply, type Reply } from "../../distribution/reply.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { projectSetting } from "../../schema/project-settings.ts";
 import { findProject, type Project } from "../projects/projects.store.ts";
@@ -19,14 +18,13 @@ import type { Connect } from "../registries/connection.ts";
 import { findRemoteRegistry } from "../registries/remote-registries.store.ts";
 import { namespaceFor } from "../routing/hosts.core.ts";
 import { createBlobDownloads } from "./blob-downloads.ts";
-import { fetchFailureReply } from "./failure.api.ts";
+import { serveBlob } from "./blobs.api.ts";
 import { getMergedReferrers, getMergedTags } from "./lists.api.ts";
-import { manifestTimeoutMs } from "./manifest-fills.ts";
-import { createServeManifest, headersWaitMs, type ProxyRequest } from "./manifests.api.ts";
+import { createServeManifest, type ProxyRequest } from "./manifests.api.ts";
 import { isDockerHub, type ProxyNames, proxyNamesOf } from "./names.core.ts";
 import { parseRepositoryFilter } from "./repository-filter.ts";
 import type { Resolved, RevalidationOptions } from "./revalidation.ts";
-import { type CacheDeps, type CachedRepository, createTasks, waitAtMost } from "./upstream.ts";
+import { type CacheDeps, type CachedRepository, createTasks } from "./upstream.ts";
 import { createUpstreamPulls } from "./upstream-pulls.ts";
 
 export interface ProxyCacheDeps extends Omit<CacheDeps, "tasks"> {
@@ -54,8 +52,8 @@ export function createProxyCache(
     help: "Requests to proxy cache projects, by kind (manifest, blob) and result (hit, miss, stale, error).",
     labels: ["project", "kind", "result"],
   });
-  const manifestDeps = { ...deps, tasks, downloads, upstreamPulls, count };
-  const serveManifest = createServeManifest(env, manifestDeps, options);
+  const serveDeps = { ...deps, tasks, downloads, upstreamPulls, count };
+  const serveManifest = createServeManifest(env, serveDeps, options);
 
   function count(
     { project }: CachedRepository,
@@ -65,44 +63,6 @@ export function createProxyCache(
     requests.add(1, { project: project.name, kind, result });
   }
 
-  async function serveBlob({ context, call, repository }: ProxyRequest): Promise<Reply> {
-    const parsed = parseDigest(call.argument);
-    const stored = await getBlob(context, call);
-    if (!parsed.ok) return stored;
-    if (stored.status !== 404) {
-      count(repository, "blob", "hit");
-      return stored;
-    }
-    const digest = parsed.value;
-    if (call.request.method === "HEAD") {
-      const size = await tasks.run(manifestTimeoutMs, async (signal) =>
-        (await repository.upstream(signal)).headBlob(digest, signal),
-      );
-      count(repository, "blob", size.ok ? "miss" : "error");
-      if (!size.ok) return fetchFailureReply(size.error, "blob-unknown");
-      return blobReply(call, { digest, bytes: size.value, body: () => null });
-    }
-    const started = await waitAtMost(
-      env,
-      headersWaitMs,
-      downloads.fetch(repository, digest).started,
-    );
-    count(repository, "blob", started?.ok === true ? "miss" : "error");
-    if (started === null) return tooBusyReply("the download from the upstream has not started yet");
-    if (!started.ok) return fetchFailureReply(started.error, "blob-unknown");
-    const blob = started.value;
-    if (blob === null) return getBlob(context, call);
-    return blobReply(call, {
-      digest,
-      bytes: blob.bytes,
-      body: (range) => ({
-        type: "stream",
-        bytes: range.end - range.start,
-        open: async () => blob.read(range),
-      }),
-    });
-  }
-
   function serve(request: ProxyRequest): Reply | Promise<Reply> {
     const { context, route, call, repository } = request;
     switch (route.handle) {
@@ -110,7 +70,7 @@ export function createProxyCache(
       case headManifest:
         return serveManifest(request);
       case getBlob:
-        return serveBlob(request);
+        return serveBlob(env, serveDeps, request);
       case getTags:
         return getMergedTags(tasks, request);
       case getReferrers:
