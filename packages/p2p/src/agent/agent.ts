@@ -35,6 +35,7 @@ import { createManifests } from "./manifests.ts";
 import { createMirror, type HttpHandler } from "./mirror.ts";
 import { OfflineLogins } from "./offline-logins.ts";
 import { createAgentLoader } from "./preheat-loader.ts";
+import { type PulledNameStore, PulledNames } from "./pulled-names.ts";
 import { type ContainerRuntime, RuntimePulls } from "./runtime-pulls.ts";
 import { createSegments } from "./segments.ts";
 import { withSharedLayers } from "./shared-layers.ts";
@@ -88,6 +89,8 @@ export interface AgentDeps {
   readonly upstreamLists?: UpstreamListStore | undefined;
   /** Keeps the unsent reports of pulls for the next start. */
   readonly unsentPulls?: UnsentPulls | undefined;
+  /** Keeps the registries of pulled names for the next start. */
+  readonly pulledNames?: PulledNameStore | undefined;
   /** Without it, a preheat fills only the cache. */
   readonly runtime?: ContainerRuntime | undefined;
 }
@@ -177,7 +180,12 @@ export function createAgent(env: Env, deps: AgentDeps, options: AgentOptions): A
   );
   const mirrorDeps = { ...readDeps, manifests: served, segments, source, store, runtimePulls };
   const asksForLogins = privateContent.grants.maxAgeMs !== null;
-  const mirror = createMirror(env, mirrorDeps, { ...options, asksForLogins });
+  const pulledNames = new PulledNames(env, deps.pulledNames);
+  const mirror = createMirror(
+    env,
+    { ...mirrorDeps, routes, pulledNames },
+    { ...options, asksForLogins },
+  );
   const loader = createAgentLoader(env, { access, fileAccess, manifests, downloads, runtimePulls });
   const preheat = new PreheatWorker(env, loader);
   const offer = (digest: Digest): Promise<void> => downloads.offer(digest);

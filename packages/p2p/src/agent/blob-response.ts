@@ -1,24 +1,26 @@
-// Sends a blob, or a range of it, to a container runtime. This is a hot path.
+// Sends a blob, or ranges of it, to a container runtime. This is a hot path.
 
 import type { IncomingMessage, ServerResponse } from "node:http";
-import { type Env, IoError, withAnySignal } from "@sampan/env";
+import { type Env, IoError, ok, type Result, withAnySignal } from "@sampan/env";
 import { unlessAborted } from "@sampan/env/async";
 import {
+  type ByteRange,
   computeDigest,
   type Digest,
   digestAlgorithm,
   formatContentRange,
   formatUnsatisfiedRange,
-  parseRange,
+  multipartOf,
+  parseRanges,
+  type ReadAheadBudget,
 } from "@sampan/oci/model";
 import type { Refusal } from "../source/source.ts";
 import type { BlobRequest } from "../wire/messages.ts";
 import type { Access } from "./access.ts";
 import { type BodyDeps, readBody } from "./body.ts";
 import type { EarlyHeaders } from "./early-headers.ts";
-import { credentialOf } from "./logins.ts";
+import type { Permission } from "./permissions.ts";
 import { sendFailure, sendRefusal } from "./replies.ts";
-import type { Upstream } from "./target.ts";
 
 export interface Visit {
   readonly request: IncomingMessage;
@@ -32,6 +34,7 @@ export interface Visit {
 export interface BlobResponseDeps extends BodyDeps {
   readonly access: Access;
   readonly earlyHeaders: EarlyHeaders;
+  readonly readAhead: ReadAheadBudget;
 }
 
 /** Writes the best headers known so far. Null if there are none. */
@@ -39,18 +42,20 @@ interface Head {
   write: (() => void) | null;
 }
 
+/** The same blob in each registry that the client may mean. The first to allow it supplies it. */
+export type Candidates = readonly [BlobRequest, ...BlobRequest[]];
+
 /** Rejects on failure, whether or not the response has started. */
 export async function sendBlob(
   env: Env,
   deps: BlobResponseDeps,
   visit: Visit,
-  blob: Upstream & { readonly digest: Digest },
+  candidates: Candidates,
 ): Promise<void> {
   const { request, response, signal } = visit;
-  const { digest, registry, repository } = blob;
-  const wanted: BlobRequest = { registry, repository, digest, credential: credentialOf(request) };
+  const [{ digest }] = candidates;
   // Until the size is known, only a response with the whole blob can begin.
-  const isWhole = (request.headers.range ?? "bytes=0-") === "bytes=0-";
+  const isWhole = (rangeHeaderOf(request, digest) ?? "bytes=0-") === "bytes=0-";
   const head: Head = {
     write: isWhole ? () => void response.writeHead(200, headersOf(digest)) : null,
   };
@@ -62,7 +67,7 @@ export async function sendBlob(
     response.flushHeaders();
   });
   const deadlineMs = deps.earlyHeaders.deadlineMs(request, digest);
-  const send = (given: Visit): Promise<void> => respond(env, deps, given, { wanted, head });
+  const send = (given: Visit): Promise<void> => respond(env, deps, given, { candidates, head });
   try {
     await (deadlineMs === null ? send(visit) : beginWithin(env, deadlineMs, visit, send));
   } finally {
@@ -98,42 +103,78 @@ async function respond(
   env: Env,
   deps: BlobResponseDeps,
   visit: Visit,
-  { wanted, head }: { readonly wanted: BlobRequest; readonly head: Head },
+  { candidates, head }: { readonly candidates: Candidates; readonly head: Head },
 ): Promise<void> {
   const { request, response, signal } = visit;
-  const { digest, registry } = wanted;
-  const permission = await deps.access.find(wanted, signal);
-  if (!permission.ok) {
-    sendRefusal(response, visit.present(permission.error), "blob-unknown");
+  const found = await findFirst(deps.access, candidates, signal);
+  if (!found.ok) {
+    sendRefusal(response, visit.present(found.error), "blob-unknown");
     return;
   }
-  const { bytes } = permission.value;
+  const { permission, wanted } = found.value;
+  const { digest, registry } = wanted;
+  const { bytes } = permission;
   if (bytes === 0 && digest !== computeDigest(new Uint8Array(0), digestAlgorithm(digest))) {
     throw new IoError("spoilt", `digest mismatch: ${registry} has no content for ${digest}`);
   }
-  const parsed = parseRange(request.method === "GET" ? request.headers.range : undefined, bytes);
+  const rangeHeader = rangeHeaderOf(request, digest);
+  const parsed = parseRanges(rangeHeader, bytes);
+  if (parsed.type === "too-many") {
+    sendFailure(response, { error: "too-many-ranges" });
+    return;
+  }
   if (parsed.type === "unsatisfiable") {
     const headers = { "content-range": formatUnsatisfiedRange(bytes) };
     sendFailure(response, { error: "range-unsatisfiable", headers });
     return;
   }
-  const isPart = parsed.type === "partial";
-  const range = isPart ? parsed.range : { start: 0, end: bytes };
-  const writeHead = (): void => {
-    if (response.headersSent) return;
-    const headers = headersOf(digest);
+  const isOpenEnded = parsed.type === "partial" && /-\s*$/.test(rangeHeader ?? "");
+  const read = (range: ByteRange): AsyncIterable<Uint8Array> =>
+    readBody(env, deps, { wanted, permission, range, isOpenEnded }, signal);
+  const headers = headersOf(digest);
+  let body: AsyncIterable<Uint8Array> | null = null;
+  if (parsed.type === "multipart") {
+    const multipart = multipartOf({ digest, bytes }, parsed.ranges);
+    headers["content-type"] = multipart.type;
+    headers["content-length"] = multipart.bytes;
+    body = multipart.chunks(read, deps.readAhead);
+  } else {
+    const range = parsed.type === "partial" ? parsed.range : { start: 0, end: bytes };
     headers["content-length"] = range.end - range.start;
-    if (isPart) headers["content-range"] = formatContentRange(range, bytes);
-    response.writeHead(isPart ? 206 : 200, headers);
+    if (parsed.type === "partial") headers["content-range"] = formatContentRange(range, bytes);
+    if (request.method === "GET" && range.start < range.end) body = read(range);
+  }
+  const writeHead = (): void => {
+    if (!response.headersSent) response.writeHead(parsed.type === "whole" ? 200 : 206, headers);
   };
   head.write = writeHead;
-  if (request.method === "GET" && range.start < range.end) {
-    const isOpenEnded = /-\s*$/.test(request.headers.range ?? "");
-    const read = { wanted, permission: permission.value, range, isOpenEnded };
-    const body = readBody(env, deps, read, signal);
-    await sendBody(visit, writeHead, body);
-  } else writeHead();
+  if (body === null) writeHead();
+  else await sendBody(visit, writeHead, body);
   response.end();
+}
+
+/** If no registry allows the blob, the outcome is the first that is not a 404. */
+async function findFirst(
+  access: Access,
+  [wanted, next, ...rest]: Candidates,
+  signal: AbortSignal,
+): Promise<Result<{ readonly wanted: BlobRequest; readonly permission: Permission }, Refusal>> {
+  const first = access
+    .find(wanted, signal)
+    .then((found) => (found.ok ? ok({ wanted, permission: found.value }) : found));
+  if (next === undefined) return await first;
+  const outcome = await first.catch(() => null);
+  if (outcome?.ok === true || signal.aborted) return await first;
+  const later = findFirst(access, [next, ...rest], signal);
+  if (outcome?.error.status === 404) return await later;
+  return await ((await later.catch(() => null))?.ok === true ? later : first);
+}
+
+/** `Range` applies only to a GET whose `If-Range`, if any, is the ETag (RFC 9110, section 14.2). */
+function rangeHeaderOf({ headers, method }: IncomingMessage, digest: Digest): string | undefined {
+  const ifRange = headers["if-range"];
+  const applies = method === "GET" && (ifRange === undefined || ifRange === `"${digest}"`);
+  return applies ? headers.range : undefined;
 }
 
 /** Accept-Encoding is ignored, because the digest and ranges refer to the raw bytes. */

@@ -10,6 +10,7 @@ export {
 } from "./agent.ts";
 export type { Download } from "./download.ts";
 export type { HttpHandler } from "./mirror.ts";
+export { openPulledNames, type PulledNameStore } from "./pulled-names.ts";
 export type { ContainerRuntime } from "./runtime-pulls.ts";
 export type {
   SupernodeConnection,

@@ -60,6 +60,22 @@ export function withOwnChallenge(
   return { ...refusal, challenge: `${challengeAt(host)},error="insufficient_scope"` };
 }
 
+/**
+ * Replaces the challenge of a registry that the agent has only inferred. The client would send that
+ * registry's token service a login that may be meant for another.
+ */
+export function withoutRegistryChallenge(request: IncomingMessage, refusal: Refusal): Refusal {
+  const { authorization, host = "" } = request.headers;
+  if (refusal.status !== 401) return { ...refusal, challenge: null };
+  if (authorization === undefined && hostGrammar.test(host)) {
+    return { ...refusal, challenge: challengeAt(host) };
+  }
+  const message =
+    `${refusal.message}; the request names no registry, so the agent may have withheld its login: ` +
+    "add the header X-Dragonfly-Registry to the client's mirror, as `sampan agent setup` does";
+  return { status: 403, challenge: null, message };
+}
+
 function challengeAt(host: string): string {
   return `Bearer realm="http://${host}${tokenPath}",service="sampan-agent"`;
 }

@@ -4,6 +4,7 @@ import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 import { request } from "node:http";
 import { type TestContext, test } from "node:test";
+import { checkParts, spacedRanges } from "@sampan/oci/testing";
 import { createMemorySource } from "../source/index.ts";
 import { get, startAgent } from "./testing/node.ts";
 
@@ -48,6 +49,22 @@ test("closed, open, suffix and unsatisfiable ranges", async (context) => {
   const beyond = await get(blob, { headers: { range: `bytes=${content.length}-` } });
   equal(beyond.status, 416);
   equal(beyond.headers["content-range"], `bytes */${content.length}`);
+});
+
+test("several ranges, their limit and If-Range", async (context) => {
+  const { blob, digest } = await open(context);
+  for (const ranges of ["2999990-2999999,0-0,1-1500000", spacedRanges(60, 100, 50_000)]) {
+    const headers = { range: `bytes=${ranges}`, "if-range": `"${digest}"` };
+    const got = await get(blob, { headers });
+    equal(got.status, 206);
+    equal(checkParts(got.headers["content-type"], got.body, content), ranges);
+  }
+  equal(
+    (await get(blob, { headers: { range: `bytes=${spacedRanges(1_025, 1, 2)}` } })).status,
+    400,
+  );
+  const changed = await get(blob, { headers: { range: "bytes=0-1,3-4", "if-range": '"other"' } });
+  deepEqual([changed.status, changed.body.length], [200, content.length]);
 });
 
 test("a runtime that closes an open range after one chunk can read the next", async (context) => {

@@ -4,20 +4,39 @@
 
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { type Env, errorCode, errorMessage, IoError } from "@sampan/env";
+import { createReadAheadBudget } from "@sampan/oci/model";
 import { SourceWait } from "../files/waits.ts";
 import type { UpstreamHost } from "../source/registry-location.ts";
 import type { Refusal } from "../source/source.ts";
 import { type BlobResponseDeps, sendBlob, type Visit } from "./blob-response.ts";
 import { EarlyHeaders } from "./early-headers.ts";
-import { credentialOf, isTokenRequest, sendBase, sendToken, withOwnChallenge } from "./logins.ts";
+import {
+  credentialOf,
+  isTokenRequest,
+  sendBase,
+  sendToken,
+  withOwnChallenge,
+  withoutRegistryChallenge,
+} from "./logins.ts";
 import type { Manifests } from "./manifests.ts";
+import type { PulledNames } from "./pulled-names.ts";
+import { sendReferrers } from "./referrers.ts";
 import { sendFailure, sendRefusal } from "./replies.ts";
 import type { RuntimePulls } from "./runtime-pulls.ts";
-import { announcedRegistry, parseTarget, type Target } from "./target.ts";
+import {
+  announcedRegistry,
+  namesRegistry,
+  parseTarget,
+  requestedName,
+  type Target,
+} from "./target.ts";
+import type { Routes } from "./token-routes.ts";
 
 export interface MirrorDeps extends BlobResponseDeps {
   readonly manifests: Manifests;
   readonly runtimePulls: RuntimePulls;
+  readonly routes: Routes;
+  readonly pulledNames: PulledNames;
 }
 
 export interface MirrorOptions {
@@ -32,10 +51,11 @@ export type HttpHandler = (request: IncomingMessage, response: ServerResponse) =
 
 export function createMirror(
   env: Env,
-  given: Omit<MirrorDeps, "earlyHeaders">,
+  given: Omit<MirrorDeps, "earlyHeaders" | "readAhead">,
   options: MirrorOptions,
 ): HttpHandler {
-  const deps = { ...given, earlyHeaders: new EarlyHeaders(env.clock) };
+  const earlyHeaders = new EarlyHeaders(env.clock);
+  const deps = { ...given, earlyHeaders, readAhead: createReadAheadBudget() };
   const answers = env.metrics.counter("sampan_agent_requests_total", {
     help: "Responses to container runtimes, by request kind and HTTP status.",
     labels: ["kind", "status"],
@@ -112,11 +132,34 @@ async function answer(
     const headers = { "www-authenticate": 'Basic realm="sampan-agent"' };
     sendFailure(response, { error: "unauthorized", headers });
   } else if (target.value.type === "manifest") await sendManifest(deps, visit, target.value);
-  else await sendBlob(env, deps, visit, target.value);
+  else if (target.value.type === "referrers") await sendReferrers(deps.routes, visit, target.value);
+  else await sendNamedOrInferredBlob(env, deps, visit, target.value);
+}
+
+async function sendNamedOrInferredBlob(
+  env: Env,
+  deps: MirrorDeps,
+  visit: Visit,
+  { digest, registry, repository }: Extract<Target, { type: "blob" }>,
+): Promise<void> {
+  const { request } = visit;
+  const parsed = { registry, repository, digest, credential: credentialOf(request) };
+  const inferred = namesRegistry(request)
+    ? null
+    : await deps.pulledNames.infer(requestedName(request), parsed);
+  if (inferred === null) return await sendBlob(env, deps, visit, [parsed]);
+  const present = (refusal: Refusal): Refusal => {
+    const shown = withoutRegistryChallenge(request, visit.present(refusal));
+    // stargz-snapshotter reports only the status.
+    if (shown.status === 403)
+      env.log.warn("mirror request refused", { path: request.url, reason: shown.message });
+    return shown;
+  };
+  await sendBlob(env, deps, { ...visit, present }, inferred);
 }
 
 async function sendManifest(
-  { manifests }: MirrorDeps,
+  { manifests, pulledNames }: MirrorDeps,
   { present, request, response, signal }: Visit,
   { reference, registry, repository }: Extract<Target, { type: "manifest" }>,
 ): Promise<void> {
@@ -129,6 +172,7 @@ async function sendManifest(
     sendRefusal(response, present(found.error), "manifest-unknown");
     return;
   }
+  pulledNames.note(requestedName(request), wanted, found.value);
   const { bytes, content, digest, mediaType } = found.value;
   response.writeHead(200, {
     "content-type": mediaType,

@@ -89,7 +89,11 @@ export class OfflineLogins {
         return reply;
       };
     return {
-      supernodes: { find: wrap(supernodes.find), manifest: wrap(supernodes.manifest) },
+      supernodes: {
+        ...supernodes,
+        find: wrap(supernodes.find),
+        manifest: wrap(supernodes.manifest),
+      },
       source: { ...source, find: wrap(source.find), manifest: wrap(source.manifest) },
     };
   }

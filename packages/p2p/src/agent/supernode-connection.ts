@@ -20,6 +20,7 @@ import {
 export type SupernodeRequest =
   | Omit<MessageOf<"find">, "request">
   | Omit<MessageOf<"login">, "request">
+  | Omit<MessageOf<"referrers">, "request">
   | Omit<MessageOf<"find-file">, "request">
   | Omit<MessageOf<"find-segment">, "request">
   | Omit<MessageOf<"manifest" | "preheat-manifest">, "request">;
@@ -30,6 +31,7 @@ export type Reply = MessageOf<
   | "file-found"
   | "segment-found"
   | "login-verdict"
+  | "referrers-found"
   | "refused"
   | "delayed"
 >;
@@ -268,6 +270,7 @@ function isReply(message: Message): message is Reply {
     "file-found",
     "segment-found",
     "login-verdict",
+    "referrers-found",
     "refused",
     "delayed",
   ].includes(message.type);

@@ -4,7 +4,7 @@
 import { type Env, err, ok, type Result } from "@sampan/env";
 import { unlessAborted } from "@sampan/env/async";
 import { rankByRendezvous } from "../core/index.ts";
-import type { ManifestRequest, Refusal } from "../source/source.ts";
+import type { ManifestRequest, ReferrersRequest, Refusal } from "../source/source.ts";
 import type { Feature } from "../wire/features.ts";
 import type { Link } from "../wire/link.ts";
 import type { BlobRequest, Message, MessageOf } from "../wire/messages.ts";
@@ -12,7 +12,7 @@ import type { SupernodeConnection, SupernodeRequest } from "./supernode-connecti
 import { SupernodeConnections, type SupernodeConnectionsDeps } from "./supernode-connections.ts";
 import { SupernodeUpstreams, type UpstreamListStore } from "./supernode-upstreams.ts";
 
-type ReplyType = "found" | "manifest-found" | "file-found" | "segment-found";
+type ReplyType = "found" | "manifest-found" | "file-found" | "segment-found" | "referrers-found";
 
 /** Null means that no supernode responded, so the caller must query the source. */
 export type Answer<Type extends ReplyType> = Result<MessageOf<Type>, Refusal> | null;
@@ -45,6 +45,8 @@ export interface Supernodes {
   find(wanted: BlobRequest, signal: AbortSignal): Promise<Answer<"found">>;
   /** A report of an earlier pull skips supernodes that would not pass it on. */
   manifest(wanted: ManifestRequest, signal: AbortSignal): Promise<ManifestAnswer>;
+  /** Skips supernodes of releases that do not read referrers. */
+  referrers(wanted: ReferrersRequest, signal: AbortSignal): Promise<Answer<"referrers-found">>;
   /** Returns the host whose tokens clients get through supernodes, or null if it is unknown. */
   tokenHost(registry: string): string | null;
   /** Returns true if this supernode reads the registry from another host, and so gets no credential. */
@@ -147,6 +149,10 @@ export function createSupernodes(
       const expected = "manifest-found";
       const answer = await ask(subject, { query, expected, needs, onAnswer }, signal);
       return answer?.ok ? ok({ ...answer.value, isReported }) : answer;
+    },
+    referrers: (wanted, signal) => {
+      const query = { type: "referrers", ...wanted } as const;
+      return ask(wanted.digest, { query, expected: "referrers-found", needs: "referrers" }, signal);
     },
     opened,
     readsOtherHost: (link, registry) => upstreams.differs(link, registry),

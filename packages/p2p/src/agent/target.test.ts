@@ -15,7 +15,7 @@ function check(url: string, expected: string): void {
 
 function render(target: Extract<ReturnType<typeof parseTarget>, { ok: true }>["value"]): string {
   if (target.type === "base") return "base";
-  const last = target.type === "blob" ? target.digest.slice(0, 9) : target.reference;
+  const last = target.type === "manifest" ? target.reference : target.digest.slice(0, 9);
   return `${target.type} ${target.registry} ${target.repository} ${last}`;
 }
 
@@ -85,11 +85,16 @@ test("without a registry it is the default one", () => {
 test("other endpoints are unsupported", () => {
   check("/v2/_catalog", "unsupported");
   check("/v2/library/alpine/tags/list", "unsupported");
-  check(`/v2/library/alpine/referrers/${digest}`, "unsupported");
   check("/v2/library/alpine/blobs/uploads/", "unsupported");
   check("/v2/library/alpine/blobs/uploads", "digest-invalid");
   check("/", "unsupported");
   check("/v2/%ZZ/manifests/1", "unsupported");
+});
+
+test("referrers need a digest, and a query of limited length", () => {
+  check(`/v2/alpine/referrers/${digest}`, "referrers docker.io library/alpine sha256:aa");
+  check("/v2/alpine/referrers/latest", "digest-invalid");
+  check(`/v2/alpine/referrers/${digest}?last=${"é".repeat(1_000)}`, "pagination-invalid");
 });
 
 test("invalid names are rejected", () => {

@@ -15,7 +15,9 @@ import {
   parseRepositoryName,
   type RepositoryName,
 } from "@sampan/oci/model";
+import { referrersQueryOf } from "../source/referrers.ts";
 import { type UpstreamHost, upstreamHost } from "../source/registry-location.ts";
+import { referrersQueryCharsMax } from "../wire/referrers-messages.ts";
 
 export interface Upstream {
   /** As in an image reference: `docker.io`, `registry.example:5000`. */
@@ -27,13 +29,16 @@ export type Target =
   /** The API version check, `/v2/`, which also returns the auth challenge. */
   | { readonly type: "base" }
   | (Upstream & { readonly type: "manifest"; readonly reference: string })
-  | (Upstream & { readonly type: "blob"; readonly digest: Digest });
+  | (Upstream & { readonly type: "blob"; readonly digest: Digest })
+  /** `query` is for the registry. */
+  | (Upstream & { readonly type: "referrers"; readonly digest: Digest; readonly query: string });
 
 const dockerHub = "docker.io";
+const pathGrammar = /^\/v2\/(.+)\/(manifests|blobs|referrers)\/([^/]+)$/;
 
 /**
- * Parses a request URL, including its query. Any other endpoint than /v2/, a manifest or a blob is
- * `unsupported`, so the runtime falls back to the upstream registry. `announced` is the result of
+ * Parses a request URL, including its query. Any other endpoint than /v2/, a manifest, a blob or referrers
+ * is `unsupported`, so the runtime falls back to the upstream registry. `announced` is the result of
  * `announcedRegistry`.
  */
 export function parseTarget(
@@ -43,7 +48,7 @@ export function parseTarget(
 ): Result<Target, DistributionError> {
   const [path = "", query = ""] = url.split("?", 2);
   if (path === "/v2/" || path === "/v2") return ok({ type: "base" });
-  const parts = /^\/v2\/(.+)\/(manifests|blobs)\/([^/]+)$/.exec(decode(path));
+  const parts = pathGrammar.exec(decode(path));
   if (parts === null) return err("unsupported");
   const [, name = "", kind, last = ""] = parts;
   const upstream = parseUpstream(
@@ -62,7 +67,24 @@ export function parseTarget(
     });
   }
   const digest = parseDigest(last);
-  return digest.ok ? ok({ ...upstream.value, type: "blob", digest: digest.value }) : digest;
+  if (!digest.ok) return digest;
+  if (kind === "blobs") return ok({ ...upstream.value, type: "blob", digest: digest.value });
+  const passed = referrersQueryOf(query);
+  if (passed.length > referrersQueryCharsMax) return err("pagination-invalid");
+  return ok({ ...upstream.value, type: "referrers", digest: digest.value, query: passed });
+}
+
+/** Returns the name in the path of a valid request, before any registry is split off or added. */
+export function requestedName({ url = "" }: Pick<IncomingMessage, "url">): string {
+  return pathGrammar.exec(decode(url.split("?", 1)[0] ?? ""))?.[1] ?? "";
+}
+
+/** Returns true if the request names its registry apart from its path. */
+export function namesRegistry({
+  url = "",
+  headers,
+}: Pick<IncomingMessage, "url" | "headers">): boolean {
+  return "x-dragonfly-registry" in headers || new URLSearchParams(url.split("?", 2)[1]).has("ns");
 }
 
 /**

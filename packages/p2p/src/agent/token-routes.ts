@@ -9,6 +9,7 @@
 
 import { type Env, err, type Result } from "@sampan/env";
 import { BoundedCache } from "@sampan/env/cache";
+import { askForReferrers } from "../source/referrers.ts";
 import { declinedText } from "../source/refusals.ts";
 import { type Upstream, upstreamHost } from "../source/registry-location.ts";
 import { isBearerToken } from "../source/registry-tokens.ts";
@@ -18,7 +19,7 @@ import { tokenLifeMs } from "./supernode-upstreams.ts";
 import type { Supernodes } from "./supernodes.ts";
 
 export interface Routes {
-  readonly supernodes: Pick<Supernodes, "find" | "manifest">;
+  readonly supernodes: Pick<Supernodes, "find" | "manifest" | "referrers">;
   readonly source: Source;
 }
 
@@ -93,11 +94,17 @@ export function guardTokens(
       manifest: (wanted, signal) => {
         return send("supernodes", wanted, (one) => supernodes.manifest(one, signal));
       },
+      referrers: (wanted, signal) => {
+        return send("supernodes", wanted, (one) => supernodes.referrers(one, signal));
+      },
     },
     source: {
       ...source,
       find: (wanted, signal) => send("source", wanted, (one) => source.find(one, signal)),
       manifest: (wanted, signal) => send("source", wanted, (one) => source.manifest(one, signal)),
+      referrers: (wanted, signal) => {
+        return send("source", wanted, (one) => askForReferrers(source, one, signal));
+      },
       read: (wanted, range, signal) => {
         return send("source", wanted, (one) => source.read(one, range, signal));
       },

@@ -15,6 +15,7 @@ export {
   readPublicRecords,
 } from "./public-record-files.ts";
 export type { UnsentPulls } from "./pull-reports.ts";
+export { askForReferrers } from "./referrers.ts";
 export { isListed, isLoopbackName, type Upstream } from "./registry-location.ts";
 export {
   createRegistrySource,

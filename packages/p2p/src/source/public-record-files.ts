@@ -29,8 +29,12 @@ export function openPublicRecords(log: Log, cache: string): Promise<RecordFiles<
 export async function openPrivateRecords(log: Log, cache: string): Promise<PrivateRecordFiles> {
   return {
     records: await openRecordFiles(log, join(cache, "private"), contentFormat),
-    verdicts: await openRecordFiles(log, join(cache, "logins"), verdictFormat),
+    verdicts: await openVerdicts(log, join(cache, "logins")),
   };
+}
+
+export function openVerdicts(log: Log, directory: string): Promise<RecordFiles<StoredVerdict>> {
+  return openRecordFiles(log, directory, verdictFormat);
 }
 
 /** Reads the records without changing anything, so the node may be running. */

@@ -8,6 +8,7 @@ import {
   createDigester,
   digestAlgorithm,
   manifestBytesMax,
+  mediaTypes,
   parseContentRange,
   parseDigest,
   parseErrorBody,
@@ -29,6 +30,7 @@ import { withCircuitBreaker } from "./circuit-breaker.ts";
 import { isForbiddenAddress } from "./forbidden-addresses.ts";
 import { statusAndWait } from "./http-refusal.ts";
 import { withPatience } from "./patience.ts";
+import { readReferrersPage, referrersQueryOf } from "./referrers.ts";
 import {
   declinedText,
   failedText,
@@ -97,6 +99,7 @@ interface RegistryRequest {
   readonly of: Pick<BlobRequest, "registry" | "repository" | "credential">;
   /** The path after the repository, such as `blobs/sha256:…`. */
   readonly path: string;
+  readonly query?: string;
   readonly headers?: Readonly<Record<string, string>>;
   readonly signal: AbortSignal;
 }
@@ -137,7 +140,7 @@ export function createRegistrySource(env: Env, options: RegistrySourceOptions): 
     return { registry, repository };
   };
 
-  const ask: Ask = async ({ method, of, path, headers, signal }) => {
+  const ask: Ask = async ({ method, of, path, query, headers, signal }) => {
     const upstream = upstreamOf(of, options.upstreams ?? []);
     const location = locationOf(upstream, options);
     if (location === null)
@@ -148,6 +151,7 @@ export function createRegistrySource(env: Env, options: RegistrySourceOptions): 
       }
     }
     const url = urlOf(location, path, of.registry);
+    if (query) url.search += `${url.search === "" ? "" : "&"}${query}`;
     const host = options.at === undefined ? {} : { host: of.registry };
     const known = { "accept-encoding": "identity", ...host, ...headers };
     const request = { method, url, headers: known, repeatable: true, signal };
@@ -196,6 +200,14 @@ export function createRegistrySource(env: Env, options: RegistrySourceOptions): 
       const isLimited = isDockerHub(wanted.registry) && !isHubInHarbor;
       if (!found.ok || found.value.pull !== undefined || !isLimited) return found;
       return ok({ ...found.value, pull: "limited" });
+    },
+    referrers: async (wanted, signal) => {
+      const page = { path: `referrers/${wanted.digest}`, query: referrersQueryOf(wanted.query) };
+      const headers = { accept: mediaTypes.ociIndex };
+      const asked = await ask({ method: "GET", of: wanted, ...page, headers, signal });
+      if (!asked.ok) return asked;
+      if (asked.value.status !== 200) return err(await readRefusal(asked.value));
+      return ok(await readReferrersPage(asked.value, wanted));
     },
     close: () => http.close(),
   };

@@ -54,6 +54,21 @@ export interface ManifestRequest extends Omit<BlobRequest, "digest"> {
   readonly isPreheat?: boolean;
 }
 
+/** A request for one page of the referrers of the manifest `digest`. */
+export interface ReferrersRequest extends BlobRequest {
+  /** The client's filter and position, without `?`. */
+  readonly query: string;
+}
+
+export interface FoundReferrers {
+  readonly mediaType: string;
+  /** True if the registry has applied the filter `artifactType`. Otherwise the client does. */
+  readonly isFiltered: boolean;
+  /** The query of the next page, or empty on the last one. */
+  readonly nextQuery: string;
+  readonly content: Uint8Array;
+}
+
 /** Methods throw IoError `unreachable`, `stalled` or `interrupted` on a network failure. */
 export interface Source {
   /** Checks whether this client may read the blob. The result is never cached. */
@@ -85,4 +100,9 @@ export interface Source {
    */
   keepTokenAfter?(of: Caller, afterMs: number): number | null;
   manifest(wanted: ManifestRequest, signal: AbortSignal): Promise<Result<FoundManifest, Refusal>>;
+  /** Absent if the source is no registry. A registry without the referrers API refuses with 404. */
+  referrers?(
+    wanted: ReferrersRequest,
+    signal: AbortSignal,
+  ): Promise<Result<FoundReferrers, Refusal>>;
 }

@@ -17,6 +17,7 @@ import { redactUrl, refusal } from "../files/file-request.ts";
 import type { Trust } from "../identity/identity.ts";
 import type { PrivateContent } from "../source/private-content.ts";
 import type { UnsentPulls } from "../source/pull-reports.ts";
+import { askForReferrers } from "../source/referrers.ts";
 import { declinedText } from "../source/refusals.ts";
 import { isLoopbackName } from "../source/registry-location.ts";
 import type { FoundBlob, Refusal, Source } from "../source/source.ts";
@@ -29,6 +30,7 @@ import {
   type MessageOf,
   type NodeId,
 } from "../wire/messages.ts";
+import { relayedReferrersBytesMax } from "../wire/referrers-messages.ts";
 import { FileRequests, type FileRequestsDeps } from "./file-requests.ts";
 import { Leases } from "./leases.ts";
 import { Manifests } from "./manifests.ts";
@@ -61,10 +63,12 @@ export interface AgentRequestsDeps extends FileRequestsDeps, SegmentedFileDeps {
   readonly createTicket: (digest: Digest, link: Link, trust: Trust) => Uint8Array;
 }
 
-type AgentRequest = MessageOf<"find" | "find-file" | "find-segment" | "login"> | ManifestQuery;
+type AgentRequest =
+  | MessageOf<"find" | "find-file" | "find-segment" | "login" | "referrers">
+  | ManifestQuery;
 type ManifestQuery = MessageOf<"manifest" | "preheat-manifest">;
 type Reply = MessageOf<
-  "found" | "manifest-found" | "file-found" | "segment-found" | "login-verdict"
+  "found" | "manifest-found" | "file-found" | "segment-found" | "login-verdict" | "referrers-found"
 >;
 
 export class AgentRequests {
@@ -189,6 +193,7 @@ export class AgentRequests {
     if (query.type === "login") {
       return ok(await answerLogin(this.#env, this.#deps.privateContent?.grants, query));
     }
+    if (query.type === "referrers") return await this.#fromSource(query, this.#referrers(query));
     if (query.type !== "find") return await this.#fromSource(query, this.#manifest(query));
     const { source } = this.#deps;
     const asking = this.#permissions.ask({
@@ -302,6 +307,21 @@ export class AgentRequests {
     });
   }
 
+  /** A list is not cached or shared, because it changes, and a registry may show each login another. */
+  async #referrers(query: MessageOf<"referrers">): Promise<Result<Reply, Refusal>> {
+    const found = await askForReferrers(this.#deps.source, query, this.#signal);
+    if (!found.ok) return found;
+    const { length } = found.value.content;
+    if (length <= relayedReferrersBytesMax) {
+      return ok({ type: "referrers-found", request: query.request, ...found.value });
+    }
+    return err({
+      status: 502,
+      challenge: null,
+      message: `${declinedText.tooLarge} (${length} bytes)`,
+    });
+  }
+
   #refuse(link: Link, { request, type }: AgentRequest, refusal: Refusal): void {
     this.#answered.add(1, { about: type, answer: String(refusal.status) });
     const { retryAfterMs, status } = refusal;
@@ -314,9 +334,15 @@ export class AgentRequests {
 }
 
 function isRequest(message: Message): message is AgentRequest {
-  return ["find", "find-file", "find-segment", "login", "manifest", "preheat-manifest"].includes(
-    message.type,
-  );
+  return [
+    "find",
+    "find-file",
+    "find-segment",
+    "login",
+    "manifest",
+    "preheat-manifest",
+    "referrers",
+  ].includes(message.type);
 }
 
 /**

@@ -46,6 +46,7 @@ import {
   wireVersion,
 } from "./messages.ts";
 import { preheatForms } from "./preheat-messages.ts";
+import { referrersForms } from "./referrers-messages.ts";
 
 /** Any message except `data`, whose content is sent without copying. */
 export type ControlMessage = Exclude<Message, { type: "data" }>;
@@ -88,6 +89,7 @@ const manifestFields = {
 const forms: Forms<ControlMessage> = {
   ...fileForms,
   ...loginForms,
+  ...referrersForms,
   ...holderForms,
   ...preheatForms,
   hello: form(1, { version: u16, name: truncatedText(nameBytesMax), address, zone }),

@@ -34,6 +34,8 @@ export const allFeatures = [
   "preheat-pull",
   /** A supernode reports the pulls that it answers to their registry. */
   "pull-reports",
+  /** A supernode reads lists of referrers for an agent. */
+  "referrers",
   /** A supernode sends its `upstreams` to an agent. */
   "upstreams",
   /** A supernode signs that a list of piece hashes belongs to a digest. */

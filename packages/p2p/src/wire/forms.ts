@@ -2,7 +2,7 @@
 // file exports a union of messages for messages.ts and a `Forms` table for codec.ts. It must not
 // import those two files.
 //
-// Type numbers: 1-63 links and blobs, 64-79 files, 80-95 preheat, 112-127 logins.
+// Type numbers: 1-63 links and blobs, 64-79 files, 80-95 preheat, 112-127 logins, 128-129 referrers.
 
 import { bytes, type Field, type Fields, record, text, u32 } from "./fields.ts";
 
@@ -27,8 +27,8 @@ export function form<OfMessage>(
 }
 
 /**
- * Node limits a request's headers to 16 KiB. In UTF-8, a header byte takes up to two bytes, and an
- * invalid byte in a decoded login takes three.
+ * A request's headers, other than `Range`, have at most 16 KiB. In UTF-8, a header byte takes up to two
+ * bytes, and an invalid byte in a decoded login takes three.
  */
 export const headerBytesMax = 3 * 16 * 1024;
 export const nameBytesMax = 512;

@@ -14,6 +14,7 @@ import type { RequestNumber } from "./forms.ts";
 import type { HolderMessage } from "./holder-messages.ts";
 import type { LoginMessage } from "./login-messages.ts";
 import type { PreheatMessage } from "./preheat-messages.ts";
+import type { ReferrersMessage } from "./referrers-messages.ts";
 
 export type { NodeId, RequestNumber };
 
@@ -73,6 +74,7 @@ export interface PeerAddress {
 export type Message =
   | FileMessage
   | LoginMessage
+  | ReferrersMessage
   | HolderMessage
   | PreheatMessage
   /** The first message from each side. */

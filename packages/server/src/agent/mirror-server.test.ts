@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
-import type { ServerResponse } from "node:http";
+import { get, type ServerResponse } from "node:http";
 import { type AddressInfo, connect } from "node:net";
 import { type TestContext, test } from "node:test";
 import { createMirrorServer } from "./mirror-server.ts";
@@ -43,6 +43,20 @@ test("a runtime that reads nothing loses its connection", async (context) => {
   response.write(Buffer.alloc(64 * 1024 * 1024));
   socket.emit("timeout");
   assert.equal(socket.destroyed, true);
+});
+
+test("only Range may make a head larger than 16 KiB", async (context) => {
+  const server = createMirrorServer((_, response) => void response.end(), { stallMs });
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  context.after(() => server.close().closeAllConnections());
+  const { port } = server.address() as AddressInfo;
+  for (const [name, status] of [
+    ["range", 200],
+    ["authorization", 431],
+  ] as const) {
+    const request = get({ host: "127.0.0.1", port, headers: { [name]: "0".repeat(30_000) } });
+    assert.equal((await once(request, "response"))[0].statusCode, status);
+  }
 });
 
 test("a request to the mirror as an HTTP proxy names its registry", async (context) => {

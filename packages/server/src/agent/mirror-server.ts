@@ -4,7 +4,7 @@ import { createServer, type IncomingMessage, type Server } from "node:http";
 import type { Socket } from "node:net";
 import type { HttpHandler } from "@sampan/p2p/agent";
 import { isLoopbackName } from "@sampan/p2p/source";
-import { takeOriginForm } from "@sampan/registry/http/target";
+import { headBytesMax, refuseLargeHead, takeOriginForm } from "@sampan/registry/http/target";
 
 /** Runtimes open a connection for each layer, and some for each range of a layer. */
 const connectionsMax = 1_024;
@@ -21,10 +21,12 @@ export function createMirrorServer(
     keepAliveTimeout: keepAliveMs,
     headersTimeout: headMs,
     requestTimeout: 0,
+    maxHeaderSize: headBytesMax,
     noDelay: true,
   };
   const server = createServer(options, (request, response) => {
     if (!server.listening) response.shouldKeepAlive = false;
+    if (refuseLargeHead(request, response)) return;
     nameProxiedRegistry(request);
     // Without this listener, Node also closes the connection while the client is waiting for the
     // agent. That wait can be long if pieces arrive over slow links.

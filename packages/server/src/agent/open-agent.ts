@@ -3,7 +3,13 @@
 import { hostname } from "node:os";
 import { dirname } from "node:path";
 import { type Env, errorMessage, IoError } from "@sampan/env";
-import { type Agent, createAgent, RuntimeStore, type UpstreamListStore } from "@sampan/p2p/agent";
+import {
+  type Agent,
+  createAgent,
+  openPulledNames,
+  RuntimeStore,
+  type UpstreamListStore,
+} from "@sampan/p2p/agent";
 import { createMesh } from "@sampan/p2p/core";
 import { createExchange } from "@sampan/p2p/exchange";
 import type { ClusterMember } from "@sampan/p2p/identity";
@@ -67,6 +73,8 @@ export async function openAgent(
   const bytesMax = config.cache ?? (await defaultCacheBytes(env.clock, dirname(directory)));
   const cache = await openNodeCache(env, { config, directory, bytesMax }, closers);
   const { pieces, publicContent } = cache;
+  const pulledNames = await openPulledNames(env.log, directory);
+  closers.add("registries of pulled names", () => pulledNames.flush());
   const runtimeStore =
     config.contentStore === null
       ? undefined
@@ -111,6 +119,7 @@ export async function openAgent(
       publicContent,
       privateContent: cache.privateContent,
       runtime,
+      pulledNames,
       unsentPulls: cache.unsentPulls,
       origin: originLimit.files(origin),
       keepSupernodes: parts.keepSupernodes,

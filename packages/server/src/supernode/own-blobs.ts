@@ -8,7 +8,7 @@ import type { Store } from "@sampan/kv/txn";
 import { type Digest, pieceCount } from "@sampan/oci/model";
 import { type PieceIndex, PieceSet } from "@sampan/p2p/core";
 import { type DataFile, DigestCheck, type HeldBlob, type PieceStore } from "@sampan/p2p/pieces";
-import type { Source } from "@sampan/p2p/source";
+import { askForReferrers, type Source } from "@sampan/p2p/source";
 import type { BlobStore } from "@sampan/registry/blobs";
 import { locateBlob } from "@sampan/registry/meta";
 
@@ -35,6 +35,7 @@ export function createOwnSource(deps: OwnBlobsDeps): Source {
   return {
     find: (wanted, signal) => of(wanted).find(wanted, signal),
     manifest: (wanted, signal) => of(wanted).manifest(wanted, signal),
+    referrers: (wanted, signal) => askForReferrers(of(wanted), wanted, signal),
     isDelayed: (wanted) => of(wanted).isDelayed?.(wanted) === true,
     hasProved: (wanted) => of(wanted).hasProved?.(wanted) === true,
     markProved: (wanted) => of(wanted).markProved?.(wanted),

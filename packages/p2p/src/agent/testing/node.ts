@@ -9,19 +9,25 @@ import { createMemoryFileSource, type FileSource } from "../../files/index.ts";
 import { createMemoryPieces } from "../../pieces/index.ts";
 import type { Source } from "../../source/index.ts";
 import { createMemoryNetwork } from "../../wire/index.ts";
-import { MiB, runAgent } from "./parts.ts";
+import { type AgentSettings, MiB, runAgent } from "./parts.ts";
 
 /** Starts an agent without a supernode. */
 export async function startAgent(
   context: TestContext,
   source: Source,
   files: FileSource = createMemoryFileSource(),
+  settings: Partial<AgentSettings> = {},
 ): Promise<{ url: string }> {
   const stream = { write: () => undefined };
   const env = createNodeEnv({ service: "agent", log: { level: "error", format: "json", stream } });
   const cluster = { network: createMemoryNetwork(env), keys: createKeys(), files, source };
   const store = createMemoryPieces(env, { bytesMax: 64 * MiB });
-  const { agent, stop } = runAgent(env, cluster, { name: "agent", supernodes: [], store });
+  const { agent, stop } = runAgent(env, cluster, {
+    name: "agent",
+    supernodes: [],
+    store,
+    ...settings,
+  });
   const server = createServer(agent.handle);
   await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
   context.after(async () => {

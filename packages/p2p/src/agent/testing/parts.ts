@@ -21,6 +21,7 @@ import {
 import { createSupernode, type Supernode } from "../../supernode/index.ts";
 import type { Feature, MemoryNetwork, MemoryNode, NodeId } from "../../wire/index.ts";
 import { type Agent, createAgent } from "../agent.ts";
+import type { PulledNameStore } from "../pulled-names.ts";
 import type { ContainerRuntime } from "../runtime-pulls.ts";
 import type { UpstreamListStore } from "../supernode-upstreams.ts";
 
@@ -45,6 +46,7 @@ export interface AgentSettings {
   readonly store: PieceStore;
   readonly runtimeStore?: RuntimeStore;
   readonly upstreamLists?: UpstreamListStore;
+  readonly pulledNames?: PulledNameStore | undefined;
   readonly runtime?: ContainerRuntime | undefined;
 }
 
@@ -84,6 +86,7 @@ export function runAgent(
       runtime: settings.runtime,
       keepSupernodes: () => undefined,
       upstreamLists: settings.upstreamLists,
+      pulledNames: settings.pulledNames,
       unsentPulls: unsentPullsOf(cluster, settings.name),
       exchange: (owner) => {
         const mesh = createMesh({ seed: 1, superSeeds: false, sendingMax: 8, neighboursAim: 24 });
