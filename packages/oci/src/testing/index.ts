@@ -20,8 +20,8 @@ export {
 } from "./image.ts";
 export type { NamedImages } from "./layout.ts";
 export { contentsOf, writeLayout } from "./layout.ts";
-export { lowerLayer, oddLayer, tarFile, unconvertibleLayers } from "./odd-layers.ts";
 export { checkParts, spacedRanges } from "./multipart.ts";
+export { lowerLayer, oddLayer, tarFile, unconvertibleLayers } from "./odd-layers.ts";
 export type { RandomImageOptions } from "./random-image.ts";
 export { randomImage, randomIndex, randomLayer } from "./random-image.ts";
 export type { RandomSource } from "./seeded-random.ts";
