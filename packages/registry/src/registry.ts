@@ -18,7 +18,7 @@ import { createAuth } from "./auth/auth.ts";
 import type { BlobStore } from "./blobs/blobs.ts";
 import type { BlobCacheOptions } from "./blobs/cache/cache.ts";
 import type { OpenLocalRepository } from "./content/repositories/local-repository.ts";
-import { createDistributionServices } from "./distribution/create.ts";
+import { createDistributionServices, type DistributionServices } from "./distribution/create.ts";
 import type { Distribution } from "./distribution/distribution.ts";
 import type { PullFor } from "./distribution/local/pulls.ts";
 import { createPullPolicy } from "./distribution/pull-policy.ts";
@@ -186,6 +186,7 @@ export interface FeatureDeps
     Pick<RegistryDeps, "rootCertificate" | "infrastructure" | "swarm"> {
   readonly localRepository: OpenLocalRepository;
   readonly pullFor?: PullFor;
+  readonly hashPieces?: DistributionServices["hashPieces"];
   readonly replication: Feature;
   readonly backup: Feature;
   /** Resolves when every process has written the pulls that it served before `sinceMs`. */
@@ -306,7 +307,8 @@ export function createRegistry(env: Env, deps: RegistryDeps, options: RegistryOp
   const { infrastructure, swarm, rootCertificate } = deps;
   const featureDeps = { store, blobs, hash, localRepository, replication, infrastructure, swarm };
   const pullFor: PullFor = (...pull) => services.pullFor(...pull);
-  const pullDeps = { pullFor, flushPulls, awaitReports: pulls.counter.awaitReports };
+  const hashPieces: FeatureDeps["hashPieces"] = (digest) => services.hashPieces(digest);
+  const pullDeps = { pullFor, hashPieces, flushPulls, awaitReports: pulls.counter.awaitReports };
   const features = [
     pulls,
     diskGuard,

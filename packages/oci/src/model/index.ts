@@ -47,6 +47,14 @@ export {
   repositoryNameCharsMax,
   tagCharsMax,
 } from "./names.ts";
+export type { PieceHasher } from "./piece-hashes.ts";
+export {
+  createPieceHasher,
+  pieceHashBytes,
+  pieceHashesBytes,
+  pieceHashesHeader,
+  pieceHashesPath,
+} from "./piece-hashes.ts";
 export {
   pieceBytes,
   pieceBytesMax,

@@ -3,7 +3,7 @@
 import { deepEqual, equal, ok, rejects } from "node:assert/strict";
 import { test } from "node:test";
 import { createSimulatedRandom } from "@sampan/env/simulated";
-import { computeDigest, type Digest } from "@sampan/oci/model";
+import { computeDigest, type Digest, digestHex, pieceRange } from "@sampan/oci/model";
 import type { BlobRequest } from "../wire/messages.ts";
 import { createMemorySource, type MemorySource } from "./memory-source.ts";
 import type { Source } from "./source.ts";
@@ -73,6 +73,22 @@ export function sourceConformance(
       equal(refused.error.status, 401);
       ok(refused.error.challenge?.startsWith("Bearer realm="));
     }
+  });
+
+  check("piece hashes go only to those who may pull", async ({ held, source, wanted }) => {
+    const request = { bytes: content.length };
+    const plain = await source.find(wanted, signal);
+    ok(plain.ok && plain.value.hasPieceHashes === undefined);
+    held.hasPieceHashes = true;
+    held.close("team/app", "Bearer good");
+    const found = await source.find(wanted, signal);
+    ok(found.ok && (found.value.hasPieceHashes === true || !found.value.ranges));
+    const hashes = await source.pieceHashes?.(wanted, request, signal);
+    ok(hashes instanceof Uint8Array);
+    const last = computeDigest(content.subarray(pieceRange(content.length, 4).start));
+    equal(Buffer.from(hashes).toString("hex", 4 * 32), digestHex(last));
+    const stranger = { ...wanted, credential: "Bearer bad" };
+    equal(await source.pieceHashes?.(stranger, request, signal), null);
   });
 
   check("what is not there is refused with 404", async ({ source, wanted }) => {

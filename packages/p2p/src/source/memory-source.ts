@@ -1,7 +1,7 @@
 // An in-memory source for tests, with private repositories, interrupted reads and a request log.
 
 import { err, IoError, ok, type Result } from "@sampan/env";
-import { computeDigest, type Digest } from "@sampan/oci/model";
+import { computeDigest, createPieceHasher, type Digest } from "@sampan/oci/model";
 import type { BlobRequest } from "../wire/messages.ts";
 import type { FoundManifest, ManifestRequest, Refusal, Source } from "./source.ts";
 
@@ -9,10 +9,14 @@ export interface MemorySource extends Source {
   putBlob(repository: string, content: Uint8Array): Digest;
   /** Stores content under a digest that it does not match, like a malicious registry. */
   putFalseBlob(repository: string, digest: Digest, content: Uint8Array): void;
+  /** True if it serves piece hashes, like Sampan's registry. */
+  hasPieceHashes: boolean;
+  /** Serves these piece hashes instead of the content's. */
+  putFalseHashes(digest: Digest, hashes: Uint8Array): void;
   putManifest(repository: string, tag: string, content: Uint8Array): Digest;
   /** Makes the repository private: only this Authorization value can read it. */
   close(repository: string, credential: string): void;
-  /** All requests in order, such as `find`, `read 0-100` and `manifest latest`. */
+  /** All requests in order, such as `find`, `hashes`, `read 0-100` and `manifest latest`. */
   readonly asked: string[];
   /** Blob bytes sent so far. */
   readonly sentBytes: number;
@@ -31,6 +35,7 @@ const mediaType = "application/vnd.oci.image.manifest.v1+json";
 export function createMemorySource(): MemorySource {
   const blobs = new Map<string, Uint8Array>();
   const manifests = new Map<string, Uint8Array>();
+  const falseHashes = new Map<Digest, Uint8Array>();
   const closed = new Map<string, string>();
   const asked: string[] = [];
   const sending = { breaks: [] as number[], sentBytes: 0 };
@@ -57,6 +62,8 @@ export function createMemorySource(): MemorySource {
     get sentBytes() {
       return sending.sentBytes;
     },
+    hasPieceHashes: false,
+    putFalseHashes: (digest, hashes) => void falseHashes.set(digest, hashes),
     fault: () => undefined,
     pause: async () => undefined,
     close: (repository, credential) => void closed.set(repository, credential),
@@ -76,8 +83,15 @@ export function createMemorySource(): MemorySource {
     find: async (wanted) => {
       await source.pause();
       const content = blobs.get(`${wanted.repository}@${wanted.digest}`);
-      const found = content === undefined ? content : { bytes: content.length, ranges: true };
-      return ask("find", wanted, found);
+      const offer = source.hasPieceHashes ? { hasPieceHashes: true } : {};
+      return ask("find", wanted, content && { bytes: content.length, ranges: true, ...offer });
+    },
+    pieceHashes: async (wanted) => {
+      const given = ask("hashes", wanted, blobs.get(`${wanted.repository}@${wanted.digest}`));
+      if (!given.ok || !source.hasPieceHashes) return null;
+      const hasher = createPieceHasher(given.value.length);
+      hasher.update(given.value);
+      return falseHashes.get(wanted.digest) ?? hasher.finish();
     },
     read: async (wanted, { start, end }, signal) => {
       const content = blobs.get(`${wanted.repository}@${wanted.digest}`);

@@ -55,10 +55,11 @@ test("the caller's secret goes to the registry, and not to the storage behind it
   });
   const front = await serve(context, (request, response) => {
     seen.push(request.headers.authorization);
-    response.writeHead(307, { location: `http://${storage}/signed` }).end();
+    const location = `http://${storage}/signed`;
+    response.writeHead(307, { location, "sampan-piece-hashes": "sha256" }).end();
   });
   const found = await open(context).find(wantedAt(front, content), signal);
-  deepEqual(found, { ok: true, value: { bytes: 7, ranges: true } });
+  deepEqual(found, { ok: true, value: { bytes: 7, ranges: true, hasPieceHashes: true } });
   deepEqual(seen, ["Basic secret", undefined]);
 });
 

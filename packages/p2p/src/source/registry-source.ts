@@ -13,6 +13,9 @@ import {
   parseDigest,
   parseErrorBody,
   parseReference,
+  pieceHashesBytes,
+  pieceHashesHeader,
+  pieceHashesPath,
   pulledAgoHeader,
   uncountedHeaders,
 } from "@sampan/oci/model";
@@ -57,7 +60,14 @@ import {
   type TokenFailure,
   type TokenRequest,
 } from "./registry-tokens.ts";
-import type { FoundBlob, FoundManifest, ManifestRequest, Refusal, Source } from "./source.ts";
+import type {
+  FoundBlob,
+  FoundManifest,
+  ManifestRequest,
+  PieceHashesRequest,
+  Refusal,
+  Source,
+} from "./source.ts";
 
 export interface RegistrySourceOptions extends LocationOptions {
   /** Allowed registries, as `host` or `host:port`. Null allows all. */
@@ -102,6 +112,8 @@ interface RegistryRequest {
   readonly query?: string;
   readonly headers?: Readonly<Record<string, string>>;
   readonly signal: AbortSignal;
+  /** Sees every response, including redirects. */
+  readonly onResponse?: (response: HttpResponse) => void;
 }
 
 type Ask = (question: RegistryRequest) => Promise<Result<HttpResponse, Refusal>>;
@@ -140,7 +152,7 @@ export function createRegistrySource(env: Env, options: RegistrySourceOptions): 
     return { registry, repository };
   };
 
-  const ask: Ask = async ({ method, of, path, query, headers, signal }) => {
+  const ask: Ask = async ({ method, of, path, query, headers, signal, onResponse }) => {
     const upstream = upstreamOf(of, options.upstreams ?? []);
     const location = locationOf(upstream, options);
     if (location === null)
@@ -157,7 +169,8 @@ export function createRegistrySource(env: Env, options: RegistrySourceOptions): 
     const request = { method, url, headers: known, repeatable: true, signal };
     const limited = { method, url, credential: of.credential, signal };
     // A manifest that takes this long is an outage, which the circuit breaker must see in time.
-    const route = path.startsWith("blobs/") ? blobs : http;
+    const plain = path.startsWith("blobs/") ? blobs : http;
+    const route = onResponse === undefined ? plain : observed(plain, onResponse);
     const send: Send = async (authorization) => {
       const sent = () => sendFollowing(route, request, authorization);
       const response = await retryAfter.send(limited, sent);
@@ -174,6 +187,7 @@ export function createRegistrySource(env: Env, options: RegistrySourceOptions): 
   return {
     find: (wanted, signal) => find(ask, measured, wanted, signal),
     read: (wanted, range, signal) => read(ask, { wanted, range, signal }),
+    pieceHashes: (wanted, request, signal) => readPieceHashes(ask, wanted, request, signal),
     isDelayed: (wanted) => {
       const location = locationOf(upstreamOf(wanted, options.upstreams ?? []), options);
       if (location === null) return false;
@@ -269,6 +283,17 @@ function tokenRefusal({ message, refused }: TokenFailure, given: Refusal): Refus
   return { ...given, message: `${reason}: ${message}`.slice(0, messageCharsMax) };
 }
 
+function observed(http: HttpClient, onResponse: (response: HttpResponse) => void): HttpClient {
+  return {
+    async send(request) {
+      const response = await http.send(request);
+      onResponse(response);
+      return response;
+    },
+    close: () => http.close(),
+  };
+}
+
 /** Routes token requests to `at` too, since the public address may be unreachable from here. */
 function allAt(http: HttpClient, at: URL): HttpClient {
   return {
@@ -290,15 +315,22 @@ async function find(
   wanted: BlobRequest,
   signal: AbortSignal,
 ): Promise<Result<FoundBlob, Refusal>> {
-  const headers = { range: "bytes=0-0" };
-  const asked = await ask({ method: "GET", of: wanted, path: blobPath(wanted), headers, signal });
+  const request = { of: wanted, path: blobPath(wanted), headers: { range: "bytes=0-0" }, signal };
+  let offer = {};
+  // A registry that redirects to its object store has the header on the redirect.
+  const onResponse = (response: HttpResponse): void => {
+    if (response.header(pieceHashesHeader) === "sha256") offer = { hasPieceHashes: true };
+  };
+  const asked = await ask({ ...request, method: "GET", onResponse });
   if (!asked.ok) return asked;
   const response = asked.value;
   const range = response.header("content-range") ?? "";
   if (response.status === 206) {
     response.discard();
     const found = parseContentRange(range);
-    if (found.ok && found.value.size !== null) return ok({ bytes: found.value.size, ranges: true });
+    if (found.ok && found.value.size !== null) {
+      return ok({ bytes: found.value.size, ranges: true, ...offer });
+    }
     if (!found.ok) throw protocol(wanted, `invalid Content-Range ${JSON.stringify(range)}`);
     const size = await findSize(ask, measured, wanted, signal);
     return size.ok ? ok({ bytes: size.value, ranges: true }) : size;
@@ -413,6 +445,25 @@ async function* slice(
 }
 
 async function* nothing(): AsyncGenerator<Uint8Array> {}
+
+async function readPieceHashes(
+  ask: Ask,
+  wanted: BlobRequest,
+  { bytes, onlyStored }: PieceHashesRequest,
+  signal: AbortSignal,
+): Promise<Uint8Array | "pending" | null> {
+  const headers = onlyStored === true ? { "cache-control": "only-if-cached" } : {};
+  const path = pieceHashesPath(wanted.digest);
+  const asked = await ask({ method: "GET", of: wanted, path, headers, signal });
+  if (!asked.ok) return null;
+  const response = asked.value;
+  const expected = pieceHashesBytes(bytes);
+  if (response.status === 200 && lengthOf(response) === expected) {
+    return await response.bytes(expected);
+  }
+  void cut(response);
+  return [202, 429, 503].includes(response.status) ? "pending" : null;
+}
 
 async function readManifest(
   ask: Ask,

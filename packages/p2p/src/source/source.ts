@@ -25,6 +25,15 @@ export interface FoundBlob {
   readonly bytes: number;
   /** True if the source supports range requests. */
   readonly ranges: boolean;
+  /** True if the source offers `pieceHashes` for this blob. */
+  readonly hasPieceHashes?: boolean;
+}
+
+export interface PieceHashesRequest {
+  /** The size of the blob. */
+  readonly bytes: number;
+  /** Keeps the registry from reading the blob if it has not stored the hashes yet. */
+  readonly onlyStored?: boolean;
 }
 
 export interface FoundManifest {
@@ -82,6 +91,15 @@ export interface Source {
     range: { readonly start: number; readonly end: number },
     signal: AbortSignal,
   ): Promise<Result<AsyncIterable<Uint8Array>, Refusal>>;
+  /**
+   * Returns the SHA-256 of each piece, concatenated, or null if the source has none for this client.
+   * After `pending`, it is still computing them. They prove nothing about the digest.
+   */
+  pieceHashes?(
+    wanted: BlobRequest,
+    request: PieceHashesRequest,
+    signal: AbortSignal,
+  ): Promise<Uint8Array | "pending" | null>;
   /** Returns true if the source asked, with Retry-After, to delay this client's reads of the blob. */
   isDelayed?(wanted: BlobRequest): boolean;
   /** Returns true if the registry has passed the proof of possession for this blob before. */

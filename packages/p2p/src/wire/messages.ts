@@ -46,7 +46,13 @@ export interface BlobRequest {
   readonly digest: Digest;
   /** The client's Authorization header, or empty. Never logged. */
   readonly credential: string;
+  /** On an agent: the client needs only a part. This and the next select the type of the request. */
+  readonly isPart?: boolean;
+  /** On an agent: the client needs only the size. */
+  readonly isHead?: boolean;
 }
+
+type BlobFields = Omit<BlobRequest, "isPart" | "isHead">;
 
 export interface UpstreamFields {
   readonly registry: string;
@@ -56,7 +62,7 @@ export interface UpstreamFields {
 /** An `upstreams` message has at most this many entries. */
 export const upstreamsMax = 1_000;
 
-interface ManifestFields extends Omit<BlobRequest, "digest"> {
+interface ManifestFields extends Omit<BlobFields, "digest"> {
   readonly request: RequestNumber;
   /** A tag or a digest. */
   readonly reference: string;
@@ -129,7 +135,7 @@ export type Message =
   // Requests from an agent to a supernode, and their responses.
   /** Precedes a request, with its W3C trace context. It needs the feature of the same name. */
   | { readonly type: "trace"; readonly request: RequestNumber; readonly traceparent: string }
-  | ({ readonly type: "find"; readonly request: RequestNumber } & BlobRequest)
+  | ({ readonly type: "find"; readonly request: RequestNumber } & BlobFields)
   | {
       readonly type: "found";
       readonly request: RequestNumber;

@@ -3,7 +3,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { computeDigest } from "@sampan/oci/model";
+import { computeDigest, digestHex } from "@sampan/oci/model";
 import { checkParts, spacedRanges } from "@sampan/oci/testing";
 import { routes } from "./routes.ts";
 import { errorCodes, jsonOf } from "./testing/http-client.ts";
@@ -408,6 +408,15 @@ check("GET /v2/_catalog", "lists the repositories that hold a manifest", async (
   const second = await world.expect(200, "GET", next);
   assert.deepEqual(jsonOf(second), { repositories: ["library/c"] });
   await world.expect(400, "GET", "/v2/_catalog?n=many");
+});
+
+check("GET /v2/{name}/_sampan/pieces/{digest}", "hashes each piece of a blob", async (world) => {
+  const digest = await world.pushBlob(repository, Buffer.alloc(1024 * 1024 + 1));
+  const { body } = await world.expect(200, "GET", `${base}/_sampan/pieces/${digest}`);
+  const hashOf = (bytes: number) => digestHex(computeDigest(Buffer.alloc(bytes)));
+  assert.equal(body.toString("hex"), hashOf(64 * 1024).repeat(16) + hashOf(1));
+  await world.expect(404, "GET", `/v2/library/other/_sampan/pieces/${digest}`);
+  await world.expect(400, "GET", `${base}/_sampan/pieces/nonsense`);
 });
 
 check("GET /v2/{name}/referrers/{digest}", "lists what names the digest", async (world) => {

@@ -10,6 +10,7 @@ import type { PullCounter } from "../features/pulls/pulls.job.ts";
 import type { BufferPool } from "./buffer-pool.ts";
 import type { ConcurrencyLimit, PerClientLimit } from "./concurrency-limit.ts";
 import type { DeletionGate } from "./deletion-gate.ts";
+import type { PieceHashing } from "./piece-hashing.ts";
 import type { ProjectCache } from "./project-cache.ts";
 import type { PullPolicy } from "./pull-policy.ts";
 import type { Reply } from "./reply.ts";
@@ -49,6 +50,7 @@ export interface DistributionContext {
   /** For responses with several ranges. */
   readonly readAhead: ReadAheadBudget;
   readonly hashes: HashPool;
+  readonly pieceHashing: PieceHashing;
   readonly intake: UploadIntake;
   readonly sessions: UploadSessions;
   /** Limits concurrent upload bodies, in total and per client. */

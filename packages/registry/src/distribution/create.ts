@@ -19,6 +19,7 @@ import { createDistribution, type Distribution } from "./distribution.ts";
 import { createHttpEdge, type HttpEdge } from "./http/edge.ts";
 import { createPullFor, type PullFor } from "./local/pulls.ts";
 import { createLocalRepositories } from "./local/repository.ts";
+import { PieceHashing } from "./piece-hashing.ts";
 import type { PullPolicy } from "./pull-policy.ts";
 import { HashPool } from "./uploads/hash-pool.ts";
 import { createUploadIntake } from "./uploads/intake.ts";
@@ -71,6 +72,8 @@ export interface DistributionServices {
   readonly blobCache: BlobCache | undefined;
   /** Computes the digest of stored bytes. */
   hash(body: BlobBody, algorithm: DigestAlgorithm): Promise<Digest>;
+  /** Stores the piece hashes of a blob, unless it has them. A failure is only logged. */
+  hashPieces(digest: Digest): Promise<void>;
   /** Stops the worker threads. Call it after the last request. */
   close(): Promise<void>;
 }
@@ -82,6 +85,7 @@ export function createDistributionServices(
 ): DistributionServices {
   const pool = new BufferPool();
   const hashes = new HashPool(env, { workersMax: options.hashWorkers ?? spareCores() });
+  const pieceHashing = new PieceHashing(env, { store: deps.store, blobs: deps.blobs, hashes });
   const sessions = new UploadSessions(env, hashes);
   const uploads = env.metrics.gauge("sampan_registry_uploads_open", {
     help: "Uploads that are being received or verified.",
@@ -108,6 +112,7 @@ export function createDistributionServices(
     pool,
     readAhead: createReadAheadBudget(),
     hashes,
+    pieceHashing,
     intake: createUploadIntake(env, { pool }),
     sessions,
     uploadBodies: new PerClientLimit(
@@ -118,10 +123,11 @@ export function createDistributionServices(
   };
   const distribution = createDistribution(context);
   return {
-    close() {
+    async close() {
       blobCache?.close();
-      return hashes.close();
+      await Promise.all([pieceHashing.close(), hashes.close()]);
     },
+    hashPieces: async (digest) => void (await pieceHashing.get(digest, "background")),
     blobCache,
     distribution,
     localRepository: createLocalRepositories(env, context),

@@ -7,6 +7,7 @@ import { deleteBlob, getBlob } from "./endpoints/blobs.ts";
 import { getCatalog } from "./endpoints/catalog.ts";
 import { putManifest } from "./endpoints/manifest-push.ts";
 import { deleteManifest, getManifest, headManifest } from "./endpoints/manifests.ts";
+import { getPieceHashes } from "./endpoints/piece-hashes.ts";
 import { getReferrers } from "./endpoints/referrers.ts";
 import { getTags } from "./endpoints/tags.ts";
 import {
@@ -35,6 +36,7 @@ const blob = "/v2/{name}/blobs/{digest}";
 const manifest = "/v2/{name}/manifests/{reference}";
 const uploads = "/v2/{name}/blobs/uploads/";
 const upload = "/v2/{name}/blobs/uploads/{id}";
+const pieceHashes = "/v2/{name}/_sampan/pieces/{digest}";
 
 export const routes: readonly Route[] = [
   { method: "GET", path: "/v2/", needs: "version", handle: getVersion },
@@ -54,4 +56,5 @@ export const routes: readonly Route[] = [
   { method: "DELETE", path: upload, needs: "push", handle: deleteUpload },
   { method: "GET", path: "/v2/{name}/tags/list", needs: "pull", handle: getTags },
   { method: "GET", path: "/v2/{name}/referrers/{digest}", needs: "pull", handle: getReferrers },
+  { method: "GET", path: pieceHashes, needs: "pull", handle: getPieceHashes },
 ];

@@ -186,6 +186,7 @@ export const featureBytes = {
   tagHistory: 28,
   roles: 30,
   routing: 29,
+  pieceHashes: 50,
   lists: 41,
   lazyPull: 45,
 } as const;

@@ -36,6 +36,9 @@ export function createOwnSource(deps: OwnBlobsDeps): Source {
     find: (wanted, signal) => of(wanted).find(wanted, signal),
     manifest: (wanted, signal) => of(wanted).manifest(wanted, signal),
     referrers: (wanted, signal) => askForReferrers(of(wanted), wanted, signal),
+    pieceHashes: async (wanted, request, signal) => {
+      return (await of(wanted).pieceHashes?.(wanted, request, signal)) ?? null;
+    },
     isDelayed: (wanted) => of(wanted).isDelayed?.(wanted) === true,
     hasProved: (wanted) => of(wanted).hasProved?.(wanted) === true,
     markProved: (wanted) => of(wanted).markProved?.(wanted),

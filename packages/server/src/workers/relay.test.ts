@@ -31,6 +31,7 @@ test("a worker serves only reads of /v2/ that have no password and concern no up
   ok(pull("HEAD", "/v2/a/b/blobs/sha256:0", "Bearer x"));
   ok(!pull("GET", "/v2/a/b/manifests/1", "basic eDp5"));
   ok(!pull("GET", "/v2/a/b/blobs/uploads/1"));
+  ok(!pull("GET", "/v2/a/b/_sampan/pieces/sha256:0"));
   ok(!pull("PUT", "/v2/a/b/manifests/1"));
   ok(!pull("GET", "/service/token"));
   ok(!pull("GET", "/readyz"));

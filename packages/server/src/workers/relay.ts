@@ -35,6 +35,8 @@ export function isPull(request: Pick<IncomingMessage, "method" | "url" | "header
   const { authorization } = request.headers;
   if (authorization !== undefined && !/^bearer /i.test(authorization)) return false;
   const path = pathOf(request as IncomingMessage);
+  // Only the main process hashes the pieces of a blob, so that it is read once.
+  if (path.includes("/_sampan/pieces/")) return false;
   return path.startsWith("/v2/") && !path.includes("/blobs/uploads/");
 }
 

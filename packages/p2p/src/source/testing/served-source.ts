@@ -3,8 +3,8 @@
 import { once } from "node:events";
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
-import { formatContentRange, parseDigest, parseRange } from "@sampan/oci/model";
-import type { Refusal, Source } from "../source.ts";
+import { formatContentRange, parseDigest, parseRange, pieceHashesHeader } from "@sampan/oci/model";
+import type { Caller, Refusal, Source } from "../source.ts";
 
 export interface ServedSource {
   /** `127.0.0.1:PORT`, as in an image reference. */
@@ -53,9 +53,10 @@ async function answer(
 ): Promise<void> {
   const { request, response } = exchange;
   const [, repository = "", kind, reference = ""] =
-    /^\/v2\/(.+)\/(blobs|manifests)\/([^/]+)$/.exec(request.url ?? "") ?? [];
+    /^\/v2\/(.+)\/(blobs|manifests|_sampan\/pieces)\/([^/]+)$/.exec(request.url ?? "") ?? [];
   const credential = request.headers.authorization ?? "";
   const of = { registry: request.headers.host ?? "", repository, credential };
+  if (kind === "_sampan/pieces") return await answerHashes(source, { ...of, reference }, response);
   if (kind === "blobs") {
     if (options.storage !== undefined) {
       response.writeHead(307, { location: new URL(request.url ?? "", options.storage).href }).end();
@@ -69,6 +70,21 @@ async function answer(
   const { mediaType, digest, bytes, content } = found.value;
   const headers = { "content-type": mediaType, "docker-content-digest": digest };
   response.writeHead(200, { ...headers, "content-length": bytes }).end(content ?? undefined);
+}
+
+async function answerHashes(
+  source: Source,
+  of: Caller & { readonly reference: string },
+  response: ServerResponse,
+): Promise<void> {
+  const digest = parseDigest(of.reference);
+  if (!digest.ok) return void response.writeHead(400).end();
+  const wanted = { ...of, digest: digest.value };
+  const found = await source.find(wanted, AbortSignal.any([]));
+  if (!found.ok) return refuse(response, found.error);
+  const hashes = await source.pieceHashes?.(wanted, found.value, AbortSignal.any([]));
+  if (!(hashes instanceof Uint8Array)) return void response.writeHead(hashes ? 202 : 404).end();
+  response.writeHead(200, { "content-length": hashes.length }).end(hashes);
 }
 
 async function answerBlob(
@@ -96,6 +112,7 @@ async function answerBlob(
   const partial = { "content-range": formatContentRange(range, bytes) };
   response.writeHead(asked.type === "partial" ? 206 : 200, {
     "content-length": range.end - range.start,
+    ...(found.value.hasPieceHashes ? { [pieceHashesHeader]: "sha256" } : {}),
     ...(asked.type === "partial" ? partial : {}),
   });
   const read = await source.read(wanted, range, AbortSignal.any([]));

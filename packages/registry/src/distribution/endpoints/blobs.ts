@@ -31,6 +31,7 @@ import {
 import { type Call, headerOf } from "../request.ts";
 import { pulledBody, wasWhole } from "./cached.ts";
 import { etagOf, isKnownToClient, isRangeWanted } from "./conditions.ts";
+import { offeringPieceHashes } from "./piece-hashes.ts";
 
 /** Content addressed by digest never changes, so it is cached for a year, as in distribution. */
 const cacheControl = "max-age=31536000";
@@ -56,11 +57,12 @@ export async function getBlob(context: DistributionContext, call: Call): Promise
     return unknownBlob(digest.value);
   }
   const stored = { digest: digest.value, location: blob.location, bytes: blob.bytes };
-  return await blobReply(context, call, {
+  const reply = await blobReply(context, call, {
     digest: digest.value,
     bytes: blob.bytes,
     body: (range) => pulledBody(context, call, stored, range),
   });
+  return offeringPieceHashes(call, blob, reply);
 }
 
 function unknownBlob(digest: Digest): Reply {

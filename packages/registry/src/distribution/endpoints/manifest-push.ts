@@ -167,6 +167,7 @@ async function push(
     if (!(await repairManifest(context, record, bytes))) {
       return tryAgainReply("the stored manifest is damaged and could not be repaired; try again");
     }
+    context.pieceHashing.prepare(manifest.value);
     const { subject } = result.value;
     return pushedReply(call, record, { subject, named: target.digest === null ? [] : target.tags });
   }

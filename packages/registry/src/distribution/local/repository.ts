@@ -40,6 +40,7 @@ function distributionFor(context: DistributionContext, actor: string): Distribut
     pool: context.pool,
     readAhead: context.readAhead,
     hashes: context.hashes,
+    pieceHashing: context.pieceHashing,
     intake: context.intake,
     sessions: context.sessions,
     uploadBodies: context.uploadBodies,

@@ -6,10 +6,11 @@ import { test } from "node:test";
 import { IoError, type Random } from "@sampan/env";
 import type { Reader } from "@sampan/kv/txn";
 import { type StrictRates, strictCalm, strictStorm } from "@sampan/kv/txn/strict";
-import type { Digest } from "@sampan/oci/model";
+import { computeDigest, type Digest, pieceHashesBytes } from "@sampan/oci/model";
 import type { BlobLocation, BlobStore } from "../../blobs/blobs.ts";
 import { createMemoryBlobs } from "../../blobs/memory.ts";
 import { commitBlob, deleteBlob, findBlob, mountBlob } from "../../content/blobs/blob-links.ts";
+import { findPieceHashes, storePieceHashes } from "../../content/blobs/piece-hashes.ts";
 import { listWork } from "../../content/gc/work-queue.ts";
 import { deleteManifest } from "../../content/manifests/manifest-removal.ts";
 import { findManifest } from "../../content/manifests/manifests.ts";
@@ -500,3 +501,18 @@ for (const [name, rates] of [
     }
   });
 }
+
+test("piece hashes are deleted with their blob, and not stored after it", async () => {
+  await withCollector({}, async (world) => {
+    const { blobs, env, read, store } = world;
+    const blob = { digest: computeDigest(Buffer.from("layer")), bytes: 2 ** 20 };
+    const hashes = new Uint8Array(pieceHashesBytes(blob.bytes));
+    const { location } = await blobs.create();
+    const link = { repository: repo, location, uploadId: null, isStored, nowMs: env.clock.now() };
+    value(await commitBlob(store, { ...blob, ...link }));
+    assert.equal(await storePieceHashes(store, blob, hashes), true);
+    await world.pass(10 * graceMs);
+    assert.equal(await storePieceHashes(store, blob, hashes), false);
+    assert.equal(await read((reader) => findPieceHashes(reader, blob.digest)), null);
+  });
+});

@@ -14,6 +14,7 @@ import { type BlobOf, putLink } from "../../content/blobs/blob-links.ts";
 import { encodeBlob } from "../../content/blobs/blob-records.ts";
 import { isBlobNeeded, isNamedBy } from "../../content/blobs/blob-uses.ts";
 import { findLocations } from "../../content/blobs/locations.ts";
+import { removePieceHashes } from "../../content/blobs/piece-hashes.ts";
 import type { WorkItem, WorkRow } from "../../content/gc/work-queue.ts";
 import { encodeContent } from "../../content/manifests/content-records.ts";
 import {
@@ -184,6 +185,7 @@ function removeBlob({ transaction, found, counts, unnamed }: Sweep, digest: Dige
   if (blob === undefined) return;
   transaction.delete(blobKey(digest));
   transaction.delete(locationKey(blob.location));
+  removePieceHashes(transaction, { digest, bytes: blob.bytes });
   unnamed.add(blob.location);
   counts.blobs += 1;
   counts.bytes += blob.bytes;

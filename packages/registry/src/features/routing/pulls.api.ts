@@ -18,6 +18,7 @@ import type {
   Resolution,
 } from "../../distribution/context.ts";
 import { getBlob } from "../../distribution/endpoints/blobs.ts";
+import { getPieceHashes } from "../../distribution/endpoints/piece-hashes.ts";
 import { getReferrers } from "../../distribution/endpoints/referrers.ts";
 import { getTags } from "../../distribution/endpoints/tags.ts";
 import { dispatch } from "../../distribution/miss-handler.ts";
@@ -118,11 +119,15 @@ async function isStored(
   if (!parsed.ok) return false;
   const reference = parsed.value;
   const found = await withSnapshot<unknown>(store, (reader) =>
-    route.handle === getBlob && reference.type === "digest"
+    isAboutBlob(route) && reference.type === "digest"
       ? findBlob(reader, repository, reference.digest)
       : statManifest(reader, repository, reference),
   );
   return found !== null;
+}
+
+function isAboutBlob({ handle }: RepositoryRoute): boolean {
+  return handle === getBlob || handle === getPieceHashes;
 }
 
 async function exists({ store }: DistributionContext, name: RepositoryName): Promise<boolean> {
@@ -178,10 +183,10 @@ function refusal({ request, repository, identity }: Call): Reply {
   );
 }
 
-function notFound({ handle }: RepositoryRoute, { repository: name }: Call): Reply {
+function notFound(route: RepositoryRoute, { repository: name }: Call): Reply {
   const message = "not found in the members of the virtual project that you may pull from";
-  const error =
-    handle === getTags ? "name-unknown" : handle === getBlob ? "blob-unknown" : "manifest-unknown";
+  const content = isAboutBlob(route) ? "blob-unknown" : "manifest-unknown";
+  const error = route.handle === getTags ? "name-unknown" : content;
   return failureReply(error, { message, detail: { name } });
 }
 

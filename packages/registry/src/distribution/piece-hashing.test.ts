@@ -1,0 +1,120 @@
+import assert from "node:assert/strict";
+import { readFile, writeFile } from "node:fs/promises";
+import { createSimulatedRandom } from "@sampan/env/simulated";
+import { computeDigest, createPieceHasher, pieceHashesHeader } from "@sampan/oci/model";
+import type { BlobStore } from "../blobs/blobs.ts";
+import { overriding } from "../blobs/overriding.ts";
+import { locateBlob } from "../content/blobs/blob-links.ts";
+import { pieceHashesKey } from "../content/blobs/piece-hashes.ts";
+import { changeConfiguration } from "../features/configuration/configuration.store.ts";
+import { withSnapshot } from "../meta/snapshot.ts";
+import {
+  manifestOf,
+  ociManifest,
+  type RegistryWorld,
+  worldTest,
+} from "./testing/registry-world.ts";
+
+const repository = "library/app";
+const layer = Buffer.alloc(1_500_001, createSimulatedRandom(1, "layer").bytes(4099));
+const digest = computeDigest(layer);
+const path = `/v2/${repository}/_sampan/pieces/${digest}`;
+const onlyStored = { headers: { "cache-control": "only-if-cached" } };
+const hasher = createPieceHasher(layer.length);
+hasher.update(layer);
+const expected = Buffer.from(hasher.finish());
+
+/** `reads` returns how often the whole layer was read. */
+function check(
+  name: string,
+  body: (world: RegistryWorld, reads: () => number) => Promise<void>,
+): void {
+  let reads = 0;
+  const wrapBlobs = (blobs: BlobStore): BlobStore =>
+    overriding(blobs, {
+      body(location, range) {
+        if (range.end - range.start === layer.length) reads++;
+        return blobs.body(location, range);
+      },
+    });
+  worldTest(name, { wrapBlobs }, async (world) => {
+    await world.pushBlob(repository, layer);
+    await body(world, () => reads);
+  });
+}
+
+/** A slow machine may need more than one request. */
+async function hashesOf(world: RegistryWorld): Promise<Buffer | number> {
+  for (;;) {
+    const { status, body } = await world.send("GET", path);
+    if (status !== 202) return status === 200 ? body : status;
+  }
+}
+
+const recordOf = ({ store }: RegistryWorld) =>
+  withSnapshot(store, (reader) => reader.get(pieceHashesKey(digest)));
+
+check("the hashes are computed once, and survive a restart", async (world, reads) => {
+  await world.expect(404, "GET", path, onlyStored);
+  assert.deepEqual(await Promise.all([hashesOf(world), hashesOf(world)]), [expected, expected]);
+  await world.restart();
+  assert.deepEqual((await world.expect(200, "GET", path, onlyStored)).body, expected);
+  assert.equal(reads(), 1);
+  await world.check();
+});
+
+check("a HEAD or a range of a large blob announces them", async (world) => {
+  const small = await world.pushBlob(repository, Buffer.from("small"));
+  const offerOf = async (method: string, blob: string, headers = {}) =>
+    (await world.send(method, `/v2/${repository}/blobs/${blob}`, { headers })).headers[
+      pieceHashesHeader
+    ];
+  assert.equal(await offerOf("HEAD", digest), "sha256");
+  assert.equal(await offerOf("GET", digest, { range: "bytes=0-0" }), "sha256");
+  assert.equal(await offerOf("GET", digest), undefined);
+  assert.equal(await offerOf("HEAD", small), undefined);
+  await world.expect(404, "GET", `/v2/${repository}/_sampan/pieces/${small}`);
+});
+
+check("only the push of a lazy layer hashes it", async (world, reads) => {
+  const config = Buffer.from("{}");
+  await world.pushBlob(repository, config);
+  const push = (annotations: object) => {
+    const mediaType = "application/vnd.oci.image.layer.v1.tar+gzip";
+    const layers = [{ mediaType, digest, size: layer.length, annotations }];
+    const asked = {
+      headers: { "content-type": ociManifest },
+      body: manifestOf(config, [], { layers }),
+    };
+    return world.expect(201, "PUT", `/v2/${repository}/manifests/v1`, asked);
+  };
+  await push({});
+  await world.expect(404, "GET", path, onlyStored);
+  assert.equal(reads(), 0);
+  await push({ "containerd.io/snapshot/stargz/toc.digest": digest });
+  while ((await world.send("GET", path, onlyStored)).status === 404);
+  assert.equal(reads(), 1);
+});
+
+check("a damaged record is computed again", async (world) => {
+  await hashesOf(world);
+  const record = Buffer.from((await recordOf(world)) ?? []);
+  await world.store.transact(async (transaction) => {
+    transaction.put(pieceHashesKey(digest), record.fill(0, record.length - 4));
+  });
+  assert.deepEqual(await hashesOf(world), expected);
+});
+
+check("a damaged blob has no hashes, and is read only once", async (world, reads) => {
+  const blob = await withSnapshot(world.store, (reader) => locateBlob(reader, digest));
+  const body = blob && world.blobs.body(blob.location, { start: 0, end: 1 });
+  assert.ok(body?.type === "file");
+  await writeFile(body.path, (await readFile(body.path)).fill(0, 0, 100));
+  assert.deepEqual([await hashesOf(world), await hashesOf(world), reads()], [404, 404, 1]);
+});
+
+check("in read-only mode the hashes stay in memory", async (world, reads) => {
+  await changeConfiguration(world.store, { change: { read_only: true }, actor: "admin", nowMs: 0 });
+  assert.deepEqual([await hashesOf(world), await hashesOf(world)], [expected, expected]);
+  assert.deepEqual([await recordOf(world), reads()], [null, 1]);
+});
