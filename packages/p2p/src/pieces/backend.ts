@@ -31,12 +31,14 @@ export interface Space {
   /** The marks that an earlier process recorded, by piece. See piece-mark.ts. */
   readonly found: ReadonlyMap<PieceIndex, Uint8Array>;
   readonly foundProved: boolean;
+  readonly foundNotes?: readonly string[];
   readonly file: DataFile | null;
   read(into: Uint8Array, position: number): Promise<void>;
   write(content: Uint8Array, position: number): Promise<void>;
   /** Once this resolves, the piece survives a crash of the process. */
   recordPiece(piece: PieceIndex, mark: Uint8Array): Promise<void>;
   recordVerified(): Promise<void>;
+  recordNote?(note: string): Promise<void>;
   stamp(): Stamp;
   /** Makes the data read-only. */
   freeze(): Promise<void>;

@@ -272,11 +272,41 @@ function checkRoom(check: Check): void {
 
   check("room is reserved whole, and what cannot fit evicts nothing", async ({ store }) => {
     const blob = sampleBlob(1);
-    (await store.open(blob.digest, blob.content.byteLength)).release();
+    const held = await store.open(blob.digest, blob.content.byteLength);
     const { bytes, bytesMax } = store.usage;
+    held.release();
     assert.deepEqual([bytes, bytesMax], [blob.content.byteLength, conformanceBytesMax]);
     await assert.rejects(store.open(sampleBlob(2).digest, bytesMax + 1), { code: "disk-full" });
     assert.equal(store.list().length, 1);
+  });
+
+  check("a part takes only its pieces, also after a restart", async (world) => {
+    const [image, large] = [sampleBlob(1), sampleBlob(2, 12 * pieceBytes)];
+    (await fill(world.store, image)).release();
+    const held = await world.store.openPart(large.digest, 12 * pieceBytes, [3, 11]);
+    assert.equal(world.store.usage.bytes, image.content.byteLength + 2 * pieceBytes);
+    await writePiece(held, large, 11);
+    const notes = ["short", "é".repeat(50)];
+    for (const note of notes) await held.addNote?.(note);
+    const store = await world.restart();
+    assert.equal(store.usage.bytes, image.content.byteLength + pieceBytes);
+    const again = await store.openPart(large.digest, 12 * pieceBytes, [11]);
+    assert.deepEqual([[...again.have], again.notes, store.list().length], [[11], notes, 2]);
+  });
+
+  check("a part evicts others as it grows, and survives a refusal", async ({ store }) => {
+    const [image, large] = [sampleBlob(1), sampleBlob(2, 12 * pieceBytes)];
+    (await fill(store, image)).release();
+    const grow = (pieces: number[]) => store.openPart(large.digest, 12 * pieceBytes, pieces);
+    const held = await grow([0, 1, 2]);
+    await writePiece(held, large, 0);
+    await assert.rejects(store.open(large.digest, held.bytes), { code: "disk-full" });
+    await grow([1, 2, 3, 4]);
+    assert.equal(store.list().length, 2);
+    await grow([5]);
+    assert.deepEqual([store.list().length, store.usage.bytes], [1, 6 * pieceBytes]);
+    await assert.rejects(grow([6, 7, 8, 9, 10]), { code: "disk-full" });
+    assert.ok(large.content.subarray(0, 9).equals(await held.read(0, 9)));
   });
 
   check("a forgotten blob is readable till the last use ends, then gone", async ({ store }) => {

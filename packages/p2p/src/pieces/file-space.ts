@@ -17,7 +17,7 @@ import { errorCode, errorMessage, IoError } from "@sampan/env";
 import type { Digest } from "@sampan/oci/model";
 import type { PieceIndex } from "../core/index.ts";
 import type { Space, Stamp } from "./backend.ts";
-import { type Journal, pieceRecord, verifiedRecord } from "./journal.ts";
+import { type Journal, noteRecords, pieceRecord, verifiedRecord } from "./journal.ts";
 import type { DataFile } from "./piece-store.ts";
 
 export const fileMode = 0o600;
@@ -39,6 +39,7 @@ interface QueuedWrite {
 export class FileSpace implements Space {
   readonly found: ReadonlyMap<PieceIndex, Uint8Array>;
   readonly foundProved: boolean;
+  readonly foundNotes: readonly string[];
   readonly #digest: Digest;
   readonly #bytes: number;
   readonly #path: string;
@@ -75,6 +76,7 @@ export class FileSpace implements Space {
     this.#journalEnd = recorded.end;
     this.found = recorded.pieces;
     this.foundProved = recorded.proved;
+    this.foundNotes = recorded.notes;
   }
 
   get file(): DataFile {
@@ -162,6 +164,10 @@ export class FileSpace implements Space {
 
   recordVerified(): Promise<void> {
     return this.#append(verifiedRecord());
+  }
+
+  recordNote(note: string): Promise<void> {
+    return this.#append(noteRecords(note));
   }
 
   async close(): Promise<void> {

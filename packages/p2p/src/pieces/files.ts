@@ -82,7 +82,8 @@ async function openSpace(
     if (recorded === null) {
       const header = journalHeader(blob.bytes);
       await writeAll(journal, header, 0);
-      recorded = { bytes: blob.bytes, pieces: new Map(), proved: false, end: header.byteLength };
+      const end = header.byteLength;
+      recorded = { bytes: blob.bytes, pieces: new Map(), notes: [], proved: false, end };
     }
     const path = pathOf(directory, blob.digest, "data");
     const found = await absentAsNull(stat(path));

@@ -44,6 +44,15 @@ export class Handle implements HeldBlob {
     return this.#blob.file;
   }
 
+  get notes(): readonly string[] {
+    return this.#blob.notes ?? [];
+  }
+
+  async addNote(note: string): Promise<void> {
+    this.#requireOpen();
+    await this.#blob.addNote?.(note);
+  }
+
   async check(pieces: PieceRun): Promise<void> {
     this.#requireOpen();
     await this.#blob.check(pieces);

@@ -3,13 +3,15 @@
 import { readdir, readFile, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { errorCode } from "@sampan/env";
-import type { Digest } from "@sampan/oci/model";
+import { type Digest, pieceBytes } from "@sampan/oci/model";
 import { parseSwarmId } from "../wire/file-id.ts";
 import { parseJournal } from "./journal.ts";
 
 export interface InventoryEntry {
   readonly digest: Digest;
   readonly bytes: number;
+  /** The size of the stored pieces. */
+  readonly storedBytes: number;
   readonly isComplete: boolean;
   /** When the node last wrote or closed the entry. */
   readonly usedMs: number;
@@ -26,7 +28,9 @@ export async function readInventory(directory: string): Promise<InventoryEntry[]
       const journal = parseJournal(await readFile(path));
       if (journal === null) continue;
       const { bytes, proved: isComplete } = journal;
-      entries.push({ digest: digest.value, bytes, isComplete, usedMs: (await stat(path)).mtimeMs });
+      const storedBytes = Math.min(bytes, journal.pieces.size * pieceBytes(bytes));
+      const usedMs = (await stat(path)).mtimeMs;
+      entries.push({ digest: digest.value, bytes, storedBytes, isComplete, usedMs });
     } catch (error) {
       if (errorCode(error) !== "ENOENT") throw error;
     }

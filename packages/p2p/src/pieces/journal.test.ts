@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import {
   journalHeader,
+  noteRecords,
   parseJournal,
   pieceRecord,
   recordBytes,
@@ -22,6 +23,13 @@ test("a journal reads back, even with a torn or zeroed tail", () => {
     assert.deepEqual([...(notes?.pieces ?? [])], [[5, hash]]);
     assert.equal((notes?.end ?? 0) % recordBytes, 0);
   }
+});
+
+test("a note that was cut short spoils no other, and a gap discards all", () => {
+  const [first, torn] = [noteRecords("first"), noteRecords("x".repeat(40)).subarray(0, recordBytes)];
+  const notesOf = (...parts: Buffer[]) => parseJournal(Buffer.concat([written, ...parts]))?.notes;
+  assert.deepEqual(notesOf(first, torn, noteRecords("last")), ["first", "x".repeat(31), "last"]);
+  assert.deepEqual(notesOf(first, Buffer.alloc(recordBytes), pieceRecord(6, hash)), []);
 });
 
 test("a file that is not a journal of this version is rejected", () => {

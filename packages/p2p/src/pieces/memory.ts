@@ -23,6 +23,7 @@ export interface MemoryPiecesOptions extends PieceStoreOptions {
 interface MemoryBlob {
   readonly content: Uint8Array;
   readonly marks: Map<PieceIndex, Uint8Array>;
+  readonly notes: string[];
   proved: boolean;
 }
 
@@ -58,6 +59,7 @@ function memoryBackend(blobs: MemoryBlobs, { disk }: MemoryPiecesOptions): Backe
       const blob = blobs.get(digest) ?? {
         content: new Uint8Array(bytes),
         marks: new Map(),
+        notes: [],
         proved: false,
       };
       blobs.set(digest, blob);
@@ -82,6 +84,7 @@ function memorySpace(blob: MemoryBlob): Space {
   return {
     found: new Map(blob.marks),
     foundProved: blob.proved,
+    foundNotes: [...blob.notes],
     file: null,
     async read(into, position): Promise<void> {
       into.set(blob.content.subarray(position, position + into.byteLength));
@@ -95,6 +98,9 @@ function memorySpace(blob: MemoryBlob): Space {
     },
     async recordVerified(): Promise<void> {
       blob.proved = true;
+    },
+    async recordNote(note): Promise<void> {
+      blob.notes.push(note);
     },
     stamp: () => ({ modified: "", links: 1, changed: 0 }),
     async freeze(): Promise<void> {},

@@ -3,6 +3,7 @@
 
 import { assert, type Env, errorMessage, IoError } from "@sampan/env";
 import { type Digest, pieceBytes } from "@sampan/oci/model";
+import type { PieceIndex } from "../core/index.ts";
 import type { Backend, BlobSummary } from "./backend.ts";
 import { type DiskReserve, DiskRoom, noReserve } from "./disk-room.ts";
 import { Handle } from "./handle.ts";
@@ -10,7 +11,7 @@ import type { CachedBlob, CacheUsage, HeldBlob, PieceStore } from "./piece-store
 import { StoredBlob } from "./stored-blob.ts";
 
 export interface PieceStoreOptions {
-  /** Capacity in bytes. An incomplete blob counts with its full size. */
+  /** Capacity in bytes. A blob counts with its stored and reserved pieces. */
   readonly bytesMax: number;
   /** The free disk space that the cache leaves to others. The default is none. */
   readonly reserve?: DiskReserve;
@@ -25,6 +26,10 @@ export interface PieceCacheDeps {
   readonly stored: readonly BlobSummary[];
 }
 
+type Reservation = "all" | ReadonlySet<PieceIndex>;
+
+const noPieces: Reservation = new Set();
+
 interface Entry {
   readonly digest: Digest;
   readonly bytes: number;
@@ -32,6 +37,8 @@ interface Entry {
   stored: { readonly pieces: number; readonly proved: boolean };
   blob: StoredBlob | null;
   uses: number;
+  /** The space that is kept until the blob is closed. It may include pieces that are stored by now. */
+  reserved: Reservation;
   /** True if the blob was admitted with an overdraft. */
   isOverdraft: boolean;
 }
@@ -66,7 +73,7 @@ class PieceCache implements PieceStore {
       log: env.log,
       backend: deps.backend,
       writtenBytes: () => this.#total(writtenBytes),
-      sizes: () => [...this.#entries.values()].map(({ bytes }) => bytes),
+      sizes: () => [...this.#entries.values()].map(takenBytes),
     };
     this.#room = new DiskRoom(roomDeps, options.reserve ?? noReserve);
     for (const blob of deps.stored) this.#add(blob);
@@ -75,7 +82,7 @@ class PieceCache implements PieceStore {
   get usage(): CacheUsage {
     const { bytesMax, freeBytes, lacksInodes, reserveBytes } = this.#room.current;
     return {
-      bytes: this.#total((entry) => entry.bytes),
+      bytes: this.#total(takenBytes),
       bytesMax: Math.min(this.#bytesMax, bytesMax),
       disk: bytesMax < this.#bytesMax ? { freeBytes, reserveBytes, lacksInodes } : null,
     };
@@ -92,20 +99,12 @@ class PieceCache implements PieceStore {
   }
 
   open(digest: Digest, bytes: number, overdraftBytes = 0): Promise<HeldBlob> {
-    return this.#exclusively(async () => {
-      const cached = this.#entries.get(digest);
-      if (cached !== undefined && cached.bytes === bytes) return await this.#use(cached);
-      if (cached !== undefined) await this.#replaceable(cached, bytes);
-      await this.#evictFor(bytes, overdraftBytes);
-      const entry = this.#add({ digest, bytes, pieces: 0, proved: false });
-      entry.isOverdraft = overdraftBytes > 0;
-      try {
-        return await this.#use(entry);
-      } catch (error) {
-        await this.#remove(entry);
-        throw error;
-      }
-    });
+    return this.#exclusively(() => this.#open({ digest, bytes }, "all", overdraftBytes));
+  }
+
+  openPart(digest: Digest, bytes: number, pieces: Iterable<PieceIndex>): Promise<HeldBlob> {
+    const wanted = new Set(pieces);
+    return this.#exclusively(() => this.#open({ digest, bytes }, wanted, 0));
   }
 
   find(digest: Digest): Promise<HeldBlob | null> {
@@ -119,13 +118,13 @@ class PieceCache implements PieceStore {
     await this.#room.measure();
     await this.#exclusively(async () => {
       let excess = this.usage.bytes - this.#room.current.bytesMax;
-      for (const entry of this.#leaving) excess -= entry.bytes;
+      for (const entry of this.#leaving) excess -= takenBytes(entry);
       if (excess <= 0 || this.#closed) return;
       this.#warnIfDiskLimits();
       for (const entry of [...this.#entries.values()]) {
         if (excess <= 0) break;
         if (entry.uses > 0 && !release(entry.digest)) continue;
-        excess -= entry.bytes;
+        excess -= takenBytes(entry);
         // An upload may keep the blob open a little longer. The next call then evicts it.
         if (entry.uses === 0) await this.#remove(entry);
       }
@@ -148,10 +147,61 @@ class PieceCache implements PieceStore {
     return result;
   }
 
+  async #open(
+    { digest, bytes }: Pick<Entry, "digest" | "bytes">,
+    wanted: Reservation,
+    overdraftBytes: number,
+  ): Promise<HeldBlob> {
+    const cached = this.#entries.get(digest);
+    if (cached?.bytes === bytes) {
+      const held = await this.#use(cached);
+      try {
+        await this.#reserve(cached, wanted, overdraftBytes);
+        return held;
+      } catch (error) {
+        held.release();
+        throw error;
+      }
+    }
+    if (cached !== undefined) await this.#replaceable(cached, bytes);
+    const neededBytes = wanted === "all" ? bytes : bytesOfPieces(bytes, wanted.size);
+    await this.#makeRoom(neededBytes, wanted, overdraftBytes);
+    const entry = this.#add({ digest, bytes, pieces: 0, proved: false });
+    entry.reserved = wanted;
+    entry.isOverdraft = overdraftBytes > 0;
+    try {
+      return await this.#use(entry);
+    } catch (error) {
+      await this.#remove(entry);
+      throw error;
+    }
+  }
+
+  /** Adds to the reservation of an open blob. */
+  async #reserve(entry: Entry, wanted: Reservation, overdraftBytes: number): Promise<void> {
+    if (entry.reserved === "all") return;
+    const isMissing = (piece: PieceIndex): boolean => entry.blob?.have.has(piece) !== true;
+    const reserved =
+      wanted === "all" ? wanted : new Set([...entry.reserved, ...wanted].filter(isMissing));
+    const addedBytes = takenBytes({ ...entry, reserved }) - takenBytes(entry);
+    if (addedBytes > 0) {
+      await this.#makeRoom(addedBytes, wanted, overdraftBytes);
+      entry.isOverdraft ||= overdraftBytes > 0;
+    }
+    entry.reserved = reserved;
+  }
+
+  async #makeRoom(bytes: number, wanted: Reservation, overdraftBytes: number): Promise<void> {
+    // A reader of a range is waiting, and `shrink` keeps the last reading fresh.
+    const { usage } = this;
+    if (wanted === "all" || usage.bytes + bytes > usage.bytesMax) await this.#room.measure();
+    await this.#evictFor(bytes, overdraftBytes);
+  }
+
   #add(blob: BlobSummary): Entry {
     const { digest, bytes, pieces, proved } = blob;
     const stored = { pieces, proved };
-    const entry = { digest, bytes, stored, blob: null, uses: 0, isOverdraft: false };
+    const entry = { digest, bytes, stored, blob: null, uses: 0, reserved: noPieces, isOverdraft: false };
     this.#entries.set(digest, entry);
     return entry;
   }
@@ -193,6 +243,7 @@ class PieceCache implements PieceStore {
     if (entry.uses > 0) return;
     if (blob !== null) {
       entry.blob = null;
+      entry.reserved = noPieces;
       entry.stored = { pieces: blob.have.count, proved: blob.proved };
       await blob.close();
     }
@@ -220,7 +271,6 @@ class PieceCache implements PieceStore {
   }
 
   async #evictFor(bytes: number, overdraftBytes: number): Promise<void> {
-    await this.#room.measure();
     const { usage } = this;
     let needed = usage.bytes + bytes;
     if (needed > usage.bytesMax) this.#warnIfDiskLimits();
@@ -229,10 +279,10 @@ class PieceCache implements PieceStore {
       if (needed <= usage.bytesMax) break;
       if (entry.uses > 0) continue;
       evicted.push(entry);
-      needed -= entry.bytes;
+      needed -= takenBytes(entry);
     }
     // Blobs in use can exceed a capacity that has shrunk. That does not use up the overdraft.
-    const inUse = this.#total((entry) => (entry.uses > 0 && !entry.isOverdraft ? entry.bytes : 0));
+    const inUse = this.#total((one) => (one.uses > 0 && !one.isOverdraft ? takenBytes(one) : 0));
     const limit = Math.min(
       Math.max(usage.bytesMax, inUse) + overdraftBytes,
       this.#room.current.fullBytes,
@@ -280,4 +330,16 @@ class PieceCache implements PieceStore {
 function writtenBytes(entry: Entry): number {
   const pieces = entry.blob?.have.count ?? entry.stored.pieces;
   return Math.min(entry.bytes, pieces * pieceBytes(entry.bytes));
+}
+
+function takenBytes({ blob, bytes, reserved, stored }: Entry): number {
+  if (reserved === "all") return bytes;
+  let pieces = blob?.have.count ?? stored.pieces;
+  for (const piece of reserved) if (blob?.have.has(piece) !== true) pieces += 1;
+  return bytesOfPieces(bytes, pieces);
+}
+
+/** An empty blob counts as one piece, so that the capacity also limits the number of files. */
+function bytesOfPieces(blobBytes: number, pieces: number): number {
+  return Math.min(blobBytes, Math.max(pieces, 1) * pieceBytes(blobBytes));
 }

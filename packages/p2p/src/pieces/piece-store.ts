@@ -9,12 +9,17 @@ import type { PieceIndex, PieceRun, PieceSet } from "../core/index.ts";
 /** Methods throw IoError `disk-full` (nothing is lost), `corrupt`, `io` or `forgotten`. */
 export interface PieceStore {
   /**
-   * Opens a blob until `release`. A new blob is created with its full size reserved. Throws
+   * Opens or creates a blob until `release`, and reserves its full size while it is open. Throws
    * `disk-full` if it would not fit even after evicting every unused blob, and exceeding the
    * capacity by `overdraftBytes`. Only blobs that were opened with an overdraft count against it.
    */
   open(digest: Digest, bytes: number, overdraftBytes?: number): Promise<HeldBlob>;
-  /** Like `open`, but returns null if the blob is not cached. */
+  /**
+   * Like `open`, but reserves only these pieces, so the blob may be larger than the cache. A further
+   * call adds to the reservation. A piece that is written without one is counted, but evicts nothing.
+   */
+  openPart(digest: Digest, bytes: number, pieces: Iterable<PieceIndex>): Promise<HeldBlob>;
+  /** Opens a blob without reserving anything. Returns null if it is not cached. */
   find(digest: Digest): Promise<HeldBlob | null>;
   /** Lists the cached blobs, least recently used first. */
   list(): readonly CachedBlob[];
@@ -104,6 +109,10 @@ export interface HeldBlob {
   advanceDigest(): void;
   /** Records that a complete blob's piece hashes are known to be those of its digest. */
   markVerified(): Promise<void>;
+  /** What `addNote` has recorded, oldest first. A power failure may lose all. */
+  readonly notes?: readonly string[];
+  /** Records a line of the owner's about an incomplete blob. It is deleted with the blob. */
+  addNote?(note: string): Promise<void>;
   /** Deletes a verified blob whose bytes are also stored elsewhere. This handle then calls `read`. */
   redirect?(read: HeldBlob["read"]): void;
   /** Closes this handle. A blob without handles may be evicted. */

@@ -20,6 +20,7 @@ export class StoredBlob {
   readonly digest: Digest;
   readonly bytes: number;
   readonly have: PieceSet;
+  readonly notes: string[];
   proved: boolean;
   readonly #log: Log;
   readonly #space: Space;
@@ -44,6 +45,7 @@ export class StoredBlob {
   constructor(log: Log, space: Space, blob: { readonly digest: Digest; readonly bytes: number }) {
     this.digest = blob.digest;
     this.bytes = blob.bytes;
+    this.notes = [...(space.foundNotes ?? [])];
     this.#log = log;
     this.#space = space;
     this.have = new PieceSet(pieceCount(blob.bytes));
@@ -59,6 +61,14 @@ export class StoredBlob {
 
   get file(): DataFile | null {
     return this.#space.file;
+  }
+
+  addNote(note: string): Promise<void> {
+    return this.#work(async () => {
+      this.notes.push(note);
+      // To older releases, any record after the verification ends it.
+      if (!this.have.isFull) await this.#space.recordNote?.(note);
+    });
   }
 
   check({ first, count }: PieceRun): Promise<void> {

@@ -5,6 +5,7 @@
 import { type Env, errorMessage, IoError } from "@sampan/env";
 import { Semaphore, SingleFlight } from "@sampan/env/async";
 import { type Digest, pieceBytes, pieceCount, pieceRange } from "@sampan/oci/model";
+import type { PieceIndex } from "../core/index.ts";
 import { Handle } from "../pieces/handle.ts";
 import type { CachedBlob, CacheUsage, HeldBlob, PieceStore } from "../pieces/piece-store.ts";
 import { StoredBlob } from "../pieces/stored-blob.ts";
@@ -93,11 +94,23 @@ export class RuntimeStore implements PieceStore {
     return [...borrowed, ...own];
   }
 
-  async open(digest: Digest, bytes: number, overdraftBytes?: number): Promise<HeldBlob> {
+  open(digest: Digest, bytes: number, overdraftBytes?: number): Promise<HeldBlob> {
+    return this.#open(digest, bytes, () => this.#cache.open(digest, bytes, overdraftBytes));
+  }
+
+  openPart(digest: Digest, bytes: number, pieces: Iterable<PieceIndex>): Promise<HeldBlob> {
+    const inCache = (): Promise<HeldBlob> => this.#cache.openPart(digest, bytes, pieces);
+    // An open copy only grows. Borrowing would verify the runtime's file for every range.
+    const isOpen = [...this.#uses].some(({ inner, loan }) => loan === null && inner.digest === digest);
+    if (isOpen) return inCache().then((held) => this.#track(held, null));
+    return this.#open(digest, bytes, inCache);
+  }
+
+  async #open(digest: Digest, bytes: number, inCache: () => Promise<HeldBlob>): Promise<HeldBlob> {
     const isListed = this.#listing.layers.get(digest)?.bytes === bytes;
     const isOwn = (blob: CachedBlob): boolean => blob.digest === digest && blob.proved;
     const borrowed = isListed && !this.#cache.list().some(isOwn) && (await this.#borrow(digest));
-    return borrowed || this.#track(await this.#cache.open(digest, bytes, overdraftBytes), null);
+    return borrowed || this.#track(await inCache(), null);
   }
 
   /** Unlike `open`, this returns a damaged blob that is open, whose other pieces are readable. */

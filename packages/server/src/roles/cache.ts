@@ -80,7 +80,8 @@ function findItem(name: string, cached: readonly Digest[]): Result<Digest, strin
 
 async function readItems(cache: string): Promise<CacheItem[]> {
   const items = new Map<Digest, CacheItem>();
-  for (const { bytes, digest, isComplete: complete, usedMs } of await readInventory(cache)) {
+  for (const entry of await readInventory(cache)) {
+    const { storedBytes: bytes, digest, isComplete: complete, usedMs } = entry;
     const lastUsed = new Date(usedMs).toISOString();
     const type = isFileId(digest) ? "file" : "blob";
     items.set(digest, { digest, type, bytes, complete, lastUsed, names: [] });

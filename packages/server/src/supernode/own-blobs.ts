@@ -69,6 +69,9 @@ export function createOwnPieces(env: Env, deps: OwnBlobsDeps): PieceStore {
     open: async (digest, bytes, overdraftBytes) => {
       return (await openOwn(digest, bytes)) ?? (await pieces.open(digest, bytes, overdraftBytes));
     },
+    openPart: async (digest, bytes, wanted) => {
+      return (await openOwn(digest, bytes)) ?? (await pieces.openPart(digest, bytes, wanted));
+    },
     find: async (digest) => (await openOwn(digest, null)) ?? (await pieces.find(digest)),
     list: () => pieces.list(),
     get usage() {
