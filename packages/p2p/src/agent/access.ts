@@ -9,6 +9,7 @@ import { type Records, recordedBlob } from "../source/outage.ts";
 import type { PublicRecord } from "../source/public-content.ts";
 import type { Refusal, Source } from "../source/source.ts";
 import { type BlobRequest, inlineBytesMax } from "../wire/messages.ts";
+import type { Downloads } from "./downloads.ts";
 import { callerKey, type Permission, Permissions } from "./permissions.ts";
 import type { Supernodes } from "./supernodes.ts";
 
@@ -24,6 +25,7 @@ export interface AccessDeps extends Records {
   readonly supernodes: Pick<Supernodes, "find">;
   readonly source: Pick<Source, "find">;
   readonly store: Pick<PieceStore, "list">;
+  readonly downloads: Pick<Downloads, "hasPartFor">;
 }
 
 export function createAccess(env: Env, deps: AccessDeps): Access {
@@ -40,14 +42,21 @@ export function createAccess(env: Env, deps: AccessDeps): Access {
     if (answer.ok) permissions.add(wanted, answer.value, said === null ? "source" : "supernode");
     return answer;
   };
-  const recall = (known: PublicRecord): Permission | null => {
+  const recall = async (wanted: BlobRequest, known: PublicRecord): Promise<Permission | null> => {
+    const permission = { bytes: known.bytes, ticket: null, content: known.content };
+    if (known.content !== null) return permission;
     const isHere =
-      known.content !== null ||
-      (known.proved && store.list().some((blob) => blob.digest === known.digest && blob.proved));
-    return isHere ? { bytes: known.bytes, ticket: null, content: known.content } : null;
+      (known.proved && store.list().some((blob) => blob.digest === known.digest && blob.proved)) ||
+      (await deps.downloads.hasPartFor(wanted).catch(() => false));
+    // A running container reads many ranges, and each would wait for the registry to fail.
+    if (isHere && wanted.isPart) permissions.add(wanted, permission, "records");
+    return isHere ? permission : null;
   };
   const askOrRecall = (wanted: BlobRequest, signal: AbortSignal) => {
-    return recordedBlob(deps, wanted, { ask: (one) => ask(one, signal), recall });
+    return recordedBlob(deps, wanted, {
+      ask: (one) => ask(one, signal),
+      recall: (known) => recall(wanted, known),
+    });
   };
   const renew: Access["renew"] = (wanted, signal) => {
     return flights.runUnlessAborted(callerKey(wanted), signal, (until) =>

@@ -163,7 +163,7 @@ export function createAgent(env: Env, deps: AgentDeps, options: AgentOptions): A
     hasFileSupernode,
     assemble: (download) => assemble(env, { downloads, segments }, download),
   });
-  const access = createAccess(env, { ...routes, ...records, store });
+  const access = createAccess(env, { ...routes, ...records, downloads, store });
   const { unsentPulls } = deps;
   const manifests = createManifests(env, { ...routes, ...records, unsentPulls }, ending.signal);
   const fileAccess = createFileAccess(env, supernodes);

@@ -17,7 +17,7 @@ import {
 import type { Refusal } from "../source/source.ts";
 import type { BlobRequest } from "../wire/messages.ts";
 import type { Access } from "./access.ts";
-import { type BodyDeps, readBody } from "./body.ts";
+import { type BodyDeps, RefusedRead, readBody } from "./body.ts";
 import type { EarlyHeaders } from "./early-headers.ts";
 import type { Permission } from "./permissions.ts";
 import { sendFailure, sendRefusal } from "./replies.ts";
@@ -70,6 +70,11 @@ export async function sendBlob(
   const send = (given: Visit): Promise<void> => respond(env, deps, given, { candidates, head });
   try {
     await (deadlineMs === null ? send(visit) : beginWithin(env, deadlineMs, visit, send));
+  } catch (error) {
+    // Only a challenge makes a snapshotter replace its token.
+    if (!(error instanceof RefusedRead) || error.refusal.status !== 401 || response.headersSent)
+      throw error;
+    sendRefusal(response, visit.present(error.refusal), "blob-unknown");
   } finally {
     early?.cancel();
     if (isEarly && !response.writableEnded && !signal.aborted) deps.earlyHeaders.failed(digest);

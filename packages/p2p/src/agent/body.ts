@@ -7,19 +7,20 @@
 
 import { type Env, errorCode, IoError } from "@sampan/env";
 import { unlessAborted } from "@sampan/env/async";
-import { createDigester, type Digest, digestAlgorithm } from "@sampan/oci/model";
+import { type ByteRange, createDigester, type Digest, digestAlgorithm } from "@sampan/oci/model";
+import type { PieceIndex } from "../core/index.ts";
 import type { Membership } from "../exchange/exchange.ts";
 import { SourceWait, waitOf } from "../files/waits.ts";
 import type { PieceStore } from "../pieces/piece-store.ts";
-import type { Source } from "../source/source.ts";
+import type { Refusal, Source } from "../source/source.ts";
 import type { BlobRequest } from "../wire/messages.ts";
 import type { Downloads } from "./downloads.ts";
 import type { Permission } from "./permissions.ts";
-import { type RangeRead, verifyCached } from "./range-reads.ts";
+import { lazyRun, type RangeRead, verifyCached } from "./range-reads.ts";
 import type { Segments } from "./segments.ts";
 
 export interface BodyDeps {
-  readonly downloads: Pick<Downloads, "open" | "close">;
+  readonly downloads: Pick<Downloads, "open" | "close" | "checkedSource">;
   readonly segments: Pick<Segments, "parts" | "reportMismatch">;
   readonly source: Pick<Source, "read">;
   readonly store: Pick<PieceStore, "find">;
@@ -31,9 +32,24 @@ export interface BodyRequest extends RangeRead {
   readonly permission: Permission;
 }
 
+/** The registry has refused to send a blob that it had authorized, as after a token has expired. */
+export class RefusedRead extends IoError {
+  readonly refusal: Refusal;
+
+  constructor(refusal: Refusal) {
+    super("refused", refusal.message);
+    this.refusal = refusal;
+  }
+}
+
 const chunkBytes = 256 * 1024;
 /** Large chunks cost less CPU time but more memory, so only a blob's first long reads get them. */
 const large = { chunkBytes: 1024 * 1024, rangeBytesMin: 32 * 1024 * 1024, readersMax: 2 };
+/**
+ * A closed range up to this size is fetched before its response begins. A snapshotter repeats a request
+ * that gets no response, but fails the container's read if the agent dies in the middle of a body.
+ */
+const atOnceBytesMax = 8 * 1024 * 1024;
 /** If no data arrives for this long, the agent bypasses the swarm and reads the source. */
 const stallMs = 5_000;
 /**
@@ -94,12 +110,18 @@ export async function* readBody(
     }
     env.log.warn(fallbackMessage, fields);
   }
-  const rest = readDirect(deps, { ...request, range: { start: position, end: range.end } }, signal);
+  const rest = readDirect(deps, request, position, signal);
   yield* isWhole(request) ? verifyRest(deps, request, { sent: position }, rest) : rest;
 }
 
 function isWhole({ range, permission }: BodyRequest): boolean {
   return range.end - range.start === permission.bytes;
+}
+
+function isLazy(request: BodyRequest): boolean {
+  return (
+    lazyRun({ bytes: request.permission.bytes, digest: request.wanted.digest }, request) !== null
+  );
 }
 
 async function isCached({ store }: BodyDeps, digest: Digest): Promise<boolean> {
@@ -158,16 +180,31 @@ async function* readStored(
 ): AsyncGenerator<Uint8Array> {
   const { permission, range, wanted } = request;
   const download = await downloads.open(wanted, permission, request);
+  const patienceMs = (): number => (hasSupernode() ? supernodeStallMs : stallMs);
+  const verify = (part: ByteRange): Promise<void> => {
+    const hasSigner = permission.ticket !== null && hasSupernode();
+    // A piece from the reader's own registry needs no signed hash, but an old one gets it if it can.
+    const isExempt = (piece: PieceIndex): boolean =>
+      !download.isMixed && (!hasSigner || download.sourcePieces.has(piece));
+    const timeoutMs = hasSigner ? stallMs : 0;
+    return verifyCached(clock, download.membership, { range: part, timeoutMs, isExempt }, signal);
+  };
   try {
-    await verifyCached(clock, download.membership, { range, timeoutMs: supernodeStallMs }, signal);
     const rangeBytes = range.end - range.start;
+    if (rangeBytes <= atOnceBytesMax && isLazy(request))
+      await download.fetch(range, patienceMs(), signal);
+    await verify(range);
     const isLarge = rangeBytes >= large.rangeBytesMin && download.readers <= large.readersMax;
     const bufferBytes = isLarge ? large.chunkBytes : Math.min(chunkBytes, rangeBytes);
     let into = Buffer.allocUnsafe(bufferBytes);
     let other = Buffer.allocUnsafe(bufferBytes);
     for (let start = range.start; start < range.end; ) {
-      const given = { into, stallMs: hasSupernode() ? supernodeStallMs : stallMs };
-      const chunk = await download.read({ start, end: range.end }, given, signal);
+      const chunk = await download.read(
+        { start, end: range.end },
+        { into, stallMs: patienceMs() },
+        signal,
+      );
+      if (download.isPartial) await verify({ start, end: start + chunk.length });
       // Another registry may have supplied the blob since, while this client's has proved nothing.
       if (!download.verifiedSources.has(wanted.registry.toLowerCase())) {
         throw new IoError(
@@ -207,21 +244,24 @@ async function* readSegments(
     if (signal.aborted || !(error instanceof IoError)) throw error;
     const { code, message: reason } = error;
     env.log.warn(fallbackMessage, { digest: wanted.digest, position, code, reason });
-    yield* readDirect(deps, { ...request, range: { start: position, end: range.end } }, signal);
+    yield* readDirect(deps, request, position, signal);
   }
 }
 
 async function* readDirect(
-  { source }: BodyDeps,
-  { range, wanted }: BodyRequest,
+  deps: BodyDeps,
+  request: BodyRequest,
+  position: number,
   signal: AbortSignal,
 ): AsyncGenerator<Uint8Array> {
-  let { start } = range;
+  const { range, wanted } = request;
+  const source = isLazy(request) ? deps.downloads.checkedSource : deps.source;
+  let start = position;
   for (let vainReads = 0; start < range.end; ) {
     const before = start;
     try {
       const read = await source.read(wanted, { start, end: range.end }, signal);
-      if (!read.ok) throw waitOf(read.error) ?? new IoError("refused", read.error.message);
+      if (!read.ok) throw waitOf(read.error) ?? new RefusedRead(read.error);
       for await (const chunk of read.value) {
         start += chunk.length;
         yield chunk;

@@ -6,6 +6,7 @@ import type { PieceIndex } from "../core/index.ts";
 import type { Membership } from "../exchange/exchange.ts";
 import { ticketLifeMs } from "../identity/identity.ts";
 import { type BlobRequest, sourceWaitMs } from "../wire/messages.ts";
+import type { PartialNotes } from "./partial-notes.ts";
 import { follow } from "./signals.ts";
 
 /** Interval between stall checks. */
@@ -34,6 +35,18 @@ export class Download {
   readonly readFrom = new Set<string>();
   /** Registries, in lower case, that are accepted as having this exact blob. */
   readonly verifiedSources = new Set<string>();
+  /** Those of them that had a proven ticket. */
+  readonly provenSources = new Set<string>();
+  /** False if every piece was read for one and the same registry. */
+  isMixed = false;
+  /** The repositories whose proof is recorded once the blob is complete. */
+  readonly awaitingProof = new Set<string>();
+  /** Set for a layer that was opened for a range, even if it is downloaded whole by now. */
+  notes: PartialNotes | null = null;
+  /** The pieces of a partly read layer that this process has read from a registry. */
+  readonly sourcePieces = new Set<PieceIndex>();
+  /** True while the source supplies a partly read layer, because its reader has no ticket. */
+  isAlone = false;
   /** True if a registry returned bytes that differ from the stored ones. */
   isLiedAbout = false;
   readers = 0;
@@ -45,6 +58,9 @@ export class Download {
   reportedBytes = 0;
   /** How often a supernode has said that it is waiting for the source. */
   #sourceWaits = 0;
+  #ticket: Uint8Array | null = null;
+  /** A snapshotter hangs up and asks again before the stall timeout, so the next wait continues the last. */
+  #stall = { received: 0, ms: 0 };
   readonly #env: Env;
   readonly #damaged: (download: Download) => void;
 
@@ -59,6 +75,11 @@ export class Download {
   /** True if all bytes are stored and the digest is verified. */
   get isComplete(): boolean {
     return this.membership.held.proved;
+  }
+
+  /** True for a layer of which only the requested pieces are downloaded, and have space in the cache. */
+  get isPartial(): boolean {
+    return this.notes !== null && this.membership.isOnDemand && !this.isComplete;
   }
 
   get bytes(): number {
@@ -84,8 +105,19 @@ export class Download {
     // The swarm of the whole blob takes over.
     this.assembly?.abort();
     this.assembly = null;
+    // Many ranges are read with one ticket, and every neighbour would check it each time.
+    if (ticket === this.#ticket && this.renewAt > 0) return;
+    this.#ticket = ticket;
     this.renewAt = this.#env.clock.monotonic() + (ticketLifeMs * 2) / 3;
     if (!this.isComplete) this.membership.renew(ticket);
+  }
+
+  /** Waits until all pieces of a range are stored. Throws like `read`. */
+  async fetch({ start, end }: ReadRange, stallMs: number, signal: AbortSignal): Promise<void> {
+    const { bytes, have } = this.membership.held;
+    for (let piece = pieceIndexAt(bytes, start); piece <= pieceIndexAt(bytes, end - 1); piece++) {
+      if (!have.has(piece)) await this.#wait(piece, stallMs, signal);
+    }
   }
 
   /**
@@ -136,7 +168,7 @@ export class Download {
     const following = follow(giveUp, signal);
     let received = this.receivedBytes;
     // Counting checks leaves out the time in which this process did not run.
-    let stalledMs = 0;
+    let stalledMs = this.isPartial && this.#stall.received === received ? this.#stall.ms : 0;
     let excused = { ms: 0, waits: this.#sourceWaits };
     let peerPieces = Number.POSITIVE_INFINITY;
     const check = (): void => {
@@ -160,6 +192,7 @@ export class Download {
     try {
       await this.membership.wait(piece, giveUp.signal);
     } finally {
+      this.#stall = { received, ms: Math.max(stalledMs - excused.ms, 0) };
       timer.cancel();
       following.stop();
     }

@@ -1,27 +1,32 @@
 // All blobs that this agent downloads or seeds. Concurrent readers share one download. A download
-// without readers stops unless it is nearly done. A complete blob is seeded until its space is
-// needed.
+// without readers stops unless it is nearly done. A complete blob, or a layer that is read in
+// ranges, is seeded until its space is needed.
 
-import { type Env, errorCode, IoError } from "@sampan/env";
+import { type Env, errorCode, errorMessage, IoError } from "@sampan/env";
 import { SingleFlight } from "@sampan/env/async";
-import { type Digest, pieceRange } from "@sampan/oci/model";
+import { type Digest, pieceBytes, pieceRange } from "@sampan/oci/model";
+import type { PieceIndex, PieceRun } from "../core/index.ts";
+import { piecesOf } from "../core/runs.ts";
 import type { Exchange, ExchangeDeps, PieceOrigin, SwarmBlob } from "../exchange/exchange.ts";
 import { overdraftBytes, segmentBytesMin } from "../files/segments.ts";
 import type { HeldBlob, PieceStore } from "../pieces/piece-store.ts";
 import { cutIntoPieces } from "../source/piece-cutter.ts";
+import { canonicalName } from "../source/registry-location.ts";
 import { givesSameParts } from "../source/same-parts.ts";
 import type { Source } from "../source/source.ts";
 import { SourceDenylist } from "../source/source-denylist.ts";
 import { isFileId } from "../wire/file-id.ts";
 import type { BlobRequest } from "../wire/messages.ts";
+import { withPieceChecks } from "./checked-source.ts";
 import { Download } from "./download.ts";
+import { PartialNotes, type PartialState, parseNotes } from "./partial-notes.ts";
 import type { Permission } from "./permissions.ts";
-import { planRead, type RangeRead } from "./range-reads.ts";
+import { isMostlyNeeded, lazyRun, planRead, type RangeRead } from "./range-reads.ts";
 
 export interface DownloadsDeps {
   readonly exchange: Pick<Exchange, "enter">;
   readonly store: PieceStore;
-  readonly source: Pick<Source, "read" | "hasProved" | "markProved">;
+  readonly source: Pick<Source, "find" | "read" | "pieceHashes" | "hasProved" | "markProved">;
   /** Returns true if a supernode is responding. */
   readonly hasSupernode: () => boolean;
   /** Also counts an overloaded supernode, because every agent would read a whole file without it. */
@@ -30,10 +35,14 @@ export interface DownloadsDeps {
   readonly assemble?: (download: Download) => void;
 }
 
+type Pieces = "all" | readonly PieceIndex[];
+
 /** Maximum number of seeded blobs. The least recently read one is dropped first. */
 export const offeredMax = 512;
 
 export class Downloads {
+  /** Reads ranges of a layer whose digest will not be checked. */
+  readonly checkedSource: Pick<Source, "read">;
   readonly #env: Env;
   readonly #deps: DownloadsDeps;
   /** Least recently read first. */
@@ -47,6 +56,7 @@ export class Downloads {
     this.#env = env;
     this.#deps = deps;
     this.#denylist = new SourceDenylist(env.clock);
+    this.checkedSource = withPieceChecks(env.clock, deps.source);
   }
 
   [Symbol.iterator](): IterableIterator<Download> {
@@ -76,25 +86,105 @@ export class Downloads {
     download.readers++;
     try {
       await this.#requireProof(download, wanted, permission);
+      this.#recordProof(download, wanted);
+      download.wanted = wanted;
+      this.takePermission(download, permission);
+      await this.#plan(download, permission, part);
     } catch (error) {
       this.close(download);
       throw error;
     }
-    void download.membership.complete.then((isWhole) => {
-      const isAccepted = download.verifiedSources.has(wanted.registry.toLowerCase());
-      if (isWhole && isAccepted) this.#deps.source.markProved?.(wanted);
-    });
-    download.wanted = wanted;
-    this.takePermission(download, permission);
-    const hasTicket = permission.ticket !== null;
-    planRead(download.membership, { part: part ?? null, hasTicket, readers: download.readers });
     this.#allowSourceIfAlone(download);
     return download;
   }
 
+  /**
+   * Downloads more pieces of a partly read layer that the caller has open. Throws IoError `disk-full` if
+   * they do not fit.
+   */
+  async want(download: Download, runs: readonly PieceRun[]): Promise<void> {
+    if (!download.isPartial) return;
+    const { membership } = download;
+    const missing = runs.flatMap(piecesOf).filter((piece) => !membership.held.have.has(piece));
+    if (missing.length > 0) await this.#reserve(download, missing);
+    if (!download.isPartial) return;
+    for (const run of runs) membership.wantOnly(run);
+    if (membership.isOnDemand) return;
+    // The supernode can send only whole layers.
+    await this.#reserve(download, "all").catch((error: unknown) => {
+      if (this.#isOpen(download)) this.leave(download);
+      throw error;
+    });
+  }
+
+  async #plan(download: Download, permission: Permission, part?: RangeRead): Promise<void> {
+    const { membership } = download;
+    const hasTicket = permission.ticket !== null;
+    const run = lazyRun(membership.held, part);
+    if (run === null && download.isPartial) {
+      await this.#reserve(download, "all");
+      membership.wantAll();
+      if (permission.isInSegments) this.#deps.assemble?.(download);
+    }
+    if (run === null || !download.isPartial) {
+      planRead(membership, { part: part ?? null, hasTicket, readers: download.readers });
+      return;
+    }
+    // The ticket may have expired, and a supernode that has just returned would not serve this node.
+    if (!hasTicket) {
+      download.isAlone = true;
+      membership.allowSource(Number.POSITIVE_INFINITY);
+    }
+    await this.want(download, [run]).catch((error: unknown) => {
+      // A layer that has filled the cache starts again, or no further range of it would be cached.
+      const storedBytes = membership.held.have.count * pieceBytes(download.bytes);
+      const isCrowding = storedBytes > this.#deps.store.usage.bytesMax / 2;
+      if (errorCode(error) === "disk-full" && isCrowding && download.readers === 1)
+        this.discard(download);
+      throw error;
+    });
+    if (hasTicket && download.isPartial && isMostlyNeeded(membership))
+      await this.#completeIfRoom(download);
+  }
+
+  /** No reader needs the rest, so no seeded blob makes room for it. */
+  async #completeIfRoom(download: Download): Promise<void> {
+    const { bytes, digest } = download.membership.held;
+    const { store } = this.#deps;
+    if (store.usage.bytes + download.missingBytes > store.usage.bytesMax) return;
+    const held = await store.open(digest, bytes).catch(() => null);
+    held?.release();
+    if (held !== null) download.membership.wantAll();
+  }
+
+  async #reserve(download: Download, pieces: Pieces): Promise<void> {
+    (await this.#hold(download.membership.held, pieces)).release();
+  }
+
+  #recordProof(
+    { awaitingProof, membership, verifiedSources }: Download,
+    wanted: BlobRequest,
+  ): void {
+    const name = canonicalName(wanted);
+    if (awaitingProof.has(name)) return;
+    awaitingProof.add(name);
+    void membership.complete.then((isWhole) => {
+      awaitingProof.delete(name);
+      const isAccepted = verifiedSources.has(wanted.registry.toLowerCase());
+      if (isWhole && isAccepted) this.#deps.source.markProved?.(wanted);
+    });
+  }
+
   takePermission(download: Download, { ticket, isInSegments }: Permission): void {
-    if (ticket !== null) download.takeTicket(ticket);
-    else if (isInSegments) this.#deps.assemble?.(download);
+    if (ticket === null) {
+      if (isInSegments && !download.isPartial) this.#deps.assemble?.(download);
+      return;
+    }
+    download.takeTicket(ticket);
+    this.#note(download);
+    if (!download.isAlone || !this.#deps.hasSupernode()) return;
+    download.isAlone = false;
+    download.membership.allowSource(0);
   }
 
   /** Frees the space of a segment that a layer has at `offset`, and seeds it from there. */
@@ -125,7 +215,7 @@ export class Downloads {
     caller: BlobRequest,
     { ticket }: Permission,
   ): Promise<void> {
-    const { verifiedSources, membership } = download;
+    const { provenSources, verifiedSources, membership } = download;
     const { held } = membership;
     const registry = caller.registry.toLowerCase();
     const isNew = (): boolean =>
@@ -144,9 +234,15 @@ export class Downloads {
         throw new IoError("unproved", `${registry} did not prove that it has ${held.digest}`);
       }
     }
+    download.isMixed ||= verifiedSources.size > 0 && !verifiedSources.has(registry);
+    if (isGranted) provenSources.add(registry);
     // Peers will supply the rest, so registries accepted without proof lose access.
-    if (ticket !== null && !held.proved) verifiedSources.clear();
+    if (ticket !== null && !held.proved) {
+      for (const other of verifiedSources)
+        if (!provenSources.has(other)) verifiedSources.delete(other);
+    }
     verifiedSources.add(registry);
+    this.#note(download);
   }
 
   close(download: Download): void {
@@ -154,18 +250,32 @@ export class Downloads {
     download.idleSince = this.#env.clock.monotonic();
     const { digest } = download.membership.held;
     if (this.#all.get(digest) !== download) return;
+    this.#note(download);
     this.#all.delete(digest);
     this.#all.set(digest, download);
   }
 
-  /** Starts seeding a complete cached blob. Does nothing if it is incomplete or already active. */
+  /** Starts seeding a cached blob that is complete or was read in ranges, unless it is active. */
   async offer(digest: Digest): Promise<void> {
-    if (this.#all.has(digest) || this.#opening.get(digest) !== undefined) return;
-    const held = await this.#deps.store.find(digest);
+    const isActive = (): boolean =>
+      this.#all.has(digest) || this.#opening.get(digest) !== undefined;
+    const held = isActive() ? null : await this.#deps.store.find(digest);
     if (held === null) return;
-    if (held.proved && !this.#all.has(digest) && this.#opening.get(digest) === undefined) {
-      this.#enter({ held, ticket: null, shared: true }, null);
-    } else held.release();
+    const restored = held.proved || held.have.count === 0 ? null : parseNotes(held.notes ?? []);
+    if (isActive() || (!held.proved && restored === null)) held.release();
+    else if (restored !== null) this.#enterPartial(held, restored);
+    else this.#enter({ held, ticket: null, shared: true }, null);
+  }
+
+  /** Returns true if this node has pieces of a partly read layer that this registry's clients may read. */
+  async hasPartFor({ digest, registry }: BlobRequest): Promise<boolean> {
+    await this.offer(digest);
+    const download = this.#all.get(digest);
+    if (download === undefined || download.notes === null) return false;
+    return (
+      download.membership.held.have.count > 0 &&
+      download.verifiedSources.has(registry.toLowerCase())
+    );
   }
 
   noteSourceWait(digest: Digest): void {
@@ -177,6 +287,7 @@ export class Downloads {
     for (const download of this.#all.values()) {
       if (!hasSupernode) this.#allowSourceIfAlone(download);
       else if (!download.isComplete) {
+        download.isAlone = false;
         download.membership.allowSource(0);
         download.renewAt = 0;
       }
@@ -188,6 +299,17 @@ export class Downloads {
     if (download.isComplete || this.#deps.hasSupernode()) return;
     if (isFileId(download.membership.held.digest) && this.#deps.hasFileSupernode?.()) return;
     download.membership.allowSource(Number.POSITIVE_INFINITY);
+  }
+
+  /** A layer whose notes are lost could be served to the wrong clients after a restart. */
+  #note(download: Download): void {
+    const { isComplete, isMixed, notes, verifiedSources } = download;
+    if (isComplete || !this.#isOpen(download)) return;
+    notes?.update({ isMixed, registries: [...verifiedSources] }).catch((error: unknown) => {
+      const fields = { digest: download.membership.held.digest, reason: errorMessage(error) };
+      this.#env.log.warn("cannot record a partly read layer; deleting it", fields);
+      this.discard(download);
+    });
   }
 
   leave(download: Download): void {
@@ -237,37 +359,66 @@ export class Downloads {
       throw new IoError("refused", `cannot read ${digest} from upstream: no authorized client`);
     const { start } = pieceRange(bytes, first);
     const { end } = pieceRange(bytes, first + count - 1);
-    const read = await this.#deps.source.read(wanted, { start, end }, signal);
+    const source = download?.isPartial ? this.checkedSource : this.#deps.source;
+    const read = await source.read(wanted, { start, end }, signal);
     if (!read.ok) throw new IoError("refused", read.error.message);
     download?.readFrom.add(wanted.registry);
     await cutIntoPieces(read.value, { bytes, first, count }, (piece, content) => {
+      if (download?.isPartial) download.sourcePieces.add(piece);
       return membership.fromSource(piece, content);
     });
   };
 
   #begin(wanted: BlobRequest, permission: Permission, part?: RangeRead): Promise<Download> {
     return this.#opening.run(wanted.digest, async () => {
+      const blob = { digest: wanted.digest, bytes: permission.bytes };
+      const isLazy = lazyRun(blob, part) !== null;
       // A small layer is its own only segment. A preheat has no `part`, and must fit.
       const isRead = part !== undefined && permission.ticket !== null;
-      const isSegment = permission.bytes <= segmentBytesMin && (isRead || isFileId(wanted.digest));
-      const held = await this.#hold(wanted.digest, permission.bytes, isSegment);
+      const isSegment = blob.bytes <= segmentBytesMin && (isRead || isFileId(wanted.digest));
+      const held = await this.#hold(blob, isLazy ? [] : "all", isSegment);
+      const restored = held.proved ? null : parseNotes(held.notes ?? []);
+      if (restored !== null) return this.#enterPartial(held, restored);
       // An interrupted copy gets no more pieces until the registry has been compared with it.
-      if (!held.proved && held.have.count > 0 && !isFileId(held.digest)) {
-        return this.#enter({ held, ticket: null, shared: false }, null);
-      }
-      return this.#enter({ held, ticket: permission.ticket, shared: held.proved }, wanted);
+      const isInterrupted = !held.proved && held.have.count > 0 && !isFileId(held.digest);
+      const ticket = isInterrupted ? null : permission.ticket;
+      if (isLazy && !held.proved) return this.#enterPartial(held, null, ticket);
+      return this.#enter({ held, ticket, shared: held.proved }, isInterrupted ? null : wanted);
     });
   }
 
-  /** Seeded blobs are in use and cannot be evicted, so this stops seeding until the blob fits. */
-  async #hold(digest: Digest, bytes: number, isSegment: boolean): Promise<HeldBlob> {
+  #enterPartial(
+    held: HeldBlob,
+    restored: PartialState | null,
+    ticket = restored?.ticket ?? null,
+  ): Download {
+    const signedHashes = restored?.signedHashes ?? [];
+    const download = this.#enter(
+      { held, ticket, shared: false, isOnDemand: true, signedHashes },
+      null,
+    );
+    download.notes = new PartialNotes(download.membership, restored);
+    download.isMixed = restored?.isMixed ?? held.have.count > 0;
+    for (const registry of restored?.registries ?? []) download.verifiedSources.add(registry);
+    return download;
+  }
+
+  /** Seeded blobs are in use and cannot be evicted, so this stops seeding until the pieces fit. */
+  async #hold(
+    { bytes, digest }: Pick<HeldBlob, "bytes" | "digest">,
+    pieces: Pieces,
+    isSegment = false,
+  ): Promise<HeldBlob> {
     const { store } = this.#deps;
+    const neededBytes = pieces === "all" ? bytes : Math.max(pieces.length, 1) * pieceBytes(bytes);
     for (;;) {
       try {
-        return await store.open(digest, bytes);
+        return await (pieces === "all"
+          ? store.open(digest, bytes)
+          : store.openPart(digest, bytes, pieces));
       } catch (error) {
         if (errorCode(error) !== "disk-full") throw error;
-        const canFit = isSegment || bytes <= store.usage.bytesMax;
+        const canFit = isSegment || neededBytes <= store.usage.bytesMax;
         const borrowed = new Set(
           store.list().flatMap((blob) => (blob.isBorrowed ? blob.digest : [])),
         );
@@ -282,7 +433,8 @@ export class Downloads {
 
   #giveUpOffer(helps: (download: Download) => boolean): boolean {
     for (const download of this.#all.values()) {
-      if (!download.isComplete || download.readers > 0 || !helps(download)) continue;
+      const isSeeded = download.isComplete || download.isPartial;
+      if (!isSeeded || download.readers > 0 || !helps(download)) continue;
       this.leave(download);
       return true;
     }

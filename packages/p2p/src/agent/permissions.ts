@@ -17,7 +17,7 @@ export interface Permission {
 
 /** Lifetime of a grant from the source. Revoked access keeps working for this long. */
 const rememberMs = 60_000;
-/** Lifetime of a grant from a supernode. It is short because the supernode caches it too. */
+/** Lifetime of a grant from a supernode, which caches it too, or from the records in an outage. */
 const supernodeRememberMs = 5_000;
 /** The client of an evicted entry is authorized again. */
 const rememberedMax = 4_096;
@@ -37,7 +37,7 @@ export class Permissions {
     });
   }
 
-  add(wanted: BlobRequest, permission: Permission, from: "supernode" | "source"): void {
+  add(wanted: BlobRequest, permission: Permission, from: "supernode" | "source" | "records"): void {
     const lifeMs = from === "source" ? rememberMs : supernodeRememberMs;
     this.#remembered.set(callerKey(wanted), permission, lifeMs);
   }

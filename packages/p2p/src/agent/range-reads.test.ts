@@ -98,13 +98,13 @@ test("a resumed pull gets its range first, and the node then gets the whole blob
   });
 });
 
-test("ranges that add up to over a quarter of the blob download all of it", async () => {
+test("ranges cost their pieces until they add up to over three quarters of the blob", async () => {
   await play(async (cluster) => {
     cluster.source.putBlob("library/app", content);
     cluster.supernode();
     const agent = cluster.agent("a");
-    await read(agent, 0, 2 * MiB);
-    equal(downloadOf(agent).membership.held.have.count, pieceCount(size) / 4);
+    await read(agent, 0, 6 * MiB);
+    equal(downloadOf(agent).membership.held.have.count, pieceCount(size) * 0.75);
     await read(agent, tail, size);
     equal(await downloadOf(agent).membership.complete, true);
   });
@@ -141,6 +141,6 @@ test("a range read continues from the registry if the supernode stops", async ()
     await read(agent, tail, size);
     await supernode.stop();
     await read(agent, 5 * MiB, 5 * MiB + 100);
-    equal(await downloadOf(agent).membership.complete, true);
+    equal(downloadOf(agent).receivedBytes, 2 * piece);
   });
 });

@@ -1,17 +1,22 @@
-// Decides what a read makes this node download. Lazy snapshotters (eStargz, SOCI, Nydus) read small
-// parts of large layers and get only those pieces. Any other read downloads the whole blob.
+// Decides what a read makes this node download. Lazy snapshotters and podman's partial pulls read closed
+// ranges of a layer, from two bytes to most of it, and get only those pieces. Ordinary pulls read all of
+// it, or an open-ended range, and download the whole blob.
 
 import { type Clock, IoError } from "@sampan/env";
 import { type ByteRange, pieceIndexAt } from "@sampan/oci/model";
-import type { PieceRun } from "../core/index.ts";
+import type { PieceIndex, PieceRun } from "../core/index.ts";
+import { piecesOf } from "../core/runs.ts";
 import type { Membership } from "../exchange/exchange.ts";
+import { isFileId } from "../wire/file-id.ts";
 import { follow } from "./signals.ts";
 
 const MiB = 1024 * 1024;
-/** A smaller blob is always downloaded whole, and a larger range downloads its blob whole. */
+/** Once more than this fraction of a layer is needed, the rest is downloaded, and its digest checked. */
+const layerShareMax = 0.75;
+/** A smaller file is always downloaded whole, and a larger range downloads its file whole. */
 const largeBytes = 8 * MiB;
-/** Once more than this fraction of the pieces is needed, the rest is downloaded too. */
-const onDemandShareMax = 0.25;
+/** The ranges of a file are usually the parts of a parallel download, so its limit is lower. */
+const fileShareMax = 0.25;
 /** A range up to this size takes priority even while other readers download the whole blob. */
 const urgentBytesMax = MiB;
 
@@ -30,8 +35,23 @@ export interface ReadPlan {
   readonly readers: number;
 }
 
+/** Returns the only pieces that a read needs, or null if it downloads the whole layer or is of a file. */
+export function lazyRun(
+  { bytes, digest }: Pick<Membership["held"], "bytes" | "digest">,
+  part: RangeRead | undefined,
+): PieceRun | null {
+  if (part === undefined || part.isOpenEnded === true || isFileId(digest)) return null;
+  const rangeBytes = part.range.end - part.range.start;
+  return rangeBytes > 0 && rangeBytes < bytes ? runOf(bytes, part.range) : null;
+}
+
+export function isMostlyNeeded({ held: { have }, pendingPieces }: Membership): boolean {
+  return have.count + pendingPieces > have.length * layerShareMax;
+}
+
+/** Plans a read of a file, or of a layer that is downloaded whole. */
 export function planRead(membership: Membership, { part, hasTicket, readers }: ReadPlan): void {
-  const { bytes, have } = membership.held;
+  const { bytes, digest, have } = membership.held;
   if (part === null || part.range.start === part.range.end || bytes < largeBytes) {
     membership.wantAll();
     return;
@@ -39,8 +59,8 @@ export function planRead(membership: Membership, { part, hasTicket, readers }: R
   const { start, end } = part.range;
   const run = runOf(bytes, part.range);
   const isSmall = part.isOpenEnded !== true && end - start < largeBytes;
-  const isSparse = have.count + run.count <= have.length * onDemandShareMax;
-  if (hasTicket && isSmall && isSparse) {
+  const isSparse = have.count + run.count <= have.length * fileShareMax;
+  if (isFileId(digest) && hasTicket && isSmall && isSparse) {
     membership.wantOnly(run);
     return;
   }
@@ -50,6 +70,14 @@ export function planRead(membership: Membership, { part, hasTicket, readers }: R
   if (start > 0 && isUrgent) membership.wantFirst(run);
 }
 
+export interface Verification {
+  readonly range: ByteRange;
+  /** 0 if no signed hashes can arrive. */
+  readonly timeoutMs: number;
+  /** Returns true for a piece that is as trustworthy as the reader's own request to its registry. */
+  readonly isExempt?: (piece: PieceIndex) => boolean;
+}
+
 /**
  * An on-demand download never checks the whole digest, so cached pieces of the range must first
  * match their signed hashes. Throws IoError `stalled` after `timeoutMs`, or `spoilt` on a mismatch.
@@ -57,10 +85,14 @@ export function planRead(membership: Membership, { part, hasTicket, readers }: R
 export async function verifyCached(
   clock: Clock,
   membership: Membership,
-  { range, timeoutMs }: { readonly range: ByteRange; readonly timeoutMs: number },
+  { isExempt, range, timeoutMs }: Verification,
   signal: AbortSignal,
 ): Promise<void> {
   if (!membership.isOnDemand) return;
+  const pieces = piecesOf(runOf(membership.held.bytes, range)).filter(
+    (piece) => membership.isWithheld(piece) && isExempt?.(piece) !== true,
+  );
+  if (pieces.length === 0) return;
   const giveUp = new AbortController();
   const following = follow(giveUp, signal);
   const timer = clock.timer(timeoutMs, () => {
@@ -68,7 +100,7 @@ export async function verifyCached(
     giveUp.abort(new IoError("stalled", message));
   });
   try {
-    await membership.confirm(runOf(membership.held.bytes, range), giveUp.signal);
+    for (const first of pieces) await membership.confirm({ first, count: 1 }, giveUp.signal);
   } finally {
     timer.cancel();
     following.stop();

@@ -7,7 +7,7 @@
 // seen no challenge, as after a restart or in a preheat, the `upstreams` of the supernodes decide.
 // They always do for a password, which podman sends without having seen a registry's challenge.
 
-import { type Env, err, type Result } from "@sampan/env";
+import { type Env, err, ok, type Result } from "@sampan/env";
 import { BoundedCache } from "@sampan/env/cache";
 import { askForReferrers } from "../source/referrers.ts";
 import { declinedText } from "../source/refusals.ts";
@@ -107,6 +107,12 @@ export function guardTokens(
       },
       read: (wanted, range, signal) => {
         return send("source", wanted, (one) => source.read(one, range, signal));
+      },
+      pieceHashes: async (wanted, request, signal) => {
+        const ask = async (one: BlobRequest) =>
+          ok((await source.pieceHashes?.(one, request, signal)) ?? null);
+        const answer = await send("source", wanted, ask);
+        return answer.ok ? answer.value : null;
       },
     },
   };

@@ -3,6 +3,8 @@
 
 import { setMaxListeners } from "node:events";
 import { type Env, errorMessage } from "@sampan/env";
+import type { Digest } from "@sampan/oci/model";
+import { ticketLifeMs } from "../identity/identity.ts";
 import type { PieceStore } from "../pieces/piece-store.ts";
 import { runShrinking } from "../pieces/shrinking.ts";
 import { isFileId } from "../wire/file-id.ts";
@@ -47,8 +49,11 @@ async function runTicks(env: Env, deps: UpkeepDeps, signal: AbortSignal): Promis
   while (await sleeps(env, tickMs, signal)) {
     const now = env.clock.monotonic();
     for (const download of deps.downloads) {
-      if (isAbandoned(download, now)) deps.downloads.leave(download);
-      else {
+      if (isAbandoned(download, now)) {
+        deps.downloads.leave(download);
+        // A layer that was read in ranges stays shared, without its demands and reserved space.
+        if (download.notes !== null) void offer(env, deps, download.membership.held.digest);
+      } else {
         const moves = report(deps, download);
         if (isTicketDue(deps, { download, moves }, now)) {
           void renewTicket(env, deps, download, signal);
@@ -61,6 +66,10 @@ async function runTicks(env: Env, deps: UpkeepDeps, signal: AbortSignal): Promis
 
 function isAbandoned(download: Download, now: number): boolean {
   if (download.isComplete || download.readers > 0) return false;
+  if (download.isPartial) {
+    const { held, pendingPieces } = download.membership;
+    return now - download.idleSince > lingerMs && (pendingPieces > 0 || held.have.count === 0);
+  }
   const isNear = download.missingBytes <= download.bytes * finishShare;
   const idleTimeoutMs = isNear ? finishMs : lingerMs;
   return now - download.idleSince > idleTimeoutMs;
@@ -78,6 +87,11 @@ interface Seen {
  */
 function isTicketDue({ supernodes }: UpkeepDeps, { download, moves }: Seen, now: number): boolean {
   if (download.isComplete || !supernodes.reachable) return false;
+  if (download.isPartial && download.readers === 0) {
+    // One more ticket is a proven one if the supernode has verified the digest since.
+    const activeMs = download.membership.isProvisional ? ticketLifeMs : lingerMs;
+    if (now - download.idleSince > activeMs) return false;
+  }
   if (now >= download.renewAt) return true;
   return !moves && download.readers > 0 && now >= download.askedAt + retryMs;
 }
@@ -127,15 +141,20 @@ function report({ supernodes }: UpkeepDeps, download: Download): boolean {
 async function seedCachedBlobs(env: Env, deps: UpkeepDeps, signal: AbortSignal): Promise<void> {
   const cached = deps.store
     .list()
-    .filter(({ inUse, isBorrowed, proved }) => proved && !inUse && !isBorrowed);
+    .filter(({ digest, pieces, proved }) => proved || (pieces > 0 && !isFileId(digest)))
+    .filter(({ inUse, isBorrowed }) => !inUse && !isBorrowed);
   if (!(await sleeps(env, env.random.int(offerSpreadMs), signal))) return;
   const offered = cached.slice(-offeredMax).reverse();
   for (const [index, { digest }] of offered.entries()) {
     if (index % offersPerTick === offersPerTick - 1 && !(await sleeps(env, tickMs, signal))) return;
-    await deps.downloads.offer(digest).catch((error: unknown) => {
-      env.log.warn("cannot seed a cached blob", { digest, reason: errorMessage(error) });
-    });
+    await offer(env, deps, digest);
   }
+}
+
+async function offer({ log }: Env, { downloads }: UpkeepDeps, digest: Digest): Promise<void> {
+  await downloads.offer(digest).catch((error: unknown) => {
+    log.warn("cannot seed a cached blob", { digest, reason: errorMessage(error) });
+  });
 }
 
 /** Returns false if the signal aborted. */

@@ -19,6 +19,11 @@ export function announce(state: NodeState, to: Neighbour): void {
   act(state, { type: "have", swarm: number, peers: [to.peer], pieces });
 }
 
+/** An on-demand node announces at once: its neighbours want the piece too, or keep offering it. */
+export function announceToAll(state: NodeState, swarm: SwarmState): void {
+  for (const to of swarm.neighbours) announce(state, to);
+}
+
 export function announceOverdue(state: NodeState, swarm: SwarmState): void {
   const mayWait = !swarm.have.isFull && !hasManyNeighbours(state, swarm);
   for (const to of swarm.neighbours) {
@@ -31,6 +36,7 @@ export function announceOverdue(state: NodeState, swarm: SwarmState): void {
 export function isUpToDate(state: NodeState, to: Neighbour): boolean {
   const { announced, have, isSupernode, swarm } = to;
   // A complete supernode decides about second copies from them. It has too many peers in a large swarm.
-  const isInterested = !have.isFull || (isSupernode && !hasManyNeighbours(state, swarm));
+  const isInterested =
+    swarm.isOnDemand || !have.isFull || (isSupernode && !hasManyNeighbours(state, swarm));
   return announced === swarm.acquired.length || !isInterested;
 }

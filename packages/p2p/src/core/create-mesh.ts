@@ -1,7 +1,7 @@
 // One node's mesh state machine: dispatches each event to its handler. mesh.ts has the contract.
 
-import { announceOverdue } from "./announcements.ts";
-import { onDemand, onPeerDemand } from "./demand.ts";
+import { announceOverdue, announceToAll } from "./announcements.ts";
+import { offerToAsking, onDemand, onPeerDemand } from "./demand.ts";
 import { FanOut } from "./fan-out.ts";
 import { onOffer, passHeld, respond, respondToAll } from "./held-offers.ts";
 import { idleUntil } from "./idle.ts";
@@ -145,6 +145,10 @@ function handleSwarm(state: NodeState, swarm: SwarmState, event: OfSwarm): void 
     case "demand":
       onDemand(state, swarm, event);
       respondToAll(state, swarm);
+      if (!swarm.isOnDemand) return;
+      // A reader is waiting, so neither waits for the next sweep.
+      seek(state, swarm);
+      readSource(state, swarm);
       return;
     case "rarest":
       swarm.hinted.fill(0);
@@ -175,6 +179,8 @@ function stored(
     const next = swarm.have.firstMissing(piece);
     swarm.urgent = next === swarm.have.length ? -1 : next;
   }
+  offerToAsking(state, swarm, piece);
+  if (swarm.isOnDemand && !state.options.superSeeds) announceToAll(state, swarm);
   // The rest of the run is stored in a moment. An offer now would pass on only its start.
   if (isWithinRun) return;
   state.up.backoffUntil = 0;
@@ -251,8 +257,7 @@ function sweep(state: NodeState): void {
     respondToAll(state, swarm);
     passHeld(state, swarm);
     seek(state, swarm);
-    // Pieces that this node reads from the source have no signed hash to verify them.
-    if (!swarm.have.isFull && !swarm.isOnDemand) askSource(state, swarm);
+    if (!swarm.isSatisfied) askSource(state, swarm);
     if (!state.options.superSeeds) announceOverdue(state, swarm);
   }
   expireUploads(state);

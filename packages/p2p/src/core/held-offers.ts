@@ -7,7 +7,7 @@ import type { Ms } from "./mesh.ts";
 import { act, hasManyNeighbours, type NodeState } from "./node-state.ts";
 import { noPiece } from "./picker.ts";
 import type { PieceIndex } from "./piece-set.ts";
-import { hasFreeSlot, pickToRequest, request, runAround } from "./requests.ts";
+import { hasFreeSlot, pickOnDemand, pickToRequest, request, runAround } from "./requests.ts";
 import { namedPieces } from "./runs.ts";
 import type { Neighbour, Offer, SwarmState } from "./swarm-state.ts";
 
@@ -20,6 +20,7 @@ const holdMsMax: Ms = 500;
 export function onOffer(state: NodeState, from: Neighbour, offer: Offer): void {
   const { held, swarm } = from;
   for (const piece of namedPieces(offer)) swarm.addHave(from, piece);
+  from.isSlowToOffer = false;
   if (held.length === 0) from.heldSince = state.now;
   held.push(offer);
   respond(state, from);
@@ -28,17 +29,20 @@ export function onOffer(state: NodeState, from: Neighbour, offer: Offer): void {
 
 /** Responds to as many held offers as possible, in order: the sender matches them by order. */
 export function respond(state: NodeState, from: Neighbour): void {
-  const { held, swarm } = from;
+  const { held } = from;
   for (let offer = held[0]; offer !== undefined; offer = held[0]) {
     const piece = pickToRequest(state, from, offer.piece);
-    if (piece === noPiece && !isUseless(swarm, offer.piece)) return;
+    if (piece === noPiece && !isUseless(state, from, offer.piece)) return;
     held.shift();
     if (piece === noPiece) pass(state, from);
     else request(state, from, runAround(state, from, piece, offer));
   }
 }
 
-function isUseless({ have, wanted }: SwarmState, named: PieceIndex): boolean {
+function isUseless(state: NodeState, from: Neighbour, named: PieceIndex): boolean {
+  const { have, isOnDemand, wanted } = from.swarm;
+  // A held offer would delay the named ones behind it.
+  if (isOnDemand) return pickOnDemand(state, from, named) === noPiece;
   return have.isFull || (named !== noPiece && !wanted.has(named));
 }
 

@@ -1,4 +1,4 @@
-// Idle detection. A node usually has only complete blobs that no peer needs. It then sleeps until a
+// Idle detection. A node usually has only blobs that no reader or peer needs. It then sleeps until a
 // message arrives or the next search for neighbours is due.
 
 import { isUpToDate } from "./announcements.ts";
@@ -19,8 +19,8 @@ export function idleUntil(state: NodeState): Ms {
   return until;
 }
 
-/** True if the blob is complete and no announcement is pending. */
-function isIdle(state: NodeState, { have, incoming, neighbours }: SwarmState): boolean {
-  if (!have.isFull || incoming.length > 0) return false;
+/** True if nothing is left to download and no announcement is pending. */
+function isIdle(state: NodeState, { incoming, isSatisfied, neighbours }: SwarmState): boolean {
+  if (!isSatisfied || incoming.length > 0) return false;
   return state.options.superSeeds || neighbours.every((one) => isUpToDate(state, one));
 }

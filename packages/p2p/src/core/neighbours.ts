@@ -24,7 +24,7 @@ export function seek(state: NodeState, swarm: SwarmState): void {
   const { seeking, neighbours } = swarm;
   if (!isSeeking(state, swarm) || now < seeking.nextAt) return;
   const isBetter = neighbours.length > seeking.found;
-  const isSeeder = swarm.have.isFull;
+  const isSeeder = swarm.isSatisfied;
   const factor = isSeeder ? seekBackoff.seeder : seekBackoff.leecher;
   const nextMs = isBetter ? seekEveryMs : seeking.everyMs * factor;
   seeking.everyMs = Math.min(nextMs, isSeeder ? seederSeekEveryMsMax : seekEveryMsMax);

@@ -3,7 +3,7 @@
 
 import { backoffMs } from "@sampan/env/backoff";
 import { announce } from "./announcements.ts";
-import { hasUnmetDemand } from "./demand.ts";
+import { hasUnmetDemand, piecesUnderWay } from "./demand.ts";
 import { flowsFor, flowsFull } from "./fan-out.ts";
 import type { Ms, PieceRun } from "./mesh.ts";
 import { act, type NodeState, type Uplink, type Upload } from "./node-state.ts";
@@ -19,6 +19,8 @@ const overtakenMax = 8;
 const scanMax = 32;
 /** Delay before scanning other neighbours if none of those scanned needs a piece. */
 const rescanMs = 10;
+/** Delay before checking again on a neighbour whose piece is on its way to another node. */
+const recheckMs = 100;
 /** The neediest of this many candidates gets the offer. Otherwise all senders would pick one. */
 const candidatesMax = 4;
 /**
@@ -93,16 +95,17 @@ function flowsOf({ up, options }: NodeState, { have, unseeded }: SwarmState): nu
 /** Returns a neighbour that needs a piece, or the time at which to scan again. */
 function pickReceiver(state: NodeState, swarm: SwarmState): Neighbour | Ms {
   const { neighbours } = swarm;
+  const asking = pickAsking(state, swarm);
+  if (typeof asking !== "number") return asking;
   const looks = Math.min(neighbours.length, scanMax);
   let at = looks === 0 ? 0 : state.random.below(neighbours.length);
   let best: Neighbour | null = null;
   let candidates = 0;
-  let backoffUntil = Number.POSITIVE_INFINITY;
+  let backoffUntil = asking;
   for (let look = 0; look < looks && candidates < candidatesMax; look++) {
     const one = neighbours[at];
     at = at + 1 === neighbours.length ? 0 : at + 1;
-    if (one === undefined || !one.mayReceive || one.have.isFull) continue;
-    if (one.isUnresponsive || one.offered.length >= offersMaxFor(one)) continue;
+    if (one === undefined || one.isOnDemand || one.have.isFull || !takesOffers(one)) continue;
     const readyAt = Math.max(one.backoffUntil, chokedUntil(one));
     if (readyAt > state.now) {
       backoffUntil = Math.min(backoffUntil, readyAt);
@@ -116,9 +119,33 @@ function pickReceiver(state: NodeState, swarm: SwarmState): Neighbour | Ms {
   return looks < neighbours.length ? Math.min(backoffUntil, state.now + rescanMs) : backoffUntil;
 }
 
+/** The same for on-demand neighbours. They come first, because a process is waiting for each piece. */
+function pickAsking(state: NodeState, swarm: SwarmState): Neighbour | Ms {
+  const { now } = state;
+  const { asking } = swarm;
+  let backoffUntil = Number.POSITIVE_INFINITY;
+  if (asking.size === 0) return backoffUntil;
+  const underWay = piecesUnderWay(state, swarm);
+  for (const one of asking) {
+    if (!takesOffers(one)) continue;
+    if (one.backoffUntil > now) backoffUntil = Math.min(backoffUntil, one.backoffUntil);
+    else if (hasUnmetDemand(state, one, underWay)) {
+      asking.delete(one);
+      asking.add(one);
+      return one;
+    } else if (underWay.size > 0) {
+      backoffUntil = Math.min(backoffUntil, now + recheckMs);
+    }
+  }
+  return backoffUntil;
+}
+
+function takesOffers(one: Neighbour): boolean {
+  return one.mayReceive && !one.isUnresponsive && one.offered.length < offersMaxFor(one);
+}
+
 /** Pieces that are already promised need no offer, which the receiver could only hold or pass. */
 function needsOffer(one: Neighbour): boolean {
-  if (one.isOnDemand) return hasUnmetDemand(one);
   let promised = one.outgoing;
   for (const { count } of one.offered) promised += count;
   return one.swarm.have.hasMoreThan(one.have, promised);
@@ -137,7 +164,7 @@ function rankOf(one: Neighbour): number {
 
 function offer(state: NodeState, to: Neighbour): void {
   const { swarm, peer } = to;
-  const named = state.options.superSeeds ? pickToSeed(swarm, to, state.now) : noPiece;
+  const named = state.options.superSeeds ? pickToSeed(state, to) : noPiece;
   const piece = named === noPiece ? null : named;
   const countMax = runPiecesFor(state, to);
   const count = piece === null ? countMax : extendSeed(to, piece, countMax);
@@ -187,8 +214,10 @@ export function onPass(state: NodeState, from: Neighbour): void {
   const offered = closeOffer(state, from);
   if (offered === null) return;
   from.swarm.unseeded.unshift(...namedPieces(offered));
-  // An on-demand neighbour may be waiting for a piece that this node is about to get.
-  const isSeeder = from.passes >= passesMany && !from.isOnDemand;
+  // The offer crossed the neighbour's demand, or the piece has reached it since.
+  const isNamed = offered.piece !== noPiece;
+  if (from.isOnDemand && isNamed && from.demanded?.has(offered.piece) !== true) return;
+  const isSeeder = from.passes >= passesMany;
   const waitMs = isSeeder
     ? backoffMs(seederBackoff, from.passes - passesMany)
     : backoffMs(passBackoff, from.passes);

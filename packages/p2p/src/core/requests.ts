@@ -3,6 +3,7 @@
 
 import { backoffMs } from "@sampan/env/backoff";
 import { announce } from "./announcements.ts";
+import { patienceMs, pickDemanded } from "./demand.ts";
 import { flowsFor, flowsFull } from "./fan-out.ts";
 import type { Ms, PieceRun } from "./mesh.ts";
 import { act, type NodeState } from "./node-state.ts";
@@ -97,9 +98,25 @@ export function pickToRequest(state: NodeState, from: Neighbour, named: PieceInd
   const needsSlot = named === noPiece || !from.isSupernode || from.incoming >= firstCopiesMin;
   if ((needsSlot && !hasFreeSlot(state, swarm)) || from.incoming > earnedBy(from)) return noPiece;
   if (state.now < from.snubbedUntil || isLate(from)) return noPiece;
+  if (swarm.isOnDemand) return pickOnDemand(state, from, named);
   if (named !== noPiece) return swarm.wanted.has(named) ? named : noPiece;
   const piece = pickPiece(swarm, from, random);
   return piece === noPiece && swarm.wanted.count === 0 ? pickDuplicate(state, from) : piece;
+}
+
+/** Like `pickToRequest`, whether or not a slot is free. Every range has an endgame, so it starts late. */
+export function pickOnDemand(state: NodeState, from: Neighbour, named: PieceIndex): PieceIndex {
+  const piece = pickDemanded(state, from, named);
+  if (piece !== noPiece || named !== noPiece) return piece;
+  const { swarm } = from;
+  const usualMs = state.down.byteMs * swarm.pieceBytes;
+  const since = state.now - Math.max(patienceMs(swarm), lateFactor * usualMs);
+  const isComing = (sought: PieceIndex): boolean =>
+    swarm.incoming.some(
+      (one) => one.piece === sought && (one.from === from || one.requestedAt > since),
+    );
+  const overdue = swarm.incoming.find((one) => from.have.has(one.piece) && !isComing(one.piece));
+  return overdue?.piece ?? noPiece;
 }
 
 /**

@@ -29,6 +29,17 @@ export function piecesOf({ first, count }: PieceRun): PieceIndex[] {
   return pieces;
 }
 
+/** Groups pieces that follow each other, and keeps their order. */
+export function runsOf(pieces: Iterable<PieceIndex>): PieceRun[] {
+  const runs: { first: PieceIndex; count: number }[] = [];
+  for (const piece of pieces) {
+    const last = runs.at(-1);
+    if (last !== undefined && last.first + last.count === piece) last.count += 1;
+    else runs.push({ first: piece, count: 1 });
+  }
+  return runs;
+}
+
 /** A node's recent rate in one direction, over all swarms. */
 export class RecentRate {
   #bytes = 0;

@@ -1,7 +1,7 @@
 // Super-seeding: a supernode names the pieces it offers and sends each once before any twice, so
 // the swarm has a full copy after one copy's upload time. After that, receivers choose.
 
-import { popDemanded } from "./demand.ts";
+import { pickFirstCopy, popDemanded } from "./demand.ts";
 import type { Ms } from "./mesh.ts";
 import type { NodeState } from "./node-state.ts";
 import { noPiece } from "./picker.ts";
@@ -44,7 +44,7 @@ export function measureSpread({ now, up }: NodeState, from: Neighbour, piece: Pi
  */
 export function chokedUntil(to: Neighbour): Ms {
   const { swarm, demanded } = to;
-  const isNeeded = swarm.unseeded.length > 0 || (demanded?.count ?? 0) > 0;
+  const isNeeded = swarm.unseeded.length > 0 || (demanded?.size ?? 0) > 0;
   if (isNeeded) return 0;
   return Math.max(Math.min(swarm.spreadingUntil, to.suppliedUntil), headStartEnd(to));
 }
@@ -82,10 +82,11 @@ export function extendSeed(
 
 /**
  * Returns a piece that the neighbour asked for, or else the next one that no neighbour has or was
- * promised, or `noPiece`. An on-demand neighbour chooses for itself.
+ * promised, or `noPiece`.
  */
-export function pickToSeed(swarm: SwarmState, to: Neighbour, now: Ms): PieceIndex {
-  if (to.isOnDemand) return noPiece;
+export function pickToSeed(state: NodeState, to: Neighbour): PieceIndex {
+  if (to.isOnDemand) return pickFirstCopy(state, to);
+  const { swarm } = to;
   const demanded = popDemanded(to);
   if (demanded !== noPiece) return demanded;
   const { unseeded, have, availability } = swarm;
@@ -94,7 +95,7 @@ export function pickToSeed(swarm: SwarmState, to: Neighbour, now: Ms): PieceInde
     if (piece === undefined) return noPiece;
     if ((availability[piece] ?? 0) > 0) continue;
     if (have.has(piece) && !to.have.has(piece)) {
-      swarm.seededAt = now;
+      swarm.seededAt = state.now;
       swarm.seeded.add(piece);
       return piece;
     }

@@ -26,6 +26,7 @@ export function readSource(state: NodeState, swarm: SwarmState): void {
     let count = 0;
     while (count < Math.min(most, source.allowed) && isForSource(swarm, first + count)) {
       swarm.wanted.delete(first + count);
+      swarm.atSource.add(first + count);
       count += 1;
     }
     source.allowed -= count;
@@ -42,15 +43,19 @@ export function onSourceFailed(
 ): void {
   swarm.source.reading -= pieces.length;
   swarm.source.pausedUntil = now + retryMs;
-  for (const piece of pieces) swarm.wantAgain(piece);
+  for (const piece of pieces) {
+    swarm.atSource.delete(piece);
+    swarm.wantAgain(piece);
+  }
 }
 
 /**
  * Starts at the piece a reader needs, or at a random one. Returns the piece count if none is left.
  */
 function pickRun(state: NodeState, swarm: SwarmState): PieceIndex {
-  const { urgent, have } = swarm;
-  if (urgent >= 0 && swarm.wanted.has(urgent)) return urgent;
+  const { urgent, have, wanted } = swarm;
+  if (urgent >= 0 && wanted.has(urgent)) return urgent;
+  if (swarm.isOnDemand) return [...swarm.demanded].find((one) => wanted.has(one)) ?? have.length;
   const start = state.random.below(have.length);
   for (let looked = 0; looked < have.length; looked++) {
     const piece = (start + looked) % have.length;
@@ -61,7 +66,7 @@ function pickRun(state: NodeState, swarm: SwarmState): PieceIndex {
 
 function isForSource(swarm: SwarmState, piece: PieceIndex): boolean {
   if (!swarm.wanted.has(piece)) return false;
-  return (swarm.availability[piece] ?? 0) === 0 || piece === swarm.urgent;
+  return swarm.isOnDemand || (swarm.availability[piece] ?? 0) === 0 || piece === swarm.urgent;
 }
 
 /**

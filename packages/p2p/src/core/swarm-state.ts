@@ -38,8 +38,8 @@ export interface Neighbour {
   outgoing: number;
   /** True if it takes only the pieces in `demanded`. */
   isOnDemand: boolean;
-  /** Pieces that it asked for and has not received. Null until it asks for one. */
-  demanded: PieceSet | null;
+  /** Pieces that it asked for and has not received, oldest first. Null until it asks for one. */
+  demanded: Set<PieceIndex> | null;
   /** Until this time, a supernode assumes that other peers are sending it pieces. */
   suppliedUntil: Ms;
 
@@ -50,6 +50,8 @@ export interface Neighbour {
   /** Pieces in flight from it. */
   incoming: number;
   delivered: number;
+  /** True if it was left a piece and made no offer in time. Its next offer ends that. */
+  isSlowToOffer: boolean;
   /** Consecutive failures to send a requested piece. */
   failures: number;
   /** No piece is requested from it before this time. */
@@ -107,7 +109,13 @@ export class SwarmState {
   readonly demanded = new Set<PieceIndex>();
   /** True if only the pieces in `demanded` are needed. */
   isOnDemand = false;
+  /** Since when each demanded piece has been left to the peers, although a supernode offers it. */
+  readonly deferredAt = new Map<PieceIndex, Ms>();
+  /** The on-demand neighbours that lack a piece that they asked for, least recently served first. */
+  readonly asking = new Set<Neighbour>();
   readonly source = { allowed: 0, reading: 0, askedAt: 0, pausedUntil: 0 };
+  /** The pieces that are being read from the source. */
+  readonly atSource = new Set<PieceIndex>();
   /** When to seek neighbours next, and how many there were at the last search. */
   readonly seeking = { nextAt: 0, everyMs: 0, found: -1 };
   /** When the last piece arrived, from any origin. */
@@ -132,6 +140,11 @@ export class SwarmState {
     this.seeded = new PieceSet(at.have.length);
     this.headStart = { older: at.have.count, newer: at.have.count, nextAt: 0 };
     this.unseeded = [...at.have];
+  }
+
+  /** True if nothing is left to download, unless a reader asks for more. */
+  get isSatisfied(): boolean {
+    return this.have.isFull || (this.isOnDemand && this.demanded.size === 0);
   }
 
   neighbour(peer: PeerNumber): Neighbour | null {
@@ -168,6 +181,7 @@ export class SwarmState {
       heldSince: 0,
       incoming: 0,
       delivered: 0,
+      isSlowToOffer: false,
       failures: 0,
       snubbedUntil: 0,
     };
@@ -185,12 +199,15 @@ export class SwarmState {
       last.position = neighbour.position;
     }
     this.#byPeer.delete(neighbour.peer);
+    this.asking.delete(neighbour);
     for (const piece of neighbour.have) this.#changeAvailability(piece, -1);
   }
 
   /** Records that a neighbour has a piece. */
   addHave(neighbour: Neighbour, piece: PieceIndex): void {
-    neighbour.demanded?.delete(piece);
+    if (neighbour.demanded?.delete(piece) && neighbour.demanded.size === 0) {
+      this.asking.delete(neighbour);
+    }
     if (neighbour.have.add(piece)) this.#changeAvailability(piece, 1);
   }
 
@@ -199,6 +216,8 @@ export class SwarmState {
     if (!this.have.add(piece)) return false;
     this.wanted.delete(piece);
     this.demanded.delete(piece);
+    this.deferredAt.delete(piece);
+    this.atSource.delete(piece);
     this.acquired.push(piece);
     this.unseeded.push(piece);
     this.progressAt = now;
@@ -238,6 +257,7 @@ export class SwarmState {
 
   wantAgain(piece: PieceIndex): void {
     if (this.have.has(piece) || (this.isOnDemand && !this.demanded.has(piece))) return;
+    if (this.atSource.has(piece)) return;
     if (this.incoming.some((one) => one.piece === piece && !one.isLate)) return;
     this.wanted.add(piece);
   }

@@ -1,14 +1,19 @@
 // The ranges that this node's readers need from one swarm. Passes them to the mesh and to the
 // neighbours, including those that join later.
 
-import type { Demand, MeshEvent, PeerNumber, PieceRun, SwarmNumber } from "../core/index.ts";
+import type {
+  Demand,
+  MeshEvent,
+  PeerNumber,
+  PieceIndex,
+  PieceRun,
+  SwarmNumber,
+} from "../core/index.ts";
+import { piecesOf, runsOf } from "../core/runs.ts";
 import type { PeerSession } from "./peer-session.ts";
 import type { PieceVerifier } from "./piece-verifier.ts";
 
-/** Maximum unfinished ranges. With more, the whole blob is downloaded. */
-const runsMax = 256;
-
-const noPieces: PieceRun = { first: 0, count: 0 };
+export const noPieces: PieceRun = { first: 0, count: 0 };
 
 export interface DemandsDeps {
   readonly swarm: SwarmNumber;
@@ -18,13 +23,15 @@ export interface DemandsDeps {
 }
 
 export class Demands {
+  /** Oldest first. A withheld piece is unfinished, because a supernode must read it to sign its hash. */
+  readonly unfinished = new Set<PieceIndex>();
   readonly #deps: DemandsDeps;
   /** Until a reader decides, the whole blob is downloaded. `whole` is final. */
-  #mode: "undecided" | "on-demand" | "whole" = "undecided";
-  #runs: PieceRun[] = [];
+  #mode: "undecided" | "on-demand" | "whole";
 
-  constructor(deps: DemandsDeps) {
+  constructor(deps: DemandsDeps, isOnDemand: boolean) {
     this.#deps = deps;
+    this.#mode = isOnDemand ? "on-demand" : "undecided";
   }
 
   get isOnDemand(): boolean {
@@ -34,20 +41,16 @@ export class Demands {
   wantOnly(run: PieceRun): void {
     const isFirst = this.#mode === "undecided";
     if (isFirst) this.#mode = "on-demand";
-    if ([...this.#deps.sessions.values()].some(cannotServeOnDemand)) this.wantAll();
+    if (run.count > 0 && [...this.#deps.sessions.values()].some(cannotServeOnDemand))
+      this.wantAll();
     else if (isFirst) this.#announce(noPieces);
     this.wantFirst(run);
   }
 
   wantFirst(run: PieceRun): void {
-    if (this.#isFinished(run)) return;
-    this.#runs = this.#runs.filter((earlier) => !this.#isFinished(earlier));
-    if (this.#runs.length === runsMax) {
-      this.wantAll();
-      return;
-    }
-    this.#runs.push(run);
-    this.#announce(run);
+    const pieces = piecesOf(run).filter((piece) => !this.#deps.verifier.mayShare(piece));
+    for (const piece of pieces) this.unfinished.add(piece);
+    for (const missing of runsOf(pieces)) this.#announce(missing);
   }
 
   wantAll(): void {
@@ -57,22 +60,24 @@ export class Demands {
   }
 
   /** Makes sure that a piece that a reader is waiting for will be downloaded. */
-  need(piece: number): void {
+  need(piece: PieceIndex): void {
     if (!this.isOnDemand) return;
     const run = { first: piece, count: 1 };
-    const isPending = this.#runs.some(
-      ({ first, count }) => first <= piece && piece < first + count,
-    );
-    // A pending run may include a piece that was stored and then found corrupt.
-    if (isPending)
-      this.#deps.dispatch({ type: "demand", swarm: this.#deps.swarm, ...run, only: true });
+    const { dispatch, swarm } = this.#deps;
+    // A withheld piece is unfinished, but the mesh has ended its demand. It may be corrupt now.
+    if (this.unfinished.has(piece)) dispatch({ type: "demand", swarm, ...run, only: true });
     else this.wantFirst(run);
   }
 
+  /** Called when a piece is stored and confirmed. */
+  finish(piece: PieceIndex): void {
+    this.unfinished.delete(piece);
+  }
+
   joined(session: PeerSession): void {
-    if (this.isOnDemand && cannotServeOnDemand(session)) this.wantAll();
+    const runs = runsOf(this.unfinished);
+    if (this.isOnDemand && runs.length > 0 && cannotServeOnDemand(session)) this.wantAll();
     const only = this.isOnDemand;
-    const runs = this.#runs.filter((run) => !this.#isFinished(run));
     if (only && runs.length === 0) runs.push(noPieces);
     for (const run of runs) this.#send(session, { ...run, only });
   }
@@ -84,17 +89,11 @@ export class Demands {
     dispatch({ type: "demand", swarm, ...demand });
   }
 
+  /** A supernode that has issued a ticket is in the swarm, so a range does not wait for its answer. */
   #send({ peer: { link }, claim }: PeerSession, demand: Demand): void {
-    if (claim === null || !link.supports("want")) return;
+    const isHeard = claim !== null || (demand.only && link.role === "supernode");
+    if (!isHeard || !link.supports("want")) return;
     link.send({ type: "want", channel: this.#deps.swarm, ...demand });
-  }
-
-  /** A withheld piece is unfinished, because a supernode must read it to sign its hash. */
-  #isFinished({ first, count }: PieceRun): boolean {
-    for (let piece = first; piece < first + count; piece++) {
-      if (!this.#deps.verifier.mayShare(piece)) return false;
-    }
-    return true;
   }
 }
 

@@ -4,11 +4,12 @@
 
 import type { Digest } from "@sampan/oci/model";
 import type { Mesh, PieceIndex, PieceRun, PieceSet } from "../core/index.ts";
-import type { Signer, Verifier } from "../identity/identity.ts";
+import type { Signer, Trust, Verifier } from "../identity/identity.ts";
 import type { HeldBlob } from "../pieces/piece-store.ts";
 import type { Dialer, Link } from "../wire/link.ts";
 import type { Message, MessageOf, NodeId, PeerAddress } from "../wire/messages.ts";
 import type { TlsIdentity } from "../wire/tls-peer.ts";
+import type { HashBatch } from "./signed-hashes.ts";
 
 export interface Exchange {
   /**
@@ -99,6 +100,10 @@ export interface SwarmBlob {
   readonly opening?: number;
   /** True if the stored pieces may be shared: signed hashes or the digest verified them. */
   readonly shared: boolean;
+  /** Downloads nothing until `wantOnly` or `wantAll`. */
+  readonly isOnDemand?: boolean;
+  /** The `signedHashes` of an earlier membership that had the same ticket. */
+  readonly signedHashes?: readonly HashBatch[];
 }
 
 export type PieceOrigin = "peer" | "supernode" | "source";
@@ -114,6 +119,16 @@ export interface Membership {
   addPeers(peers: readonly PeerAddress[]): void;
   /** @deprecated Use `addPeers`. */
   meet(peers: readonly PeerAddress[]): void;
+  /** The latest ticket, which may have expired. */
+  readonly ticket: Uint8Array | null;
+  readonly trust: Trust;
+  /**
+   * True for an on-demand download whose ticket is unproven. It may never learn that its signed hashes
+   * were revoked, so it shares only within that ticket's opening, and drops them in another one.
+   */
+  readonly isProvisional: boolean;
+  /** The array grows, or is replaced if the hashes are dropped. */
+  readonly signedHashes: readonly HashBatch[];
   /** Sets a new ticket and sends it to the neighbours. */
   renew(ticket: Uint8Array): void;
   /** Returns true if this node's own ticket grants the stored pieces. */
@@ -123,11 +138,11 @@ export interface Membership {
   send(link: Link, message: TrackerMessage): void;
   /** @deprecated Use `send`. */
   tell(link: Link, message: TrackerMessage): void;
-  /** Allows reading this many pieces from the source. Infinity allows all missing pieces. */
+  /** Allows reading this many pieces from the source. Infinity allows all that are needed. */
   allowSource(pieces: number): void;
   /**
    * Downloads these pieces and no others that were not asked for. It acts as `wantFirst` after
-   * `wantAll` or `allowSource(Infinity)`, or if a supernode cannot serve pieces on demand.
+   * `wantAll`, or if a supernode cannot serve pieces on demand.
    */
   wantOnly(pieces: PieceRun): void;
   /** Downloads these pieces first. A supernode reads them from the source out of order. */
@@ -136,6 +151,10 @@ export interface Membership {
   wantAll(): void;
   /** True while only the pieces that were asked for are downloaded. */
   readonly isOnDemand: boolean;
+  /** The number of pieces that were asked for and are not stored. */
+  readonly pendingPieces: number;
+  /** Returns true if the piece is stored, but neither a signed hash nor the digest has confirmed it. */
+  isWithheld(piece: PieceIndex): boolean;
   /** Resolves when signed hashes have confirmed those of the pieces that are stored. See `wait`. */
   confirm(pieces: PieceRun, signal: AbortSignal): Promise<void>;
   /**

@@ -1,7 +1,8 @@
 // Forwards signed piece hashes within one swarm. Each batch is sent once per link, before the first
 // piece it covers. A node that gets a piece without its hash requests it from a supernode.
 
-import type { PeerNumber, PieceIndex, SwarmNumber } from "../core/index.ts";
+import type { PeerNumber, PieceIndex, PieceRun, SwarmNumber } from "../core/index.ts";
+import { runsOf } from "../core/runs.ts";
 import type { MessageOf } from "../wire/messages.ts";
 import type { PeerSession } from "./peer-session.ts";
 import type { PieceVerifier } from "./piece-verifier.ts";
@@ -40,7 +41,7 @@ export class HashExchange {
     return true;
   }
 
-  asked(session: PeerSession, { first, count }: MessageOf<"ask-hashes">): void {
+  asked(session: PeerSession, { first, count }: PieceRun): void {
     const { pieces, lacking } = this.#deps;
     for (let piece = first; piece < Math.min(first + count, pieces); piece++) {
       this.send(session, piece);
@@ -73,12 +74,12 @@ export class HashExchange {
   }
 
   ask(pieces: readonly PieceIndex[]): void {
-    if (pieces.length === 0) return;
-    const first = Math.min(...pieces);
-    const count = Math.max(...pieces) - first + 1;
+    // A supernode would hash the pieces in the gaps too.
+    const runs = runsOf(pieces);
     for (const { peer, claim } of this.#deps.sessions.values()) {
       if (claim === null || peer.link.role !== "supernode") continue;
-      peer.link.send({ type: "ask-hashes", channel: this.#deps.swarm, first, count });
+      for (const run of runs)
+        peer.link.send({ type: "ask-hashes", channel: this.#deps.swarm, ...run });
     }
   }
 }

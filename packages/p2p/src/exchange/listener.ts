@@ -153,7 +153,8 @@ export class Listener {
     this.#deps.dispatch({ type: "pass", ...about });
   }
 
-  #want(swarm: Swarm, { peer, mayReceive }: PeerSession, message: MessageOf<"want">): void {
+  #want(swarm: Swarm, session: PeerSession, message: MessageOf<"want">): void {
+    const { peer, mayReceive } = session;
     const { first, count, only } = message;
     if (first + count > swarm.held.have.length) {
       this.#deps.peers.ban(peer, noSuchPiece);
@@ -161,7 +162,9 @@ export class Listener {
     }
     const about = { swarm: swarm.number, peer: peer.number };
     this.#deps.dispatch({ type: "peer-demand", ...about, first, count, only });
-    if (mayReceive) this.#deps.word(swarm, peer.link, message);
+    if (!mayReceive) return;
+    this.#deps.word(swarm, peer.link, message);
+    if (only) swarm.prepareHashes(session, message);
   }
 
   #abort(session: PeerSession, { piece }: MessageOf<"abort">): void {

@@ -10,6 +10,8 @@ import type {
   PieceSet,
   SwarmNumber,
 } from "../core/index.ts";
+import { piecesOf } from "../core/runs.ts";
+import type { Trust } from "../identity/identity.ts";
 import type { HeldBlob } from "../pieces/piece-store.ts";
 import type { CompressedPieces } from "../transfer/compressed-pieces.ts";
 import type { Link } from "../wire/link.ts";
@@ -29,6 +31,7 @@ import type { Peer, PeerSession, TransferHost } from "./peer-session.ts";
 import { PieceVerifier } from "./piece-verifier.ts";
 import { PieceWriter } from "./piece-writer.ts";
 import { Readers } from "./readers.ts";
+import type { HashBatch } from "./signed-hashes.ts";
 import type { TrafficMetrics } from "./traffic-metrics.ts";
 
 /** Maximum pieces in one `have` message. */
@@ -91,6 +94,8 @@ export class Swarm implements Membership, TransferHost {
       this.#settleComplete = resolve;
     });
     this.verifier = new PieceVerifier(held, blob.shared, deps);
+    for (const batch of blob.signedHashes ?? []) this.verifier.add(batch);
+    this.verifier.confirmed();
     this.hashes = new HashExchange({
       swarm: number,
       pieces: held.have.length,
@@ -108,7 +113,10 @@ export class Swarm implements Membership, TransferHost {
       hashQueue: this.#hashQueue,
       signal: this.#leaving.signal,
     });
-    this.#demands = new Demands({ swarm: number, verifier, sessions, dispatch: deps.dispatch });
+    this.#demands = new Demands(
+      { swarm: number, verifier, sessions, dispatch: deps.dispatch },
+      blob.isOnDemand === true,
+    );
     this.writer = new PieceWriter(env.clock, this, {
       dispatch: deps.dispatch,
       compressed: deps.compressed,
@@ -137,12 +145,32 @@ export class Swarm implements Membership, TransferHost {
     if (!this.#hasLeft) this.#deps.addPeers(this, peers);
   }
 
+  get trust(): Trust {
+    const { opening, ticket } = this;
+    return { opening, isSure: ticket !== null && this.#deps.verifier.isSure(ticket) };
+  }
+
+  get isProvisional(): boolean {
+    return this.isOnDemand && this.#deps.signer === null && !this.held.proved && !this.trust.isSure;
+  }
+
+  get signedHashes(): readonly HashBatch[] {
+    return this.verifier.batches;
+  }
+
   renew(ticket: Uint8Array): void {
+    const { isProvisional, opening } = this;
     this.ticket = ticket;
     if (this.#deps.signer === null) this.opening = this.#deps.verifier.openingOf(ticket);
+    if (isProvisional && opening !== this.opening && this.signedHashes.length > 0) {
+      this.verifier.distrust();
+      this.#deps.reenter(this);
+    }
     for (const { peer } of this.sessions.values()) {
       peer.link.send({ type: "ticket", channel: this.number, ticket });
     }
+    // A supernode has ignored the request if the last ticket had expired.
+    if (this.isOnDemand) this.hashes.ask([...this.verifier.withheld]);
   }
 
   isGrantedBy(ticket: Uint8Array): boolean {
@@ -167,7 +195,6 @@ export class Swarm implements Membership, TransferHost {
   readonly tell = this.send;
 
   allowSource(pieces: number): void {
-    if (pieces === Number.POSITIVE_INFINITY) this.wantAll();
     this.#deps.dispatch({ type: "source-allowed", swarm: this.number, pieces });
   }
 
@@ -187,8 +214,16 @@ export class Swarm implements Membership, TransferHost {
     return this.#demands.isOnDemand;
   }
 
-  async confirm({ first, count }: PieceRun, signal: AbortSignal): Promise<void> {
-    for (let piece = first; piece < first + count; piece++) {
+  get pendingPieces(): number {
+    return [...this.#demands.unfinished].filter((piece) => !this.held.have.has(piece)).length;
+  }
+
+  isWithheld(piece: PieceIndex): boolean {
+    return this.verifier.withheld.has(piece);
+  }
+
+  async confirm(pieces: PieceRun, signal: AbortSignal): Promise<void> {
+    for (const piece of piecesOf(pieces)) {
       if (this.#hasLeft) throw this.#leaving.signal.reason;
       if (this.verifier.withheld.has(piece)) await this.#confirming.wait(piece, signal);
     }
@@ -255,7 +290,9 @@ export class Swarm implements Membership, TransferHost {
     if (shareable.length === 0) return;
     for (const number of peers) {
       const session = this.sessions.get(number);
-      if (session?.informed === true) this.#sendHave(session, shareable);
+      // A peer that was told of a demand would keep offering the piece.
+      if (session !== undefined && (session.informed || this.isOnDemand))
+        this.#sendHave(session, shareable);
     }
   }
 
@@ -285,6 +322,11 @@ export class Swarm implements Membership, TransferHost {
   inform(session: PeerSession): void {
     session.informed = true;
     this.#sendHave(session, [...this.verifier.shareable()]);
+  }
+
+  /** An on-demand peer verifies every piece, so a supernode does not wait for it to ask. */
+  prepareHashes(session: PeerSession, pieces: PieceRun): void {
+    if (this.#deps.signer !== null) this.hashes.asked(session, pieces);
   }
 
   /** Returns false if the hashes are forged. */
@@ -372,10 +414,14 @@ export class Swarm implements Membership, TransferHost {
 
   #share(confirmed: readonly PieceIndex[]): void {
     this.announce(this.sessions.keys(), confirmed);
-    for (const piece of confirmed) this.#confirming.wake(piece);
+    for (const piece of confirmed) {
+      this.#demands.finish(piece);
+      this.#confirming.wake(piece);
+    }
   }
 
   #stored(piece: PieceIndex, from: PeerNumber | null): void {
+    if (this.verifier.mayShare(piece)) this.#demands.finish(piece);
     this.digestVerifier.stored(piece);
     this.#deps.dispatch({ type: "stored", swarm: this.number, piece, from });
     const wasUrgent = this.#readers.oldest === piece;

@@ -9,6 +9,7 @@ import { BufferPool } from "../transfer/buffer-pool.ts";
 import { CompressedPieces } from "../transfer/compressed-pieces.ts";
 import { Sender } from "../transfer/sender.ts";
 import type { Link } from "../wire/link.ts";
+import { noPieces } from "./demands.ts";
 import type { Exchange, ExchangeDeps, ExchangeOptions, Membership, SwarmBlob } from "./exchange.ts";
 import { Listener } from "./listener.ts";
 import { Swarm } from "./membership.ts";
@@ -99,6 +100,8 @@ class MeshExchange implements Exchange {
       have: held.have,
       pieceBytes: pieceBytes(held.bytes),
     });
+    if (swarm.isOnDemand)
+      this.#dispatch({ type: "demand", swarm: number, ...noPieces, only: true });
     this.#peers.announce(swarm);
     if (held.have.isFull) swarm.prove();
     return swarm;

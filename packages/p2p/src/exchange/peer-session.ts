@@ -70,6 +70,7 @@ export interface TransferHost {
   readonly number: SwarmNumber;
   readonly held: Pick<HeldBlob, "digest" | "bytes" | "have" | "read">;
   readonly isOnDemand: boolean;
+  readonly isProvisional: boolean;
   /** The swarm's `PieceWriter`. */
   readonly writer: {
     fromPeer(peer: Peer, piece: PieceIndex, received: ReceivedPiece): Promise<void>;
@@ -103,8 +104,8 @@ export class PeerSession {
     this.knowsHash = new PieceSet(swarm.held.have.length);
   }
 
-  /** True if the peer may see announcements. A supernode's certificate always allows it. */
+  /** True if the peer may see announcements. A supernode needs no ticket to see shared pieces. */
   get mayLearn(): boolean {
-    return this.mayReceive || this.peer.link.role === "supernode";
+    return this.mayReceive || (this.peer.link.role === "supernode" && !this.swarm.isProvisional);
   }
 }

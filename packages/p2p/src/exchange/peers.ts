@@ -350,9 +350,9 @@ export class Peers {
   }
 
   /** A ticket issued without proof of possession is valid only within the same opening. */
-  #mayReceive({ opening }: Swarm, right: Right): boolean {
+  #mayReceive({ isProvisional, opening }: Swarm, right: Right): boolean {
     if (right.endsMs <= this.#env.clock.now()) return false;
-    return right.isSure || right.opening === opening;
+    return (right.isSure && !isProvisional) || right.opening === opening;
   }
 
   #rightOf(peer: Peer, digest: Digest, ticket: Uint8Array): Right {

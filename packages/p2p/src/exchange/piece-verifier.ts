@@ -13,7 +13,8 @@ const signedPiecesMax = 64;
 export class PieceVerifier {
   readonly #held: HeldBlob;
   readonly #signer: Signer | null;
-  readonly #signed: SignedHashes;
+  readonly #newSigned: () => SignedHashes;
+  #signed: SignedHashes;
   /** Pieces that are stored but may not be shared yet. */
   readonly #withheld: PieceSet;
 
@@ -25,11 +26,28 @@ export class PieceVerifier {
     const { digest, bytes } = held;
     this.#held = held;
     this.#signer = keys.signer;
-    this.#signed = new SignedHashes({ digest, bytes, pieces: pieceCount(bytes) }, keys.verifier);
+    this.#newSigned = () =>
+      new SignedHashes({ digest, bytes, pieces: pieceCount(bytes) }, keys.verifier);
+    this.#signed = this.#newSigned();
     this.#withheld = new PieceSet(held.have.length);
-    if (shared) return;
+    if (!shared) this.#withholdAll();
+  }
+
+  /** The array grows, until `distrust` replaces it. */
+  get batches(): readonly HashBatch[] {
+    return this.#signed.all;
+  }
+
+  /** Drops the signed hashes, and withholds the stored pieces until new ones confirm them. */
+  distrust(): void {
+    this.#signed = this.#newSigned();
+    this.#withholdAll();
+  }
+
+  #withholdAll(): void {
     // A piece stored without a hash came from a supernode and was never withheld.
-    for (const piece of held.have) if (held.hash(piece) !== null) this.#withheld.add(piece);
+    for (const piece of this.#held.have)
+      if (this.#held.hash(piece) !== null) this.#withheld.add(piece);
   }
 
   mayShare(piece: PieceIndex): boolean {

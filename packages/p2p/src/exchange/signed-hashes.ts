@@ -20,6 +20,8 @@ interface Blob {
 }
 
 export class SignedHashes {
+  /** The stored batches, oldest first. */
+  readonly all: HashBatch[] = [];
   readonly #blob: Blob;
   readonly #verifier: Verifier;
   readonly #batches: (HashBatch | undefined)[];
@@ -61,6 +63,7 @@ export class SignedHashes {
   /** Stores a batch without verifying it, such as one that this node signed. */
   store(batch: HashBatch): void {
     const count = batch.hashes.byteLength / hashBytes;
+    this.all.push(batch);
     for (let piece = batch.first; piece < batch.first + count; piece++) {
       this.#batches[piece] ??= batch;
     }

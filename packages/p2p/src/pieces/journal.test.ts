@@ -26,7 +26,10 @@ test("a journal reads back, even with a torn or zeroed tail", () => {
 });
 
 test("a note that was cut short spoils no other, and a gap discards all", () => {
-  const [first, torn] = [noteRecords("first"), noteRecords("x".repeat(40)).subarray(0, recordBytes)];
+  const [first, torn] = [
+    noteRecords("first"),
+    noteRecords("x".repeat(40)).subarray(0, recordBytes),
+  ];
   const notesOf = (...parts: Buffer[]) => parseJournal(Buffer.concat([written, ...parts]))?.notes;
   assert.deepEqual(notesOf(first, torn, noteRecords("last")), ["first", "x".repeat(31), "last"]);
   assert.deepEqual(notesOf(first, Buffer.alloc(recordBytes), pieceRecord(6, hash)), []);

@@ -201,7 +201,15 @@ class PieceCache implements PieceStore {
   #add(blob: BlobSummary): Entry {
     const { digest, bytes, pieces, proved } = blob;
     const stored = { pieces, proved };
-    const entry = { digest, bytes, stored, blob: null, uses: 0, reserved: noPieces, isOverdraft: false };
+    const entry = {
+      digest,
+      bytes,
+      stored,
+      blob: null,
+      uses: 0,
+      reserved: noPieces,
+      isOverdraft: false,
+    };
     this.#entries.set(digest, entry);
     return entry;
   }

@@ -101,7 +101,9 @@ export class RuntimeStore implements PieceStore {
   openPart(digest: Digest, bytes: number, pieces: Iterable<PieceIndex>): Promise<HeldBlob> {
     const inCache = (): Promise<HeldBlob> => this.#cache.openPart(digest, bytes, pieces);
     // An open copy only grows. Borrowing would verify the runtime's file for every range.
-    const isOpen = [...this.#uses].some(({ inner, loan }) => loan === null && inner.digest === digest);
+    const isOpen = [...this.#uses].some(
+      ({ inner, loan }) => loan === null && inner.digest === digest,
+    );
     if (isOpen) return inCache().then((held) => this.#track(held, null));
     return this.#open(digest, bytes, inCache);
   }

@@ -91,7 +91,7 @@ export function recordedManifest(
 export interface BlobLookup<Value> {
   readonly ask: Ask<BlobRequest, Value>;
   /** Returns the answer during an outage, or null if the node cannot serve the recorded blob. */
-  readonly recall: (record: PublicRecord) => Value | null;
+  readonly recall: (record: PublicRecord) => Promise<Value | null> | Value | null;
 }
 
 /** The same for a request that authorizes a blob. */
@@ -114,7 +114,8 @@ export function recordedBlob<Value extends Pick<BlobFacts, "bytes"> & Partial<Bl
   return orWithoutToken(request, isPublic, (wanted) =>
     orWhenLate(publicContent.clock, record(wanted), async () => {
       return (
-        usable(publicContent.findBlob(wanted)) ?? usable(await privateContent?.findBlob(wanted))
+        (await usable(publicContent.findBlob(wanted))) ??
+        usable(await privateContent?.findBlob(wanted))
       );
     }),
   );

@@ -16,7 +16,7 @@ export function createAgentGauges(
   const cached = gauge("sampan_agent_cache_bytes", "Bytes reserved for cached blobs.");
   const cachedMax = gauge("sampan_agent_cache_bytes_max", "Size limit of the piece cache.");
   const blobs = gauge("sampan_agent_blobs", "Blobs that this node is downloading or seeding.");
-  const fetching = gauge("sampan_agent_blobs_incomplete", "Blobs with missing pieces.");
+  const fetching = gauge("sampan_agent_blobs_incomplete", "Blobs that this node is downloading.");
   const reachable = gauge("sampan_agent_supernodes_reachable", "Number of reachable supernodes.");
   metrics
     .gauge("sampan_info", { help: "Always 1; the label is the version.", labels: ["version"] })
@@ -28,7 +28,11 @@ export function createAgentGauges(
       cached.set(store.usage.bytes);
       cachedMax.set(store.usage.bytesMax);
       blobs.set(all.length);
-      fetching.set(all.filter(({ isComplete }) => !isComplete).length);
+      fetching.set(
+        all.filter(
+          ({ isComplete, isPartial, readers }) => !isComplete && (!isPartial || readers > 0),
+        ).length,
+      );
       reachable.set(agent.supernodes.filter(({ answers }) => answers).length);
     },
   };
