@@ -81,6 +81,7 @@ async function askSupernode(
   const answer = await supernodes.find(wanted, signal);
   if (answer === null || !answer.ok) return answer;
   const { bytes, content, ticket } = answer.value;
+  if (wanted.isHead && content.length === 0) return ok({ bytes, ticket: null, content: null });
   if (ticket.length > 0) return ok({ bytes, ticket, content: null });
   if (content.length === 0 && bytes > inlineBytesMax) {
     return ok({ bytes, ticket: null, content: null, isInSegments: true });

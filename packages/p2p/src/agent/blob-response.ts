@@ -111,7 +111,7 @@ async function respond(
   { candidates, head }: { readonly candidates: Candidates; readonly head: Head },
 ): Promise<void> {
   const { request, response, signal } = visit;
-  const found = await findFirst(deps.access, candidates, signal);
+  const found = await findFirst(deps.access, withNeed(candidates, request), signal);
   if (!found.ok) {
     sendRefusal(response, visit.present(found.error), "blob-unknown");
     return;
@@ -156,6 +156,14 @@ async function respond(
   if (body === null) writeHead();
   else await sendBody(visit, writeHead, body);
   response.end();
+}
+
+/** Marks a request that needs no whole blob, so that a supernode does not start to read it. */
+function withNeed([first, ...rest]: Candidates, request: IncomingMessage): Candidates {
+  const range = rangeHeaderOf(request, first.digest);
+  const isPart = range !== undefined && !/^[^,]*-\s*$/.test(range);
+  const need = request.method === "HEAD" ? { isHead: true } : isPart ? { isPart } : {};
+  return [{ ...first, ...need }, ...rest.map((other) => ({ ...other, ...need }))];
 }
 
 /** If no registry allows the blob, the outcome is the first that is not a 404. */

@@ -88,7 +88,9 @@ export class Downloads {
       await this.#requireProof(download, wanted, permission);
       this.#recordProof(download, wanted);
       download.wanted = wanted;
-      this.takePermission(download, permission);
+      // A ticket for a part does not mean that the supernode has room for the whole.
+      const isAssembling = download.assembly?.signal.aborted === false;
+      if (!(wanted.isPart && isAssembling)) this.takePermission(download, permission);
       await this.#plan(download, permission, part);
     } catch (error) {
       this.close(download);

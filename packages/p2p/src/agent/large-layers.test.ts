@@ -68,10 +68,11 @@ test("a large layer costs one response, also with a later node, and is served in
   });
 });
 
-test("a range costs only its segment", async () => {
+test("a resumed pull costs only its segments", async () => {
   await play(async (cluster) => {
     start(cluster, unit);
-    const got = await cluster.agent("a").get(digest, { headers: { range: "bytes=-100" } });
+    const headers = { range: `bytes=${large.length - 100}-` };
+    const got = await cluster.agent("a").get(digest, { headers });
     assert.ok(got.body.equals(large.subarray(-100)));
     assert.ok(cluster.source.sentBytes <= large.length - 16 * MiB);
   });

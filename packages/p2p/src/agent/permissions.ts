@@ -52,7 +52,9 @@ export class Permissions {
 /** Returns the cache key. The credential is hashed so that the cache holds no secrets. */
 export function callerKey(wanted: BlobRequest): string {
   const caller = createHash("sha256").update(wanted.credential).digest("base64");
-  return `${caller} ${blobName(wanted)}`;
+  // A supernode grants a whole layer, a part and the size differently.
+  const need = wanted.isHead ? "size" : wanted.isPart ? "part" : "whole";
+  return `${caller} ${need} ${blobName(wanted)}`;
 }
 
 function blobName({ registry, repository, digest }: BlobRequest): string {

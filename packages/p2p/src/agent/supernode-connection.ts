@@ -18,7 +18,7 @@ import {
 
 /** A request before it is assigned a number. */
 export type SupernodeRequest =
-  | Omit<MessageOf<"find">, "request">
+  | Omit<MessageOf<"find" | "find-part" | "find-size">, "request">
   | Omit<MessageOf<"login">, "request">
   | Omit<MessageOf<"referrers">, "request">
   | Omit<MessageOf<"find-file">, "request">

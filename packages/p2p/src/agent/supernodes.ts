@@ -126,8 +126,9 @@ export function createSupernodes(
   };
 
   return {
-    find: (wanted, signal) => {
-      const query = { type: "find", ...wanted } as const;
+    find: ({ isHead, isPart, ...wanted }, signal) => {
+      const type = isHead ? "find-size" : isPart ? "find-part" : "find";
+      const query = { ...wanted, type } as const;
       return ask(wanted.digest, { query, expected: "found" }, signal);
     },
     findFile: (subject, wanted, signal) => {
@@ -183,6 +184,9 @@ export function createSupernodes(
 }
 
 function supportedBy({ link }: SupernodeConnection, query: SupernodeRequest): SupernodeRequest {
+  if (query.type === "find-part" || query.type === "find-size") {
+    return link?.supports("find-part") ? query : { ...query, type: "find" };
+  }
   const isUnknown = query.type === "preheat-manifest" && !link?.supports(query.type);
   return isUnknown ? { ...query, type: "manifest" } : query;
 }

@@ -114,7 +114,7 @@ async function renewTicket(
       else if (ticket !== null) download.takeTicket(ticket);
       return;
     }
-    const answer = await access.renew(wanted, signal);
+    const answer = await access.renew({ ...wanted, isPart: download.isPartial }, signal);
     if (answer.ok) downloads.takePermission(download, answer.value);
   } catch (error) {
     env.log.debug("cannot renew the ticket", {

@@ -7,6 +7,7 @@ import type {
   PeerNumber,
   PieceIndex,
   PieceRun,
+  PieceSet,
   SwarmNumber,
 } from "../core/index.ts";
 import { piecesOf, runsOf } from "../core/runs.ts";
@@ -18,6 +19,7 @@ export const noPieces: PieceRun = { first: 0, count: 0 };
 export interface DemandsDeps {
   readonly swarm: SwarmNumber;
   readonly verifier: Pick<PieceVerifier, "mayShare">;
+  readonly have: Pick<PieceSet, "isFull">;
   readonly sessions: ReadonlyMap<PeerNumber, PeerSession>;
   readonly dispatch: (event: MeshEvent) => void;
 }
@@ -54,9 +56,17 @@ export class Demands {
   }
 
   wantAll(): void {
-    const wasOnDemand = this.isOnDemand;
+    const before = this.#mode;
     this.#mode = "whole";
-    if (wasOnDemand) this.#announce(noPieces);
+    if (before === "on-demand") this.#announce(noPieces);
+    else if (before === "undecided") this.repeat();
+  }
+
+  /** Tells the supernodes that read only what they are asked for. They ignore a node without a ticket. */
+  repeat(): void {
+    for (const session of this.#deps.sessions.values()) {
+      if (waitsForDemand(session)) this.joined(session);
+    }
   }
 
   /** Makes sure that a piece that a reader is waiting for will be downloaded. */
@@ -78,7 +88,8 @@ export class Demands {
     const runs = runsOf(this.unfinished);
     if (this.isOnDemand && runs.length > 0 && cannotServeOnDemand(session)) this.wantAll();
     const only = this.isOnDemand;
-    if (only && runs.length === 0) runs.push(noPieces);
+    const needsAll = this.#mode === "whole" && !this.#deps.have.isFull && waitsForDemand(session);
+    if ((only || needsAll) && runs.length === 0) runs.push(noPieces);
     for (const run of runs) this.#send(session, { ...run, only });
   }
 
@@ -100,4 +111,8 @@ export class Demands {
 /** A supernode without the feature would offer the same unwanted piece forever. */
 function cannotServeOnDemand({ peer: { link } }: PeerSession): boolean {
   return link.role === "supernode" && !link.supports("want");
+}
+
+function waitsForDemand({ peer: { link } }: PeerSession): boolean {
+  return link.role === "supernode" && link.supports("find-part");
 }

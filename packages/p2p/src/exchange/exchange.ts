@@ -177,6 +177,8 @@ export interface Membership {
   readonly traffic: Readonly<Record<PieceOrigin | "sent", number>>;
   /** Resolves to true once the digest is verified, or to false on a mismatch or on leaving. */
   readonly complete: Promise<boolean>;
+  /** On a supernode: revokes the signed hashes, deletes the blob and leaves the swarm. */
+  revoke(): void;
   /** Leaves the swarm and releases `held`. Idempotent. */
   leave(): void;
 }

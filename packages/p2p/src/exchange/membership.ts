@@ -114,7 +114,7 @@ export class Swarm implements Membership, TransferHost {
       signal: this.#leaving.signal,
     });
     this.#demands = new Demands(
-      { swarm: number, verifier, sessions, dispatch: deps.dispatch },
+      { swarm: number, verifier, have: held.have, sessions, dispatch: deps.dispatch },
       blob.isOnDemand === true,
     );
     this.writer = new PieceWriter(env.clock, this, {
@@ -169,7 +169,8 @@ export class Swarm implements Membership, TransferHost {
     for (const { peer } of this.sessions.values()) {
       peer.link.send({ type: "ticket", channel: this.number, ticket });
     }
-    // A supernode has ignored the request if the last ticket had expired.
+    // A supernode has ignored the requests if the last ticket had expired.
+    this.#demands.repeat();
     if (this.isOnDemand) this.hashes.ask([...this.verifier.withheld]);
   }
 
@@ -261,6 +262,12 @@ export class Swarm implements Membership, TransferHost {
 
   leave(): void {
     this.#close(leftError());
+  }
+
+  revoke(): void {
+    this.#revoke();
+    this.held.forget();
+    this.#close(new IoError("spoilt", `stored pieces do not belong to ${this.held.digest}`));
   }
 
   // Actions of the mesh.

@@ -64,12 +64,26 @@ export interface AgentRequestsDeps extends FileRequestsDeps, SegmentedFileDeps {
 }
 
 type AgentRequest =
-  | MessageOf<"find" | "find-file" | "find-segment" | "login" | "referrers">
+  | MessageOf<"find-file" | "find-segment" | "login" | "referrers">
+  | BlobQuery
   | ManifestQuery;
+type BlobQuery = MessageOf<"find" | "find-part" | "find-size">;
 type ManifestQuery = MessageOf<"manifest" | "preheat-manifest">;
 type Reply = MessageOf<
   "found" | "manifest-found" | "file-found" | "segment-found" | "login-verdict" | "referrers-found"
 >;
+
+const requestTypes: ReadonlySet<string> = new Set<AgentRequest["type"]>([
+  "find",
+  "find-part",
+  "find-size",
+  "find-file",
+  "find-segment",
+  "login",
+  "manifest",
+  "preheat-manifest",
+  "referrers",
+]);
 
 export class AgentRequests {
   readonly files: FileRequests;
@@ -194,7 +208,9 @@ export class AgentRequests {
       return ok(await answerLogin(this.#env, this.#deps.privateContent?.grants, query));
     }
     if (query.type === "referrers") return await this.#fromSource(query, this.#referrers(query));
-    if (query.type !== "find") return await this.#fromSource(query, this.#manifest(query));
+    if (query.type === "manifest" || query.type === "preheat-manifest") {
+      return await this.#fromSource(query, this.#manifest(query));
+    }
     const { source } = this.#deps;
     const asking = this.#permissions.ask({
       caller: query,
@@ -207,6 +223,9 @@ export class AgentRequests {
     const { bytes } = found.value;
     const { request } = query;
     const reply = { type: "found", request, bytes } as const;
+    if (query.type === "find-size") {
+      return ok({ ...reply, ticket: new Uint8Array(), content: new Uint8Array() });
+    }
     if (bytes <= inlineBytesMax) {
       const reading = this.#small.get(query, () => this.#read(query, bytes));
       const content = await this.#fromSource(query, reading);
@@ -220,13 +239,15 @@ export class AgentRequests {
   /** Returns the ticket for a blob, which is empty if the agent must read it in segments. */
   async #admit(
     link: Link,
-    caller: BlobRequest,
+    caller: BlobQuery,
     found: FoundBlob,
   ): Promise<Result<Uint8Array, Refusal>> {
     const { bytes } = found;
     const mayUseSegments = link.supports("layer-segments");
-    if (!(mayUseSegments && this.#leases.isInSegments(caller, bytes))) {
-      const admitted = await this.#deps.swarms.admit(caller, bytes, link.node);
+    const part = caller.type === "find-part" ? found : undefined;
+    const isPart = part?.ranges === true;
+    if (isPart || !(mayUseSegments && this.#leases.isInSegments(caller, bytes))) {
+      const admitted = await this.#deps.swarms.admit(caller, bytes, { node: link.node, part });
       if (admitted.ok) {
         this.#leases.grant(link.node, caller, bytes);
         return ok(this.#deps.createTicket(caller.digest, link, admitted.value));
@@ -334,15 +355,7 @@ export class AgentRequests {
 }
 
 function isRequest(message: Message): message is AgentRequest {
-  return [
-    "find",
-    "find-file",
-    "find-segment",
-    "login",
-    "manifest",
-    "preheat-manifest",
-    "referrers",
-  ].includes(message.type);
+  return requestTypes.has(message.type);
 }
 
 /**

@@ -26,6 +26,8 @@ export interface PossessionCheckDeps {
   readonly membership: Membership;
   /** Sends members the supernode's ticket, so that they announce their pieces. */
   readonly askMembers: () => void;
+  /** A registry that is accepted without proof. It has supplied every stored piece. */
+  readonly soleSource?: string | undefined;
 }
 
 export class PossessionCheck {
@@ -53,6 +55,10 @@ export class PossessionCheck {
     this.#deps = deps;
     this.#signal = signal;
     this.#isFromMembers = [...deps.membership.neighbours()].length > 0;
+    if (deps.soleSource === undefined) return;
+    this.#registries.set(deps.soleSource.toLowerCase(), Promise.resolve(true));
+    this.#hasAcceptedSource = true;
+    this.#isUnproven = true;
   }
 
   /** True if the digest is verified or no registry was accepted without proof. */

@@ -23,9 +23,6 @@ export interface Cursor extends Span {
   storingSince: number | null;
 }
 
-/** A piece that a running read will reach within this time is not worth another request. */
-const soonMs = 500;
-
 export class ReadCursors {
   readonly #cursors = new Set<Cursor>();
 
@@ -78,8 +75,8 @@ export class ReadCursors {
     return this.#some(({ next, end }) => next === piece && piece < end);
   }
 
-  /** True if a read will reach the piece soon, at its speed so far. */
-  reachesSoon(piece: PieceIndex, nowMs: number): boolean {
+  /** True if a read will reach the piece within `soonMs`, at its speed so far. */
+  reachesSoon(piece: PieceIndex, nowMs: number, soonMs: number): boolean {
     return this.#some(({ first, next, end, startedMs }) => {
       const pieceMs = (nowMs - startedMs) / (next - first + 1);
       return next <= piece && piece < end && (piece - next) * pieceMs <= soonMs;

@@ -1,12 +1,11 @@
 // The supernode's back-to-source fetch. It reads a blob once, from the first missing piece, and
 // shares each piece as it arrives. An interrupted read resumes with a range request and the latest
 // client's credential. Pieces that members still have, after an eviction, a restart or a failover,
-// come from them instead. Pieces that a reader is waiting for are read out of order by a second
-// request, and the main read skips them. A slow main read gets help from parallel-reads.ts, and
-// read-slots.ts decides when each read may run.
+// come from them instead. Pieces that a reader is waiting for are read out of order by further
+// requests (wanted-reads.ts), and there is no main read until the whole blob is needed. A slow main
+// read gets help from parallel-reads.ts, and read-slots.ts decides when each read may run.
 
 import { type Clock, type Env, errorCode, errorMessage, withAnySignal } from "@sampan/env";
-import { Semaphore } from "@sampan/env/async";
 import { backoffMs } from "@sampan/env/backoff";
 import { pieceBytes, pieceRange } from "@sampan/oci/model";
 import { type PieceIndex, type PieceRun, PieceSet } from "../core/index.ts";
@@ -21,6 +20,7 @@ import type { Callers } from "./callers.ts";
 import { ParallelReads } from "./parallel-reads.ts";
 import { type Cursor, ReadCursors, type Span } from "./read-cursors.ts";
 import { ReadSlots, type Slot, type SlotRequest, turnMs } from "./read-slots.ts";
+import { type Plan, WantedReads } from "./wanted-reads.ts";
 
 const backoff = { firstMs: 250, maxMs: 30_000, jitter: 0.5 };
 
@@ -39,10 +39,13 @@ const pollMs = 200;
 /** Maximum member bitfields examined. In a large swarm these cover all available pieces. */
 const membersMax = 64;
 
-/** Limits on the wanted runs of one blob. Runs beyond `wantedMax` are left to the main read. */
-const wantedMax = 256;
-const wantedReadsMax = 4;
-const wantedPollMs = 50;
+/**
+ * A piece that a running read will reach within this time is not worth another request. A lazy start
+ * waits for many pieces in turn, so its delays add up.
+ */
+const soonMs = { whole: 500, part: 20 };
+/** The main read runs through this much that a lazy start has read. Stopping would waste more. */
+const rereadBytesMax = 2 * 1024 * 1024;
 /** A wanted run of this size at the end of the blob is a resumed pull. */
 const resumedBytesMin = 1024 * 1024;
 
@@ -90,6 +93,12 @@ export interface SourceFetchDeps {
   readonly membership: Membership;
   readonly callers: Callers;
   readonly origin?: OriginHooks | undefined;
+  /** True if the source is known to support range requests. */
+  readonly hasRanges: boolean;
+  /** Aborts when the swarm closes. */
+  readonly signal: AbortSignal;
+  /** Verifies and stores a piece while there is no main read. */
+  storePart(piece: PieceIndex, content: Uint8Array): Promise<void>;
 }
 
 export class SourceFetch {
@@ -100,9 +109,9 @@ export class SourceFetch {
   readonly #cursors = new ReadCursors();
   /** Pieces that this supernode has read from the source itself. */
   readonly #readHere: PieceSet;
-  readonly #wantedReads = new Semaphore(wantedReadsMax);
-  /** The wanted runs that are queued or being read, as `first+count`. */
-  readonly #wanted = new Set<string>();
+  readonly wanted: WantedReads;
+  #isWhole = false;
+  #hasPartReaders = false;
   /** Whether the source supports range requests. Null until a second read needs to know. */
   #ranges: Promise<boolean> | null = null;
   /** True once `#ranges` has resolved to true. */
@@ -133,10 +142,26 @@ export class SourceFetch {
     this.#deps = deps;
     this.#progressAt = env.clock.monotonic();
     this.#readHere = new PieceSet(deps.membership.held.have.length);
+    this.#hasRanges = deps.hasRanges;
+    if (deps.hasRanges) this.#ranges = Promise.resolve(true);
+    const wantedDeps = {
+      have: deps.membership.held.have,
+      mayRead: () => this.#caller !== null && !this.isDelayed,
+      plan: (span: Span) => this.#plan(span),
+      read: (span: Span) => this.#readWanted(span),
+      hasMainRead: () => this.#isWhole,
+    };
+    this.wanted = new WantedReads(env, wantedDeps, deps.signal);
+  }
+
+  /** True once the whole blob is being read. */
+  get isWhole(): boolean {
+    return this.#isWhole;
   }
 
   /** True if pieces are missing and the last source read failed. */
   get fails(): boolean {
+    if (!this.#isWhole) return this.wanted.fails;
     return this.#failures > 0 && !this.#deps.membership.held.have.isFull;
   }
 
@@ -164,24 +189,26 @@ export class SourceFetch {
     return now - this.#given.at < membersMs && !membership.held.have.isFull;
   }
 
-  /** Starts reading the missing pieces unless already running. Call it again if a piece is lost. */
-  start(signal: AbortSignal): void {
-    if (this.#isRunning || this.#deps.membership.held.have.isFull) return;
+  readAll(): void {
+    this.#isWhole = true;
+    this.resume();
+  }
+
+  /** Starts the reads that are due. Call it again if a piece is lost. */
+  resume(): void {
+    if (this.#isWhole) this.wanted.start();
+    else this.wanted.repair();
+    if (!this.#isWhole || this.#isRunning || this.#deps.membership.held.have.isFull) return;
     this.#isRunning = true;
-    void this.#run(signal).then(() => {
+    void this.#run(this.#deps.signal).then(() => {
       this.#isRunning = false;
     });
   }
 
-  /** Reads these pieces ahead of the others. */
-  hurry({ first, count }: PieceRun, signal: AbortSignal): void {
-    const key = `${first}+${count}`;
-    if (this.#deps.membership.held.have.firstMissing(first) >= first + count) return;
-    if (this.#wanted.has(key) || this.#wanted.size === wantedMax) return;
-    this.#wanted.add(key);
-    void this.#wantedReads
-      .run(1, () => this.#readWanted({ first, count }, signal))
-      .then(() => this.#wanted.delete(key));
+  /** Reads these pieces ahead of the others. `isPart` if their reader takes no others. */
+  hurry(run: PieceRun, isPart: boolean): void {
+    this.#hasPartReaders ||= isPart;
+    this.wanted.add(run);
   }
 
   async #run(signal: AbortSignal): Promise<void> {
@@ -248,25 +275,21 @@ export class SourceFetch {
     return sets;
   }
 
-  /**
-   * Reads the missing pieces of a wanted run, unless a running read is about to reach them. After
-   * a failure they are left to the main read.
-   */
-  async #readWanted({ first, count }: PieceRun, signal: AbortSignal): Promise<void> {
-    const { have } = this.#deps.membership.held;
-    const { clock } = this.#env;
-    const end = first + count;
-    for (let piece = have.firstMissing(first); piece < end; piece = have.firstMissing(piece)) {
-      const caller = this.#caller;
-      if (caller === null || signal.aborted || this.isDelayed) return;
-      if (this.#cursors.isReading(piece) && this.#cursors.covers(end - 1)) return;
-      if (this.#cursors.reachesSoon(piece, clock.monotonic()) || this.#isLeftToMembers(piece)) {
-        await clock.sleep(wantedPollMs, signal).catch(() => undefined);
-        continue;
-      }
-      if (!(await this.#supportsRanges(caller, signal))) return;
-      if (await this.#readInSlot("wanted", caller, { first: piece, end }, signal)) return;
-    }
+  #plan({ first, end }: Span): Plan {
+    const isReading = this.#cursors.isReading(first);
+    if (!this.#isWhole) return isReading ? "later" : "read";
+    if (isReading && this.#cursors.covers(end - 1)) return "leave";
+    const withinMs = this.#hasPartReaders ? soonMs.part : soonMs.whole;
+    const isSoon = this.#cursors.reachesSoon(first, this.#env.clock.monotonic(), withinMs);
+    return isSoon || this.#isLeftToMembers(first) ? "later" : "read";
+  }
+
+  async #readWanted(span: Span): Promise<boolean> {
+    const { signal } = this.#deps;
+    const caller = this.#caller;
+    if (caller === null) return true;
+    if (!this.#hasRanges && !(await this.#supportsRanges(caller, signal))) return true;
+    return await this.#readInSlot("wanted", caller, span, signal);
   }
 
   #isLeftToMembers(piece: PieceIndex): boolean {
@@ -443,7 +466,10 @@ export class SourceFetch {
     const read = await source.read(caller, range, signal);
     this.#isRefused = !read.ok && read.error.status < 429;
     if (!read.ok) {
-      if (turn.kind !== "main") return true;
+      if (turn.kind !== "main") {
+        if (!this.#isWhole && this.#isRefused) callers.refused(caller);
+        return true;
+      }
       // The credential is still valid, so the read is retried with it.
       this.#announcedMs = read.error.retryAfterMs;
       if (this.#announcedMs !== undefined || source.isDelayed?.(caller)) return true;
@@ -477,16 +503,30 @@ export class SourceFetch {
   async #store(cursor: Cursor, content: Uint8Array): Promise<void> {
     const { membership } = this.#deps;
     cursor.storingSince = this.#env.clock.monotonic();
-    await membership.fromSource(cursor.next, content);
+    if (this.#isWhole) await membership.fromSource(cursor.next, content);
+    else await this.#deps.storePart(cursor.next, content);
     cursor.storingMs += this.#env.clock.monotonic() - cursor.storingSince;
     cursor.storingSince = null;
     const next = cursor.next + 1;
     // Pieces from members do not end a read: they are scattered, and each would cost a request.
     const isRead = this.#readHere.has(next) && membership.held.have.has(next);
     this.#readHere.add(cursor.next);
-    const mustStop = isRead || cursor.isCut || this.#cursors.isReading(next);
+    const isTaken = isRead || this.#cursors.isReading(next);
+    const mustStop = cursor.isCut || (isTaken && !this.#isWorthRereading(cursor));
     if (next < cursor.end && mustStop && !this.#isIrreplaceable(cursor)) throw overtaken;
     cursor.next = next;
+  }
+
+  /** Returns true if the pieces after the cursor's were read for a range, and missing ones follow soon. */
+  #isWorthRereading(cursor: Cursor): boolean {
+    const { bytes, proved } = this.#deps.membership.held;
+    if (!this.#hasPartReaders || proved) return false;
+    const count = Math.ceil(rereadBytesMax / pieceBytes(bytes));
+    const end = Math.min(cursor.next + 2 + count, cursor.end);
+    for (let piece = cursor.next + 1; piece < end; piece++) {
+      if (this.#isLeftTo(cursor, piece)) return true;
+    }
+    return false;
   }
 
   /** Returns true if the read must run through other reads' pieces to reach missing ones. */

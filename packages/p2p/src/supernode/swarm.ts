@@ -2,7 +2,7 @@
 
 import { setMaxListeners } from "node:events";
 import type { Env } from "@sampan/env";
-import { type PieceRun, SourceBudget } from "../core/index.ts";
+import { type PieceIndex, type PieceRun, SourceBudget } from "../core/index.ts";
 import type { Membership, TrackerMessage } from "../exchange/exchange.ts";
 import { type Trust, ticketLifeMs } from "../identity/identity.ts";
 import type { Source } from "../source/source.ts";
@@ -11,13 +11,32 @@ import type { Link } from "../wire/link.ts";
 import type { BlobRequest, NodeId } from "../wire/messages.ts";
 import { Callers } from "./callers.ts";
 import { Members } from "./members.ts";
+import { PieceCheck, type PieceCheckDeps } from "./piece-check.ts";
 import { PossessionCheck } from "./possession-check.ts";
 import type { ReadPools } from "./source-fetch.ts";
 import { type OriginHooks, SourceFetch } from "./source-fetch.ts";
 import { SwarmStatistics } from "./statistics.ts";
 import type { ReceivedBytes, SwarmStatus } from "./status.ts";
 
+/** For a swarm that a request for a part of its layer has opened. */
+export interface PartDeps {
+  readonly hasRanges: boolean;
+  /** See `PossessionCheckDeps`. */
+  readonly soleSource: string | undefined;
+  /** Null if the whole layer is read as soon as any piece is wanted. */
+  readonly check: Pick<PieceCheckDeps, "isOffered" | "known" | "onVerified" | "onWrong"> | null;
+  /** Null if the cache has room for the whole layer. */
+  readonly sparse: {
+    /** Makes room for a piece. Throws IoError `disk-full`. */
+    reserve(piece: PieceIndex): Promise<void>;
+    /** Returns false if the whole layer does not fit. */
+    reserveAll(): Promise<boolean>;
+  } | null;
+}
+
 export interface SwarmDeps {
+  /** Null if the whole blob is read at once. */
+  readonly part: PartDeps | null;
   readonly source: Source;
   readonly reads: ReadPools;
   /** For a copy of another swarm: returns true if that one is waiting for its source. */
@@ -39,6 +58,8 @@ export class Swarm {
   readonly membership: Membership;
   /** True once the blob feeds segments, whose readers are not members. */
   isCopied = false;
+  /** True once a registry was turned away while the digest was not verified. */
+  isContested = false;
   readonly #env: Env;
   readonly #deps: SwarmDeps;
   readonly #callers = new Callers();
@@ -48,6 +69,12 @@ export class Swarm {
   readonly #statistics: SwarmStatistics<Link>;
   readonly #ending = new AbortController();
   readonly #possession: PossessionCheck;
+  readonly #check: PieceCheck | null;
+  /** The members that take only the pieces that they ask for. */
+  readonly #partReaders = new WeakSet<Link>();
+  #reserving: Promise<boolean> | null = null;
+  /** True once a piece has gone out whose reader will not check the digest. */
+  #hasServedParts = false;
   readonly #openedAt: number;
   readonly #startedMs: number;
   #wantedAt: number;
@@ -66,9 +93,20 @@ export class Swarm {
     this.#deps = deps;
     // Every source read listens to this signal.
     setMaxListeners(0, this.#ending.signal);
-    this.#sourceFetch = new SourceFetch(env, { ...deps, callers: this.#callers });
+    const { signal } = this.#ending;
+    const { part } = deps;
+    const callers = this.#callers;
+    this.#sourceFetch = new SourceFetch(env, {
+      ...deps,
+      callers,
+      signal,
+      hasRanges: part?.hasRanges === true,
+      storePart: (piece, content) => this.#storePart(piece, content),
+    });
+    this.#check = part?.check ? this.#createCheck(part.check) : null;
     const askMembers = (): void => this.#askMembers();
-    this.#possession = new PossessionCheck(env, { ...deps, askMembers }, this.#ending.signal);
+    const soleSource = part?.soleSource;
+    this.#possession = new PossessionCheck(env, { ...deps, askMembers, soleSource }, signal);
     this.#members = new Members(env);
     this.#budget = new SourceBudget(held.have.length, now);
     this.#statistics = new SwarmStatistics(held.bytes);
@@ -76,7 +114,48 @@ export class Swarm {
     this.#startedMs = env.clock.now();
     this.#wantedAt = now;
     this.#seen.at = now;
-    this.#sourceFetch.start(this.#ending.signal);
+    if (part === null || (held.proved && held.have.isFull)) this.#sourceFetch.readAll();
+    // Members' pieces could not be checked, and would take space that is not reserved.
+    else if (part.sparse !== null) deps.membership.wantOnly({ first: 0, count: 0 });
+  }
+
+  #createCheck(check: NonNullable<PartDeps["check"]>): PieceCheck {
+    const { membership, reads, source } = this.#deps;
+    const deps: PieceCheckDeps = {
+      ...check,
+      source,
+      held: membership.held,
+      callers: this.#callers,
+      slots: reads.bulk,
+      readAll: () => this.readAll(),
+      onVerified: (list) => {
+        check.onVerified(list);
+        this.#sourceFetch.wanted.retry();
+      },
+    };
+    return new PieceCheck(this.#env, deps, this.#ending.signal);
+  }
+
+  /** The client whose credential is the newest. */
+  get caller(): BlobRequest | null {
+    return this.#callers.latest;
+  }
+
+  /** True if the swarm was opened without room for the whole layer. */
+  get isSparse(): boolean {
+    return Boolean(this.#deps.part?.sparse);
+  }
+
+  /** True while wanted pieces are all that this swarm will read. */
+  get isPartial(): boolean {
+    return this.#check !== null && !this.#sourceFetch.isWhole;
+  }
+
+  /** True while the source is being read to verify parts that have been served. */
+  get isVerifying(): boolean {
+    const { fails, isWhole } = this.#sourceFetch;
+    const isReading = isWhole && !fails && this.isWaiting;
+    return this.#hasServedParts && (isReading || this.#check?.isStreaming === true);
   }
 
   /** The trust fields for new tickets. */
@@ -136,7 +215,31 @@ export class Swarm {
     this.#wantedAt = this.#env.clock.monotonic();
     this.#repository = `${caller.registry}/${caller.repository}`;
     this.#callers.add(caller);
+    this.#sourceFetch.wanted.retry();
     return true;
+  }
+
+  /** Starts to read the whole blob, if it has not. Returns false if it does not fit in the cache. */
+  async readAll(): Promise<boolean> {
+    if (this.#sourceFetch.isWhole) return true;
+    const sparse = this.#deps.part?.sparse ?? null;
+    if (sparse !== null) {
+      this.#reserving ??= sparse.reserveAll();
+      const fits = await this.#reserving;
+      this.#reserving = null;
+      if (!fits || this.#ending.signal.aborted) return false;
+      this.membership.wantAll();
+    }
+    this.#sourceFetch.readAll();
+    return true;
+  }
+
+  async #storePart(piece: PieceIndex, content: Uint8Array): Promise<void> {
+    const write = async (): Promise<void> => {
+      await this.#deps.part?.sparse?.reserve(piece);
+      await this.membership.fromSource(piece, content);
+    };
+    await (this.#check === null ? write() : this.#check.store(piece, content, write));
   }
 
   handleMessage(link: Link, trackerMessage: TrackerMessage): void {
@@ -146,21 +249,31 @@ export class Swarm {
       // Members announce pieces only to ticket holders, so the supernode has no rarity data.
       this.membership.send(link, { type: "peers", peers, rarest: [] });
     } else if (trackerMessage.type === "ask-source") {
+      // The member's `want` may have come before its ticket.
+      if (!this.#partReaders.has(link)) void this.readAll();
       const { fails, isDelayed } = this.#sourceFetch;
       // Agents do not store the pieces of a file that they read from its origin.
       const isBarred = isDelayed || this.isWaiting || isFileId(this.membership.held.digest);
       const pieces = isBarred ? 0 : this.#budget.grant(trackerMessage.pieces, fails, now);
       this.membership.send(link, { type: "grant-source", pieces });
     } else if (trackerMessage.type === "want") {
-      this.hurry(trackerMessage);
+      if (trackerMessage.only) this.#partReaders.add(link);
+      else this.#partReaders.delete(link);
+      if (!trackerMessage.only) void this.readAll();
+      this.hurry(trackerMessage, trackerMessage.only);
     } else if (trackerMessage.type === "progress") {
       this.#deps.onReceived(link, this.#statistics.note(link, trackerMessage, now, link.node));
     }
   }
 
-  /** Reads these pieces from the source ahead of the others. */
-  hurry(run: PieceRun): void {
-    this.#sourceFetch.hurry(run, this.#ending.signal);
+  /** Reads these pieces from the source ahead of the others, which are read only if they must be. */
+  hurry(run: PieceRun, isPart = !this.#sourceFetch.isWhole): void {
+    if (run.count === 0) return;
+    this.#hasServedParts ||= isPart;
+    this.#sourceFetch.hurry(run, isPart);
+    if (this.#sourceFetch.isWhole || this.membership.held.have.isFull) return;
+    if (this.#check === null) void this.readAll();
+    else this.#check.begin();
   }
 
   gone(link: Link): void {
@@ -178,11 +291,12 @@ export class Swarm {
   sweep(): { readonly read: number; readonly sent: number } {
     const { traffic } = this.membership;
     this.refreshMembers();
-    this.#sourceFetch.start(this.#ending.signal);
-    if (this.hasMembers && (this.#sourceFetch.fails || this.#sourceFetch.isGivenByMembers)) {
-      this.#askMembers();
-    }
     const now = this.#env.clock.monotonic();
+    // Members stay for long after their readers, who would have renewed their tickets.
+    if (now - this.#wantedAt > ticketLifeMs) this.#sourceFetch.wanted.clear();
+    this.#sourceFetch.resume();
+    const { fails, isGivenByMembers, isWhole } = this.#sourceFetch;
+    if (this.hasMembers && isWhole && (fails || isGivenByMembers)) this.#askMembers();
     for (const [node, until] of this.#expected) if (until <= now) this.#expected.delete(node);
     const moved = { read: traffic.source - this.#seen.read, sent: traffic.sent - this.#seen.sent };
     if (moved.read === 0 && this.isWaiting) this.#announceWait();

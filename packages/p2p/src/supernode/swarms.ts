@@ -5,9 +5,9 @@ import { BoundedCache } from "@sampan/env/cache";
 import type { Digest } from "@sampan/oci/model";
 import type { Exchange, Membership, TrackerMessage } from "../exchange/exchange.ts";
 import type { FileSource } from "../files/file-source.ts";
-import { clockSkewMs, type Trust, ticketLifeMs } from "../identity/identity.ts";
+import { clockSkewMs, type Signer, type Trust, ticketLifeMs } from "../identity/identity.ts";
 import type { HeldBlob, PieceStore } from "../pieces/piece-store.ts";
-import type { Refusal, Source } from "../source/source.ts";
+import type { FoundBlob, Refusal, Source } from "../source/source.ts";
 import { SourceDenylist } from "../source/source-denylist.ts";
 import { isFileId } from "../wire/file-id.ts";
 import type { Link } from "../wire/link.ts";
@@ -15,9 +15,10 @@ import type { BlobRequest, NodeId } from "../wire/messages.ts";
 import { createFileReads } from "./file-reads.ts";
 import type { HeldLayers } from "./held-layers.ts";
 import type { Holders } from "./holders.ts";
+import { isFromSource, noteSource, PartOpenings } from "./part-openings.ts";
 import { createReadPools, type ReadPools } from "./source-fetch.ts";
 import type { SwarmStatus } from "./status.ts";
-import { Swarm, type SwarmDeps } from "./swarm.ts";
+import { type PartDeps, Swarm, type SwarmDeps } from "./swarm.ts";
 
 /** If this many are active, further ones are rejected and their pulls go to the registry. */
 const swarmsMax = 2_048;
@@ -37,17 +38,43 @@ const reenterMs = 1_250;
 const spaceMs = 5_000;
 const pollMs = 100;
 
-/** `isFull` is set if the blob does not fit in the cache now. */
+/** `isFull` is set if the client cannot get the blob whole now, as when it does not fit in the cache. */
 export type Admission = Result<Trust, Refusal & { readonly isFull?: boolean }>;
 
 export interface SwarmsDeps extends Pick<SwarmDeps, "onReceived" | "origin"> {
   readonly source: Source;
+  readonly signer: Pick<Signer, "keyedHash">;
   readonly files?: FileSource;
   readonly pieces: PieceStore;
   readonly exchange: Pick<Exchange, "enter" | "isClaimed">;
   readonly holders: Pick<Holders, "has" | "copy" | "invite">;
   readonly heldLayers: Pick<HeldLayers, "behind">;
   readonly createTicket: (digest: Digest, trust: Trust) => Uint8Array;
+}
+
+export interface AdmitOptions {
+  readonly node?: NodeId;
+  /** The source's answer, if the client reads only a part. Nothing is then read until it is wanted. */
+  readonly part?: FoundBlob | undefined;
+}
+
+/** A client that reads only a part of a layer. */
+interface PartReader {
+  readonly caller: BlobRequest;
+  readonly found: FoundBlob;
+}
+
+interface OpenOptions {
+  readonly segment?: SegmentOptions | undefined;
+  readonly reader?: PartReader | undefined;
+}
+
+/** An open blob. If it is sparse, only its stored pieces take space. */
+interface Holding {
+  readonly held: HeldBlob;
+  readonly isSparse: boolean;
+  /** True if the reader's registry is accepted without a look at the members. */
+  readonly isSoleSource?: boolean;
 }
 
 /** What sets the swarm of a segment apart. */
@@ -69,6 +96,7 @@ export class Swarms {
   readonly #open = new Map<Digest, Swarm>();
   readonly #segments = new WeakMap<Swarm, SegmentOptions>();
   readonly #denylist: SourceDenylist;
+  readonly #parts: PartOpenings;
   /** Swarms that have just made room for others, and the monotonic time when members are back. */
   readonly #displaced: BoundedCache<Digest, number>;
 
@@ -77,11 +105,13 @@ export class Swarms {
     this.#deps = deps;
     this.#reads = createReadPools(env.clock);
     this.#denylist = new SourceDenylist(env.clock);
+    this.#parts = new PartOpenings(deps.signer);
     this.#displaced = new BoundedCache({ clock: env.clock, max: swarmsMax });
   }
 
   /** Admits a client that the source has authorized. Any error comes from the supernode itself. */
-  async admit(caller: BlobRequest, bytes: number, node?: NodeId): Promise<Admission> {
+  async admit(caller: BlobRequest, bytes: number, options: AdmitOptions = {}): Promise<Admission> {
+    const { node, part } = options;
     const { digest, registry } = caller;
     if (this.#denylist.has(registry, digest)) {
       return err(
@@ -90,7 +120,7 @@ export class Swarms {
     }
     let swarm: Swarm;
     try {
-      swarm = await this.#opened(digest, bytes);
+      swarm = await this.#opened(digest, bytes, { reader: part && { caller, found: part } });
     } catch (error) {
       if (errorCode(error) === null) throw error;
       const isFull = errorCode(error) === "disk-full";
@@ -99,13 +129,33 @@ export class Swarms {
       else this.#env.log.warn("cannot open a swarm", fields);
       return err({ ...refusal(503, errorMessage(error)), isFull });
     }
-    if (swarm.membership.held.bytes === bytes && (await swarm.admit(caller, node))) {
+    const { held } = swarm.membership;
+    const isAdmitted = held.bytes === bytes && (await swarm.admit(caller, node));
+    swarm.isContested ||= !isAdmitted && !held.proved;
+    // A second registry can be accepted only after the digest is verified.
+    const needsAll = isAdmitted ? part === undefined : !held.proved;
+    if (needsAll && !(await swarm.readAll())) {
+      return err({ ...refusal(503, `${digest} does not fit in the cache`), isFull: true });
+    }
+    if (!isAdmitted && swarm.isSparse && !held.proved) {
+      // The read has only just begun, so this registry's clients get segments of their own meanwhile.
+      return err({
+        ...refusal(503, `${digest} is being verified for another registry`),
+        isFull: true,
+      });
+    }
+    if (isAdmitted) {
+      // Without the note, the pieces are only read again after a restart.
+      if (part !== undefined && !swarm.trust.isSure)
+        noteSource(held, caller).catch(() => undefined);
+      if (swarm.isPartial) return ok(swarm.trust);
       void swarm.membership.complete.then((isWhole) => {
         if (isWhole) this.#deps.source.markProved?.(caller);
       });
       if (this.#deps.holders.has(digest)) {
-        await this.#deps.holders.invite(swarm.membership);
-        swarm.refreshMembers();
+        const inviting = this.#deps.holders.invite(swarm.membership);
+        const invited = inviting.then(() => swarm.refreshMembers());
+        if (part === undefined) await invited;
       }
       return ok(swarm.trust);
     }
@@ -119,7 +169,7 @@ export class Swarms {
   /** Opens a swarm and admits no client. Returns null if the cache has no space for it. */
   async open(digest: Digest, bytes: number, segment?: SegmentOptions): Promise<Swarm | null> {
     try {
-      const swarm = await this.#opened(digest, bytes, segment);
+      const swarm = await this.#opened(digest, bytes, { segment });
       if (segment !== undefined) this.#segments.set(swarm, segment);
       return swarm;
     } catch (error) {
@@ -178,7 +228,10 @@ export class Swarms {
         moved.add(sent, { way: "sent" });
       }
       for (const swarm of [...this.#open.values()]) {
-        if (swarm.hasMembers || this.#isWanted(swarm)) continue;
+        // Idle members must not reserve a layer for a registry that has proved nothing.
+        const isBlocking = swarm.isContested && !swarm.membership.held.proved;
+        const isInUse = !isBlocking && (swarm.hasMembers || swarm.isVerifying);
+        if (isInUse || this.#isWanted(swarm)) continue;
         if (!this.#segments.get(swarm)?.isNeeded()) this.close(swarm);
       }
       swarms.set(this.#open.size);
@@ -192,7 +245,7 @@ export class Swarms {
   }
 
   /** Concurrent callers share one open operation. */
-  #opened(digest: Digest, bytes: number, segment?: SegmentOptions): Promise<Swarm> {
+  #opened(digest: Digest, bytes: number, options: OpenOptions): Promise<Swarm> {
     const known = this.#opening.get(digest);
     if (known !== undefined) return known;
     if (this.#opening.size >= swarmsMax && !this.#closeUnwanted()) {
@@ -201,7 +254,7 @@ export class Swarms {
     if (isFileId(digest) && this.#fileSwarms >= fileSwarmsMax && !this.#closeUnwanted(isFileId)) {
       return Promise.reject(new IoError("busy", `too many files: the limit is ${fileSwarmsMax}`));
     }
-    const opening = this.#enter(digest, bytes, segment);
+    const opening = this.#enter(digest, bytes, options);
     this.#opening.set(digest, opening);
     opening.catch(() => this.#opening.delete(digest));
     return opening;
@@ -211,23 +264,23 @@ export class Swarms {
     return [...this.#opening.keys()].filter(isFileId).length;
   }
 
-  async #enter(digest: Digest, bytes: number, segment?: SegmentOptions): Promise<Swarm> {
+  async #enter(digest: Digest, bytes: number, options: OpenOptions): Promise<Swarm> {
+    const { reader, segment } = options;
     // Without its members, the blob would be read from the source again.
     const waitMs = (this.#displaced.peek(digest) ?? 0) - this.#env.clock.monotonic();
     if (waitMs > 0) await this.#env.clock.sleep(waitMs);
-    const hold = () => this.#hold(digest, bytes, segment?.overdraftBytes ?? 0);
-    let held = await hold();
-    if (!held.proved && this.#deps.holders.has(digest) && !(await this.#deps.holders.copy(held))) {
-      held.forget();
-      held.release();
-      held = await hold();
-    }
+    const holding = await (reader === undefined
+      ? this.#holdWhole(digest, bytes, segment?.overdraftBytes ?? 0)
+      : this.#holdForPart(reader));
+    const { held } = holding;
     const { createTicket, exchange, onReceived } = this.#deps;
-    const opening = 1 + this.#env.random.int(2 ** 32 - 1);
+    const lasting = reader && holding.isSoleSource ? this.#parts.openingOf(reader.caller) : null;
+    const opening = lasting ?? 1 + this.#env.random.int(2 ** 32 - 1);
     const membership = exchange.enter({ held, ticket: null, opening, shared: true });
     const onChanged = (): void => this.#discard(swarm);
     const swarm: Swarm = new Swarm(this.#env, {
       source: segment?.source(onChanged) ?? this.#sourceOf(held, onChanged),
+      part: reader === undefined ? null : this.#partOf(reader, holding, () => swarm),
       membership,
       opening,
       onReceived,
@@ -240,11 +293,47 @@ export class Swarms {
     this.#open.set(digest, swarm);
     void membership.complete.then((isProved) => {
       if (isProved || this.#open.get(digest) !== swarm) return;
-      if (held.have.isFull) this.#denySources(swarm.readFrom, digest);
+      if (held.have.isFull) {
+        this.#denySources(swarm.readFrom, digest);
+        this.#parts.revoke(opening);
+      }
       // The next client starts a new swarm.
       this.close(swarm);
     });
     return swarm;
+  }
+
+  #partOf(reader: PartReader, holding: Holding, swarm: () => Swarm): PartDeps {
+    const { held, isSoleSource, isSparse } = holding;
+    const { caller, found } = reader;
+    const check: PartDeps["check"] = {
+      isOffered: found.hasPieceHashes === true,
+      known: this.#parts.findList(caller),
+      onVerified: (verified) => this.#parts.addList(caller, verified),
+      onWrong: (isServed) => this.#revoke(swarm(), isServed ? caller.registry : null),
+    };
+    const sparse: PartDeps["sparse"] = {
+      reserve: (piece) => this.#reservePiece(swarm(), found, piece),
+      reserveAll: () => this.#reserveAll(held),
+    };
+    // A verified blob that lacks pieces is one of the co-located registry.
+    const isChecked = isSparse || (held.proved && !held.have.isFull);
+    return {
+      hasRanges: found.ranges,
+      soleSource: isSoleSource ? caller.registry : undefined,
+      check: isChecked ? check : null,
+      sparse: isSparse ? sparse : null,
+    };
+  }
+
+  /** Deletes a partly read layer here and on its members. `registry` has served it wrong as a whole. */
+  #revoke(swarm: Swarm, registry: string | null): void {
+    const { digest } = swarm.membership.held;
+    if (registry !== null) this.#denySources(new Set([registry]), digest);
+    else this.#env.log.warn("pieces read from upstream do not belong to their layer", { digest });
+    this.#parts.revoke(swarm.trust.opening);
+    swarm.membership.revoke();
+    this.close(swarm);
   }
 
   #sourceOf({ bytes, digest }: HeldBlob, onChanged: () => void): Source {
@@ -268,6 +357,88 @@ export class Swarms {
     this.#denylist.add(registries, digest);
   }
 
+  async #holdWhole(digest: Digest, bytes: number, overdraftBytes: number): Promise<Holding> {
+    const { holders } = this.#deps;
+    const held = await this.#hold(digest, bytes, overdraftBytes);
+    if (held.proved || !holders.has(digest) || (await holders.copy(held))) {
+      return { held, isSparse: false };
+    }
+    held.forget();
+    held.release();
+    return { held: await this.#hold(digest, bytes, overdraftBytes), isSparse: false };
+  }
+
+  /** A layer that must be read whole to verify its parts is also stored whole, if it fits. */
+  async #holdForPart({ caller, found }: PartReader): Promise<Holding> {
+    const { digest } = caller;
+    const { bytes, hasPieceHashes, ranges } = found;
+    const open = () => this.#makeRoom(digest, () => this.#deps.pieces.openPart(digest, bytes, []));
+    const hasList = ranges && (hasPieceHashes === true || this.#parts.findList(caller) !== null);
+    const held = await open();
+    if (held.proved) return { held, isSparse: false };
+    if (isFromSource(held, caller)) {
+      const isSparse = hasList || !(await this.#reserveAll(held));
+      if (ranges || !isSparse) return { held, isSparse, isSoleSource: true };
+    } else if (hasList && isBlank(held)) return { held, isSparse: true, isSoleSource: true };
+    if (!isBlank(held)) held.forget();
+    held.release();
+    try {
+      if (!hasList) return await this.#holdWhole(digest, bytes, 0);
+    } catch (error) {
+      if (errorCode(error) !== "disk-full" || !ranges) throw error;
+    }
+    return { held: await open(), isSparse: true, isSoleSource: true };
+  }
+
+  /** A layer whose parts have filled the cache starts again without them. Its tickets stay valid. */
+  async #reservePiece(swarm: Swarm, part: FoundBlob, piece: number): Promise<void> {
+    const { held } = swarm.membership;
+    const { bytes, digest } = held;
+    if (this.#open.get(digest) !== swarm) throw new IoError("left", "the swarm has closed");
+    const open = () => this.#deps.pieces.openPart(digest, bytes, [piece]);
+    try {
+      (await this.#makeRoom(digest, open)).release();
+    } catch (error) {
+      const { caller } = swarm;
+      const isFull = errorCode(error) === "disk-full" && held.have.count > 0;
+      if (isFull && caller !== null && this.#open.get(digest) === swarm) {
+        held.forget();
+        this.close(swarm);
+        this.admit(caller, bytes, { part }).catch((cause: unknown) => {
+          this.#env.log.warn("cannot open a swarm", { digest, error: errorMessage(cause) });
+        });
+      }
+      throw error;
+    }
+  }
+
+  async #reserveAll({ bytes, digest }: HeldBlob): Promise<boolean> {
+    const { pieces } = this.#deps;
+    if (bytes > pieces.usage.bytesMax) return false;
+    try {
+      (await this.#makeRoom(digest, () => pieces.open(digest, bytes))).release();
+      return true;
+    } catch (error) {
+      this.#env.log.info("a blob does not fit in the cache", {
+        digest,
+        error: errorMessage(error),
+      });
+      return false;
+    }
+  }
+
+  /** Closes the idle swarms of other blobs until `open` finds space. */
+  async #makeRoom(digest: Digest, open: () => Promise<HeldBlob>): Promise<HeldBlob> {
+    for (;;) {
+      try {
+        return await open();
+      } catch (error) {
+        const isFull = errorCode(error) === "disk-full";
+        if (!isFull || !this.#closeUnwanted((other) => other !== digest)) throw error;
+      }
+    }
+  }
+
   /** Opens the blob in the piece store, closing idle swarms if space is needed. */
   async #hold(digest: Digest, bytes: number, overdraftBytes: number): Promise<HeldBlob> {
     const { clock } = this.#env;
@@ -275,7 +446,7 @@ export class Swarms {
     for (;;) {
       try {
         const held = await this.#deps.pieces.open(digest, bytes);
-        if (held.proved || held.have.count === 0 || isFileId(digest)) return held;
+        if (held.proved || isBlank(held) || isFileId(digest)) return held;
         // Discard an unverified partial blob: if wrong, it would make honest registries fail.
         held.forget();
         held.release();
@@ -326,6 +497,10 @@ export class Swarms {
     this.#opening.delete(digest);
     swarm.end();
   }
+}
+
+function isBlank({ have, notes = [] }: HeldBlob): boolean {
+  return have.count === 0 && notes.length === 0;
 }
 
 export function refusal(status: number, message: string): Refusal {

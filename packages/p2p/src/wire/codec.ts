@@ -76,6 +76,14 @@ const pem = text(16 * 1024);
 const address = text(300);
 const zone = text(nameBytesMax);
 
+const blobFields = {
+  request,
+  registry: text(nameBytesMax),
+  repository: text(nameBytesMax),
+  digest,
+  credential,
+};
+
 const manifestFields = {
   request,
   registry: text(nameBytesMax),
@@ -109,13 +117,9 @@ const forms: Forms<ControlMessage> = {
     ),
   }),
 
-  find: form(20, {
-    request,
-    registry: text(nameBytesMax),
-    repository: text(nameBytesMax),
-    digest,
-    credential,
-  }),
+  find: form(20, blobFields),
+  "find-part": form(28, blobFields),
+  "find-size": form(18, blobFields),
   found: form(21, { request, bytes: u48, ticket, content: bytes(inlineBytesMax) }),
   manifest: form(22, manifestFields),
   "preheat-manifest": form(26, manifestFields),

@@ -28,6 +28,8 @@ export const allFeatures = [
   "preheat",
   /** An agent asks a supernode for the pieces that a reader is waiting for. */
   "want",
+  /** `find-part` and `find-size`. An agent also says when it needs the whole of a layer. */
+  "find-part",
   /** An agent marks the manifest requests of a preheat, which are not pulls. */
   "preheat-manifest",
   /** A preheat that ends with a pull by the node's container runtime. */

@@ -136,6 +136,10 @@ export type Message =
   /** Precedes a request, with its W3C trace context. It needs the feature of the same name. */
   | { readonly type: "trace"; readonly request: RequestNumber; readonly traceparent: string }
   | ({ readonly type: "find"; readonly request: RequestNumber } & BlobFields)
+  /** Like `find`, but nothing is read until a `want`. This and the next require the feature `find-part`. */
+  | ({ readonly type: "find-part"; readonly request: RequestNumber } & BlobFields)
+  /** Like `find`, but the response has neither ticket nor content. */
+  | ({ readonly type: "find-size"; readonly request: RequestNumber } & BlobFields)
   | {
       readonly type: "found";
       readonly request: RequestNumber;

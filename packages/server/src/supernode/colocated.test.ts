@@ -111,7 +111,7 @@ async function push({ registry }: World, content: Uint8Array): Promise<Digest> {
 interface Node {
   readonly exchange: Exchange;
   readonly pieces: ReturnType<typeof createMemoryPieces>;
-  find(wanted: BlobRequest): Promise<MessageOf<"found"> | MessageOf<"refused">>;
+  find(wanted: BlobRequest, type?: "find-part"): Promise<MessageOf<"found"> | MessageOf<"refused">>;
 }
 
 async function joinWith(context: TestContext, world: World): Promise<Node> {
@@ -158,9 +158,9 @@ async function joinWith(context: TestContext, world: World): Promise<Node> {
   return {
     exchange,
     pieces: createMemoryPieces(env, { bytesMax: 64 * 1024 * 1024 }),
-    find: async (wanted) => {
+    find: async (wanted, type) => {
       const reply = new Promise<Message>((resolve) => replies.push(resolve));
-      link.send({ type: "find", request: 1, ...wanted });
+      link.send({ type: type ?? "find", request: 1, ...wanted });
       return (await reply) as MessageOf<"found"> | MessageOf<"refused">;
     },
   };
@@ -208,6 +208,28 @@ test("a blob of the registry reaches a node that may read it, and is stored once
   deepEqual(await (await api("p2p/nodes?page=2")).json(), []);
   equal((await api("p2p/nodes?q=name")).status, 400);
   equal(((await (await api("kv")).json()) as ApiKvStatus).embedded?.writable, true);
+});
+
+test("a range of the registry's blob has only its pieces hashed", async (context) => {
+  const world = await start(context);
+  const content = Buffer.alloc(5_000_000, "layer");
+  const digest = await push(world, content);
+  const node = await joinWith(context, world);
+  const wanted = { registry: world.registry.host, repository: "team/app", credential: basic };
+  const found = await node.find({ ...wanted, digest }, "find-part");
+  ok(found.type === "found", JSON.stringify(found));
+  const held = await node.pieces.open(digest, found.bytes);
+  const membership = node.exchange.enter({ held, ticket: found.ticket, shared: true });
+  membership.wantOnly({ first: 70, count: 1 });
+  await membership.wait(70, context.signal);
+  const status = (await (await fetch(`${world.admin}/swarms`)).json()) as SupernodeStatus;
+  equal(status.swarms[0]?.piecesHeld, 1);
+  const stored = await fetch(new URL(`/v2/team/app/_sampan/pieces/${digest}`, world.registry), {
+    headers: { authorization: basic, "cache-control": "only-if-cached" },
+  });
+  equal(stored.status, 404);
+  membership.wantAll();
+  equal(await membership.complete, true);
 });
 
 test("a blob file that was damaged after its push gets no signed digest", async (context) => {

@@ -7,7 +7,7 @@ import { createMesh } from "../../core/index.ts";
 import { createExchange } from "../../exchange/index.ts";
 import type { createKeys } from "../../exchange/testing/keys.ts";
 import type { FileSource } from "../../files/index.ts";
-import { createMemoryPieces, type PieceStore } from "../../pieces/index.ts";
+import { createMemoryPieces, type MemoryPieces, type PieceStore } from "../../pieces/index.ts";
 import type { RuntimeStore } from "../../runtime-store/runtime-store.ts";
 import {
   type PrivateContent,
@@ -55,6 +55,8 @@ export interface SupernodeSettings {
   readonly others: readonly string[];
   readonly upstreams?: readonly Upstream[];
   readonly cacheBytes?: number | undefined;
+  /** The cache that an earlier supernode has left. */
+  readonly cache?: MemoryPieces | undefined;
   /** Defaults to all features. */
   readonly features?: readonly Feature[] | undefined;
 }
@@ -100,15 +102,15 @@ export function runAgent(
   return { agent, ...run(network, self, agent) };
 }
 
-/** Runs a real supernode with an empty cache in front of the cluster's source. */
+/** Runs a real supernode in front of the cluster's source. */
 export function runSupernode(
   env: Env,
   cluster: Cluster,
-  { name, others, upstreams = [], features, cacheBytes = 256 * MiB }: SupernodeSettings,
-): Running & { readonly supernode: Supernode; readonly pieces: PieceStore } {
+  { name, others, upstreams = [], features, cache, cacheBytes = 256 * MiB }: SupernodeSettings,
+): Running & { readonly supernode: Supernode; readonly pieces: MemoryPieces } {
   const self = { ...nodeOf("supernode", name, `${name}:8002`), ...(features && { features }) };
   const privateContent = cluster.privateContentOf?.(env, name);
-  const pieces = createMemoryPieces(env, { bytesMax: cacheBytes });
+  const pieces = cache ?? createMemoryPieces(env, { bytesMax: cacheBytes });
   const supernode = createSupernode(
     env,
     {

@@ -52,14 +52,15 @@ export class VirtualCluster {
     this.network = createMemoryNetwork(world.env, { latencyMs: 1 });
   }
 
-  /** `others` lists the addresses of the other supernodes. */
+  /** `others` lists the addresses of the other supernodes. `cache` is a size, or an earlier cache. */
   supernode(
     name = "supernode",
     others: readonly string[] = [],
     features?: readonly Feature[],
-    cacheBytes?: number,
+    cache?: number | MemoryPieces,
   ): VirtualSupernode {
-    return this.#track(runSupernode(this.#env(name), this, { name, others, features, cacheBytes }));
+    const store = typeof cache === "number" ? { cacheBytes: cache } : { cache };
+    return this.#track(runSupernode(this.#env(name), this, { name, others, features, ...store }));
   }
 
   /** `pieces` is the cache left by an earlier agent. */

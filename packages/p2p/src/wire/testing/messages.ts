@@ -50,6 +50,8 @@ export const sampleMessages: { readonly [Type in MessageType]: MessageOf<Type> }
   },
   upstreams: { type: "upstreams", upstreams: [{ registry: "docker.io", host: "mirror.example" }] },
   find: { type: "find", request, ...image, digest, ...authorization },
+  "find-part": { type: "find-part", request, ...image, digest, ...authorization },
+  "find-size": { type: "find-size", request, ...image, digest, ...authorization },
   found: { type: "found", request, bytes: 2 ** 40 + 1, ticket: bytes, content: new Uint8Array(0) },
   "preheat-manifest": {
     type: "preheat-manifest",
