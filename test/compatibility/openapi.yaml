@@ -3440,6 +3440,12 @@ paths:
             default: false
             type: boolean
         - in: query
+          name: with_lazy_pull
+          required: false
+          schema:
+            default: false
+            type: boolean
+        - in: query
           name: latest_in_repository
           required: false
           schema:
@@ -3573,6 +3579,27 @@ paths:
                           - update_time
                         type: object
                       type: array
+                    lazy_pull:
+                      properties:
+                        digest:
+                          type: string
+                        error:
+                          type: string
+                        original:
+                          type: string
+                        size:
+                          type: integer
+                        status:
+                          type: string
+                        tags:
+                          items:
+                            type: string
+                          type: array
+                        warning:
+                          type: string
+                      required:
+                        - status
+                      type: object
                     manifest_media_type:
                       type: string
                     media_type:
@@ -4266,6 +4293,117 @@ paths:
         required: true
       responses:
         2XX:
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+  /api/v2.0/projects/{project}/lazy-pull:
+    delete:
+      description: Requires project permission `artifact:delete`.
+      operationId: sampanRemoveProjectCopies
+      parameters:
+        - in: path
+          name: project
+          required: true
+          schema:
+            maxLength: 255
+            type: string
+        - in: query
+          name: after
+          required: false
+          schema:
+            maxLength: 1024
+            type: string
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                properties:
+                  artifacts:
+                    items:
+                      properties:
+                        digest:
+                          type: string
+                        outcome:
+                          type: string
+                        reason:
+                          type: string
+                        repository:
+                          type: string
+                        tag:
+                          type: string
+                      required:
+                        - repository
+                        - digest
+                        - outcome
+                      type: object
+                    type: array
+                  next:
+                    type: string
+                required:
+                  - artifacts
+                type: object
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+    post:
+      description: Requires project permission `repository:push`.
+      operationId: sampanConvertProject
+      parameters:
+        - in: path
+          name: project
+          required: true
+          schema:
+            maxLength: 255
+            type: string
+        - in: query
+          name: after
+          required: false
+          schema:
+            maxLength: 1024
+            type: string
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                properties:
+                  artifacts:
+                    items:
+                      properties:
+                        digest:
+                          type: string
+                        outcome:
+                          type: string
+                        reason:
+                          type: string
+                        repository:
+                          type: string
+                        tag:
+                          type: string
+                      required:
+                        - repository
+                        - digest
+                        - outcome
+                      type: object
+                    type: array
+                  next:
+                    type: string
+                required:
+                  - artifacts
+                type: object
           description: Success.
         default:
           content:
@@ -5879,6 +6017,12 @@ paths:
           schema:
             default: false
             type: boolean
+        - in: query
+          name: with_lazy_pull
+          required: false
+          schema:
+            default: false
+            type: boolean
       responses:
         2XX:
           content:
@@ -6008,6 +6152,27 @@ paths:
                           - update_time
                         type: object
                       type: array
+                    lazy_pull:
+                      properties:
+                        digest:
+                          type: string
+                        error:
+                          type: string
+                        original:
+                          type: string
+                        size:
+                          type: integer
+                        status:
+                          type: string
+                        tags:
+                          items:
+                            type: string
+                          type: array
+                        warning:
+                          type: string
+                      required:
+                        - status
+                      type: object
                     manifest_media_type:
                       type: string
                     media_type:
@@ -6428,6 +6593,12 @@ paths:
           schema:
             default: false
             type: boolean
+        - in: query
+          name: with_lazy_pull
+          required: false
+          schema:
+            default: false
+            type: boolean
       responses:
         2XX:
           content:
@@ -6556,6 +6727,27 @@ paths:
                         - update_time
                       type: object
                     type: array
+                  lazy_pull:
+                    properties:
+                      digest:
+                        type: string
+                      error:
+                        type: string
+                      original:
+                        type: string
+                      size:
+                        type: integer
+                      status:
+                        type: string
+                      tags:
+                        items:
+                          type: string
+                        type: array
+                      warning:
+                        type: string
+                    required:
+                      - status
+                    type: object
                   manifest_media_type:
                     type: string
                   media_type:
@@ -7270,6 +7462,185 @@ paths:
           description: Error.
       security:
         - password: []
+  /api/v2.0/projects/{project}/repositories/{repository}/artifacts/{reference}/lazy-pull:
+    delete:
+      description: Requires project permission `artifact:delete`.
+      operationId: sampanRemoveArtifactCopies
+      parameters:
+        - in: path
+          name: project
+          required: true
+          schema:
+            maxLength: 255
+            type: string
+        - in: path
+          name: repository
+          required: true
+          schema:
+            maxLength: 1024
+            type: string
+        - in: path
+          name: reference
+          required: true
+          schema:
+            maxLength: 1024
+            type: string
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                properties:
+                  artifacts:
+                    items:
+                      properties:
+                        digest:
+                          type: string
+                        outcome:
+                          type: string
+                        reason:
+                          type: string
+                        repository:
+                          type: string
+                        tag:
+                          type: string
+                      required:
+                        - repository
+                        - digest
+                        - outcome
+                      type: object
+                    type: array
+                  next:
+                    type: string
+                required:
+                  - artifacts
+                type: object
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+    get:
+      description: Requires project permission `repository:pull`.
+      operationId: sampanGetLazyPull
+      parameters:
+        - in: path
+          name: project
+          required: true
+          schema:
+            maxLength: 255
+            type: string
+        - in: path
+          name: repository
+          required: true
+          schema:
+            maxLength: 1024
+            type: string
+        - in: path
+          name: reference
+          required: true
+          schema:
+            maxLength: 1024
+            type: string
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                properties:
+                  digest:
+                    type: string
+                  error:
+                    type: string
+                  original:
+                    type: string
+                  size:
+                    type: integer
+                  status:
+                    type: string
+                  tags:
+                    items:
+                      type: string
+                    type: array
+                  warning:
+                    type: string
+                required:
+                  - status
+                type: object
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+    post:
+      description: Requires project permission `repository:push`.
+      operationId: sampanConvertArtifact
+      parameters:
+        - in: path
+          name: project
+          required: true
+          schema:
+            maxLength: 255
+            type: string
+        - in: path
+          name: repository
+          required: true
+          schema:
+            maxLength: 1024
+            type: string
+        - in: path
+          name: reference
+          required: true
+          schema:
+            maxLength: 1024
+            type: string
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                properties:
+                  artifacts:
+                    items:
+                      properties:
+                        digest:
+                          type: string
+                        outcome:
+                          type: string
+                        reason:
+                          type: string
+                        repository:
+                          type: string
+                        tag:
+                          type: string
+                      required:
+                        - repository
+                        - digest
+                        - outcome
+                      type: object
+                    type: array
+                  next:
+                    type: string
+                required:
+                  - artifacts
+                type: object
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
   /api/v2.0/projects/{project}/repositories/{repository}/artifacts/{reference}/policy-violations:
     get:
       description: Requires project permission `repository:pull`.
@@ -7686,6 +8057,129 @@ paths:
           description: Error.
       security:
         - password: []
+  /api/v2.0/projects/{project}/repositories/{repository}/lazy-pull:
+    delete:
+      description: Requires project permission `artifact:delete`.
+      operationId: sampanRemoveRepositoryCopies
+      parameters:
+        - in: path
+          name: project
+          required: true
+          schema:
+            maxLength: 255
+            type: string
+        - in: path
+          name: repository
+          required: true
+          schema:
+            maxLength: 1024
+            type: string
+        - in: query
+          name: after
+          required: false
+          schema:
+            maxLength: 1024
+            type: string
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                properties:
+                  artifacts:
+                    items:
+                      properties:
+                        digest:
+                          type: string
+                        outcome:
+                          type: string
+                        reason:
+                          type: string
+                        repository:
+                          type: string
+                        tag:
+                          type: string
+                      required:
+                        - repository
+                        - digest
+                        - outcome
+                      type: object
+                    type: array
+                  next:
+                    type: string
+                required:
+                  - artifacts
+                type: object
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+    post:
+      description: Requires project permission `repository:push`.
+      operationId: sampanConvertRepository
+      parameters:
+        - in: path
+          name: project
+          required: true
+          schema:
+            maxLength: 255
+            type: string
+        - in: path
+          name: repository
+          required: true
+          schema:
+            maxLength: 1024
+            type: string
+        - in: query
+          name: after
+          required: false
+          schema:
+            maxLength: 1024
+            type: string
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                properties:
+                  artifacts:
+                    items:
+                      properties:
+                        digest:
+                          type: string
+                        outcome:
+                          type: string
+                        reason:
+                          type: string
+                        repository:
+                          type: string
+                        tag:
+                          type: string
+                      required:
+                        - repository
+                        - digest
+                        - outcome
+                      type: object
+                    type: array
+                  next:
+                    type: string
+                required:
+                  - artifacts
+                type: object
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
   /api/v2.0/projects/{project}/repositories/{repository}/size:
     get:
       description: Requires project permission `artifact:list`.
@@ -7827,6 +8321,12 @@ paths:
           schema:
             default: false
             type: boolean
+        - in: query
+          name: with_lazy_pull
+          required: false
+          schema:
+            default: false
+            type: boolean
       responses:
         2XX:
           content:
@@ -7958,6 +8458,27 @@ paths:
                               - update_time
                             type: object
                           type: array
+                        lazy_pull:
+                          properties:
+                            digest:
+                              type: string
+                            error:
+                              type: string
+                            original:
+                              type: string
+                            size:
+                              type: integer
+                            status:
+                              type: string
+                            tags:
+                              items:
+                                type: string
+                              type: array
+                            warning:
+                              type: string
+                          required:
+                            - status
+                          type: object
                         manifest_media_type:
                           type: string
                         media_type:

@@ -46,6 +46,7 @@ import {
   type Infrastructure,
 } from "./features/infrastructure/index.ts";
 import { createLabelsFeature } from "./features/labels/index.ts";
+import { type ConversionDeps, createLazyPullFeature } from "./features/lazy-pull/index.ts";
 import { createLdapFeature } from "./features/ldap/index.ts";
 import { createLoginsFeature } from "./features/logins/index.ts";
 import { createMembersFeature } from "./features/members/index.ts";
@@ -119,7 +120,9 @@ import { createSystemPolicyFeature } from "./features/system-policy/index.ts";
 export { pathOf, takeOriginForm } from "./http/target.ts";
 export { scaleCaches } from "./meta/cache-limit.ts";
 
-export interface RegistryDeps extends Pick<SystemDeps, "rootCertificate"> {
+export interface RegistryDeps
+  extends Pick<SystemDeps, "rootCertificate">,
+    Pick<ConversionDeps, "convertLayer"> {
   readonly store: Store & Partial<LongSnapshots>;
   readonly blobs: BlobStore;
   /** Opens the connections of replication. By default they use the network. */
@@ -183,7 +186,7 @@ export interface Registry extends HttpHandler {
 /** What the features need, including the two that other parts of the registry also use. */
 export interface FeatureDeps
   extends StoreCheckDeps,
-    Pick<RegistryDeps, "rootCertificate" | "infrastructure" | "swarm"> {
+    Pick<RegistryDeps, "rootCertificate" | "infrastructure" | "swarm" | "convertLayer"> {
   readonly localRepository: OpenLocalRepository;
   readonly pullFor?: PullFor;
   readonly hashPieces?: DistributionServices["hashPieces"];
@@ -226,6 +229,7 @@ export function createApiFeatures(env: Env, deps: FeatureDeps, options: FeatureO
     artifacts,
     scanning.createFeature(createSbomScans(env, sbomDeps)),
     createSbomFeature(env, sbomDeps, options),
+    createLazyPullFeature(env, deps),
     feed,
     createScannersFeature(),
     createSecurityHubFeature(env, { store: deps.store, reports: scanning.reports }),
@@ -304,7 +308,7 @@ export function createRegistry(env: Env, deps: RegistryDeps, options: RegistryOp
     { store, localRepository, connect: deps.connect ?? pool },
     options,
   );
-  const { infrastructure, swarm, rootCertificate } = deps;
+  const { infrastructure, swarm, rootCertificate, convertLayer } = deps;
   const featureDeps = { store, blobs, hash, localRepository, replication, infrastructure, swarm };
   const pullFor: PullFor = (...pull) => services.pullFor(...pull);
   const hashPieces: FeatureDeps["hashPieces"] = (digest) => services.hashPieces(digest);
@@ -312,7 +316,11 @@ export function createRegistry(env: Env, deps: RegistryDeps, options: RegistryOp
   const features = [
     pulls,
     diskGuard,
-    ...createApiFeatures(env, { ...featureDeps, ...pullDeps, rootCertificate, backup }, options),
+    ...createApiFeatures(
+      env,
+      { ...featureDeps, ...pullDeps, rootCertificate, convertLayer, backup },
+      options,
+    ),
   ];
   auth.external.register(features.flatMap((feature) => feature.loginProvider ?? []));
   const checks = features.flatMap((feature) => feature.pullChecks ?? []);

@@ -1,4 +1,4 @@
-// `sampan artifact list|show|delete`: the images, charts and other artifacts in a repository.
+// `sampan artifact list|show|convert|delete`: the images, charts and other artifacts in a repository.
 
 import type { ApiArtifact } from "@sampan/registry/schema";
 import { artifactPages, listedWord, withoutZeroTimes } from "./client/artifacts.ts";
@@ -10,6 +10,7 @@ import type { ServerClient } from "./client/server-client.ts";
 import { binarySize } from "./client/sizes.ts";
 import { wholeSeconds } from "./client/times.ts";
 import { type Noun, verb } from "./client/verb.ts";
+import { convertVerb, lazyPullText } from "./lazy-pull.ts";
 import { scanOf, scanText, shortScanText } from "./scanning/severity.ts";
 import { shortSignatureText, signatureFacts, signersText } from "./signing/signature-text.ts";
 import {
@@ -87,6 +88,8 @@ const show = verb({
         ...signatureFacts(artifact.signatures),
         vulnerabilities: scanText(scanOf(artifact)),
         sbom: accessoriesOf(artifact, "sbom"),
+        estargz:
+          artifact.lazy_pull && lazyPullText(artifact.lazy_pull, artifact.repository_name ?? ""),
       },
       json: withoutZeroTimes(artifact),
     });
@@ -129,14 +132,14 @@ const remove = verb<DeleteOptions>({
 export const artifactNoun: Noun = {
   name: "artifact",
   description:
-    "List, copy and delete artifacts. An artifact is an image, an index, a chart or any " +
+    "List, copy, convert and delete artifacts. An artifact is an image, an index, a chart or any " +
     "other OCI content.",
-  verbs: [list, show, remove],
+  verbs: [list, show, convertVerb, remove],
 };
 
 async function readArtifact(server: ServerClient, name: string): Promise<Partial<ApiArtifact>> {
   const path = artifactPath(parseArtifact(name, server.url));
-  const query = { ...withAll, with_signature: true };
+  const query = { ...withAll, with_signature: true, with_lazy_pull: true };
   return (await server.demand("GET", withQuery(path, query))).body as Partial<ApiArtifact>;
 }
 

@@ -3,6 +3,7 @@
 import type { XStatic } from "typebox/schema";
 import { time } from "./api.ts";
 import { labelSchema } from "./label.ts";
+import { lazyPullSchema } from "./lazy-pull.ts";
 import { sbomOverviewSchema } from "./sbom.ts";
 import { scanOverviewSchema } from "./scan.ts";
 
@@ -147,6 +148,8 @@ export const artifactSchema = {
     scan_overview: scanOverviewSchema,
     /** Only with `with_sbom_overview`, and only if an SBOM has been requested. */
     sbom_overview: sbomOverviewSchema,
+    /** Only with `with_lazy_pull`, and only if the artifact has or is an eStargz copy, or was to get one. */
+    lazy_pull: lazyPullSchema,
     /** Links to additions, such as the build history or a chart's values. */
     addition_links: {
       type: "object",

@@ -21,6 +21,7 @@ export * from "./imported-content.ts";
 export * from "./infrastructure.ts";
 export * from "./job.ts";
 export * from "./label.ts";
+export * from "./lazy-pull.ts";
 export * from "./ldap.ts";
 export * from "./member.ts";
 export * from "./oidc.ts";

@@ -178,6 +178,17 @@ const general = {
       "how long deletions stay in the recycle bin, such as 30d; off; or default",
     ],
   },
+  lazy_pull: {
+    type: "choice",
+    choices: ["off", "estargz"],
+    default: "off",
+    noun: "a format for lazy pulls",
+    means: "Give each pushed image a copy for lazy pulls, under TAG-esgz",
+    flag: [
+      "--lazy-pull <FORMAT>",
+      "estargz gives each pushed image a copy for lazy pulls, under TAG-esgz; or off",
+    ],
+  },
 } as const;
 
 /** Other projects than proxy caches ignore these, as in Harbor. */

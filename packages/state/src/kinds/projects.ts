@@ -149,6 +149,10 @@ export const projectMetadata: Kind<Metadata> = {
     if (planning.project?.proxy_cache !== undefined && /\d/.test(value.trash_retention ?? "")) {
       return "trash_retention does not apply to a project with proxy_cache";
     }
+    const { proxy_cache, virtual_members } = planning.project ?? {};
+    if (value.lazy_pull === "estargz" && (proxy_cache ?? virtual_members) !== undefined) {
+      return "lazy_pull does not apply to a project with proxy_cache or virtual_members";
+    }
     const textsOf = (each: Metadata = {}) => apiMetadata(each, Object.keys(each));
     const change = { before: textsOf(planning.before), after: textsOf(value), allowsMore: false };
     return (

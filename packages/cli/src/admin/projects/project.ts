@@ -11,6 +11,7 @@ import {
   projectSettingRows,
 } from "@sampan/registry/schema";
 import { CommandFailure } from "../../failure.ts";
+import { programName } from "../../program-name.ts";
 import { pagesOf, printList } from "../client/lists.ts";
 import { repositoryPath } from "../client/names.ts";
 import { api, conditions, fuzzy, withQuery } from "../client/paths.ts";
@@ -157,7 +158,8 @@ const update = verb<{ public?: boolean; private?: boolean; yes?: boolean } & Set
   name: "update",
   words: projectWord,
   description:
-    "Make a project public or private, or change its recycle bin, proxy cache, mirror or virtual members.",
+    "Make a project public or private, or change its recycle bin, lazy pulls, proxy cache, mirror or " +
+    "virtual members.",
   options: [
     { flags: "--public", means: "allow anonymous pulls" },
     { flags: "--private", means: "allow only members to pull" },
@@ -172,6 +174,7 @@ To change the storage quota, use: sampan quota set`,
   examples: [
     "sampan project update team-a --public",
     "sampan project update team-a --trash-retention 30d",
+    "sampan project update team-a --lazy-pull estargz",
     "sampan project update hub --proxy-filter 'library/**'",
     "sampan project update hub --mirror",
   ],
@@ -196,6 +199,18 @@ To change the storage quota, use: sampan quota set`,
       ...(hasSettings ? [`updated the proxy cache settings of ${name}`] : []),
       ...(routing === null ? [] : [await describeRouting(server, name, routing)]),
     ];
+    if (settings["lazy_pull"] === "estargz") {
+      // Harbor and older releases ignore a setting that they do not know.
+      const answer = await server.ask("GET", api`/projects/${name}`);
+      const stored = (answer.body as Partial<ApiProject> | null)?.metadata;
+      if (answer.status === 200 && projectSetting(stored, "lazy_pull") === "off") {
+        throw new CommandFailure(`${server.url} does not convert images`);
+      }
+      const command = `${programName(call.terminal)} artifact convert ${name}`;
+      lines.push(
+        `pushed images now get a copy under TAG-esgz; convert existing ones with: ${command}`,
+      );
+    }
     if (options.trashRetention !== undefined) {
       const answer = await server.ask("GET", api`/projects/${name}`);
       const period = answer.status === 403 ? options.trashRetention : periodIn(answer);

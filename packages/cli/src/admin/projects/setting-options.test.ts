@@ -32,7 +32,10 @@ function argumentsOf(rows: readonly ProjectSetting[]): string {
 
 test("every project setting is set by its flag, shown, exported and applied", async (context) => {
   const { sampan } = await startAdminSession(context);
-  const rows = projectSettingRows.filter(({ group }) => group !== "internal");
+  // A proxy cache project takes all settings but one, which comes last.
+  const rows = projectSettingRows.filter(
+    ({ key, group }) => group !== "internal" && key !== "lazy_pull",
+  );
   const others = rows.filter((row) => !policySettingRows.includes(row));
   const stored = async () => JSON.parse(await sampan("project show hub --json")).metadata;
   const samples = Object.fromEntries(rows.map((row) => [row.key, sampleOf(row)[1]]));
@@ -58,4 +61,10 @@ test("every project setting is set by its flag, shown, exported and applied", as
   const defaults = await sampan(`policy defaults update --json ${argumentsOf(policySettingRows)}`);
   const expected = policySettingRows.map(({ key }) => [key, samples[key]]);
   deepEqual(JSON.parse(defaults).metadata, Object.fromEntries(expected));
+
+  await sampan("project create team --lazy-pull estargz");
+  const lazy = await sampan("export");
+  await sampan("project update team --lazy-pull off");
+  await sampan("apply -f - --yes", /applied/, { input: lazy });
+  await sampan("project show team", /lazy pull:? +estargz/);
 });

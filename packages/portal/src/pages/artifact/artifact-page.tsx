@@ -12,6 +12,7 @@ import { useProject } from "../../api/session.ts";
 import { PageHeader } from "../../components/page.tsx";
 import { Loaded } from "../../components/states.tsx";
 import { TabLinks } from "../../components/tab-links.tsx";
+import { isUnfinished } from "../../components/values.tsx";
 import { artifactLink, projectLink, repositoryLink } from "../../links.ts";
 import { NotFoundPage } from "../../shell/status-pages.tsx";
 import { ArtifactVulnerabilities } from "../security/findings/artifact-vulnerabilities.tsx";
@@ -70,9 +71,9 @@ export function ArtifactPage(): ReactNode {
   // The tabs must be gone before the deletion reloads all queries, or they would get 404.
   const onDeleted = (): void => flushSync(() => setDeleted(true));
   const query = useJson<ApiArtifact>(artifactTarget(repository, digest), {
-    query: { ...artifactDetails, with_sbom_overview: true },
+    query: { ...artifactDetails, with_sbom_overview: true, with_lazy_pull: true },
     enabled: isValid && !isDeleted,
-    pollWhile: isBeingScanned,
+    pollWhile: (artifact) => isBeingScanned(artifact) || isUnfinished(artifact.lazy_pull?.status),
   });
   if (isDeleted) return <Navigate to={repositoryLink(repository)} replace />;
   if (!isValid || (query.error instanceof ApiError && query.error.status === 404)) {

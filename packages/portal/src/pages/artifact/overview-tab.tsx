@@ -6,6 +6,7 @@ import { CopyButton } from "../../components/code.tsx";
 import { Section } from "../../components/page.tsx";
 import { Time, useFormats } from "../../components/values.tsx";
 import { useCommonText } from "../../i18n/shared-messages.ts";
+import { LazyPullSection } from "../lazy-pull/sections.tsx";
 import { ScanSummary } from "../security/findings/scan-summary.tsx";
 import { SignedState, TagBadges } from "./artifact-badges.tsx";
 import { fieldsOf, platformsOf, textOf } from "./artifact-facts.ts";
@@ -16,7 +17,7 @@ import "./artifact.css";
 /** A fact whose value is "" or false is left out. */
 type Fact = readonly [name: string, value: ReactNode];
 
-export function OverviewTab({ artifact }: ArtifactProps): ReactNode {
+export function OverviewTab({ repository, artifact }: ArtifactProps): ReactNode {
   const t = useText();
   const common = useCommonText();
   const { bytes } = useFormats();
@@ -74,6 +75,7 @@ export function OverviewTab({ artifact }: ArtifactProps): ReactNode {
       </div>
       {artifact.type === "CHART" && <Facts title={t("kindChart")} facts={chart} />}
       <Facts title={t("configuration")} facts={configuration} />
+      <LazyPullSection repository={repository} artifact={artifact} />
       <Facts title={t("annotations")} facts={factsOf(artifact.annotations)} hasLongNames />
       <Facts title={t("imageLabels")} facts={factsOf(runtime["Labels"])} hasLongNames />
     </Stack>

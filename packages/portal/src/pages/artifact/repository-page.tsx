@@ -14,10 +14,12 @@ import { Time, useFormats } from "../../components/values.tsx";
 import { projectLink, repositoryLink } from "../../links.ts";
 import { NotFoundPage } from "../../shell/status-pages.tsx";
 import { RepositorySize } from "../browse/repository-size.tsx";
+import { ConvertAllButton } from "../lazy-pull/buttons.tsx";
+import { useText as useLazyText } from "../lazy-pull/messages.ts";
 import { RestoreToTimeButton } from "../undo/restore-plan.tsx";
 import { isRepositoryName } from "./artifact-facts.ts";
 import { DigestList, TagList } from "./artifact-lists.tsx";
-import { nameInProject } from "./artifact-queries.ts";
+import { nameInProject, repositoryTarget } from "./artifact-queries.ts";
 import { useText } from "./messages.ts";
 import { RepositoryDescription } from "./repository-description.tsx";
 
@@ -47,6 +49,7 @@ export function RepositoryPage(): ReactNode {
 
 function Repository({ repository }: { readonly repository: ApiRepository }): ReactNode {
   const t = useText();
+  const lazyText = useLazyText();
   const { number } = useFormats();
   const { project } = useProject();
   const [parameters] = useSearchParams();
@@ -60,7 +63,16 @@ function Repository({ repository }: { readonly repository: ApiRepository }): Rea
           { label: t("projects"), to: "/projects" },
           { label: project.name, to: projectLink(project.name) },
         ]}
-        actions={<RestoreToTimeButton repository={name} />}
+        actions={
+          <>
+            <ConvertAllButton
+              name={name}
+              target={repositoryTarget(name)}
+              label={lazyText("convert")}
+            />
+            <RestoreToTimeButton repository={name} />
+          </>
+        }
         description={
           <Group gap="md">
             <span>{t("artifactCount", { count: artifacts, number: number(artifacts) })}</span>

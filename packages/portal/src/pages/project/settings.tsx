@@ -10,6 +10,7 @@ import { ConfirmDialog } from "../../components/dialogs.tsx";
 import { Section } from "../../components/page.tsx";
 import { Loaded } from "../../components/states.tsx";
 import { useCommonText } from "../../i18n/shared-messages.ts";
+import { LazyPullSettings } from "../lazy-pull/sections.tsx";
 import { PeriodSection } from "../undo/period.tsx";
 import { DeleteSection } from "./delete-section.tsx";
 import { useText } from "./messages.ts";
@@ -36,6 +37,7 @@ export function ProjectSettingsPage(): ReactNode {
             {registry && <MirrorSection />}
             {isAdmin && (registry || isVirtual) && <OverridesSection />}
             {!registry && !isVirtual && <PeriodSection />}
+            {!registry && !isVirtual && <LazyPullSettings />}
             <DeleteSection />
           </>
         )}

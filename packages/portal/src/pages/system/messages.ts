@@ -6,6 +6,7 @@ export const { useText, text } = defineMessages(
   "system",
   {
     GARBAGE_COLLECTION: "Garbage collection",
+    ESTARGZ_CONVERSION: "eStargz conversion",
     IMAGE_SCAN: "Image scan",
     PURGE_AUDIT_LOG: "Audit log purge",
     REPLICATION: "Replication",
@@ -172,6 +173,7 @@ export const { useText, text } = defineMessages(
   },
   {
     GARBAGE_COLLECTION: "垃圾回收",
+    ESTARGZ_CONVERSION: "eStargz 转换",
     IMAGE_SCAN: "镜像扫描",
     PURGE_AUDIT_LOG: "审计日志清理",
     REPLICATION: "复制",

@@ -12,6 +12,7 @@ import { apiBase } from "../../schema/index.ts";
 import { readImmutableTags } from "../immutability/immutable-tags.store.ts";
 import { labelsOfArtifacts } from "../labels/artifact-labels.store.ts";
 import { apiLabel } from "../labels/labels.api.ts";
+import { lazyPullStates } from "../lazy-pull/status.api.ts";
 import { readPullTimes } from "../pulls/pulls.store.ts";
 import { sbomTypes } from "../sbom/sbom.core.ts";
 import { sbomOverviews } from "../sbom/sbom-overview.api.ts";
@@ -42,6 +43,8 @@ export const artifactOptions = {
   with_index_signature: { type: "boolean", default: false },
   with_scan_overview: { type: "boolean", default: false },
   with_sbom_overview: { type: "boolean", default: false },
+  /** Not in Harbor. */
+  with_lazy_pull: { type: "boolean", default: false },
 } as const;
 
 export interface ArtifactOptions {
@@ -54,6 +57,7 @@ export interface ArtifactOptions {
   readonly with_index_signature?: boolean;
   readonly with_scan_overview?: boolean;
   readonly with_sbom_overview?: boolean;
+  readonly with_lazy_pull?: boolean;
 }
 
 export interface ArtifactReadContext {
@@ -77,20 +81,23 @@ export async function artifactsJson(
   const { repository } = first;
   const withImmutable = options.with_immutable_status ?? false;
   const digests = sources.map(({ digest }) => digest);
-  const [details, pulls, tags, labels, accessories, scans, sboms, signed] = await Promise.all([
-    Promise.all(sources.map((source) => detailsReader.read(reader, source, view))),
-    readPullTimes(reader, repository, digests),
-    options.with_tag === false ? [] : apiTags(reader, sources, { withImmutable }),
-    options.with_label === true ? labelsOfArtifacts(reader, repository, digests) : [],
-    options.with_accessory === false ? [] : accessoriesOf(reader, repository, digests),
-    options.with_scan_overview === true ? readScans(reader, repository, digests) : [],
-    options.with_sbom_overview === true ? sbomOverviews(reader, repository, digests) : [],
-    options.with_signature === true
-      ? apiSignatures({ reader, verdicts }, first.projectId, sources, {
-          withIndexes: options.with_index_signature ?? false,
-        })
-      : [],
-  ]);
+  const [details, pulls, tags, labels, accessories, scans, sboms, signed, lazy] = await Promise.all(
+    [
+      Promise.all(sources.map((source) => detailsReader.read(reader, source, view))),
+      readPullTimes(reader, repository, digests),
+      options.with_tag === false ? [] : apiTags(reader, sources, { withImmutable }),
+      options.with_label === true ? labelsOfArtifacts(reader, repository, digests) : [],
+      options.with_accessory === false ? [] : accessoriesOf(reader, repository, digests),
+      options.with_scan_overview === true ? readScans(reader, repository, digests) : [],
+      options.with_sbom_overview === true ? sbomOverviews(reader, repository, digests) : [],
+      options.with_signature === true
+        ? apiSignatures({ reader, verdicts }, first.projectId, sources, {
+            withIndexes: options.with_index_signature ?? false,
+          })
+        : [],
+      options.with_lazy_pull === true ? lazyPullStates(reader, repository, digests) : [],
+    ],
+  );
   const inherited = options.with_inherited_accessory
     ? await inheritedAccessories(reader, repository, digests)
     : [];
@@ -100,6 +107,7 @@ export async function artifactsJson(
     const scan = scans[index] ?? null;
     const sbom = sboms[index] ?? null;
     const signatures = signed[index] ?? null;
+    const lazyPull = lazy[index];
     const pulledMs = pulls[index] ?? null;
     const artifact: ApiArtifact = {
       ...apiArtifact(source),
@@ -116,6 +124,7 @@ export async function artifactsJson(
         : { scan_overview: { [reportType]: apiScanSummary(scan, nowMs) } }),
       ...(signatures === null ? {} : { signatures }),
       ...(sbom === null ? {} : { sbom_overview: sbom }),
+      ...(lazyPull === undefined || lazyPull.status === "None" ? {} : { lazy_pull: lazyPull }),
     };
     return `${JSON.stringify(artifact).slice(0, -1)}${details[index] ?? ""}}`;
   });

@@ -10,6 +10,7 @@ import type { XStatic } from "typebox/schema";
 import { findAnyManifest } from "../../content/manifests/salvage.ts";
 import type { Repository } from "../../content/repositories/repositories.ts";
 import { findRepository } from "../../content/repositories/repositories.ts";
+import { findByLazyTag } from "../../content/tags/lazy-tags.ts";
 import { failed } from "../../management/failure.ts";
 import type { ApiReply, ApiRequest } from "../../management/route.ts";
 import { projectIn, projectParams } from "../../management/route.ts";
@@ -96,7 +97,9 @@ export async function artifactAt(
   if (!reference.ok)
     return err(failed("bad-request", "the reference is not a valid tag or digest"));
   const { name } = resolved.value.repository;
-  const manifest = await findAnyManifest(reader, name, reference.value);
+  const manifest =
+    (await findAnyManifest(reader, name, reference.value)) ??
+    (await findByLazyTag(reader, name, reference.value, findAnyManifest));
   if (manifest !== null) return ok(sourceOf(resolved.value, manifest));
   return err(failed("not-found", `artifact ${name}:${request.params.reference} not found`));
 }

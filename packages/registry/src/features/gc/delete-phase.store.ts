@@ -28,6 +28,7 @@ import {
 import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
 import { live, type RecordState } from "../../meta/record-state.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
+import { layerRecordKey } from "../lazy-pull/layer-records.store.ts";
 import { decideDeletion } from "./collection.core.ts";
 import {
   adoptItems,
@@ -184,6 +185,7 @@ function removeBlob({ transaction, found, counts, unnamed }: Sweep, digest: Dige
   const blob = found.blobs.get(digest);
   if (blob === undefined) return;
   transaction.delete(blobKey(digest));
+  transaction.delete(layerRecordKey(digest));
   transaction.delete(locationKey(blob.location));
   removePieceHashes(transaction, { digest, bytes: blob.bytes });
   unnamed.add(blob.location);

@@ -4,6 +4,7 @@
 import { err, ok, type Result } from "@sampan/env";
 import { normalizeTrashSetting } from "../../core/trash-period.ts";
 import { findProjectSetting } from "../../schema/project-settings.ts";
+import { noCopiesInProxy } from "../lazy-pull/lazy-pull.core.ts";
 import { storageLimitBytesMax } from "../quotas/quota.core.ts";
 
 export function isProxyKey(key: string): boolean {
@@ -21,6 +22,9 @@ export function readMetadata(
   if (!isProxy && row.group === "proxy") return ok(null);
   if (row.isReadOnly)
     return value === "" ? ok(null) : err(`metadata ${key} cannot be set directly`);
+  if (isProxy && key === "lazy_pull" && value.toLowerCase() !== "off") {
+    return err(`cannot set metadata ${key}: ${noCopiesInProxy}`);
+  }
   switch (row.type) {
     case "boolean":
       return readFlag(key, value);

@@ -10,6 +10,7 @@ import { failed } from "../../management/failure.ts";
 import type { ApiReply } from "../../management/route.ts";
 import type { ApiProjectUpdate } from "../../schema/index.ts";
 import { policySettingRows, projectSetting } from "../../schema/project-settings.ts";
+import { noCopiesInVirtual } from "../lazy-pull/lazy-pull.core.ts";
 import { findProject, type Project, type Routing } from "../projects/projects.store.ts";
 import { addressOf } from "../registries/registry-type.core.ts";
 import { findRemoteRegistry } from "../registries/remote-registries.store.ts";
@@ -70,6 +71,9 @@ export function virtualPolicyProblem(
   metadata: Readonly<Record<string, unknown>>,
   project: Project | null,
 ): string | null {
+  if (/^estargz$/i.test(String(metadata["lazy_pull"]))) {
+    return `cannot set metadata lazy_pull: ${noCopiesInVirtual}`;
+  }
   const key = policySwitches.find(
     (key) =>
       /^(?:t|true|1)$/i.test(String(metadata[key])) && !projectSetting(project?.metadata, key),

@@ -14,9 +14,10 @@ const retentionCounts = [
 
 /** Sampan's extra fields in Harbor's objects. Harbor's generated clients ignore unknown fields. */
 const ownFields: Readonly<Record<string, readonly string[]>> = {
+  Artifact: ["lazy_pull"],
   ConfigurationsResponse: ["trash_retention"],
   Project: ["minimums", "mirror", "mirror_host", "virtual_members"],
-  ProjectMetadata: ["trash_retention"],
+  ProjectMetadata: ["trash_retention", "lazy_pull"],
   CVEAllowlist: ["expiring_items", "reasons"],
   GeneralInfo: ["sampan_auth", "sampan_robot_prefix", "sampan_version"],
   ImmutableRule: ["problem"],

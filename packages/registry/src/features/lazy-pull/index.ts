@@ -1,0 +1,18 @@
+// eStargz copies of images, for lazy pulls (ADR 0047).
+
+import type { Env } from "@sampan/env";
+import type { Feature } from "../../management/feature.ts";
+import { createConversionJob } from "./conversion.job.ts";
+import { lazyPullRoutes } from "./lazy-pull.api.ts";
+import { convertOnPush } from "./on-push.ts";
+import type { ConversionDeps } from "./run.ts";
+
+export type { ConversionDeps };
+
+export function createLazyPullFeature(env: Env, deps: ConversionDeps): Feature {
+  return {
+    routes: lazyPullRoutes,
+    jobKinds: [createConversionJob(env, deps)],
+    consumers: [convertOnPush(env)],
+  };
+}

@@ -1,0 +1,235 @@
+// Converts existing images and removes their copies: of one artifact, or of a repository or a project a page
+// at a time.
+
+import { err, ok, type Result } from "@sampan/env";
+import type { Reader } from "@sampan/kv/txn";
+import { parseDigest, parseRepositoryName, type RepositoryName, type Tag } from "@sampan/oci/model";
+import type { XStatic } from "typebox/schema";
+import { findOrigin } from "../../content/manifests/lazy-copies.ts";
+import type { ManifestOf } from "../../content/manifests/manifest-records.ts";
+import { listTagsOf } from "../../content/tags/tags.ts";
+import { projectOf } from "../../core/project-name.ts";
+import { createOutbox } from "../../events/outbox.ts";
+import { commitFailed, failed } from "../../management/failure.ts";
+import type { ApiReply, ApiRequest, Context, Route } from "../../management/route.ts";
+import { projectIn, projectParams, read, reply } from "../../management/route.ts";
+import { requestActor } from "../../management/system-job.ts";
+import { manifestKey, manifestsRange, projectManifestsRange, readKey } from "../../meta/keys.ts";
+import { runTransaction } from "../../meta/outcome.ts";
+import { type ApiLazyPullBatch, lazyPullBatchSchema, lazyPullSchema } from "../../schema/index.ts";
+import {
+  type ArtifactParams,
+  artifactAt,
+  artifactParams,
+  artifactPath,
+  type RepositoryParams,
+  repositoryParams,
+  repositoryPath,
+  resolveRepository,
+} from "../artifacts/path-params.api.ts";
+import { conversionJobName, whyNoCopiesIn } from "./lazy-pull.core.ts";
+import { removeCopy } from "./removal.ts";
+import { isImageTag, type RequestOutcome, requestConversion } from "./requests.ts";
+import { lazyPullStates } from "./status.api.ts";
+
+const pageQuery = {
+  type: "object",
+  properties: { after: { type: "string", maxLength: 1024 } },
+} as const;
+type Request<Params> = ApiRequest<Params, XStatic<typeof pageQuery>>;
+
+/** The manifests that one request looks at. */
+const pageManifests = 100;
+/** An image with more tags that name no copy, before the first that does, is skipped. */
+const tagsLookedAtMax = 16;
+
+interface Selection {
+  readonly manifests: readonly ManifestOf[];
+  /** False if the path names one artifact. */
+  readonly isPage: boolean;
+  readonly next?: string | undefined;
+}
+
+type Select = (reader: Reader, request: never) => Promise<Result<Selection, ApiReply>>;
+
+const scopes: readonly { name: string; path: string; schema: object; select: Select }[] = [
+  { name: "Artifact", path: artifactPath, schema: { params: artifactParams }, select: selectOne },
+  {
+    name: "Repository",
+    path: repositoryPath,
+    schema: { params: repositoryParams, query: pageQuery },
+    select: selectInRepository,
+  },
+  {
+    name: "Project",
+    path: "/api/v2.0/projects/:project",
+    schema: { params: projectParams, query: pageQuery },
+    select: (reader, request) => selectPage(reader, request, null),
+  },
+];
+
+export const lazyPullRoutes: readonly Route[] = [
+  {
+    operation: "sampanGetLazyPull",
+    method: "GET",
+    path: `${artifactPath}/lazy-pull`,
+    // A caller that may push may also wait for the result.
+    access: { project: "repository:pull" },
+    schema: { params: artifactParams, reply: lazyPullSchema },
+    handle: getState,
+  },
+  ...scopes.flatMap(({ name, path, schema, select }): Route[] => {
+    const shared = { path: `${path}/lazy-pull`, schema: { ...schema, reply: lazyPullBatchSchema } };
+    return [
+      {
+        ...shared,
+        operation: `sampanConvert${name}`,
+        method: "POST",
+        access: { project: "repository:push" },
+        handle: (context, request) => convert(context, request, select),
+      },
+      {
+        ...shared,
+        operation: `sampanRemove${name}Copies`,
+        method: "DELETE",
+        access: { project: "artifact:delete" },
+        handle: (context, request) => remove(context, request, select),
+      },
+    ];
+  }),
+];
+
+function getState(context: Context, request: ApiRequest<ArtifactParams>): Promise<ApiReply> {
+  return read(context, async (reader) => {
+    const source = await artifactAt(reader, request);
+    if (!source.ok) return source.error;
+    const { repository, digest } = source.value;
+    return reply(200, (await lazyPullStates(reader, repository, [digest]))[0] ?? null);
+  });
+}
+
+async function selectOne(
+  reader: Reader,
+  request: ApiRequest<ArtifactParams>,
+): Promise<Result<Selection, ApiReply>> {
+  const source = await artifactAt(reader, request);
+  if (!source.ok) return source;
+  const { repository, digest } = source.value;
+  return ok({ manifests: [{ repository, digest }], isPage: false });
+}
+
+async function selectInRepository(
+  reader: Reader,
+  request: Request<RepositoryParams>,
+): Promise<Result<Selection, ApiReply>> {
+  const resolved = await resolveRepository(reader, request);
+  return resolved.ok ? selectPage(reader, request, resolved.value.repository.name) : resolved;
+}
+
+async function selectPage(
+  reader: Reader,
+  request: Request<unknown>,
+  only: RepositoryName | null,
+): Promise<Result<Selection, ApiReply>> {
+  const project = projectIn(request).name;
+  const { after: cursor } = request.query;
+  const after = cursor === undefined ? null : parseCursor(cursor);
+  const isInside = after && projectOf(after.repository) === project;
+  if (cursor !== undefined && !(isInside && after.repository === (only ?? after.repository))) {
+    return err(failed("bad-request", "after must be the value of next in the previous response"));
+  }
+  const range =
+    only === null
+      ? projectManifestsRange(project, after && manifestKey(after.repository, after.digest))
+      : manifestsRange(only, after?.digest ?? null);
+  const rows = await reader.scan(range, { limit: pageManifests, keysOnly: true });
+  const manifests = rows.map(({ key }): ManifestOf => {
+    const segments = readKey(key);
+    return { repository: segments.text() as RepositoryName, digest: segments.digest() };
+  });
+  const last = manifests[pageManifests - 1];
+  return ok({ manifests, isPage: true, next: last && `${last.repository}@${last.digest}` });
+}
+
+function parseCursor(text: string): ManifestOf | null {
+  const [name = "", hash = ""] = text.split("@");
+  const [repository, digest] = [parseRepositoryName(name), parseDigest(hash)];
+  return repository.ok && digest.ok ? { repository: repository.value, digest: digest.value } : null;
+}
+
+async function imageTagOf(reader: Reader, of: ManifestOf): Promise<{ tag?: Tag }> {
+  const tags = await listTagsOf(reader, of.repository, { ...of, limit: tagsLookedAtMax });
+  const tag = tags.find(isImageTag);
+  return tag === undefined ? {} : { tag };
+}
+
+function batchReply(artifacts: ApiLazyPullBatch["artifacts"], { next }: Selection): ApiReply {
+  return reply(200, next === undefined ? { artifacts } : { artifacts, next });
+}
+
+async function convert(context: Context, request: ApiRequest, select: Select): Promise<ApiReply> {
+  const project = projectIn(request);
+  const why = whyNoCopiesIn(project);
+  if (why !== null)
+    return failed("bad-request", `cannot convert images in ${project.name}: ${why}`);
+  const selected = await read(context, (reader) => select(reader, request as never));
+  if (!selected.ok) return selected.error;
+  const { manifests, isPage } = selected.value;
+  const by = requestActor(context, request.identity);
+  const artifacts: ApiLazyPullBatch["artifacts"] = [];
+  for (const manifest of manifests) {
+    const name = `${manifest.repository}@${manifest.digest}`;
+    const tagged = await read(context, (reader) => imageTagOf(reader, manifest));
+    if (isPage && tagged.tag === undefined) continue;
+    const requested = await runTransaction<RequestOutcome, never>(
+      context.store,
+      async (transaction) => {
+        const outcome = await requestConversion(transaction, {
+          ...manifest,
+          ...by,
+          trigger: "MANUAL",
+        });
+        if (outcome !== "queued") return ok(outcome);
+        createOutbox(transaction, { actor: by.actor, occurredMs: by.nowMs }).add({
+          type: "managed",
+          resource: "job",
+          operation: "create",
+          name: conversionJobName,
+          details: name,
+          project: project.name,
+        });
+        return ok(outcome);
+      },
+    );
+    if (!requested.ok) return commitFailed(requested.error);
+    const outcome = requested.value;
+    if (outcome !== "manifest-unknown" && outcome !== "not-convertible") {
+      artifacts.push({ ...manifest, ...tagged, outcome });
+    } else if (!isPage) {
+      return outcome === "manifest-unknown"
+        ? failed("not-found", `artifact ${name} not found`)
+        : failed("bad-request", `cannot convert ${name}: it is no image, or is itself a copy`);
+    }
+  }
+  context.jobs.wake();
+  return batchReply(artifacts, selected.value);
+}
+
+async function remove(context: Context, request: ApiRequest, select: Select): Promise<ApiReply> {
+  const selected = await read(context, (reader) => select(reader, request as never));
+  if (!selected.ok) return selected.error;
+  const { manifests, isPage } = selected.value;
+  const by = requestActor(context, request.identity);
+  const artifacts: ApiLazyPullBatch["artifacts"] = [];
+  for (const named of manifests) {
+    // The path may name the copy, as `TAG-esgz` does.
+    const origin = isPage ? null : await read(context, (reader) => findOrigin(reader, named));
+    const manifest = { ...named, digest: origin?.original ?? named.digest };
+    const removed = await removeCopy(context.store, { ...manifest, ...by, withIndexes: isPage });
+    if (!removed.ok) return commitFailed(removed.error);
+    if (removed.value.outcome === "none") continue;
+    const tagged = await read(context, (reader) => imageTagOf(reader, manifest));
+    artifacts.push({ ...manifest, ...tagged, ...removed.value });
+  }
+  return batchReply(artifacts, selected.value);
+}

@@ -1,0 +1,64 @@
+// Renders the state of artifacts' conversions.
+
+import type { Reader } from "@sampan/kv/txn";
+import type { Digest, RepositoryName } from "@sampan/oci/model";
+import { findCopies, originIn, originKey } from "../../content/manifests/lazy-copies.ts";
+import { describeManifest, type ManifestOf } from "../../content/manifests/manifest-records.ts";
+import { lazyTagOf } from "../../content/tags/lazy-tags.ts";
+import { listTagsOf } from "../../content/tags/tags.ts";
+import { findTask } from "../../jobs/records.ts";
+import { manifestKey, tagKey } from "../../meta/keys.ts";
+import type { ApiLazyPull } from "../../schema/index.ts";
+import { type ConversionRecord, findConversionRecords } from "./conversions.store.ts";
+
+/** The names of further tags are omitted. */
+const tagsShownMax = 100;
+
+/** Returns the states in the order of `digests`. */
+export async function lazyPullStates(
+  reader: Reader,
+  repository: RepositoryName,
+  digests: readonly Digest[],
+): Promise<ApiLazyPull[]> {
+  const [copies, records, origins] = await Promise.all([
+    findCopies(reader, repository, digests),
+    findConversionRecords(reader, repository, digests),
+    reader.getMany(digests.map((digest) => originKey({ repository, digest }))),
+  ]);
+  const states = digests.map(async (digest, index): Promise<ApiLazyPull> => {
+    const [copy, record, origin] = [copies[index], records[index], originIn(origins[index])];
+    const warning = record?.warning === undefined ? null : { warning: record.warning };
+    if (copy) return { ...(await describeCopy(reader, { repository, digest }, copy)), ...warning };
+    if (record && warning === null) return describeTask(reader, record);
+    return origin === null ? { status: "None" } : { status: "Copy", original: origin.original };
+  });
+  return Promise.all(states);
+}
+
+async function describeCopy(
+  reader: Reader,
+  { repository, digest }: ManifestOf,
+  copy: Digest,
+): Promise<ApiLazyPull> {
+  const tags = await listTagsOf(reader, repository, { digest, limit: tagsShownMax });
+  const names = tags.flatMap((tag) => lazyTagOf(tag) ?? []);
+  const [link, ...taken] = await reader.getMany([
+    manifestKey(repository, copy),
+    ...names.map((name) => tagKey(repository, name)),
+  ]);
+  return {
+    status: "Success",
+    digest: copy,
+    size: link ? describeManifest(link).totalBytes : 0,
+    tags: names.filter((_, index) => taken[index] === null),
+  };
+}
+
+async function describeTask(reader: Reader, record: ConversionRecord): Promise<ApiLazyPull> {
+  const task = await findTask(reader, record.task);
+  const error = record.failure ?? task?.message;
+  // The job history drops old tasks, and a task that leaves its record has made no copy.
+  const isOver = task === null || task.status === "Success" || record.failure !== undefined;
+  const status = isOver ? (error ? "Error" : "Stopped") : task.status;
+  return error ? { status, error } : { status };
+}
