@@ -156,6 +156,7 @@ export const soakTests = [
   "test/e2e/agent-restart.test.ts",
   "test/e2e/kv-hosts.test.ts",
   "test/e2e/kv-recovery.test.ts",
+  "packages/registry/src/features/replication/transfer/lazy-tags.test.ts",
   "packages/sim/src/kept-seeds.test.ts",
   "packages/sim/src/kv-cluster/without.test.ts",
   "packages/sim/src/simulations.test.ts",

@@ -87,6 +87,7 @@ export { statusTextWith } from "./status-text.ts";
 export type { TagState } from "./tag-version.ts";
 export {
   causeHeader,
+  copyOfHeader,
   isNewerTagState,
   parseTagVersion,
   pushTimeHeader,

@@ -6,6 +6,7 @@ export const tagVersionHeader = "sampan-tag-version";
 export const tagOriginHeader = "sampan-tag-origin";
 export const pushTimeHeader = "sampan-push-time";
 export const causeHeader = "sampan-cause";
+export const copyOfHeader = "sampan-copy-of";
 
 /** How far a carried version may be ahead of the receiver's clock. */
 export const tagVersionAheadMsMax = 60 * 60 * 1000;

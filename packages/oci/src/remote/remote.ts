@@ -7,6 +7,7 @@ import type { Digest, Reference, RepositoryName, Tag } from "../model/index.ts";
 import type { TlsOptions } from "./connections/tls-settings.ts";
 import type { GetBlobOptions, RemoteBlob } from "./distribution/blobs.ts";
 import { deleteBlob, getBlob, headBlob } from "./distribution/blobs.ts";
+import { requestConversion } from "./distribution/conversion.ts";
 import type { ListOptions } from "./distribution/lists.ts";
 import { listRepositories, listTags, ping } from "./distribution/lists.ts";
 import type { ManifestContent, ManifestHead, RemoteManifest } from "./distribution/manifests.ts";
@@ -129,6 +130,8 @@ export interface RemoteRepository {
   ): Promise<Result<Referrers, RemoteFailure>>;
   /** Fetches all pages. Invalid names are logged and skipped, here and in the catalog. */
   listTags(options?: ListOptions): Promise<Result<Tag[], RemoteFailure>>;
+  /** Asks a Sampan to make the eStargz copy of an image. Returns false if the registry makes none. */
+  requestConversion(digest: Digest, signal?: AbortSignal): Promise<Result<boolean, RemoteFailure>>;
 }
 
 export function createRemote(env: Env, deps: RemoteDeps, options: RemoteOptions): Remote {
@@ -164,6 +167,7 @@ export function createRemote(env: Env, deps: RemoteDeps, options: RemoteOptions)
           pushBlob(env, endpoint, { ...push, digest, source }),
         listReferrers: (subject, list = {}) => listReferrers(endpoint, subject, list),
         listTags: (list = {}) => listTags(env, endpoint, list),
+        requestConversion: (digest, signal) => requestConversion(endpoint, digest, signal),
       };
     },
   };

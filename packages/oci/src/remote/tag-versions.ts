@@ -28,6 +28,9 @@
 //                         replica lists and retains artifacts in the order of its source. Only an account
 //                         that may delete in the repository moves a stored time back.
 //
+// If the name is `TAG-esgz` and no stored tag, that response has no version. It has `Sampan-Copy-Of`, with
+// the digest of the image whose eStargz copy it is (distribution/conversion.ts).
+//
 // A PUT or DELETE may have `Sampan-Cause: import`, or `Sampan-Cause: replication N` with the ID of the
 // sender's execution. It only labels the change in the tag's history and in the recycle bin.
 //
@@ -41,7 +44,7 @@
 // Every change raises a tag's state or lowers its push time, and a write that changes nothing emits no
 // event, so there is no loop.
 
-import { distributionErrors } from "../model/index.ts";
+import { type Digest, distributionErrors } from "../model/index.ts";
 import type { RemoteFailure } from "./requests/failure.ts";
 
 /** What a Sampan registry reports about a reference. */
@@ -50,6 +53,8 @@ export interface WriteState {
   readonly tagVersion?: number;
   readonly tagOrigin?: "local" | "replicated";
   readonly pushedMs?: number;
+  /** Set if the name stands for the eStargz copy of this manifest, and is no stored tag. */
+  readonly copyOf?: Digest;
 }
 
 export interface TagWriteOptions {

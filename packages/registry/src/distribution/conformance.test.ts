@@ -463,6 +463,13 @@ check("GET /v2/{name}/referrers/{digest}", "lists what names the digest", async 
   await world.expect(400, "GET", `${base}/referrers/nonsense`);
 });
 
+check("POST /v2/{name}/_sampan/estargz/{digest}", "confirms the request", async (world) => {
+  const digest = `sha256:${"0".repeat(64)}`;
+  const answer = await world.expect(202, "POST", `${base}/_sampan/estargz/${digest}`);
+  assert.equal(answer.headers["sampan-copy-of"], digest);
+  await world.expect(400, "POST", `${base}/_sampan/estargz/nonsense`);
+});
+
 test("every route has a permission and a case of conformance", () => {
   const needs = ["version", "catalog", "pull", "push", "delete"];
   for (const route of routes) assert.ok(needs.includes(route.needs), route.path);

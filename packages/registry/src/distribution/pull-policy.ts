@@ -8,6 +8,7 @@ import type { Snapshot, Store } from "@sampan/kv/txn";
 import { type Auth, actorOf } from "../auth/auth.ts";
 import type { Pull, PullCheck } from "../auth/permissions/pull-check.ts";
 import type { BlobStore } from "../blobs/blobs.ts";
+import { judgedManifests } from "../content/manifests/judged-manifests.ts";
 import { createManifestKinds } from "../content/manifests/manifest-kinds.ts";
 import type { ManifestStat } from "../content/manifests/manifests.ts";
 import { projectOf } from "../core/project-name.ts";
@@ -18,6 +19,10 @@ import { type Call, headerOf } from "./request.ts";
 export interface PullDenial {
   readonly policy: string;
   readonly reason: string;
+}
+
+export interface Violation extends PullDenial {
+  readonly isEnforced: boolean;
 }
 
 export interface PullPolicy {
@@ -41,6 +46,23 @@ interface ActivePolicy {
 const loggedMax = 10_000;
 /** An audit-only violation is logged once per manifest and caller in this time. */
 const logEveryMs = 60_000;
+
+/** Runs the checks on the manifests that stand for the pulled one, until one passes the enforced checks. */
+export async function violationsOf(
+  pull: Pull,
+  runChecks: (pull: Pull) => Promise<Violation[]>,
+): Promise<Violation[]> {
+  if (pull.manifest.origin === undefined) return await runChecks(pull);
+  let first: Violation[] | undefined;
+  for (const manifest of await judgedManifests(pull.reader, pull.repository, pull.manifest)) {
+    const found = await runChecks({ ...pull, manifest });
+    if (!found.some(({ isEnforced }) => isEnforced)) return found;
+    const note =
+      manifest === pull.manifest ? "" : ` (this is the eStargz copy of ${manifest.digest})`;
+    first ??= found.map((each) => ({ ...each, reason: each.reason + note }));
+  }
+  return first ?? [];
+}
 
 export function createPullPolicy(env: Env, deps: PullPolicyDeps): PullPolicy {
   const { auth } = deps;
@@ -76,8 +98,10 @@ export function createPullPolicy(env: Env, deps: PullPolicyDeps): PullPolicy {
     env.log.warn("pull policy violation allowed in audit-only mode", fields);
   }
 
-  async function runChecks({ checks }: ActivePolicy, pull: Pull): Promise<PullDenial | null> {
+  /** The list ends at the first enforced violation. */
+  async function runChecks({ checks }: ActivePolicy, pull: Pull): Promise<Violation[]> {
     const signing = (await isSigning(pull)) ? { ...pull, isSigning: true } : null;
+    const found: Violation[] = [];
     for (const { check, isEnforced } of checks) {
       if (signing !== null && !check.checksSigningTools) continue;
       const reason = await check.check(signing ?? pull).catch((error: unknown) => {
@@ -86,10 +110,18 @@ export function createPullPolicy(env: Env, deps: PullPolicyDeps): PullPolicy {
         return `the check failed: ${errorMessage(error)}`;
       });
       if (reason === null) continue;
-      const denial = { policy: check.name, reason };
-      violations.add(1, { policy: check.name, action: isEnforced ? "denied" : "logged" });
-      if (isEnforced) return denial;
-      logViolation(pull, denial);
+      found.push({ policy: check.name, reason, isEnforced });
+      if (isEnforced) break;
+    }
+    return found;
+  }
+
+  async function judge(active: ActivePolicy, pull: Pull): Promise<PullDenial | null> {
+    const found = await violationsOf(pull, (judged) => runChecks(active, judged));
+    for (const { policy, reason, isEnforced } of found) {
+      violations.add(1, { policy, action: isEnforced ? "denied" : "logged" });
+      if (isEnforced) return { policy, reason };
+      logViolation(pull, { policy, reason });
     }
     return null;
   }
@@ -106,7 +138,7 @@ export function createPullPolicy(env: Env, deps: PullPolicyDeps): PullPolicy {
         const { project } = policy;
         const userAgent = headerOf(request, "user-agent") ?? "";
         const pull = { project, repository, manifest, reader, kinds, identity, userAgent };
-        return runChecks(policy, pull);
+        return judge(policy, pull);
       });
     },
   };

@@ -5,6 +5,7 @@ import type { Identity } from "../auth/auth.ts";
 import type { DistributionContext, RepositoryRoute, RouteBase } from "./context.ts";
 import { deleteBlob, getBlob } from "./endpoints/blobs.ts";
 import { getCatalog } from "./endpoints/catalog.ts";
+import { postConversion } from "./endpoints/conversion.ts";
 import { putManifest } from "./endpoints/manifest-push.ts";
 import { deleteManifest, getManifest, headManifest } from "./endpoints/manifests.ts";
 import { getPieceHashes } from "./endpoints/piece-hashes.ts";
@@ -57,4 +58,10 @@ export const routes: readonly Route[] = [
   { method: "GET", path: "/v2/{name}/tags/list", needs: "pull", handle: getTags },
   { method: "GET", path: "/v2/{name}/referrers/{digest}", needs: "pull", handle: getReferrers },
   { method: "GET", path: pieceHashes, needs: "pull", handle: getPieceHashes },
+  {
+    method: "POST",
+    path: "/v2/{name}/_sampan/estargz/{digest}",
+    needs: "push",
+    handle: postConversion,
+  },
 ];

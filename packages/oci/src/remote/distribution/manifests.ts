@@ -2,11 +2,12 @@
 
 import type { Result } from "@sampan/env";
 import { IoError, ok } from "@sampan/env";
-import type { Digest, Reference } from "../../model/index.ts";
 import {
   bareMediaType,
   causeHeader,
   computeDigest,
+  copyOfHeader,
+  type Digest,
   digestAlgorithm,
   formatReference,
   manifestBytesMax,
@@ -15,6 +16,7 @@ import {
   parseTagVersion,
   pulledAgoHeader,
   pushTimeHeader,
+  type Reference,
   tagOriginHeader,
   tagVersionHeader,
   verifyDigest,
@@ -181,7 +183,9 @@ function writeStateOf(response: HttpResponse): WriteState {
   const tagVersion = parseTagVersion(response.header(tagVersionHeader) ?? "");
   const pushedMs = parseTagVersion(response.header(pushTimeHeader) ?? "");
   const tagOrigin = response.header(tagOriginHeader);
+  const copyOf = parseDigest(response.header(copyOfHeader) ?? "");
   return {
+    ...(copyOf.ok ? { copyOf: copyOf.value } : {}),
     ...(tagVersion === null ? {} : { tagVersion }),
     ...(pushedMs === null ? {} : { pushedMs }),
     ...(tagOrigin === "local" || tagOrigin === "replicated" ? { tagOrigin } : {}),

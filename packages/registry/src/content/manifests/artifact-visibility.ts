@@ -2,7 +2,7 @@
 // because they are shown with their subject. The children of an index are listed only if they are
 // tagged. An unlisted manifest has no row in the push-time index (push-times.ts), so a page of the
 // list and its count are plain range reads. An index with too many children for one transaction
-// hides none of them.
+// hides none of them. An eStargz copy is hidden like a child, unless a user has pushed or tagged it.
 //
 // The rule depends on records that other transactions write, so each side locks what the other
 // writes. An index push locks its children and the tags that keep them listed. A transaction that
@@ -25,6 +25,7 @@ import { scanPages } from "../../meta/scan-pages.ts";
 import { oneSnapshot } from "../../meta/snapshot.ts";
 import { listTagsOf } from "../tags/tags.ts";
 import { decodeOutline, type Outline } from "./content-records.ts";
+import { isGenerated } from "./lazy-copies.ts";
 import { putUntaggedRow } from "./list-rows.ts";
 import { deletePushTime, putPushTime, readListed } from "./push-times.ts";
 
@@ -64,7 +65,14 @@ export async function isListed(reader: Reader, of: ManifestOf): Promise<boolean>
 /** Parent indexes read per batch. The first one almost always hides its children. */
 const parentsTogether = 16;
 
-async function isHidden(reader: Reader, { repository, digest }: ManifestOf): Promise<boolean> {
+async function isHidden(reader: Reader, of: ManifestOf): Promise<boolean> {
+  return (await Promise.all([hasHidingParent(reader, of), isGenerated(reader, of)])).includes(true);
+}
+
+async function hasHidingParent(
+  reader: Reader,
+  { repository, digest }: ManifestOf,
+): Promise<boolean> {
   const parents = referencesRange(digest, "child", repository);
   const options = { limit: parentsTogether, keysOnly: true };
   for await (const page of scanPages(oneSnapshot(reader), parents, options)) {

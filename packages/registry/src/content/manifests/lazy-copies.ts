@@ -9,7 +9,7 @@
 // Both exist as long as the copy does, so a deletion of the original still finds it. Release 0.3.0
 // deletes manifests without them, so readers also check that the other manifest is there.
 
-import type { Key, Reader, Transaction } from "@sampan/kv/txn";
+import type { Key, Reader, Snapshot, Transaction } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
 import { digestSegment, textSegment } from "../../meta/key-segments.ts";
 import { bytes, featurePrefix, manifestKey, under } from "../../meta/keys.ts";
@@ -20,6 +20,9 @@ const recordVersion = 1;
 
 /** The `details` of the audit event for a new copy are this, a space and its digest. */
 export const copyAddedDetails = "added the eStargz copy";
+
+/** The same for a copy that was deleted. */
+export const copyRemovedDetails = "removed the eStargz copy";
 
 export interface CopyOrigin {
   /** A copy names its original in an annotation, so two originals never have the same copy. */
@@ -82,6 +85,20 @@ export async function findOrigin(reader: Reader, copy: ManifestOf): Promise<Copy
   return (await reader.get(manifestKey(copy.repository, origin.original))) === null ? null : origin;
 }
 
+/** Returns false if the push attaches a copy to an original that is gone or has another one. */
+export async function mayAttach(
+  reader: Reader,
+  push: ManifestOf & { readonly convertedFrom?: Digest | undefined },
+): Promise<boolean> {
+  const { repository, convertedFrom: digest } = push;
+  if (digest === undefined) return true;
+  const [link, copy] = await Promise.all([
+    reader.get(manifestKey(repository, digest)),
+    findCopy(reader, { repository, digest }),
+  ]);
+  return link !== null && (copy ?? push.digest) === push.digest;
+}
+
 /** The transaction must also link or lock the copy, and lock the original. */
 export function tieCopy(transaction: Transaction, copy: ManifestOf, origin: CopyOrigin): void {
   const original = { repository: copy.repository, digest: origin.original };
@@ -90,7 +107,30 @@ export function tieCopy(transaction: Transaction, copy: ManifestOf, origin: Copy
 }
 
 export function putOrigin(transaction: Transaction, copy: ManifestOf, origin: CopyOrigin): void {
-  transaction.put(originKey(copy), encodeJson(recordVersion, origin));
+  const { isPushed, original } = origin;
+  // `countGenerated` relies on the order of the fields.
+  transaction.put(originKey(copy), encodeJson(recordVersion, { isPushed, original }));
+}
+
+/** Returns true for a copy that no user has pushed or tagged. It is no artifact of its own. */
+export async function isGenerated(reader: Reader, of: ManifestOf): Promise<boolean> {
+  return originIn(await reader.get(originKey(of)))?.isPushed === false;
+}
+
+export async function withoutGenerated<Manifest extends ManifestOf>(
+  reader: Reader,
+  manifests: readonly Manifest[],
+): Promise<Manifest[]> {
+  if (manifests.length === 0) return [];
+  const values = await reader.getMany(manifests.map(originKey));
+  return manifests.filter((_, index) => originIn(values[index])?.isPushed !== false);
+}
+
+/** Counts the generated copies of all repositories. */
+export async function countGenerated(reader: Snapshot): Promise<number> {
+  const valueStart = encodeJson(recordVersion, { isPushed: false }).subarray(0, -1);
+  const all = under(featurePrefix("lazyPull", 2));
+  return (await reader.count(all, { skip: 0, limit: 0, valueStart })).total;
 }
 
 /** Removes both records if the manifest is a copy. The transaction that deletes a manifest calls it. */

@@ -64,7 +64,13 @@ import {
   isBeingDeleted,
   withReleasedQuota,
 } from "../repositories/repository-removal.ts";
-import { immutableAmong, isPushSuperseded, moveTags, type TagChanges } from "../tags/push-tags.ts";
+import {
+  immutableAmong,
+  isEchoOfCopy,
+  isPushSuperseded,
+  moveTags,
+  type TagChanges,
+} from "../tags/push-tags.ts";
 import { type TagSuperseded, tombstoneKey } from "../tags/tag-versions.ts";
 import { isListed, unlistChildren } from "./artifact-visibility.ts";
 import type { ManifestContent, Outline } from "./content-records.ts";
@@ -77,7 +83,7 @@ import {
 } from "./content-records.ts";
 import {
   copyAddedDetails,
-  findCopy,
+  mayAttach,
   originIn,
   originKey,
   putOrigin,
@@ -287,7 +293,12 @@ async function runPush(
   if (isCondemned && (await isBeingDeleted(transaction, push.repository))) {
     return err({ code: "being-deleted" });
   }
-  if (isPushSuperseded(push, seen)) return err({ code: "tag-superseded" });
+  if (
+    isPushSuperseded(push, seen) ||
+    (await isEchoOfCopy(transaction, push, originIn(seen.origin[0])))
+  ) {
+    return err({ code: "tag-superseded" });
+  }
   const kept = await immutableAmong(transaction, push, seen.tags, seen.rules);
   if (kept !== null) return err(kept);
   const { links, blobs, children } = seen;
@@ -347,17 +358,6 @@ async function runPush(
   addEvents(transaction, plan, { isNew: !linked || isClaimed, moved, raised });
   addQuotaWarning(transaction, plan, { tag: moved[0], charged: charged.value });
   return ok({ subject: outline.subject, surplus });
-}
-
-/** Returns false if the push attaches a copy to an original that is gone or has another one. */
-async function mayAttach(transaction: Transaction, push: ManifestPush): Promise<boolean> {
-  const { repository, convertedFrom: digest } = push;
-  if (digest === undefined) return true;
-  const [link, copy] = await Promise.all([
-    transaction.get(manifestKey(repository, digest)),
-    findCopy(transaction, { repository, digest }),
-  ]);
-  return link !== null && (copy ?? push.digest) === push.digest;
 }
 
 /** Ties a copy to its original. Returns true if the push is a user's first of a manifest that is a copy. */

@@ -60,6 +60,7 @@ import {
 import { listTagsOf } from "../tags/tags.ts";
 import { hiddenChildrenMax, noteTagRemoval, relistChildren } from "./artifact-visibility.ts";
 import { decodeOutline, type Outline } from "./content-records.ts";
+import { copyRemovedDetails, originIn, originKey } from "./lazy-copies.ts";
 import { chartKey, isChart } from "./list-rows.ts";
 import { decodeManifest, decodeTag, describeManifest, type TagRecord } from "./manifest-records.ts";
 import { deletePushTime, salvagePushTime } from "./push-times.ts";
@@ -189,12 +190,13 @@ export async function deleteManifestIn(
   const { repository, digest, met = { contested: [] } } = what;
   const project = projectOf(repository);
   if (project === null) return err({ code: "manifest-unknown" });
-  const [link = null, pull = null, outline = null, quota = null, ...rules] =
+  const [link = null, pull = null, outline = null, quota = null, tie = null, ...rules] =
     await transaction.getMany([
       manifestKey(repository, digest),
       manifestPullKey(repository, digest),
       outlineKey(digest),
       quotaKey(project),
+      originKey(what),
       immutableTagsKey(project),
       minimumsKey,
     ]);
@@ -261,7 +263,16 @@ export async function deleteManifestIn(
     await deletePushTime(transaction, listed);
     if (isChart(listed.link)) transaction.delete(chartKey(listed));
   }
-  outbox.add({ type: "artifact.deleted", repository, digest, tags });
+  const origin = originIn(tie);
+  const isGenerated = origin?.isPushed === false && tags.length === 0;
+  if (!isGenerated) outbox.add({ type: "artifact.deleted", repository, digest, tags });
+  if (origin !== null) {
+    const change = {
+      name: `${repository}@${origin.original}`,
+      details: `${copyRemovedDetails} ${digest}`,
+    };
+    outbox.add({ type: "managed", resource: "artifact", operation: "update", project, ...change });
+  }
   return ok("done");
 }
 

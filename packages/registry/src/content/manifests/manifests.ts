@@ -5,6 +5,7 @@ import type { Reader } from "@sampan/kv/txn";
 import type { Digest, Reference, RepositoryName, Tag } from "@sampan/oci/model";
 import { contentKey, manifestKey, manifestsRange, readKey, tagKey } from "../../meta/keys.ts";
 import { decodeContent, type ManifestContent } from "./content-records.ts";
+import { type CopyOrigin, originIn, originKey } from "./lazy-copies.ts";
 import type { ManifestRecord } from "./manifest-records.ts";
 import { decodeManifest, decodeTag, describeManifest } from "./manifest-records.ts";
 
@@ -23,6 +24,8 @@ export interface ManifestStat {
   readonly isReplicated?: boolean;
   /** Set if the manifest was looked up by the name `TAG-esgz`. */
   readonly lazyTag?: { readonly base: Tag; readonly original: Digest };
+  /** Set if an eStargz copy was looked up by digest. Its original may be gone. */
+  readonly origin?: CopyOrigin;
 }
 
 export interface FoundManifest extends ManifestStat {
@@ -42,12 +45,14 @@ export async function statManifest(
     const value = await reader.get(tagKey(repository, reference.tag));
     return value === null ? null : decodeTag(value);
   }
-  const value = await reader.get(manifestKey(repository, reference.digest));
-  return value === null ? null : statOf(reference.digest, value);
+  const { digest } = reference;
+  const keys = [manifestKey(repository, digest), originKey({ repository, digest })];
+  const [link = null, origin = null] = await reader.getMany(keys);
+  return link === null ? null : withOrigin(statOf(digest, link), origin);
 }
 
 /**
- * Serves GET: one read of two keys by digest, or two sequential reads by tag. Returns null like
+ * Serves GET: one read of three keys by digest, or two sequential reads by tag. Returns null like
  * `statManifest`.
  */
 export async function findManifest(
@@ -68,11 +73,23 @@ async function findByDigest(
   repository: RepositoryName,
   digest: Digest,
 ): Promise<FoundManifest | null> {
-  const keys = [manifestKey(repository, digest), contentKey(digest)];
-  const [link = null, content = null] = await reader.getMany(keys);
+  const keys = [
+    manifestKey(repository, digest),
+    contentKey(digest),
+    originKey({ repository, digest }),
+  ];
+  const [link = null, content = null, origin = null] = await reader.getMany(keys);
   if (link === null) return null;
   const { mediaType, bytes, pushedMs } = decodeManifest(link);
-  return { digest, mediaType, bytes, pushedMs, content: contentOf(digest, content) };
+  return withOrigin(
+    { digest, mediaType, bytes, pushedMs, content: contentOf(digest, content) },
+    origin,
+  );
+}
+
+function withOrigin<Stat extends ManifestStat>(stat: Stat, value: Uint8Array | null): Stat {
+  const origin = value && originIn(value);
+  return origin === null ? stat : { ...stat, origin };
 }
 
 function statOf(digest: Digest, link: Uint8Array): ManifestStat {

@@ -42,6 +42,7 @@ import {
   hasStoredParent,
   type LeftoversPosition,
 } from "../manifests/damaged-manifests.ts";
+import { findOrigin } from "../manifests/lazy-copies.ts";
 import { type DeletionOrigin, deleteManifestIn } from "../manifests/manifest-removal.ts";
 import { hasSubject } from "../tags/accessory-tags.ts";
 import { decodeRepository, encodeRepository } from "./repositories.ts";
@@ -285,7 +286,7 @@ async function dropNextManifest(transaction: Transaction, what: Deletion): Promi
 
 /**
  * Deletes indexes before their children, so that no index is ever incomplete. With a recycle bin it also
- * deletes subjects before their accessories, so that these share the subject's entry.
+ * deletes subjects before their accessories and eStargz copies, so that these share the subject's entry.
  */
 async function deleteManifests(
   transaction: Transaction,
@@ -303,7 +304,8 @@ async function deleteManifests(
     const hasParent = what.leftovers === undefined && !isForced ? isChild : hasStoredParent;
     const isNeeded = async () =>
       (await hasParent(transaction, deletion)) ||
-      (waits && (await hasSubject(transaction, deletion)));
+      (waits && (await hasSubject(transaction, deletion))) ||
+      (waits && (await findOrigin(transaction, deletion)) !== null);
     const deleted = await deleteManifestIn(transaction, { ...deletion, isNeeded }, { freed });
     assert(deleted.ok, "a manifest that exists is deleted, whatever its tags");
     if (deleted.value === "more") break;

@@ -1,6 +1,6 @@
 // Creates and moves the tags of a manifest push.
 
-import type { Transaction } from "@sampan/kv/txn";
+import type { Reader, Transaction } from "@sampan/kv/txn";
 import type { Digest, RepositoryName, Tag, TagState } from "@sampan/oci/model";
 import { isNewerTagState } from "@sampan/oci/model";
 import { byPush, type Cause } from "../../core/cause.ts";
@@ -14,11 +14,19 @@ import type { Values } from "../../meta/groups.ts";
 import { manifestTagKey } from "../../meta/keys.ts";
 import { readable } from "../../meta/record-bytes.ts";
 import { noteTagRemoval } from "../manifests/artifact-visibility.ts";
+import type { CopyOrigin } from "../manifests/lazy-copies.ts";
 import { decodeTag, type TagRecord } from "../manifests/manifest-records.ts";
 import { recordTagLoss } from "./accessory-tags.ts";
+import { baseTagOf, resolveLazyTag } from "./lazy-tags.ts";
 import { deleteTagRow } from "./tag-rows.ts";
 import { decodeTagTimes, putTagPulls } from "./tag-times.ts";
-import { nextTagVersion, type TagName, tagStateOf, tombstoneKey } from "./tag-versions.ts";
+import {
+  nextTagVersion,
+  readTagState,
+  type TagName,
+  tagStateOf,
+  tombstoneKey,
+} from "./tag-versions.ts";
 import { putTag } from "./tags.ts";
 
 export interface TagsPush {
@@ -58,8 +66,8 @@ export function isPushSuperseded(push: TagsPush, stored: StoredTags): boolean {
 }
 
 /**
- * Returns the first immutable tag that the push would move. `values` are the current tag records
- * and `rules` are the records of the project's immutability rules and of the minimums.
+ * Returns the first immutable tag that the push would move, or whose name `TAG-esgz` it would take. `values`
+ * are the current tag records and `rules` are those of the project's immutability rules and the minimums.
  */
 export async function immutableAmong(
   transaction: Transaction,
@@ -67,6 +75,10 @@ export async function immutableAmong(
   values: Values,
   rules: Values,
 ): Promise<TagImmutable | null> {
+  for (const tag of push.tags) {
+    if (await isImmutableLazyTag(transaction, push.repository, tag, rules))
+      return { code: "tag-immutable", tag };
+  }
   const moved = push.tags.filter((_, index) => {
     const value = values[index] ?? null;
     return value !== null && decodeTag(value).digest !== push.digest;
@@ -74,6 +86,33 @@ export async function immutableAmong(
   if (moved.length === 0) return null;
   const tag = moved.find((await readImmutableTags(transaction, push.repository, rules)).has);
   return tag === undefined ? null : { code: "tag-immutable", tag };
+}
+
+/** Returns true if the name stands for the eStargz copy of an immutable tag. Other names cost no read. */
+export async function isImmutableLazyTag(
+  reader: Reader,
+  repository: RepositoryName,
+  name: Tag,
+  rules?: Values,
+): Promise<boolean> {
+  const lazy = await resolveLazyTag(reader, repository, name);
+  return lazy !== null && (await readImmutableTags(reader, repository, rules)).has(lazy.base);
+}
+
+/**
+ * Returns true if replication is bringing back one of this registry's own copies, which another registry
+ * stores under a real tag. Here that tag would hide the copies of later images.
+ */
+export async function isEchoOfCopy(
+  reader: Reader,
+  { repository, tags, cause }: TagsPush,
+  origin: CopyOrigin | null,
+): Promise<boolean> {
+  if (origin?.isPushed !== false || cause?.type !== "replication") return false;
+  for (const tag of tags.flatMap((name) => baseTagOf(name) ?? [])) {
+    if ((await readTagState(reader, { repository, tag })) !== null) return true;
+  }
+  return false;
 }
 
 export interface TagChanges {

@@ -15,9 +15,11 @@ import type { CommitFailure } from "../../meta/outcome.ts";
 import { runTransaction } from "../../meta/outcome.ts";
 import { readable } from "../../meta/record-bytes.ts";
 import { decodeOutline } from "../manifests/content-records.ts";
+import { originIn, originKey, putOrigin } from "../manifests/lazy-copies.ts";
 import { decodeManifest, decodeTag } from "../manifests/manifest-records.ts";
 import { putPushTime } from "../manifests/push-times.ts";
 import { admissionKeys, refusalIn } from "../project-admission.ts";
+import { isImmutableLazyTag } from "./push-tags.ts";
 import { nextTagVersion, tagStateOf, tombstoneKey } from "./tag-versions.ts";
 import { putTag } from "./tags.ts";
 
@@ -32,7 +34,7 @@ export interface TagCreation {
 
 export type TagCreationFailure =
   | { readonly code: "manifest-unknown" }
-  /** The tag already points at this or another manifest. */
+  /** The tag already points at this or another manifest, or names the copy of an immutable tag. */
   | { readonly code: "tag-exists" };
 
 export async function createTag(
@@ -48,15 +50,25 @@ export async function createTag(
     outlineKey(digest),
     tombstoneKey(what),
     manifestPullKey(repository, digest),
+    originKey(what),
     ...admissionKeys(projectName),
   ];
   return runTransaction<null, TagCreationFailure>(store, async (transaction, attempt) => {
     if (attempt.isRetry) await transaction.lock([manifestKey(repository, digest)], { hot: true });
-    const [link = null, value = null, outline = null, tombstone = null, pull = null, ...admission] =
-      await transaction.getMany(keys);
+    const [
+      link = null,
+      value = null,
+      outline = null,
+      tombstone = null,
+      pull = null,
+      tie = null,
+      ...admission
+    ] = await transaction.getMany(keys);
     const isOurs = value !== null && attempt.mayBeDone && decodeTag(value).digest === digest;
     if (isOurs) return ok(null);
-    if (value !== null) return err({ code: "tag-exists" });
+    if (value !== null || (await isImmutableLazyTag(transaction, repository, tag))) {
+      return err({ code: "tag-exists" });
+    }
     if (link === null || refusalIn(admission) !== null) return err({ code: "manifest-unknown" });
     // Conflicts with a concurrent deletion of the manifest.
     await transaction.lock([manifestKey(repository, digest)]);
@@ -79,7 +91,9 @@ export async function createTag(
       atMs: nowMs,
     });
     if (tombstone !== null) transaction.delete(tombstoneKey(what));
-    // A child of an index is listed from now on.
+    const origin = originIn(tie);
+    if (origin?.isPushed === false) putOrigin(transaction, what, { ...origin, isPushed: true });
+    // A child of an index, or an eStargz copy, is listed from now on.
     if (!isAccessory)
       await putPushTime(
         transaction,

@@ -28,6 +28,7 @@ import {
   manifestInUseMessage,
 } from "../../features/artifacts/deletion/artifact-removal.store.ts";
 import { readConfiguration } from "../../features/configuration/configuration.store.ts";
+import type { PulledBy } from "../../features/pulls/pulls.job.ts";
 import { statUndamagedManifest } from "../../features/storage/damage.store.ts";
 import type { CommitFailure } from "../../meta/outcome.ts";
 import { openSnapshot, withSnapshot } from "../../meta/snapshot.ts";
@@ -69,7 +70,7 @@ export async function getManifest(context: DistributionContext, call: Call): Pro
   }
   if (found === null) return await missing(context, call);
   const { actor, tag } = pullerOf(call, reference.value);
-  context.pulls.note(call.repository, found.digest, { actor, tag, isCounted });
+  notePull(context, call, found, { actor, tag, isCounted });
   const opening = context.pulls.open?.();
   if (opening) await opening;
   const { content, digest, bytes } = found;
@@ -83,6 +84,22 @@ export async function getManifest(context: DistributionContext, call: Call): Pro
           { start: 0, end: bytes },
         );
   return manifestReply(call, found, body);
+}
+
+/** The pull of an eStargz copy is that of its original. */
+function notePull(
+  { pulls }: DistributionContext,
+  { repository }: Call,
+  { digest, origin, lazyTag }: ManifestStat,
+  by: PulledBy,
+): void {
+  if (lazyTag !== undefined) pulls.note(repository, lazyTag.original, { ...by, tag: lazyTag.base });
+  else if (origin?.isPushed === false) pulls.note(repository, origin.original, by);
+  else {
+    pulls.note(repository, digest, by);
+    // The digest is also a user's artifact, so both get the time, but the pull is counted once.
+    if (origin) pulls.note(repository, origin.original, { agoMs: 0, ...by, actor: null });
+  }
 }
 
 export function pullerOf({ identity }: Call, reference: Reference) {
@@ -115,7 +132,7 @@ export async function headManifest(context: DistributionContext, call: Call): Pr
   const agoMs = await pulledAgoMs(context, call);
   if (agoMs !== null) {
     const { tag } = pullerOf(call, reference.value);
-    context.pulls.note(call.repository, found.digest, { actor: null, tag, agoMs });
+    notePull(context, call, found, { actor: null, tag, agoMs });
     await context.pulls.open?.();
   }
   return manifestReply(call, found, null);

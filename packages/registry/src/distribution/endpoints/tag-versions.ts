@@ -2,6 +2,7 @@
 
 import {
   causeHeader,
+  copyOfHeader,
   parseTagVersion,
   pushTimeHeader,
   tagOriginHeader,
@@ -60,8 +61,14 @@ export function carriedCauseOf(context: DistributionContext, call: Call): Cause 
 }
 
 /** Returns the names and values of the headers for a read that has asked for the version. */
-export function versionHeadersOf({ pushedMs, tagVersion, isReplicated }: ManifestStat): string[] {
+export function versionHeadersOf({
+  pushedMs,
+  tagVersion,
+  isReplicated,
+  lazyTag,
+}: ManifestStat): string[] {
   const time = pushedMs === undefined ? [] : [pushTimeHeader, String(pushedMs)];
+  if (lazyTag !== undefined) return [...time, copyOfHeader, lazyTag.original];
   if (tagVersion === undefined) return time;
   const origin = isReplicated === true ? "replicated" : "local";
   return [...time, tagVersionHeader, String(tagVersion), tagOriginHeader, origin];

@@ -2,6 +2,7 @@
 
 import type { Snapshot } from "@sampan/kv/txn";
 import { parseDigest, type RepositoryName } from "@sampan/oci/model";
+import { withoutGenerated } from "../../content/manifests/lazy-copies.ts";
 import {
   type Artifact,
   listByPushTime,
@@ -176,7 +177,10 @@ async function onlyNonAccessories(
 ): Promise<readonly Artifact[]> {
   const digests = manifests.map(({ digest }) => digest);
   const others = new Set(await withoutAccessories(reader, digests));
-  return manifests.filter(({ digest }) => others.has(digest));
+  return withoutGenerated(
+    reader,
+    manifests.filter(({ digest }) => others.has(digest)),
+  );
 }
 
 type Test = (value: string | number) => boolean;

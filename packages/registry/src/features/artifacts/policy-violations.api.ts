@@ -4,6 +4,8 @@
 import type { PullCheck } from "../../auth/permissions/pull-check.ts";
 import type { BlobStore } from "../../blobs/blobs.ts";
 import { createManifestKinds, type ManifestKinds } from "../../content/manifests/manifest-kinds.ts";
+import { statManifest } from "../../content/manifests/manifests.ts";
+import { type Violation, violationsOf } from "../../distribution/pull-policy.ts";
 import type { Feature } from "../../management/feature.ts";
 import type { ApiReply, ApiRequest, Context, Route } from "../../management/route.ts";
 import { projectIn, read, reply, withDeps } from "../../management/route.ts";
@@ -44,17 +46,28 @@ async function list(
   return read(context, async (reader) => {
     const source = await artifactAt(reader, request);
     if (!source.ok) return source.error;
-    const manifest = source.value;
-    const { repository } = manifest;
+    const { repository, digest } = source.value;
+    const manifest =
+      (await statManifest(reader, repository, { type: "digest", digest })) ?? source.value;
     const project = await effectiveProject(reader, projectIn(request));
     const pull = { project, repository, manifest, reader, kinds, identity, userAgent: "" };
-    const violations: ApiPolicyViolation[] = [];
-    for (const check of checks) {
-      const mode = check.modeOf(project);
-      const reason = mode === "off" ? null : await check.check(pull);
-      if (reason === null) continue;
-      violations.push({ policy: check.name, enforced: mode === "enforce", reason });
-    }
+    const found = await violationsOf(pull, async (judged) => {
+      const all: Violation[] = [];
+      for (const check of checks) {
+        const mode = check.modeOf(project);
+        const reason = mode === "off" ? null : await check.check(judged);
+        if (reason !== null)
+          all.push({ policy: check.name, reason, isEnforced: mode === "enforce" });
+      }
+      return all;
+    });
+    const violations = found.map(
+      ({ policy, reason, isEnforced }): ApiPolicyViolation => ({
+        policy,
+        enforced: isEnforced,
+        reason,
+      }),
+    );
     return reply(200, violations);
   });
 }

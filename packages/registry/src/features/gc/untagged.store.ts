@@ -1,12 +1,13 @@
 // Which manifests garbage collection may delete. As in Harbor, these are the untagged ones, except for the
-// children of an index and the referrers of a subject that exists. A manifest that was pushed recently,
-// for the first time or again, also stays: its tag or index may be about to arrive.
+// children of an index, and the referrers and eStargz copy of a manifest that exists. A manifest that was
+// pushed recently, for the first time or again, also stays: its tag or index may be about to arrive.
 
 import type { Reader } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
 import { decodeBlob } from "../../content/blobs/blob-records.ts";
 import { heldBlobs } from "../../content/blobs/manifest-blobs.ts";
 import { decodeOutline } from "../../content/manifests/content-records.ts";
+import { originIn, originKey } from "../../content/manifests/lazy-copies.ts";
 import type { ManifestOf } from "../../content/manifests/manifest-records.ts";
 import { lastPushMs } from "../../content/manifests/repeated-pushes.ts";
 import {
@@ -38,13 +39,14 @@ export async function isManifestNeeded(
   const { repository, digest } = of;
   const tags = manifestTagsRange(repository, digest);
   if ((await reader.scan(tags, { limit: 1, keysOnly: true })).length > 0) return true;
-  const [pushedMs, outline] = await Promise.all([
+  const [pushedMs, outline, tie] = await Promise.all([
     lastPushMs(reader, of),
     reader.get(outlineKey(digest)),
+    reader.get(originKey(of)),
   ]);
   if (pushedMs === null || outline === null) return false;
   if (pushedMs >= criteria.sinceMs || (await hasParent(reader, of, criteria.gone))) return true;
-  const { subject } = decodeOutline(outline);
+  const subject = decodeOutline(outline).subject ?? originIn(tie)?.original ?? null;
   if (subject === null || criteria.gone.has(manifestName({ repository, digest: subject })))
     return false;
   return (await reader.get(manifestKey(repository, subject))) !== null;

@@ -6,6 +6,7 @@
 
 import type { Key, Reader, Transaction } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
+import { withoutGenerated } from "../../content/manifests/lazy-copies.ts";
 import type { ManifestOf } from "../../content/manifests/manifest-records.ts";
 import type { Cause } from "../../core/cause.ts";
 import { digestSegment, textSegment } from "../../meta/key-segments.ts";
@@ -60,9 +61,10 @@ export async function areCopies(
   digests: readonly Digest[],
 ): Promise<boolean> {
   for (let at = 0; at < digests.length; at += pageSize) {
-    const keys = digests
-      .slice(at, at + pageSize)
-      .map((each) => importedManifestKey(repository, each));
+    // An eStargz copy is no user's push. It stays or goes with its original.
+    const page = digests.slice(at, at + pageSize).map((digest) => ({ repository, digest }));
+    const pushed = await withoutGenerated(reader, page);
+    const keys = pushed.map(({ digest }) => importedManifestKey(repository, digest));
     const values = await reader.getMany(keys);
     if (values.some((value) => value === null || decodeImported(value).isLocal)) return false;
   }

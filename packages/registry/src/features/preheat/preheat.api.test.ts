@@ -2,11 +2,13 @@
 
 import { deepEqual, doesNotMatch, equal, match, ok } from "node:assert/strict";
 import test from "node:test";
+import type { Digest } from "@sampan/oci/model";
 import { listExecutions } from "../../jobs/executions.ts";
 import { putSchedule } from "../../jobs/records.ts";
 import { beginScheduled, listSchedules } from "../../jobs/schedules.ts";
 import { runTransaction } from "../../meta/outcome.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
+import { attachCopy } from "../lazy-pull/testing/attach-copy.ts";
 import { listPolicies, preheatJob, scheduleJob } from "./records.store.ts";
 import { instances, policies, startWorld } from "./testing/preheat-world.ts";
 
@@ -159,4 +161,16 @@ test("a scheduled run can be stopped, and deleting the project removes everythin
   await until(async () => (await history()).length === 0);
   deepEqual(await withSnapshot(store, (reader) => listPolicies(reader, null)), []);
   deepEqual(await schedules(), []);
+});
+
+test("a policy whose filter matches only TAG-esgz preheats the copy when it is made", async (t) => {
+  const { store, call, push, policy, provider, until } = await startWorld(t);
+  await call(`POST ${policies}`, 201, policy("lazy", { tag: "*-esgz", trigger: "event_based" }));
+  const digest = (await push("team/app", "v1")) as Digest;
+  const copy = await attachCopy(store, "team/app", { digest });
+  await until(() => provider.posts.length > 0);
+  match(
+    JSON.stringify(provider.posts[0]?.json),
+    new RegExp(`manifests/(?:v1-esgz|${copy.digest})`),
+  );
 });

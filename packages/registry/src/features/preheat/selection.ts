@@ -1,13 +1,14 @@
 // Finds the tagged images that a policy selects, and asks the pull policies about them.
 
 import type { Reader, Snapshot } from "@sampan/kv/txn";
-import type { Digest, RepositoryName } from "@sampan/oci/model";
+import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
 import type { PullCheck } from "../../auth/permissions/pull-check.ts";
 import { preheatUser } from "../../auth/tokens/preheat-credential.ts";
 import type { ManifestKinds } from "../../content/manifests/manifest-kinds.ts";
 import type { ManifestOf } from "../../content/manifests/manifest-records.ts";
 import { listManifests, statManifest } from "../../content/manifests/manifests.ts";
 import { listRepositoryNames } from "../../content/repositories/repositories.ts";
+import { lazyTagOf, resolveLazyTag } from "../../content/tags/lazy-tags.ts";
 import type { Project } from "../projects/projects.store.ts";
 import {
   compileFilters,
@@ -46,14 +47,29 @@ export function filtersOf({ project, selection }: Policy): Filters {
   };
 }
 
-/** Returns null if the manifest is gone, or if the tag and label filters do not select it. */
+/** Returns true if the filter selects the tag or the name of its eStargz copy. */
+export function selectsEither(filters: Filters, tag: string): boolean {
+  return filters.tag(tag) || filters.tag(lazyTagOf(tag as Tag) ?? "");
+}
+
+/**
+ * Returns null if the manifest is gone, or if the tag and label filters do not select it. A filter that
+ * matches `TAG-esgz` but none of the tags selects the eStargz copy.
+ */
 export async function selectImage(
   reader: Reader,
   filters: Filters,
   manifest: ManifestOf,
 ): Promise<Image | null> {
-  const tag = (await readArtifact(reader, filters, manifest))?.references[0];
-  return tag === undefined ? null : { ...manifest, tag };
+  const either = { ...filters, tag: (each: string) => selectsEither(filters, each) };
+  const tags = (await readArtifact(reader, either, manifest))?.references ?? [];
+  const tag = tags.find(filters.tag);
+  if (tag !== undefined) return { ...manifest, tag };
+  for (const name of tags.flatMap((each) => lazyTagOf(each as Tag) ?? [])) {
+    const lazy = await resolveLazyTag(reader, manifest.repository, name);
+    if (lazy !== null) return { ...manifest, digest: lazy.copy, tag: name };
+  }
+  return null;
 }
 
 export async function* selectImages(reader: Snapshot, policy: Policy): AsyncGenerator<Image> {
@@ -91,7 +107,9 @@ export async function refusalOf(
   { project: stored, image }: { readonly project: Project; readonly image: Image },
 ): Promise<string | null> {
   const { repository, digest } = image;
-  const manifest = await statManifest(reader, repository, { type: "digest", digest });
+  const lazy = await resolveLazyTag(reader, repository, image.tag as Tag);
+  const judged = lazy?.copy === digest ? lazy.original : digest;
+  const manifest = await statManifest(reader, repository, { type: "digest", digest: judged });
   if (manifest === null) return "the image was deleted";
   const identity = { type: "token", name: preheatUser, access: [] } as const;
   const project = await effectiveProject(reader, stored);

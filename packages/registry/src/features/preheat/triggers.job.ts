@@ -3,6 +3,7 @@
 
 import { err, ok, type Result } from "@sampan/env";
 import type { Snapshot } from "@sampan/kv/txn";
+import { copyChangeIn } from "../../content/manifests/copy-events.ts";
 import type { ManifestOf } from "../../content/manifests/manifest-records.ts";
 import { findRuleProblem } from "../../content/tags/rule-matches.ts";
 import type { EventConsumer, EventConsumerGroup } from "../../events/consumer.ts";
@@ -35,7 +36,14 @@ import {
   scheduleJob,
   vendorOf,
 } from "./records.store.ts";
-import { filtersOf, type Image, refusalOf, selectImage, selectImages } from "./selection.ts";
+import {
+  filtersOf,
+  type Image,
+  refusalOf,
+  selectImage,
+  selectImages,
+  selectsEither,
+} from "./selection.ts";
 import { executionsKept, type TaskParameters } from "./task.job.ts";
 
 /** The images of an execution, and a note on those that were left out. */
@@ -143,8 +151,11 @@ function consumerOf({ env }: PreheatDeps, policy: Policy): EventConsumer {
   const manifestOf = (event: LogEvent): ManifestOf | null => {
     if (event.type === "artifact.pushed") {
       const { repository, digest, tags } = event;
-      return tags.some(filters.tag) ? { repository, digest } : null;
+      return tags.some((tag) => selectsEither(filters, tag)) ? { repository, digest } : null;
     }
+    const change = copyChangeIn(event);
+    if (change?.isRemoved === false)
+      return { repository: change.repository, digest: change.original };
     const isAdded = event.type === "managed" && event.operation === "create";
     return filters.hasLabels && isAdded ? labelledArtifact(event) : null;
   };
@@ -153,8 +164,11 @@ function consumerOf({ env }: PreheatDeps, policy: Policy): EventConsumer {
     wants: (event) => filters.repository(manifestOf(event)?.repository ?? ""),
     async handle(transaction, events) {
       const images = new Map<string, Image>();
-      for (const manifest of events.map(manifestOf)) {
+      for (const event of events) {
+        const manifest = manifestOf(event);
         const image = manifest && (await selectImage(transaction, filters, manifest));
+        // A new copy is no reason to preheat its original again.
+        if (copyChangeIn(event) !== null && image?.digest === manifest?.digest) continue;
         if (image !== null) images.set(`${image.repository}@${image.digest}`, image);
       }
       if (images.size === 0) return;

@@ -10,6 +10,7 @@ import {
   repushKey,
 } from "../../content/gc/gc-keys.ts";
 import { decodeOutline } from "../../content/manifests/content-records.ts";
+import { originIn, originKey } from "../../content/manifests/lazy-copies.ts";
 import { describeManifest, type ManifestOf } from "../../content/manifests/manifest-records.ts";
 import { tagsTogetherMax } from "../../content/manifests/manifest-removal.ts";
 import { listManifests } from "../../content/manifests/manifests.ts";
@@ -40,7 +41,7 @@ const formerAccessoriesMax = 2_000;
 
 export interface CandidatePage {
   readonly candidates: readonly Candidate[];
-  /** The manifests that this page shows to be an index, a child or the subject of an accessory. */
+  /** The manifests that this page shows to be an index, a child, a subject, a copy or its original. */
   readonly related: readonly Digest[];
   /** The digest after which the next page starts, or null if this is the last page. */
   readonly next: Digest | null;
@@ -70,7 +71,10 @@ async function relatedAmong(
   const { start } = formerAccessoriesRange(repository, digests[0] as Digest);
   const { end } = formerAccessoriesRange(repository, digests.at(-1) as Digest);
   const former = await reader.scan({ start, end }, { limit: formerAccessoriesMax, keysOnly: true });
-  const outlines = await reader.getMany(digests.map(outlineKey));
+  const [outlines, ties] = await Promise.all([
+    reader.getMany(digests.map(outlineKey)),
+    reader.getMany(digests.map((digest) => originKey({ repository, digest }))),
+  ]);
   const related = digests.flatMap((digest, index) => {
     const outline = readable(outlines[index], decodeOutline);
     if (outline === null) return [digest];
@@ -80,6 +84,10 @@ async function relatedAmong(
     const own = children.length > 0 || isUnsure ? [digest] : [];
     return [...own, ...children, ...(subject === null ? [] : [subject])];
   });
+  for (const [index, digest] of digests.entries()) {
+    const origin = originIn(ties[index]);
+    if (origin !== null) related.push(digest, origin.original);
+  }
   for (const { key } of former) {
     const segments = readFeatureKey(key);
     segments.text();

@@ -5,6 +5,7 @@ import { isDeepStrictEqual } from "node:util";
 import type { Env } from "@sampan/env";
 import type { Key, Reader, Store, Transaction } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
+import { findOrigin } from "../../content/manifests/lazy-copies.ts";
 import {
   decodeManifest,
   decodeTag,
@@ -130,6 +131,9 @@ async function planRemoval(
   // This saves three range reads. A real deletion looks for itself, in its transaction.
   if (related?.has(root.digest) === false) return [root];
   if (await hasParent(reader, root, gone)) return "REFERENCED";
+  // A user's artifact may also be the eStargz copy of another.
+  const digest = (await findOrigin(reader, root))?.original;
+  if (digest !== undefined && !gone.has(manifestName({ repository, digest }))) return "REFERENCED";
   const isChildKept = childKeeper(removal, candidate);
   const plan = await planDeletion(reader, root, { gone, keepSinceMs: null, isChildKept });
   return immutableIn(plan, immutable) === null ? plan.manifests : "IMMUTABLE";

@@ -4,12 +4,13 @@
 // A client requests its token for the name that it knows, and without `ns`. The token must have that name
 // in its scope, and its account must be allowed to pull from the real repository.
 
-import { parseReference, type RepositoryName, uncountedHeader } from "@sampan/oci/model";
+import { parseReference, parseTag, type RepositoryName, uncountedHeader } from "@sampan/oci/model";
 import { insufficientAccess } from "../../auth/failure.ts";
 import { grants } from "../../auth/identity.ts";
 import { findBlob } from "../../content/blobs/blob-links.ts";
 import { statManifest } from "../../content/manifests/manifests.ts";
 import { findRepository } from "../../content/repositories/repositories.ts";
+import { baseTagOf, findByLazyTag, resolveLazyTag } from "../../content/tags/lazy-tags.ts";
 import { projectOf } from "../../core/project-name.ts";
 import { authFailure } from "../../distribution/authorization.ts";
 import type {
@@ -96,6 +97,7 @@ async function firstFound(
   for (const call of isDigest ? new Set([...stored, ...calls]) : calls) {
     // An outage of one upstream must not let a later one introduce a tag.
     if (outage !== null && !isDigest && !stored.includes(call)) continue;
+    if (await isCopyOfHiddenTag(context, call, calls)) continue;
     const reply = await dispatch(context, route, call);
     if (reply.upstreamFailure === undefined) {
       if (reply.status === 404 && reply.reason === undefined) continue;
@@ -110,6 +112,25 @@ async function firstFound(
   return outage;
 }
 
+/** `TAG-esgz` must not come from a later member than `TAG` does, or it would be another image. */
+async function isCopyOfHiddenTag(
+  { store }: DistributionContext,
+  call: Call,
+  calls: readonly Call[],
+): Promise<boolean> {
+  const name = parseTag(call.argument);
+  if (!name.ok || baseTagOf(name.value) === null) return false;
+  return withSnapshot(store, async (reader) => {
+    const lazy = await resolveLazyTag(reader, call.repository, name.value);
+    if (lazy === null) return false;
+    for (const { repository } of calls) {
+      const first = await statManifest(reader, repository, { type: "tag", tag: lazy.base });
+      if (first !== null) return first.digest !== lazy.original;
+    }
+    return false;
+  });
+}
+
 async function isStored(
   { store }: DistributionContext,
   route: RepositoryRoute,
@@ -118,10 +139,11 @@ async function isStored(
   const parsed = parseReference(argument);
   if (!parsed.ok) return false;
   const reference = parsed.value;
-  const found = await withSnapshot<unknown>(store, (reader) =>
+  const found = await withSnapshot<unknown>(store, async (reader) =>
     isAboutBlob(route) && reference.type === "digest"
       ? findBlob(reader, repository, reference.digest)
-      : statManifest(reader, repository, reference),
+      : ((await statManifest(reader, repository, reference)) ??
+        findByLazyTag(reader, repository, reference, statManifest)),
   );
   return found !== null;
 }

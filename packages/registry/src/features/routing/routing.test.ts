@@ -1,6 +1,7 @@
 import { deepEqual, equal, match } from "node:assert/strict";
 import { test } from "node:test";
 import { buildArtifact, content } from "@sampan/oci/testing";
+import { attachCopy } from "../lazy-pull/testing/attach-copy.ts";
 import { adminLogin } from "../proxy-cache/testing/proxy-world.ts";
 import { parseMirrorHost } from "./hosts.core.ts";
 import {
@@ -158,6 +159,16 @@ test("a virtual project sends no name of a local member upstream, whatever the o
   equal(await resolve("all/public"), outsideDigest);
   await api(200, "PUT", "/projects/all", { public: false });
   equal(await resolve("all/public"), 401);
+});
+
+test("a virtual project serves TAG-esgz only for the image that it serves as TAG", async (context) => {
+  const { store, create, resolve, push } = await open(context);
+  await create("all", { virtual_members: ["corp", "library"] });
+  await push("library/app", other);
+  const copy = await attachCopy(store, "library/app", other.manifest);
+  equal(await resolve("all/app", "v1-esgz", adminLogin), copy.digest);
+  await push("corp/app", inside);
+  equal(await resolve("all/app", "v1-esgz", adminLogin), 404);
 });
 
 test("a virtual project merges its members, stops at a refusal and takes no changes", async (context) => {

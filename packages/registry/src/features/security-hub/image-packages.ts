@@ -4,6 +4,7 @@
 import type { Reader } from "@sampan/kv/txn";
 import { mediaTypes, type RepositoryName } from "@sampan/oci/model";
 import { type InstalledPackage, ScanError } from "@sampan/scanner/model";
+import { isGenerated } from "../../content/manifests/lazy-copies.ts";
 import { describeManifest, type ManifestOf } from "../../content/manifests/manifest-records.ts";
 import type { ProjectName } from "../../core/project-name.ts";
 import { manifestKey, projectManifestsRange, readKey } from "../../meta/keys.ts";
@@ -57,6 +58,8 @@ export async function readImagePackages(
   try {
     const report = await reports.report(reader, manifest);
     if (report === null) {
+      // An eStargz copy has the packages of its original.
+      if (await isGenerated(reader, manifest)) return { type: "not-an-image" };
       const isImage = (await reports.images(reader, manifest)).length > 0;
       return { type: isImage ? "not-scanned" : "not-an-image" };
     }

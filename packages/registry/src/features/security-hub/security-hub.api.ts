@@ -1,6 +1,7 @@
 // Harbor's security summary and vulnerability search, which cover all projects.
 
 import type { XStatic } from "typebox/schema";
+import { countGenerated } from "../../content/manifests/lazy-copies.ts";
 import { projectOf } from "../../core/project-name.ts";
 import { failed } from "../../management/failure.ts";
 import { pagedReply, pageQuery } from "../../management/paging.ts";
@@ -77,8 +78,11 @@ function summary(
 ): Promise<ApiReply> {
   return limit.run(async (signal) => {
     const all = await summarizeAll(source, query.with_dangerous_cve, signal);
-    const manifests = await read(context, (reader) =>
-      reader.count(allManifestsRange(null), { skip: 0, limit: 0 }),
+    const [manifests, copies] = await read(context, (reader) =>
+      Promise.all([
+        reader.count(allManifestsRange(null), { skip: 0, limit: 0 }),
+        countGenerated(reader),
+      ]),
     );
     const count = (severity: string) => all.counts[severity] ?? 0;
     const body: ApiSecuritySummary = {
@@ -92,7 +96,7 @@ function summary(
       fixable_cnt: all.fixable,
       scanned_cnt: all.scanned,
       not_covered_cnt: all.notCovered,
-      total_artifact: manifests.total,
+      total_artifact: Math.max(manifests.total - copies, 0),
     };
     if (query.with_dangerous_cve) body.dangerous_cves = [...all.cves];
     if (query.with_dangerous_artifact) {

@@ -2,7 +2,7 @@
 // collection all call `deleteArtifact`. The rules are Harbor's:
 //
 // - A manifest that an index lists cannot be deleted.
-// - Accessories, and children that nothing else needs, are deleted too, recursively
+// - Accessories, the eStargz copy, and children that nothing else needs, are deleted too, recursively
 //   (dependants.store.ts).
 // - If any of that would remove an immutable tag, nothing is deleted.
 //
@@ -18,6 +18,7 @@ import type { Digest } from "@sampan/oci/model";
 import { pendingDeletionKey } from "../../../content/gc/gc-keys.ts";
 import { isChild, listParents } from "../../../content/manifests/artifact-visibility.ts";
 import type { Outline } from "../../../content/manifests/content-records.ts";
+import { findOrigin } from "../../../content/manifests/lazy-copies.ts";
 import type { ManifestOf } from "../../../content/manifests/manifest-records.ts";
 import type {
   DeletionOrigin,
@@ -52,6 +53,7 @@ import {
   type DeletionPlan,
   type Dependant,
   dependantsOf,
+  dependentChildren,
   hasAccessories,
   type IsChildKept,
   isDependantNeeded,
@@ -136,6 +138,10 @@ export async function deleteArtifact(
   const deleted = await deleteOne(run, { ...root, salvaged }, async (reader) => {
     if (keepSinceMs !== null) return isManifestNeeded(reader, root, { sinceMs: keepSinceMs, gone });
     if ((await isChild(reader, root)) || (await isKept?.(reader))) return true;
+    // Retention or replication must not take its copy from an original, even if a user has pushed it too.
+    const isByRule =
+      what.isPermanent !== true && (isKept !== undefined || what.onlyUntagged === true);
+    if (isByRule && (await findOrigin(reader, root)) !== null) return true;
     if (what.onlyUntagged !== true) return false;
     return (await listTagsOf(reader, repository, { digest, limit: 1 })).length > 0;
   });
@@ -198,7 +204,8 @@ async function deleteOne(
     }
   };
   const onUnlink = async (transaction: Transaction, outline: Outline): Promise<void> => {
-    const { children, optionalBlobs = [] } = outline;
+    const { optionalBlobs = [] } = outline;
+    const children = await dependentChildren(transaction, of, outline.children);
     blobs = [...outline.blobs, ...optionalBlobs];
     if (origin.isPermanent && !isDependant)
       auditPurge(transaction, origin, { resource: "artifact", name: `${repository}@${digest}` });
@@ -290,7 +297,7 @@ async function deleteDependant(
   const subject = { repository, digest: parent };
   const deleted = await deleteOne(run, dependant, async (transaction) => {
     if (relation !== "child" && (await isBack(transaction, subject))) return true;
-    if (await isPushedSince(transaction, run, dependant)) return true;
+    if (relation !== "copy" && (await isPushedSince(transaction, run, dependant))) return true;
     if (relation === "child" && (await run.isChildKept?.(transaction, dependant))) return true;
     const { keepSinceMs } = run;
     return isDependantNeeded(transaction, dependant, { removed: nothingRemoved, keepSinceMs });

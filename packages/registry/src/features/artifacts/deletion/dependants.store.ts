@@ -4,7 +4,14 @@
 import type { Range, Reader } from "@sampan/kv/txn";
 import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
 import { formerAccessoriesRange } from "../../../content/gc/gc-keys.ts";
+import { hasTag } from "../../../content/manifests/artifact-visibility.ts";
 import { decodeOutline } from "../../../content/manifests/content-records.ts";
+import {
+  findCopy,
+  isGenerated,
+  originIn,
+  originKey,
+} from "../../../content/manifests/lazy-copies.ts";
 import type { ManifestOf } from "../../../content/manifests/manifest-records.ts";
 import { decodeManifest } from "../../../content/manifests/manifest-records.ts";
 import { lastPushMs } from "../../../content/manifests/repeated-pushes.ts";
@@ -24,10 +31,10 @@ import { oneSnapshot, type Read } from "../../../meta/snapshot.ts";
 import { hasParent, type ManifestSet, manifestName } from "../../gc/untagged.store.ts";
 
 /**
- * How a manifest depends on the deleted one: it is an entry of that index, has it as `subject`, or has or
- * once had one of its accessory tags.
+ * How a manifest depends on the deleted one: it is an entry of that index, has it as `subject`, has or
+ * once had one of its accessory tags, or is its eStargz copy.
  */
-export type Relation = "child" | "referrer" | "attachment";
+export type Relation = "child" | "referrer" | "attachment" | "copy";
 
 export interface Dependant extends ManifestOf {
   readonly relation: Relation;
@@ -53,7 +60,21 @@ export async function* dependantsOf(
   for await (const referrer of referrersOf(read, { repository, digest })) {
     yield { repository, digest: referrer, relation: "referrer" };
   }
+  // The copy of an index comes before the children, because it also lists those that were not converted.
+  const copy = await read((reader) => findCopy(reader, { repository, digest }));
+  if (copy !== null) yield { repository, digest: copy, relation: "copy" };
   for (const child of children) yield { repository, digest: child, relation: "child" };
+}
+
+/** Returns the children that depend on the index. What a user has pushed never depends on a copy. */
+export async function dependentChildren(
+  reader: Reader,
+  index: ManifestOf,
+  children: readonly Digest[],
+): Promise<readonly Digest[]> {
+  if (children.length === 0 || !(await isGenerated(reader, index))) return children;
+  const values = await reader.getMany(children.map((digest) => originKey({ ...index, digest })));
+  return children.filter((_, at) => originIn(values[at])?.isPushed === false);
 }
 
 export async function* referrersOf(read: Read, subject: ManifestOf): AsyncGenerator<Digest> {
@@ -69,12 +90,13 @@ function secondDigest(segments: ReturnType<typeof readKey>): Digest {
 
 export async function hasAccessories(reader: Reader, of: ManifestOf): Promise<boolean> {
   const first = { limit: 1, keysOnly: true };
-  const found = await Promise.all([
+  const [copy, ...found] = await Promise.all([
+    findCopy(reader, of),
     accessoryTagsOf(reader, of),
     reader.scan(formerAccessoriesRange(of.repository, of.digest), first),
     reader.scan(referrersRange(of.repository, of.digest, null), first),
   ]);
-  return found.some((entries) => entries.length > 0);
+  return copy !== null || found.some((entries) => entries.length > 0);
 }
 
 /** Manifests and tags that are treated as already deleted. */
@@ -88,7 +110,8 @@ export const nothingRemoved: Removed = { manifests: new Set(), tags: new Set() }
 /**
  * Returns true if something other than the deleted manifest needs the dependant: an index, a subject that
  * exists, or a tag. A referrer's own tags do not count, as in Harbor. With `keepSinceMs`, neither a child
- * that was pushed since then nor anything with a tag is deleted. A damaged dependant stays too.
+ * that was pushed since then nor anything with a tag is deleted. A damaged dependant stays too, and so does
+ * a copy that a user has pushed.
  */
 export async function isDependantNeeded(
   reader: Reader,
@@ -97,10 +120,15 @@ export async function isDependantNeeded(
 ): Promise<boolean> {
   const { repository, digest, relation } = dependant;
   if (await hasParent(reader, dependant, removed.manifests)) return true;
-  const [link, stored] = await reader.getMany([
+  const [link, stored, tie] = await reader.getMany([
     manifestKey(repository, digest),
     outlineKey(digest),
+    originKey(dependant),
   ]);
+  const origin = originIn(tie);
+  if (relation === "copy" && origin?.isPushed !== false) return true;
+  const original = origin && { repository, digest: origin.original };
+  if (original !== null && (await needsItsCopy(reader, original, removed))) return true;
   const outline = readable(stored, decodeOutline);
   if (link !== null && (outline === null || readable(link, decodeManifest) === null)) return true;
   const subject = outline?.subject ?? null;
@@ -112,6 +140,18 @@ export async function isDependantNeeded(
   if (relation === "referrer" && keepSinceMs === null) return false;
   for await (const tag of tagsOf(reader, dependant)) if (!removed.tags.has(tag)) return true;
   return false;
+}
+
+/** The copy of an untagged child is reached only through the copy of an index. */
+async function needsItsCopy(
+  reader: Reader,
+  original: ManifestOf,
+  removed: Removed,
+): Promise<boolean> {
+  if (!(await exists(reader, original.repository, original.digest, removed))) return false;
+  return (
+    (await hasTag(reader, original)) || !(await hasParent(reader, original, removed.manifests))
+  );
 }
 
 async function exists(
@@ -178,8 +218,8 @@ export async function planDeletion(
     for (const { digest } of attached)
       await consider({ repository, digest, relation: "attachment" });
     const outline = readable(await reader.get(outlineKey(manifest.digest)), decodeOutline);
-    const children =
-      (outline ?? (await salvageManifest(reader, manifest))?.outline)?.children ?? [];
+    const all = (outline ?? (await salvageManifest(reader, manifest))?.outline)?.children ?? [];
+    const children = await dependentChildren(reader, manifest, all);
     for await (const dependant of dependantsOf((body) => body(reader), manifest, children)) {
       await consider(dependant);
     }

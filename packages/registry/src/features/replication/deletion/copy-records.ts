@@ -33,6 +33,7 @@ interface Route {
   readonly source: RepositoryName;
   readonly host: string;
   readonly destination: RepositoryName;
+  readonly lazy?: { readonly name: Tag; readonly image: Digest };
 }
 
 /** A record counts only at its host, because the URL of a registry can be changed. */
@@ -65,12 +66,13 @@ export class CopyRecords {
 
   /** Null deletes the record. */
   save(reference: string, record: CopyRecord | null): Promise<void> {
-    const { source, host, destination } = this.#route;
+    const { source, host, destination, lazy } = this.#route;
+    const follows = lazy?.name === reference ? { follows: lazy.image } : {};
     const key = copyKey(this.#deps.policy.id, destination, reference);
     return this.#deps.lease.write((transaction) =>
       record === null
         ? transaction.delete(key)
-        : putRecord(transaction, key, { ...record, source, host, reference }),
+        : putRecord(transaction, key, { ...record, ...follows, source, host, reference }),
     );
   }
 
@@ -84,6 +86,11 @@ export class CopyRecords {
       this.save(index, { digest: reduced, reductions }),
       this.save(reduced, { ...copy, reducedFrom: index }),
     ]);
+  }
+
+  /** Returns a view whose records of the name `TAG-esgz` say which image it was written for. */
+  following(name: Tag, image: Digest): CopyRecords {
+    return new CopyRecords(this.#deps, { ...this.#route, lazy: { name, image } });
   }
 
   /**
@@ -194,11 +201,15 @@ export async function sweepCopies(
   signal.throwIfAborted();
 }
 
-/** The tag that lists the referrers of a manifest may exist only at the destination. */
+/**
+ * The tag that lists the referrers of a manifest may exist only at the destination. So does `TAG-esgz`, which
+ * must move if its tag is ever pushed again.
+ */
 async function isAtSource(
   reader: Reader,
-  { source, reference, reducedFrom }: StoredRecord,
+  { source, reference, reducedFrom, follows }: StoredRecord,
 ): Promise<boolean> {
+  if (follows !== undefined) return true;
   const digest: Digest | null = isDigest(reference)
     ? (reducedFrom ?? reference)
     : subjectOfTag(reference);

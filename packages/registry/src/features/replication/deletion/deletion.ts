@@ -40,6 +40,7 @@ export async function replicateDeletion(
     lookUp(target, reference, signal),
     records.find(reference),
   ]);
+  if (record?.follows !== undefined) return ok("skipped: it is now the name of an eStargz copy");
   if (!head.ok) return head;
   const found = head.value;
   if (found === null && record?.reductions)

@@ -19,6 +19,8 @@ export interface CopyRecord {
   readonly reductions?: readonly Digest[];
   /** Under the digest of a reduced index: the source's index. */
   readonly reducedFrom?: Digest;
+  /** Under `TAG-esgz`, if that is no tag at the source: the destination's image that it was written for. */
+  readonly follows?: Digest;
 }
 
 /** The state of a reference. Only a Sampan reports the optional fields. */

@@ -20,6 +20,8 @@ export interface CopyItem extends Named {
   readonly isImage: boolean | null;
   /** The repository's accessory tags, if they are known. */
   readonly accessoryTags: ReadonlySet<string> | null;
+  /** Set if a remote Sampan has an eStargz copy of this manifest, which the tag had when it was listed. */
+  readonly converted?: Digest | undefined;
 }
 
 export interface DeletionItem extends Named {

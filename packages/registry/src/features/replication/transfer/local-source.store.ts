@@ -4,6 +4,7 @@ import type { Reader, Snapshot } from "@sampan/kv/txn";
 import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
 import { isChild, listParents } from "../../../content/manifests/artifact-visibility.ts";
 import { decodeOutline } from "../../../content/manifests/content-records.ts";
+import { originIn, originKey } from "../../../content/manifests/lazy-copies.ts";
 import {
   decodeManifest,
   decodeTag,
@@ -137,7 +138,7 @@ function deletionOf(
   } as const;
   if (isDigest(reference)) {
     const tags = deleted?.tags.length ? deleted.tags : [""];
-    if (tags.some((tag) => filters.tag(tag))) return { ...item, when: "always" };
+    if (deleted?.isCopy || tags.some((tag) => filters.tag(tag))) return { ...item, when: "always" };
     return tags[0] === "" ? { ...item, when: "accessory" } : null;
   }
   if (!filters.tag(reference)) return subjectOfTag(reference) && { ...item, when: "same" };
@@ -190,6 +191,8 @@ interface Artifact {
   readonly references: readonly string[];
   readonly hasMoreTags: boolean;
   readonly subject: Digest | null;
+  /** Set for an eStargz copy. */
+  readonly original: Digest | null;
   readonly isImage: boolean;
 }
 
@@ -199,14 +202,22 @@ export async function readArtifact(
   of: ManifestOf,
 ): Promise<Artifact | null> {
   const { repository, digest } = of;
-  const keys = [manifestKey(repository, digest), outlineKey(digest)];
-  const [link = null, outline = null] = await reader.getMany(keys);
+  const keys = [manifestKey(repository, digest), outlineKey(digest), originKey(of)];
+  const [link = null, outline = null, tie = null] = await reader.getMany(keys);
   if (link === null || outline === null) return null;
   // A damaged manifest still exists, so its replica is not deleted.
+  const origin = originIn(tie);
   const subject = readable(outline, decodeOutline)?.subject ?? null;
   const isImage = isImageType(describeManifest(link).artifactType);
   const tags = await listTagsOf(reader, repository, { digest, limit: tagsMax });
-  const artifact = { subject, isImage, hasMoreTags: tags.length === tagsMax };
+  const artifact = {
+    subject,
+    isImage,
+    original: origin?.original ?? null,
+    hasMoreTags: tags.length === tagsMax,
+  };
+  // An eStargz copy follows the tags of its original (lazy-tags.ts).
+  if (origin?.isPushed === false && tags.length === 0) return { ...artifact, references: [] };
   if (filters.imagesOnly && !isImage) return { ...artifact, references: [] };
   if (filters.hasLabels) {
     const [labels = []] = await labelsOfArtifacts(reader, repository, [digest]);
@@ -226,7 +237,7 @@ export async function readArtifact(
   return { ...artifact, references };
 }
 
-/** Returns the selected artifact that the manifest is, is attached to or is a child of. */
+/** Returns the selected artifact that the manifest is, is attached to, or is a child or copy of. */
 async function findRoot(
   reader: Reader,
   filters: Filters,
@@ -237,7 +248,9 @@ async function findRoot(
   if (artifact.references.length > 0) return of.digest;
   if (depth === depthMax) return null;
   const parents = await listParents(reader, of, parentsMax);
-  for (const digest of artifact.subject === null ? parents : [artifact.subject, ...parents]) {
+  for (const digest of [artifact.subject, artifact.original, ...parents].filter(
+    (each) => each !== null,
+  )) {
     const root = await findRoot(reader, filters, { ...of, digest, depth: depth + 1 });
     if (root !== null) return root;
   }

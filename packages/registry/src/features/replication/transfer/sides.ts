@@ -2,9 +2,15 @@
 
 import { type Env, err, ok, type Result } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import { type Digest, type RepositoryName, tagVersionAheadMsMax } from "@sampan/oci/model";
+import {
+  type Digest,
+  type RepositoryName,
+  type Tag,
+  tagVersionAheadMsMax,
+} from "@sampan/oci/model";
 import type { CopyFailure, RemoteRepository } from "@sampan/oci/remote";
 import type { OpenLocalRepository } from "../../../content/repositories/local-repository.ts";
+import { lazyTagOf } from "../../../content/tags/lazy-tags.ts";
 import { projectOf } from "../../../core/project-name.ts";
 import { withSnapshot } from "../../../meta/snapshot.ts";
 import { readConfiguration } from "../../configuration/configuration.store.ts";
@@ -17,7 +23,9 @@ import { whyStopped } from "../policies/filter-problems.store.ts";
 import { compileFilters, type Filters, subjectOfTag } from "../policies/filters.core.ts";
 import type { Policy } from "../policies/policy.core.ts";
 import { type CopyItem, compareTags, isDigest } from "./item.core.ts";
+import { findLazyNames } from "./lazy-names.ts";
 import { listLocalItems, listLocalRepositories } from "./local-source.store.ts";
+import { storedTagsOnly } from "./sources.ts";
 
 export interface ReplicationDeps {
   readonly store: Store;
@@ -69,7 +77,9 @@ export class Sides {
   }
 
   source(remote: RegistryConnection, name: RepositoryName): RemoteRepository {
-    return this.#isPush ? this.#deps.localRepository(name, actor) : remote.repository(name);
+    return storedTagsOnly(
+      this.#isPush ? this.#deps.localRepository(name, actor) : remote.repository(name),
+    );
   }
 
   /** Writes name their execution, so that a Sampan can undo it. */
@@ -78,7 +88,9 @@ export class Sides {
     name: RepositoryName,
     executionId?: number,
   ): RemoteRepository {
-    const target = this.#isPush ? remote.repository(name) : this.#deps.localRepository(name, actor);
+    const target = storedTagsOnly(
+      this.#isPush ? remote.repository(name) : this.#deps.localRepository(name, actor),
+    );
     if (executionId === undefined) return target;
     const cause = `replication ${executionId}`;
     return {
@@ -196,7 +208,13 @@ export class Sides {
       remote.registry.type !== "harbor" &&
       references.some((reference) => !isDigest(reference) && !filters.tag(reference));
     const withUntagged = filters.tag("") && !mayBeExcluded;
+    const originals = await findLazyNames(remote.repository(repository), references, {
+      filters,
+      signal,
+    });
+    if (!originals.ok) return originals;
     const items = listed.value
+      .filter(({ reference }) => !originals.value.has(reference))
       .filter(({ reference }) => (isDigest(reference) ? withUntagged : filters.tag(reference)))
       .filter(({ labels }) => filters.labels(labels))
       .map(
@@ -209,6 +227,7 @@ export class Sides {
           pushedMs: pushedMs !== null && pushedMs <= latestMs ? pushedMs : null,
           isImage: null,
           accessoryTags,
+          converted: originals.value.get(lazyTagOf(reference as Tag) ?? ""),
         }),
       );
     return ok(items.sort((a, b) => compareTags(a.reference, b.reference)));

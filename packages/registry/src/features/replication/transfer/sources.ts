@@ -1,9 +1,10 @@
 // Views of a source repository for one copy.
 
-import { err, ok } from "@sampan/env";
+import { err, ok, type Result } from "@sampan/env";
 import { formatReference, parseManifest, type Reference } from "@sampan/oci/model";
 import {
   type ManifestContent,
+  type RemoteFailure,
   type RemoteManifest,
   type RemoteRepository,
   referrersTag,
@@ -140,6 +141,22 @@ export function selecting(
       options.read.set(name, manifest);
       return ok(manifest);
     },
+  };
+}
+
+/** Hides the names `TAG-esgz` that a Sampan resolves. They are no tags, and are never copied as such. */
+export function storedTagsOnly(repository: RemoteRepository): RemoteRepository {
+  const stored = <Value extends Pick<RemoteManifest, "copyOf">>(
+    found: Result<Value, RemoteFailure>,
+  ): Result<Value, RemoteFailure> => {
+    if (!found.ok || found.value.copyOf === undefined) return found;
+    const message = `the name stands for the eStargz copy of ${found.value.copyOf}`;
+    return err({ code: "not-found", status: 404, errors: [], message, retryAfterMs: null });
+  };
+  return {
+    ...repository,
+    headManifest: async (...read) => stored(await repository.headManifest(...read)),
+    getManifest: async (...read) => stored(await repository.getManifest(...read)),
   };
 }
 

@@ -5,10 +5,18 @@ import { type Env, err, ok } from "@sampan/env";
 import { RateLimiter, Semaphore } from "@sampan/env/async";
 import { BoundedCache } from "@sampan/env/cache";
 import type { Store } from "@sampan/kv/txn";
-import { type Digest, formatReference, type RepositoryName, verifyDigest } from "@sampan/oci/model";
+import {
+  type Digest,
+  formatReference,
+  type RepositoryName,
+  type Tag,
+  verifyDigest,
+} from "@sampan/oci/model";
 import type { CopyReport, RemoteRepository, UploadSessionStore } from "@sampan/oci/remote";
 import { copyArtifact, createMountCache } from "@sampan/oci/remote";
 import { lastPushMs } from "../../../content/manifests/repeated-pushes.ts";
+import { baseTagOf, lazyTagOf, resolveLazyTag } from "../../../content/tags/lazy-tags.ts";
+import { readTagState } from "../../../content/tags/tag-versions.ts";
 import { withSnapshot } from "../../../meta/snapshot.ts";
 import type { RegistryConnection } from "../../registries/client.ts";
 import { CopyRecords } from "../deletion/copy-records.ts";
@@ -28,6 +36,7 @@ import {
   nameOf,
   referenceOf,
 } from "./item.core.ts";
+import { type LazyPush, pullLazyTag, pushLazyTag, type Replica } from "./lazy-tags.ts";
 import { lookUp } from "./lookups.ts";
 import { type Choice, choose, hasOtherReduction, withChoice } from "./platform-choice.ts";
 import { PushOrder } from "./push-order.ts";
@@ -71,6 +80,8 @@ interface Transfer extends TransferRequest {
   readonly remote: RegistryConnection;
   /** Set once a copy has read its manifest. */
   choice?: Choice;
+  /** Set once the destination has the source's manifest under the reference. */
+  replica?: Replica;
   /**
    * Waits without any lock until the queue is running and `isReady` returns true. Returns false if there
    * was no need to wait.
@@ -136,12 +147,13 @@ export class Transfers {
 
   /**
    * Transfers of one reference run one after the other. So do those of one image, because each of
-   * them also writes the image's accessory tags.
+   * them also writes the image's accessory tags, and those of `TAG` and `TAG-esgz`.
    */
   async run(item: Item, request: TransferRequest): Attempted<Transferred> {
     const { store, sides } = this.#deps;
     const { destination, signal } = request;
-    const name = nameOf({ repository: destination, reference: item.reference });
+    const reference = baseTagOf(item.reference as Tag) ?? item.reference;
+    const name = nameOf({ repository: destination, reference });
     const root = (item.operation === "copy" ? item.root : item.digest) ?? item.reference;
     const held: (() => void)[] = [];
     const unlock = () => {
@@ -168,11 +180,13 @@ export class Transfers {
     try {
       await lock();
       await wait(() => true);
-      return await sides.connected((remote) =>
-        item.operation === "copy"
-          ? this.#copy(item, { ...request, remote, wait })
-          : this.#delete(item, { ...request, remote, wait }),
-      );
+      return await sides.connected(async (remote) => {
+        const transfer: Transfer = { ...request, remote, wait };
+        const moved = await (item.operation === "copy"
+          ? this.#copy(item, transfer)
+          : this.#delete(item, transfer));
+        return moved.ok ? await this.#follow(item, transfer, moved.value) : moved;
+      });
     } finally {
       unlock();
     }
@@ -193,6 +207,8 @@ export class Transfers {
       const { digest, bytes } = copied.value;
       const { choice } = transfer;
       if (choice?.type === "skipped") return done(`skipped: ${choice.note}`);
+      if (choice && copied.value.outcome !== "kept")
+        transfer.replica = { source: choice.digest, digest };
       const note = choice?.note && copied.value.outcome !== "kept" ? `; ${choice.note}` : "";
       const summary = summaryOf(copied.value, sides.policy.override) + note;
       return ok({ summary, digest: choice?.digest ?? digest, bytes });
@@ -204,6 +220,114 @@ export class Transfers {
     // The project may have been deleted since it was prepared.
     this.#prepared.delete(destination);
     return copied;
+  }
+
+  /** Makes the name `TAG-esgz` follow the tag that has just been transferred. */
+  async #follow(item: Item, transfer: Transfer, moved: Transferred): Attempted<Transferred> {
+    const { store, sides } = this.#deps;
+    const { policy, filters } = sides;
+    const { remote, destination, signal, replica = null } = transfer;
+    const base = item.reference as Tag;
+    const name = isDigest(base) ? null : lazyTagOf(base);
+    if (name === null) return ok(moved);
+    const target = sides.destination(remote, destination, transfer.executionId);
+    let { bytes } = moved;
+    let note: Awaited<Attempted<string>> = ok("");
+    if (policy.direction === "push") {
+      const { repository } = item;
+      const [lazy, own] = await withSnapshot(store, (reader) =>
+        Promise.all([
+          resolveLazyTag(reader, repository, name),
+          readTagState(reader, { repository, tag: name }),
+        ]),
+      );
+      const stored = filters.tag(name) ? (own?.digest ?? null) : null;
+      const records = this.#recordsOf(item, transfer);
+      const send: LazyPush["send"] = async (digest, image) => {
+        const sent = await this.#sendLazy(item, transfer, {
+          name,
+          digest,
+          records: records.following(name, image),
+        });
+        if (sent.ok) bytes += sent.value;
+        return sent;
+      };
+      note = await pushLazyTag({
+        policy,
+        base,
+        name,
+        lazy,
+        stored,
+        replica,
+        target,
+        records,
+        signal,
+        send,
+      });
+    } else if (item.operation === "copy" && replica !== null && item.converted === replica.source) {
+      const mayReplace = policy.override && filters.tag(name);
+      note = await pullLazyTag(target, { name, replica: replica.digest, mayReplace }, signal);
+    }
+    if (!note.ok) return note;
+    return ok({
+      ...moved,
+      bytes,
+      summary: note.value === "" ? moved.summary : `${moved.summary}; ${note.value}`,
+    });
+  }
+
+  /** Returns the bytes that it sent. The name gets no version, because the source has no such tag. */
+  async #sendLazy(
+    item: Item,
+    { remote, destination, executionId, signal }: Transfer,
+    {
+      name,
+      digest,
+      records,
+    }: { readonly name: Tag; readonly digest: Digest; readonly records: CopyRecords },
+  ): Attempted<number> {
+    const { sides } = this.#deps;
+    const source = sides.source(remote, item.repository);
+    const target = sides.destination(remote, destination, executionId);
+    const chosen = await choose(
+      { source, target, platforms: sides.policy.platforms ?? [], signal },
+      digest,
+    );
+    if (!chosen.ok) return chosen;
+    const { type, content } = chosen.value;
+    if (type === "skipped") return ok(0);
+    const copied = await copyArtifact(
+      {
+        repository: withChoice(source, digest, chosen.value),
+        reference: referenceOf(digest),
+        platform: null,
+        referrers: true,
+        sparse: type === "full",
+        signal,
+      },
+      {
+        ...this.#uploadOptions(remote, destination),
+        repository: records.recording(target, new Map()),
+        reference: referenceOf(name),
+        existing: "replace",
+        assumeChildren: true,
+      },
+      { planned() {}, moved() {}, finished() {} },
+    );
+    if (!copied.ok) return copied;
+    if (type === "reduced") await records.noteReduction(digest, content.digest);
+    return ok(copied.value.bytes);
+  }
+
+  #uploadOptions(remote: RegistryConnection, destination: RepositoryName) {
+    return {
+      mountFrom: null,
+      blobsAtOnce,
+      mounts: this.#mounts.forRepository(destination),
+      sessions: this.#sessions(remote, destination),
+      ...(this.#limiter === null ? {} : { limiter: this.#limiter }),
+      ...(this.#deps.sides.policy.copyByChunk ? { chunkBytes } : {}),
+    };
   }
 
   #push(item: CopyItem, transfer: Transfer): Attempted<Copied> {
@@ -241,7 +365,7 @@ export class Transfers {
       await this.#manifestReads.acquire(1, { signal });
       releases.push(() => this.#manifestReads.release());
     };
-    let source = preferringLocal(remote.repository(item.repository), local, beforeGet);
+    let source = preferringLocal(sides.source(remote, item.repository), local, beforeGet);
     if (item.accessoryTags !== null) {
       source = withKnownReferrers(source, item.accessoryTags, this.#withoutReferrersApi);
     }
@@ -303,18 +427,13 @@ export class Transfers {
           signal,
         },
         {
+          ...this.#uploadOptions(remote, destination),
           repository: ends.target,
           reference: reference.type === "tag" ? reference : null,
-          mountFrom: null,
-          blobsAtOnce,
           existing: policy.override ? "replace" : "keep",
           carryTagVersion,
           carryPushTime: true,
           assumeChildren: policy.direction === "push",
-          mounts: this.#mounts.forRepository(destination),
-          sessions: this.#sessions(remote, destination),
-          ...(this.#limiter === null ? {} : { limiter: this.#limiter }),
-          ...(policy.copyByChunk ? { chunkBytes } : {}),
         },
         { planned: () => ends.onPlanned?.(), moved() {}, finished() {} },
       );

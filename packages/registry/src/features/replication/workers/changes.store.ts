@@ -16,7 +16,12 @@ export interface NewChange {
   /** Set by a comparison, whose `changedMs` does not show the order of the pushes. */
   readonly pushedMs?: number;
   /** The artifact that the reference pointed to when it was last deleted, if that is known. */
-  readonly deleted?: { readonly digest: Digest; readonly tags: readonly string[] };
+  readonly deleted?: {
+    readonly digest: Digest;
+    readonly tags: readonly string[];
+    /** It was an eStargz copy, which the tag filter does not apply to. */
+    readonly isCopy?: boolean;
+  };
   /** The digest of a tagged push. It matters only if the tag moves on before it is copied. */
   readonly isImplied?: boolean;
 }

@@ -2,18 +2,26 @@
 
 import type { Env } from "@sampan/env";
 import type { Reader, Transaction } from "@sampan/kv/txn";
-import type { Digest, RepositoryName } from "@sampan/oci/model";
+import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
+import { copyChangeIn } from "../../../content/manifests/copy-events.ts";
+import { resolveLazyTag } from "../../../content/tags/lazy-tags.ts";
 import { listTagsOf } from "../../../content/tags/tags.ts";
 import type { EventConsumer, EventConsumerGroup } from "../../../events/consumer.ts";
 import type { LogEvent } from "../../../events/event.ts";
 import { proxyCacheActor } from "../../proxy-cache/names.core.ts";
 import { forgetCopy } from "../deletion/copy-records.ts";
-import { compileFilters, type Filters, subjectOfTag } from "../policies/filters.core.ts";
+import { copyKey } from "../keys.store.ts";
+import {
+  compileFilters,
+  destinationOf,
+  type Filters,
+  subjectOfTag,
+} from "../policies/filters.core.ts";
 import { cursorName, listPolicies } from "../policies/policies.store.ts";
 import { followsEvents, type Policy } from "../policies/policy.core.ts";
 import { type NewChange, queueChanges, queueComparison } from "./changes.store.ts";
 
-/** A label on an artifact with more tags than this causes a full comparison. */
+/** A label or eStargz copy of an artifact with more tags than this causes a full comparison. */
 const labelledTagsMax = 100;
 
 export function createPolicyConsumers(env: Env, onQueued: () => void): EventConsumerGroup {
@@ -39,11 +47,12 @@ function consumerOf(env: Env, policy: Policy, onQueued: () => void): EventConsum
     async handle(transaction, events) {
       const changes: NewChange[] = [];
       for (const event of events) {
+        changes.push(...(await removedCopyIn(transaction, policy, event)));
         const found = await changesOf(transaction, event);
         if (found === "too-many") await compare(transaction, false);
-        else if (isUnreplicated(event))
-          for (const each of found) forgetCopy(transaction, policy, each);
-        else changes.push(...found.filter(({ reference }) => maySelect(filters, reference)));
+        else if (isUnreplicated(event)) {
+          for (const each of found) if (each.deleted) forgetCopy(transaction, policy, each);
+        } else changes.push(...found.filter(({ reference }) => maySelect(filters, reference)));
       }
       await queueChanges(transaction, policy.id, changes);
     },
@@ -64,8 +73,30 @@ export function wantsEvent(
     if (event.actor === proxyCacheActor) return false;
     return policy.deletion && filters.repository(event.repository);
   }
-  const labelled = filters.hasLabels ? labelledArtifact(event) : null;
-  return labelled !== null && filters.repository(labelled.repository);
+  const changed = copyChangeIn(event) ?? (filters.hasLabels ? labelledArtifact(event) : null);
+  return changed !== null && filters.repository(changed.repository);
+}
+
+/** Only a destination that makes no eStargz copies has received one from the policy. */
+async function removedCopyIn(
+  reader: Reader,
+  policy: Policy,
+  event: LogEvent,
+): Promise<NewChange[]> {
+  const change = policy.deletion ? copyChangeIn(event) : null;
+  if (!change?.isRemoved) return [];
+  const { repository, copy: digest } = change;
+  const destination = destinationOf(policy, repository);
+  if (!destination.ok || (await reader.get(copyKey(policy.id, destination.value, digest))) === null)
+    return [];
+  return [
+    {
+      repository,
+      reference: digest,
+      changedMs: event.occurredMs,
+      deleted: { digest, tags: [], isCopy: true },
+    },
+  ];
 }
 
 /** An accessory is selected with its subject, so the worker has to decide. */
@@ -94,24 +125,39 @@ async function changesOf(reader: Reader, event: LogEvent): Promise<NewChange[] |
     case "tag.version-raised":
       return changes(event.repository, [event.tag]);
     case "tag.deleted":
-      return changes(event.repository, [event.tag], {
-        deleted: { digest: event.digest, tags: [] },
-      });
+      return [
+        ...changes(event.repository, [event.tag], { deleted: { digest: event.digest, tags: [] } }),
+        ...changes(event.repository, await uncovered(reader, event.repository, [event.tag])),
+      ];
     case "artifact.deleted": {
       const { repository, digest, tags } = event;
       return [
         ...changes(repository, tags, { deleted: { digest, tags: [] } }),
         ...changes(repository, [digest], { deleted: { digest, tags } }),
+        ...changes(repository, await uncovered(reader, repository, tags)),
       ];
     }
     default: {
-      const labelled = labelledArtifact(event);
-      if (labelled === null) return [];
-      const { repository, digest } = labelled;
+      const copied = copyChangeIn(event);
+      const changed = copied ? { ...copied, digest: copied.original } : labelledArtifact(event);
+      if (changed === null) return [];
+      const { repository, digest } = changed;
       const tags = await listTagsOf(reader, repository, { digest, limit: labelledTagsMax + 1 });
-      return tags.length > labelledTagsMax ? "too-many" : changes(repository, [...tags, digest]);
+      return tags.length > labelledTagsMax
+        ? "too-many"
+        : changes(repository, copied ? tags : [...tags, digest]);
     }
   }
+}
+
+/** Returns the tags whose eStargz copy a deleted tag `TAG-esgz` was hiding. */
+async function uncovered(
+  reader: Reader,
+  repository: RepositoryName,
+  deleted: readonly Tag[],
+): Promise<Tag[]> {
+  const found = await Promise.all(deleted.map((tag) => resolveLazyTag(reader, repository, tag)));
+  return found.flatMap((lazy) => lazy?.base ?? []);
 }
 
 /** The event of a label that was added or removed is named `LABEL on REPOSITORY@DIGEST`. */

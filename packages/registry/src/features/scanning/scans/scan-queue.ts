@@ -6,6 +6,7 @@ import { type Env, err, errorMessage, ok, type Result } from "@sampan/env";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
 import type { Digest } from "@sampan/oci/model";
 import { ScanError } from "@sampan/scanner/model";
+import { isGenerated } from "../../../content/manifests/lazy-copies.ts";
 import { describeManifest, type ManifestOf } from "../../../content/manifests/manifest-records.ts";
 import { projectOf } from "../../../core/project-name.ts";
 import type { Actor } from "../../../jobs/actor.ts";
@@ -64,7 +65,14 @@ export async function queueScan(
   request: ScanRequest,
   skip: (record: ImageRecord | null) => boolean,
 ): Promise<Result<QueuedScan, ScanRefusal>> {
-  const found = await findTargets(deps, transaction, request);
+  const [found, isCopy] = await Promise.all([
+    findTargets(deps, transaction, request),
+    isGenerated(transaction, request),
+  ]);
+  if (isCopy) {
+    const message = `${request.repository}@${request.digest} is an eStargz copy; scan its original`;
+    return err({ code: "not-scannable", message });
+  }
   if (!found.ok) return found;
   const { env } = deps;
   const { repository, digest, trigger } = request;

@@ -123,7 +123,8 @@ export async function capture(transaction: Transaction, what: Capture): Promise<
       return "done";
     }
     if (begun !== null) transaction.delete(unlistedKey(entry));
-    entry = { ...entry, childCount: walk.members.child, accessoryCount: walk.members.accessory };
+    const accessoryCount = walk.members.accessory - (walk.copies ?? 0);
+    entry = { ...entry, childCount: walk.members.child, accessoryCount };
     for (const key of listingKeys(entry)) transaction.put(key, Buffer.alloc(0));
   }
   let tagCount = entry.tagCount + (await copyTags(writer, what.digest, what.tags));

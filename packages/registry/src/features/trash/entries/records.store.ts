@@ -4,6 +4,7 @@
 
 import type { Entry, Key, Range, Reader, Transaction } from "@sampan/kv/txn";
 import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
+import type { CopyOrigin } from "../../../content/manifests/lazy-copies.ts";
 import type { ManifestRecord } from "../../../content/manifests/manifest-records.ts";
 import { byUser, type Cause } from "../../../core/cause.ts";
 import { readFeatureKey } from "../../../meta/keys.ts";
@@ -58,6 +59,12 @@ export interface TrashMember extends TrashManifest {
   readonly sbom?: SbomRecord | undefined;
   /** The manifest once had an accessory tag of this subject (`recordFormerAccessory`). */
   readonly formerSubject?: Digest | undefined;
+  /** The manifest is an eStargz copy. In the entry of its original it has the role of an accessory. */
+  readonly origin?: CopyOrigin | undefined;
+}
+
+export function isAttachedCopy({ role, origin }: TrashMember): boolean {
+  return role === "accessory" && origin !== undefined;
 }
 
 export interface TrashTag {
@@ -135,7 +142,8 @@ export async function entryIn(reader: Reader, { key, value }: Entry): Promise<Tr
   if (root === undefined || path === undefined) return decodeRecord(value);
   let tagCount = 0;
   for await (const _ of entryTagsOf(reader, of, root.digest)) tagCount += 1;
-  const count = (role: TrashMember["role"]) => members.filter((each) => each.role === role).length;
+  const count = (role: TrashMember["role"]) =>
+    members.filter((each) => each.role === role && !isAttachedCopy(each)).length;
   return {
     ...root,
     ...of,

@@ -7,6 +7,7 @@ import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
 import { heldBlobs } from "../../../content/blobs/manifest-blobs.ts";
 import { formerAccessoriesRange, formerAccessoryKey } from "../../../content/gc/gc-keys.ts";
 import { decodeOutline } from "../../../content/manifests/content-records.ts";
+import { findCopy, originIn, originKey } from "../../../content/manifests/lazy-copies.ts";
 import {
   decodeManifest,
   decodeTag,
@@ -35,6 +36,7 @@ import { scanKey } from "../../scanning/records/scan-keys.store.ts";
 import { byDigest, byTag, entryTagKey, holdKeys, indexKey, memberKey } from "./keys.store.ts";
 import {
   findRecord,
+  isAttachedCopy,
   memberRoles,
   putRecord,
   stepKeys,
@@ -66,6 +68,8 @@ export interface Walk {
   readonly members: Record<TrashMember["role"], number>;
   /** The number of members whose accessories have been queued. */
   searched: number;
+  /** How many of the accessories are eStargz copies. */
+  copies?: number;
 }
 
 export interface EntryWriter {
@@ -164,7 +168,12 @@ async function queueAccessories({ transaction, repository, entry, walk }: Walker
   if (member === null) return 0;
   const { digest } = member;
   walk.tasks.push({ type: "former", digest }, { type: "referrers", digest });
-  for (const each of await accessoryTagsOf(transaction, { repository, digest })) {
+  const [copy, attached] = await Promise.all([
+    findCopy(transaction, { repository, digest }),
+    accessoryTagsOf(transaction, { repository, digest }),
+  ]);
+  if (copy !== null) walk.tasks.push(accessory(copy));
+  for (const each of attached) {
     if (each.digest === entry.digest) continue;
     walk.tasks.push({ type: "tag", digest: each.digest, tag: each.tag }, accessory(each.digest));
   }
@@ -201,17 +210,19 @@ async function copyManifest(walker: Walker, task: ManifestTask): Promise<number>
     }
     return 0;
   }
-  const [manifest, blobs, sbom, scan] = await Promise.all([
+  const [manifest, blobs, sbom, scan, tie] = await Promise.all([
     known ?? readTrashManifest(transaction, of),
     heldBlobs(transaction, of, outline),
     findSbomRecord(transaction, of).catch(ignoreUnreadable),
     transaction.get(scanKey("record", of)),
+    transaction.get(originKey(of)),
   ]);
   const member: TrashMember = {
     ...manifest,
     role,
     blobs,
     formerSubject,
+    origin: originIn(tie) ?? undefined,
     sbom: sbom ?? undefined,
     wasScanned: scan !== null,
   };
@@ -220,6 +231,7 @@ async function copyManifest(walker: Walker, task: ManifestTask): Promise<number>
   // Like a push, this transaction saw the content in use, so the delete phase will see the references.
   for (const key of holdKeys(entry, member)) transaction.put(key, noBytes);
   walk.members[role] += 1;
+  if (isAttachedCopy(member)) walk.copies = (walk.copies ?? 0) + 1;
   return 3 + blobs.length;
 }
 

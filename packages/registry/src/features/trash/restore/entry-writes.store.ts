@@ -1,5 +1,6 @@
-// Lists the writes of a restore in order: the children and accessories, the artifact with its tags, and
-// last the removal of the entry. A tag therefore never points at an image without its signatures.
+// Lists the writes of a restore in order: the children and accessories, the artifact with its tags, the
+// eStargz copies, and last the removal of the entry. A tag therefore never points at an image without its
+// signatures, and a copy finds its original.
 
 import { type Key, type Reader, readKeysMax, type Transaction } from "@sampan/kv/txn";
 import { findListedManifest } from "../../../content/manifests/manifests.ts";
@@ -16,6 +17,7 @@ import {
   findDeletedDescription,
   findEntry,
   findRecord,
+  isAttachedCopy,
   membersOf,
   putRecord,
   type TrashEntry,
@@ -81,10 +83,15 @@ export async function* entryWrites(
   const deletedMs = from?.deletedMs;
   const tags = job.tags ?? (entry === null ? [] : entryTagsOf(reader, entry, job.digest));
   const others: Key[] = [];
+  const copies: TrashMember[] = [];
   let artifact = live;
   for await (const member of from === null ? [] : membersOf(reader, from)) {
     if (member.digest === job.digest) {
       artifact = member;
+      continue;
+    }
+    if (isAttachedCopy(member)) {
+      copies.push(member);
       continue;
     }
     // A child's own tags were not deleted with its index.
@@ -113,6 +120,9 @@ export async function* entryWrites(
     deletedMs,
   })) {
     yield afterCheck(write, others);
+  }
+  for (const member of copies) {
+    yield* memberWrites(reader, job, { member, tags: [], isLive: false, deletedMs });
   }
   const run: Write["run"] = (transaction, result) => finish(transaction, job, source, result);
   yield afterCheck({ keys: 15, run }, [manifestKey(job.repository, job.digest)]);

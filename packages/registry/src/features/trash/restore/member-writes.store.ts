@@ -2,19 +2,25 @@
 // so it can be repeated.
 
 import type { Reader, Transaction } from "@sampan/kv/txn";
-import type { Digest, RepositoryName } from "@sampan/oci/model";
+import type { Digest, Manifest, RepositoryName } from "@sampan/oci/model";
 import { putLink, rescueBlob } from "../../../content/blobs/blob-links.ts";
 import { decodeBlob, decodeBlobLink } from "../../../content/blobs/blob-records.ts";
 import { addWork } from "../../../content/gc/work-queue.ts";
 import { readContents } from "../../../content/manifests/batch-lookups.ts";
-import { outlineOf } from "../../../content/manifests/content-records.ts";
-import { pushTagsMax, putManifestIn } from "../../../content/manifests/manifest-push.ts";
-import { decodeTag } from "../../../content/manifests/manifest-records.ts";
+import { decodeOutline, outlineOf } from "../../../content/manifests/content-records.ts";
+import { type CopyOrigin, findOrigin, mayAttach } from "../../../content/manifests/lazy-copies.ts";
+import {
+  type ManifestPush,
+  pushTagsMax,
+  putManifestIn,
+} from "../../../content/manifests/manifest-push.ts";
+import { decodeTag, type ManifestOf } from "../../../content/manifests/manifest-records.ts";
 import { presenceAfterRestore } from "../../../content/manifests/presence.ts";
 import { recordFormerAccessory, subjectOfTag } from "../../../content/tags/accessory-tags.ts";
 import { putTagPulls } from "../../../content/tags/tag-times.ts";
 import { getGroups } from "../../../meta/groups.ts";
-import { blobKey, blobLinkKey, manifestKey, tagKey } from "../../../meta/keys.ts";
+import { blobKey, blobLinkKey, manifestKey, outlineKey, tagKey } from "../../../meta/keys.ts";
+import { readable } from "../../../meta/record-bytes.ts";
 import { live } from "../../../meta/record-state.ts";
 import { restoreItemsMax } from "../../../schema/restore.ts";
 import {
@@ -26,7 +32,7 @@ import { findLabels } from "../../labels/labels.store.ts";
 import { putPullTime } from "../../pulls/pulls.store.ts";
 import { isLeftToDockerHub } from "../../routing/sources.store.ts";
 import { putSbomRecord } from "../../sbom/sbom-records.store.ts";
-import type { TrashMember } from "../entries/records.store.ts";
+import { isAttachedCopy, type TrashMember } from "../entries/records.store.ts";
 import {
   type Restoration,
   type Restored,
@@ -80,26 +86,40 @@ export async function* memberWrites(
     async run(transaction, result) {
       const isMissing = (await transaction.get(manifestKey(repository, digest))) === null;
       if (isMissing && mustExist) throw new RestoreError({ code: "deleted" });
+      const { origin } = member;
+      const isTied = origin !== undefined && (await mayTie(transaction, of, origin, manifest));
+      // The original may have another copy by now.
+      if (isAttachedCopy(member) && digest !== job.digest && !isTied) return;
       if (isMissing && (await isLeftToDockerHub(transaction, repository)))
         throw new RestoreError({ code: "name-released" });
       if (!isMissing) await transaction.lock([manifestKey(repository, digest)]);
       else if (!isLarge) await relink(transaction, { repository, blobs }, null);
       const moved = await tagsToMove(transaction, job, { digest, page }, result);
-      if (!isMissing && moved.length === 0) return;
       const nowMs = env.clock.now();
-      const pushed = await putManifestIn(transaction, {
+      const common = {
         ...push,
-        tags: moved.map(({ tag }) => tag),
-        tagPushedMs: moved.map((tag) => tag.pushedMs ?? nowMs),
-        restored: { wasScanned: member.wasScanned === true },
         presence: presenceAfterRestore(member, {
           deletedMs: deletedMs ?? nowMs,
           restoredMs: nowMs,
         }),
         overdraftBytes: job.overdraftBytes,
         nowMs,
-      });
-      if (!pushed.ok) throw new RestoreError(pushed.error);
+      };
+      const put = async (
+        fields: Pick<ManifestPush, "tags" | "tagPushedMs" | "restored" | "convertedFrom">,
+      ) => {
+        const pushed = await putManifestIn(transaction, { ...common, ...fields });
+        if (!pushed.ok) throw new RestoreError(pushed.error);
+      };
+      const isGenerated = isTied && !origin.isPushed;
+      if (moved.length > 0 || (isMissing && !isGenerated)) {
+        const tagPushedMs = moved.map((tag) => tag.pushedMs ?? nowMs);
+        const restored = { wasScanned: member.wasScanned === true };
+        await put({ tags: moved.map(({ tag }) => tag), tagPushedMs, restored });
+      }
+      if (isTied && (isMissing || !(await findOrigin(transaction, of)))) {
+        await put({ tags: [], convertedFrom: origin.original });
+      }
       const pulls = moved.flatMap(({ tag, pulledMs }) =>
         pulledMs ? [[tag, { digest, pulledMs }] as const] : [],
       );
@@ -122,6 +142,27 @@ export async function* memberWrites(
   }
   yield pushWrite(page, mustExist);
   if (!isLive && member.labelIds.length > 0) yield labelWrite(job, member);
+}
+
+/** Returns true if the copy can be attached to its original again. A copied index must be whole. */
+async function mayTie(
+  reader: Reader,
+  { repository, digest }: ManifestOf,
+  { original }: CopyOrigin,
+  manifest: Manifest,
+): Promise<boolean> {
+  const { children } = outlineOf(manifest);
+  const [isFree, outline, links] = await Promise.all([
+    mayAttach(reader, { repository, digest, convertedFrom: original }),
+    reader.get(outlineKey(original)),
+    children.length === 0
+      ? []
+      : reader.getMany(children.map((each) => manifestKey(repository, each))),
+  ]);
+  if (!isFree) return false;
+  // A sparse original lacks some of the children that it shares with its copy.
+  const shared = readable(outline, decodeOutline)?.children ?? [];
+  return children.every((child, index) => links[index] !== null || shared.includes(child));
 }
 
 /** Adds the page's tags and conflicts to the result, and returns the tags that have to be written. */

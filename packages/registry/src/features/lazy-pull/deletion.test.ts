@@ -1,0 +1,145 @@
+// A copy is deleted, retained and restored with its original.
+
+import assert from "node:assert/strict";
+import type { Store } from "@sampan/kv/txn";
+import type { Digest, Tag } from "@sampan/oci/model";
+import { listManifests } from "../../content/manifests/manifests.ts";
+import { resolveLazyTag } from "../../content/tags/lazy-tags.ts";
+import { app } from "../../management/testing/content.ts";
+import { withSnapshot } from "../../meta/snapshot.ts";
+import { testImage, testIndex } from "../../meta/testing/meta-world.ts";
+import { deleteUntagged, estimateUntagged } from "../gc/untagged.ts";
+import { pushAt, ruleOf, runPolicy, setPolicy } from "../retention/testing/retention-world.ts";
+import { type BinApi, checkApi, entriesIn, pushSigned } from "../trash/testing/restore-world.ts";
+import { attachCopy } from "./testing/attach-copy.ts";
+
+const repository = "/projects/library/repositories/app";
+const artifacts = `${repository}/artifacts`;
+const digestsOf = (all: readonly { digest: Digest }[]) => all.map(({ digest }) => digest).sort();
+const stored = async (store: Store) =>
+  digestsOf(
+    (await withSnapshot(store, (at) => listManifests(at, app, { after: null, limit: 99 })))
+      .manifests,
+  );
+const listed = async ({ must }: BinApi) => digestsOf(await must(`GET ${artifacts}`));
+const lazy = async (store: Store, tag: string) =>
+  (await withSnapshot(store, (at) => resolveLazyTag(at, app, `${tag}-esgz` as Tag)))?.copy;
+
+async function pushConverted(store: Store, name: string, tags = [name], nowMs = 1_000) {
+  const image = testImage(name);
+  await pushAt(store, image, { repository: app, tags, nowMs });
+  return { image, copy: await attachCopy(store, app, image) };
+}
+
+checkApi(
+  "a copied index goes to the recycle bin with its original, and comes back",
+  async (api) => {
+    const { store, must, undo, mark } = api;
+    const { index, attestation } = await pushSigned(store, "v1");
+    const copy = await attachCopy(store, app, index);
+    const all = await stored(store);
+    const artifactsBefore = digestsOf([index, attestation]);
+    assert.deepEqual(await listed(api), artifactsBefore);
+    for (const path of [`${artifacts}/v1`, repository]) {
+      const time = await mark();
+      await must(`DELETE ${path}`);
+      assert.deepEqual(await stored(store), []);
+      const entries = await entriesIn(store);
+      assert.deepEqual(
+        entries.map((each) => [each.digest, each.accessoryCount]),
+        [[index.digest, 2]],
+      );
+      await undo({ project: "library", at: time });
+      assert.deepEqual(await stored(store), all);
+      assert.equal(await lazy(store, "v1"), copy.digest);
+      assert.deepEqual(await listed(api), artifactsBefore);
+    }
+  },
+);
+
+checkApi(
+  "a child keeps its copy while a tag or another index needs it",
+  async ({ store, must }) => {
+    const [tagged, shared, own] = [testImage("tagged"), testImage("shared"), testImage("own")];
+    const [first, second] = [testIndex([tagged, shared, own]), testIndex([shared])];
+    const pushes = [[tagged, "child"], [shared], [own], [first, "v1"], [second, "v2"]] as const;
+    for (const [image, ...tags] of pushes)
+      await pushAt(store, image, { repository: app, tags, nowMs: 1 });
+    const { children } = await attachCopy(store, app, first);
+    const other = await attachCopy(store, app, second);
+    await must(`DELETE ${artifacts}/v1`);
+    assert.deepEqual(
+      await stored(store),
+      digestsOf([tagged, shared, second, other, ...children.slice(0, 2)]),
+    );
+    assert.equal(await lazy(store, "child"), children[0]?.digest);
+    await must(`DELETE ${artifacts}/v2`);
+    await must(`DELETE ${artifacts}/child`);
+    assert.deepEqual(await stored(store), []);
+  },
+);
+
+checkApi(
+  "a copy that a user has tagged outlives its original, even without the tag",
+  async (api) => {
+    const { store, must, undo, mark } = api;
+    const { index } = await pushSigned(store, "v1");
+    const [child] = (await attachCopy(store, app, index)).children;
+    assert.ok(child !== undefined);
+    await must(`POST ${artifacts}/${child.digest}/tags`, { name: "mine" });
+    await must(`DELETE ${artifacts}/mine/tags/mine`);
+    const time = await mark();
+    await must(`DELETE ${artifacts}/v1`);
+    assert.deepEqual([await stored(store), await listed(api)], [[child.digest], [child.digest]]);
+    await undo({ project: "library", at: time });
+    assert.notEqual(await lazy(store, "v1"), undefined);
+  },
+);
+
+checkApi("a restore leaves the copy that the original has got since", async ({ store, must }) => {
+  const { image, copy } = await pushConverted(store, "v1");
+  await must(`DELETE ${artifacts}/v1`);
+  await pushAt(store, image, { repository: app, tags: [], nowMs: 2_000 });
+  const newer = await attachCopy(store, app, image, "newer");
+  const [entry] = await entriesIn(store);
+  await must("POST /projects/library/trash/restore", { id: entry?.id });
+  assert.equal(await lazy(store, "v1"), newer.digest);
+  assert.ok(!(await stored(store)).includes(copy.digest));
+});
+
+checkApi(
+  "a copy takes no place among the last N, and no rule takes it from its original",
+  async (api) => {
+    const { env, store, must } = api;
+    await pushConverted(store, "v1");
+    const kept = [
+      await pushConverted(store, "v2", ["v2"], 2_000),
+      await pushConverted(store, "v3", ["v3"], 3_000),
+    ];
+    await must(`POST ${artifacts}/${kept[0]?.copy.digest}/tags`, { name: "mine" });
+    await setPolicy({ env, calm: store }, [ruleOf("latestPushedK", 2, { tags: "v*" })]);
+    const all = await stored(store);
+    const planned = await runPolicy(env, { store, isDryRun: true });
+    assert.deepEqual(await stored(store), all);
+    assert.deepEqual(await runPolicy(env, { store }), planned);
+    assert.deepEqual(
+      await stored(store),
+      digestsOf(kept.flatMap(({ image, copy }) => [image, copy])),
+    );
+  },
+);
+
+checkApi(
+  "garbage collection deletes a copy only with its untagged original",
+  async ({ env, store }) => {
+    const { image, copy } = await pushConverted(store, "v1");
+    await pushConverted(store, "untagged", []);
+    const deps = { env, store, signal: new AbortController().signal };
+    let found = 0;
+    const walk = { sinceMs: env.clock.now(), actor: "ann", found: () => void found++ };
+    await estimateUntagged(deps, walk);
+    assert.equal(found, 2);
+    await deleteUntagged(deps, walk);
+    assert.deepEqual(await stored(store), digestsOf([image, copy]));
+  },
+);
