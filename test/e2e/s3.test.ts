@@ -12,6 +12,7 @@ import { openEmbeddedStore } from "@sampan/kv/embedded";
 import { createMemoryEngine } from "@sampan/kv/engine/memory";
 import type { Store } from "@sampan/kv/txn";
 import { computeDigest } from "@sampan/oci/model";
+import { checkParts, spacedRanges } from "@sampan/oci/testing";
 import { createHttpServer, createRegistry, initialise } from "@sampan/registry";
 import { openS3Blobs } from "@sampan/registry/blobs/s3";
 import { startTestS3, type TestS3Server } from "@sampan/registry/blobs/s3/testing";
@@ -169,6 +170,24 @@ test("concurrent pulls of a small blob make one request to S3, and later pulls m
       requests.filter((name) => name !== "HeadObject"),
       ["GetObject"],
     );
+  });
+});
+
+test("several ranges cost S3 only their own bytes, also with redirects enabled", async () => {
+  await inWorld(60, async ({ s3, first }) => {
+    const body = randomBytes(2_000_000);
+    const digest = computeDigest(body);
+    await expect(201, `${first.base}/blobs/uploads/?digest=${digest}`, { method: "POST", body });
+    const read: string[] = [];
+    s3.fault = ({ operation, headers }) => {
+      if (operation === "GetObject") read.push(String(headers.range));
+      return null;
+    };
+    const ranges = `${spacedRanges(100, 10, 100)},1999000-1999999`;
+    const headers = { range: `bytes=${ranges}` };
+    const answer = await expect(206, `${first.base}/blobs/${digest}`, { headers });
+    assert.equal(checkParts(answer.headers.get("content-type"), await bytesOf(answer), body), ranges);
+    assert.deepEqual(read.sort(), ["bytes=0-9909", "bytes=1999000-1999999"]);
   });
 });
 
