@@ -186,7 +186,10 @@ test("several ranges cost S3 only their own bytes, also with redirects enabled",
     const ranges = `${spacedRanges(100, 10, 100)},1999000-1999999`;
     const headers = { range: `bytes=${ranges}` };
     const answer = await expect(206, `${first.base}/blobs/${digest}`, { headers });
-    assert.equal(checkParts(answer.headers.get("content-type"), await bytesOf(answer), body), ranges);
+    assert.equal(
+      checkParts(answer.headers.get("content-type"), await bytesOf(answer), body),
+      ranges,
+    );
     assert.deepEqual(read.sort(), ["bytes=0-9909", "bytes=1999000-1999999"]);
   });
 });

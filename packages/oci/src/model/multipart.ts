@@ -59,7 +59,7 @@ export function multipartOf(
   blob: { readonly digest: Digest; readonly bytes: number },
   ranges: readonly ByteRange[],
 ): Multipart {
-  // No blob contains its own digest, whoever has chosen its content.
+  // No blob can contain its own digest, so not even a crafted one contains the boundary.
   const boundary = digestHex(blob.digest).slice(0, boundaryCharsMax);
   const parts = ranges.map((range, index) => {
     const head =
