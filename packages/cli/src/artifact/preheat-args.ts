@@ -14,6 +14,7 @@ export interface JobOptions {
   readonly zone?: string;
   readonly platform?: readonly string[];
   readonly pull?: boolean;
+  readonly startup?: boolean;
   readonly credsStdin?: boolean;
   readonly header?: readonly string[];
   readonly filteredQueryParam?: readonly string[];
@@ -32,6 +33,7 @@ export async function jobArgs(
     platform,
     pull,
     scope = "all_peers",
+    startup,
     timeout = 0,
     zone,
   } = options;
@@ -51,13 +53,14 @@ export async function jobArgs(
   };
   const name = withoutImageScheme(target.trim());
   if (name.includes("://")) {
-    rejectUnused({ "--platform": platform, "--pull": pull }, "for a file");
+    rejectUnused({ "--platform": platform, "--pull": pull, "--startup": startup }, "for a file");
     const filtered = filteredQueryParam?.join("&");
     return { ...common, ...typed, type: "file", url: name, filtered_query_params: filtered };
   }
 
   rejectUnused({ "--filtered-query-param": filteredQueryParam }, "for an image");
   if (pull) rejectUnused({ "--platform": platform }, "with --pull");
+  if (pull && startup) throw new CommandFailure("--pull needs the whole image; leave out --startup", 2);
   if (Object.keys(headers).some((header) => header !== "authorization")) {
     throw new CommandFailure("--header can set only Authorization for an image", 2);
   }
@@ -73,7 +76,7 @@ export async function jobArgs(
   }
   const wanted = reference?.type === "digest" ? reference.digest : (tag ?? "latest");
   const url = `https://${host}/v2/${repository}/manifests/${wanted}`;
-  return { ...common, ...login, type: "image", url, platform: platform?.join(","), pull };
+  return { ...common, ...login, type: "image", url, platform: platform?.join(","), pull, startup };
 }
 
 /** Dragonfly names an image by its manifest's URL. As a file, that would load none of the layers. */

@@ -50,9 +50,18 @@ test("a registry without TLS gets the advice to use --plain-http", async (contex
   match(errors, /does not use TLS; .* start the supernode with --plain-http HOST\n$/);
 });
 
-test("--pull fails if the supernode ignores it", async (context) => {
-  const { asked, code, errors } = await preheat(context, { state: "running" }, ["--pull"]);
-  equal(JSON.parse(asked[0]?.body ?? "").args.pull, true);
-  deepEqual([asked.at(-1)?.method, code], ["DELETE", 1]);
-  match(errors, /too old for --pull/);
+test("--pull and --startup fail if the supernode ignores them", async (context) => {
+  for (const flag of ["pull", "startup"]) {
+    const { asked, code, errors } = await preheat(context, { state: "running" }, [`--${flag}`]);
+    equal(JSON.parse(asked[0]?.body ?? "").args[flag], true);
+    deepEqual([asked.at(-1)?.method, code], ["DELETE", 1]);
+    match(errors, new RegExp(`too old for --${flag}`));
+  }
+});
+
+test("--pull excludes --startup", async (context) => {
+  const flags = ["--pull", "--startup"];
+  const { asked, code, errors } = await preheat(context, { state: "succeeded" }, flags);
+  deepEqual([asked.length, code], [0, 2]);
+  match(errors, /--pull needs the whole image/);
 });

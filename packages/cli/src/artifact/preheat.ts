@@ -29,6 +29,7 @@ interface Job {
   readonly id: number;
   readonly subject: string;
   readonly pull?: true;
+  readonly startup?: true;
   readonly state: string;
   readonly error: string | null;
   readonly nodes: readonly {
@@ -68,9 +69,10 @@ export async function runPreheat(
   let job: Job;
   try {
     job = await call(http, access, { method: "POST", path: "", body: { type: "preheat", args } });
-    if (options.pull && !job.pull) {
+    for (const flag of ["pull", "startup"] as const) {
+      if (!options[flag] || job[flag]) continue;
       await call(http, access, { method: "DELETE", path: `/${job.id}` });
-      throw new CommandFailure("the supernode's release is too old for --pull; upgrade it");
+      throw new CommandFailure(`the supernode's release is too old for --${flag}; upgrade it`);
     }
     let loggedAt = env.clock.monotonic();
     while (job.state === "pending" || job.state === "running") {
@@ -107,7 +109,7 @@ function progressOf({ nodes, state }: Job): string {
   return `${done} of ${nodes.length} nodes done, ${formatBytes(bytes)} of ${formatBytes(total)}`;
 }
 
-function printResult(terminal: Terminal, { nodes, pull, state, subject }: Job): void {
+function printResult(terminal: Terminal, { nodes, pull, startup, state, subject }: Job): void {
   if (nodes.length === 0) return;
   const rows = nodes.map((node) => [
     node.node.slice(0, nodeIdColumns) || "-",
@@ -119,9 +121,8 @@ function printResult(terminal: Terminal, { nodes, pull, state, subject }: Job): 
   printTable(terminal, ["NODE", "NAME", "ZONE", "LOADED", "STATE"], rows);
   if (state !== "succeeded") return;
   const loaded = nodes.filter((node) => node.state === "succeeded").length;
-  terminal.out(
-    `preheated ${pull ? "and pulled " : ""}${subject} on ${loaded} of ${nodes.length} nodes\n`,
-  );
+  const what = `${pull ? "and pulled " : ""}${startup ? "the start of " : ""}${subject}`;
+  terminal.out(`preheated ${what} on ${loaded} of ${nodes.length} nodes\n`);
 }
 
 interface Call {

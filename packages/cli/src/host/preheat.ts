@@ -38,6 +38,7 @@ export function addPreheat(program: Command, terminal: Terminal): void {
     .option("--zone <ZONE>", "load only on the agents in this zone")
     .option("--platform <OS/ARCH>", "platform to load, or all [default: each node's own]", collect)
     .option("--pull", "also load the image into each node's container runtime")
+    .option("--startup", "load only what an earlier lazy start of the image read")
     .option("--creds-stdin", "read USER:PASSWORD from standard input")
     .option("-H, --header <HEADER>", "request header, as 'NAME: VALUE'", collect)
     .option("--filtered-query-param <NAME>", "query parameter to ignore in a URL", collect)
@@ -64,6 +65,7 @@ SAMPAN_PREHEAT_TOKEN can replace --token-file. See \`sampan docs preheat\`.
 Examples:
   sampan preheat registry.example.com/team/app:1.0
   sampan preheat nginx:1.27 --zone eu-1 --platform linux/arm64
+  sampan preheat registry.example.com/team/app:1.0-esgz --startup
   sampan preheat https://example.com/model.bin --scope supernode
   sampan preheat nginx:1.27 --supernode https://s1:8003 --token-file token`;
 

@@ -39,6 +39,8 @@ import { type PulledNameStore, PulledNames } from "./pulled-names.ts";
 import { type ContainerRuntime, RuntimePulls } from "./runtime-pulls.ts";
 import { createSegments } from "./segments.ts";
 import { withSharedLayers } from "./shared-layers.ts";
+import { RemoteStarts } from "./starts/remote-starts.ts";
+import { Starts } from "./starts/starts.ts";
 import type { SupernodeConnection } from "./supernode-connection.ts";
 import type { UpstreamListStore } from "./supernode-upstreams.ts";
 import { createSupernodes } from "./supernodes.ts";
@@ -126,7 +128,7 @@ export function createAgent(env: Env, deps: AgentDeps, options: AgentOptions): A
   const hasFileSupernode = (): boolean => supernodes.reachable || supernodes.mayRecover;
   const exchange = deps.exchange({
     others: (link, message) => {
-      if (heldReads.take(link, message)) return;
+      if (heldReads.take(link, message) || remoteStarts.take(link, message)) return;
       if (
         !preheat.take(link, message) &&
         !supernodes.take(link, message) &&
@@ -178,15 +180,17 @@ export function createAgent(env: Env, deps: AgentDeps, options: AgentOptions): A
     { ...readDeps, ...records, manifests, store },
     ending.signal,
   );
+  const remoteStarts = new RemoteStarts(env, supernodes);
+  const starts = new Starts(env, { ...readDeps, remote: remoteStarts, store }, ending.signal);
   const mirrorDeps = { ...readDeps, manifests: served, segments, source, store, runtimePulls };
   const asksForLogins = privateContent.grants.maxAgeMs !== null;
   const pulledNames = new PulledNames(env, deps.pulledNames);
   const mirror = createMirror(
     env,
-    { ...mirrorDeps, routes, pulledNames },
+    { ...mirrorDeps, routes, pulledNames, starts },
     { ...options, asksForLogins },
   );
-  const loader = createAgentLoader(env, { access, fileAccess, manifests, downloads, runtimePulls });
+  const loader = createAgentLoader(env, { ...readDeps, fileAccess, manifests, runtimePulls, remoteStarts });
   const preheat = new PreheatWorker(env, loader);
   const offer = (digest: Digest): Promise<void> => downloads.offer(digest);
   const heldReads = new HeldReads(env, { store, offer }, options.uploadRate ?? null);

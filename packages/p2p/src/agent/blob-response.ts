@@ -21,6 +21,7 @@ import { type BodyDeps, RefusedRead, readBody } from "./body.ts";
 import type { EarlyHeaders } from "./early-headers.ts";
 import type { Permission } from "./permissions.ts";
 import { sendFailure, sendRefusal } from "./replies.ts";
+import type { Starts } from "./starts/starts.ts";
 
 export interface Visit {
   readonly request: IncomingMessage;
@@ -34,6 +35,7 @@ export interface Visit {
 export interface BlobResponseDeps extends BodyDeps {
   readonly access: Access;
   readonly earlyHeaders: EarlyHeaders;
+  readonly starts: Pick<Starts, "watch">;
   readonly readAhead: ReadAheadBudget;
 }
 
@@ -154,7 +156,11 @@ async function respond(
   };
   head.write = writeHead;
   if (body === null) writeHead();
-  else await sendBody(visit, writeHead, body);
+  else {
+    const ranges = parsed.type === "multipart" ? parsed.ranges : parsed.type === "partial" ? [parsed.range] : [];
+    const ended = deps.starts.watch({ headers: request.headers, wanted, permission, ranges });
+    await sendBody(visit, writeHead, body).finally(ended);
+  }
   response.end();
 }
 

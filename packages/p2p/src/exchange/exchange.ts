@@ -163,8 +163,10 @@ export interface Membership {
    * - `left`: the membership ended.
    * - `spoilt`: the pieces do not match the digest.
    * - `stalled`: the source read failed and no neighbour has the piece.
+   *
+   * With `isAhead`, no client needs the piece yet, so it gets no priority.
    */
-  wait(piece: PieceIndex, signal: AbortSignal): Promise<void>;
+  wait(piece: PieceIndex, signal: AbortSignal, options?: { readonly isAhead: boolean }): Promise<void>;
   /**
    * Stores a piece read from the source. A supernode signs its hash on request, and defers hashing
    * if the blob is already verified and only one node needs it. An agent shares the piece only

@@ -230,10 +230,10 @@ export class Swarm implements Membership, TransferHost {
     }
   }
 
-  wait(piece: PieceIndex, signal: AbortSignal): Promise<void> {
+  wait(piece: PieceIndex, signal: AbortSignal, { isAhead = false } = {}): Promise<void> {
     if (this.#hasLeft) return Promise.reject(this.#leaving.signal.reason);
     if (this.held.have.has(piece)) return Promise.resolve();
-    const stored = this.#readers.wait(piece, signal);
+    const stored = this.#readers.wait(piece, signal, isAhead);
     // The owner may have found the piece corrupt, which the mesh has not seen yet.
     this.lost(piece);
     this.#demands.need(piece);

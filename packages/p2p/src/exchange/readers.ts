@@ -3,6 +3,7 @@
 import type { PieceIndex } from "../core/index.ts";
 
 interface Reader {
+  readonly isAhead: boolean;
   readonly resolve: () => void;
   readonly reject: (reason: unknown) => void;
 }
@@ -11,7 +12,7 @@ export class Readers {
   readonly #waiting = new Map<PieceIndex, Set<Reader>>();
 
   /** Rejects with the signal's reason if it aborts first. */
-  wait(piece: PieceIndex, signal: AbortSignal): Promise<void> {
+  wait(piece: PieceIndex, signal: AbortSignal, isAhead = false): Promise<void> {
     return new Promise((resolve, reject) => {
       if (signal.aborted) {
         reject(signal.reason);
@@ -23,6 +24,7 @@ export class Readers {
       };
       const settled = (): void => signal.removeEventListener("abort", onAbort);
       const reader: Reader = {
+        isAhead,
         resolve: () => {
           settled();
           resolve();
@@ -39,10 +41,12 @@ export class Readers {
     });
   }
 
-  /** The piece that has been awaited longest, or null if no reader is waiting. */
+  /** The piece that has been awaited longest, or null if no reader but those ahead is waiting. */
   get oldest(): PieceIndex | null {
-    const [oldest] = this.#waiting.keys();
-    return oldest ?? null;
+    for (const [piece, readers] of this.#waiting) {
+      for (const { isAhead } of readers) if (!isAhead) return piece;
+    }
+    return null;
   }
 
   wake(piece: PieceIndex): void {

@@ -23,15 +23,15 @@ const manifestsMax = 256;
 const blobsMax = 1_024;
 
 /**
- * Returns the size of each blob, or the reason why the image has none of the platforms. Null
+ * Returns each blob once, or the reason why the image has none of the platforms. Null
  * platforms selects all. Throws an IoError if a manifest is invalid or a limit is exceeded.
  */
 export async function listImageBlobs(
   read: (digest: Digest) => Promise<FoundManifest>,
   root: Digest,
   platforms: readonly PlatformChoice[] | null,
-): Promise<Result<ReadonlyMap<Digest, number>, string>> {
-  const blobs = new Map<Digest, number>();
+): Promise<Result<readonly Descriptor[], string>> {
+  const blobs = new Map<Digest, Descriptor>();
   const offered = new Set<string>();
   // Iterating over a set also visits the entries that are added meanwhile.
   const manifests = new Set([root]);
@@ -42,14 +42,14 @@ export async function listImageBlobs(
       for (const child of chooseChildren(manifest, platforms)) manifests.add(child.digest);
     } else {
       const layers = manifest.layers.filter(({ mediaType }) => !isForeignLayer(mediaType));
-      for (const blob of [manifest.config, ...layers]) blobs.set(blob.digest, blob.size);
+      for (const blob of [manifest.config, ...layers]) blobs.set(blob.digest, blob);
     }
     if (manifests.size > manifestsMax || blobs.size > blobsMax) {
       const limits = `${manifestsMax} manifests or ${blobsMax} blobs`;
       throw new IoError("too-large", `the image has more than ${limits}; choose a platform`);
     }
   }
-  if (blobs.size > 0) return ok(blobs);
+  if (blobs.size > 0) return ok([...blobs.values()]);
   const wanted = platforms?.map(formatPlatform).join(" or ") ?? "any platform";
   return err(`the index has no image for ${wanted}; it has ${[...offered].join(", ") || "none"}`);
 }

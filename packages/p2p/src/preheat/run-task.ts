@@ -5,11 +5,12 @@ import { Semaphore, unlessAborted } from "@sampan/env/async";
 import { type Digest, manifestMediaTypes } from "@sampan/oci/model";
 import { parsePlatform } from "@sampan/oci/remote";
 import { follow } from "../agent/signals.ts";
-import type { MessageOf } from "../wire/messages.ts";
 import { listImageBlobs } from "./image-blobs.ts";
+import { findLazyLayers, loadLazyLayer } from "./startup.ts";
 import {
   createWideController,
   granted,
+  type ImageTask,
   type Loader,
   type Outcome,
   type Progress,
@@ -52,7 +53,7 @@ export async function runTask(loader: Loader, task: Task, signal: AbortSignal): 
 async function loadImage(
   loader: Loader,
   task: Task,
-  image: MessageOf<"preheat-image" | "preheat-pull">,
+  image: ImageTask,
   signal: AbortSignal,
 ): Promise<Outcome> {
   const { registry, repository } = image;
@@ -70,10 +71,22 @@ async function loadImage(
   const platforms = image.platforms.includes("all") ? null : named.length > 0 ? named : own;
   const blobs = await listImageBlobs(readManifest, image.digest, platforms);
   if (!blobs.ok) return { state: "skipped", error: blobs.error };
+  const findStart = (digest: Digest) => loader.findStart({ ...caller(), digest }, signal);
+  const lazy = image.type === "preheat-startup" ? await findLazyLayers(blobs.value, findStart) : null;
+  if (lazy?.ok === false) return { state: "skipped", error: lazy.error };
 
   const { progress } = task;
   const slots = new Semaphore(parallelBlobs);
-  const loads = [...blobs.value].map(([digest, bytes]) => {
+  const loads = blobs.value.map((blob) => {
+    const { digest, size: bytes } = blob;
+    const request = () => ({ ...caller(), digest });
+    const start = lazy?.value.get(digest);
+    if (start !== undefined) {
+      return slots.run(1, async () => {
+        signal.throwIfAborted();
+        await loadLazyLayer(loader, { layer: blob, start, request, progress }, signal);
+      });
+    }
     progress.bytesTotal += bytes;
     let counted = 0;
     const report = (bytesDone: number): void => {
@@ -82,7 +95,7 @@ async function loadImage(
     };
     return slots.run(1, async () => {
       signal.throwIfAborted();
-      await loader.blob(() => ({ ...caller(), digest }), report, signal);
+      await loader.blob(request, report, signal);
       report(bytes);
     });
   });

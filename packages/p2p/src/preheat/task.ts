@@ -6,8 +6,10 @@ import type { PlatformChoice } from "@sampan/oci/remote";
 import type { FileRequest } from "../files/file-source.ts";
 import type { Refusal, Source } from "../source/source.ts";
 import type { BlobRequest, MessageOf } from "../wire/messages.ts";
+import type { FoundStart } from "../wire/start-messages.ts";
 
-export type TaskMessage = MessageOf<"preheat-image" | "preheat-pull" | "preheat-file">;
+export type ImageTask = MessageOf<"preheat-image" | "preheat-pull" | "preheat-startup">;
+export type TaskMessage = ImageTask | MessageOf<"preheat-file">;
 
 export interface Progress {
   bytesDone: number;
@@ -32,6 +34,10 @@ export interface Loader extends Pick<Source, "manifest"> {
     report: (bytesDone: number) => void,
     signal: AbortSignal,
   ): Promise<void>;
+  /** Returns null if no start of the layer is recorded. */
+  findStart(request: BlobRequest, signal: AbortSignal): Promise<FoundStart | null>;
+  /** Loads some pieces of a layer, and returns a function that reads them. */
+  pieces(load: PiecesLoad, signal: AbortSignal): Promise<ReadBytes>;
   file(file: FileRequest, progress: Progress, signal: AbortSignal): Promise<void>;
   /** Makes the container runtime pull a cached image. A supernode has no runtime. */
   pull?(
@@ -39,6 +45,23 @@ export interface Loader extends Pick<Source, "manifest"> {
     credential: () => string,
     signal: AbortSignal,
   ): Promise<void>;
+}
+
+export interface PiecesLoad {
+  readonly request: () => BlobRequest;
+  /** The size that the manifest declares. */
+  readonly bytes: number;
+  /** At least one. */
+  readonly pieces: readonly number[];
+  onStored(piece: number): void;
+}
+
+export type ReadBytes = (start: number, end: number) => Promise<Uint8Array>;
+
+export function requireSize({ digest }: BlobRequest, declared: number, found: number): void {
+  if (declared === found) return;
+  const sizes = `the manifest declares ${declared} bytes, but the registry has ${found}`;
+  throw new IoError("corrupt", `size mismatch for ${digest}: ${sizes}`);
 }
 
 /** A load fails if no data arrives for this long. It may first wait behind other source reads. */

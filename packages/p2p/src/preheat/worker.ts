@@ -33,6 +33,7 @@ export class PreheatWorker {
     else if (
       message.type === "preheat-image" ||
       message.type === "preheat-pull" ||
+      message.type === "preheat-startup" ||
       message.type === "preheat-file"
     ) {
       const running = this.#tasksOf(link).get(message.job);

@@ -64,7 +64,7 @@ export async function openRecordFiles<Item>(
     }
     if (changes.some(([, record]) => record === null)) await attempt(sync(directory));
     if (failures.length === 0) return;
-    log.warn("cannot save records for outages", { directory, reason: errorMessage(failures[0]) });
+    log.warn("cannot save records in the cache", { directory, reason: errorMessage(failures[0]) });
   };
 
   return {

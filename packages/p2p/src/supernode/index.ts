@@ -11,6 +11,7 @@ export type {
   PreheatState,
   PreheatStatus,
 } from "./preheat.ts";
+export { openStartFiles } from "./start-records.ts";
 export type {
   LinkedNode,
   NodeActivity,

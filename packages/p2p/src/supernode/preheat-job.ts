@@ -55,7 +55,9 @@ export class PreheatJob {
     this.#content = content;
     const times = { createdMs: env.clock.now(), finishedMs: null };
     const pull = content.type === "image" && content.pull ? { pull: content.pull } : {};
-    this.#status = { id, subject, scope, ...pull, state: "pending", error: null, ...times };
+    const startup = content.type === "image" && content.startup ? { startup: content.startup } : {};
+    const kind = { ...pull, ...startup };
+    this.#status = { id, subject, scope, ...kind, state: "pending", error: null, ...times };
   }
 
   /** Aborts when the job ends. */
@@ -194,6 +196,9 @@ export class PreheatJob {
     if (task.type === "preheat-pull" && !link.supports(task.type) && !isTemporary) {
       status.state = "failed";
       status.error = "its release is too old to pull into the container runtime; upgrade the agent";
+    } else if (task.type === "preheat-startup" && !link.supports("startup") && !isTemporary) {
+      status.state = "failed";
+      status.error = "its release is too old to load only a start; upgrade it, or leave out --startup";
     } else if (
       link.supports("preheat") &&
       (task.type !== "preheat-file" || link.supports("files"))

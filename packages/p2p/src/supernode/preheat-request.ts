@@ -33,6 +33,7 @@ export function checkRequest({
     return err(`the zone must have 1 to ${nameBytesMax} bytes`);
   }
   if (content.type === "image" && content.pull) {
+    if (content.startup) return err("pull needs the whole image, so it excludes startup");
     if (scope.type === "supernode") return err("pull needs agents, so the scope must be all_peers");
     if (content.platforms.length > 0) return err("pull takes no platform; the runtime chooses it");
   }
@@ -112,6 +113,7 @@ export async function prepareTask(
     if (!isCredential(credential)) {
       throw new IoError("protocol", `${registry} issued a token that is too long or not ASCII`);
     }
+    if (content.startup) return { type: "preheat-startup", ...image, credential };
     if (!content.pull) return { type: "preheat-image", ...image, credential };
     const tag = reference.includes(":") ? "" : reference;
     return { type: "preheat-pull", ...image, credential, tag };

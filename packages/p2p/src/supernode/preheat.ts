@@ -22,6 +22,8 @@ export interface PreheatImage {
   readonly platforms: readonly string[];
   /** If true, each node's container runtime then pulls the image. Only for an operator's jobs. */
   readonly pull?: boolean;
+  /** If true, nodes load only what the image's recorded start read. */
+  readonly startup?: boolean;
 }
 
 export interface PreheatFile extends FileRequest {
@@ -49,7 +51,7 @@ export interface PreheatNodeStatus {
   readonly node: string;
   readonly name: string;
   readonly zone: string;
-  /** A node is skipped if it is temporary or too old, or if the image lacks its platform. */
+  /** A node is skipped if it is temporary or too old, or if the image lacks its platform or a start. */
   readonly state: Exclude<PreheatState, "pending"> | "skipped";
   readonly bytesDone: number;
   readonly bytesTotal: number;
@@ -65,6 +67,8 @@ export interface PreheatStatus {
   readonly scope: PreheatScope;
   /** Present if the container runtimes pull the image. */
   readonly pull?: true;
+  /** Present if nodes load only what a start reads. */
+  readonly startup?: true;
   readonly state: PreheatState;
   /** Why the job failed, or null. */
   readonly error: string | null;

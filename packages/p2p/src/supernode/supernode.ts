@@ -4,6 +4,7 @@
 //   link ─► exchange ─┬─ pieces ───────────► mesh (super-seeding)
 //                     ├─ requests ─────────► agent-requests ─► permissions, manifests ─► source
 //                     ├─ preheat reports ──► preheat-jobs
+//                     ├─ recorded starts ──► start-records
 //                     └─ tracker messages ─► swarms ─┬─► members, budget
 //                                                    └─► source-fetch ─► source
 //
@@ -37,6 +38,7 @@ import { PreheatJobs } from "./preheat-jobs.ts";
 import { createSupernodeLoader } from "./preheat-loader.ts";
 import { Roster } from "./roster.ts";
 import type { OriginHooks } from "./source-fetch.ts";
+import { StartRecords, type StartRecordsDeps } from "./start-records.ts";
 import type { LinkedNode, SupernodeActivity, SupernodeStatus } from "./status.ts";
 import { Swarms } from "./swarms.ts";
 
@@ -69,6 +71,8 @@ export interface SupernodeDeps {
   readonly privateContent?: PrivateContent | undefined;
   /** Keeps the unsent reports of pulls for the next start. */
   readonly unsentPulls?: UnsentPulls | undefined;
+  /** Keeps the recorded starts of containers across a restart. */
+  readonly startFiles?: StartRecordsDeps["startFiles"];
 }
 
 export interface SupernodeOptions {
@@ -101,6 +105,7 @@ export function createSupernode(
   const holders = new Holders(env, (digest) => exchange.claimants(digest));
   const heldLayers = new HeldLayers(env, holders);
   const activity = new Activity(env.clock);
+  const starts = new StartRecords(env, deps);
 
   const createTicket = (digest: Digest, node: NodeId, trust: Trust): Uint8Array => {
     const expiresMs = env.clock.now() + ticketLifeMs;
@@ -117,7 +122,7 @@ export function createSupernode(
         neighboursAim: 0,
       }),
       others: (link, message) => {
-        if (holders.take(link, message)) return;
+        if (holders.take(link, message) || starts.take(link, message)) return;
         if (message.type === "image-blocked") relayBlock(message);
         else if (!preheat.take(link, message)) requests.handleMessage(link, message);
       },
@@ -152,7 +157,7 @@ export function createSupernode(
   const changed = (): void => links.forEach(tellOthers);
   const roster = new Roster(env, { ...deps, changed }, options.supernodes, ending.signal);
 
-  const loader = createSupernodeLoader(env, { ...deps, swarms, files: requests.files });
+  const loader = createSupernodeLoader(env, { ...deps, swarms, starts, files: requests.files });
   const worker = new PreheatWorker(env, loader);
   const preheat = new PreheatJobs(
     env,

@@ -47,6 +47,7 @@ import {
 } from "./messages.ts";
 import { preheatForms } from "./preheat-messages.ts";
 import { referrersForms } from "./referrers-messages.ts";
+import { startForms } from "./start-messages.ts";
 
 /** Any message except `data`, whose content is sent without copying. */
 export type ControlMessage = Exclude<Message, { type: "data" }>;
@@ -100,6 +101,7 @@ const forms: Forms<ControlMessage> = {
   ...referrersForms,
   ...holderForms,
   ...preheatForms,
+  ...startForms,
   hello: form(1, { version: u16, name: truncatedText(nameBytesMax), address, zone }),
   bye: form(2, { reason: truncatedText(1024) }),
   ping: form(3, { number: u32 }),

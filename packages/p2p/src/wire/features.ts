@@ -34,6 +34,8 @@ export const allFeatures = [
   "preheat-manifest",
   /** A preheat that ends with a pull by the node's container runtime. */
   "preheat-pull",
+  /** Supernodes record what the starts of containers read, and a preheat can load only that. */
+  "startup",
   /** A supernode reports the pulls that it answers to their registry. */
   "pull-reports",
   /** A supernode reads lists of referrers for an agent. */

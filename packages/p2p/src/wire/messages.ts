@@ -15,6 +15,7 @@ import type { HolderMessage } from "./holder-messages.ts";
 import type { LoginMessage } from "./login-messages.ts";
 import type { PreheatMessage } from "./preheat-messages.ts";
 import type { ReferrersMessage } from "./referrers-messages.ts";
+import type { StartMessage } from "./start-messages.ts";
 
 export type { NodeId, RequestNumber };
 
@@ -83,6 +84,7 @@ export type Message =
   | ReferrersMessage
   | HolderMessage
   | PreheatMessage
+  | StartMessage
   /** The first message from each side. */
   | {
       readonly type: "hello";

@@ -104,6 +104,8 @@ test("the job API accepts Harbor's requests and returns the fields that it reads
     await call("POST", "/oapi/v1/jobs", harborJob({ scope }));
     assert.equal(requests.at(-1)?.scope.type, scope === "all_peers" ? "all" : "supernode");
   }
+  await call("POST", "/oapi/v1/jobs", harborJob({ startup: true }));
+  assert.deepEqual(requests.at(-1)?.content, { ...image, startup: true });
 
   const node = { node: "", zone: "", bytesDone: 0, bytesTotal: 0 };
   job.state = "succeeded";
@@ -171,6 +173,8 @@ test("the job API starts nothing without the token or for a bad body", async (co
     [harborJob({ url: "harbor.example/team/app:v1" }), 422],
     [harborJob({ scope: "some" }), 422],
     [harborJob({ percentage: 10 }), 422],
+    [harborJob({ startup: "yes" }), 422],
+    [harborJob({ type: "file", startup: true }), 422],
     [harborJob({ platform: ["linux/amd64"] }), 422],
     [harborJob({ headers: { Authorization: 1 } }), 422],
   ];

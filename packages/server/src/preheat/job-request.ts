@@ -65,11 +65,14 @@ function parseArgs(args: Fields): Result<PreheatRequest, string> {
     headers.set("authorization", `Basic ${login}`);
   }
 
-  // This is an extension of Dragonfly's API.
+  // These are extensions of Dragonfly's API.
+  const startup = args["startup"] ?? false;
+  if (typeof startup !== "boolean") return err("startup must be true or false");
   const pull = args["pull"] ?? false;
   if (typeof pull !== "boolean") return err("pull must be true or false");
   if (args["type"] === "file") {
     if (pull) return err("pull applies only to an image");
+    if (startup) return err("startup applies only to an image");
     // dfget sends its --application and --tag as these headers, which identify the file.
     for (const label of ["application", "tag"].filter(text)) {
       headers.set(`x-dragonfly-${label}`, encodeURIComponent(Buffer.from(text(label)).toString()));
@@ -88,6 +91,7 @@ function parseArgs(args: Fields): Result<PreheatRequest, string> {
     credential: headers.get("authorization") ?? "",
     platforms: split(text("platform"), ","),
     ...(pull ? { pull } : {}),
+    ...(startup ? { startup } : {}),
   } as const;
   return ok({ ...job, content });
 }

@@ -14,7 +14,7 @@ import {
   withLoginVerdicts,
   withPublicContent,
 } from "@sampan/p2p/source";
-import { createSupernode } from "@sampan/p2p/supernode";
+import { createSupernode, openStartFiles } from "@sampan/p2p/supernode";
 import {
   createDialer,
   createLinkServer,
@@ -69,6 +69,8 @@ export async function openSupernode(
   const cacheOptions = { config, directory: directory.pieces, bytesMax: config.supernodeCache };
   const cache = await openNodeCache(env, cacheOptions, closers);
   const { followRemovals, pieces, privateContent, publicContent, unsentPulls } = cache;
+  const startFiles = await openStartFiles(env.log, directory.pieces);
+  closers.add("recorded starts", () => startFiles.flush());
   const originLimit = createOriginLimit(env.clock, config.originLimit);
   const registries = createRegistrySource(env, {
     registries: config.sources,
@@ -107,6 +109,7 @@ export async function openSupernode(
       signer,
       verifier,
       unsentPulls,
+      startFiles,
       privateContent,
       origin: { ...createChunkRelease(), isThrottled: originLimit.isThrottled },
       files: originLimit.files(files),

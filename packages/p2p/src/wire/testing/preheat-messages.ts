@@ -1,4 +1,4 @@
-// A sample of each preheat message.
+// A sample of each message about preheating and recorded starts.
 
 import { computeDigest } from "@sampan/oci/model";
 
@@ -11,8 +11,15 @@ const image = {
   credential: "Bearer x",
   platforms: ["linux/arm64"],
 };
+const { registry, repository, digest } = image;
+const layer = { registry, repository, digest, ticket: Uint8Array.of(1, 2, 3) };
+const start = { pieces: [399, 0, 7], prefetchPieces: 2 };
 
 export const preheatSamples = {
+  "start-report": { type: "start-report", ...layer, ...start },
+  "find-start": { type: "find-start", request: 7, ...layer },
+  "start-found": { type: "start-found", request: 7, ...start, isOwn: true },
+  "preheat-startup": { type: "preheat-startup", ...image },
   "preheat-image": { type: "preheat-image", ...image },
   "preheat-pull": { type: "preheat-pull", ...image, tag: "v1" },
   "preheat-file": {
