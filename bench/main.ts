@@ -25,6 +25,7 @@ import { benchRocksdb } from "./kv/rocksdb.ts";
 import { benchKvSize } from "./kv/size.ts";
 import { benchKvWire } from "./kv/wire.ts";
 import { benchKvYcsb } from "./kv/ycsb.ts";
+import { benchLazy } from "./lazy/lazy.ts";
 import { benchFiles } from "./p2p/files.ts";
 import { benchIdleAgent } from "./p2p/idle.ts";
 import { benchImage } from "./p2p/image.ts";
@@ -64,6 +65,7 @@ const benches: Record<string, (options: BenchOptions) => Promise<Row[]>> = {
   "kv-size": benchKvSize,
   "kv-wire": benchKvWire,
   "kv-ycsb": benchKvYcsb,
+  lazy: benchLazy,
   links: benchLinks,
   management: benchManagement,
   p2p: benchSwarm,
@@ -111,6 +113,9 @@ const usage = `usage: npm run bench -- NAME [--peers a,b] [--rounds N] [--json F
   kv-size        startup time and memory of a store, idle and with 1,000 regions
   kv-wire        the store's protobuf codec, in frames of 128 requests
   kv-ycsb        YCSB workloads A to F on a standalone node, with go-ycsb
+  lazy           time until a container prints, with lazy and full pulls of a 500 MB image, and the cost of
+                 its conversion beside Debian's ctr-remote (or BENCH_CTR_REMOTE); needs root and STARGZ_BIN
+                 (--only conversion, lazy, later or full, or several: "lazy|later")
   links          P2P connections: throughput, CPU time, and memory of 5,000 idle ones
   p2p            one blob to N nodes at once over shaped links (needs root); peers: aria2, curl,
                  dragonfly, 0.2.0, 0.3.0 (--only pull, started or dfget;
@@ -143,18 +148,18 @@ const usage = `usage: npm run bench -- NAME [--peers a,b] [--rounds N] [--json F
                  (--only cost: CPU time of pushes and deletions, beside 0.1.0)
 
   --peers a,b  also measure these programs, in the same rounds
-  --rounds N   number of rounds; the results are medians (3; production: 1)
+  --rounds N   number of rounds; the results are medians (3; lazy and production: 1)
   --warm-up SECONDS  unmeasured load on every server before its first workload (${warmUpSecondsDefault};
                production: 6); later workloads get a sixth of it; for kv, kv-cluster, kv-profile,
                kv-wire, kv-ycsb, management, p2p-small, production, profile, registry, registry-size,
                rocksdb, tidb, trust and undo
   --only TEXT  run only workloads whose names contain TEXT; for registry, deletion, kv, kv-cluster,
-               kv-ycsb, management, p2p, p2p-files, p2p-image, p2p-large, p2p-simulated, p2p-small,
+               kv-ycsb, lazy, management, p2p, p2p-files, p2p-image, p2p-large, p2p-simulated, p2p-small,
                portal, production, replication, scan, tidb and undo; kv, kv-cluster and tidb accept
                alternatives: "read-write|TPC-C"
   --seconds N  for production: duration of each load (10); for tidb: of the long load (600)
   --nodes N, --size MB, --rate MBIT  for p2p and p2p-files: number of nodes (16 and 8),
-               blob size (100), link rate (50)
+               blob size (100), link rate (50); for lazy: 4, 500 and 100
   --size MIB   for p2p-large: file size (1024); it needs four times as much disk space
   --images N, --image-size MIB  for replication: small images (1000), size of the large one (1024)
   --artifacts N  for backup, retention, scale, deletion, harbor-import, production and undo: number of
@@ -180,7 +185,7 @@ function readArguments() {
         only: { type: "string", default: "" },
         nodes: { type: "string" },
         size: { type: "string" },
-        rate: { type: "string", default: "50" },
+        rate: { type: "string" },
         images: { type: "string", default: "1000" },
         "image-size": { type: "string", default: "1024" },
         artifacts: { type: "string" },
@@ -199,12 +204,12 @@ function readArguments() {
 const { values, positionals } = readArguments();
 const name = positionals[0] ?? "";
 const bench = benches[name];
-const rounds = Number(values.rounds ?? (name === "production" ? 1 : 3));
+const rounds = Number(values.rounds ?? (name === "production" || name === "lazy" ? 1 : 3));
 const swarm = {
-  nodes: Number(values.nodes ?? (name === "p2p-files" ? 8 : 16)),
+  nodes: Number(values.nodes ?? { lazy: 4, "p2p-files": 8 }[name] ?? 16),
   bytes:
-    name === "p2p-large" ? Number(values.size ?? 1024) * 2 ** 20 : Number(values.size ?? 100) * 1e6,
-  rate: Number(values.rate) * 1e6,
+    name === "p2p-large" ? Number(values.size ?? 1024) * 2 ** 20 : Number(values.size ?? (name === "lazy" ? 500 : 100)) * 1e6,
+  rate: Number(values.rate ?? (name === "lazy" ? 100 : 50)) * 1e6,
 };
 const replication = {
   smallImages: Number(values.images),

@@ -8,6 +8,7 @@ import type { Host } from "./star.ts";
 import type { Stage } from "./way.ts";
 
 export interface Runtime {
+  readonly socket: string;
   /** Downloads the image into the content store, which verifies every digest. */
   download(image: string): Promise<void>;
   /** Downloads and unpacks the image, and calls back between the two. */
@@ -44,6 +45,7 @@ export async function startContainerd(
   const ctr = (command: readonly string[], image: string) =>
     node.launch("ctr", ["--address", at("socket"), ...command, ...options, image]);
   return {
+    socket: at("socket"),
     download: async (image) => void (await ctr(["content", "fetch"], image).succeeded()),
     async pull(image, onDownloaded) {
       const child = ctr(["images", "pull"], image);

@@ -48,7 +48,11 @@ const need: PreparedNeed = {
 /** The first call takes about a minute. */
 export async function layeredImage(): Promise<LayeredImage> {
   if (!isPrepared(need)) await prepare(need);
-  const folder = programFolder(need);
+  return readImage(programFolder(need));
+}
+
+/** Reads the image that `writeManifest` has completed. */
+export function readImage(folder: string): LayeredImage {
   const manifestFile = join(folder, "manifest");
   const { config, layers } = JSON.parse(readFileSync(manifestFile, "utf8"));
   const blobs = [config, ...layers].map(({ digest, size }: Descriptor, index) => ({
@@ -72,6 +76,12 @@ function build(folder: string): void {
   const diffIds = layerMegabytes.map((size, index) =>
     writeLayer(path(index + 1), size * 1e6, files),
   );
+  writeManifest(folder, diffIds);
+}
+
+/** Adds the configuration and the manifest to the layers `blob-1`, `blob-2` and so on. */
+export function writeManifest(folder: string, diffIds: readonly string[]): void {
+  const path = (index: number) => join(folder, `blob-${index}`);
   const architecture = process.arch === "x64" ? "amd64" : process.arch;
   const rootfs = { type: "layers", diff_ids: diffIds };
   writeFileSync(path(0), JSON.stringify({ architecture, os: "linux", rootfs }));

@@ -18,6 +18,8 @@ const network = "10.77.0.0/16";
 
 export interface Host {
   readonly address: string;
+  /** The file of its network namespace. */
+  readonly network: string;
   /** Starts a program in the host's network. */
   launch(file: string, args: readonly string[], options?: LaunchOptions): Child;
   /** Returns the bytes that the host has sent. */
@@ -26,6 +28,8 @@ export interface Host {
   cpuSeconds(): number;
   /** Returns the largest peak memory of any of its processes, in MB. */
   memoryPeak(): number;
+  /** Returns the current memory of its largest process, in MB. */
+  memoryNow(): number;
 }
 
 export interface Star {
@@ -84,10 +88,12 @@ function addHost(hub: string, index: number, rate: number): Host {
   }
   return {
     address,
+    network: `/run/netns/${name}`,
     launch: (file, args, options) => launch("ip", ["netns", "exec", name, file, ...args], options),
     sentBytes: () => sentBytes(name),
     cpuSeconds: () => sum(eachPid(name, cpuSeconds)),
     memoryPeak: () => Math.max(0, ...eachPid(name, (pid) => readMemory(pid).recent)),
+    memoryNow: () => Math.max(0, ...eachPid(name, (pid) => readMemory(pid).now)),
   };
 }
 
