@@ -1,7 +1,7 @@
 // Converts the image to eStargz in Sampan's registry and with ctr-remote, at the same gzip level.
 
 import { setTimeout as sleep } from "node:timers/promises";
-import { gzipLevel } from "@sampan/oci/layers";
+import { defaultGzipLevel } from "@sampan/oci/layers";
 import { findCommand } from "#harness/command";
 import { adminPassword, sampanProgram } from "../contenders/sampan.ts";
 import { childrenCpuSeconds, measureCommand } from "../harness/process.ts";
@@ -52,7 +52,7 @@ export async function convertWithCtrRemote(stage: Stage, image: string, program:
   const options = { name: "containerd", registry, server: registry };
   const runtime = await startContainerd(stage, stage.star.origin, options);
   await runtime.download(image);
-  const flags = ["--estargz", "--oci", "--estargz-compression-level", String(gzipLevel)];
+  const flags = ["--estargz", "--oci", "--estargz-compression-level", String(defaultGzipLevel)];
   const args = ["--address", runtime.socket, "images", "convert", ...flags, image, `${image}-ctr`];
   const before = childrenCpuSeconds();
   const { megabytes } = await measureCommand(program, args);

@@ -32,7 +32,7 @@ export interface ConvertOptions {
 }
 
 /** Level 9 takes several times as long and saves under 1%. */
-const defaultLevel = 6;
+export const defaultGzipLevel = 6;
 /** Buffers are freed only by a collection, and a small young generation causes frequent ones. */
 const resourceLimits = { maxOldGenerationSizeMb: 64, maxYoungGenerationSizeMb: 4 };
 /** This file runs as TypeScript from the source tree and as JavaScript once it is compiled. */
@@ -48,7 +48,7 @@ export async function convertLayer(
   streams: LayerStreams,
   options: ConvertOptions = {},
 ): Promise<Result<LayerConversion, string>> {
-  const { signal, level = defaultLevel } = options;
+  const { signal, level = defaultGzipLevel } = options;
   const limits = { ...defaultConversionLimits, ...options.limits };
   const input = new ChunkSource(streams.source);
   try {
