@@ -208,7 +208,9 @@ const rounds = Number(values.rounds ?? (name === "production" || name === "lazy"
 const swarm = {
   nodes: Number(values.nodes ?? { lazy: 4, "p2p-files": 8 }[name] ?? 16),
   bytes:
-    name === "p2p-large" ? Number(values.size ?? 1024) * 2 ** 20 : Number(values.size ?? (name === "lazy" ? 500 : 100)) * 1e6,
+    name === "p2p-large"
+      ? Number(values.size ?? 1024) * 2 ** 20
+      : Number(values.size ?? (name === "lazy" ? 500 : 100)) * 1e6,
   rate: Number(values.rate ?? (name === "lazy" ? 100 : 50)) * 1e6,
 };
 const replication = {

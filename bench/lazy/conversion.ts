@@ -47,7 +47,11 @@ export async function convertInRegistry({ star }: Stage, image: string): Promise
 }
 
 /** Counts only ctr-remote itself, although containerd reads and stores the layers for it. */
-export async function convertWithCtrRemote(stage: Stage, image: string, program: string): Promise<Cost> {
+export async function convertWithCtrRemote(
+  stage: Stage,
+  image: string,
+  program: string,
+): Promise<Cost> {
   const [registry = ""] = image.split("/");
   const options = { name: "containerd", registry, server: registry };
   const runtime = await startContainerd(stage, stage.star.origin, options);

@@ -43,7 +43,9 @@ export async function benchLazy({ only, report, rounds, swarm }: BenchOptions): 
     console.error(`the conversion is not compared with Debian's ctr-remote: ${remedy}`);
   }
   const built = await packageImage(swarm.bytes);
-  console.error(`the image has ${built.blobs.length - 1} layers and ${Math.round(built.bytes / 1e6)} MB`);
+  console.error(
+    `the image has ${built.blobs.length - 1} layers and ${Math.round(built.bytes / 1e6)} MB`,
+  );
 
   const directory = mkdtempSync(join(tmpdir(), "sampan-bench-"));
   const data = join(directory, "origin");
@@ -60,7 +62,10 @@ export async function benchLazy({ only, report, rounds, swarm }: BenchOptions): 
     const rows = await withRegistry(0, async (stage) => {
       const own = await convertInRegistry(stage, image);
       if (!wanted.has("conversion")) return [];
-      return conversionRows(own, ctrRemote === null ? null : await convertWithCtrRemote(stage, image, ctrRemote));
+      return conversionRows(
+        own,
+        ctrRemote === null ? null : await convertWithCtrRemote(stage, image, ctrRemote),
+      );
     });
     if (rows.length > 0) report(rows);
     if (!hasStarts) return rows;
@@ -101,10 +106,15 @@ function conversionRows(own: Cost, peer: Cost | null): Row[] {
   ];
 }
 
-function startRows(taken: ReadonlyMap<Route, readonly Round[]>, nodes: number, rounds: number): Row[] {
+function startRows(
+  taken: ReadonlyMap<Route, readonly Round[]>,
+  nodes: number,
+  rounds: number,
+): Row[] {
   const rows: Row[] = [];
   const compare = (when: keyof Round, of: keyof Start) => {
-    const figures = (route: Route) => (taken.get(route) ?? []).flatMap((round) => round[when]?.[of] ?? []);
+    const figures = (route: Route) =>
+      (taken.get(route) ?? []).flatMap((round) => round[when]?.[of] ?? []);
     const group = when === "later" ? "a later node" : `${nodes} nodes`;
     const work = `${group}: ${of === "seconds" ? "time to first output" : "sent by the registry's host"}`;
     const what = { work, unit: of === "seconds" ? "s" : "MB", better: "less", rounds } as const;

@@ -50,7 +50,8 @@ export async function packageImage(bytes: number): Promise<LayeredImage> {
 
 async function build(folder: string, bytes: number): Promise<void> {
   const installed = installedPackages();
-  if (!installed.has("python3")) throw new BenchRefusal("the image needs Python: apt-get install python3");
+  if (!installed.has("python3"))
+    throw new BenchRefusal("the image needs Python: apt-get install python3");
   mkdirSync(folder, { recursive: true });
   const left = new Set([...installed.keys()].sort());
   const take = (names: readonly string[]): string[] =>
@@ -95,7 +96,8 @@ function installedPackages(): Map<string, Package> {
   for (const line of runSync("dpkg-query", ["--show", "--showformat", format]).split("\n")) {
     const [status, name = "", essential, ...needs] = line.split("\t");
     const dependencies = needs.flatMap((list) => list.split(",").map(nameIn));
-    if (status === "installed") packages.set(name, { isEssential: essential === "yes", dependencies });
+    if (status === "installed")
+      packages.set(name, { isEssential: essential === "yes", dependencies });
   }
   return packages;
 }
@@ -130,7 +132,17 @@ async function writeLayer(path: string, files: readonly string[]): Promise<strin
   }
   const [list, tar] = [`${path}.list`, `${path}.tar`];
   writeFileSync(list, [...entries].sort().join("\0"));
-  runSync("tar", ["--no-recursion", "--numeric-owner", "--null", "-C", "/", "-cf", tar, "-T", list]);
+  runSync("tar", [
+    "--no-recursion",
+    "--numeric-owner",
+    "--null",
+    "-C",
+    "/",
+    "-cf",
+    tar,
+    "-T",
+    list,
+  ]);
   const hash = createHash("sha256");
   const content = createReadStream(tar).on("data", (chunk) => hash.update(chunk));
   await pipeline(content, createGzip(), createWriteStream(path));

@@ -38,7 +38,11 @@ const laterMs = 3_000;
 /** The first `together` nodes start at once, and any other one after them. */
 export async function startOnNodes(
   stage: Stage,
-  { image, route, together }: { readonly image: string; readonly route: Route; readonly together: number },
+  {
+    image,
+    route,
+    together,
+  }: { readonly image: string; readonly route: Route; readonly together: number },
 ): Promise<Round> {
   const [registry = ""] = image.split("/");
   if (route.hasAgents) await startAgents(stage, registry, ownBuild);

@@ -60,7 +60,8 @@ export async function jobArgs(
 
   rejectUnused({ "--filtered-query-param": filteredQueryParam }, "for an image");
   if (pull) rejectUnused({ "--platform": platform }, "with --pull");
-  if (pull && startup) throw new CommandFailure("--pull needs the whole image; leave out --startup", 2);
+  if (pull && startup)
+    throw new CommandFailure("--pull needs the whole image; leave out --startup", 2);
   if (Object.keys(headers).some((header) => header !== "authorization")) {
     throw new CommandFailure("--header can set only Authorization for an image", 2);
   }

@@ -9,7 +9,12 @@ export type {
   LayerConversion,
 } from "./conversion.ts";
 export { defaultConversionLimits, layerKey, tocDigestAnnotation } from "./conversion.ts";
-export { type ConvertOptions, convertLayer, defaultGzipLevel, type LayerStreams } from "./convert-layer.ts";
+export {
+  type ConvertOptions,
+  convertLayer,
+  defaultGzipLevel,
+  type LayerStreams,
+} from "./convert-layer.ts";
 export type { Content, KeptLayer, Replacement, RewrittenImage } from "./convert-manifests.ts";
 export {
   configBytesMax,

@@ -190,7 +190,13 @@ export function createAgent(env: Env, deps: AgentDeps, options: AgentOptions): A
     { ...mirrorDeps, routes, pulledNames, starts },
     { ...options, asksForLogins },
   );
-  const loader = createAgentLoader(env, { ...readDeps, fileAccess, manifests, runtimePulls, remoteStarts });
+  const loader = createAgentLoader(env, {
+    ...readDeps,
+    fileAccess,
+    manifests,
+    runtimePulls,
+    remoteStarts,
+  });
   const preheat = new PreheatWorker(env, loader);
   const offer = (digest: Digest): Promise<void> => downloads.offer(digest);
   const heldReads = new HeldReads(env, { store, offer }, options.uploadRate ?? null);

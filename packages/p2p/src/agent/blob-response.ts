@@ -157,7 +157,8 @@ async function respond(
   head.write = writeHead;
   if (body === null) writeHead();
   else {
-    const ranges = parsed.type === "multipart" ? parsed.ranges : parsed.type === "partial" ? [parsed.range] : [];
+    const ranges =
+      parsed.type === "multipart" ? parsed.ranges : parsed.type === "partial" ? [parsed.range] : [];
     const ended = deps.starts.watch({ headers: request.headers, wanted, permission, ranges });
     await sendBody(visit, writeHead, body).finally(ended);
   }

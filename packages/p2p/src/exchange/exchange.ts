@@ -166,7 +166,11 @@ export interface Membership {
    *
    * With `isAhead`, no client needs the piece yet, so it gets no priority.
    */
-  wait(piece: PieceIndex, signal: AbortSignal, options?: { readonly isAhead: boolean }): Promise<void>;
+  wait(
+    piece: PieceIndex,
+    signal: AbortSignal,
+    options?: { readonly isAhead: boolean },
+  ): Promise<void>;
   /**
    * Stores a piece read from the source. A supernode signs its hash on request, and defers hashing
    * if the blob is already verified and only one node needs it. An agent shares the piece only

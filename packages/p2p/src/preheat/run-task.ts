@@ -72,7 +72,8 @@ async function loadImage(
   const blobs = await listImageBlobs(readManifest, image.digest, platforms);
   if (!blobs.ok) return { state: "skipped", error: blobs.error };
   const findStart = (digest: Digest) => loader.findStart({ ...caller(), digest }, signal);
-  const lazy = image.type === "preheat-startup" ? await findLazyLayers(blobs.value, findStart) : null;
+  const lazy =
+    image.type === "preheat-startup" ? await findLazyLayers(blobs.value, findStart) : null;
   if (lazy?.ok === false) return { state: "skipped", error: lazy.error };
 
   const { progress } = task;

@@ -61,7 +61,8 @@ export async function loadLazyLayer(
   signal: AbortSignal,
 ): Promise<void> {
   const { size } = layer;
-  const bytesOf = (piece: number): number => pieceRange(size, piece).end - pieceRange(size, piece).start;
+  const bytesOf = (piece: number): number =>
+    pieceRange(size, piece).end - pieceRange(size, piece).start;
   const counted = new Set<number>();
   const stored = new Set<number>();
   const onStored = (piece: number): void => {

@@ -198,7 +198,8 @@ export class PreheatJob {
       status.error = "its release is too old to pull into the container runtime; upgrade the agent";
     } else if (task.type === "preheat-startup" && !link.supports("startup") && !isTemporary) {
       status.state = "failed";
-      status.error = "its release is too old to load only a start; upgrade it, or leave out --startup";
+      status.error =
+        "its release is too old to load only a start; upgrade it, or leave out --startup";
     } else if (
       link.supports("preheat") &&
       (task.type !== "preheat-file" || link.supports("files"))

@@ -8,7 +8,12 @@ import { computeDigest } from "@sampan/oci/model";
 import { createKeys } from "../exchange/testing/keys.ts";
 import type { Link } from "../wire/link.ts";
 import type { Message, NodeId } from "../wire/messages.ts";
-import { openStartFiles, StartRecords, type StartRecordsDeps, recordsMax } from "./start-records.ts";
+import {
+  openStartFiles,
+  recordsMax,
+  StartRecords,
+  type StartRecordsDeps,
+} from "./start-records.ts";
 
 const { env } = createSimulatedWorld(1);
 const { signer, verifier } = createKeys();
@@ -20,7 +25,11 @@ function nodeOf(number: number) {
   const sent: Message[] = [];
   const link = { node, send: (message: Message) => void sent.push(message) } as Link;
   const expiresMs = env.clock.now() + 60_000;
-  return { link, sent, ticket: signer.ticket({ digest, node, expiresMs, opening: 1, isSure: true }) };
+  return {
+    link,
+    sent,
+    ticket: signer.ticket({ digest, node, expiresMs, opening: 1, isSure: true }),
+  };
 }
 
 function report(records: StartRecords, node: number, pieces: number[], changes: object = {}): void {
@@ -56,7 +65,9 @@ test("a node without a ticket for the layer can neither change nor read its reco
   deepEqual(records.find(layer)?.pieces, [1]);
   const { link, sent } = nodeOf(2);
   records.take(link, { type: "find-start", request: 7, ...layer, ticket });
-  deepEqual(sent, [{ type: "start-found", request: 7, pieces: [], prefetchPieces: 0, isOwn: false }]);
+  deepEqual(sent, [
+    { type: "start-found", request: 7, pieces: [], prefetchPieces: 0, isOwn: false },
+  ]);
 });
 
 test("records survive a restart, and a damaged file is deleted", async (context) => {

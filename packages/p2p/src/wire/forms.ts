@@ -2,7 +2,8 @@
 // file exports a union of messages for messages.ts and a `Forms` table for codec.ts. It must not
 // import those two files.
 //
-// Type numbers: 1-63 links and blobs, 64-79 files, 80-95 preheat and starts, 112-127 logins, 128-129 referrers.
+// Type numbers: 1-63 links and blobs, 64-79 files, 80-95 preheat and recorded starts, 112-127 logins,
+// 128-129 referrers.
 
 import { bytes, type Field, type Fields, record, text, u32 } from "./fields.ts";
 

@@ -37,7 +37,10 @@ export const startPiecesMax = 1_024;
 const startBytesMax = 256 * 1024 * 1024;
 
 /** Returns the part of a record that is valid, and within the limits, for a layer of this size. */
-export function limitStart({ pieces, prefetchPieces }: RecordedStart, bytes: number): RecordedStart {
+export function limitStart(
+  { pieces, prefetchPieces }: RecordedStart,
+  bytes: number,
+): RecordedStart {
   const count = pieceCount(bytes);
   const countMax = Math.min(count, Math.floor(startBytesMax / pieceBytes(bytes)));
   return {

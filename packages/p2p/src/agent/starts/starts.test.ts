@@ -47,13 +47,21 @@ function put({ source }: VirtualCluster, tag = "v1", layers = [base], isLazy = t
     schemaVersion: 2,
     mediaType: "application/vnd.oci.image.manifest.v1+json",
     config: describe("config.v1+json", config),
-    layers: layers.map(({ content }) => ({ ...describe("layer.v1.tar+gzip", content), annotations })),
+    layers: layers.map(({ content }) => ({
+      ...describe("layer.v1.tar+gzip", content),
+      annotations,
+    })),
   };
   source.putManifest(repository, tag, Buffer.from(JSON.stringify(manifest)));
   source.hasPieceHashes = true;
 }
 
-async function read(agent: VirtualAgent, from: number, end: number, more: object = {}): Promise<void> {
+async function read(
+  agent: VirtualAgent,
+  from: number,
+  end: number,
+  more: object = {},
+): Promise<void> {
   const headers = { range: `bytes=${from}-${end - 1}`, ...more };
   const { body } = await agent.get(base.digest, { headers });
   ok(body.equals(base.content.subarray(from, end)), `wrong content for ${headers.range}`);

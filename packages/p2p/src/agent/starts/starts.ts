@@ -226,7 +226,8 @@ function keyOf({ registry, repository }: BlobRequest): string {
  */
 function isLazyRead({ headers, permission, ranges }: WatchedRead): boolean {
   if (headers["docker-distribution-api-version"] !== undefined) return false;
-  if (/^(containers|cri-o|skopeo|buildah|libpod)\//i.test(headers["user-agent"] ?? "")) return false;
+  if (/^(containers|cri-o|skopeo|buildah|libpod)\//i.test(headers["user-agent"] ?? ""))
+    return false;
   const isPart = ranges.every(({ start, end }) => start < end && end - start < permission.bytes);
   return isPart && ranges.length > 0 && !/-\s*$/.test(headers.range ?? "");
 }
