@@ -75,6 +75,7 @@ export {
   formatContentRange,
   formatUnsatisfiedRange,
   formatUploadRange,
+  isOpenRange,
   parseChunkRange,
   parseContentRange,
   parseRange,

@@ -67,6 +67,11 @@ export function parseRanges(header: string | undefined, size: number): RangesReq
   return range === undefined ? unsatisfiable : { type: "partial", range };
 }
 
+/** Returns true for a lone `bytes=N-`, with which a runtime resumes a pull or reads it in parallel. */
+export function isOpenRange(header: string | undefined): boolean {
+  return header !== undefined && !header.includes(",") && header.trimEnd().endsWith("-");
+}
+
 /**
  * A merged range takes the place of its first member. Ranges that only touch stay apart, because podman
  * ignores the `Content-Range` of a part and expects one part for each of its ranges.

@@ -10,6 +10,7 @@ import {
   digestAlgorithm,
   formatContentRange,
   formatUnsatisfiedRange,
+  isOpenRange,
   multipartOf,
   parseRanges,
   type ReadAheadBudget,
@@ -135,7 +136,7 @@ async function respond(
     sendFailure(response, { error: "range-unsatisfiable", headers });
     return;
   }
-  const isOpenEnded = parsed.type === "partial" && /-\s*$/.test(rangeHeader ?? "");
+  const isOpenEnded = isOpenRange(rangeHeader);
   const read = (range: ByteRange): AsyncIterable<Uint8Array> =>
     readBody(env, deps, { wanted, permission, range, isOpenEnded }, signal);
   const headers = headersOf(digest);
@@ -168,7 +169,7 @@ async function respond(
 /** Marks a request that needs no whole blob, so that a supernode does not start to read it. */
 function withNeed([first, ...rest]: Candidates, request: IncomingMessage): Candidates {
   const range = rangeHeaderOf(request, first.digest);
-  const isPart = range !== undefined && !/^[^,]*-\s*$/.test(range);
+  const isPart = range !== undefined && !isOpenRange(range);
   const need = request.method === "HEAD" ? { isHead: true } : isPart ? { isPart } : {};
   return [{ ...first, ...need }, ...rest.map((other) => ({ ...other, ...need }))];
 }

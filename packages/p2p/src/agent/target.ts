@@ -15,9 +15,8 @@ import {
   parseRepositoryName,
   type RepositoryName,
 } from "@sampan/oci/model";
-import { referrersQueryOf } from "../source/referrers.ts";
+import { referrersQueryCharsMax, referrersQueryOf } from "../source/referrers.ts";
 import { type UpstreamHost, upstreamHost } from "../source/registry-location.ts";
-import { referrersQueryCharsMax } from "../wire/referrers-messages.ts";
 
 export interface Upstream {
   /** As in an image reference: `docker.io`, `registry.example:5000`. */

@@ -4,8 +4,10 @@
 import { err, IoError, type Result } from "@sampan/env";
 import { bareMediaType, isMediaType, manifestBytesMax } from "@sampan/oci/model";
 import { type HttpResponse, parseNextLink } from "@sampan/oci/remote";
-import { referrersQueryCharsMax } from "../wire/referrers-messages.ts";
 import type { FoundReferrers, ReferrersRequest, Refusal, Source } from "./source.ts";
+
+/** The limit on a query, which holds the filter and the position in the list. */
+export const referrersQueryCharsMax = 4_096;
 
 /** A source without `referrers` refuses as a registry without that API does. */
 export async function askForReferrers(

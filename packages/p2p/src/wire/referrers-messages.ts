@@ -6,13 +6,12 @@ import {
   credential,
   type Forms,
   form,
+  headerBytesMax,
   nameBytesMax,
   type RequestNumber,
   request,
 } from "./forms.ts";
 
-/** The limit on a query, which holds the filter and the position in the list. It is ASCII. */
-export const referrersQueryCharsMax = 4_096;
 /** A larger page does not fit in a frame. */
 export const relayedReferrersBytesMax = 1_016 * 1024;
 
@@ -36,7 +35,7 @@ export type ReferrersMessage =
     };
 
 const name = text(nameBytesMax);
-const query = text(referrersQueryCharsMax);
+const query = text(headerBytesMax);
 
 export const referrersForms: Forms<ReferrersMessage> = {
   referrers: form(128, { request, registry: name, repository: name, digest, query, credential }),

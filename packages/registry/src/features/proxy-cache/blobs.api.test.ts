@@ -50,7 +50,7 @@ test("no range of wrong bytes is served, and a resumed pull of them does not com
     };
     return true;
   };
-  const ranges = Promise.all(["0-1", "0-1,10-19", "-51"].map(read));
+  const ranges = Promise.all(["0-1", "0-1,10-19", "0-1,100000-", "-51"].map(read));
   const request = httpGet(origin + path, { agent: false, headers: { range: "bytes=100-" } });
   const resumed: IncomingMessage = (await once(request, "response"))[0];
   assert.equal(resumed.statusCode, 206);

@@ -5,7 +5,7 @@
 // could withdraw it.
 
 import type { Env } from "@sampan/env";
-import { type Digest, parseDigest, type RangesRequest } from "@sampan/oci/model";
+import { type Digest, isOpenRange, parseDigest, type RangesRequest } from "@sampan/oci/model";
 import {
   blobReply,
   getBlob,
@@ -113,7 +113,5 @@ function mustWait({ request }: Call, wanted: RangesRequest, bytes: number): bool
   if (wanted.type !== "partial") return wanted.type === "multipart";
   // Sampan's own nodes read a whole blob as ranges, and check its digest themselves.
   if (headerOf(request, "user-agent")?.startsWith("sampan/")) return false;
-  // A runtime resumes a pull with `bytes=N-`.
-  const isResumed = /-\s*$/.test(request.headers.range ?? "");
-  return !isResumed && wanted.range.end - wanted.range.start < bytes;
+  return !isOpenRange(request.headers.range) && wanted.range.end - wanted.range.start < bytes;
 }
