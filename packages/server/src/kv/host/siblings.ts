@@ -17,7 +17,7 @@ import { directoryOfStore, readStoreNumbers } from "./store-directories.ts";
 const program = fileURLToPath(new URL("./sibling-process.js", import.meta.url));
 /** A store that has sent nothing for this long is frozen, and is killed. */
 const silenceMsMax = 60_000;
-/** The end of that wait has its own timer, so that a main process that was paused reads its messages first. */
+/** The end of that wait has its own timer, so that a paused main process reads its messages first. */
 const lastChanceMs = 5_000;
 /** The errors of a store that cannot open a port, and of one that an operator has removed. */
 const portError = /choose (another|a port above \d+) with --/;
@@ -34,7 +34,7 @@ export interface Siblings {
   /**
    * Starts the stores, once however often it is called. Resolves when each serves or has failed to
    * start, with the addresses of those that serve. A port that cannot be opened is an error for the
-   * whole host. After other failures, such as a damaged directory, the other stores keep their data served.
+   * whole host. After other failures, such as a damaged directory, the other stores keep serving.
    */
   start(first: FirstStore): Promise<Result<readonly string[], string>>;
   /**
