@@ -70,8 +70,6 @@ export class Swarm {
   readonly #ending = new AbortController();
   readonly #possession: PossessionCheck;
   readonly #check: PieceCheck | null;
-  /** The members that take only the pieces that they ask for. */
-  readonly #partReaders = new WeakSet<Link>();
   #reserving: Promise<boolean> | null = null;
   /** True once a piece has gone out whose reader will not check the digest. */
   #hasServedParts = false;
@@ -148,7 +146,7 @@ export class Swarm {
 
   /** True while wanted pieces are all that this swarm will read. */
   get isPartial(): boolean {
-    return this.#check !== null && !this.#sourceFetch.isWhole;
+    return this.#check !== null && !this.#sourceFetch.isWhole && !this.membership.held.have.isFull;
   }
 
   /** True while the source is being read to verify parts that have been served. */
@@ -215,7 +213,7 @@ export class Swarm {
     this.#wantedAt = this.#env.clock.monotonic();
     this.#repository = `${caller.registry}/${caller.repository}`;
     this.#callers.add(caller);
-    this.#sourceFetch.wanted.retry();
+    this.#sourceFetch.wanted.start();
     return true;
   }
 
@@ -249,16 +247,12 @@ export class Swarm {
       // Members announce pieces only to ticket holders, so the supernode has no rarity data.
       this.membership.send(link, { type: "peers", peers, rarest: [] });
     } else if (trackerMessage.type === "ask-source") {
-      // The member's `want` may have come before its ticket.
-      if (!this.#partReaders.has(link)) void this.readAll();
       const { fails, isDelayed } = this.#sourceFetch;
       // Agents do not store the pieces of a file that they read from its origin.
       const isBarred = isDelayed || this.isWaiting || isFileId(this.membership.held.digest);
       const pieces = isBarred ? 0 : this.#budget.grant(trackerMessage.pieces, fails, now);
       this.membership.send(link, { type: "grant-source", pieces });
     } else if (trackerMessage.type === "want") {
-      if (trackerMessage.only) this.#partReaders.add(link);
-      else this.#partReaders.delete(link);
       if (!trackerMessage.only) void this.readAll();
       this.hurry(trackerMessage, trackerMessage.only);
     } else if (trackerMessage.type === "progress") {
