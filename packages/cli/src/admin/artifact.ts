@@ -31,6 +31,7 @@ const withAll = {
   with_accessory: true,
   with_scan_overview: true,
 };
+const withDetails = { ...withAll, with_signature: true, with_lazy_pull: true };
 
 /** These columns need a flag, because scripts may read the default ones by position. */
 const wideColumns = {
@@ -47,7 +48,8 @@ const list = verb<{ wide?: boolean }>({
   examples: ["sampan artifact list team-a/app", "sampan artifact list team-a/app --wide"],
   async run(call, name) {
     const isWide = call.options.wide === true;
-    const pages = artifactPages(call.server, name, { ...withAll, with_signature: isWide });
+    const query = isWide ? withDetails : { ...withAll, with_signature: false };
+    const pages = artifactPages(call.server, name, query);
     await printRows<ApiArtifact>(call, pages, {
       plural: `artifacts in ${name}`,
       name: ({ digest }) => digest,
@@ -139,8 +141,7 @@ export const artifactNoun: Noun = {
 
 async function readArtifact(server: ServerClient, name: string): Promise<Partial<ApiArtifact>> {
   const path = artifactPath(parseArtifact(name, server.url));
-  const query = { ...withAll, with_signature: true, with_lazy_pull: true };
-  return (await server.demand("GET", withQuery(path, query))).body as Partial<ApiArtifact>;
+  return (await server.demand("GET", withQuery(path, withDetails))).body as Partial<ApiArtifact>;
 }
 
 function tagsOf({ tags }: Partial<ApiArtifact>): string {

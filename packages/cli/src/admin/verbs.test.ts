@@ -339,7 +339,9 @@ test("an artifact shows its last pull time", async (context) => {
   const times = { push_time: "2026-01-30T10:00:00.123Z", pull_time: "2026-01-31T10:00:00.123Z" };
   const path = "/projects/team-a/repositories/app/artifacts/1.0";
   const query = "with_tag=true&with_label=true&with_accessory=true&with_scan_overview=true";
-  const check = await checker(context, { [`GET ${path}?${query}&with_signature=true`]: times });
+  const check = await checker(context, {
+    [`GET ${path}?${query}&with_signature=true&with_lazy_pull=true`]: times,
+  });
   await check("artifact show team-a/app:1.0", { out: /pulled +2026-01-31T10:00:00Z\n/ });
 });
 
@@ -348,7 +350,9 @@ test("--json has no pull time for what was never pulled", async (context) => {
   const artifact = { ...never, tags: [{ name: "fresh", ...never }] };
   const get = "GET /projects/team-a/repositories/app/artifacts/1.0";
   const query = "with_tag=true&with_label=true&with_accessory=true&with_scan_overview=true";
-  const check = await checker(context, { [`${get}?${query}&with_signature=true`]: artifact });
+  const check = await checker(context, {
+    [`${get}?${query}&with_signature=true&with_lazy_pull=true`]: artifact,
+  });
   for (const verb of ["show", "list --wide"]) {
     await check(`artifact ${verb} team-a/app:1.0 --json`, { out: /^(?!.*pull_time).*fresh/s });
   }
