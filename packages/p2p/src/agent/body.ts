@@ -101,7 +101,9 @@ export async function* readBody(
         : all;
     }
     const fields = { digest: wanted.digest, position, code: error.code, reason: error.message };
-    if (position > range.start && spoiltCodes.has(error.code)) {
+    // The pieces of a range were verified one by one, so they stand if a full disk deletes the layer.
+    const isSpoilt = isLazy(request) ? error.code === "spoilt" : spoiltCodes.has(error.code);
+    if (position > range.start && isSpoilt) {
       env.log.warn(
         "aborting a blob response: the bytes already sent do not match the digest",
         fields,

@@ -6,7 +6,7 @@ import { test } from "node:test";
 import { IoError } from "@sampan/env";
 import { computeDigest, pieceBytes } from "@sampan/oci/model";
 import { PrivateContent } from "../source/index.ts";
-import { MiB } from "./testing/parts.ts";
+import { MiB, runSupernode } from "./testing/parts.ts";
 import { play, type VirtualAgent, type VirtualCluster } from "./testing/virtual-cluster.ts";
 
 const repository = "library/app";
@@ -135,6 +135,58 @@ test("reads continue while the supernode restarts, and then use it again", () =>
     await read(agent, [0, 1, 2, 3, 4]);
     deepEqual(agent.agent.received(), { ...before, supernode: before.supernode + piece });
     equal(agent.pieces.usage.bytes, 5 * piece);
+  }));
+
+test("if the supernode cannot read the registry, a range still costs only its piece", () =>
+  play(async (cluster) => {
+    const { keys, network, source, world } = cluster;
+    source.putBlob(repository, content);
+    const broken = {
+      ...source,
+      read: () => Promise.reject(new IoError("unreachable", "no route")),
+    };
+    const settings = { name: "supernode", others: [] };
+    const supernode = runSupernode(world.env, { keys, network, source: broken }, settings);
+    await read(cluster.agent("a"), [9, 9]);
+    equal(source.sentBytes, piece);
+    await supernode.stop();
+  }));
+
+test("a client that hangs up every ten seconds gets its range although the supernode is stuck", () =>
+  play(async (cluster, clock) => {
+    cluster.source.putBlob(repository, content);
+    cluster.supernode();
+    const agent = cluster.agent("a");
+    await read(agent, [0]);
+    for (const { membership } of agent.agent.downloads()) {
+      membership.wait = (_, signal) => clock.sleep(hourMs, signal);
+      membership.wantOnly = () => undefined;
+    }
+    const leaving = new AbortController();
+    clock.timer(10_000, () => leaving.abort());
+    const headers = { range: `bytes=${piece}-${piece + 1}` };
+    await agent.get(digest, { headers, signal: leaving.signal }).catch(() => null);
+    const start = clock.monotonic();
+    await read(agent, [1]);
+    ok(clock.monotonic() - start < 10_000);
+  }));
+
+test("a range is completed if its layer leaves the cache in the middle of the response", () =>
+  play(async (cluster) => {
+    cluster.source.putBlob(repository, content);
+    cluster.supernode();
+    const agent = cluster.agent("a");
+    await read(agent, [0]);
+    for (const { membership } of agent.agent.downloads()) {
+      const { held } = membership;
+      const stored = held.read.bind(held);
+      held.read = (start, ...rest) => {
+        if (start > 0) membership.leave();
+        return stored(start, ...rest);
+      };
+    }
+    const { body } = await agent.get(digest, { headers: { range: `bytes=0-${MiB - 1}` } });
+    ok(body.equals(content.subarray(0, MiB)));
   }));
 
 test("a token that expires after its check is challenged, and the next one works", () =>
