@@ -60,7 +60,7 @@ import {
 import { listTagsOf } from "../tags/tags.ts";
 import { hiddenChildrenMax, noteTagRemoval, relistChildren } from "./artifact-visibility.ts";
 import { decodeOutline, type Outline } from "./content-records.ts";
-import { copyRemovedDetails, originIn, originKey } from "./lazy-copies.ts";
+import { copyRemovedDetails, findOrigin, originIn, originKey } from "./lazy-copies.ts";
 import { chartKey, isChart } from "./list-rows.ts";
 import { decodeManifest, decodeTag, describeManifest, type TagRecord } from "./manifest-records.ts";
 import { deletePushTime, salvagePushTime } from "./push-times.ts";
@@ -222,9 +222,14 @@ export async function deleteManifestIn(
   const onlyTags = tags.length === limit || (tags.length > 0 && spareKeys < 0);
   const step = { ...what, project: await findProjectOf(transaction, repository) };
   const kind = onlyTags ? "tag" : "artifact";
-  const kept = what.salvaged
-    ? "done"
-    : await keep(transaction, step, { kind, tags, spareKeys: Math.max(0, spareKeys) });
+  const origin = originIn(tie);
+  const isGenerated = origin?.isPushed === false && tags.length === 0;
+  // An eStargz copy can be made again. A purge of its original would miss an entry of its own.
+  const needsNoEntry = isGenerated && (await findOrigin(transaction, what)) !== null;
+  const kept =
+    what.salvaged || needsNoEntry
+      ? "done"
+      : await keep(transaction, step, { kind, tags, spareKeys: Math.max(0, spareKeys) });
   if (kept === "unfinished") return ok("more");
   await removeTags(transaction, step, tags);
   const outbox = createOutbox(transaction, { actor: what.actor, occurredMs: what.nowMs });
@@ -263,8 +268,6 @@ export async function deleteManifestIn(
     await deletePushTime(transaction, listed);
     if (isChart(listed.link)) transaction.delete(chartKey(listed));
   }
-  const origin = originIn(tie);
-  const isGenerated = origin?.isPushed === false && tags.length === 0;
   if (!isGenerated) outbox.add({ type: "artifact.deleted", repository, digest, tags });
   if (origin !== null) {
     const change = {

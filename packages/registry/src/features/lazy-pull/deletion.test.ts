@@ -7,10 +7,18 @@ import { listManifests } from "../../content/manifests/manifests.ts";
 import { resolveLazyTag } from "../../content/tags/lazy-tags.ts";
 import { app } from "../../management/testing/content.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
-import { testImage, testIndex } from "../../meta/testing/meta-world.ts";
+import { testImage, testIndex, value } from "../../meta/testing/meta-world.ts";
 import { deleteUntagged, estimateUntagged } from "../gc/untagged.ts";
-import { pushAt, ruleOf, runPolicy, setPolicy } from "../retention/testing/retention-world.ts";
+import { findQuota, setQuota } from "../quotas/quotas.store.ts";
+import {
+  library,
+  pushAt,
+  ruleOf,
+  runPolicy,
+  setPolicy,
+} from "../retention/testing/retention-world.ts";
 import { type BinApi, checkApi, entriesIn, pushSigned } from "../trash/testing/restore-world.ts";
+import { removeCopy } from "./removal.ts";
 import { attachCopy } from "./testing/attach-copy.ts";
 
 const repository = "/projects/library/repositories/app";
@@ -105,6 +113,59 @@ checkApi("a restore leaves the copy that the original has got since", async ({ s
   await must("POST /projects/library/trash/restore", { id: entry?.id });
   assert.equal(await lazy(store, "v1"), newer.digest);
   assert.ok(!(await stored(store)).includes(copy.digest));
+});
+
+checkApi("a restore leaves out the copies that the quota has no room for", async (api) => {
+  const { store, must, undo, mark } = api;
+  const limit = (hardBytes: number) =>
+    setQuota(store, { project: library, hardBytes, estimateBytes: 0, actor: "ann", nowMs: 1 });
+  await limit(1_000_000);
+  const images = ["v1", "v2", "v3"].map((name) => testImage(name));
+  for (const [at, image] of images.entries())
+    await pushAt(store, image, { repository: app, tags: [`v${at + 1}`], nowMs: 1_000 });
+  const { usedBytes } =
+    (await withSnapshot(store, (at) => findQuota(at, library))) ?? assert.fail();
+  const restores = [
+    (at: string) => undo({ project: "library", at }),
+    async () => {
+      const [entry] = await entriesIn(store);
+      await must("POST /projects/library/trash/restore", { id: entry?.id });
+    },
+  ];
+  for (const [round, restore] of restores.entries()) {
+    await limit(1_000_000);
+    const deleted = round === 0 ? images : images.slice(0, 1);
+    for (const image of deleted) await attachCopy(store, app, image);
+    const time = await mark();
+    for (const { digest } of deleted) await must(`DELETE ${artifacts}/${digest}`);
+    await limit(usedBytes);
+    await restore(time);
+    assert.deepEqual([await stored(store), await entriesIn(store)], [digestsOf(images), []]);
+  }
+});
+
+checkApi("removing a copy loses nothing that a user has attached to it", async ({ store }) => {
+  const child = testImage("child");
+  const index = testIndex([child]);
+  const push = (image: typeof child) =>
+    pushAt(store, image, { repository: app, tags: [], nowMs: 1 });
+  for (const image of [child, index]) await push(image);
+  const [copy = assert.fail()] = (await attachCopy(store, app, index)).children;
+  const subject = { ...child, ...copy };
+  const signature = testImage("signature", { subject, artifactType: "text/x-sig" });
+  await push(signature);
+  const remove = async ({ digest }: typeof child) =>
+    value(await removeCopy(store, { repository: app, digest, actor: "ann", nowMs: 2 })).outcome;
+  assert.deepEqual([await remove(index), await remove(child)], ["removed", "kept"]);
+  assert.deepEqual(await stored(store), digestsOf([child, index, copy, signature]));
+});
+
+checkApi("a copy that is deleted alone leaves no bytes in the recycle bin", async (api) => {
+  const { store, must } = api;
+  const { index, all } = await pushSigned(store, "v1");
+  await attachCopy(store, app, index);
+  await must(`DELETE ${artifacts}/v1-esgz`);
+  assert.deepEqual([await stored(store), await entriesIn(store)], [digestsOf(all), []]);
 });
 
 checkApi(

@@ -12,6 +12,7 @@ import { findTask } from "../../jobs/records.ts";
 import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { deleteArtifact } from "../artifacts/deletion/artifact-removal.store.ts";
+import { hasAccessories } from "../artifacts/deletion/dependants.store.ts";
 import { findConversionRecord, removeConversionOf } from "./conversions.store.ts";
 import { conversionJobName } from "./lazy-pull.core.ts";
 
@@ -40,7 +41,11 @@ export async function removeCopy(
     if (error.code === "tag-immutable") return kept(`the tag ${error.tag} is immutable`);
     if (error.code !== "manifest-in-use") return err(error);
     const { index } = error;
-    if (index === null) return kept(`a user has pushed or tagged ${digest}; delete that artifact`);
+    if (index === null) {
+      return kept(
+        `a user has pushed, tagged or attached an artifact to ${digest}; delete it by digest`,
+      );
+    }
     const origin = await withSnapshot(store, (reader) =>
       findOrigin(reader, { repository, digest: index }),
     );
@@ -53,7 +58,7 @@ export async function removeCopy(
   }
 }
 
-/** A copy that a user has pushed or tagged is reported as in use. */
+/** A copy that a user has pushed or tagged is reported as in use. So is one with a signature or the like. */
 export function deleteCopy(
   store: Store,
   copy: ManifestOf & Actor,
@@ -62,7 +67,10 @@ export function deleteCopy(
     ...copy,
     isPermanent: true,
     onlyUntagged: true,
-    isKept: async (transaction) => (await findOrigin(transaction, copy))?.isPushed === true,
+    isKept: async (transaction) =>
+      (await findOrigin(transaction, copy))?.isPushed === true ||
+      (await hasAccessories(transaction, copy)),
+    isChildKept: hasAccessories,
   });
 }
 

@@ -36,10 +36,24 @@ export interface Plan {
 
 export async function openPlan(reader: Snapshot, selection: Selection): Promise<Plan> {
   const project = await findProjectById(reader, selection.projectId ?? 0);
-  const steps = () => permittedSteps(reader, selection, project);
-  const quota = project && (await planQuota(reader, project.name, steps()));
-  const isWhole = quota !== null && selection.atMs !== undefined;
-  return { quota, steps: isWhole ? withinQuota(steps(), quota) : steps() };
+  const all = () => permittedSteps(reader, selection, project);
+  const quotaOf = (planned: AsyncIterable<Step>) =>
+    project && planQuota(reader, project.name, planned);
+  let steps = all;
+  let quota = await quotaOf(steps());
+  if (quota !== null && !fitsQuota(quota)) {
+    // The eStargz copies of the first artifacts must not take the space of the later ones.
+    steps = () => withoutCopies(all());
+    quota = await quotaOf(steps());
+  }
+  if (quota === null || selection.atMs === undefined) return { quota, steps: steps() };
+  return { quota, steps: withinQuota(steps(), quota) };
+}
+
+async function* withoutCopies(steps: AsyncIterable<Step>): AsyncGenerator<Step> {
+  for await (const step of steps) {
+    yield step.how ? { ...step, how: { ...step.how, withoutCopies: true } } : step;
+  }
 }
 
 async function* permittedSteps(

@@ -33,7 +33,7 @@ export async function planQuota(
     const { repository } = step;
     const what = restorationOf(step);
     const source = what && (await findSource(reader, what));
-    for await (const contents of source?.from ? contentsOf(reader, step, source) : []) {
+    for await (const contents of what && source?.from ? contentsOf(reader, what, source) : []) {
       await restored.add(reader, repository, contents);
     }
     if (step.action !== "delete" || restored.manifests.has(manifestName(step))) return;

@@ -40,7 +40,7 @@ export interface Step extends ManifestOf, Omit<Restored, "isRevived"> {
   readonly problem?: RestoreFailure | undefined;
   readonly warnings?: readonly string[];
   /** How a `restore` or `tag` step is done. One without it only reports a conflict. */
-  readonly how?: Pick<Restoration, "entryId" | "tags" | "overwrite" | "overdraftBytes">;
+  readonly how?: Omit<Restoration, keyof Target>;
   /** A removal is done only while its repository still has this. */
   readonly survivor?: Survivor | undefined;
   /** Whether the artifact of a `delete` step, or one of its children, has to stay. */

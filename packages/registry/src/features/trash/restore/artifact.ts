@@ -38,6 +38,13 @@ const batchKeysMax = 1_000;
 /** For the second try, because the first may have exceeded the age limit on a slow store. */
 const retryKeysMax = 300;
 
+/** An eStargz copy can be the only cause of these, and must not keep its original in the recycle bin. */
+const contentFailures: readonly RestoreFailure["code"][] = [
+  "quota-exceeded",
+  "manifest-blob-unknown",
+  "content-unknown",
+];
+
 export async function restoreArtifact(by: Restorer, what: Restoration): Promise<RestoreOutcome> {
   const { env, store, actor } = by;
   const { repository } = what;
@@ -45,16 +52,21 @@ export async function restoreArtifact(by: Restorer, what: Restoration): Promise<
     const emptied = await finishDeletion(store, repository);
     if (!emptied.ok) return emptied;
   }
-  const outcome = await withReleasedQuota(store, repository, async (): Promise<RestoreOutcome> => {
-    const first = await restoreInOrder(by, [what]);
-    const { done, failure } =
-      first.failure?.code === "contended" ? await restoreInOrder(by, [what], retryKeysMax) : first;
-    return failure === null ? ok(done[0] as Restored) : err(failure);
-  });
+  let outcome = await withReleasedQuota(store, repository, () => restoreOne(by, what));
+  if (!outcome.ok && contentFailures.includes(outcome.error.code) && !what.withoutCopies) {
+    outcome = await restoreOne(by, { ...what, withoutCopies: true });
+  }
   if (!outcome.ok && outcome.error.code === "quota-exceeded") {
     await noteRefusal(store, { repository, actor, nowMs: env.clock.now() });
   }
   return outcome;
+}
+
+async function restoreOne(by: Restorer, what: Restoration): Promise<RestoreOutcome> {
+  const first = await restoreInOrder(by, [what]);
+  const { done, failure } =
+    first.failure?.code === "contended" ? await restoreInOrder(by, [what], retryKeysMax) : first;
+  return failure === null ? ok(done[0] as Restored) : err(failure);
 }
 
 /** Restores artifacts of one project, several in each transaction. No two may have the same tag. */

@@ -6,17 +6,38 @@ import { heldBlobs } from "../../../content/blobs/manifest-blobs.ts";
 import { decodeOutline } from "../../../content/manifests/content-records.ts";
 import { decodeManifest, type ManifestOf } from "../../../content/manifests/manifest-records.ts";
 import { manifestKey, outlineKey } from "../../../meta/keys.ts";
-import { membersOf, type TrashMember } from "../entries/records.store.ts";
-import type { Source } from "./restoration.store.ts";
+import {
+  isAttachedCopy,
+  membersOf,
+  type TrashEntry,
+  type TrashMember,
+} from "../entries/records.store.ts";
+import type { Restoration, Source } from "./restoration.store.ts";
 
 export type Contents = Pick<TrashMember, "digest" | "bytes" | "blobs">;
 
+/** Yields the members that the restore brings back, the eStargz copies last. */
+export async function* restoredMembers(
+  reader: Reader,
+  { withoutCopies }: Restoration,
+  entry: TrashEntry,
+): AsyncGenerator<TrashMember> {
+  const copies: TrashMember[] = [];
+  for await (const member of membersOf(reader, entry)) {
+    if (isAttachedCopy(member)) copies.push(member);
+    else yield member;
+  }
+  // A pushed index needs the copies of its children.
+  if (withoutCopies !== true || copies.some(({ origin }) => origin?.isPushed)) yield* copies;
+}
+
 export async function* contentsOf(
   reader: Reader,
-  { repository, digest: root }: ManifestOf,
+  what: Restoration,
   { from }: Source,
 ): AsyncGenerator<Contents> {
-  if (from !== null) return yield* membersOf(reader, from);
+  if (from !== null) return yield* restoredMembers(reader, what, from);
+  const { repository, digest: root } = what;
   // The iterator of a set also visits the children that are added meanwhile.
   const digests = new Set<Digest>([root]);
   for (const digest of digests) {

@@ -18,14 +18,13 @@ import {
   findEntry,
   findRecord,
   isAttachedCopy,
-  membersOf,
   putRecord,
   type TrashEntry,
   type TrashMember,
 } from "../entries/records.store.ts";
 import { unlistEntry } from "../entries/removal.store.ts";
 import { findNewestEntry } from "../entries/search.store.ts";
-import { contentsOf } from "./contents.store.ts";
+import { contentsOf, restoredMembers } from "./contents.store.ts";
 import { restoredKey, undoneDeletionKey } from "./keys.store.ts";
 import { memberWrites, type Write } from "./member-writes.store.ts";
 import {
@@ -85,7 +84,7 @@ export async function* entryWrites(
   const others: Key[] = [];
   const copies: TrashMember[] = [];
   let artifact = live;
-  for await (const member of from === null ? [] : membersOf(reader, from)) {
+  for await (const member of from === null ? [] : restoredMembers(reader, job, from)) {
     if (member.digest === job.digest) {
       artifact = member;
       continue;

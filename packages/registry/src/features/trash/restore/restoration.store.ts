@@ -40,6 +40,8 @@ export interface Restoration extends ManifestOf {
   readonly overwrite?: boolean | Tag;
   /** By how much the restore may exceed the quota. */
   readonly overdraftBytes?: number;
+  /** Leaves out the eStargz copies, which can be made again, unless a user has pushed one. */
+  readonly withoutCopies?: boolean;
 }
 
 export interface Restored {
