@@ -42,11 +42,11 @@ export interface ConversionLimits extends ExpansionLimits {
 const MiB = 1024 * 1024;
 
 export const defaultConversionLimits: ConversionLimits = {
-  entriesMax: 1_000_000,
+  entriesMax: 500_000,
   headerBytesMax: MiB,
   tocBytesMax: 512 * MiB,
   expansionBytesMax: 1024 * MiB,
   expansionRatioMax: 100,
   // Enough for every level of the zstd command that needs neither --ultra nor --long.
-  zstdWindowBytesMax: 32 * MiB,
+  zstdWindowBytesMax: 16 * MiB,
 };

@@ -12,6 +12,7 @@ import {
   type LayerConversion,
 } from "./conversion.ts";
 import type { FromWorker, ToWorker } from "./convert-messages.ts";
+import { createGarbageLimit } from "./garbage.ts";
 import { startWorker } from "./start-worker.ts";
 import { openTemporaryFile } from "./temporary-file.ts";
 
@@ -31,9 +32,8 @@ export interface ConvertOptions {
   readonly limits?: Partial<ConversionLimits>;
 }
 
-/** Level 9 takes several times as long and saves under 1%. */
+/** The default of gzip, with which most layers were compressed. */
 export const defaultGzipLevel = 6;
-/** Buffers are freed only by a collection, and a small young generation causes frequent ones. */
 const resourceLimits = { maxOldGenerationSizeMb: 64, maxYoungGenerationSizeMb: 4 };
 /** This file runs as TypeScript from the source tree and as JavaScript once it is compiled. */
 const workerUrl = new URL(`./convert-worker${extname(import.meta.url)}`, import.meta.url);
@@ -86,7 +86,9 @@ async function exchange(
   const fail = (error: unknown): void => output.end(error);
   const feed = (bytes: Uint8Array<ArrayBuffer>): void =>
     worker.postMessage({ type: "chunk", bytes } satisfies ToWorker, [bytes.buffer]);
+  const limitGarbage = createGarbageLimit("young");
   worker.on("message", (message: FromWorker) => {
+    limitGarbage();
     if (message.type === "read") input.read(false).then(feed, fail);
     else if (message.type === "write") output.push(message.bytes);
     else if (message.type === "done") finish(ok(message.conversion));

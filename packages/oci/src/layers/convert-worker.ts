@@ -5,9 +5,11 @@ import { errorMessage, IoError } from "@sampan/env";
 import { EndOfStreamError } from "./byte-reader.ts";
 import type { FromWorker, ToWorker } from "./convert-messages.ts";
 import { type EstargzTask, writeEstargz } from "./estargz.ts";
+import { createGarbageLimit } from "./garbage.ts";
 import { damaged, LayerError } from "./layer-error.ts";
 
 const messageBytes = 512 * 1024;
+const limitGarbage = createGarbageLimit("full");
 
 let onChunk: (bytes: Uint8Array) => void = () => {};
 let onWritten: () => void = () => {};
@@ -53,6 +55,7 @@ async function* readChunks(): AsyncGenerator<Buffer> {
 }
 
 async function write(bytes: Buffer): Promise<void> {
+  limitGarbage();
   for (let start = 0; start < bytes.length; ) {
     const copied = bytes.copy(batch, batchBytes, start);
     start += copied;

@@ -1,5 +1,5 @@
-// A hash table from paths to a few numbers. It holds a million paths of any length in 44 MB, where
-// a Map would take several times as much.
+// A hash table from paths to a few numbers. A path of any length takes about 44 bytes, a fraction
+// of what it would in a Map.
 
 import { hash, randomUUID } from "node:crypto";
 

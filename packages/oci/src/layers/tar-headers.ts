@@ -60,7 +60,7 @@ export async function readTarEntry(
       return entryOf(block, texts, flag === "g" ? noRecords : records, headers);
     }
     const size = checkedSize(numberIn(block, 124, 12));
-    headerBytes += blockBytes + size;
+    headerBytes += blockBytes + size + paddingBytes(size);
     if (headerBytes > headerBytesMax) {
       throw new LayerError(`the layer has an entry with over ${headerBytesMax} bytes of headers`);
     }

@@ -14,17 +14,28 @@ const blockHeaderBytes = 3;
 const frameMagic = 0xfd2fb528;
 const runLengthBlock = 1;
 const shortFrameBlocksMax = 16;
+/** With the largest window, a stream may have this many blocks, and more if they are large enough. */
+const freeBlocks = 8192;
+const averageBlockBytesMin = 16 * 1024;
+
+interface Decoding {
+  readonly Decoder: typeof Decompress;
+  readonly windowBytesMax: number;
+  /** Each block takes time in proportion to its window, however little it holds. */
+  blocksLeft: number;
+}
 
 export async function* decompressZstd(
   input: ByteReader,
   windowBytesMax: number = defaultWindowBytesMax,
 ): AsyncGenerator<Buffer> {
-  const fzstd = await import("fzstd");
+  const { Decompress: Decoder } = await import("fzstd");
+  const decoding = { Decoder, windowBytesMax, blocksLeft: freeBlocks };
   while ((await input.peek(1)).length > 0) {
     const start = await input.read(4);
     const magic = start.readUInt32LE(0);
     if (magic === frameMagic) {
-      yield* decompressFrame(fzstd.Decompress, start, input, windowBytesMax);
+      yield* decompressFrame(start, input, decoding);
     } else if (magic >>> 4 === 0x184d2a5) {
       // zstd:chunked stores its table of contents in skippable frames.
       let left = (await input.read(4)).readUInt32LE(0);
@@ -36,11 +47,11 @@ export async function* decompressZstd(
 }
 
 async function* decompressFrame(
-  Decoder: typeof Decompress,
   magic: Buffer,
   input: ByteReader,
-  windowBytesMax: number,
+  decoding: Decoding,
 ): AsyncGenerator<Buffer> {
+  const { Decoder, windowBytesMax } = decoding;
   const descriptor = (await input.read(1)).readUInt8(0);
   const isSingleSegment = (descriptor & 0x20) !== 0;
   const checksumBytes = descriptor & 0x04 ? 4 : 0;
@@ -58,9 +69,11 @@ async function* decompressFrame(
     );
   }
   if (!isSingleSegment) fields[0] = Math.min(fields.readUInt8(0), await neededWindow(input));
+  const usedWindowBytes = isSingleSegment ? windowBytes : windowBytesOf(fields.readUInt8(0));
 
   const output: Buffer[] = [];
   const decoder = new Decoder((block) => {
+    decoding.blocksLeft += block.length / averageBlockBytesMin;
     if (block.length > 0) output.push(Buffer.from(block.buffer, block.byteOffset, block.length));
   });
   let piece = await input.read(blockHeaderBytes);
@@ -71,6 +84,8 @@ async function* decompressFrame(
     isLast = (header & 1) === 1;
     // A piece includes the next header, because fzstd retains input that ends exactly at a block.
     piece = await input.read(bodyBytes + (isLast ? checksumBytes : blockHeaderBytes));
+    decoding.blocksLeft -= usedWindowBytes / windowBytesMax;
+    if (decoding.blocksLeft < 0) throw new LayerError("the layer has too many small zstd blocks");
     decoder.push(piece, isLast);
     yield* output.splice(0);
   }
