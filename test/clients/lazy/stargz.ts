@@ -125,6 +125,11 @@ async function prepare(bench: Bench): Promise<readonly Check[]> {
         await admin("project", "update", "lazy", "--lazy-pull", "estargz");
         app = await push("lazy/app", 1);
         await startThroughAgent(app);
+      },
+    },
+    {
+      name: "starts a container that keeps running",
+      run: async () => {
         running = node.run(app.lazy, ["busybox", "sh", "-c", "echo up; exec busybox sleep 3600"]);
         await running.waitFor("the container", () => running.output().includes("up\n"));
       },
