@@ -171,6 +171,26 @@ test("a virtual project serves TAG-esgz only for the image that it serves as TAG
   equal(await resolve("all/app", "v1-esgz", adminLogin), 404);
 });
 
+test("piece hashes follow a name to the repository that has the blob", async (context) => {
+  const { create, get, push, send, upstream } = await open(context);
+  await push("corp/app", inside);
+  const blob = content("application/octet-stream", Buffer.alloc(1024 * 1024));
+  const statusOf = async (name: string, login?: string): Promise<number> => {
+    const { status } = await get(name, `_sampan/pieces/${blob.digest}`, login);
+    return status === 202 ? await statusOf(name, login) : status;
+  };
+  const asked = { headers: { authorization: adminLogin }, body: blob.bytes };
+  await send("POST", `/v2/corp/app/blobs/uploads/?digest=${blob.digest}`, asked);
+  await create("all", { virtual_members: ["library", "corp"] });
+  deepEqual([await statusOf("all/app", adminLogin), await statusOf("all/app")], [200, 401]);
+  // A mirror has hashes only for what it has cached.
+  upstream.contents.set(`team/app/blobs/${blob.digest}`, blob);
+  equal(await statusOf("team/app"), 404);
+  equal((await get("team/app", `blobs/${blob.digest}`)).status, 200);
+  while ((await statusOf("team/app")) === 404);
+  equal(await statusOf("hub/team/app"), 200);
+});
+
 test("a virtual project merges its members, stops at a refusal and takes no changes", async (context) => {
   const { api, create, resolve, push, get, send } = await open(context);
   await create("all", { virtual_members: ["corp", "library"] });
