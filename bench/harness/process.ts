@@ -150,7 +150,7 @@ export function readMemory(pid: number): { now: number; recent: number } {
 }
 
 /** Resets the kernel's peak RSS to the current RSS (proc(5), clear_refs). */
-function resetPeak(pid: number): void {
+export function resetPeak(pid: number): void {
   writeFileSync(`/proc/${pid}/clear_refs`, "5");
 }
 

@@ -23,7 +23,7 @@ export function findCtrRemote(): string | null {
   return findCommand(process.env["BENCH_CTR_REMOTE"] || "/usr/bin/ctr-remote");
 }
 
-/** The registry must have just started, so that its earlier peak of memory is no higher. */
+/** The registry must have just started, so that it holds no memory from the push. */
 export async function convertInRegistry({ star }: Stage, image: string): Promise<Cost> {
   const { origin } = star;
   const [registry, ...path] = image.split("/");
@@ -36,7 +36,8 @@ export async function convertInRegistry({ star }: Stage, image: string): Promise
     origin.launch(process.execPath, [sampanProgram, ...args], { environment }).succeeded();
   await sampan("project", "update", path[0] ?? "", "--lazy-pull", "estargz");
   await untilIdle(origin);
-  const before = { cpuSeconds: origin.cpuSeconds(), megabytes: origin.memoryNow() };
+  origin.resetMemoryPeak();
+  const before = { cpuSeconds: origin.cpuSeconds(), megabytes: origin.memoryPeak() };
   await sampan("artifact", "convert", path.join("/"));
   // The hashes of the new layers' pieces are part of the cost.
   await untilIdle(origin);

@@ -16,6 +16,7 @@ import {
   type Row,
   row,
 } from "../harness/result.ts";
+import type { LayeredImage } from "../p2p/layered-image.ts";
 import { pushImage, startRegistry } from "../p2p/origin.ts";
 import { withScene } from "../p2p/scene.ts";
 import { starMissing } from "../p2p/star.ts";
@@ -29,6 +30,11 @@ const agents: Route = { name: "agents", isLazy: true, hasAgents: true };
 const direct: Route = { name: "direct", isLazy: true, hasAgents: false };
 const full: Route = { name: "full pull", isLazy: false, hasAgents: true };
 const addedMegabytesMax = 150;
+const labels: Record<keyof Start, Pick<Row, "work" | "unit">> = {
+  seconds: { work: "time to first output", unit: "s" },
+  megabytes: { work: "sent by the registry's host", unit: "MB" },
+  cpuSeconds: { work: "CPU, all servers", unit: "s" },
+};
 
 export async function benchLazy({ only, report, rounds, swarm }: BenchOptions): Promise<Row[]> {
   const wanted = new Set(workloads.filter((name) => isChosen(name, only)));
@@ -43,13 +49,10 @@ export async function benchLazy({ only, report, rounds, swarm }: BenchOptions): 
     console.error(`the conversion is not compared with Debian's ctr-remote: ${remedy}`);
   }
   const built = await packageImage(swarm.bytes);
-  console.error(
-    `the image has ${built.blobs.length - 1} layers and ${Math.round(built.bytes / 1e6)} MB`,
-  );
+  console.error(`the image has ${built.blobs.length - 1} layers and ${sizeOf(built)}`);
 
   const directory = mkdtempSync(join(tmpdir(), "sampan-bench-"));
   const data = join(directory, "origin");
-  mkdirSync(data, { mode: 0o700 });
   const withRegistry = <Value>(nodes: number, run: (stage: Stage) => Promise<Value>) =>
     withScene({ directory, links: { nodes, rate: swarm.rate } }, async (stage) => {
       rmSync(join(data, "pieces"), { recursive: true, force: true });
@@ -57,23 +60,37 @@ export async function benchLazy({ only, report, rounds, swarm }: BenchOptions): 
       await startRegistry(stage, ownBuild);
       return await run(stage);
     });
-  try {
-    const image = await withRegistry(0, (stage) => pushImage(stage, built));
-    const rows = await withRegistry(0, async (stage) => {
+  const rows: Row[] = [];
+  /** Leaves a registry with only this image and its copy. Returns the image's reference. */
+  const convert = async (source: LayeredImage, peer: string | null): Promise<string> => {
+    rmSync(data, { recursive: true, force: true });
+    mkdirSync(data, { mode: 0o700 });
+    const image = await withRegistry(0, (stage) => pushImage(stage, source));
+    const measured = await withRegistry(0, async (stage) => {
       const own = await convertInRegistry(stage, image);
-      if (!wanted.has("conversion")) return [];
-      return conversionRows(
-        own,
-        ctrRemote === null ? null : await convertWithCtrRemote(stage, image, ctrRemote),
-      );
+      const other = peer === null ? null : await convertWithCtrRemote(stage, image, peer);
+      return conversionRows(`conversion of ${sizeOf(source)}`, own, other);
     });
-    if (rows.length > 0) report(rows);
-    if (!hasStarts) return rows;
+    report(measured);
+    rows.push(...measured);
+    return image;
+  };
+  try {
+    if (!hasStarts) {
+      await convert(built, ctrRemote);
+      return rows;
+    }
+    // ctr-remote needs minutes for the whole image, so here it gets only the first two layers.
+    if (wanted.has("conversion") && ctrRemote !== null)
+      await convert(await packageImage(1e6), ctrRemote);
+    const image = await convert(built, null);
 
+    const [, warmUp] = built.blobs;
+    if (warmUp === undefined) throw new Error("the image has no layers");
     const taken = new Map<Route, Round[]>();
     const runRound = async (route: Route): Promise<void> => {
       const nodes = swarm.nodes + (route.isLazy && wanted.has("later node") ? 1 : 0);
-      const options = { image, route, together: swarm.nodes };
+      const options = { image, route, together: swarm.nodes, warmUp };
       const round = await withRegistry(nodes, (stage) => startOnNodes(stage, options));
       taken.set(route, [...(taken.get(route) ?? []), round]);
       const later = round.later === null ? "" : `; a later node: ${describe(round.later)}`;
@@ -91,14 +108,19 @@ export async function benchLazy({ only, report, rounds, swarm }: BenchOptions): 
   }
 }
 
-function describe({ megabytes, seconds }: Start): string {
-  return `first output after ${seconds.toFixed(2)} s, ${megabytes.toFixed(1)} MB from the registry's host`;
+function describe({ cpuSeconds, megabytes, seconds }: Start): string {
+  const cost = `${megabytes.toFixed(1)} MB from the registry's host, ${cpuSeconds.toFixed(1)} s of CPU`;
+  return `first output after ${seconds.toFixed(2)} s, ${cost}`;
 }
 
-function conversionRows(own: Cost, peer: Cost | null): Row[] {
+function sizeOf({ bytes }: LayeredImage): string {
+  return `${Math.round(bytes / 1e6)} MB`;
+}
+
+function conversionRows(name: string, own: Cost, peer: Cost | null): Row[] {
   const of = (figure: keyof Cost) => peer && { name: "ctr-remote", figures: [peer[figure]] };
-  const cpu = { work: "conversion: CPU", unit: "s", better: "less", rounds: 1 } as const;
-  const memory = { ...cpu, work: "conversion: added memory", unit: "MB" };
+  const cpu = { work: `${name}: CPU`, unit: "s", better: "less", rounds: 1 } as const;
+  const memory = { ...cpu, work: `${name}: added memory`, unit: "MB" };
   return [
     row({ ...cpu, bar: 1 / 1.2 }, [own.cpuSeconds], of("cpuSeconds")),
     limitedRow(memory, [own.addedMegabytes], addedMegabytesMax),
@@ -116,8 +138,12 @@ function startRows(
     const figures = (route: Route) =>
       (taken.get(route) ?? []).flatMap((round) => round[when]?.[of] ?? []);
     const group = when === "later" ? "a later node" : `${nodes} nodes`;
-    const work = `${group}: ${of === "seconds" ? "time to first output" : "sent by the registry's host"}`;
-    const what = { work, unit: of === "seconds" ? "s" : "MB", better: "less", rounds } as const;
+    const what = {
+      ...labels[of],
+      work: `${group}: ${labels[of].work}`,
+      better: "less",
+      rounds,
+    } as const;
     return (route: Route, bar: number | null, name = route.name, share = 1): void => {
       const peer = { name, figures: figures(route).map((figure) => figure * share) };
       if (peer.figures.length > 0) rows.push(row({ ...what, bar }, figures(agents), peer));
@@ -131,6 +157,7 @@ function startRows(
   sent(direct, null);
   // Without agents, the host sends each node exactly what it reads.
   sent(direct, 1 / 2, "one node reads", 1 / nodes);
+  for (const route of [full, direct]) compare("together", "cpuSeconds")(route, null);
   compare("later", "seconds")(direct, null);
   compare("later", "megabytes")(direct, null);
   return rows;

@@ -26,7 +26,7 @@ import { type LayeredImage, readImage, writeManifest } from "../p2p/layered-imag
 /** A layer gets packages until its files have this size, or enough to finish the image. */
 const layerBytesMax = 300e6;
 const layerBytesMin = 10e6;
-/** A cautious guess at how much gzip shrinks files, so that the image is not much too large. */
+/** A cautious guess at how much gzip shrinks files, so that the last layers are small. */
 const compression = 2.5;
 /** Links into /usr, through which the kernel finds the dynamic linker. */
 const rootLinks = ["/bin", "/lib", "/lib64", "/sbin"];
@@ -76,9 +76,11 @@ async function build(folder: string, bytes: number): Promise<void> {
     }
     const files: string[] = [];
     let room = Math.min(layerBytesMax, Math.max(layerBytesMin, (bytes - written) * compression));
+    const isNearEnd = room < layerBytesMax;
     for (const name of left) {
       left.delete(name);
       for (const file of filesOf(name)) {
+        if (isNearEnd && room <= 0) break;
         files.push(file);
         room -= lstatSync(file).size;
       }
@@ -89,14 +91,22 @@ async function build(folder: string, bytes: number): Promise<void> {
   writeManifest(folder, diffIds);
 }
 
+/** Leaves out packages that are larger than a layer, which would be most of the image. */
 function installedPackages(): Map<string, Package> {
-  const fields = ["db:Status-Status", "Package", "Essential", "Pre-Depends", "Depends"];
+  const fields = [
+    "db:Status-Status",
+    "Package",
+    "Installed-Size",
+    "Essential",
+    "Pre-Depends",
+    "Depends",
+  ];
   const format = `${fields.map((field) => `\${${field}}`).join("\\t")}\\n`;
   const packages = new Map<string, Package>();
   for (const line of runSync("dpkg-query", ["--show", "--showformat", format]).split("\n")) {
-    const [status, name = "", essential, ...needs] = line.split("\t");
+    const [status, name = "", kibibytes, essential, ...needs] = line.split("\t");
     const dependencies = needs.flatMap((list) => list.split(",").map(nameIn));
-    if (status === "installed")
+    if (status === "installed" && Number(kibibytes) * 1024 <= layerBytesMax)
       packages.set(name, { isEssential: essential === "yes", dependencies });
   }
   return packages;

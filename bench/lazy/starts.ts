@@ -5,8 +5,10 @@ import { performance } from "node:perf_hooks";
 import { setTimeout as sleep } from "node:timers/promises";
 import { type StargzNode, startStargzNode } from "#clients/lazy/stargz-node";
 import { ownBuild } from "../contenders/sampan.ts";
+import { readRanges } from "../p2p/origin.ts";
 import { mirror, startAgents } from "../p2p/sampan.ts";
-import type { Stage } from "../p2p/way.ts";
+import { sum } from "../p2p/star.ts";
+import type { Blob, Stage } from "../p2p/way.ts";
 
 export interface Route {
   readonly name: string;
@@ -19,6 +21,8 @@ export interface Start {
   readonly seconds: number;
   /** Sent by the registry's host, with the headers of all protocols. */
   readonly megabytes: number;
+  /** Of the servers on all hosts, which share this machine's cores. */
+  readonly cpuSeconds: number;
 }
 
 export interface Round {
@@ -34,18 +38,30 @@ const program = ["/usr/bin/python3", "-u", "-c", `import ${modules}; print("${ou
 const settleMs = 2_000;
 /** Long enough for the agents to see that a start is over. */
 const laterMs = 3_000;
+const warmUpReads = 150;
 
-/** The first `together` nodes start at once, and any other one after them. */
+export interface StartOptions {
+  readonly image: string;
+  readonly route: Route;
+  /** This many nodes start at once, and any other one after them. */
+  readonly together: number;
+  /** A layer that a lazy start does not read. */
+  readonly warmUp: Blob;
+}
+
 export async function startOnNodes(
   stage: Stage,
-  {
-    image,
-    route,
-    together,
-  }: { readonly image: string; readonly route: Route; readonly together: number },
+  { image, route, together, warmUp }: StartOptions,
 ): Promise<Round> {
   const [registry = ""] = image.split("/");
   if (route.hasAgents) await startAgents(stage, registry, ownBuild);
+  // Real servers are long-lived, so their code is compiled and their peers are connected.
+  const address = route.hasAgents ? mirror : registry;
+  const reads = { address, blob: warmUp, count: warmUpReads };
+  if (route.isLazy)
+    await Promise.all(stage.star.nodes.map((node) => readRanges(stage, node, reads)));
+  const cpuSeconds = () =>
+    sum([stage.star.origin, ...stage.star.nodes].map((host) => host.cpuSeconds()));
   const starting = await Promise.allSettled(
     stage.star.nodes.map(({ network }, index) =>
       startStargzNode({
@@ -60,11 +76,13 @@ export async function startOnNodes(
   const nodes = starting.flatMap((each) => (each.status === "fulfilled" ? [each.value] : []));
   const measure = async (group: readonly StargzNode[]): Promise<Start> => {
     const sentBefore = stage.star.origin.sentBytes();
+    const cpuBefore = cpuSeconds();
     const startMs = performance.now();
     const outputMs = await Promise.all(group.map((node) => firstOutput(node, image, route)));
     await sleep(settleMs);
     const megabytes = (stage.star.origin.sentBytes() - sentBefore) / 1e6;
-    return { seconds: (Math.max(...outputMs) - startMs) / 1000, megabytes };
+    const seconds = (Math.max(...outputMs) - startMs) / 1000;
+    return { seconds, megabytes, cpuSeconds: cpuSeconds() - cpuBefore };
   };
   try {
     for (const each of starting) if (each.status === "rejected") throw each.reason;

@@ -74,6 +74,33 @@ export async function pull(stage: Stage, { node, address, hash, file }: Pull): P
   await curl(node, ["--output", file ?? "/dev/null", url]);
 }
 
+/** Reads small ranges from all over a blob, one after the other, as a snapshotter does. */
+export async function readRanges(
+  stage: Stage,
+  node: Host,
+  {
+    address,
+    blob,
+    count,
+  }: { readonly address: string; readonly blob: Blob; readonly count: number },
+): Promise<void> {
+  const url = `http://${address}/v2/${repository}/blobs/sha256:${blob.hash}?ns=${registryOf(stage)}`;
+  const requests = Array.from({ length: count }, (_, index) => {
+    const start = Math.floor((blob.bytes / count) * index);
+    return [
+      "--next",
+      "-sS",
+      "--fail",
+      "--output",
+      "/dev/null",
+      "--range",
+      `${start}-${start + 9_999}`,
+      url,
+    ];
+  });
+  await node.launch("curl", ["--fail-early", ...requests.flat().slice(1)]).succeeded();
+}
+
 /**
  * All nodes pull from `address`. The first and the last save the blob, so that it can be verified.
  */

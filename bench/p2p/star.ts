@@ -4,7 +4,7 @@
 
 import { existsSync } from "node:fs";
 import { type Child, isInstalled, type LaunchOptions, launch, tryRunSync } from "#harness/command";
-import { cpuSeconds, readMemory } from "../harness/process.ts";
+import { cpuSeconds, readMemory, resetPeak } from "../harness/process.ts";
 import { BenchRefusal } from "../harness/result.ts";
 import type { Links } from "./bound.ts";
 
@@ -28,8 +28,8 @@ export interface Host {
   cpuSeconds(): number;
   /** Returns the largest peak memory of any of its processes, in MB. */
   memoryPeak(): number;
-  /** Returns the current memory of its largest process, in MB. */
-  memoryNow(): number;
+  /** Makes the current memory of each process its peak. */
+  resetMemoryPeak(): void;
 }
 
 export interface Star {
@@ -93,7 +93,7 @@ function addHost(hub: string, index: number, rate: number): Host {
     sentBytes: () => sentBytes(name),
     cpuSeconds: () => sum(eachPid(name, cpuSeconds)),
     memoryPeak: () => Math.max(0, ...eachPid(name, (pid) => readMemory(pid).recent)),
-    memoryNow: () => Math.max(0, ...eachPid(name, (pid) => readMemory(pid).now)),
+    resetMemoryPeak: () => pidsIn(name).forEach(resetPeak),
   };
 }
 

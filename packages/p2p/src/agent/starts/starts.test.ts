@@ -18,12 +18,12 @@ import {
 } from "../testing/virtual-cluster.ts";
 
 const repository = "library/app";
-const size = 8 * MiB;
+const size = 4 * MiB;
 const piece = pieceBytes(size);
 const last = pieceCount(size) - 1;
 const tocStart = (last - 1) * piece - 1_000;
 const mount = [0, last - 2, last - 1, last];
-const program = [50, 20, 100, 7, 8, 70, 71, 64];
+const program = [50, 20, 44, 7, 8, 55, 56, 14];
 const start = sorted([...mount, ...program]);
 
 function layerOf(name: string) {
@@ -158,7 +158,7 @@ test("a preheat loads the start and the tables of contents, and the node then do
     const bytes = (start.length + mount.length) * piece + config.length;
     deepEqual([error, nodes[0]?.bytesDone, nodes[0]?.bytesTotal], [null, bytes, bytes]);
     deepEqual([await piecesIn(agent.pieces), await piecesIn(agent.pieces, top)], [start, mount]);
-    await clock.sleep(600_000);
+    await clock.sleep(100_000);
     const before = [agent.agent.received(), cluster.source.sentBytes];
     await run(agent);
     deepEqual([agent.agent.received(), cluster.source.sentBytes], before);
