@@ -10,6 +10,7 @@ import type { Blob, Ready, Scene, Stage } from "./way.ts";
 
 const repository = "library/bench";
 const registryPort = 8080;
+const curlOptions = ["-sS", "--fail", "--user", `admin:${adminPassword}`];
 
 /** Starts the registry, pushes all blobs to `repository` and returns its `host:port`. */
 export async function startOrigin(scene: Scene): Promise<string> {
@@ -87,16 +88,8 @@ export async function readRanges(
   const url = `http://${address}/v2/${repository}/blobs/sha256:${blob.hash}?ns=${registryOf(stage)}`;
   const requests = Array.from({ length: count }, (_, index) => {
     const start = Math.floor((blob.bytes / count) * index);
-    return [
-      "--next",
-      "-sS",
-      "--fail",
-      "--output",
-      "/dev/null",
-      "--range",
-      `${start}-${start + 9_999}`,
-      url,
-    ];
+    const range = `${start}-${start + 9_999}`;
+    return ["--next", ...curlOptions, "--output", "/dev/null", "--range", range, url];
   });
   await node.launch("curl", ["--fail-early", ...requests.flat().slice(1)]).succeeded();
 }
@@ -117,6 +110,5 @@ export function readyToPull(scene: Scene, address: string): Ready {
 }
 
 async function curl(host: Host, args: readonly string[]): Promise<string> {
-  const options = ["-sS", "--fail", "--user", `admin:${adminPassword}`];
-  return await host.launch("curl", [...options, ...args]).succeeded();
+  return await host.launch("curl", [...curlOptions, ...args]).succeeded();
 }
