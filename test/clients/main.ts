@@ -8,6 +8,7 @@ import { install, searchPath } from "./install.ts";
 import { kvClients } from "./kv/kv.ts";
 import { lazyPodman } from "./lazy/podman.ts";
 import { lazyStargz } from "./lazy/stargz.ts";
+import { lazyTrees } from "./lazy/trees.ts";
 import { logins } from "./logins/logins.ts";
 import { monitoring } from "./monitoring/monitoring.ts";
 import { canHaveOwnMachine, isOwnMachine, runOnOwnMachine } from "./own-machine.ts";
@@ -52,7 +53,7 @@ const parts: Readonly<Record<string, readonly Client[]>> = {
   ],
   swarm: [
     ...[agent, agentOutage, dockerEngine, dfget, huggingFace, preheat, preheatPull, ...upgrades],
-    ...[lazyStargz, lazyPodman],
+    ...[lazyStargz, lazyTrees, lazyPodman],
   ],
   // Chromium aborts its requests when an interface changes, so it must not follow a container.
   features: [scan, trust, undo, portal, replication, mirror, monitoring, ...logins, scanPeers],

@@ -66,6 +66,8 @@ export interface StargzNode {
   run(image: string, command: readonly string[], snapshotter?: Snapshotter): Container;
   /** Starts ctr in the containerd namespace that CRI uses. */
   ctr(...args: string[]): Child;
+  /** Runs a command that sees the node's mounts. */
+  enter(command: string, ...args: string[]): Promise<string>;
   /** Runs `sampan agent COMMAND stargz` for this node. */
   agent(command: "setup" | "doctor", ...args: string[]): Promise<string>;
   /** Returns the number of layers that the snapshotter has mounted, and has failed to mount. */
@@ -136,6 +138,7 @@ export async function startStargzNode(options: StargzOptions): Promise<StargzNod
     containerd,
     snapshotter,
     ctr,
+    enter: (...command) => run("nsenter", [...inside, ...command]),
     agent: (command, ...args) => {
       const files = ["--config", containerd.configuration];
       files.push("--snapshotter-config", snapshotter.configuration);
