@@ -9,6 +9,7 @@ import { type Env, errorCode, IoError } from "@sampan/env";
 import { unlessAborted } from "@sampan/env/async";
 import { type ByteRange, createDigester, type Digest, digestAlgorithm } from "@sampan/oci/model";
 import type { PieceIndex } from "../core/index.ts";
+import { piecesOf } from "../core/runs.ts";
 import type { Membership } from "../exchange/exchange.ts";
 import { SourceWait, waitOf } from "../files/waits.ts";
 import type { PieceStore } from "../pieces/piece-store.ts";
@@ -16,7 +17,7 @@ import type { Refusal, Source } from "../source/source.ts";
 import type { BlobRequest } from "../wire/messages.ts";
 import type { Downloads } from "./downloads.ts";
 import type { Permission } from "./permissions.ts";
-import { lazyRun, type RangeRead, verifyCached } from "./range-reads.ts";
+import { lazyRun, type RangeRead, runOf, verifyCached } from "./range-reads.ts";
 import type { Segments } from "./segments.ts";
 
 export interface BodyDeps {
@@ -174,6 +175,14 @@ async function requireVerified({ complete, held }: Membership): Promise<void> {
   if (!(await held.prove())) throw mismatch(held.digest);
 }
 
+/** A whole download stores a supernode's pieces without hashes, so only the digest can confirm those. */
+function requireHashes({ held }: Membership, range: ByteRange): void {
+  const isUnhashed = (piece: PieceIndex): boolean =>
+    held.have.has(piece) && held.hash(piece) === null;
+  if (!piecesOf(runOf(held.bytes, range)).some(isUnhashed)) return;
+  throw new IoError("unproved", `cached pieces of ${held.digest} may be from another registry`);
+}
+
 async function* readStored(
   { clock }: Env,
   { downloads, hasSupernode }: BodyDeps,
@@ -183,18 +192,20 @@ async function* readStored(
   const { permission, range, wanted } = request;
   const download = await downloads.open(wanted, permission, request);
   const patienceMs = (): number => (hasSupernode() ? supernodeStallMs : stallMs);
-  const verify = (part: ByteRange): Promise<void> => {
+  const isPart = isLazy(request);
+  const verify = async (part: ByteRange): Promise<void> => {
+    if (!isPart || download.isComplete) return;
+    if (download.isMixed) requireHashes(download.membership, part);
     const hasSigner = permission.ticket !== null && hasSupernode();
     // A piece from the reader's own registry needs no signed hash, but an old one gets it if it can.
     const isExempt = (piece: PieceIndex): boolean =>
       !download.isMixed && (!hasSigner || download.sourcePieces.has(piece));
     const timeoutMs = hasSigner ? stallMs : 0;
-    return verifyCached(clock, download.membership, { range: part, timeoutMs, isExempt }, signal);
+    await verifyCached(clock, download.membership, { range: part, timeoutMs, isExempt }, signal);
   };
   try {
     const rangeBytes = range.end - range.start;
-    if (rangeBytes <= atOnceBytesMax && isLazy(request))
-      await download.fetch(range, patienceMs(), signal);
+    if (rangeBytes <= atOnceBytesMax && isPart) await download.fetch(range, patienceMs(), signal);
     await verify(range);
     const isLarge = rangeBytes >= large.rangeBytesMin && download.readers <= large.readersMax;
     const bufferBytes = isLarge ? large.chunkBytes : Math.min(chunkBytes, rangeBytes);
@@ -206,7 +217,7 @@ async function* readStored(
         { into, stallMs: patienceMs() },
         signal,
       );
-      if (download.isPartial) await verify({ start, end: start + chunk.length });
+      if (isPart) await verify({ start, end: start + chunk.length });
       // Another registry may have supplied the blob since, while this client's has proved nothing.
       if (!download.verifiedSources.has(wanted.registry.toLowerCase())) {
         throw new IoError(

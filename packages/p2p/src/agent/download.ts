@@ -43,7 +43,7 @@ export class Download {
   readonly awaitingProof = new Set<string>();
   /** Set for a layer that was opened for a range, even if it is downloaded whole by now. */
   notes: PartialNotes | null = null;
-  /** The pieces of a partly read layer that this process has read from a registry. */
+  /** The pieces that this process has read from a registry. */
   readonly sourcePieces = new Set<PieceIndex>();
   /** True while the source supplies a partly read layer, because its reader has no ticket. */
   isAlone = false;

@@ -39,6 +39,8 @@ type Pieces = "all" | readonly PieceIndex[];
 
 /** Maximum number of seeded blobs. The least recently read one is dropped first. */
 export const offeredMax = 512;
+/** A partly read layer that is unused for this long gives way to the ranges of another registry. */
+const yieldAfterMs = 600_000;
 
 export class Downloads {
   /** Reads ranges of a layer whose digest will not be checked. */
@@ -76,7 +78,11 @@ export class Downloads {
         `digest mismatch: ${registry} recently served wrong content for ${digest}`,
       );
     }
-    const download = this.#all.get(digest) ?? (await this.#begin(wanted, permission, part));
+    let download = this.#all.get(digest) ?? (await this.#begin(wanted, permission, part));
+    if (this.#isInTheWay(download, wanted, permission, part)) {
+      this.discard(download);
+      download = this.#all.get(digest) ?? (await this.#begin(wanted, permission, part));
+    }
     if (download.bytes !== permission.bytes) {
       throw new IoError(
         "corrupt",
@@ -98,6 +104,21 @@ export class Downloads {
     }
     this.#allowSourceIfAlone(download);
     return download;
+  }
+
+  /** Returns true for unused parts of another registry, which would keep this one out of the swarm. */
+  #isInTheWay(
+    download: Download,
+    wanted: BlobRequest,
+    { ticket }: Permission,
+    part?: RangeRead,
+  ): boolean {
+    const { idleSince, isPartial, membership, readers, verifiedSources } = download;
+    if (!isPartial || readers > 0 || verifiedSources.size === 0) return false;
+    if (verifiedSources.has(wanted.registry.toLowerCase())) return false;
+    if (ticket !== null && membership.isGrantedBy(ticket)) return false;
+    const idleMs = this.#env.clock.monotonic() - idleSince;
+    return lazyRun(membership.held, part) === null || idleMs > yieldAfterMs;
   }
 
   /**
@@ -361,12 +382,12 @@ export class Downloads {
       throw new IoError("refused", `cannot read ${digest} from upstream: no authorized client`);
     const { start } = pieceRange(bytes, first);
     const { end } = pieceRange(bytes, first + count - 1);
-    const source = download?.isPartial ? this.checkedSource : this.#deps.source;
+    const source = download?.notes ? this.checkedSource : this.#deps.source;
     const read = await source.read(wanted, { start, end }, signal);
     if (!read.ok) throw new IoError("refused", read.error.message);
     download?.readFrom.add(wanted.registry);
     await cutIntoPieces(read.value, { bytes, first, count }, (piece, content) => {
-      if (download?.isPartial) download.sourcePieces.add(piece);
+      download?.sourcePieces.add(piece);
       return membership.fromSource(piece, content);
     });
   };
@@ -385,7 +406,12 @@ export class Downloads {
       const isInterrupted = !held.proved && held.have.count > 0 && !isFileId(held.digest);
       const ticket = isInterrupted ? null : permission.ticket;
       if (isLazy && !held.proved) return this.#enterPartial(held, null, ticket);
-      return this.#enter({ held, ticket, shared: held.proved }, isInterrupted ? null : wanted);
+      const download = this.#enter(
+        { held, ticket, shared: held.proved },
+        isInterrupted ? null : wanted,
+      );
+      download.isMixed = isInterrupted;
+      return download;
     });
   }
 

@@ -80,7 +80,8 @@ export async function openPart(
       return returned.end;
     },
     async *chunks(signal) {
-      await verifyCached(clock, membership, { range, timeoutMs: supernodeStallMs }, signal);
+      if (membership.isOnDemand)
+        await verifyCached(clock, membership, { range, timeoutMs: supernodeStallMs }, signal);
       for (let { start } = range; start < range.end; start = returned.end) {
         yield read(start, Buffer.allocUnsafe(Math.min(chunkBytes, range.end - start)), signal);
       }

@@ -258,3 +258,45 @@ test("the clients of two registries never get each other's ranges of one digest"
     await clock.sleep(1_000);
     await read(cluster.agent("b", poisoned.pieces), [3, 3]);
   }));
+
+test("a range gets no piece of another registry while the layer is downloaded whole", () =>
+  play(async (cluster, clock) => {
+    cluster.source.putBlob(repository, content);
+    cluster.source.putFalseBlob("evil/app", digest, Buffer.alloc(size));
+    cluster.supernode();
+    await cluster.agent("a").get(digest);
+    cluster.supernodes = [];
+    const poisoned = cluster.agent("b");
+    await ask(poisoned, 0, undefined, "evil.example");
+    await poisoned.stop();
+    cluster.supernodes = ["supernode:8002"];
+    const agent = cluster.agent("b", poisoned.pieces);
+    await agent.get(digest, { method: "HEAD" });
+    // The whole pull is aborted if it has sent the wrong piece.
+    const pull = agent.get(digest).catch(() => null);
+    await clock.sleep(1);
+    await read(agent, [0]);
+    await pull;
+  }));
+
+test("a range gets no piece that an interrupted pull has stored without a hash", () =>
+  play(async (cluster) => {
+    cluster.source.putBlob(repository, content);
+    cluster.supernode();
+    const first = cluster.agent("a");
+    await cluster.agent("b").get(digest);
+    const held = await first.pieces.open(digest, size);
+    await held.write(3, Buffer.alloc(piece), null);
+    held.release();
+    await read(first, [3]);
+  }));
+
+test("the ranges of one registry do not keep another's pull out of the cache", () =>
+  play(async (cluster) => {
+    cluster.source.putBlob(repository, content);
+    cluster.supernodes = [];
+    const agent = cluster.agent("a");
+    equal((await ask(agent, 3, undefined, "mirror.example")).status, 206);
+    ok((await agent.get(digest)).body.equals(content));
+    ok(agent.pieces.list()[0]?.proved);
+  }));

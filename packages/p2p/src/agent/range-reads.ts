@@ -79,7 +79,7 @@ export interface Verification {
 }
 
 /**
- * An on-demand download never checks the whole digest, so cached pieces of the range must first
+ * A read of a range does not wait for the whole digest, so its cached pieces must first
  * match their signed hashes. Throws IoError `stalled` after `timeoutMs`, or `spoilt` on a mismatch.
  */
 export async function verifyCached(
@@ -88,7 +88,6 @@ export async function verifyCached(
   { isExempt, range, timeoutMs }: Verification,
   signal: AbortSignal,
 ): Promise<void> {
-  if (!membership.isOnDemand) return;
   const pieces = piecesOf(runOf(membership.held.bytes, range)).filter(
     (piece) => membership.isWithheld(piece) && isExempt?.(piece) !== true,
   );
@@ -107,7 +106,7 @@ export async function verifyCached(
   }
 }
 
-function runOf(bytes: number, { start, end }: ByteRange): PieceRun {
+export function runOf(bytes: number, { start, end }: ByteRange): PieceRun {
   const first = pieceIndexAt(bytes, start);
   return { first, count: pieceIndexAt(bytes, end - 1) - first + 1 };
 }

@@ -123,8 +123,8 @@ export interface Membership {
   readonly ticket: Uint8Array | null;
   readonly trust: Trust;
   /**
-   * True for an on-demand download whose ticket is unproven. It may never learn that its signed hashes
-   * were revoked, so it shares only within that ticket's opening, and drops them in another one.
+   * True for a download that began on demand and has an unproven ticket. Its signed hashes may never
+   * have been checked, so it shares only within that ticket's opening, and drops them in another one.
    */
   readonly isProvisional: boolean;
   /** The array grows, or is replaced if the hashes are dropped. */

@@ -69,6 +69,7 @@ export class Swarm implements Membership, TransferHost {
   /** Readers that are waiting for the signed hash of a stored piece. */
   readonly #confirming = new Readers();
   readonly #demands: Demands;
+  readonly #beganOnDemand: boolean;
   readonly #hashQueue: HashQueue;
   readonly #leaving = new AbortController();
   /** Messages queued while no supernode was in the swarm. */
@@ -113,9 +114,10 @@ export class Swarm implements Membership, TransferHost {
       hashQueue: this.#hashQueue,
       signal: this.#leaving.signal,
     });
+    this.#beganOnDemand = blob.isOnDemand === true;
     this.#demands = new Demands(
       { swarm: number, verifier, have: held.have, sessions, dispatch: deps.dispatch },
-      blob.isOnDemand === true,
+      this.#beganOnDemand,
     );
     this.writer = new PieceWriter(env.clock, this, {
       dispatch: deps.dispatch,
@@ -151,7 +153,8 @@ export class Swarm implements Membership, TransferHost {
   }
 
   get isProvisional(): boolean {
-    return this.isOnDemand && this.#deps.signer === null && !this.held.proved && !this.trust.isSure;
+    const hasParts = this.#beganOnDemand || this.isOnDemand;
+    return hasParts && this.#deps.signer === null && !this.held.proved && !this.trust.isSure;
   }
 
   get signedHashes(): readonly HashBatch[] {

@@ -285,3 +285,37 @@ scenario("an expired credential is replaced by the next client's", sampan, async
       : err({ status: 401, challenge: null, message: "expired" });
   await read(a, 9);
 });
+
+scenario(
+  "a liar that turns honest leaves no wrong piece behind",
+  sampan,
+  async (cluster, clock) => {
+    const fooled = cluster.agent("fooled");
+    cluster.supernodes = ["second:8002"];
+    const [liar, node] = [addLiar(cluster), cluster.agent("a")];
+    await liar(fooled);
+    await fooled.stop();
+    // A supernode without the wrong piece verifies the layer for the same registry.
+    cluster.supernode("second");
+    await clock.sleep(10_000);
+    cluster.source.putFalseBlob("evil/app", digest, content);
+    const path = `/v2/evil/app/blobs/${digest}?ns=evil.example`;
+    await node.get(digest, { path, headers: { range: "bytes=0-0" } });
+    await node.get(digest, { path });
+    await clock.sleep(6_000);
+    await readDisputed(cluster.agent("fooled", fooled.pieces));
+  },
+);
+
+scenario("the list also checks pieces once the whole layer is read", sampan, async (cluster) => {
+  const { source } = cluster;
+  const node = cluster.agent("a");
+  await read(node, 0);
+  const { read: readRight } = source;
+  source.putFalseBlob("damaged", digest, forged);
+  source.read = (wanted, ...rest) => {
+    source.read = readRight;
+    return readRight({ ...wanted, repository: "damaged" }, ...rest);
+  };
+  await read(node, 1, size - 2 * piece);
+});

@@ -97,8 +97,8 @@ export interface SourceFetchDeps {
   readonly hasRanges: boolean;
   /** Aborts when the swarm closes. */
   readonly signal: AbortSignal;
-  /** Verifies and stores a piece while there is no main read. */
-  storePart(piece: PieceIndex, content: Uint8Array): Promise<void>;
+  /** Stores a piece. Throws IoError `corrupt` if it does not match the registry's hash. */
+  store(piece: PieceIndex, content: Uint8Array): Promise<void>;
 }
 
 export class SourceFetch {
@@ -503,8 +503,7 @@ export class SourceFetch {
   async #store(cursor: Cursor, content: Uint8Array): Promise<void> {
     const { membership } = this.#deps;
     cursor.storingSince = this.#env.clock.monotonic();
-    if (this.#isWhole) await membership.fromSource(cursor.next, content);
-    else await this.#deps.storePart(cursor.next, content);
+    await this.#deps.store(cursor.next, content);
     cursor.storingMs += this.#env.clock.monotonic() - cursor.storingSince;
     cursor.storingSince = null;
     const next = cursor.next + 1;

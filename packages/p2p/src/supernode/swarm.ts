@@ -45,8 +45,10 @@ export interface SwarmDeps {
   readonly membership: Membership;
   /** Creates the supernode's own ticket, which lets it download pieces from members. */
   readonly createTicket: (trust: Trust) => Uint8Array;
-  /** This swarm's random opening ID. See `Trust`. */
+  /** This swarm's opening ID. See `Trust`. */
   readonly opening: number;
+  /** The opening in proven tickets. It is random, while an earlier swarm may have had `opening`. */
+  readonly provenOpening: number;
   /** Called with the bytes that a member has received since its previous report. */
   readonly onReceived: (link: Link, added: ReceivedBytes) => void;
 }
@@ -99,7 +101,7 @@ export class Swarm {
       callers,
       signal,
       hasRanges: part?.hasRanges === true,
-      storePart: (piece, content) => this.#storePart(piece, content),
+      store: (piece, content) => this.#store(piece, content),
     });
     this.#check = part?.check ? this.#createCheck(part.check) : null;
     const askMembers = (): void => this.#askMembers();
@@ -158,7 +160,8 @@ export class Swarm {
 
   /** The trust fields for new tickets. */
   get trust(): Trust {
-    return { opening: this.#deps.opening, isSure: this.#possession.isSure };
+    const { isSure } = this.#possession;
+    return { opening: isSure ? this.#deps.provenOpening : this.#deps.opening, isSure };
   }
 
   /** Registries that supplied part of the blob. */
@@ -232,12 +235,17 @@ export class Swarm {
     return true;
   }
 
-  async #storePart(piece: PieceIndex, content: Uint8Array): Promise<void> {
-    const write = async (): Promise<void> => {
-      await this.#deps.part?.sparse?.reserve(piece);
-      await this.membership.fromSource(piece, content);
-    };
-    await (this.#check === null ? write() : this.#check.store(piece, content, write));
+  /** Ranges do not wait for the digest, so the list also checks the pieces of a whole read. */
+  #store(piece: PieceIndex, content: Uint8Array): Promise<void> {
+    const { membership, part } = this.#deps;
+    const { isWhole } = this.#sourceFetch;
+    if (this.#check === null || (isWhole && membership.held.proved)) {
+      return membership.fromSource(piece, content);
+    }
+    return this.#check.store(piece, content, async () => {
+      if (!isWhole) await part?.sparse?.reserve(piece);
+      await membership.fromSource(piece, content);
+    });
   }
 
   handleMessage(link: Link, trackerMessage: TrackerMessage): void {

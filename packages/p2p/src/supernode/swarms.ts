@@ -275,7 +275,8 @@ export class Swarms {
     const { held } = holding;
     const { createTicket, exchange, onReceived } = this.#deps;
     const lasting = reader && holding.isSoleSource ? this.#parts.openingOf(reader.caller) : null;
-    const opening = lasting ?? 1 + this.#env.random.int(2 ** 32 - 1);
+    const provenOpening = 1 + this.#env.random.int(2 ** 32 - 1);
+    const opening = lasting ?? provenOpening;
     const membership = exchange.enter({ held, ticket: null, opening, shared: true });
     const onChanged = (): void => this.#discard(swarm);
     const swarm: Swarm = new Swarm(this.#env, {
@@ -283,6 +284,7 @@ export class Swarms {
       part: reader === undefined ? null : this.#partOf(reader, holding, () => swarm),
       membership,
       opening,
+      provenOpening,
       onReceived,
       origin: this.#deps.origin,
       // A copy waits for the read of its source, so it must not take that read's slot.
