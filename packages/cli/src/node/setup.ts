@@ -93,7 +93,11 @@ export function addRuntimeOptions(command: Command): void {
         `default: ${defaultRegistries.join(", ")}`,
       parseRegistry,
     )
-    .option("--config <FILE>", "the runtime's configuration file, if it is not the default")
+    .option(
+      "--config <FILE>",
+      "the runtime's configuration file, if it is not the default; for podman it is only " +
+        "read, and the mirrors go into the usual registries.conf.d",
+    )
     .option(
       "--snapshotter-config <FILE>",
       "stargz only: the snapshotter's configuration file (--config is containerd's)",

@@ -23,24 +23,28 @@ export interface Snapshotter {
   readonly unit: string | null;
 }
 
+function pathsOf(root: string, words: readonly string[]): Omit<Snapshotter, "unit"> {
+  const path = (flag: string, fallback: string): string =>
+    flagIn(words, [`--${flag}`, `-${flag}`]) ?? join(root, fallback);
+  return {
+    config: path("config", `etc/${snapshotterProgram}/config.toml`),
+    socket: path("address", `run/${snapshotterProgram}/${snapshotterProgram}.sock`),
+    root: path("root", `var/lib/${snapshotterProgram}`),
+  };
+}
+
 /** Reads the flags of the running process. Without one, the paths are the defaults. */
 export async function findSnapshotter(request: SetupRequest): Promise<Snapshotter> {
   const { root, snapshotterConfig: given } = request;
-  const describe = (words: readonly string[]) => {
-    const path = (flag: string, fallback: string): string =>
-      flagIn(words, [`--${flag}`, `-${flag}`]) ?? join(root, fallback);
-    return {
-      config: path("config", `etc/${snapshotterProgram}/config.toml`),
-      socket: path("address", `run/${snapshotterProgram}/${snapshotterProgram}.sock`),
-      root: path("root", `var/lib/${snapshotterProgram}`),
-    };
-  };
   const running = (await findRunning(root, snapshotterProgram))
-    .map(({ folder, words }) => ({ folder, ...describe(words) }))
+    .map(({ folder, words }) => ({ folder, ...pathsOf(root, words) }))
     .filter(({ config }) => given === undefined || config === resolve(given));
   const [first, second] = running;
   if (first === undefined) {
-    return { ...describe(given === undefined ? [] : ["--config", resolve(given)]), unit: null };
+    return {
+      ...pathsOf(root, given === undefined ? [] : ["--config", resolve(given)]),
+      unit: null,
+    };
   }
   if (second !== undefined) {
     throw new CommandFailure(
@@ -57,6 +61,21 @@ export async function findSnapshotter(request: SetupRequest): Promise<Snapshotte
   const groups = await readFile(join(folder, "cgroup"), "utf8").catch(() => "");
   const unit = /\/system\.slice\/([^/\n]*stargz[^/\n]*\.service)$/m.exec(groups)?.[1] ?? null;
   return { ...paths, unit };
+}
+
+/** A mistyped path would be created, and no snapshotter would read it. */
+export async function refuseUnknownConfig({
+  root,
+  snapshotterConfig,
+}: SetupRequest): Promise<void> {
+  if (snapshotterConfig === undefined || existsSync(snapshotterConfig)) return;
+  const used = (await argumentsOfRunning(root, snapshotterProgram)).map((words) => {
+    return pathsOf(root, words).config;
+  });
+  if (used.length === 0 || used.includes(resolve(snapshotterConfig))) return;
+  throw new CommandFailure(
+    `${snapshotterConfig} does not exist, and the running snapshotter uses ${used.join(" or ")}`,
+  );
 }
 
 export async function readSnapshotterSettings({ config }: Snapshotter): Promise<Table> {

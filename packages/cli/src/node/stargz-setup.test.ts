@@ -107,6 +107,7 @@ insecure = true
 
   const { text } = await host.setup("--registry", "r.test");
   match(text, /wrote .*stargz-snapshotter\.service\.d\/50-sampan\.conf\n/);
+  match(text, /systemctl daemon-reload\n {2}systemctl restart stargz/);
   match(text, /Warning: containers get I\/O errors if the agent is down for 1 s/);
   await host.configure("other.test");
   const settings = await host.settings(snapshotter);
@@ -117,7 +118,10 @@ insecure = true
   match(await host.read(containerd), /snapshotter = "stargz" # ours /);
   doesNotMatch((await host.setup("--registry", "r.test")).text, /^wrote/m);
 
-  match((await host.setup("--undo")).text, /systemctl restart containerd/);
+  match(
+    (await host.setup("--undo")).text,
+    /^Stop the containers.*daemon-reload.*restart containerd/ms,
+  );
   deepEqual(await host.list(), before);
   for (const [name, original] of Object.entries(files)) equal(await host.read(name), original);
 });
@@ -168,6 +172,11 @@ test("setup writes nothing if pods could not start afterwards", async (context) 
   const host = await createHost(context, { [containerd]: "proxy_plugins = 1" });
   const before = await host.list();
   match((await host.setup()).text, /cannot set proxy_plugins\.stargz\.type/);
+  const mistyped = await host.setup("--snapshotter-config", join(host.root, "etc/confg.toml"));
+  match(
+    mistyped.text,
+    /confg\.toml does not exist, and the running snapshotter uses .*config\.toml/,
+  );
   deepEqual(await host.list(), before);
 });
 

@@ -32,6 +32,7 @@ import {
   isEnabled,
   kubeletUses,
   readSnapshotterSettings,
+  refuseUnknownConfig,
   type Snapshotter,
   snapshotterProgram,
   unitsFolder,
@@ -47,6 +48,7 @@ export const stargz: ContainerRuntime = {
         `${containerd.generator} rewrites ${containerd.file} at each start, so setup cannot edit it`,
       );
     }
+    await refuseUnknownConfig(request);
     const snapshotter = await findSnapshotter(request);
     const { unit } = snapshotter;
     const problem = await checkSnapshotter(request, snapshotter);
@@ -87,9 +89,10 @@ export const stargz: ContainerRuntime = {
     }
     await refuseLazyImages(request);
     return [
-      `To apply it, run: systemctl restart containerd ${snapshotter.unit ?? defaultUnit}`,
-      "First stop the containers that were started since the setup: containerd can no longer remove",
-      "them, and those from lazily pulled images lose their files.",
+      "Stop the containers that were started since the setup: after a restart, containerd cannot",
+      "remove them, and those from lazily pulled images lose their files. Then run:",
+      "  systemctl daemon-reload",
+      `  systemctl restart containerd ${snapshotter.unit ?? defaultUnit}`,
     ];
   },
   async checkMirror(request) {
@@ -200,6 +203,7 @@ function setupNotes({ mirror }: SetupRequest, snapshotter: Snapshotter, settings
   return [
     `With this, lazy pulls use the agent for ${routedRegistries(settings, mirror).join(", ")}.`,
     "Add more registries with --registry. To apply it, run:",
+    ...(unit === null ? [] : ["  systemctl daemon-reload"]),
     `  systemctl restart ${unit ?? defaultUnit}`,
     "  systemctl restart containerd",
     ...(hasFuseManager(settings)
