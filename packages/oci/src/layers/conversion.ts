@@ -47,6 +47,8 @@ export const defaultConversionLimits: ConversionLimits = {
   tocBytesMax: 512 * MiB,
   expansionBytesMax: 1024 * MiB,
   expansionRatioMax: 100,
-  // Enough for every level of the zstd command that needs neither --ultra nor --long.
-  zstdWindowBytesMax: 16 * MiB,
+  // The largest window of the Go library in BuildKit and podman. The zstd command needs more only
+  // with --ultra or --long.
+  zstdWindowBytesMax: 32 * MiB,
+  zstdSmallBlocksMax: 4096,
 };

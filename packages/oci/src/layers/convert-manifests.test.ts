@@ -67,6 +67,8 @@ test("only the plain tar layers of a Linux container image are converted, each o
     [JSON.stringify({ rootfs: { diff_ids: [] } }), /one diff ID for each layer/],
     [JSON.stringify({ rootfs: { diff_ids: ["a"] } }), /one diff ID for each layer/],
     [JSON.stringify({ other: rootfs, rootfs }), /one diff ID for each layer/],
+    [JSON.stringify({ rootfs, RootFS: rootfs }), /only in case/],
+    [JSON.stringify({ rootfs: { ...rootfs, Diff_IDs: [] } }), /only in case/],
     ["[".repeat(100), /too large/],
     ["text", /one diff ID for each layer/],
   ] as const) {
@@ -77,7 +79,11 @@ test("only the plain tar layers of a Linux container image are converted, each o
 
 test("a Docker image becomes an OCI image whose config differs only in its diff IDs", () => {
   const chunked = { "io.github.containers.zstd-chunked.manifest-position": "1:2:3:4", mine: "a" };
-  const first = descriptor("a", mediaTypes.dockerLayerGzip, { annotations: chunked, data: "AA==" });
+  const first = descriptor("a", mediaTypes.dockerLayerGzip, {
+    annotations: { ...chunked, "containerd.io/snapshot/remote/stargz.digest": digestOf("other") },
+    Annotations: { [tocDigestAnnotation]: digestOf("forged") },
+    data: "AA==",
+  });
   const second = descriptor("b", mediaTypes.dockerLayerGzip);
   const image = imageOf([first, second], {
     mediaType: mediaTypes.dockerManifest,
@@ -121,7 +127,8 @@ test("a layer is kept if a directory without an entry has other attributes furth
   assert.equal(isKept(["home/a"], [""]), true);
   assert.equal(isKept([], [""]), false);
   assert.equal(isKept(null, ["tmp"]), true);
-  assert.equal(isKept(null, ["usr"]), false);
+  assert.equal(isKept(null, ["srv/private"]), true);
+  assert.equal(isKept(null, []), false);
 });
 
 test("an index gets the new children, loses their attestations and keeps the rest", () => {

@@ -3,7 +3,7 @@
 
 import { err, ok, type Result } from "@sampan/env";
 import { tryParseJsonObject } from "@sampan/env/parse";
-import { isJsonObject, type JsonObject } from "../model/descriptor.ts";
+import { ambiguousField, foldedEntry, isJsonObject, type JsonObject } from "../model/descriptor.ts";
 import {
   computeDigest,
   type Descriptor,
@@ -23,7 +23,7 @@ import {
   layerKey,
   tocDigestAnnotation,
 } from "./conversion.ts";
-import { findOverlap, usualSpecialDirectories } from "./directories.ts";
+import { everyDirectory, findOverlap } from "./directories.ts";
 
 export interface Content {
   readonly mediaType: string;
@@ -54,9 +54,17 @@ const tarTypes: readonly string[] = [
   mediaTypes.ociLayerGzip,
   mediaTypes.ociLayerZstd,
 ];
-/** Annotations that describe the bytes of the original, in a format for partial pulls. */
-const outdatedAnnotations =
-  /^(?:io\.(?:github\.)?containers\.zstd-chunked\.|com\.amazon\.soci\.|containerd\.io\/uncompressed$)/;
+/** Prefixes of annotations that describe the original's bytes, or tell a snapshotter what to mount. */
+const outdatedAnnotations = [
+  "io.containers.zstd-chunked.",
+  "io.github.containers.zstd-chunked.",
+  "io.github.containers.compression.zstd",
+  "com.amazon.soci.",
+  "containerd.io/uncompressed",
+  "containerd.io/snapshot",
+];
+const configFields = new Map(["os", "rootfs", "diff_ids"].map(foldedEntry));
+const annotationsField = new Map([foldedEntry("annotations")]);
 const diffIdsField = /"diff_ids"\s*:\s*\[[\w\s",:]*\]/;
 
 /** Returns true for an image with a layer to convert, and for an index that may lead to one. */
@@ -98,14 +106,14 @@ export function rewriteImage(
     const conversion = isConvertibleLayer(layer) ? conversionOf(layer) : null;
     if (conversion?.type !== "converted") {
       if (conversion !== null) kept.push({ digest: layer.digest, reason: conversion.reason });
-      for (const path of usualSpecialDirectories) special.add(path);
+      special.add(everyDirectory);
       return null;
     }
     const inherited = findOverlap(conversion.directories.implied, special);
     for (const path of conversion.directories.special) special.add(path);
     if (inherited === null) return conversion;
     const name = JSON.stringify(`/${inherited}`);
-    const reason = `it has no entry for ${name}, which takes its owner and mode from a lower layer`;
+    const reason = `it has no entry for ${name}, which may take its owner and mode from a lower layer`;
     kept.push({ digest: layer.digest, reason });
     return null;
   });
@@ -180,6 +188,11 @@ function readLayers(
     return err("its config is too large");
   }
   const json = parse(config);
+  const { rootfs } = json;
+  for (const object of isJsonObject(rootfs) ? [json, rootfs] : []) {
+    const ambiguous = ambiguousField(object, configFields);
+    if (ambiguous !== null) return err(`its config has a field ${ambiguous}`);
+  }
   const os = json["os"] || "linux";
   if (os !== "linux") return err("it is not an image for Linux");
   const diffIds = diffIdsOf(json);
@@ -213,15 +226,20 @@ function ociManifest(old: JsonObject, mediaType: string, fields: JsonObject): Co
   return contentOf(mediaType, Buffer.from(JSON.stringify(json)));
 }
 
-/** `data` and `urls` lead to the old content. */
+/** `data` and `urls` lead to the old content. Go would merge `Annotations` into `annotations`. */
 function replace(old: JsonObject, { mediaType, digest, size }: Replacement): JsonObject {
   const annotations = currentAnnotations(old);
-  return { ...old, mediaType, digest, size, annotations, data: undefined, urls: undefined };
+  const fields = Object.fromEntries(
+    Object.entries(old).filter(([name]) => !ambiguousField({ [name]: null }, annotationsField)),
+  );
+  return { ...fields, mediaType, digest, size, annotations, data: undefined, urls: undefined };
 }
 
 function currentAnnotations(old: JsonObject): JsonObject | undefined {
   const entries = Object.entries(old["annotations"] ?? {});
-  const current = entries.filter(([name]) => !outdatedAnnotations.test(name));
+  const current = entries.filter(
+    ([name]) => !outdatedAnnotations.some((start) => name.startsWith(start)),
+  );
   return current.length === 0 ? undefined : Object.fromEntries(current);
 }
 

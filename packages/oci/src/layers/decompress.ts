@@ -4,14 +4,12 @@ import { pipeline } from "node:stream";
 import { createGunzip } from "node:zlib";
 import { ByteReader } from "./byte-reader.ts";
 import { LayerError } from "./layer-error.ts";
-import { decompressZstd } from "./zstd.ts";
+import { decompressZstd, type ZstdLimits } from "./zstd.ts";
 
-export interface ExpansionLimits {
+export interface ExpansionLimits extends ZstdLimits {
   /** A layer may expand to this size, plus `expansionRatioMax` times the bytes read so far. */
   readonly expansionBytesMax: number;
   readonly expansionRatioMax: number;
-  /** The decoder holds a frame's whole window in memory. */
-  readonly zstdWindowBytesMax?: number;
 }
 
 /** Each chunk costs a round trip to the thread pool, so zlib's default of 16 KiB is slow. */
@@ -51,7 +49,7 @@ async function decoderFor(
     return pipeline(input.rest(), createGunzip({ chunkSize: gunzipChunkBytes }), () => {});
   }
   if (/^(28b52ffd|5.2a4d18)$/.test(magic)) {
-    return decompressZstd(input, limits.zstdWindowBytesMax);
+    return decompressZstd(input, limits);
   }
   return input.rest();
 }

@@ -12,8 +12,8 @@ export interface Directories {
   readonly special: readonly string[];
 }
 
-/** What is assumed about a layer that was not read. */
-export const usualSpecialDirectories: readonly string[] = ["tmp", "var/tmp", "root", "home/"];
+/** Any directory may be special in a layer that was not read. */
+export const everyDirectory = "";
 
 /** Returns a directory that may be in both lists, or null. */
 export function findOverlap(implied: readonly string[], special: Iterable<string>): string | null {

@@ -140,6 +140,12 @@ test("a size over 8 GiB is read from a PAX record and from base 256", async () =
   }
 });
 
+test("a GNU header has a prefix if one of its times overflows", async () => {
+  const patch = { 257: "ustar  \0", 345: "1", 357: Buffer.alloc(12, 0x81) };
+  const input = new ByteReader(Readable.from([tarOf([tarFile("a", "", { patch })])]));
+  assert.equal((await readTarEntry(input, 0))?.name, "1/a");
+});
+
 test("the result depends on neither the compression, the pieces, nor what ends the archive", async () => {
   const tar = tarOf(oddLayer.slice(0, 9));
   const { blob } = await convert(tar);
@@ -149,12 +155,15 @@ test("the result depends on neither the compression, the pieces, nor what ends t
     Buffer.concat(parts.map((part) => gzipSync(part))),
     Buffer.concat([gzipSync(tar), Buffer.alloc(300)]),
     Buffer.concat(parts.map((part) => zstdFrame(part))),
+    zstdFrame(tar, 25),
   ]) {
     assert.deepEqual((await convert(tar, { stored, pieceBytes: 97 })).blob, blob);
   }
   for (const other of [tar.subarray(0, -1024), tar.subarray(0, -512), gunzipSync(blob)]) {
     assert.deepEqual((await convert(other)).blob, blob);
   }
+  const short = tarOf([tarFile("a", "abc")]);
+  assert.deepEqual((await convert(short.subarray(0, 515))).blob, (await convert(short)).blob);
   const sha512 = { digest: computeDigest(tar, "sha512"), diffId: computeDigest(tar, "sha512") };
   assert.deepEqual((await convert(tar, sha512)).blob, blob);
 });
@@ -162,11 +171,28 @@ test("the result depends on neither the compression, the pieces, nor what ends t
 test("a layer is kept if the snapshotter would show another tree", async () => {
   const folder: TarEntry = { type: "folder", path: "a" };
   const empty = Buffer.alloc(0);
+  const global = (path: string, records = ""): TarEntry => {
+    return { type: "other", flag: "g", path, bytes: Buffer.from(records) };
+  };
+  const longName: TarEntry = { type: "other", flag: "L", path: "name", bytes: Buffer.from("b") };
+  // The two sets of attributes have the same CRC-32.
+  const link: TarEntry = {
+    type: "hardlink",
+    path: "b",
+    target: "a",
+    mode: 0o755,
+    uid: 1469291,
+    gid: 1812226,
+  };
   const cases: (readonly [string, readonly TarEntry[]])[] = [
     ...Object.entries(unconvertibleLayers),
     ["is a sparse file", [{ type: "other", flag: "S", path: "a", bytes: empty }]],
     ['the tar type "7"', [{ type: "other", flag: "7", path: "a", bytes: empty }]],
-    ["global header", [{ type: "other", flag: "g", path: "tmp/head", bytes: empty }]],
+    ["global header", [global("tmp/head")]],
+    ["global header", [tarFile("a", ""), global("head", "9 path=a\n")]],
+    ["global header", [global("head", "14 path=.wh.a\n")]],
+    ["global header", [tarFile("a", ""), longName, global("a")]],
+    ["other attributes", [tarFile("a", "", { mode: 0o4755, uid: 446386, gid: 1498281 }), link]],
     ["not UTF-8", [{ type: "link", path: "a", target: "b", patch: { 157: Buffer.of(0xff) } }]],
     ["has .. in its path", [tarFile("a/../b", "")]],
     ["has a reserved name", [tarFile(".wh..wh.plnk", "")]],

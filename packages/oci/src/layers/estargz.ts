@@ -119,7 +119,6 @@ async function copyEntry(
   const { members, toc } = writing;
   for (const header of entry.headers) await members.append(header);
   if (entry.flag === "g") {
-    await copy(writing, entry.size + paddingBytes(entry.size), []);
     return tree.skipsGlobalHeader(entry.name) ? null : "is a global header with the name of a file";
   }
   const described = toTocEntry(entry);
@@ -156,7 +155,9 @@ async function copyContent(writing: Writing, file: TocEntry, size: number): Prom
     }
   }
   if (whole !== null) toc.overwrite(digestPosition, whole.finish());
-  await copy(writing, paddingBytes(size), []);
+  // umoci ends a layer with its last file's content, which runtimes accept.
+  if ((await writing.input.peek(1)).length > 0) await copy(writing, paddingBytes(size), []);
+  else await members.append(Buffer.alloc(paddingBytes(size)));
 }
 
 async function copy(

@@ -1,7 +1,6 @@
 // Follows the tree that a layer's entries build. A runtime applies them in order, while the
 // snapshotter looks them up by name, so this file finds the cases in which the two would differ.
 
-import { crc32 } from "node:zlib";
 import { err, ok, type Result } from "@sampan/env";
 import { type Directories, PathSummary } from "./directories.ts";
 import { LayerError } from "./layer-error.ts";
@@ -57,9 +56,9 @@ export class LayerTree {
     if (wrongParent !== null) return err(wrongParent);
 
     const kind = isWhiteout ? kinds.whiteout : entry.type === "dir" ? kinds.directory : kinds.file;
-    const inode = inodeChecksum(entry);
-    const xattrs = entry.xattrs === undefined ? 0 : crc32(JSON.stringify(entry.xattrs)) || 1;
     const paths = this.#paths;
+    const inode = paths.checksum(inodeAttributes(entry));
+    const xattrs = entry.xattrs === undefined ? 0 : paths.checksum(JSON.stringify(entry.xattrs));
     if (entry.type === "hardlink") {
       const target = paths.find(cleanPath(entry.linkName ?? "") ?? "");
       const targetKind = paths.get(target, "kind");
@@ -140,8 +139,8 @@ function canReplace(before: number, kind: number): boolean {
 }
 
 /** Covers what a hard link's header overwrites. Setting the owner also clears the capabilities. */
-function inodeChecksum({ mode, uid, gid, modtime, xattrs }: TocEntry): number {
-  return crc32(`${mode} ${uid} ${gid} ${modtime} ${xattrs?.["security.capability"]}`);
+function inodeAttributes({ mode, uid, gid, modtime, xattrs }: TocEntry): string {
+  return `${mode} ${uid} ${gid} ${modtime} ${xattrs?.["security.capability"]}`;
 }
 
 /** Returns the path relative to the root, or null if it has `..`, on which runtimes disagree. */

@@ -12,7 +12,7 @@ export class PathTable<Field extends string> {
   readonly #rows: Uint32Array;
   /** Row numbers, placed by linear probing. At most half of the slots are used. */
   readonly #slots: Uint32Array;
-  readonly #salt = randomUUID(); // tidy: it only keeps a layer from choosing paths that collide
+  readonly #salt = randomUUID(); // tidy: it only keeps a layer from choosing texts that collide
   #count = 0;
 
   /** The caller must not add more than `pathsMax` paths. */
@@ -44,6 +44,11 @@ export class PathTable<Field extends string> {
 
   set(row: number, field: Field, value: number): void {
     this.#rows[this.#indexOf(row, field)] = value;
+  }
+
+  /** Returns a field's value, never 0, by which to compare texts. */
+  checksum(text: string): number {
+    return this.#keyOf(text)[0] || 1;
   }
 
   #indexOf(row: number, field: Field): number {

@@ -27,7 +27,7 @@ export interface TarEntry {
   readonly headers: readonly Buffer[];
 }
 
-const flagsWithoutContent = "123456";
+const flagsWithoutContent = "123456g";
 const zeroBlock = Buffer.alloc(blockBytes);
 const noRecords: ReadonlyMap<string, string> = new Map();
 
@@ -50,14 +50,13 @@ export async function readTarEntry(
     if (block === null) throw damaged("an extended header has no entry");
     headers.push(block);
     const flag = String.fromCharCode(block.readUInt8(156));
-    if (flag !== "x" && flag !== "L" && flag !== "K") {
+    if (!"xgLK".includes(flag)) {
       const name = long.L || records.get("path") || nameIn(block);
       const linkName = long.K || records.get("linkpath") || textIn(block, 157, 100);
       // Old archives mark a directory only by the slash at the end of its name.
       const oldFlag = name.endsWith("/") ? "5" : "0";
       const texts = { flag: flag === "\0" ? oldFlag : flag, name, linkName };
-      // A global header is an entry of its own, to which no extended header applies.
-      return entryOf(block, texts, flag === "g" ? noRecords : records, headers);
+      return entryOf(block, texts, records, headers);
     }
     const size = checkedSize(numberIn(block, 124, 12));
     headerBytes += blockBytes + size + paddingBytes(size);
@@ -66,8 +65,13 @@ export async function readTarEntry(
     }
     const body = await input.read(size + paddingBytes(size));
     headers.push(body);
-    if (flag === "x") records = parseRecords(body.subarray(0, size));
-    else long[flag] = textIn(body, 0, size);
+    if (flag === "L" || flag === "K") long[flag] = textIn(body, 0, size);
+    else records = parseRecords(body.subarray(0, size));
+    if (flag === "g") {
+      // A global header is an entry without content, to which only its own records apply.
+      const texts = { flag, name: records.get("path") || nameIn(block), linkName: "" };
+      return entryOf(block, texts, noRecords, headers);
+    }
   }
 }
 
@@ -154,7 +158,7 @@ function prefixIn(block: Buffer): string {
   if (format !== "gnu") return prefix;
   // GNU has two times here, but Go before 1.8 wrote a prefix.
   const isTime = (start: number): boolean =>
-    block[start] === 0 || block.readInt8(start) < 0 || octalIn(block, start, 12) !== null;
+    block[start] === 0 || tryNumberIn(block, start, 12) !== null;
   return (isTime(345) && isTime(357)) || /[\x80-\xff]/.test(prefix) ? "" : prefix;
 }
 
@@ -185,16 +189,18 @@ function textIn(bytes: Buffer, start: number, length: number): string {
   return bytes.toString("latin1", start, Math.min(start + length, zero === -1 ? Infinity : zero));
 }
 
-/** GNU writes a number that is too large for octal digits in base 256, marked by the first bit. */
 function numberIn(block: Buffer, start: number, length: number): number {
-  if (block.readInt8(start) < 0) {
-    const digits = BigInt(`0x${block.toString("hex", start, start + length)}`);
-    const value = BigInt.asIntN(length * 8 - 1, digits);
-    if (value === BigInt.asIntN(64, value)) return Number(value);
-  }
-  const value = octalIn(block, start, length);
+  const value = tryNumberIn(block, start, length);
   if (value === null) throw damaged("a tar header has an invalid number");
   return value;
+}
+
+/** GNU writes a number that is too large for octal digits in base 256, marked by the first bit. */
+function tryNumberIn(block: Buffer, start: number, length: number): number | null {
+  if (block.readInt8(start) >= 0) return octalIn(block, start, length);
+  const digits = BigInt(`0x${block.toString("hex", start, start + length)}`);
+  const value = BigInt.asIntN(length * 8 - 1, digits);
+  return value === BigInt.asIntN(64, value) ? Number(value) : null;
 }
 
 /** The digits may be surrounded by spaces and zero bytes. A zero byte after them ends the field. */

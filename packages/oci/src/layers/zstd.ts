@@ -14,9 +14,17 @@ const blockHeaderBytes = 3;
 const frameMagic = 0xfd2fb528;
 const runLengthBlock = 1;
 const shortFrameBlocksMax = 16;
-/** With the largest window, a stream may have this many blocks, and more if they are large enough. */
-const freeBlocks = 8192;
 const averageBlockBytesMin = 16 * 1024;
+
+export interface ZstdLimits {
+  /** The decoder holds a frame's whole window in memory. */
+  readonly zstdWindowBytesMax?: number;
+  /**
+   * With the largest window, a stream may have this many blocks, and more if they are large enough.
+   * A caller that limits its time needs no such limit.
+   */
+  readonly zstdSmallBlocksMax?: number;
+}
 
 interface Decoding {
   readonly Decoder: typeof Decompress;
@@ -27,10 +35,14 @@ interface Decoding {
 
 export async function* decompressZstd(
   input: ByteReader,
-  windowBytesMax: number = defaultWindowBytesMax,
+  limits: ZstdLimits = {},
 ): AsyncGenerator<Buffer> {
   const { Decompress: Decoder } = await import("fzstd");
-  const decoding = { Decoder, windowBytesMax, blocksLeft: freeBlocks };
+  const decoding = {
+    Decoder,
+    windowBytesMax: limits.zstdWindowBytesMax ?? defaultWindowBytesMax,
+    blocksLeft: limits.zstdSmallBlocksMax ?? Infinity,
+  };
   while ((await input.peek(1)).length > 0) {
     const start = await input.read(4);
     const magic = start.readUInt32LE(0);

@@ -55,6 +55,7 @@ test("plain, gzip and zstd layers give the same index, also in several frames", 
     [gzipSync(plain)],
     [gzipSync(start), gzipSync(rest)],
     [zstdFrame([start, empty, rest, empty])],
+    [zstdFrame([...Array(8200).fill(empty), plain], 27)],
     [skippable, zstdFrame([start]), zstdFrame([empty]), zstdFrame([rest]), skippable],
   ]) {
     assert.deepEqual(await indexOf(Buffer.concat(parts)), expected);
