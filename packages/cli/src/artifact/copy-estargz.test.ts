@@ -112,7 +112,7 @@ test("a nested index is converted, its shared layer once, despite broken connect
   const again = await copy("lazy", "again", "--platform", "linux/arm64");
   assert.match(
     again.out,
-    new RegExp(`digest +${second.digest}\n +eStargz +0 layers converted, 1 kept`),
+    new RegExp(`digest +${second.digest}\n +eStargz +layers: 0 converted, 1 kept`),
   );
 });
 

@@ -223,7 +223,7 @@ function show(terminal: Terminal, done: Done, options: CopyOptions): void {
   const facts = [
     ["digest", report.digest],
     ...(estargz
-      ? [["eStargz", `${estargz.converted} layers converted, ${estargz.kept.length} kept`]]
+      ? [["eStargz", `layers: ${estargz.converted} converted, ${estargz.kept.length} kept`]]
       : []),
     ["manifests", String(report.manifests)],
     ["blobs", `${copied} copied, ${mounted} mounted, ${present} already there`],
