@@ -29,7 +29,8 @@ test("blobs and files are listed, and a removal waits for the agent", async (con
     await writeFile(join(data, "pieces", `${kind}-${hex}.notes`), journal);
   }
   const listed = await run("agent", "list");
-  match(listed, /^sha256:abababababab +blob +2.* \(partial\)/m);
+  // A partial blob is listed with the size of its stored pieces.
+  match(listed, /^sha256:abababababab +blob +0 B \(partial\)/m);
   match(listed, /^file:abababababab +file /m);
   match(await run("supernode", "list"), /^1 .*is the data directory of an agent/);
 
