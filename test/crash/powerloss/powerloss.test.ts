@@ -312,6 +312,7 @@ test("torn bytes are new, old or zero by sectors of 512", { skip }, () => {
 test("concurrent writes and syncs lose nothing that was acknowledged", { skip }, () => {
   const script = `
     const { open } = require("node:fs/promises");
+    let answers = 0;
     const one = async (name) => {
       const file = await open(name, "w");
       const directory = await open(".", "r");
@@ -320,10 +321,10 @@ test("concurrent writes and syncs lose nothing that was acknowledged", { skip },
         await file.write("x".repeat(100));
         await file.sync();
         fs.writeSync(1, name + " " + (turn + 1) * 100 + "\\n");
+        if (++answers === 200) process.kill(process.pid, "SIGKILL");
       }
     };
     for (const name of ["a", "b", "c", "d", "e", "f"]) one(name);
-    setTimeout(() => process.kill(process.pid, "SIGKILL"), 300);
   `;
   withPaths((paths) => {
     preparePowerLoss(paths);
