@@ -127,10 +127,11 @@ test("on a full disk, a moved tag keeps its image and a new one is passed throug
     await pull(`new${index}`, image);
     const path = `/v2/hub/team/app/blobs/${image.layers[0]?.digest}`;
     const part = await send("GET", path, { headers: { range: "bytes=100000-100009" } });
-    assert.deepEqual(
-      part.body,
-      Buffer.from(image.layers[0]?.bytes.subarray(100_000, 100_010) ?? []),
-    );
+    // Only a failed commit leaves a verified copy. Without one, only the whole blob can be verified.
+    const hasCopy = index === 2;
+    const whole = Buffer.from(image.layers[0]?.bytes ?? []);
+    assert.equal(part.status, hasCopy ? 206 : 200);
+    assert.ok(part.body.equals(hasCopy ? whole.subarray(100_000, 100_010) : whole));
     skip(300_000);
   }
 });
