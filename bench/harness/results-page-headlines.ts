@@ -52,6 +52,10 @@ const headlines: readonly Headline[] = [
     title: "Store: TiDB read-write transactions",
     source: ["bench-tidb", "read-write transactions, 16 threads", "/s", "unistore"],
   },
+  {
+    title: "Store: TiDB point selects",
+    source: ["bench-tidb-queries", "point selects, 16 threads", "/s", "unistore"],
+  },
 ];
 
 /** Returns the headline rows with their titles and bare units. `runs` is keyed by file name. */
