@@ -46,7 +46,12 @@ const headlines: readonly Headline[] = [
   },
   {
     title: "Store: read-modify-write, 3 replicas, 128 in flight",
-    source: ["bench-kv-cluster", "transactional read-modify-write, 128 in flight", "/s", "etcd"],
+    source: [
+      "bench-kv-cluster-transactions",
+      "transactional read-modify-write, 128 in flight",
+      "/s",
+      "etcd",
+    ],
   },
   {
     title: "Store: TiDB read-write transactions",
