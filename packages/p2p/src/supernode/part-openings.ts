@@ -27,7 +27,7 @@ export class PartOpenings {
   /**
    * Returns an opening that is the same for a layer and registry on every supernode and after a restart,
    * so that their unproven tickets stay valid among each other. It depends on the cluster's key, so
-   * nobody can search for a name with the same one. Returns null if it was revoked.
+   * no caller can search for a name with the same one. Returns null if it was revoked.
    */
   openingOf(caller: BlobRequest): number | null {
     const hash = this.#signer.keyedHash(Buffer.from(`opening ${keyOf(caller)}`));

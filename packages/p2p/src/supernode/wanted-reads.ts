@@ -74,7 +74,7 @@ export class WantedReads {
     this.start();
   }
 
-  /** Forgets the pieces that nobody is waiting for any longer. */
+  /** Forgets the pieces that no reader is waiting for any longer. */
   clear(): void {
     if (this.#asked.count + this.#queued.count === 0) return;
     this.#asked = new PieceSet(this.#asked.length);
