@@ -108,11 +108,11 @@ test("a nested index is converted, its shared layer once, despite broken connect
   const diffId = computeDigest(gunzipSync(bytesOf(layers[0].digest)));
   assert.deepEqual(json(config.digest).rootfs.diff_ids, [diffId, odd.diffId]);
 
-  // A converted image stays as it is.
+  // A second conversion gives the same image.
   const again = await copy("lazy", "again", "--platform", "linux/arm64");
   assert.match(
     again.out,
-    new RegExp(`digest +${second.digest}\n +eStargz +layers: 0 converted, 1 kept`),
+    new RegExp(`digest +${second.digest}\n +eStargz +layers: 1 converted, 1 kept`),
   );
 });
 

@@ -20,7 +20,6 @@ import {
   type Replacement,
   rewriteImage,
   rewriteIndex,
-  tocDigestAnnotation,
 } from "@sampan/oci/layers";
 import { type Digest, parseManifest, requiredManifests } from "@sampan/oci/model";
 import {
@@ -115,8 +114,7 @@ export class EstargzConversion {
   async #convertImage({ manifest, content }: PlannedManifest): Promise<Content | null | string> {
     assert(manifest.type === "image", "an index has no layers");
     if (!isConvertible(manifest)) {
-      const isEstargz = manifest.layers.some((layer) => tocDigestAnnotation in layer.annotations);
-      return isEstargz ? null : "it is not a container image with unencrypted layers of its own";
+      return "it is not a container image with unencrypted layers of its own";
     }
     if (manifest.config.size > configBytesMax) return "its config is too large";
     const config = await buffer(await this.#open(manifest.config, true, this.#options.signal));

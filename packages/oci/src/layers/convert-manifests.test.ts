@@ -42,7 +42,6 @@ function converted(layer: ImageLayer, directories: Partial<Directories> = {}): L
 
 test("only the plain tar layers of a Linux container image are converted, each once", () => {
   const others = [
-    descriptor("done", undefined, { annotations: { [tocDigestAnnotation]: "a" } }),
     descriptor("foreign", "application/vnd.docker.image.rootfs.foreign.diff.tar.gzip"),
     descriptor("encrypted", `${mediaTypes.ociLayerGzip}+encrypted`),
     descriptor("elsewhere", undefined, { urls: ["https://example.com/a"] }),
@@ -109,7 +108,23 @@ test("a Docker image becomes an OCI image whose config differs only in its diff 
     layers: [{ mediaType: mediaTypes.ociLayerGzip, digest, size: 2, annotations }, descriptor("b")],
     annotations: { title: "app" },
   });
-  assert.equal(rewriteImage(image, keep).content, null);
+  assert.equal(rewriteImage(imageOf([second]), keep).content, null);
+});
+
+test("a pushed table of contents is replaced, or dropped if its layer stays", () => {
+  const toc = { [tocDigestAnnotation]: digestOf("pushed") };
+  const chunked = { "io.github.containers.zstd-chunked.manifest-checksum": digestOf("pushed") };
+  for (const fields of [{ annotations: toc }, { Annotations: toc }, { annotations: chunked }]) {
+    const image = imageOf([descriptor("a", undefined, fields)]);
+    const layersAfter = (conversionOf: (layer: ImageLayer) => LayerConversion) =>
+      parse(rewriteImage(image, conversionOf).content?.manifest.bytes).layers;
+    const [layer] = layersAfter(converted);
+    assert.deepEqual(layer.annotations, { [tocDigestAnnotation]: layer.digest });
+    assert.deepEqual(
+      layersAfter(() => ({ type: "kept", reason: "odd" })),
+      [descriptor("a")],
+    );
+  }
 });
 
 test("a layer is kept if a directory without an entry has other attributes further down", () => {
@@ -128,6 +143,7 @@ test("a layer is kept if a directory without an entry has other attributes furth
   assert.equal(isKept([], [""]), false);
   assert.equal(isKept(null, ["tmp"]), true);
   assert.equal(isKept(null, ["srv/private"]), true);
+  assert.equal(isKept(null, [".prefetch.landmark"]), true);
   assert.equal(isKept(null, []), false);
 });
 

@@ -21,9 +21,10 @@ import {
   type ImageLayer,
   type LayerConversion,
   layerKey,
-  tocDigestAnnotation,
+  uncompressedSizeAnnotation,
 } from "./conversion.ts";
 import { everyDirectory, findOverlap } from "./directories.ts";
+import { landmarks } from "./toc-entry.ts";
 
 export interface Content {
   readonly mediaType: string;
@@ -37,7 +38,7 @@ export interface KeptLayer {
 }
 
 export interface RewrittenImage {
-  /** Null if no layer has changed. */
+  /** Null if no layer has changed, and there is no table of contents to drop. */
   readonly content: { readonly manifest: Content; readonly config: Content } | null;
   /** The planned layers that stay as they are, because eStargz cannot represent them. */
   readonly kept: readonly KeptLayer[];
@@ -54,14 +55,18 @@ const tarTypes: readonly string[] = [
   mediaTypes.ociLayerGzip,
   mediaTypes.ociLayerZstd,
 ];
-/** Prefixes of annotations that describe the original's bytes, or tell a snapshotter what to mount. */
-const outdatedAnnotations = [
+/** Prefixes of annotations that tell a lazy client what to show in place of a layer's archive. */
+const lazyAnnotations = [
   "io.containers.zstd-chunked.",
   "io.github.containers.zstd-chunked.",
   "io.github.containers.compression.zstd",
   "com.amazon.soci.",
-  "containerd.io/uncompressed",
   "containerd.io/snapshot",
+];
+const outdatedAnnotations = [
+  ...lazyAnnotations,
+  "containerd.io/uncompressed",
+  uncompressedSizeAnnotation,
 ];
 const configFields = new Map(["os", "rootfs", "diff_ids"].map(foldedEntry));
 const annotationsField = new Map([foldedEntry("annotations")]);
@@ -89,7 +94,20 @@ export function planImage(
   return ok([...new Map(wanted.map((layer) => [layerKey(layer), layer])).values()]);
 }
 
-/** `conversionOf` is called for the layers that `planImage` has returned. */
+/** Returns true if a lazy client may show other files for the valid image than its archives have. */
+export function hasLazyAnnotations(manifest: Uint8Array): boolean {
+  const json = parse(manifest);
+  return [json, ...((json["layers"] ?? []) as JsonObject[])]
+    .flatMap((object) => Object.entries(object))
+    .filter(([name]) => name === "annotations" || isOtherAnnotationsField(name))
+    .flatMap(([, annotations]) => Object.keys(annotations ?? {}))
+    .some((name) => lazyAnnotations.some((start) => name.startsWith(start)));
+}
+
+/**
+ * `conversionOf` is called for the layers that `planImage` has returned. The result names only tables of
+ * contents that those conversions have made, because scans read the archives, and never a pushed table.
+ */
 export function rewriteImage(
   image: {
     readonly bytes: Uint8Array;
@@ -113,11 +131,15 @@ export function rewriteImage(
     for (const path of conversion.directories.special) special.add(path);
     if (inherited === null) return conversion;
     const name = JSON.stringify(`/${inherited}`);
-    const reason = `it has no entry for ${name}, which may take its owner and mode from a lower layer`;
+    const reason = landmarks.includes(inherited)
+      ? `its ${name} may replace a file of a lower layer that is not converted`
+      : `it has no entry for ${name}, which may take its owner and mode from a lower layer`;
     kept.push({ digest: layer.digest, reason });
     return null;
   });
-  if (converted.every((layer) => layer === null)) return { content: null, kept };
+  if (converted.every((layer) => layer === null) && !hasLazyAnnotations(image.bytes)) {
+    return { content: null, kept };
+  }
 
   const diffIds = layers.value.map((layer, index) => (converted[index] ?? layer).diffId);
   const config = contentOf(mediaTypes.ociConfig, withDiffIds(image.config, diffIds));
@@ -126,7 +148,9 @@ export function rewriteImage(
     config: replace(json["config"] as JsonObject, { ...config, size: config.bytes.length }),
     layers: (json["layers"] as JsonObject[]).map((old, index) => {
       const layer = converted[index] ?? null;
-      if (layer === null) return { ...old, mediaType: ociLayerType(String(old["mediaType"])) };
+      if (layer === null) {
+        return { ...withoutOutdated(old), mediaType: ociLayerType(String(old["mediaType"])) };
+      }
       const annotations = { ...currentAnnotations(old), ...layer.annotations };
       return { ...replace(old, { ...layer, mediaType: mediaTypes.ociLayerGzip }), annotations };
     }),
@@ -165,9 +189,8 @@ function isContainerImage({ artifactType, config, layers }: ImageManifest): bool
   return configTypes.includes(config.mediaType) && layers.every(isLayer);
 }
 
-function isConvertibleLayer({ mediaType, annotations, urls }: Descriptor): boolean {
-  const isConverted = annotations[tocDigestAnnotation] !== undefined;
-  return tarTypes.includes(ociLayerType(mediaType)) && !isConverted && urls.length === 0;
+function isConvertibleLayer({ mediaType, urls }: Descriptor): boolean {
+  return tarTypes.includes(ociLayerType(mediaType)) && urls.length === 0;
 }
 
 function ociLayerType(mediaType: string): string {
@@ -221,18 +244,23 @@ function withDiffIds(config: Uint8Array, diffIds: readonly Digest[]): Buffer {
 
 /** The result has no subject, or it would appear as a second referrer beside its original. */
 function ociManifest(old: JsonObject, mediaType: string, fields: JsonObject): Content {
-  const annotations = currentAnnotations(old);
-  const json = { ...old, mediaType, ...fields, annotations, subject: undefined };
+  const json = { ...withoutOutdated(old), mediaType, ...fields, subject: undefined };
   return contentOf(mediaType, Buffer.from(JSON.stringify(json)));
 }
 
-/** `data` and `urls` lead to the old content. Go would merge `Annotations` into `annotations`. */
+/** `data` and `urls` lead to the old content. */
 function replace(old: JsonObject, { mediaType, digest, size }: Replacement): JsonObject {
-  const annotations = currentAnnotations(old);
-  const fields = Object.fromEntries(
-    Object.entries(old).filter(([name]) => !ambiguousField({ [name]: null }, annotationsField)),
-  );
-  return { ...fields, mediaType, digest, size, annotations, data: undefined, urls: undefined };
+  return { ...withoutOutdated(old), mediaType, digest, size, data: undefined, urls: undefined };
+}
+
+function withoutOutdated(old: JsonObject): JsonObject {
+  const fields = Object.entries(old).filter(([name]) => !isOtherAnnotationsField(name));
+  return { ...Object.fromEntries(fields), annotations: currentAnnotations(old) };
+}
+
+/** Go would merge `Annotations` into `annotations`. */
+function isOtherAnnotationsField(name: string): boolean {
+  return ambiguousField({ [name]: null }, annotationsField) !== null;
 }
 
 function currentAnnotations(old: JsonObject): JsonObject | undefined {

@@ -6,7 +6,7 @@
 
 /** In both lists, a path that is empty or ends in a slash stands for everything below it. */
 export interface Directories {
-  /** Directories that have content in the layer, but no entry. */
+  /** Directories that have content in the layer, but no entry, and the layer's own landmarks. */
   readonly implied: readonly string[];
   /** Directories whose entry has another owner than root, a mode other than 0755, or attributes. */
   readonly special: readonly string[];

@@ -168,6 +168,21 @@ test("the result depends on neither the compression, the pieces, nor what ends t
   assert.deepEqual((await convert(tar, sha512)).blob, blob);
 });
 
+test("a layer that another program has made eStargz gets a TOC of its archive", async () => {
+  for (const landmark of [".prefetch.landmark", ".no.prefetch.landmark"]) {
+    const toc = tarFile("stargz.index.json", '{"version":1,"entries":[{"name":"other"}]}');
+    const { conversion, blob } = await convert(
+      tarOf([tarFile(landmark, "\x0f"), tarFile("a", "a"), toc]),
+    );
+    assert.deepEqual(
+      readEstargz(blob).entries.map(({ name }) => name),
+      ["a", "stargz.index.json", ".no.prefetch.landmark"],
+    );
+    assert(conversion.type === "converted");
+    assert.deepEqual(conversion.directories.implied, [landmark]);
+  }
+});
+
 test("a layer is kept if the snapshotter would show another tree", async () => {
   const folder: TarEntry = { type: "folder", path: "a" };
   const empty = Buffer.alloc(0);

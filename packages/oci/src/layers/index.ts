@@ -8,7 +8,7 @@ export type {
   ImageLayer,
   LayerConversion,
 } from "./conversion.ts";
-export { defaultConversionLimits, layerKey, tocDigestAnnotation } from "./conversion.ts";
+export { defaultConversionLimits, layerKey } from "./conversion.ts";
 export {
   type ConvertOptions,
   convertLayer,
@@ -18,6 +18,7 @@ export {
 export type { Content, KeptLayer, Replacement, RewrittenImage } from "./convert-manifests.ts";
 export {
   configBytesMax,
+  hasLazyAnnotations,
   isConvertible,
   planImage,
   rewriteImage,

@@ -5,7 +5,7 @@ import { err, ok, type Result } from "@sampan/env";
 import { type Directories, PathSummary } from "./directories.ts";
 import { LayerError } from "./layer-error.ts";
 import { PathTable } from "./path-table.ts";
-import { noPrefetchLandmark, type TocEntry, whiteoutPrefix } from "./toc-entry.ts";
+import { landmarks, type TocEntry, whiteoutPrefix } from "./toc-entry.ts";
 import type { TocSpan } from "./toc-file.ts";
 
 /** `linked` is a file that a hard link names. */
@@ -14,7 +14,7 @@ const fields = ["kind", "inode", "xattrs", "tocStart", "tocEnd"] as const;
 
 const opaqueWhiteout = ".wh..wh..opq";
 /** The snapshotter hides these names in the root, or shows its own content there. */
-const reservedPaths = [noPrefetchLandmark, ".prefetch.landmark", ".stargz-snapshotter"];
+const reservedPaths = [...landmarks, ".stargz-snapshotter"];
 
 export class LayerTree {
   readonly #paths: PathTable<(typeof fields)[number]>;
@@ -44,6 +44,11 @@ export class LayerTree {
     if (named === null) return err("has .. in its path");
     // containerd ignores an entry for the root.
     if (named === "") return ok(span);
+    if (landmarks.includes(named) && entry.type === "reg" && entry.size === 1) {
+      // The layer is eStargz already. The snapshotter hides its landmark, but not a lower file of that name.
+      this.#implied.add(named);
+      return ok(span);
+    }
     const parent = parentOf(named);
     const base = named.slice(named.lastIndexOf("/") + 1);
     const isWhiteout = base.startsWith(whiteoutPrefix);

@@ -26,6 +26,7 @@ export interface TocEntry {
 
 export const whiteoutPrefix = ".wh.";
 export const noPrefetchLandmark = ".no.prefetch.landmark";
+export const landmarks: readonly string[] = [noPrefetchLandmark, ".prefetch.landmark"];
 
 const typesByFlag: Readonly<Record<string, EntryType>> = {
   0: "reg",

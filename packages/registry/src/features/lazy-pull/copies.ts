@@ -4,6 +4,7 @@ import { err, ok, type Result } from "@sampan/env";
 import type { Content, LayerConversion, Replacement } from "@sampan/oci/layers";
 import {
   configBytesMax,
+  hasLazyAnnotations,
   layerKey,
   planImage,
   rewriteImage,
@@ -94,11 +95,18 @@ async function buildNew(build: Build, digest: Digest): Promise<Built> {
     throw new FinalJobError(`the stored manifest ${digest} is damaged`);
   }
   const manifest = parsed.value;
-  if (manifest.subject !== null) return err("it is an accessory");
   const original = { mediaType: found.mediaType, digest, bytes };
-  return manifest.type === "index"
-    ? buildIndex(build, original, manifest)
-    : buildImage(build, original, manifest);
+  const built =
+    manifest.subject !== null
+      ? err("it is an accessory")
+      : manifest.type === "index"
+        ? await buildIndex(build, original, manifest)
+        : await buildImage(build, original, manifest);
+  // The copy of an index would list it as it is. The children of an accessory are not looked at.
+  const isUnchecked =
+    manifest.type === "index" ? manifest.subject !== null : hasLazyAnnotations(bytes);
+  if (built.ok || !isUnchecked) return built;
+  throw new FinalJobError(`cannot check the tables of contents of ${digest}: ${built.error}`);
 }
 
 async function buildIndex(build: Build, original: Content, index: ImageIndex): Promise<Built> {
