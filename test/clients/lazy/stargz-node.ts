@@ -1,11 +1,19 @@
 // A node for lazy pulls: containerd and the stargz-snapshotter that STARGZ_BIN names, with their files in
-// one folder. They share a mount namespace with its own /run, so their mounts end with them.
+// one folder. They share a mount namespace with its own /run, so their mounts end with them. A container
+// outlives containerd, so Ctrl-C must not reach the daemons: the node stops them after its containers.
 
 import { randomBytes } from "node:crypto";
 import { existsSync } from "node:fs";
 import { mkdir, rm, writeFile } from "node:fs/promises";
 import { basename, dirname, join, resolve } from "node:path";
-import { type Child, type Daemon, launch, run, startDaemon } from "../../harness/command.ts";
+import {
+  type Child,
+  type Daemon,
+  interruptions,
+  launch,
+  run,
+  startDaemon,
+} from "../../harness/command.ts";
 import type { Need } from "../client.ts";
 import { sampan } from "../swarm/cluster.ts";
 
@@ -82,6 +90,7 @@ export interface Service {
   /** Stops the daemon first if it is running. */
   start(): Promise<void>;
   stop(): Promise<void>;
+  isRunning(): boolean;
   log(): string;
 }
 
@@ -95,22 +104,13 @@ export async function startStargzNode(options: StargzOptions): Promise<StargzNod
   await writeFile(at("containerd.toml"), containerdConfiguration(options));
   await writeFile(at("stargz.toml"), snapshotterConfiguration(options));
 
-  // `ip netns exec` would hide the cgroups from runc. The process ends when its input closes.
-  const hold = [
-    "unshare",
-    "--mount",
-    "sh",
-    "-c",
-    "mount -t tmpfs tmpfs /run && echo up && exec cat",
-  ];
-  const holder = launch("nsenter", [`--net=${network ?? "/proc/self/ns/net"}`, ...hold], {
-    stdin: "pipe",
-  });
-  await holder.ready(() => holder.output().includes("up\n"));
+  const holder = await holdNamespaces(network);
   const inside = ["--target", String(holder.process.pid), "--mount", "--net"];
   // The snapshotter reads logins from DOCKER_CONFIG.
   const environment = { DOCKER_CONFIG: at("docker"), NO_PROXY: "*", no_proxy: "*" };
 
+  let stopping: Promise<void> | null = null;
+  let isClosed = false;
   const service = (name: string, command: readonly string[]): Service => {
     const [socket, configuration] = [at(`${name}.sock`), at(`${name}.toml`)];
     let daemon: Daemon | null = null;
@@ -119,10 +119,13 @@ export async function startStargzNode(options: StargzOptions): Promise<StargzNod
       await stop();
       await rm(socket, { force: true });
       const args = [...inside, ...command, "--config", configuration, "--address", socket];
-      daemon = startDaemon("nsenter", args, { environment, logFile: at(`${name}.log`) });
+      if (isClosed) throw new Error("the node has stopped");
+      const logFile = at(`${name}.log`);
+      daemon = startDaemon("nsenter", args, { environment, logFile, detached: true });
       await daemon.ready(() => existsSync(socket));
     };
-    return { socket, configuration, start, stop, log: () => daemon?.output() ?? "" };
+    const isRunning = () => daemon?.isRunning() === true;
+    return { socket, configuration, start, stop, isRunning, log: () => daemon?.output() ?? "" };
   };
   const containerd = service("containerd", ["containerd"]);
   const flags = ["--root", at("stargz"), "--log-level", "debug"];
@@ -130,10 +133,22 @@ export async function startStargzNode(options: StargzOptions): Promise<StargzNod
 
   const global = ["--address", containerd.socket, "--namespace", "k8s.io"];
   const ctr = (...args: string[]) =>
-    launch("nsenter", [...inside, "ctr", ...global, ...args], { environment });
+    launch("nsenter", [...inside, "ctr", ...global, ...args], { environment, detached: true });
   const count = (outcome: boolean) =>
     snapshotter.log().split(`"remote-snapshot-prepared":"${outcome}"`).length - 1;
   const containers: Container[] = [];
+  const stop = async () => {
+    try {
+      await removeContainers(node, containers);
+    } finally {
+      isClosed = true;
+      await containerd.stop();
+      await snapshotter.stop();
+      await holder.stop();
+      await rm(folder, { recursive: true, force: true });
+      unwatch();
+    }
+  };
   const node: StargzNode = {
     containerd,
     snapshotter,
@@ -159,6 +174,7 @@ export async function startStargzNode(options: StargzOptions): Promise<StargzNod
       throw new Error(`${image} was not pulled lazily: ${cause}`);
     },
     run(image, command, name = "stargz") {
+      if (stopping !== null) throw new Error("the node has stopped");
       const id = `lazy-${randomBytes(6).toString("hex")}`;
       const child = ctr(
         "run",
@@ -174,21 +190,12 @@ export async function startStargzNode(options: StargzOptions): Promise<StargzNod
       containers.push({ ...child, id });
       return { ...child, id };
     },
-    async stop() {
-      for (const container of containers.filter((each) => each.isRunning())) {
-        const removal = ctr("tasks", "delete", "--force", container.id);
-        // A process that waits for a file cannot be killed until the snapshotter has ended.
-        const late = setTimeout(() => void snapshotter.stop(), removalGraceMs);
-        await removal.ended;
-        clearTimeout(late);
-        await container.stop();
-      }
-      await containerd.stop();
-      await snapshotter.stop();
-      await holder.stop();
-      await rm(folder, { recursive: true, force: true });
+    stop() {
+      stopping ??= stop();
+      return stopping;
     },
   };
+  const unwatch = stopWithProcess(node);
   try {
     await snapshotter.start();
     if (typeof route === "object") {
@@ -204,7 +211,56 @@ export async function startStargzNode(options: StargzOptions): Promise<StargzNod
   return node;
 }
 
+async function holdNamespaces(network: string | undefined): Promise<Child> {
+  // `ip netns exec` would hide the cgroups from runc. The process ends when its input closes.
+  const hold = [
+    "unshare",
+    "--mount",
+    "sh",
+    "-c",
+    "mount -t tmpfs tmpfs /run && echo up && exec cat",
+  ];
+  const holder = launch("nsenter", [`--net=${network ?? "/proc/self/ns/net"}`, ...hold], {
+    stdin: "pipe",
+    detached: true,
+  });
+  await holder.ready(() => holder.output().includes("up\n"));
+  return holder;
+}
+
 const removalGraceMs = 10_000;
+
+async function removeContainers(
+  { containerd, snapshotter, ctr }: StargzNode,
+  containers: readonly Container[],
+): Promise<void> {
+  if (containers.length === 0) return;
+  await Promise.all(containers.map((client) => client.kill()));
+  if (!containerd.isRunning()) await containerd.start();
+  for (const id of (await ctr("tasks", "list", "--quiet").succeeded()).match(/\S+/g) ?? []) {
+    const removal = ctr("tasks", "delete", "--force", id);
+    // A process that waits for a file cannot be killed until the snapshotter has ended.
+    const late = setTimeout(() => void snapshotter.stop(), removalGraceMs);
+    await removal.ended;
+    clearTimeout(late);
+  }
+}
+
+/** Stops the node if this process is interrupted or exits. Returns a function that cancels this. */
+function stopWithProcess(node: StargzNode): () => void {
+  const exit = (): void => void Promise.all([node.containerd.stop(), node.snapshotter.stop()]);
+  const interrupt = (signal: NodeJS.Signals): void => {
+    // If nothing else handles the signal, it ends the process once the last node has stopped.
+    const raise = () => process.listenerCount(signal) === 0 && process.kill(process.pid, signal);
+    node.stop().then(raise, raise);
+  };
+  process.on("exit", exit);
+  for (const signal of interruptions) process.on(signal, interrupt);
+  return () => {
+    process.off("exit", exit);
+    for (const signal of interruptions) process.off(signal, interrupt);
+  };
+}
 
 function containerdConfiguration({ folder, route }: StargzOptions): string {
   const plugin = `
