@@ -122,10 +122,10 @@ export function projectUnknownReply(repository: RepositoryName, why?: ProjectUnk
 }
 
 /** Uses Harbor's status and error code, which its clients check. */
-export function quotaExceededReply(excess: QuotaExcess): Reply {
+export function quotaExceededReply(excess: QuotaExcess, advice = ""): Reply {
   const { addedBytes, usedBytes, hardBytes } = excess;
   const detail = { added: addedBytes, used: usedBytes, limit: hardBytes };
-  return failureReply("denied", { message: describeExcess(excess), detail });
+  return failureReply("denied", { message: describeExcess(excess) + advice, detail });
 }
 
 export function tagImmutableReply(repository: RepositoryName, tag: Tag): Reply {

@@ -10,6 +10,7 @@ import { useCommonText } from "../../i18n/shared-messages.ts";
 import { text, useText } from "./messages.ts";
 
 export const jobTypes = [
+  "ESTARGZ_BULK_CONVERSION",
   "ESTARGZ_CONVERSION",
   "EXECUTION_SWEEP",
   "GARBAGE_COLLECTION",

@@ -11,6 +11,7 @@
 
 import type { Key, Reader, Snapshot, Transaction } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
+import type { ProjectName } from "../../core/project-name.ts";
 import { digestSegment, textSegment } from "../../meta/key-segments.ts";
 import { bytes, featurePrefix, manifestKey, under } from "../../meta/keys.ts";
 import { decodeJson, encodeJson, readable } from "../../meta/record-bytes.ts";
@@ -55,6 +56,11 @@ export function originIn(value: Uint8Array | null | undefined): CopyOrigin | nul
 /** In most repositories this one scan saves a read per artifact or tag. */
 export async function hasCopies(reader: Reader, repository: RepositoryName): Promise<boolean> {
   const range = under(copiesPrefix(repository));
+  return (await reader.scan(range, { limit: 1, keysOnly: true })).length > 0;
+}
+
+export async function projectHasCopies(reader: Reader, project: ProjectName): Promise<boolean> {
+  const range = under(`${featurePrefix("lazyPull", 1)}${project}/`);
   return (await reader.scan(range, { limit: 1, keysOnly: true })).length > 0;
 }
 

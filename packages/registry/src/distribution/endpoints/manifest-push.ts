@@ -22,6 +22,7 @@ import {
   putManifest as putManifestRecord,
 } from "../../content/manifests/manifest-push.ts";
 import { manifestInlineBytesMax } from "../../content/manifests/manifests.ts";
+import { quotaAdvice } from "../../features/lazy-pull/explanations.ts";
 import { authFailure, callerOf } from "../authorization.ts";
 import type { DistributionContext } from "../context.ts";
 import { manifestUrl } from "../links.ts";
@@ -195,7 +196,7 @@ async function push(
     case "project-unknown":
       return projectUnknownReply(call.repository, error);
     case "quota-exceeded":
-      return quotaExceededReply(error);
+      return quotaExceededReply(error, await quotaAdvice(context.store, call.repository));
     case "tag-immutable":
       return tagImmutableReply(call.repository, error.tag);
     case "tag-superseded":

@@ -21,13 +21,14 @@ import {
 } from "../../content/manifests/manifests.ts";
 import { renewUntagged } from "../../content/manifests/repeated-pushes.ts";
 import { findRepository } from "../../content/repositories/repositories.ts";
-import { findByLazyTag, resolveLazyTag } from "../../content/tags/lazy-tags.ts";
+import { findByLazyTag } from "../../content/tags/lazy-tags.ts";
 import {
   type ArtifactDeletionFailure,
   deleteArtifact,
   manifestInUseMessage,
 } from "../../features/artifacts/deletion/artifact-removal.store.ts";
 import { readConfiguration } from "../../features/configuration/configuration.store.ts";
+import { whyNoCopy, whyNotDeletable } from "../../features/lazy-pull/explanations.ts";
 import type { PulledBy } from "../../features/pulls/pulls.job.ts";
 import { statUndamagedManifest } from "../../features/storage/damage.store.ts";
 import type { CommitFailure } from "../../meta/outcome.ts";
@@ -174,8 +175,9 @@ function badReference(call: Call, error: "tag-invalid" | "digest-invalid" | "dig
   return failureReply(error, { detail: { digest: call.argument } });
 }
 
-function unknownManifest(call: Call): Reply {
+function unknownManifest(call: Call, message: string | null = null): Reply {
   return failureReply("manifest-unknown", {
+    ...(message !== null && { message }),
     detail: { name: call.repository, reference: call.argument },
   });
 }
@@ -185,10 +187,14 @@ function unknownManifest(call: Call): Reply {
  * extra read.
  */
 async function missing(context: DistributionContext, call: Call): Promise<Reply> {
-  const repository = await withSnapshot(context.store, (reader) =>
-    findRepository(reader, call.repository),
+  const [repository, reason] = await withSnapshot(context.store, (reader) =>
+    Promise.all([
+      findRepository(reader, call.repository),
+      // The response to a HEAD has no message, and a caller who may delete need not be allowed to pull.
+      call.request.method === "GET" ? whyNoCopy(reader, call.repository, call.argument) : null,
+    ]),
   );
-  if (repository !== null) return unknownManifest(call);
+  if (repository !== null) return unknownManifest(call, reason);
   return failureReply("name-unknown", { detail: { name: call.repository } });
 }
 
@@ -237,14 +243,10 @@ async function refuseLazyTag(
 ): Promise<Reply | null> {
   if (reference.type !== "tag") return null;
   const { tag } = reference;
-  const found = await withSnapshot(context.store, (reader) =>
-    resolveLazyTag(reader, repository, tag),
+  const message = await withSnapshot(context.store, (reader) =>
+    whyNotDeletable(reader, repository, tag),
   );
-  if (found === null) return null;
-  return failureReply("unsupported", {
-    message: `${tag} names the eStargz copy of ${found.base}; delete that tag, or the copy ${found.copy}`,
-    detail: { tag },
-  });
+  return message === null ? null : failureReply("unsupported", { message, detail: { tag } });
 }
 
 type Removal = Result<null, ArtifactDeletionFailure | TagDeletionFailure | CommitFailure>;

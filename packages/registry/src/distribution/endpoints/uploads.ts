@@ -19,6 +19,7 @@ import { commitBlob, type FoundBlob } from "../../content/blobs/blob-links.ts";
 import { withReleasedQuota } from "../../content/repositories/repository-removal.ts";
 import { createUpload, findUpload, type Upload } from "../../content/uploads/uploads.ts";
 import { projectOf } from "../../core/project-name.ts";
+import { quotaAdvice } from "../../features/lazy-pull/explanations.ts";
 import type { QuotaExcess } from "../../features/quotas/quota.core.ts";
 import { noteRefusal } from "../../features/quotas/quotas.store.ts";
 import { readBlobRecord } from "../../features/storage/damage.store.ts";
@@ -446,7 +447,7 @@ async function denyForQuota(
 ): Promise<Reply> {
   const nowMs = context.env.clock.now();
   await noteRefusal(context.store, { repository, actor: actorOf(identity), nowMs });
-  return quotaExceededReply(excess);
+  return quotaExceededReply(excess, await quotaAdvice(context.store, repository));
 }
 
 /** Receives the body of the final request, verifies the whole upload and commits it as a blob. */

@@ -12,7 +12,7 @@ import { apiBase } from "../../schema/index.ts";
 import { readImmutableTags } from "../immutability/immutable-tags.store.ts";
 import { labelsOfArtifacts } from "../labels/artifact-labels.store.ts";
 import { apiLabel } from "../labels/labels.api.ts";
-import { lazyPullStates } from "../lazy-pull/status.api.ts";
+import { lazyPullStates } from "../lazy-pull/status.ts";
 import { readPullTimes } from "../pulls/pulls.store.ts";
 import { sbomTypes } from "../sbom/sbom.core.ts";
 import { sbomOverviews } from "../sbom/sbom-overview.api.ts";

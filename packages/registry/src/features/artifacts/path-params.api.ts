@@ -14,6 +14,7 @@ import { findByLazyTag } from "../../content/tags/lazy-tags.ts";
 import { failed } from "../../management/failure.ts";
 import type { ApiReply, ApiRequest } from "../../management/route.ts";
 import { projectIn, projectParams } from "../../management/route.ts";
+import { whyNoCopy } from "../lazy-pull/explanations.ts";
 import type { Project } from "../projects/projects.store.ts";
 import { storesNothing } from "../routing/virtual.core.ts";
 import type { ApiArtifactSource } from "./artifact.api.ts";
@@ -101,5 +102,7 @@ export async function artifactAt(
     (await findAnyManifest(reader, name, reference.value)) ??
     (await findByLazyTag(reader, name, reference.value, findAnyManifest));
   if (manifest !== null) return ok(sourceOf(resolved.value, manifest));
-  return err(failed("not-found", `artifact ${name}:${request.params.reference} not found`));
+  const why = await whyNoCopy(reader, name, request.params.reference);
+  const message = `artifact ${name}:${request.params.reference} not found`;
+  return err(failed("not-found", why === null ? message : `${message}: ${why}`));
 }

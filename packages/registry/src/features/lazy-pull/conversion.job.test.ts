@@ -5,7 +5,7 @@ import { test } from "node:test";
 import { IoError, ok } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
 import { computeDigest, type Digest, parseManifest, type RepositoryName } from "@sampan/oci/model";
-import { buildImage, buildIndex } from "@sampan/oci/testing";
+import { buildImage, buildIndex, content } from "@sampan/oci/testing";
 import { createMemoryBlobs } from "../../blobs/memory.ts";
 import { findBlob } from "../../content/blobs/blob-links.ts";
 import { findManifest } from "../../content/manifests/manifests.ts";
@@ -22,10 +22,11 @@ import {
 } from "../../meta/testing/meta-world.ts";
 import { deleteArtifact } from "../artifacts/deletion/artifact-removal.store.ts";
 import { changeConfiguration } from "../configuration/configuration.store.ts";
-import { createConversionJob } from "./conversion.job.ts";
+import { createConversionJobs } from "./conversion.job.ts";
+import { whyNoCopy } from "./explanations.ts";
 import { removeCopy } from "./removal.ts";
 import { requestConversion } from "./requests.ts";
-import { lazyPullStates } from "./status.api.ts";
+import { lazyPullStates } from "./status.ts";
 import { convertInProcess, layerOf, storeImage } from "./testing/images.ts";
 
 const [app, web] = [repository("library/app"), repository("library/web")];
@@ -57,15 +58,15 @@ function openWorld(meta: MetaWorld) {
       });
       const hashPieces = async (layer: Digest) => hashed.push(layer);
       const deps = { store: own ?? store, blobs, convertLayer, hashPieces };
-      const kinds = [createConversionJob(env, deps)];
+      const kinds = createConversionJobs(env, deps);
       const worker = createJobWorker(env, { ...deps, kinds }, { owner: env.random.uuid() });
       const run = worker.run(stop.signal);
       if (own === undefined) running.push(run);
     },
-    async request(name: RepositoryName, original: Digest) {
+    async request(name: RepositoryName, original: Digest, isBulk = false) {
       const request = { ...by, repository: name, digest: original, trigger: "MANUAL" } as const;
       const body = async (transaction: Parameters<typeof requestConversion>[0]) =>
-        ok(await requestConversion(transaction, { ...request, nowMs: env.clock.now() }));
+        ok(await requestConversion(transaction, { ...request, isBulk, nowMs: env.clock.now() }));
       return value(await runTransaction<string, never>(store, body));
     },
     async ended(name: RepositoryName, original: Digest) {
@@ -155,6 +156,54 @@ check("an index gets copies of its Linux images, and keeps the others", async (w
     "removed",
   );
   assert.equal((await world.state(app, index.manifest.digest)).status, "None");
+});
+
+check("an index fails if it would keep a child with a pushed table of contents", async (world) => {
+  const windows = buildImage([extra], { platform: { architecture: "amd64", os: "windows" } });
+  const json = JSON.parse(Buffer.from(windows.manifest.bytes).toString());
+  json.layers[0].annotations = { "containerd.io/snapshot/stargz/toc.digest": digest };
+  const manifest = content(windows.manifest.mediaType, Buffer.from(JSON.stringify(json)));
+  const index = buildIndex([image, { ...windows, manifest }]);
+  await storeImage(world, app, { ...windows, manifest });
+  await storeImage(world, app, index, ["all"]);
+  await world.request(app, index.manifest.digest);
+  world.start();
+  const { error = "" } = await world.ended(app, index.manifest.digest);
+  assert.match(error, /cannot check the tables of contents/);
+  assert.deepEqual(await world.leftovers(), nothingLeft);
+});
+
+check("a bulk conversion gives way to the others after its current layer", async (world) => {
+  const [old, first, second] = [layerOf("old"), layerOf("first"), layerOf("second")];
+  const [waiting, pushed] = [buildImage([old]), buildImage([first, second])];
+  await world.request(app, digest, true);
+  for (const each of [waiting, pushed]) {
+    await storeImage(world, app, each);
+    await world.request(app, each.manifest.digest, true);
+  }
+  world.start(() => world.env.clock.sleep(20_000).then(() => null));
+  await world.env.clock.sleep(5_000);
+  assert.equal(await world.request(app, pushed.manifest.digest), "queued");
+  assert.equal(await world.request(app, pushed.manifest.digest, true), "in-progress");
+  assert.equal((await world.ended(app, waiting.manifest.digest)).status, "Success");
+  assert.deepEqual(
+    world.converted,
+    [base, first, second, top, old].map((layer) => layer.digest),
+  );
+});
+
+check("the reason for a missing copy follows its conversion", async (world) => {
+  const why = async (name = "v1-esgz") =>
+    String(await world.read((reader) => whyNoCopy(reader, app, name)));
+  assert.match(await why(), /lazy pull is off.*sampan artifact convert library\/app:v1$/);
+  assert.deepEqual([await why("v2-esgz"), await why("v2")], ["null", "null"]);
+  await world.request(app, digest);
+  assert.match(await why(), /is queued/);
+  world.start(() => world.env.clock.sleep(10_000).then(() => "it is no tar archive"));
+  await world.env.clock.sleep(5_000);
+  assert.match(await why(), /is running/);
+  await world.ended(app, digest);
+  assert.match(await why(), /failed .*it is no tar archive/);
 });
 
 check("a bad layer fails the job at once with the cause, and leaves nothing", async (world) => {

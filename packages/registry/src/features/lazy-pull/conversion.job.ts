@@ -18,8 +18,8 @@ import {
   removeConversionOf,
 } from "./conversions.store.ts";
 import { type Build, buildCopy, type NewCopy } from "./copies.ts";
-import { createLayerProvider } from "./layers.ts";
-import { conversionJobName } from "./lazy-pull.core.ts";
+import { createLayerProvider, type ProvideLayer } from "./layers.ts";
+import { bulkJobName, conversionJobName } from "./lazy-pull.core.ts";
 import { deleteCopy } from "./removal.ts";
 import { type ConversionDeps, change, checkRun, type Run, Unwanted, writeError } from "./run.ts";
 
@@ -27,12 +27,33 @@ import { type ConversionDeps, change, checkRun, type Run, Unwanted, writeError }
 const triesMax = 8;
 const messageCharsMax = 1_000;
 
-export function createConversionJob(env: Env, deps: ConversionDeps): JobKind {
+/** A bulk conversion starts no layer while its process runs another conversion. */
+export function createConversionJobs(env: Env, deps: ConversionDeps): JobKind[] {
   const provideLayer = createLayerProvider(env);
-  return {
-    name: conversionJobName,
+  const urgent = new Set<Promise<void>>();
+  const job = createJob(env, deps, provideLayer);
+  const runUrgently: JobKind["run"] = (...args) => {
+    const running = job.run(...args).finally(() => urgent.delete(running));
+    urgent.add(running);
+    return running;
+  };
+  const bulk = createJob(env, deps, async (run, layer) => {
+    while (urgent.size > 0) await unlessAborted(Promise.allSettled(urgent), run.signal);
+    return provideLayer(run, layer);
+  });
+  return [
     // A large image does not hold up all others, and most of a process's job slots stay free.
-    runsMax: 2,
+    { ...job, name: conversionJobName, runsMax: 2, run: runUrgently },
+    { ...bulk, name: bulkJobName, runsMax: 1 },
+  ];
+}
+
+function createJob(
+  env: Env,
+  deps: ConversionDeps,
+  provideLayer: ProvideLayer,
+): Omit<JobKind, "name" | "runsMax"> {
+  return {
     triesMax,
     kept: 200,
     async run({ execution, log }, parameters, signal) {

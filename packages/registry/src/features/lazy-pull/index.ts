@@ -2,7 +2,7 @@
 
 import type { Env } from "@sampan/env";
 import type { Feature } from "../../management/feature.ts";
-import { createConversionJob } from "./conversion.job.ts";
+import { createConversionJobs } from "./conversion.job.ts";
 import { lazyPullRoutes } from "./lazy-pull.api.ts";
 import { convertOnPush } from "./on-push.ts";
 import type { ConversionDeps } from "./run.ts";
@@ -12,7 +12,7 @@ export type { ConversionDeps };
 export function createLazyPullFeature(env: Env, deps: ConversionDeps): Feature {
   return {
     routes: lazyPullRoutes,
-    jobKinds: [createConversionJob(env, deps)],
+    jobKinds: createConversionJobs(env, deps),
     consumers: [convertOnPush(env)],
   };
 }

@@ -46,10 +46,29 @@ test("with the setting, a pushed image is served and listed as TAG-esgz", async 
   const refused = await get("manifests/v1-esgz", "DELETE");
   assert.equal(refused.status, 405);
   assert.match(await refused.text(), /names the eStargz copy of v1/);
+  await site.api("PUT", "/projects/library", { metadata: { lazy_pull: "off" } });
+  await site.push("library/app:v2", "other");
+  const missing = await get("manifests/v2-esgz");
+  assert.equal(missing.status, 404);
+  assert.match(await missing.text(), /MANIFEST_UNKNOWN.*lazy pull is off/);
   const own = await site.push("library/app:v1-esgz", "own");
   assert.equal(await site.digestOf("library/app", "v1-esgz"), own.digest);
   await site.remove("library/app", "v1-esgz");
   assert.equal(await site.digestOf("library/app", "v1-esgz"), digest);
+
+  await site.api("PUT", "/quotas/1", { hard: { storage: 1 } });
+  const upload = () =>
+    fetch(`${site.url}/v2/library/app/blobs/uploads/?digest=${layer.digest}`, {
+      method: "POST",
+      body: Buffer.from(layer.bytes),
+    });
+  const full = await until(async () => {
+    const response = await upload();
+    return response.status === 403 ? response.text() : null;
+  });
+  assert.match(full, /includes eStargz copies.*sampan artifact convert library --remove/);
+  await site.api("DELETE", "/projects/library/lazy-pull");
+  assert.doesNotMatch(await (await upload()).text(), /eStargz/);
 });
 
 check(
@@ -73,6 +92,7 @@ check(
     assert.deepEqual(queued.json, { artifacts: [{ ...item, outcome: "queued" }] });
     assert.match((await ended(api, "v1")).error, /storage quota is exceeded/);
     assert.equal(await used(), before);
+    assert.match((await api.call(`GET ${artifacts}/v1-esgz`)).text, /conversion failed.*quota/);
 
     await setLimit(1_000_000);
     await api.call(`POST ${project}/repositories/app/lazy-pull`);
@@ -91,6 +111,9 @@ check(
       400,
     );
 
+    const untagged = await api.call(`DELETE ${artifacts}/v1-esgz/tags/v1-esgz`);
+    assert.equal(untagged.status, 405);
+    assert.match(untagged.text, /sampan artifact convert library\/app:v1 --remove/);
     const removed = await api.call(`DELETE ${artifacts}/v1-esgz/lazy-pull`);
     assert.deepEqual(removed.json, { artifacts: [{ ...item, outcome: "removed" }] });
     assert.equal(await used(), before);

@@ -27,10 +27,10 @@ import {
   repositoryPath,
   resolveRepository,
 } from "../artifacts/path-params.api.ts";
-import { conversionJobName, whyNoCopiesIn } from "./lazy-pull.core.ts";
+import { bulkJobName, conversionJobName, whyNoCopiesIn } from "./lazy-pull.core.ts";
 import { removeCopy } from "./removal.ts";
 import { isImageTag, type RequestOutcome, requestConversion } from "./requests.ts";
-import { lazyPullStates } from "./status.api.ts";
+import { lazyPullStates } from "./status.ts";
 
 const pageQuery = {
   type: "object",
@@ -188,13 +188,14 @@ async function convert(context: Context, request: ApiRequest, select: Select): P
           ...manifest,
           ...by,
           trigger: "MANUAL",
+          isBulk: isPage,
         });
         if (outcome !== "queued") return ok(outcome);
         createOutbox(transaction, { actor: by.actor, occurredMs: by.nowMs }).add({
           type: "managed",
           resource: "job",
           operation: "create",
-          name: conversionJobName,
+          name: isPage ? bulkJobName : conversionJobName,
           details: name,
           project: project.name,
         });

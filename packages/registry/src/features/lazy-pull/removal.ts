@@ -14,7 +14,6 @@ import { withSnapshot } from "../../meta/snapshot.ts";
 import { deleteArtifact } from "../artifacts/deletion/artifact-removal.store.ts";
 import { hasAccessories } from "../artifacts/deletion/dependants.store.ts";
 import { findConversionRecord, removeConversionOf } from "./conversions.store.ts";
-import { conversionJobName } from "./lazy-pull.core.ts";
 
 export type Removal =
   | { readonly outcome: "none" | "removed" }
@@ -84,7 +83,7 @@ function endConversion(
     const record = await findConversionRecord(transaction, what);
     if (record === null) return ok(null);
     const task = await findTask(transaction, record.task);
-    await stopAll(transaction, { tasks: task ? [task] : [], name: conversionJobName }, what);
+    if (task !== null) await stopAll(transaction, { tasks: [task], name: task.kind }, what);
     await removeConversionOf(transaction, what);
     return ok(null);
   });

@@ -8,7 +8,7 @@ import { describeManifest, type ManifestOf } from "../../content/manifests/manif
 import { subjectOfTag } from "../../content/tags/accessory-tags.ts";
 import { projectOf } from "../../core/project-name.ts";
 import type { Actor } from "../../jobs/actor.ts";
-import { addExecution } from "../../jobs/executions.ts";
+import { addExecution, stopAll } from "../../jobs/executions.ts";
 import { isFinal } from "../../jobs/jobs.core.ts";
 import { findTask, type Trigger } from "../../jobs/records.ts";
 import { manifestKey, outlineKey } from "../../meta/keys.ts";
@@ -16,10 +16,12 @@ import { readable } from "../../meta/record-bytes.ts";
 import { lazyTagSuffix } from "../../schema/lazy-pull.ts";
 import { findProject } from "../projects/projects.store.ts";
 import { findConversionRecord, putConversionRecord } from "./conversions.store.ts";
-import { conversionJobName, mayBeImage, whyNoCopiesIn } from "./lazy-pull.core.ts";
+import { bulkJobName, conversionJobName, mayBeImage, whyNoCopiesIn } from "./lazy-pull.core.ts";
 
 export interface ConversionRequest extends ManifestOf, Actor {
   readonly trigger: Trigger;
+  /** It is one of many, and gives way to the other conversions. */
+  readonly isBulk?: boolean;
 }
 
 export type RequestOutcome =
@@ -56,14 +58,19 @@ export async function requestConversion(
   // A task ends a moment after it has recorded its outcome.
   const isOpen = record !== null && (record.failure ?? record.warning) === undefined;
   const task = isOpen ? await findTask(transaction, record.task) : null;
-  if (task !== null && !isFinal(task.status)) return "in-progress";
+  const kind = request.isBulk ? bulkJobName : conversionJobName;
+  if (task !== null && !isFinal(task.status)) {
+    const overtakes = task.status === "Pending" && task.kind === bulkJobName && !request.isBulk;
+    if (!overtakes) return "in-progress";
+    await stopAll(transaction, { tasks: [task], name: task.kind }, request);
+  }
   // The lock conflicts with a concurrent deletion, which would leave the record behind.
   await transaction.lock([link]);
   const execution = await addExecution(transaction, {
-    vendor: { type: conversionJobName, id: 0 },
+    vendor: { type: kind, id: 0 },
     trigger,
     attributes: { repository, digest },
-    tasks: [{ kind: conversionJobName, parameters: { repository, digest } }],
+    tasks: [{ kind, parameters: { repository, digest } }],
     nowMs,
   });
   putConversionRecord(transaction, request, { task: execution.firstTask, actor });

@@ -26,6 +26,8 @@ import { dispatch } from "../../distribution/miss-handler.ts";
 import { failureReply, type Reply } from "../../distribution/reply.ts";
 import { type Call, headerOf } from "../../distribution/request.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
+import { lazyTagSuffix } from "../../schema/lazy-pull.ts";
+import { whyNoCopy } from "../lazy-pull/explanations.ts";
 import { isList, mergeLists } from "./lists.api.ts";
 import { findCandidates, type Member } from "./sources.store.ts";
 
@@ -77,7 +79,7 @@ export function throughVirtual(members: readonly Member[]): Resolution {
       // The response does not show whether a member that the caller cannot read has the name.
       return allowed.length < candidates.length && needsLogin(call)
         ? refusal(call)
-        : notFound(route, call);
+        : notFound(route, call, await whyNoCopyIn(context, calls));
     },
   };
 }
@@ -129,6 +131,18 @@ async function isCopyOfHiddenTag(
     }
     return false;
   });
+}
+
+async function whyNoCopyIn(
+  { store }: DistributionContext,
+  calls: readonly Call[],
+): Promise<string | null> {
+  for (const { repository, argument, request } of calls) {
+    if (request.method !== "GET" || !argument.endsWith(lazyTagSuffix)) break;
+    const why = await withSnapshot(store, (reader) => whyNoCopy(reader, repository, argument));
+    if (why !== null) return why;
+  }
+  return null;
 }
 
 async function isStored(
@@ -205,8 +219,12 @@ function refusal({ request, repository, identity }: Call): Reply {
   );
 }
 
-function notFound(route: RepositoryRoute, { repository: name }: Call): Reply {
-  const message = "not found in the members of the virtual project that you may pull from";
+function notFound(
+  route: RepositoryRoute,
+  { repository: name }: Call,
+  why: string | null = null,
+): Reply {
+  const message = why ?? "not found in the members of the virtual project that you may pull from";
   const content = isAboutBlob(route) ? "blob-unknown" : "manifest-unknown";
   const error = route.handle === getTags ? "name-unknown" : content;
   return failureReply(error, { message, detail: { name } });

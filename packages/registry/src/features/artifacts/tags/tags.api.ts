@@ -16,6 +16,7 @@ import type { ApiReply, ApiRequest, Context, Route } from "../../../management/r
 import { read, reply } from "../../../management/route.ts";
 import { arrayOf, tagSchema } from "../../../schema/index.ts";
 import { readImmutableTags } from "../../immutability/immutable-tags.store.ts";
+import { whyNotDeletable } from "../../lazy-pull/explanations.ts";
 import { type ApiArtifactSource, tagIn } from "../artifact.api.ts";
 import type { ArtifactParams, TagParams } from "../path-params.api.ts";
 import { artifactAt, artifactParams, artifactPath, tagParams } from "../path-params.api.ts";
@@ -147,8 +148,11 @@ async function remove(context: Context, request: ApiRequest<TagParams>): Promise
   if (deleted.ok) return reply(200, null);
   assert(deleted.error.code !== "tag-superseded", "a deletion without a version always wins");
   switch (deleted.error.code) {
-    case "tag-unknown":
+    case "tag-unknown": {
+      const why = await read(context, (reader) => whyNotDeletable(reader, repository, tag.value));
+      if (why !== null) return failed("method-not-allowed", why);
       return failed("not-found", `tag ${tag.value} of ${repository}@${digest} not found`);
+    }
     case "tag-immutable":
       return tagImmutable(deleted.error.tag, "deleted");
     default:
