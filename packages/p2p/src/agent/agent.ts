@@ -140,8 +140,8 @@ export function createAgent(env: Env, deps: AgentDeps, options: AgentOptions): A
       // Ignore peers: they could make this node read from registries or dial any address.
       if (link.role !== "supernode") return;
       supernodes.hear(link);
-      if (word.type === "swarm-waits") downloads.noteSourceWait(membership.held.digest);
-      else handleTrackerMessage(membership, word);
+      downloads.handleMessage(membership.held.digest, word);
+      handleTrackerMessage(membership, word);
     },
     readSource: (membership, pieces, signal) => downloads.readSource(membership, pieces, signal),
   });

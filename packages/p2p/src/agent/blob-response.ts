@@ -155,7 +155,8 @@ async function respond(
   const writeHead = (): void => {
     if (!response.headersSent) response.writeHead(parsed.type === "whole" ? 200 : 206, headers);
   };
-  head.write = writeHead;
+  // A snapshotter repeats a request that gets no response, but not one whose body is late.
+  if (wanted.isPart !== true) head.write = writeHead;
   if (body === null) writeHead();
   else {
     const ranges =

@@ -3,30 +3,46 @@
 // current offset, so the runtime sees one continuous stream. This is a hot path.
 //
 // The last chunk of a whole blob is sent only after the digest is verified, so a response with
-// wrong content never completes.
+// wrong content never completes. The client of a closed range cannot check the digest, so it gets
+// only verified bytes (ADR 0048).
 
+import { createHash } from "node:crypto";
 import { type Env, errorCode, IoError } from "@sampan/env";
 import { unlessAborted } from "@sampan/env/async";
-import { type ByteRange, createDigester, type Digest, digestAlgorithm } from "@sampan/oci/model";
+import {
+  type ByteRange,
+  createDigester,
+  type Digest,
+  digestAlgorithm,
+  pieceRange,
+} from "@sampan/oci/model";
 import type { PieceIndex } from "../core/index.ts";
 import { piecesOf } from "../core/runs.ts";
 import type { Membership } from "../exchange/exchange.ts";
+import { isListed } from "../exchange/signed-hashes.ts";
 import { SourceWait, waitOf } from "../files/waits.ts";
 import type { PieceStore } from "../pieces/piece-store.ts";
 import type { Refusal, Source } from "../source/source.ts";
 import type { BlobRequest } from "../wire/messages.ts";
+import type { Download } from "./download.ts";
 import type { Downloads } from "./downloads.ts";
 import type { Permission } from "./permissions.ts";
+import type { RawLayer } from "./piece-lists.ts";
 import { lazyRun, type RangeRead, runOf, verifyCached } from "./range-reads.ts";
 import type { Segments } from "./segments.ts";
 
 export interface BodyDeps {
-  readonly downloads: Pick<Downloads, "open" | "close" | "checkedSource">;
+  readonly downloads: Pick<
+    Downloads,
+    "open" | "close" | "discard" | "findList" | "lists" | "verifyWhole"
+  >;
   readonly segments: Pick<Segments, "parts" | "reportMismatch">;
   readonly source: Pick<Source, "read">;
   readonly store: Pick<PieceStore, "find">;
   readonly hasSupernode: () => boolean;
 }
+
+type ReadRaw = RawLayer["read"];
 
 export interface BodyRequest extends RangeRead {
   readonly wanted: BlobRequest;
@@ -81,8 +97,11 @@ export async function* readBody(
     return;
   }
   // A layer is assembled from its start, which a reader of a range should not wait for.
-  if (permission.isInSegments && !isWhole(request) && !(await isCached(deps, wanted.digest))) {
-    return yield* readSegments(env, deps, request, signal);
+  const isPart = !isWhole(request) || isClosed(request);
+  const segments: ReadRaw = (part, until) =>
+    readSegments(env, deps, { ...request, range: part }, until);
+  if (permission.isInSegments && isPart && !(await isCached(deps, wanted.digest))) {
+    return yield* checkIfClosed(deps, request, segments, signal);
   }
   let position = range.start;
   try {
@@ -95,15 +114,13 @@ export async function* readBody(
     if (signal.aborted || !(error instanceof IoError)) throw error;
     const hasSegments = permission.ticket !== null || permission.isInSegments;
     if (error.code === "disk-full" && position === range.start && hasSegments) {
-      const all = readSegments(env, deps, request, signal);
+      const all = checkIfClosed(deps, request, segments, signal);
       const onMismatch = (): void => deps.segments.reportMismatch(wanted);
-      return yield* isWhole(request)
-        ? verifyRest(deps, request, { sent: 0, onMismatch }, all)
-        : all;
+      return yield* isPart ? all : verifyRest(deps, request, { sent: 0, onMismatch }, all);
     }
     const fields = { digest: wanted.digest, position, code: error.code, reason: error.message };
     // The pieces of a range were verified one by one, so they stand if a full disk deletes the layer.
-    const isSpoilt = isLazy(request) ? error.code === "spoilt" : spoiltCodes.has(error.code);
+    const isSpoilt = isClosed(request) ? error.code === "spoilt" : spoiltCodes.has(error.code);
     if (position > range.start && isSpoilt) {
       env.log.warn(
         "aborting a blob response: the bytes already sent do not match the digest",
@@ -113,12 +130,104 @@ export async function* readBody(
     }
     env.log.warn(fallbackMessage, fields);
   }
-  const rest = readDirect(deps, request, position, signal);
-  yield* isWhole(request) ? verifyRest(deps, request, { sent: position }, rest) : rest;
+  const direct: ReadRaw = (part, until) =>
+    readDirect(deps, { ...request, range: part }, part.start, until);
+  const rest = checkIfClosed(
+    deps,
+    { ...request, range: { start: position, end: range.end } },
+    direct,
+    signal,
+  );
+  yield* isPart ? rest : verifyRest(deps, request, { sent: position }, rest);
+}
+
+/** Reads a range from outside the layer's swarm. */
+async function* checkIfClosed(
+  { downloads }: BodyDeps,
+  request: BodyRequest,
+  read: ReadRaw,
+  signal: AbortSignal,
+): AsyncGenerator<Uint8Array> {
+  const { permission, range, wanted } = request;
+  if (!isClosed(request)) return yield* read(range, signal);
+  const layer = { wanted, bytes: permission.bytes, read };
+  const hashes =
+    (await findList(downloads, request, signal)) ?? (await downloads.lists.compute(layer, signal));
+  yield* downloads.lists.read(layer, { hashes, range }, signal);
+}
+
+/** Returns null if the whole layer must be read. In an outage, other nodes may still supply it. */
+async function findList(
+  downloads: BodyDeps["downloads"],
+  { permission, wanted }: BodyRequest,
+  signal: AbortSignal,
+): Promise<Uint8Array | null> {
+  const found = await downloads
+    .findList(wanted, permission.bytes, signal)
+    .catch((error: unknown) => {
+      const hasSwarm = permission.ticket !== null || permission.isInSegments === true;
+      if (signal.aborted || !hasSwarm || errorCode(error) === "spoilt") throw error;
+      return null;
+    });
+  if (found?.ok === false) throw waitOf(found.error) ?? new RefusedRead(found.error);
+  return found?.value ?? null;
+}
+
+/** Waits until a list or the digest can verify the range. Throws like `Download.read`. */
+async function requireProof(
+  { downloads, hasSupernode }: BodyDeps,
+  { download, request }: { readonly download: Download; readonly request: BodyRequest },
+  signal: AbortSignal,
+): Promise<void> {
+  const { permission, wanted } = request;
+  const isKnown = (): boolean => download.isComplete || download.listFor(wanted) !== null;
+  const ask = (): boolean =>
+    permission.ticket !== null && hasSupernode() && download.membership.askList();
+  await download
+    .waitForProof(wanted, { goesOn: ask, stallMs: supernodeStallMs }, signal)
+    .catch((error: unknown) => {
+      if (errorCode(error) !== "stalled" || signal.aborted) throw error;
+    });
+  if (isKnown()) return;
+  await findList(downloads, request, signal);
+  if (isKnown()) return;
+  await downloads.verifyWhole(download);
+  const stall = hasSupernode() ? supernodeStallMs : stallMs;
+  await download.waitForProof(wanted, { goesOn: () => true, stallMs: stall }, signal);
+}
+
+/** Throws IoError `unproved` unless the list confirms the stored pieces of a range. */
+async function requireListed(
+  { downloads }: BodyDeps,
+  download: Download,
+  { range, wanted }: Pick<BodyRequest, "range" | "wanted">,
+): Promise<void> {
+  const { membership } = download;
+  const { held } = membership;
+  const hashOf = async (piece: PieceIndex): Promise<Uint8Array> => {
+    const { start, end } = pieceRange(held.bytes, piece);
+    return createHash("sha256")
+      .update(await held.read(start, end))
+      .digest();
+  };
+  for (const piece of piecesOf(runOf(held.bytes, range))) {
+    const hashes = download.listFor(wanted);
+    if (hashes?.length === 0 && !membership.isWithheld(piece)) continue;
+    if (hashes?.length) {
+      if (isListed(hashes, piece, held.hash(piece) ?? (await hashOf(piece)))) continue;
+      if (download.isPartial) downloads.discard(download);
+    }
+    throw new IoError("unproved", `cannot verify piece ${piece} of ${held.digest}`);
+  }
 }
 
 function isWhole({ range, permission }: BodyRequest): boolean {
   return range.end - range.start === permission.bytes;
+}
+
+/** Also true for a closed range that is the whole layer, since its client may use each chunk at once. */
+function isClosed(request: BodyRequest): boolean {
+  return request.wanted.isPart === true || isLazy(request);
 }
 
 function isLazy(request: BodyRequest): boolean {
@@ -185,26 +294,30 @@ function requireHashes({ held }: Membership, range: ByteRange): void {
 
 async function* readStored(
   { clock }: Env,
-  { downloads, hasSupernode }: BodyDeps,
+  deps: BodyDeps,
   request: BodyRequest,
   signal: AbortSignal,
 ): AsyncGenerator<Uint8Array> {
+  const { downloads, hasSupernode } = deps;
   const { permission, range, wanted } = request;
   const download = await downloads.open(wanted, permission, request);
   const patienceMs = (): number => (hasSupernode() ? supernodeStallMs : stallMs);
-  const isPart = isLazy(request);
+  const isPart = isClosed(request);
   const verify = async (part: ByteRange): Promise<void> => {
     if (!isPart || download.isComplete) return;
     if (download.isMixed) requireHashes(download.membership, part);
     const hasSigner = permission.ticket !== null && hasSupernode();
-    // A piece from the reader's own registry needs no signed hash, but an old one gets it if it can.
-    const isExempt = (piece: PieceIndex): boolean =>
-      !download.isMixed && (!hasSigner || download.sourcePieces.has(piece));
+    const hasList = Boolean(download.listFor(wanted)?.length);
+    // A piece needs its signed hash if the list is empty, or if it may be from another registry.
+    if (!download.isMixed && (hasList || !hasSigner)) return;
     const timeoutMs = hasSigner ? stallMs : 0;
-    await verifyCached(clock, download.membership, { range: part, timeoutMs, isExempt }, signal);
+    await verifyCached(clock, download.membership, { range: part, timeoutMs }, signal);
   };
   try {
     const rangeBytes = range.end - range.start;
+    if (isPart && !download.isComplete && download.listFor(wanted) === null) {
+      await requireProof(deps, { download, request }, signal);
+    }
     if (rangeBytes <= atOnceBytesMax && isPart) await download.fetch(range, patienceMs(), signal);
     await verify(range);
     const isLarge = rangeBytes >= large.rangeBytesMin && download.readers <= large.readersMax;
@@ -217,7 +330,11 @@ async function* readStored(
         { into, stallMs: patienceMs() },
         signal,
       );
-      if (isPart) await verify({ start, end: start + chunk.length });
+      if (isPart && !download.isComplete) {
+        const part = { start, end: start + chunk.length };
+        await verify(part);
+        await requireListed(deps, download, { range: part, wanted });
+      }
       // Another registry may have supplied the blob since, while this client's has proved nothing.
       if (!download.verifiedSources.has(wanted.registry.toLowerCase())) {
         throw new IoError(
@@ -268,12 +385,11 @@ async function* readDirect(
   signal: AbortSignal,
 ): AsyncGenerator<Uint8Array> {
   const { range, wanted } = request;
-  const source = isLazy(request) ? deps.downloads.checkedSource : deps.source;
   let start = position;
   for (let vainReads = 0; start < range.end; ) {
     const before = start;
     try {
-      const read = await source.read(wanted, { start, end: range.end }, signal);
+      const read = await deps.source.read(wanted, { start, end: range.end }, signal);
       if (!read.ok) throw waitOf(read.error) ?? new RefusedRead(read.error);
       for await (const chunk of read.value) {
         start += chunk.length;

@@ -1,12 +1,19 @@
 // One blob on this agent: downloaded once for all local readers, then seeded to peers.
 
 import { type Env, errorCode, errorMessage, IoError } from "@sampan/env";
-import { pieceBytes, pieceIndexAt, pieceRange } from "@sampan/oci/model";
+import { unlessAborted } from "@sampan/env/async";
+import {
+  pieceBytes,
+  pieceHashBytes,
+  pieceHashesBytes,
+  pieceIndexAt,
+  pieceRange,
+} from "@sampan/oci/model";
 import type { PieceIndex } from "../core/index.ts";
 import type { Membership } from "../exchange/exchange.ts";
 import { ticketLifeMs } from "../identity/identity.ts";
 import { type BlobRequest, sourceWaitMs } from "../wire/messages.ts";
-import type { PartialNotes } from "./partial-notes.ts";
+import type { PartialNotes, PieceList } from "./partial-notes.ts";
 import { follow } from "./signals.ts";
 
 /** Interval between stall checks. */
@@ -43,8 +50,14 @@ export class Download {
   readonly awaitingProof = new Set<string>();
   /** Set for a layer that was opened for a range, even if it is downloaded whole by now. */
   notes: PartialNotes | null = null;
-  /** The pieces that this process has read from a registry. */
-  readonly sourcePieces = new Set<PieceIndex>();
+  /** True once the layer is downloaded whole because nothing else can verify its ranges. */
+  isVerifying = false;
+  list: PieceList | null = null;
+  /** The parts of a supernode's list that have arrived. */
+  #listParts: Uint8Array[] = [];
+  readonly #listReaders = new Set<() => void>();
+  /** How often a supernode has said that the list is getting nearer. */
+  #listSteps = 0;
   /** True while the source supplies a partly read layer, because its reader has no ticket. */
   isAlone = false;
   /** True if a registry returned bytes that differ from the stored ones. */
@@ -99,6 +112,68 @@ export class Download {
 
   noteSourceWait(): void {
     this.#sourceWaits++;
+  }
+
+  noteListStep(): void {
+    this.#listSteps++;
+  }
+
+  /** Returns the hashes that verify the ranges of this registry's clients, or null. */
+  listFor({ registry }: BlobRequest): Uint8Array | null {
+    const { list } = this;
+    const applies = list?.registry === "" || list?.registry === registry.toLowerCase();
+    return list !== null && applies ? list.hashes : null;
+  }
+
+  setList(list: PieceList): void {
+    const known = this.list;
+    if (known?.registry === list.registry && Buffer.compare(known.hashes, list.hashes) === 0)
+      return;
+    this.list = list;
+    for (const wake of this.#listReaders) wake();
+  }
+
+  takeListPart({ first, hashes, registry }: PieceList & { readonly first: PieceIndex }): void {
+    if (first === 0) this.#listParts = [];
+    const before = this.#listParts.reduce((sum, { length }) => sum + length, 0);
+    if (before !== first * pieceHashBytes) return;
+    this.#listParts.push(Buffer.from(hashes));
+    const bytes = before + hashes.length;
+    if (bytes > 0 && bytes !== pieceHashesBytes(this.bytes)) return;
+    this.setList({ hashes: Buffer.concat(this.#listParts.splice(0)), registry });
+  }
+
+  /**
+   * Waits until the digest is verified or there is a list for the client. Throws like `read`.
+   * `goesOn` is called at once and at intervals, and ends the wait by returning false.
+   */
+  async waitForProof(
+    wanted: BlobRequest,
+    { goesOn, stallMs }: { readonly goesOn: () => boolean; readonly stallMs: number },
+    signal: AbortSignal,
+  ): Promise<void> {
+    let wake = (): void => undefined;
+    const onList = (): void => wake();
+    let hasEnded = false;
+    void this.membership.complete.then(() => {
+      hasEnded = true;
+      wake();
+    });
+    const wait = async (until: AbortSignal): Promise<void> => {
+      while (!this.isComplete && this.listFor(wanted) === null) {
+        if (hasEnded) throw new IoError("left", `the download of ${wanted.digest} has ended`);
+        if (!goesOn()) return;
+        const woken = new Promise<void>((resolve) => {
+          wake = resolve;
+        });
+        const timer = this.#env.clock.timer(stallCheckMs, wake);
+        await unlessAborted(woken, until).finally(() => timer.cancel());
+      }
+    };
+    this.#listReaders.add(onList);
+    await this.#unlessStalled(wait, stallMs, signal).finally(() =>
+      this.#listReaders.delete(onList),
+    );
   }
 
   takeTicket(ticket: Uint8Array): void {
@@ -158,24 +233,36 @@ export class Download {
     return Math.min(pieceRange(bytes, last).end, end);
   }
 
+  #wait(piece: PieceIndex, stallMs: number, signal: AbortSignal): Promise<void> {
+    return this.#unlessStalled((until) => this.membership.wait(piece, until), stallMs, signal);
+  }
+
+  get #progress(): number {
+    return this.receivedBytes + this.#listSteps;
+  }
+
   /**
-   * Waits for a piece. The arrival of any other piece resets the stall timeout. So does a supernode that
-   * is waiting for the source, for up to `sourceWaitMs`.
+   * The arrival of any piece resets the stall timeout, and so does a step towards the list. A supernode that
+   * is waiting for the source does so for up to `sourceWaitMs`.
    */
-  async #wait(piece: PieceIndex, stallMs: number, signal: AbortSignal): Promise<void> {
+  async #unlessStalled(
+    wait: (signal: AbortSignal) => Promise<void>,
+    stallMs: number,
+    signal: AbortSignal,
+  ): Promise<void> {
     const { clock } = this.#env;
     const giveUp = new AbortController();
     const following = follow(giveUp, signal);
-    let received = this.receivedBytes;
+    let received = this.#progress;
     // Counting checks leaves out the time in which this process did not run.
     let stalledMs = this.isPartial && this.#stall.received === received ? this.#stall.ms : 0;
     let excused = { ms: 0, waits: this.#sourceWaits };
     let peerPieces = Number.POSITIVE_INFINITY;
     const check = (): void => {
-      stalledMs = this.receivedBytes === received ? stalledMs + stallCheckMs : 0;
+      stalledMs = this.#progress === received ? stalledMs + stallCheckMs : 0;
       // Segments have their own timeouts.
       if (this.assembly?.signal.aborted === false) stalledMs = 0;
-      received = this.receivedBytes;
+      received = this.#progress;
       if (stalledMs === 0 || excused.waits !== this.#sourceWaits) {
         excused = { ms: Math.min(stalledMs, sourceWaitMs - stallMs), waits: this.#sourceWaits };
       }
@@ -190,7 +277,7 @@ export class Download {
     };
     let timer = clock.timer(stallCheckMs, check);
     try {
-      await this.membership.wait(piece, giveUp.signal);
+      await wait(giveUp.signal);
     } finally {
       this.#stall = { received, ms: Math.max(stalledMs - excused.ms, 0) };
       timer.cancel();

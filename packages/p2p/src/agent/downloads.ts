@@ -2,25 +2,31 @@
 // without readers stops unless it is nearly done. A complete blob, or a layer that is read in
 // ranges, is seeded until its space is needed.
 
-import { type Env, errorCode, errorMessage, IoError } from "@sampan/env";
+import { type Env, errorCode, errorMessage, IoError, ok, type Result } from "@sampan/env";
 import { SingleFlight } from "@sampan/env/async";
-import { type Digest, pieceBytes, pieceRange } from "@sampan/oci/model";
+import { type ByteRange, type Digest, pieceBytes, pieceRange } from "@sampan/oci/model";
 import type { PieceIndex, PieceRun } from "../core/index.ts";
 import { piecesOf } from "../core/runs.ts";
-import type { Exchange, ExchangeDeps, PieceOrigin, SwarmBlob } from "../exchange/exchange.ts";
+import type {
+  Exchange,
+  ExchangeDeps,
+  PieceOrigin,
+  SwarmBlob,
+  TrackerMessage,
+} from "../exchange/exchange.ts";
 import { overdraftBytes, segmentBytesMin } from "../files/segments.ts";
 import type { HeldBlob, PieceStore } from "../pieces/piece-store.ts";
 import { cutIntoPieces } from "../source/piece-cutter.ts";
 import { canonicalName } from "../source/registry-location.ts";
 import { givesSameParts } from "../source/same-parts.ts";
-import type { Source } from "../source/source.ts";
+import type { Refusal, Source } from "../source/source.ts";
 import { SourceDenylist } from "../source/source-denylist.ts";
 import { isFileId } from "../wire/file-id.ts";
 import type { BlobRequest } from "../wire/messages.ts";
-import { withPieceChecks } from "./checked-source.ts";
 import { Download } from "./download.ts";
 import { PartialNotes, type PartialState, parseNotes } from "./partial-notes.ts";
 import type { Permission } from "./permissions.ts";
+import { PieceLists } from "./piece-lists.ts";
 import { isMostlyNeeded, lazyRun, planRead, type RangeRead } from "./range-reads.ts";
 
 export interface DownloadsDeps {
@@ -43,8 +49,7 @@ export const offeredMax = 512;
 const yieldAfterMs = 600_000;
 
 export class Downloads {
-  /** Reads ranges of a layer whose digest will not be checked. */
-  readonly checkedSource: Pick<Source, "read">;
+  readonly lists: PieceLists;
   readonly #env: Env;
   readonly #deps: DownloadsDeps;
   /** Least recently read first. */
@@ -58,7 +63,7 @@ export class Downloads {
     this.#env = env;
     this.#deps = deps;
     this.#denylist = new SourceDenylist(env.clock);
-    this.checkedSource = withPieceChecks(env.clock, deps.source);
+    this.lists = new PieceLists(env.clock, deps.source);
   }
 
   [Symbol.iterator](): IterableIterator<Download> {
@@ -301,8 +306,37 @@ export class Downloads {
     );
   }
 
-  noteSourceWait(digest: Digest): void {
-    this.#all.get(digest)?.noteSourceWait();
+  /** Applies a supernode's message about a download. */
+  handleMessage(digest: Digest, message: TrackerMessage): void {
+    const download = this.#all.get(digest);
+    if (message.type === "swarm-waits") download?.noteSourceWait();
+    else if (message.type === "list-pending") download?.noteListStep();
+    else if (message.type === "piece-list") download?.takeListPart(message);
+  }
+
+  /** Returns the hashes of all pieces that this node or the client's registry has, or null. */
+  async findList(
+    wanted: BlobRequest,
+    bytes: number,
+    signal: AbortSignal,
+  ): Promise<Result<Uint8Array | null, Refusal>> {
+    const open = this.#all.get(wanted.digest);
+    const download = open?.bytes === bytes ? open : undefined;
+    const known = download?.listFor(wanted);
+    if (known?.length) return ok(known);
+    const found = await this.lists.find(wanted, bytes, signal);
+    const registry = wanted.registry.toLowerCase();
+    if (found.ok && found.value !== null && download?.verifiedSources.has(registry)) {
+      download.setList({ hashes: found.value, registry });
+    }
+    return found;
+  }
+
+  /** Downloads the whole layer, so that its digest verifies a range. Throws IoError `disk-full`. */
+  async verifyWhole(download: Download): Promise<void> {
+    if (download.isPartial) await this.#reserve(download, "all");
+    download.isVerifying = true;
+    download.membership.wantAll();
   }
 
   /** With a supernode, back-to-source reads need its grant. Without one, they are unlimited. */
@@ -328,11 +362,13 @@ export class Downloads {
   #note(download: Download): void {
     const { isComplete, isMixed, notes, verifiedSources } = download;
     if (isComplete || !this.#isOpen(download)) return;
-    notes?.update({ isMixed, registries: [...verifiedSources] }).catch((error: unknown) => {
-      const fields = { digest: download.membership.held.digest, reason: errorMessage(error) };
-      this.#env.log.warn("cannot record a partly read layer; deleting it", fields);
-      this.discard(download);
-    });
+    notes
+      ?.update({ isMixed, registries: [...verifiedSources] }, download.list)
+      .catch((error: unknown) => {
+        const fields = { digest: download.membership.held.digest, reason: errorMessage(error) };
+        this.#env.log.warn("cannot record a partly read layer; deleting it", fields);
+        this.discard(download);
+      });
   }
 
   leave(download: Download): void {
@@ -382,14 +418,24 @@ export class Downloads {
       throw new IoError("refused", `cannot read ${digest} from upstream: no authorized client`);
     const { start } = pieceRange(bytes, first);
     const { end } = pieceRange(bytes, first + count - 1);
-    const source = download?.notes ? this.checkedSource : this.#deps.source;
-    const read = await source.read(wanted, { start, end }, signal);
-    if (!read.ok) throw new IoError("refused", read.error.message);
-    download?.readFrom.add(wanted.registry);
-    await cutIntoPieces(read.value, { bytes, first, count }, (piece, content) => {
-      download?.sourcePieces.add(piece);
-      return membership.fromSource(piece, content);
-    });
+    const { source } = this.#deps;
+    const caller = wanted;
+    async function* read(range: ByteRange): AsyncGenerator<Uint8Array> {
+      const response = await source.read(caller, range, signal);
+      if (!response.ok) throw new IoError("refused", response.error.message);
+      download?.readFrom.add(caller.registry);
+      yield* response.value;
+    }
+    const list = download?.notes ? await this.findList(wanted, bytes, signal) : ok(null);
+    if (!list.ok) throw new IoError("refused", list.error.message);
+    const range = { start, end };
+    const hashes = list.value;
+    const chunks = hashes
+      ? this.lists.read({ wanted, bytes, read }, { hashes, range }, signal)
+      : read(range);
+    await cutIntoPieces(chunks, { bytes, first, count }, (piece, content) =>
+      membership.fromSource(piece, content),
+    );
   };
 
   #begin(wanted: BlobRequest, permission: Permission, part?: RangeRead): Promise<Download> {
@@ -426,6 +472,7 @@ export class Downloads {
       null,
     );
     download.notes = new PartialNotes(download.membership, restored);
+    download.list = restored?.list ?? null;
     download.isMixed = restored?.isMixed ?? held.have.count > 0;
     for (const registry of restored?.registries ?? []) download.verifiedSources.add(registry);
     return download;
@@ -496,6 +543,10 @@ export class Downloads {
   }
 
   #remove(download: Download): void {
+    const { wanted } = download;
+    const hashes = wanted && !download.isComplete ? download.listFor(wanted) : null;
+    // A running container goes on reading a layer that has lost its place in the cache.
+    if (wanted && hashes?.length && download.list?.registry === "") this.lists.add(wanted, hashes);
     this.#all.delete(download.membership.held.digest);
     addTo(this.#past, download.membership.traffic);
     if (isFileId(download.membership.held.digest)) return;

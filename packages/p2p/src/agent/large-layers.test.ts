@@ -109,7 +109,7 @@ test("a malicious registry's clients get no segment of a private layer", async (
     const path = `/v2/evil/app/blobs/${smallDigest}?ns=evil.example`;
     for (const node of [holder, cluster.agent("other")]) {
       const part = await node.get(smallDigest, { path, headers: { range: "bytes=100-199" } });
-      assert.ok(part.body.equals(Buffer.alloc(100)));
+      assert.equal(part.status, 502);
       await assert.rejects(node.get(smallDigest, { path }));
     }
     await pull(cluster.agent("later"), small, owner);

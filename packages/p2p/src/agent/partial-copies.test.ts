@@ -19,10 +19,15 @@ function putBoth({ source }: VirtualCluster): void {
   source.putFalseBlob("evil/app", digest, Buffer.alloc(content.length));
 }
 
-async function assertNoLeak(node: VirtualAgent): Promise<void> {
+/** The malicious registry hangs, so any bytes would be the owner's. */
+async function assertNoLeak({ world }: VirtualCluster, node: VirtualAgent): Promise<void> {
   const path = `/v2/evil/app/blobs/${digest}?ns=evil.example`;
-  const got = await node.get(digest, { path, headers: { range: "bytes=100-199" } });
-  assert.ok(got.body.equals(Buffer.alloc(100)));
+  const leaving = new AbortController();
+  world.env.clock.timer(20_000, () => leaving.abort());
+  const headers = { range: "bytes=100-199" };
+  await assert.rejects(node.get(digest, { path, headers, signal: leaving.signal }), {
+    name: "AbortError",
+  });
 }
 
 /** Starts an agent whose cache has the first half of the layer. */
@@ -58,7 +63,7 @@ test("an interrupted copy is not served for another registry", async () => {
     putBoth(cluster);
     hang(cluster, "evil.example", 0);
     cluster.supernode();
-    await assertNoLeak(await interrupted(cluster));
+    await assertNoLeak(cluster, await interrupted(cluster));
   });
 });
 
@@ -87,7 +92,7 @@ test("a layer that is being assembled is not served for another registry", async
     other.release();
     const layer = [...node.agent.downloads()].find(({ assembly }) => assembly !== null);
     assert.ok(layer?.membership.held.have.has(0));
-    await assertNoLeak(node);
+    await assertNoLeak(cluster, node);
     assert.deepEqual([...(layer?.verifiedSources ?? [])], ["registry.example"]);
     leaving.abort();
     await pulling;

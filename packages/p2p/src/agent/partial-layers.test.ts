@@ -141,6 +141,7 @@ test("if the supernode cannot read the registry, a range still costs only its pi
   play(async (cluster) => {
     const { keys, network, source, world } = cluster;
     source.putBlob(repository, content);
+    source.hasPieceHashes = true;
     const broken = {
       ...source,
       read: () => Promise.reject(new IoError("unreachable", "no route")),
@@ -193,6 +194,7 @@ test("a token that expires after its check is challenged, and the next one works
   play(async (cluster, clock) => {
     const { source } = cluster;
     source.putBlob(repository, content);
+    source.hasPieceHashes = true;
     source.close(repository, "Bearer 1");
     cluster.supernodes = [];
     const agent = cluster.agent("a");

@@ -1,5 +1,5 @@
 // What a partly read layer needs in order to be served and shared after a restart: its last ticket, the
-// registries that were accepted for it, and its signed hashes. They are notes in the layer's journal.
+// registries that were accepted for it, its signed hashes and its list. They are notes in the layer's journal.
 //
 // A change of registries is noted before any piece that follows from it is stored. Otherwise the clients
 // of an earlier registry could read that piece after a crash.
@@ -14,7 +14,14 @@ export interface Origins {
   readonly isMixed: boolean;
 }
 
+/** The hashes that verify the ranges of a layer. See the `piece-list` message. */
+export interface PieceList {
+  readonly hashes: Uint8Array;
+  readonly registry: string;
+}
+
 export interface PartialState extends Origins {
+  readonly list: PieceList | null;
   readonly ticket: Uint8Array | null;
   readonly signedHashes: readonly HashBatch[];
 }
@@ -22,6 +29,7 @@ export interface PartialState extends Origins {
 /** Bytes are in base64. */
 type Note =
   | (Origins & { readonly type: "basis"; readonly ticket: string; readonly dropsHashes: boolean })
+  | { readonly type: "list"; readonly hashes: string; readonly registry: string }
   | {
       readonly type: "hashes";
       readonly first: number;
@@ -31,7 +39,8 @@ type Note =
 
 /** Returns null if the blob was not read in part. The signatures are checked when the swarm is entered. */
 export function parseNotes(lines: readonly string[]): PartialState | null {
-  let basis: Omit<PartialState, "signedHashes"> | null = null;
+  let basis: Omit<PartialState, "signedHashes" | "list"> | null = null;
+  let list: PieceList | null = null;
   let signedHashes: HashBatch[] = [];
   for (const note of lines.map(parseNote)) {
     if (note?.type === "hashes") {
@@ -40,13 +49,15 @@ export function parseNotes(lines: readonly string[]): PartialState | null {
         hashes: decode(note.hashes),
         signature: decode(note.signature),
       });
+    } else if (note?.type === "list") {
+      list = { hashes: decode(note.hashes), registry: note.registry };
     } else if (note?.type === "basis") {
       const { dropsHashes, isMixed, registries, ticket } = note;
       basis = { isMixed, registries, ticket: ticket === "" ? null : decode(ticket) };
       if (dropsHashes) signedHashes = [];
     } else basis = null;
   }
-  return basis && { ...basis, signedHashes };
+  return basis && { ...basis, list, signedHashes };
 }
 
 /** Returns null for a damaged note, which may have replaced the earlier ones. */
@@ -61,7 +72,9 @@ function parseNote(line: string): Note | null {
       note.first >= 0 &&
       typeof note.hashes === "string" &&
       typeof note.signature === "string";
-    return isBasis || isBatch ? note : null;
+    const isList =
+      note.type === "list" && typeof note.hashes === "string" && typeof note.registry === "string";
+    return isBasis || isBatch || isList ? note : null;
   } catch {
     return null;
   }
@@ -70,6 +83,7 @@ function parseNote(line: string): Note | null {
 export class PartialNotes {
   readonly #membership: Membership;
   #basis: string;
+  #list: PieceList | null;
   #hashes: readonly HashBatch[];
   /** How many of `#hashes` are noted. */
   #noted: number;
@@ -78,12 +92,13 @@ export class PartialNotes {
   constructor(membership: Membership, restored: PartialState | null) {
     this.#membership = membership;
     this.#basis = restored === null ? "" : this.#summary(restored);
+    this.#list = restored?.list ?? null;
     this.#hashes = restored === null ? [] : membership.signedHashes;
     this.#noted = this.#hashes.length;
   }
 
   /** Notes what has changed. Throws the piece store's errors. */
-  async update(origins: Origins): Promise<void> {
+  async update(origins: Origins, list: PieceList | null): Promise<void> {
     const { held, signedHashes, ticket } = this.#membership;
     const dropsHashes = signedHashes !== this.#hashes;
     const basis = this.#summary(origins);
@@ -99,6 +114,10 @@ export class PartialNotes {
     for (const { first, hashes, signature } of signedHashes.slice(dropsHashes ? 0 : this.#noted)) {
       notes.push({ type: "hashes", first, hashes: encode(hashes), signature: encode(signature) });
     }
+    if (list !== null && list !== this.#list) {
+      notes.push({ type: "list", hashes: encode(list.hashes), registry: list.registry });
+    }
+    this.#list = list;
     this.#basis = basis;
     this.#hashes = signedHashes;
     this.#noted = signedHashes.length;

@@ -52,6 +52,7 @@ function assertOneCopy({ source }: VirtualCluster, interruptions: number): void 
 test("small ranges of a cold blob are read first, and only their pieces reach the node", async () => {
   await play(async (cluster, clock) => {
     slowRegistry(cluster, clock);
+    cluster.source.hasPieceHashes = true;
     cluster.supernode();
     const agent = cluster.agent("a");
     await read(agent, tail, size);

@@ -4,7 +4,7 @@
 
 import { type Clock, IoError } from "@sampan/env";
 import { type ByteRange, pieceIndexAt } from "@sampan/oci/model";
-import type { PieceIndex, PieceRun } from "../core/index.ts";
+import type { PieceRun } from "../core/index.ts";
 import { piecesOf } from "../core/runs.ts";
 import type { Membership } from "../exchange/exchange.ts";
 import { isFileId } from "../wire/file-id.ts";
@@ -74,8 +74,6 @@ export interface Verification {
   readonly range: ByteRange;
   /** 0 if no signed hashes can arrive. */
   readonly timeoutMs: number;
-  /** Returns true for a piece that is as trustworthy as the reader's own request to its registry. */
-  readonly isExempt?: (piece: PieceIndex) => boolean;
 }
 
 /**
@@ -85,11 +83,11 @@ export interface Verification {
 export async function verifyCached(
   clock: Clock,
   membership: Membership,
-  { isExempt, range, timeoutMs }: Verification,
+  { range, timeoutMs }: Verification,
   signal: AbortSignal,
 ): Promise<void> {
-  const pieces = piecesOf(runOf(membership.held.bytes, range)).filter(
-    (piece) => membership.isWithheld(piece) && isExempt?.(piece) !== true,
+  const pieces = piecesOf(runOf(membership.held.bytes, range)).filter((piece) =>
+    membership.isWithheld(piece),
   );
   if (pieces.length === 0) return;
   const giveUp = new AbortController();

@@ -11,6 +11,7 @@ import { isFileId } from "../wire/file-id.ts";
 import type { Access } from "./access.ts";
 import type { Download } from "./download.ts";
 import { type Downloads, offeredMax } from "./downloads.ts";
+import { verifyingMs } from "./piece-lists.ts";
 import type { Segments } from "./segments.ts";
 import type { Supernodes } from "./supernodes.ts";
 
@@ -70,6 +71,7 @@ function isAbandoned(download: Download, now: number): boolean {
     const { held, pendingPieces } = download.membership;
     return now - download.idleSince > lingerMs && (pendingPieces > 0 || held.have.count === 0);
   }
+  if (download.isVerifying) return now - download.idleSince > verifyingMs;
   const isNear = download.missingBytes <= download.bytes * finishShare;
   const idleTimeoutMs = isNear ? finishMs : lingerMs;
   return now - download.idleSince > idleTimeoutMs;

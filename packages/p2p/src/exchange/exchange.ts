@@ -89,6 +89,9 @@ export type TrackerMessage =
   | Omit<MessageOf<"ask-source">, "channel">
   | Omit<MessageOf<"grant-source">, "channel">
   | Omit<MessageOf<"swarm-waits">, "channel">
+  | Omit<MessageOf<"ask-list">, "channel">
+  | Omit<MessageOf<"list-pending">, "channel">
+  | Omit<MessageOf<"piece-list">, "channel">
   | Omit<MessageOf<"want">, "channel">
   | Omit<MessageOf<"progress">, "channel">;
 
@@ -138,6 +141,8 @@ export interface Membership {
   send(link: Link, message: TrackerMessage): void;
   /** @deprecated Use `send`. */
   tell(link: Link, message: TrackerMessage): void;
+  /** Asks the supernodes for the list of piece hashes. Returns false if none of them will answer. */
+  askList(): boolean;
   /** Allows reading this many pieces from the source. Infinity allows all that are needed. */
   allowSource(pieces: number): void;
   /**

@@ -127,6 +127,9 @@ export class Listener {
       case "want":
         this.#want(swarm, session, message);
         break;
+      case "ask-list":
+        if (session.mayReceive) this.#deps.word(swarm, session.peer.link, message);
+        break;
       case "void":
         if (session.peer.link.role === "supernode") swarm.onRevoked();
         break;

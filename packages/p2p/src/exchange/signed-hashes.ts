@@ -13,6 +13,11 @@ export interface HashBatch {
   readonly signature: Uint8Array;
 }
 
+/** Returns true if a list of all piece hashes has this hash for the piece. */
+export function isListed(hashes: Uint8Array, piece: PieceIndex, hash: Uint8Array): boolean {
+  return Buffer.compare(hashes.subarray(piece * hashBytes, (piece + 1) * hashBytes), hash) === 0;
+}
+
 interface Blob {
   readonly digest: Digest;
   readonly bytes: number;

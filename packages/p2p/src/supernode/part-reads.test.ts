@@ -1,6 +1,6 @@
 // What ranges cost the registry, through real agents and a supernode in simulated time.
 
-import { deepEqual, equal, ok } from "node:assert/strict";
+import { deepEqual, equal, ok, rejects } from "node:assert/strict";
 import { test } from "node:test";
 import { type Clock, err, IoError } from "@sampan/env";
 import { createSimulatedRandom } from "@sampan/env/simulated";
@@ -147,21 +147,24 @@ scenario("a wrong list of hashes costs one read of the layer", sampan, async (cl
   equal(cluster.source.sentBytes, size + 5 * piece);
 });
 
-scenario("pieces that a late list refutes are revoked", sampan, async (cluster, clock) => {
-  const { source } = cluster;
-  const right = await source.pieceHashes?.(wanted, { bytes: size }, AbortSignal.any([]));
-  let answer: Uint8Array | "pending" = "pending";
-  source.pieceHashes = async () => answer;
-  source.putFalseBlob("library/app", digest, forged);
-  const node = cluster.agent("a");
-  await node.get(digest, { headers: { range: `bytes=${10 * piece}-${10 * piece}` } });
-  ok(!readsOf(cluster).includes(`read 0-${size}`));
-  source.putBlob("library/app", content);
-  ok(right instanceof Uint8Array);
-  answer = right;
-  await clock.sleep(10_000);
-  await read(node, 10);
-});
+scenario(
+  "a range waits for a late list, which refutes its piece",
+  sampan,
+  async (cluster, clock) => {
+    const { source } = cluster;
+    const right = await source.pieceHashes?.(wanted, { bytes: size }, AbortSignal.any([]));
+    let answer: Uint8Array | "pending" = "pending";
+    source.pieceHashes = async () => answer;
+    source.putFalseBlob("library/app", digest, forged);
+    const reading = readDisputed(cluster.agent("a"));
+    await clock.sleep(30_000);
+    source.putBlob("library/app", content);
+    ok(right instanceof Uint8Array);
+    answer = right;
+    await reading;
+    ok(!readsOf(cluster).includes(`read 0-${size}`));
+  },
+);
 
 const wanted = { registry: "registry.example", repository: "library/app", digest, credential: "" };
 
@@ -210,12 +213,14 @@ scenario("so it is if the restart interrupts the read", other, async (cluster, c
     );
   };
   const node = cluster.agent("a");
-  await read(node, 63);
-  await clock.sleep(1_000);
+  const leaving = new AbortController();
+  clock.timer(1_000, () => leaving.abort());
+  await rejects(node.get(digest, { headers: { range: "bytes=0-0" }, signal: leaving.signal }));
+  await node.stop();
   await restart();
   source.read = readRight;
   await clock.sleep(3_000);
-  await read(node, 50);
+  await read(cluster.agent("b"), 50);
   await clock.sleep(5_000);
   equal(source.sentBytes, size);
 });

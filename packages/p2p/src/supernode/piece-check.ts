@@ -1,28 +1,24 @@
 // Checks the pieces of a layer that is not read whole against a list of their hashes (ADR 0048).
 //
 // The list comes from the registry that supplies the pieces. If it has none, or the two disagree, the
-// supernode streams the layer once and computes the list itself, so that the digest decides. Only the
-// hashes of pieces that were read are ever signed, so a wrong list never reaches an agent.
+// supernode streams the layer once and computes the list itself, so that the digest decides. No wanted
+// piece is stored before there is a list, or before the whole layer is being stored.
 
 import { createHash } from "node:crypto";
 import { type Env, errorMessage, IoError, withAnySignal } from "@sampan/env";
 import { sleepUnlessAborted } from "@sampan/env/async";
 import { backoffMs } from "@sampan/env/backoff";
-import {
-  createDigester,
-  createPieceHasher,
-  digestAlgorithm,
-  pieceHashBytes,
-} from "@sampan/oci/model";
+import { createDigester, createPieceHasher, digestAlgorithm } from "@sampan/oci/model";
 import type { PieceIndex } from "../core/index.ts";
+import { isListed } from "../exchange/signed-hashes.ts";
 import type { HeldBlob } from "../pieces/piece-store.ts";
 import type { Source } from "../source/source.ts";
 import type { BlobRequest } from "../wire/messages.ts";
 import type { Callers } from "./callers.ts";
 import type { ReadSlots } from "./read-slots.ts";
 
-/** Pieces wait this long for the registry's list. After that, they are checked when it arrives. */
-const holdMs = 2_000;
+/** The co-located registry's pieces wait this long for its list. */
+const storedListMs = 2_000;
 /** How long a registry may take to compute its list. */
 const pendingMsMax = 600_000;
 const askEveryMs = 1_000;
@@ -44,8 +40,12 @@ export interface PieceCheckDeps {
   /** True if the registry offers a list. */
   readonly isOffered: boolean;
   readonly known: HashList | null;
+  /** The only registry that is read, in lower case. */
+  readonly registry: string;
   /** Starts to store the whole layer, which makes a list needless. Returns false if it does not fit. */
   readAll(): Promise<boolean>;
+  /** Called when `list` has changed. */
+  onList(): void;
   onVerified(list: HashList): void;
   /** Stored pieces may be wrong. `isServed` if the registry's whole layer does not match its digest. */
   onWrong(isServed: boolean): void;
@@ -60,18 +60,19 @@ function matchesList(held: HeldBlob, hashes: Uint8Array): boolean {
   });
 }
 
-function isListed(hashes: Uint8Array, piece: PieceIndex, hash: Uint8Array): boolean {
-  const start = piece * pieceHashBytes;
-  return Buffer.compare(hashes.subarray(start, start + pieceHashBytes), hash) === 0;
-}
-
 export class PieceCheck {
   readonly #env: Env;
   readonly #deps: PieceCheckDeps;
   readonly #signal: AbortSignal;
   #list: HashList | null;
-  /** Null until a piece is wanted. Resolves when pieces need not wait for the list any longer. */
-  #hold: Promise<void> | null = null;
+  /** Resolves when wanted pieces may be stored, or the swarm has closed. */
+  readonly ready: Promise<void>;
+  /** Lets pieces be stored without a list. */
+  release: () => void = () => undefined;
+  #hasBegun = false;
+  #isAsking = false;
+  /** Grows with every sign that the list is getting nearer. */
+  progress = 0;
   /** True while the layer must still be streamed. */
   #isOwed = false;
   #isStreaming = false;
@@ -83,32 +84,50 @@ export class PieceCheck {
     this.#deps = deps;
     this.#signal = signal;
     this.#list = deps.known;
+    this.ready = new Promise((resolve) => {
+      this.release = resolve;
+    });
+    if (deps.known !== null) this.release();
+    signal.addEventListener("abort", this.release, { once: true });
   }
 
-  get isStreaming(): boolean {
-    return this.#isStreaming;
+  /** `registry` is empty if the digest has verified the hashes. */
+  get list(): { readonly hashes: Uint8Array; readonly registry: string } | null {
+    const list = this.#list;
+    return list && { hashes: list.hashes, registry: list.isVerified ? "" : this.#deps.registry };
+  }
+
+  /** True while the list is being requested or computed. */
+  get isBusy(): boolean {
+    return this.#isAsking || this.#isStreaming;
+  }
+
+  /** True if a piece that is read now can be checked about as soon as it arrives. */
+  get isPrompt(): boolean {
+    const { held, isOffered } = this.#deps;
+    return this.#list !== null || held.proved || (isOffered && !this.#isOwed);
   }
 
   /** Gets the list, while the first pieces are being read. */
   begin(): void {
-    this.#hold ??= new Promise((release) => {
-      if (this.#list !== null) return release();
-      const timer = this.#env.clock.timer(holdMs, release);
-      void this.#askRegistry().then(async (hashes) => {
-        timer.cancel();
-        if (hashes !== null) this.#take({ hashes, isVerified: false });
-        release();
-        // The co-located registry has verified its blobs.
-        if (hashes !== null || this.#deps.held.proved || this.#signal.aborted) return;
-        if (!(await this.#deps.readAll())) this.#stream();
-      });
-    });
     if (this.#isOwed) this.#stream();
+    if (this.#hasBegun || this.#list !== null) return;
+    this.#hasBegun = true;
+    this.#isAsking = true;
+    const { held, readAll } = this.#deps;
+    // The co-located registry has verified its blobs, so its list only detects a damaged file.
+    const timer = held.proved ? this.#env.clock.timer(storedListMs, this.release) : null;
+    void this.#askRegistry().then(async (hashes) => {
+      timer?.cancel();
+      this.#isAsking = false;
+      if (hashes !== null) this.#take({ hashes, isVerified: false });
+      else if (held.proved || this.#signal.aborted || (await readAll())) this.release();
+      else this.#stream();
+    });
   }
 
   /** Stores the piece, unless the list has another hash for it. Then it throws IoError `corrupt`. */
   async store(piece: PieceIndex, content: Uint8Array, write: () => Promise<void>): Promise<void> {
-    await this.#hold;
     const list = this.#list;
     const isRight =
       list === null || isListed(list.hashes, piece, createHash("sha256").update(content).digest());
@@ -123,7 +142,10 @@ export class PieceCheck {
 
   #take(list: HashList): void {
     if (this.#signal.aborted) return;
+    const isNew = this.#list !== list;
     this.#list = list;
+    this.release();
+    if (isNew) this.#deps.onList();
     if (matchesList(this.#deps.held, list.hashes)) return;
     if (list.isVerified) this.#deps.onWrong(false);
     else this.#stream();
@@ -140,6 +162,7 @@ export class PieceCheck {
       try {
         const hashes = (await source.pieceHashes?.(caller, request, this.#signal)) ?? null;
         if (hashes !== "pending") return hashes;
+        this.progress++;
       } catch (error) {
         failures++;
         const fields = { digest: held.digest, error: errorMessage(error) };
@@ -182,6 +205,7 @@ export class PieceCheck {
           hasher.update(chunk);
           position += chunk.length;
           failures = 0;
+          this.progress++;
         });
       } catch (error) {
         if (this.#signal.aborted) return "failed";

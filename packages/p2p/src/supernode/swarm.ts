@@ -10,6 +10,7 @@ import { isFileId } from "../wire/file-id.ts";
 import type { Link } from "../wire/link.ts";
 import type { BlobRequest, NodeId } from "../wire/messages.ts";
 import { Callers } from "./callers.ts";
+import { ListRequests } from "./list-requests.ts";
 import { Members } from "./members.ts";
 import { PieceCheck, type PieceCheckDeps } from "./piece-check.ts";
 import { PossessionCheck } from "./possession-check.ts";
@@ -18,13 +19,18 @@ import { type OriginHooks, SourceFetch } from "./source-fetch.ts";
 import { SwarmStatistics } from "./statistics.ts";
 import type { ReceivedBytes, SwarmStatus } from "./status.ts";
 
+export type CheckDeps = Pick<
+  PieceCheckDeps,
+  "isOffered" | "known" | "registry" | "onVerified" | "onWrong"
+>;
+
 /** For a swarm that a request for a part of its layer has opened. */
 export interface PartDeps {
   readonly hasRanges: boolean;
   /** See `PossessionCheckDeps`. */
   readonly soleSource: string | undefined;
   /** Null if the whole layer is read as soon as any piece is wanted. */
-  readonly check: Pick<PieceCheckDeps, "isOffered" | "known" | "onVerified" | "onWrong"> | null;
+  readonly check: CheckDeps | null;
   /** Null if the cache has room for the whole layer. */
   readonly sparse: {
     /** Makes room for a piece. Throws IoError `disk-full`. */
@@ -71,10 +77,13 @@ export class Swarm {
   readonly #statistics: SwarmStatistics<Link>;
   readonly #ending = new AbortController();
   readonly #possession: PossessionCheck;
-  readonly #check: PieceCheck | null;
+  #check: PieceCheck | null;
+  readonly #lists: ListRequests;
+  /** The progress towards a list at the last sweep. */
+  #listProgress = 0;
   #reserving: Promise<boolean> | null = null;
-  /** True once a piece has gone out whose reader will not check the digest. */
-  #hasServedParts = false;
+  /** True once a client has asked for a range. */
+  #hasPartReaders = false;
   readonly #openedAt: number;
   readonly #startedMs: number;
   #wantedAt: number;
@@ -104,6 +113,8 @@ export class Swarm {
       store: (piece, content) => this.#store(piece, content),
     });
     this.#check = part?.check ? this.#createCheck(part.check) : null;
+    this.#lists = new ListRequests(deps.membership, () => this.#check);
+    void deps.membership.complete.then((isProved) => isProved && this.#lists.answer());
     const askMembers = (): void => this.#askMembers();
     const soleSource = part?.soleSource;
     this.#possession = new PossessionCheck(env, { ...deps, askMembers, soleSource }, signal);
@@ -119,7 +130,13 @@ export class Swarm {
     else if (part.sparse !== null) deps.membership.wantOnly({ first: 0, count: 0 });
   }
 
-  #createCheck(check: NonNullable<PartDeps["check"]>): PieceCheck {
+  /** Lets ranges use the registry's list during a whole read that began without it. */
+  addCheck(check: CheckDeps): void {
+    if (this.#check !== null || this.membership.held.proved) return;
+    if (check.isOffered || check.known !== null) this.#check = this.#createCheck(check);
+  }
+
+  #createCheck(check: CheckDeps): PieceCheck {
     const { membership, reads, source } = this.#deps;
     const deps: PieceCheckDeps = {
       ...check,
@@ -128,6 +145,7 @@ export class Swarm {
       callers: this.#callers,
       slots: reads.bulk,
       readAll: () => this.readAll(),
+      onList: () => this.#lists.answer(),
       onVerified: (list) => {
         check.onVerified(list);
         this.#sourceFetch.wanted.retry();
@@ -151,11 +169,11 @@ export class Swarm {
     return this.#check !== null && !this.#sourceFetch.isWhole && !this.membership.held.have.isFull;
   }
 
-  /** True while the source is being read to verify parts that have been served. */
+  /** True while the source is being read to verify ranges, whose clients may ask again. */
   get isVerifying(): boolean {
     const { fails, isWhole } = this.#sourceFetch;
     const isReading = isWhole && !fails && this.isWaiting;
-    return this.#hasServedParts && (isReading || this.#check?.isStreaming === true);
+    return this.#hasPartReaders && (isReading || this.#check?.isBusy === true);
   }
 
   /** The trust fields for new tickets. */
@@ -171,7 +189,9 @@ export class Swarm {
 
   /** True if the missing pieces depend only on a source that has not failed, or on a turn to read it. */
   get isWaiting(): boolean {
-    return this.#deps.isWaiting?.() ?? this.#sourceFetch.isWaiting;
+    return (
+      this.#deps.isWaiting?.() ?? (this.#sourceFetch.isWaiting || this.#check?.isBusy === true)
+    );
   }
 
   get hasMembers(): boolean {
@@ -232,12 +252,14 @@ export class Swarm {
       this.membership.wantAll();
     }
     this.#sourceFetch.readAll();
+    this.#check?.release();
     return true;
   }
 
-  /** Ranges do not wait for the digest, so the list also checks the pieces of a whole read. */
-  #store(piece: PieceIndex, content: Uint8Array): Promise<void> {
+  /** The list also checks the pieces of a whole read, which do not wait for it. */
+  async #store(piece: PieceIndex, content: Uint8Array): Promise<void> {
     const { membership, part } = this.#deps;
+    if (!this.#sourceFetch.isWhole) await this.#check?.ready;
     const { isWhole } = this.#sourceFetch;
     if (this.#check === null || (isWhole && membership.held.proved)) {
       return membership.fromSource(piece, content);
@@ -263,6 +285,9 @@ export class Swarm {
     } else if (trackerMessage.type === "want") {
       if (!trackerMessage.only) void this.readAll();
       this.hurry(trackerMessage, trackerMessage.only);
+    } else if (trackerMessage.type === "ask-list") {
+      this.#lists.add(link);
+      this.#beginCheck();
     } else if (trackerMessage.type === "progress") {
       this.#deps.onReceived(link, this.#statistics.note(link, trackerMessage, now, link.node));
     }
@@ -271,14 +296,23 @@ export class Swarm {
   /** Reads these pieces from the source ahead of the others, which are read only if they must be. */
   hurry(run: PieceRun, isPart = !this.#sourceFetch.isWhole): void {
     if (run.count === 0) return;
-    this.#hasServedParts ||= isPart;
-    this.#sourceFetch.hurry(run, isPart);
-    if (this.#sourceFetch.isWhole || this.membership.held.have.isFull) return;
+    const check = this.#check;
+    const read = (): void => this.#sourceFetch.hurry(run, isPart);
+    if (isPart) this.#beginCheck();
+    if (!isPart || this.membership.held.proved || check?.isPrompt) read();
+    // Without a list, a range waits for the whole read, which an extra request would only delay.
+    else void check?.ready.then(() => check.isPrompt && read());
+  }
+
+  #beginCheck(): void {
+    this.#hasPartReaders = true;
+    if (this.membership.held.have.isFull) return;
     if (this.#check === null) void this.readAll();
     else this.#check.begin();
   }
 
   gone(link: Link): void {
+    this.#lists.remove(link);
     this.#members.remove(link);
     // The node may have left the swarm earlier and still have statistics.
     this.#statistics.forget(link, link.node);
@@ -302,6 +336,9 @@ export class Swarm {
     for (const [node, until] of this.#expected) if (until <= now) this.#expected.delete(node);
     const moved = { read: traffic.source - this.#seen.read, sent: traffic.sent - this.#seen.sent };
     if (moved.read === 0 && this.isWaiting) this.#announceWait();
+    const listProgress = this.membership.held.have.count + (this.#check?.progress ?? 0);
+    if (listProgress !== this.#listProgress) this.#lists.announceProgress();
+    this.#listProgress = listProgress;
     const rate = moved.sent / Math.max(now - this.#seen.at, 1);
     const best = Math.max(rate, this.#seen.best);
     this.#seen = { read: traffic.source, sent: traffic.sent, at: now, rate, best };

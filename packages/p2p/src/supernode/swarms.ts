@@ -18,7 +18,7 @@ import type { Holders } from "./holders.ts";
 import { isFromSource, noteSource, PartOpenings } from "./part-openings.ts";
 import { createReadPools, type ReadPools } from "./source-fetch.ts";
 import type { SwarmStatus } from "./status.ts";
-import { type PartDeps, Swarm, type SwarmDeps } from "./swarm.ts";
+import { type CheckDeps, type PartDeps, Swarm, type SwarmDeps } from "./swarm.ts";
 
 /** If this many are active, further ones are rejected and their pulls go to the registry. */
 const swarmsMax = 2_048;
@@ -148,6 +148,7 @@ export class Swarms {
       // Without the note, the pieces are only read again after a restart.
       if (part !== undefined && !swarm.trust.isSure)
         noteSource(held, caller).catch(() => undefined);
+      if (part !== undefined) swarm.addCheck(this.#checkOf({ caller, found: part }, () => swarm));
       if (swarm.isPartial) return ok(swarm.trust);
       void swarm.membership.complete.then((isWhole) => {
         if (isWhole) this.#deps.source.markProved?.(caller);
@@ -305,15 +306,19 @@ export class Swarms {
     return swarm;
   }
 
-  #partOf(reader: PartReader, holding: Holding, swarm: () => Swarm): PartDeps {
-    const { held, isSoleSource, isSparse } = holding;
-    const { caller, found } = reader;
-    const check: PartDeps["check"] = {
+  #checkOf({ caller, found }: PartReader, swarm: () => Swarm): CheckDeps {
+    return {
       isOffered: found.hasPieceHashes === true,
       known: this.#parts.findList(caller),
+      registry: caller.registry.toLowerCase(),
       onVerified: (verified) => this.#parts.addList(caller, verified),
       onWrong: (isServed) => this.#revoke(swarm(), isServed ? caller.registry : null),
     };
+  }
+
+  #partOf(reader: PartReader, holding: Holding, swarm: () => Swarm): PartDeps {
+    const { held, isSoleSource, isSparse } = holding;
+    const { caller, found } = reader;
     const sparse: PartDeps["sparse"] = {
       reserve: (piece) => this.#reservePiece(swarm(), found, piece),
       reserveAll: () => this.#reserveAll(held),
@@ -323,7 +328,7 @@ export class Swarms {
     return {
       hasRanges: found.ranges,
       soleSource: isSoleSource ? caller.registry : undefined,
-      check: isChecked ? check : null,
+      check: isChecked ? this.#checkOf(reader, swarm) : null,
       sparse: isSparse ? sparse : null,
     };
   }

@@ -175,6 +175,14 @@ const forms: Forms<ControlMessage> = {
   "ask-source": form(52, { channel, pieces: u32 }),
   "grant-source": form(53, { channel, pieces: u32 }),
   "swarm-waits": form(59, { channel }),
+  "ask-list": form(130, { channel }),
+  "list-pending": form(131, { channel }),
+  "piece-list": form(132, {
+    channel,
+    registry: text(nameBytesMax),
+    first: piece,
+    hashes: bytes(32 * hashesMax),
+  }),
   progress: form(54, {
     channel,
     fromPeers: u48,

@@ -30,6 +30,8 @@ export const allFeatures = [
   "want",
   /** `find-part` and `find-size`. An agent also says when it needs the whole of a layer. */
   "find-part",
+  /** A supernode sends the hashes with which an agent verifies a range. */
+  "piece-list",
   /** An agent marks the manifest requests of a preheat, which are not pulls. */
   "preheat-manifest",
   /** A preheat that ends with a pull by the node's container runtime. */

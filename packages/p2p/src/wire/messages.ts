@@ -312,6 +312,19 @@ export type Message =
   | { readonly type: "grant-source"; readonly channel: Channel; readonly pieces: number }
   /** The supernode is waiting for the source, or for its turn to read. Requires `source-waits`. */
   | { readonly type: "swarm-waits"; readonly channel: Channel }
+  /** A client is waiting for a range. This and the next two require `piece-list`. */
+  | { readonly type: "ask-list"; readonly channel: Channel }
+  /** The supernode has got nearer to the list. */
+  | { readonly type: "list-pending"; readonly channel: Channel }
+  /** The next part of the list. An empty list means that a signed hash suffices to verify a piece. */
+  | {
+      readonly type: "piece-list";
+      readonly channel: Channel;
+      /** The registry whose list it is, in lower case. Empty if the digest has verified it. */
+      readonly registry: string;
+      readonly first: PieceIndex;
+      readonly hashes: Uint8Array;
+    }
   /** Bytes since the node entered. Sent at most once a second, for `sampan swarm status`. */
   | {
       readonly type: "progress";

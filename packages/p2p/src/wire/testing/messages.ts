@@ -160,6 +160,15 @@ export const sampleMessages: { readonly [Type in MessageType]: MessageOf<Type> }
   },
   "ask-source": { type: "ask-source", channel, pieces: 3 },
   "swarm-waits": { type: "swarm-waits", channel },
+  "ask-list": { type: "ask-list", channel },
+  "list-pending": { type: "list-pending", channel },
+  "piece-list": {
+    type: "piece-list",
+    channel,
+    registry: "registry.example",
+    first: 1024,
+    hashes: new Uint8Array(64).fill(7),
+  },
   "grant-source": { type: "grant-source", channel, pieces: 0 },
   progress: {
     type: "progress",
