@@ -192,8 +192,8 @@ async function requireProof(
   await findList(downloads, request, signal);
   if (isKnown()) return;
   await downloads.verifyWhole(download);
-  const stall = hasSupernode() ? supernodeStallMs : stallMs;
-  await download.waitForProof(wanted, { goesOn: () => true, stallMs: stall }, signal);
+  // A fallback would read the whole layer again, so the longer timeout applies.
+  await download.waitForProof(wanted, { goesOn: () => true, stallMs: supernodeStallMs }, signal);
 }
 
 /** Throws IoError `unproved` unless the list confirms the stored pieces of a range. */

@@ -1,5 +1,5 @@
 // What a partly read layer needs in order to be served and shared after a restart: its last ticket, the
-// registries that were accepted for it, its signed hashes and its list. They are notes in the layer's journal.
+// accepted registries, its signed hashes and its list. They are notes in the layer's journal.
 //
 // A change of registries is noted before any piece that follows from it is stored. Otherwise the clients
 // of an earlier registry could read that piece after a crash.

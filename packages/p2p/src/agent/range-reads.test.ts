@@ -63,12 +63,12 @@ test("small ranges of a cold blob are read first, and only their pieces reach th
     await clock.sleep(5_000);
     equal(downloadOf(agent).receivedBytes, 4 * piece);
     equal(downloadOf(agent).membership.traffic.source, 0);
-    assertOneCopy(cluster, 1);
+    equal(cluster.source.sentBytes, 4 * piece);
 
     ok((await agent.get(digest)).body.equals(content));
     equal(await downloadOf(agent).membership.complete, true);
     equal(downloadOf(agent).receivedBytes, size);
-    assertOneCopy(cluster, 1);
+    assertOneCopy(cluster, 2);
   });
 });
 
