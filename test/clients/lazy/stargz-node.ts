@@ -254,7 +254,8 @@ function stopWithProcess(node: StargzNode): () => void {
     const raise = () => process.listenerCount(signal) === 0 && process.kill(process.pid, signal);
     node.stop().then(raise, raise);
   };
-  process.on("exit", exit);
+  // Each node has listeners of its own, and so does each of its daemons.
+  process.setMaxListeners(0).on("exit", exit);
   for (const signal of interruptions) process.on(signal, interrupt);
   return () => {
     process.off("exit", exit);
