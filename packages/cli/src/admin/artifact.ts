@@ -1,6 +1,7 @@
-// `sampan artifact list|show|convert|delete`: the images, charts and other artifacts in a repository.
+// `sampan artifact list|show|convert|delete`: the images, charts, models and other artifacts in a repository.
 
-import type { ApiArtifact } from "@sampan/registry/schema";
+import { type ApiArtifact, modelType } from "@sampan/registry/schema";
+import { CommandFailure } from "../failure.ts";
 import { artifactPages, listedWord, withoutZeroTimes } from "./client/artifacts.ts";
 import { printRows } from "./client/lists.ts";
 import { artifactPath, parseArtifact } from "./client/names.ts";
@@ -11,6 +12,7 @@ import { binarySize } from "./client/sizes.ts";
 import { wholeSeconds } from "./client/times.ts";
 import { type Noun, verb } from "./client/verb.ts";
 import { convertVerb, lazyPullText } from "./lazy-pull.ts";
+import { modelFacts, modelVerbs, typeName } from "./models.ts";
 import { scanOf, scanText, shortScanText } from "./scanning/severity.ts";
 import { shortSignatureText, signatureFacts, signersText } from "./signing/signature-text.ts";
 import {
@@ -39,23 +41,49 @@ const wideColumns = {
   SIGNATURES: ({ signatures }: Partial<ApiArtifact>) => shortSignatureText(signatures),
 };
 
-const list = verb<{ wide?: boolean }>({
+/** Returns the API's names of a type. A config such as `vnd.acme.model.config.v1+json` is a MODEL. */
+function parseType(text: string): string[] {
+  const type = text
+    .trim()
+    .toUpperCase()
+    .replace(/^(IMAGE|CHART|MODEL)S$/, "$1");
+  if (/^[\w.-]+$/.test(type)) return type === "MODEL" ? [modelType, type] : [type];
+  throw new CommandFailure(
+    `invalid --type "${text}": expected one type, such as image or model`,
+    2,
+  );
+}
+
+async function* ofTypes(
+  pages: AsyncIterable<readonly Partial<ApiArtifact>[]>,
+  types: readonly string[],
+): AsyncGenerator<readonly Partial<ApiArtifact>[]> {
+  for await (const page of pages) yield page.filter(({ type = "" }) => types.includes(type));
+}
+
+const list = verb<{ wide?: boolean; type?: string[] }>({
   name: "list",
   words: listedWord,
   description: "List the artifacts in a repository. The newest come first.",
-  options: [{ flags: "--wide", means: "also show the results of scans and who signed" }],
+  options: [
+    { flags: "--type <TYPE>", means: "only this type: image, chart, model, …", parse: parseType },
+    { flags: "--wide", means: "also show the results of scans and who signed" },
+  ],
   quiet: "the digests",
   examples: ["sampan artifact list team-a/app", "sampan artifact list team-a/app --wide"],
   async run(call, name) {
     const isWide = call.options.wide === true;
     const query = isWide ? withDetails : { ...withAll, with_signature: false };
-    const pages = artifactPages(call.server, name, query);
-    await printRows<ApiArtifact>(call, pages, {
-      plural: `artifacts in ${name}`,
+    const { type: types } = call.options;
+    const q = types && `type={${types.join(" ")}}`;
+    const pages = artifactPages(call.server, name, { ...query, q });
+    // The server applies no filter to an artifact that is named by its tag or digest.
+    await printRows<ApiArtifact>(call, types === undefined ? pages : ofTypes(pages, types), {
+      plural: `artifacts${types === undefined ? "" : " of this type"} in ${name}`,
       name: ({ digest }) => digest,
       columns: {
         TAGS: tagsOf,
-        TYPE: ({ type }) => type?.toLowerCase(),
+        TYPE: typeName,
         SIZE: ({ size }) => (size === undefined ? undefined : binarySize(size)),
         PUSHED: ({ push_time }) => wholeSeconds(push_time),
         LABELS: labelsOf,
@@ -70,7 +98,7 @@ const list = verb<{ wide?: boolean }>({
 const show = verb({
   name: "show",
   words: artifactWord,
-  description: "Show an artifact.",
+  description: "Show an artifact. For an AI model, also show its parameters and pull command.",
   examples: ["sampan artifact show team-a/app:1.0"],
   async run(call, name) {
     const artifact = await readArtifact(call.server, name);
@@ -78,20 +106,22 @@ const show = verb({
       title: name,
       facts: {
         digest: artifact.digest,
-        type: artifact.type?.toLowerCase(),
+        type: typeName(artifact),
         "media type": artifact.manifest_media_type,
         size: artifact.size === undefined ? undefined : binarySize(artifact.size),
         tags: tagsOf(artifact),
         labels: labelsOf(artifact),
         pushed: wholeSeconds(artifact.push_time),
         pulled: wholeSeconds(artifact.pull_time),
-        platforms: platformsOf(artifact),
+        // The config of an Ollama model names a platform that means nothing.
+        platforms: artifact.model === undefined ? platformsOf(artifact) : undefined,
         "signed by": signersText(artifact.signatures) ?? accessoriesOf(artifact, "signature"),
         ...signatureFacts(artifact.signatures),
         vulnerabilities: scanText(scanOf(artifact)),
         sbom: accessoriesOf(artifact, "sbom"),
         estargz:
           artifact.lazy_pull && lazyPullText(artifact.lazy_pull, artifact.repository_name ?? ""),
+        ...modelFacts(artifact, name, call.server.url),
       },
       json: withoutZeroTimes(artifact),
     });
@@ -134,9 +164,9 @@ const remove = verb<DeleteOptions>({
 export const artifactNoun: Noun = {
   name: "artifact",
   description:
-    "List, copy, convert and delete artifacts. An artifact is an image, an index, a chart or any " +
-    "other OCI content.",
-  verbs: [list, show, convertVerb, remove],
+    "List, copy, convert and delete artifacts. An artifact is an image, an index, a chart, an AI " +
+    "model or any other OCI content.",
+  verbs: [list, show, ...modelVerbs, convertVerb, remove],
 };
 
 async function readArtifact(server: ServerClient, name: string): Promise<Partial<ApiArtifact>> {

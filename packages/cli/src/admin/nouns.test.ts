@@ -2,7 +2,8 @@
 
 import { equal, match, ok } from "node:assert/strict";
 import { test } from "node:test";
-import { pushImage, startAdminSession } from "../testing/admin-session.ts";
+import { buildModel } from "@sampan/oci/testing";
+import { pushContent, pushImage, startAdminSession } from "../testing/admin-session.ts";
 import { password, run } from "../testing/running-server.ts";
 
 test("projects and their contents", async (context) => {
@@ -45,6 +46,23 @@ test("projects and their contents", async (context) => {
   await sampan("label delete approved --yes");
   await sampan("artifact list team-a/app", /^stable +image .* - +sha256:/m);
   await sampan("label list --project team-a -q", /^older\n$/);
+
+  const card = "# Tiny\r\n\u001b]0;title\u0007\u009b2J";
+  await pushContent(url, "team-a/app:pack", buildModel("modelpack", { card }));
+  await pushContent(url, "team-a/app:llama", buildModel("ollama"));
+  await sampan("artifact list team-a/app --type Models", /^TAGS.*\n(\w+ +model .*\n){2}$/);
+  await sampan("artifact list team-a/app:pack --type image -q", /^$|^sampan: no artifacts/);
+  const facts = /type +model\n.*parameters +8\.0B\n.*temperature=0\.6\n.*ollama pull --insecure /s;
+  ok(!(await sampan("artifact show team-a/app:llama", facts)).includes("amd64"));
+  await sampan("artifact card team-a/app:pack", /^# Tiny\n\ufffd\]0;title\ufffd\ufffd2J\n$/);
+  equal(JSON.parse(await sampan("artifact card team-a/app:pack --json")).text, card);
+  await sampan("artifact card team-a/app:llama", /the model has no card/, { code: 1 });
+  await sampan("artifact license team-a/app:llama", /^Use this model/);
+  await sampan("artifact files team-a/app:pack", /^1\.0 KiB +weights\/model\.safetensors$/m);
+  await sampan("artifact files team-a/app:stable", /not a model: its type is image/, { code: 1 });
+  // Neither the scanner nor the converter reads weights.
+  await sampan("scan run team-a/app:llama", /contains no runnable image/, { code: 1 });
+  await sampan("artifact convert team-a/app:llama", /it is no image/, { code: 1 });
 
   await sampan("quota set team-a 2GiB", /quota of team-a to 2\.0 GiB; \d.* used/);
   await sampan("quota show team-a", /limit +2\.0 GiB/);

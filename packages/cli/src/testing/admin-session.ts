@@ -3,7 +3,7 @@
 import { equal, match } from "node:assert/strict";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
-import { buildImage, buildLayer } from "@sampan/oci/testing";
+import { buildImage, buildLayer, type TestModel } from "@sampan/oci/testing";
 import { createDirectory, password, run, up } from "./running-server.ts";
 import type { TestTerminalOptions } from "./terminal.ts";
 
@@ -35,7 +35,12 @@ const authorization = `Basic ${Buffer.from(`admin:${password}`).toString("base64
 
 export async function pushImage(url: string, repository: string, tag: string): Promise<void> {
   const layer = buildLayer([{ type: "file", path: tag, bytes: Buffer.from(tag) }]);
-  const image = buildImage([layer]);
+  await pushContent(url, `${repository}:${tag}`, buildImage([layer]));
+}
+
+/** `name` is `REPOSITORY:TAG`. */
+export async function pushContent(url: string, name: string, image: TestModel): Promise<void> {
+  const [repository, tag] = name.split(":");
   const put = async (path: string, type: string, body: Uint8Array) => {
     const headers = { authorization, "content-type": type };
     const { status } = await fetch(new URL(path, url), { method: "PUT", headers, body });

@@ -20,6 +20,8 @@ export {
 } from "./image.ts";
 export type { NamedImages } from "./layout.ts";
 export { contentsOf, writeLayout } from "./layout.ts";
+export type { TestModel, TestModelFormat, TestModelOptions } from "./model.ts";
+export { buildModel, sampleCard, sampleLicense, testModelFormats } from "./model.ts";
 export { checkParts, spacedRanges } from "./multipart.ts";
 export { lowerLayer, oddLayer, tarFile, unconvertibleLayers } from "./odd-layers.ts";
 export type { RandomImageOptions } from "./random-image.ts";

@@ -4,6 +4,7 @@ import type { XStatic } from "typebox/schema";
 import { time } from "./api.ts";
 import { labelSchema } from "./label.ts";
 import { lazyPullSchema } from "./lazy-pull.ts";
+import { modelSchema } from "./model.ts";
 import { sbomOverviewSchema } from "./sbom.ts";
 import { scanOverviewSchema } from "./scan.ts";
 
@@ -138,6 +139,8 @@ export const artifactSchema = {
     labels: { type: "array", items: labelSchema },
     /** Fields from the config. For an image: architecture, os, created, author and config. */
     extra_attrs: { type: "object", additionalProperties: true },
+    /** Not in Harbor. Only for the type `CNAI`, and absent if the manifest is an index or unreadable. */
+    model: modelSchema,
     annotations,
     references: { type: "array", items: artifactReferenceSchema },
     accessories: { type: "array", items: accessorySchema },

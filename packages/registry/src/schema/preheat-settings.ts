@@ -15,6 +15,8 @@ export interface PreheatSettings {
   readonly scope: string;
   readonly zone: string;
   readonly clusterIds: readonly number[];
+  /** Selects AI models as well as images. */
+  readonly models?: boolean;
 }
 
 type Encoded = Partial<Pick<ApiPreheatPolicy, "filters" | "trigger" | "extra_attrs">>;
@@ -34,6 +36,7 @@ export function decodePreheatSettings(policy: Encoded): PreheatSettings {
     scope: extra?.scope ?? "",
     zone: extra?.zone ?? "",
     clusterIds: extra?.cluster_ids ?? [],
+    models: extra?.models === true,
   };
 }
 
@@ -50,6 +53,7 @@ export function encodePreheatSettings(settings: PreheatSettings): Required<Encod
       scope: scope || undefined,
       zone: zone || undefined,
       cluster_ids: clusterIds.length > 0 ? clusterIds : undefined,
+      models: settings.models || undefined,
     }),
   };
 }

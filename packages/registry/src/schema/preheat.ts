@@ -81,7 +81,7 @@ const policyFields = {
   filters: embeddedJson,
   /** JSON: `{type, trigger_setting: {cron}}`; `manual`, `scheduled` or `event_based`. */
   trigger: embeddedJson,
-  /** JSON: `{scope, cluster_ids}`, and `zone` for the built-in instance. May be empty. */
+  /** JSON: `{scope, cluster_ids, models}`, and `zone` for the built-in instance. May be empty. */
   extra_attrs: embeddedJson,
 } as const;
 

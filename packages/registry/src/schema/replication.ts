@@ -21,7 +21,7 @@ const filterSchema = {
   required: ["type", "value"],
   properties: {
     type: { type: "string", enum: ["name", "tag", "label", "resource"] },
-    /** A pattern for `name` and `tag`, names for `label`, `image` or `artifact` for `resource`. */
+    /** A pattern for `name` and `tag`, names for `label`; `image`, `model` or `artifact` for `resource`. */
     value: { anyOf: [text, { type: "array", items: text }] },
     /** Only for `tag` and `label`. The default is `matches`. */
     decoration: { type: "string", enum: ["matches", "excludes"] },

@@ -357,6 +357,7 @@ const preheatPolicy = object(
     repositories,
     tags,
     labels,
+    models: flag("Also preheat AI models"),
     on_push: onPush,
     schedule: cron,
     scope: about("Which nodes load the image", choice<string>(preheatScopes)),
@@ -373,7 +374,11 @@ const filters = {
   exclude_tags: excludeTags,
   labels,
   exclude_labels: about("Not artifacts that have all of these labels", setOf(name(128), 32)),
-  resource: about("Only images, or every type", choice<string>(["image", "artifact"]), "artifact"),
+  resource: about(
+    "Only images, only AI models, or every type",
+    choice<string>(["image", "model", "artifact"]),
+    "artifact",
+  ),
 };
 
 const replicationPolicy = object(

@@ -97,6 +97,7 @@ function encode(value: PreheatPolicy) {
     scope,
     zone,
     clusterIds: value.cluster_ids ?? [],
+    models: value.models ?? false,
   });
 }
 
@@ -124,7 +125,9 @@ export const preheatPolicy: Kind<PreheatPolicy> = {
         const { id, name, description, provider_id, enabled = false } = each;
         const settings = decodePreheatSettings(each);
         const extras = Object.keys(JSON.parse(each.extra_attrs || "{}") ?? {});
-        const unknown = extras.filter((key) => !["scope", "zone", "cluster_ids"].includes(key));
+        const unknown = extras.filter(
+          (key) => !["scope", "zone", "cluster_ids", "models"].includes(key),
+        );
         if (unknown.length > 0)
           scope.note(name, `its extra attributes ${unknown.join(", ")} are left out`);
         const value = {
@@ -139,6 +142,7 @@ export const preheatPolicy: Kind<PreheatPolicy> = {
             .split(",")
             .map((label) => label.trim())
             .filter(Boolean),
+          models: settings.models,
           ...decodeTrigger(settings.trigger, settings.cron),
           scope: settings.scope || each.scope || undefined,
           zone: settings.zone,

@@ -13,7 +13,7 @@ export const listedWord = {
 export async function* artifactPages(
   server: ServerClient,
   name: string,
-  query: Readonly<Record<string, boolean>>,
+  query: Readonly<Record<string, boolean | string | undefined>>,
 ): AsyncGenerator<readonly Partial<ApiArtifact>[]> {
   const { reference, ...repository } = parseRepositoryOrArtifact(name, server.url);
   if (reference === null) {

@@ -25,6 +25,7 @@ interface PolicyOptions {
   readonly repository?: string;
   readonly tag?: string;
   readonly label?: readonly string[];
+  readonly models?: boolean;
   readonly trigger?: ReturnType<typeof parseTrigger>;
   readonly instance?: string;
   readonly scope?: string;
@@ -46,6 +47,7 @@ const policyOptions = [
     parse: append,
     repeatable: true,
   },
+  { flags: "--models", means: "also preheat AI models" },
   {
     flags: "--trigger <WHEN>",
     means: "manual (default), event, hourly, daily, weekly, or cron in UTC",
@@ -83,8 +85,8 @@ const list = verb({
     }),
 });
 
-const imagesOf = ({ repository, tag, label }: PreheatSettings): string =>
-  `${repository}:${tag}${label === "" ? "" : ` [${label}]`}`;
+const imagesOf = ({ repository, tag, label, models }: PreheatSettings): string =>
+  `${repository}:${tag}${label === "" ? "" : ` [${label}]`}${models ? " +models" : ""}`;
 const triggerOf = ({ trigger, cron }: PreheatSettings): string =>
   trigger === "scheduled" ? cron : trigger.replace("_based", "");
 
@@ -111,7 +113,11 @@ const update = verb<PolicyOptions>({
   name: "update",
   words: policyWords,
   description: "Update a preheat policy. Settings that you omit stay as they are.",
-  options: [...policyOptions, { flags: "--enable", means: "enable the policy" }],
+  options: [
+    ...policyOptions,
+    { flags: "--no-models", means: "preheat only images" },
+    { flags: "--enable", means: "enable the policy" },
+  ],
   examples: ["sampan preheat-policy update team-a releases --trigger daily"],
   async run(call, project, name) {
     const path = policyPath(project, name);
@@ -171,6 +177,7 @@ async function changed(call: Call<PolicyOptions>, project: string, before: Polic
       scope: scope ?? old.scope,
       zone: zone ?? old.zone,
       clusterIds: old.clusterIds,
+      models: call.options.models ?? old.models ?? false,
     }),
     provider_id: keepsInstance ? before.provider_id : await instanceId(call, project),
     description: call.options.description ?? before.description,

@@ -73,7 +73,7 @@ export const policyOptions: readonly VerbOption[] = [
     parse: append,
     repeatable: true,
   },
-  { flags: "--resource <TYPE>", means: "image, or artifact for every type" },
+  { flags: "--resource <TYPE>", means: "image, model, or artifact for every type" },
   { flags: "--namespace <NAME>", means: "destination project or path; default: the source's" },
   {
     flags: "--flatten <LEVELS>",

@@ -1,6 +1,6 @@
-// The fields of an artifact that come from its manifest and config: `references`, `annotations` and
-// `extra_attrs`. They are read on demand and cached as JSON text, because parsed JSON can take twenty
-// times the memory of its source.
+// The fields of an artifact that come from its manifest and config: `references`, `annotations`,
+// `extra_attrs` and `model`. They are read on demand and cached as JSON text, because parsed JSON can
+// take twenty times the memory of its source.
 
 import { Semaphore } from "@sampan/env/async";
 import { BoundedCache } from "@sampan/env/cache";
@@ -8,12 +8,14 @@ import { isObject } from "@sampan/env/parse";
 import type { Reader } from "@sampan/kv/txn";
 import type { Descriptor, Manifest, Platform } from "@sampan/oci/model";
 import { mediaTypes } from "@sampan/oci/model";
+import { mayBeOllamaModel } from "../../content/manifests/model-formats.ts";
 import type { Artifact } from "../../content/manifests/push-times.ts";
 import { numberOf } from "../../management/number.ts";
 import { cacheLimit } from "../../meta/cache-limit.ts";
 import type { ApiArtifactReference } from "../../schema/index.ts";
 import { type JsonObject, parseConfig } from "./additions/config-json.api.ts";
 import type { ArtifactContent } from "./artifact-content.store.ts";
+import { apiModel, modelOutlineOf } from "./models/model-facts.api.ts";
 
 export interface ArtifactDetailsReader {
   /**
@@ -86,14 +88,27 @@ async function readMembers(
   const picked = await content.manifest(reader, artifact, (manifest) => ({
     members: manifestMembers(artifact, manifest),
     config: configOf(manifest),
+    outline: modelOutlineOf(manifest),
   }));
   if (picked === null) return { members: [], isComplete: false };
-  const { members, config } = picked;
-  if (config === null) return { members, isComplete: true };
-  const bytes = await content.blob(reader, config);
-  const attributes = bytes === null ? null : attributesIn(config.mediaType, bytes);
-  if (attributes !== null) members.push(memberOf("extra_attrs", attributes));
-  return { members, isComplete: bytes !== null };
+  const { members, config, outline } = picked;
+  // The artifact's type decides, and it is IMAGE if Ollama's manifest is too large to be recognised.
+  const model = outline?.format !== "ollama" || mayBeOllamaModel(artifact) ? outline : null;
+  let isComplete = true;
+  const readJson = async (blob: Pick<Descriptor, "digest" | "size"> | null) => {
+    if (blob === null) return null;
+    const bytes = await content.blob(reader, blob);
+    isComplete &&= bytes !== null;
+    return bytes === null ? null : parseConfig(bytes);
+  };
+  const [json, options] = await Promise.all([readJson(config), readJson(model?.options ?? null)]);
+  // It comes first, so that a list never omits it.
+  if (model !== null) members.unshift(memberOf("model", apiModel(model, json, options)));
+  if (config !== null && json !== null) {
+    const attributes = model === null ? attributesIn(config.mediaType, json) : json;
+    members.push(memberOf("extra_attrs", attributes));
+  }
+  return { members, isComplete };
 }
 
 const memberOf = (name: string, value: object) => `,"${name}":${JSON.stringify(value)}`;
@@ -138,9 +153,7 @@ function configOf(manifest: Manifest): Pick<Descriptor, "mediaType" | "digest" |
 }
 
 /** Returns the fields that Harbor shows of an image config, and all fields of any other config. */
-function attributesIn(mediaType: string, bytes: Uint8Array): JsonObject | null {
-  const config = parseConfig(bytes);
-  if (config === null) return null;
+function attributesIn(mediaType: string, config: JsonObject): JsonObject {
   if (mediaType !== mediaTypes.ociConfig && mediaType !== mediaTypes.dockerConfig) return config;
   const { architecture, os, created, config: runtime } = config;
   return { architecture, os, created, author: authorOf(config), config: runtimeOf(runtime) };

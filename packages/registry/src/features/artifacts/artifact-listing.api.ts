@@ -3,6 +3,7 @@
 import type { Snapshot } from "@sampan/kv/txn";
 import { parseDigest, type RepositoryName } from "@sampan/oci/model";
 import { withoutGenerated } from "../../content/manifests/lazy-copies.ts";
+import { readModelFormats } from "../../content/manifests/model-formats.ts";
 import {
   type Artifact,
   listByPushTime,
@@ -10,6 +11,7 @@ import {
 } from "../../content/manifests/push-times.ts";
 import { isBeingDeleted } from "../../content/repositories/repository-removal.ts";
 import { findTagged } from "../../content/tags/tags.ts";
+import type { ModelFormat } from "../../core/model-format.ts";
 import type { RepositoryFilter } from "../../core/repository-limit.ts";
 import { type Condition, comparatorOf, type Filtered, matcherOf } from "../../management/filter.ts";
 import {
@@ -36,6 +38,8 @@ import { type ArtifactSource, findInRange, pageByIndex } from "./list-index/inde
 export interface ListedArtifact extends Artifact {
   /** Read only if the request sorts or filters by it. Null if the artifact was never pulled. */
   readonly pulledMs?: number | null;
+  /** Read only if the request sorts or filters by type. */
+  readonly format?: ModelFormat | null;
 }
 
 type Field = (artifact: ListedArtifact) => string | number;
@@ -44,7 +48,7 @@ const columns: Readonly<Record<string, Field>> = {
   push_time: ({ pushedMs }) => pushedMs,
   size: ({ totalBytes }) => totalBytes,
   digest: ({ digest }) => digest,
-  type: ({ artifactType }) => typeOf(artifactType),
+  type: ({ artifactType, format = null }) => typeOf(artifactType, format),
   media_type: ({ artifactType, mediaType }) => artifactType ?? mediaType,
   artifact_type: ({ artifactType, mediaType }) => artifactType ?? mediaType,
   manifest_media_type: ({ mediaType }) => mediaType,
@@ -136,9 +140,14 @@ async function* scanArtifacts(
     batch = await passing(batch, tagTests, tags);
     batch = await passing(batch, labelTests, (visit) => visitLabels(reader, batch, visit));
     const pulls = fields.has("pull_time") ? await readPullTimesOf(reader, batch) : null;
-    yield pulls === null
+    const formats = fields.has("type") ? await readModelFormats(reader, batch) : null;
+    yield pulls === null && formats === null
       ? batch
-      : batch.map((artifact, index) => ({ ...artifact, pulledMs: pulls[index] ?? null }));
+      : batch.map((artifact, index) => ({
+          ...artifact,
+          pulledMs: pulls?.[index] ?? null,
+          format: formats?.[index] ?? null,
+        }));
   }
 }
 

@@ -4,11 +4,13 @@ import type { Snapshot } from "@sampan/kv/txn";
 import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
 import { mediaTypes } from "@sampan/oci/model";
 import type { ListedManifest } from "../../content/manifests/manifests.ts";
+import { readModelFormats } from "../../content/manifests/model-formats.ts";
 import { listTimedTags, type TimedTag } from "../../content/tags/tags.ts";
+import type { ModelFormat } from "../../core/model-format.ts";
 import { numberOf } from "../../management/number.ts";
 import { isoTime, timeOrZero } from "../../management/time.ts";
 import type { ApiArtifact, ApiTag } from "../../schema/index.ts";
-import { apiBase } from "../../schema/index.ts";
+import { apiBase, modelType } from "../../schema/index.ts";
 import { readImmutableTags } from "../immutability/immutable-tags.store.ts";
 import { labelsOfArtifacts } from "../labels/artifact-labels.store.ts";
 import { apiLabel } from "../labels/labels.api.ts";
@@ -81,8 +83,9 @@ export async function artifactsJson(
   const { repository } = first;
   const withImmutable = options.with_immutable_status ?? false;
   const digests = sources.map(({ digest }) => digest);
-  const [details, pulls, tags, labels, accessories, scans, sboms, signed, lazy] = await Promise.all(
-    [
+  const [formats, details, pulls, tags, labels, accessories, scans, sboms, signed, lazy] =
+    await Promise.all([
+      readModelFormats(reader, sources),
       Promise.all(sources.map((source) => detailsReader.read(reader, source, view))),
       readPullTimes(reader, repository, digests),
       options.with_tag === false ? [] : apiTags(reader, sources, { withImmutable }),
@@ -96,8 +99,7 @@ export async function artifactsJson(
           })
         : [],
       options.with_lazy_pull === true ? lazyPullStates(reader, repository, digests) : [],
-    ],
-  );
+    ]);
   const inherited = options.with_inherited_accessory
     ? await inheritedAccessories(reader, repository, digests)
     : [];
@@ -110,7 +112,7 @@ export async function artifactsJson(
     const lazyPull = lazy[index];
     const pulledMs = pulls[index] ?? null;
     const artifact: ApiArtifact = {
-      ...apiArtifact(source),
+      ...apiArtifact(source, formats[index] ?? null),
       pull_time: timeOrZero(pulledMs),
       // Harbor returns null for an artifact without tags.
       tags: tags[index]?.length ? tags[index] : null,
@@ -130,18 +132,18 @@ export async function artifactsJson(
   });
 }
 
-function apiArtifact(source: ApiArtifactSource): ApiArtifact {
+function apiArtifact(source: ApiArtifactSource, format: ModelFormat | null): ApiArtifact {
   const { repository, digest, artifactType, mediaType } = source;
-  const isImage = typeOf(artifactType) === "IMAGE";
-  const names = [...additionsOf(artifactType), ...(isImage ? ["vulnerabilities"] : [])];
+  const type = typeOf(artifactType, format);
+  const names = [...additionsOf(source, format), ...(type === "IMAGE" ? ["vulnerabilities"] : [])];
   const links = names.map((addition) => [
     addition,
     { href: `${pathOf(repository, digest)}/additions/${addition}`, absolute: false },
   ]);
   return {
     id: numberOf(`${repository}@${digest}`),
-    type: typeOf(artifactType),
-    icon: iconDigestOf(typeOf(artifactType)),
+    type,
+    icon: iconDigestOf(type),
     project_id: source.projectId,
     repository_id: numberOf(repository),
     repository_name: repository,
@@ -221,7 +223,9 @@ const artifactTypes: Readonly<Record<string, string>> = {
 /** `application/vnd.acme.model.config.v1+json` is a MODEL. */
 const namedType = /^application\/vnd\.[^.]*\.(.*)\.config\.[^.]*\+json$/;
 
-export function typeOf(artifactType: string | null): string {
+/** `format` comes from `readModelFormats`. */
+export function typeOf(artifactType: string | null, format: ModelFormat | null): string {
+  if (format !== null) return modelType;
   // An index of images has no config of its own.
   if (artifactType === null) return "IMAGE";
   const named = namedType.exec(artifactType)?.[1]?.toUpperCase();
@@ -234,7 +238,13 @@ const additions: Readonly<Record<string, readonly string[]>> = {
   SBOM: ["sbom"],
 };
 
-/** Returns the names of the additions of an artifact type. An index has none. */
-export function additionsOf(artifactType: string | null): readonly string[] {
-  return artifactType === null ? [] : (additions[typeOf(artifactType)] ?? []);
+const modelAdditions = ["readme.md", "license", "files"];
+
+/** Returns the names of an artifact's additions. An index of images or of models has none. */
+export function additionsOf(
+  { artifactType, mediaType }: ListedManifest,
+  format: ModelFormat | null,
+): readonly string[] {
+  if (format !== null) return mediaType === mediaTypes.ociIndex ? [] : modelAdditions;
+  return artifactType === null ? [] : (additions[typeOf(artifactType, null)] ?? []);
 }

@@ -18,6 +18,7 @@ import {
   type ListIndex,
   type ListIndexDeps,
 } from "./list-index/list-index.job.ts";
+import { createModelReader } from "./models/model-additions.api.ts";
 import { repositoryRoutes } from "./repositories/repositories.api.ts";
 import { sizeRoute } from "./repositories/size.api.ts";
 import { createSearchRoute } from "./search/search.api.ts";
@@ -46,7 +47,14 @@ export function createArtifactsFeature(
       ...tagRoutes,
       ...ruleMatchesRoutes,
       ...iconRoutes,
-      ...withDeps({ artifactContent, charts: createChartReader() }, additionRoutes),
+      ...withDeps(
+        {
+          artifactContent,
+          charts: createChartReader(),
+          models: createModelReader(artifactContent),
+        },
+        additionRoutes,
+      ),
     ],
     loops: [createDeletionLoop(env, deps.store), listIndex],
     listIndex,

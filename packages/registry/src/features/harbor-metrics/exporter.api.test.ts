@@ -1,9 +1,10 @@
 import { doesNotMatch, ok } from "node:assert/strict";
 import { createNodeEnv } from "@sampan/env/node";
 import { mediaTypes } from "@sampan/oci/model";
+import { buildModel } from "@sampan/oci/testing";
 import { createJobWorker } from "../../jobs/worker.ts";
 import { check } from "../../management/testing/api-world.ts";
-import { pushContent } from "../../management/testing/content.ts";
+import { pushContent, pushModel } from "../../management/testing/content.ts";
 import { createExporter } from "./exporter.api.ts";
 
 check("the gauges count each project, and drop a deleted one", async (api) => {
@@ -15,6 +16,8 @@ check("the gauges count each project, and drop a deleted one", async (api) => {
   await api.call("POST /api/v2.0/projects", { body: { project_name: "shop", storage_limit: 900 } });
   for (const bytes of ["{}", "{ }"])
     await pushContent(api, { config: { mediaType: mediaTypes.ociConfig, bytes } });
+  for (const format of ["docker", "ollama"] as const) await pushModel(api, buildModel(format));
+  await scrape();
   const page = await scrape();
   for (const line of [
     'up{component="database"} 1',
@@ -23,6 +26,7 @@ check("the gauges count each project, and drop a deleted one", async (api) => {
     'project_member_total{project_name="shop"} 1',
     'project_repo_total{project_name="library",public="true"} 1',
     'project_artifact_total{project_name="library",public="true",artifact_type="IMAGE"} 2',
+    'project_artifact_total{project_name="library",public="true",artifact_type="CNAI"} 2',
     "statistics_total_project_amount 3",
   ]) {
     ok(page.includes(`\nharbor_${line}\n`), `${line} is not in ${page}`);

@@ -3,17 +3,26 @@
 
 import { type Env, errorMessage } from "@sampan/env";
 import { sleepUnlessAborted } from "@sampan/env/async";
+import { BoundedCache } from "@sampan/env/cache";
 import type { Snapshot, Store } from "@sampan/kv/txn";
 import { describeManifest } from "../../content/manifests/manifest-records.ts";
+import {
+  type LinkedManifest,
+  mayBeOllamaModel,
+  readModelFormats,
+} from "../../content/manifests/model-formats.ts";
 import { listRepositoryNames } from "../../content/repositories/repositories.ts";
+import type { ModelFormat } from "../../core/model-format.ts";
 import { listLeases } from "../../jobs/runs.ts";
 import { listSchedules } from "../../jobs/schedules.ts";
 import type { Context } from "../../management/route.ts";
-import { projectManifestsRange } from "../../meta/keys.ts";
+import { cacheLimit } from "../../meta/cache-limit.ts";
+import { projectManifestsRange, readKey } from "../../meta/keys.ts";
 import { isStoreFailure } from "../../meta/outcome.ts";
 import { scanPages } from "../../meta/scan-pages.ts";
 import { snapshotPerRead, withSnapshot } from "../../meta/snapshot.ts";
 import { typeOf } from "../artifacts/artifact.api.ts";
+import { manifestIn } from "../artifacts/artifact-scan.store.ts";
 import { readConfiguration } from "../configuration/configuration.store.ts";
 import { listMembers } from "../members/members.store.ts";
 import { listProjects, type Project } from "../projects/projects.store.ts";
@@ -34,10 +43,15 @@ export interface Exporter {
 const pauseMsMin = 30_000;
 const pauseTimes = 20;
 const limit = 500;
+/** Spares later refreshes reading the manifests of Docker images, which may be Ollama's models. */
+const formatsCachedMax = 100_000;
+
+type Formats = BoundedCache<string, ModelFormat | null>;
 
 export function createExporter(env: Env, deps: ExporterDeps): Exporter {
   const { store } = deps;
   const storage = createStorageTotal(env, store);
+  const formats: Formats = new BoundedCache({ max: cacheLimit(formatsCachedMax) });
   const declared = Object.entries(gauges).map(([name, [help, ...labels]]) => ({
     name,
     labels,
@@ -52,7 +66,7 @@ export function createExporter(env: Env, deps: ExporterDeps): Exporter {
       const { projects, more } = await withSnapshot(store, (at) => listProjects(at, page));
       for (const project of projects) {
         yield* projectSamples(store, project);
-        yield* artifactSamples(store, project);
+        yield* artifactSamples(store, project, formats);
       }
       page.after = more ? (projects.at(-1)?.name ?? null) : null;
     } while (page.after !== null);
@@ -162,15 +176,39 @@ async function* projectSamples(store: Store, project: Project): AsyncGenerator<S
   } while (page.after !== null);
 }
 
+async function formatsOf(
+  store: Store,
+  manifests: readonly LinkedManifest[],
+  cache: Formats,
+): Promise<ReadonlyMap<string, ModelFormat | null | undefined>> {
+  const formats = new Map(manifests.map(({ digest }) => [digest, cache.get(digest)]));
+  const unknown = manifests.filter(({ digest }) => formats.get(digest) === undefined);
+  const found = await withSnapshot(store, (reader) => readModelFormats(reader, unknown));
+  for (const [index, manifest] of unknown.entries()) {
+    formats.set(manifest.digest, found[index]);
+    if (mayBeOllamaModel(manifest)) cache.set(manifest.digest, found[index] ?? null);
+  }
+  return formats;
+}
+
 /** Clients choose artifact types, so further types in a project count as UNKNOWN. */
 const typesMax = 32;
 
-async function* artifactSamples(store: Store, project: Project): AsyncGenerator<Sample[]> {
+async function* artifactSamples(
+  store: Store,
+  project: Project,
+  cache: Formats,
+): AsyncGenerator<Sample[]> {
   const types = new Set<string>();
   const range = projectManifestsRange(project.name, null);
   for await (const entries of scanPages(snapshotPerRead(store), range, { limit })) {
-    yield entries.map(({ value }) => {
-      const type = typeOf(describeManifest(value).artifactType);
+    const manifests = entries.map(({ key, value }) => ({
+      ...manifestIn(readKey(key)),
+      ...describeManifest(value),
+    }));
+    const formats = await formatsOf(store, manifests, cache);
+    yield manifests.map(({ digest, artifactType }) => {
+      const type = typeOf(artifactType, formats.get(digest) ?? null);
       if (types.size < typesMax) types.add(type);
       const labels = [project.name, String(project.public), types.has(type) ? type : "UNKNOWN"];
       return ["project_artifact_total", 1, ...labels];

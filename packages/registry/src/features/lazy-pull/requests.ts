@@ -5,6 +5,7 @@ import type { Tag } from "@sampan/oci/model";
 import { decodeOutline } from "../../content/manifests/content-records.ts";
 import { findCopy, findOrigin } from "../../content/manifests/lazy-copies.ts";
 import { describeManifest, type ManifestOf } from "../../content/manifests/manifest-records.ts";
+import { readModelFormats } from "../../content/manifests/model-formats.ts";
 import { subjectOfTag } from "../../content/tags/accessory-tags.ts";
 import { projectOf } from "../../core/project-name.ts";
 import type { Actor } from "../../jobs/actor.ts";
@@ -33,8 +34,8 @@ export type RequestOutcome =
   | "not-convertible";
 
 /**
- * Queues the conversion, whatever the project's setting. It does not read the manifest's content: the job
- * finds out whether its layers can be converted.
+ * Queues the conversion, whatever the project's setting. It leaves out models, and the job
+ * finds out whether the layers of an image can be converted.
  */
 export async function requestConversion(
   transaction: Transaction,
@@ -53,8 +54,11 @@ export async function requestConversion(
   if (linked === null || project === null) return "manifest-unknown";
   if (copy !== null) return "converted";
   const isAccessory = readable(outline, decodeOutline)?.isAccessory === true;
-  const isImage = !isAccessory && mayBeImage(describeManifest(linked));
+  const manifest = { digest, ...describeManifest(linked) };
+  const isImage = !isAccessory && mayBeImage(manifest);
   if (!isImage || origin !== null || whyNoCopiesIn(project) !== null) return "not-convertible";
+  const [format] = await readModelFormats(transaction, [manifest]);
+  if (format !== null) return "not-convertible";
   // A task ends a moment after it has recorded its outcome.
   const isOpen = record !== null && (record.failure ?? record.warning) === undefined;
   const task = isOpen ? await findTask(transaction, record.task) : null;

@@ -58,6 +58,11 @@ export function followsEvents({ enabled, trigger }: Policy): boolean {
   return enabled && trigger.type === "event_based";
 }
 
+/** It is read from the text, which release 0.3.0 stores unchanged. */
+export function selectsModels({ texts }: Policy): boolean {
+  return fieldsOf(tryParseJson(texts.extraAttrs))["models"] === true;
+}
+
 export function selectorsOf({ repository, tag }: Selection) {
   return {
     repositories: [{ pattern: repository, excludes: false }],
@@ -125,7 +130,8 @@ const scopes: readonly unknown[] = ["", "single_seed_peer", "all_seed_peers", "a
 function parseReach(text: string): Result<Reach, string> {
   const json = text === "" ? {} : tryParseJson(text);
   if (json !== null && !isObject(json)) return invalid("extra_attrs must be a JSON object");
-  const { scope = "", zone = "", cluster_ids: clusterIds = [] } = fieldsOf(json);
+  const { scope = "", zone = "", cluster_ids: clusterIds = [], models = false } = fieldsOf(json);
+  if (typeof models !== "boolean") return invalid("models must be true or false");
   if (typeof scope !== "string" || !scopes.includes(scope)) {
     return invalid("scope must be single_seed_peer, all_seed_peers or all_peers");
   }

@@ -3,6 +3,7 @@
 import { deepEqual, doesNotMatch, equal, match, ok } from "node:assert/strict";
 import test from "node:test";
 import type { Digest } from "@sampan/oci/model";
+import { buildModel } from "@sampan/oci/testing";
 import { listExecutions } from "../../jobs/executions.ts";
 import { putSchedule } from "../../jobs/records.ts";
 import { beginScheduled, listSchedules } from "../../jobs/schedules.ts";
@@ -53,6 +54,7 @@ test("a policy with invalid settings is rejected with the reason", async (t) => 
     [{ trigger: "null" }, /trigger must be/],
     [policy("p", { trigger: "scheduled", cron: "soon" }), /cron/],
     [policy("p", { scope: "world" }), /scope must be/],
+    [{ extra_attrs: '{"models":"yes"}' }, /models must be true or false/],
     [policy("p", { zone: "eu" }), /only the built-in instance/],
     [{ provider_id: 2 ** 40 }, /is not a preheat instance/],
   ];
@@ -61,6 +63,21 @@ test("a policy with invalid settings is rejected with the reason", async (t) => 
   }
   await call(`POST ${policies}`, 201, policy("p"));
   await call(`POST ${policies}`, 409, policy("p"));
+});
+
+test("a policy selects a model only if it is set to", async (t) => {
+  const { call, push, policy, ended } = await startWorld(t);
+  await push("team/app", "v1");
+  const { manifest, config, layers } = buildModel("modelpack");
+  for (const { digest, bytes } of [config, ...layers]) {
+    await call(`POST /v2/team/llm/blobs/uploads/?digest=${digest}`, 201, bytes);
+  }
+  await call("PUT /v2/team/llm/manifests/v1", 201, manifest.bytes);
+  for (const models of [false, true]) {
+    await call(`POST ${policies}`, 201, policy(`${models}`, { models }));
+    const { location } = await call(`POST ${policies}/${models}`, 201, {});
+    equal((await ended(location)).metrics.task_count, models ? 2 : 1);
+  }
 });
 
 test("a run sends the selected images to Dragonfly with a token for one repository", async (t) => {

@@ -1,4 +1,4 @@
-// Finds the tagged images that a policy selects, and asks the pull policies about them.
+// Finds the tagged images and models that a policy selects, and asks the pull policies about them.
 
 import type { Reader, Snapshot } from "@sampan/kv/txn";
 import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
@@ -17,7 +17,7 @@ import {
 } from "../replication/policies/filters.core.ts";
 import { readArtifact } from "../replication/transfer/local-source.store.ts";
 import { effectiveProject } from "../system-policy/policy.store.ts";
-import type { Policy } from "./policy.core.ts";
+import { type Policy, selectsModels } from "./policy.core.ts";
 
 export interface Image extends ManifestOf {
   /** One of the tags that the policy selects. */
@@ -32,16 +32,19 @@ export interface Gate {
 const pageSize = 200;
 
 /** The returned `repository` filter takes full names, and accepts only the policy's project. */
-export function filtersOf({ project, selection }: Policy): Filters {
+export function filtersOf(policy: Policy): Filters {
+  const { project, selection } = policy;
+  const hasModels = selectsModels(policy);
   const filters = compileFilters([
     { type: "name", value: selection.repository },
     { type: "tag", value: selection.tag, decoration: "matches" },
     { type: "label", value: selection.labels, decoration: "matches" },
-    { type: "resource", value: "image" },
   ]);
   const prefix = `${project}/`;
   return {
     ...filters,
+    hasKind: true,
+    kind: ({ image, model }) => image || (model && hasModels),
     repository: (name) => name.startsWith(prefix) && filters.repository(name.slice(prefix.length)),
     tag: (tag) => tag !== "" && subjectOfTag(tag) === null && filters.tag(tag),
   };

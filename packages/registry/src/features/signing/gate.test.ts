@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { ok } from "@sampan/env";
 import { mediaTypes, type RepositoryName } from "@sampan/oci/model";
 import type { Content } from "@sampan/oci/testing";
-import { buildImage, buildIndex, content, descriptorOf } from "@sampan/oci/testing";
+import { buildImage, buildIndex, buildModel, content, descriptorOf } from "@sampan/oci/testing";
 import { npmLayer } from "@sampan/scanner/testing";
 import type { TestKey, TestSignature, TestSignatureOptions } from "@sampan/trust/testing";
 import { buildCosignSignature, buildNotationSignature, createTestKey } from "@sampan/trust/testing";
@@ -161,7 +161,16 @@ signingTest("a signed index covers its children, and no image can pose", async (
     manifest: withFields(other.manifest, { config: descriptorOf(chart) }),
     config: chart,
   });
+  const model = buildModel("docker");
+  const modelConfig = content(mediaTypes.ociEmpty, Buffer.from("{}"));
+  const modelManifest = withFields(other.manifest, {
+    subject,
+    config: descriptorOf(modelConfig),
+    layers: model.layers.map(descriptorOf),
+  });
+  await push({ ...model, config: modelConfig, manifest: modelManifest });
   const posing = [
+    modelManifest,
     withFields(other.manifest, { subject, artifactType: "application/vnd.cncf.notary.signature" }),
     withFields(other.manifest, { layers: disguised }),
     withFields(other.manifest, { subject, config: descriptorOf(chart) }),

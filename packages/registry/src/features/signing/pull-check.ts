@@ -10,6 +10,7 @@ import type { Pull, PullCheck } from "../../auth/permissions/pull-check.ts";
 import type { BlobStore } from "../../blobs/blobs.ts";
 import type { ManifestOf } from "../../content/manifests/manifest-records.ts";
 import { findListedManifest } from "../../content/manifests/manifests.ts";
+import { isModelPart } from "../../core/model-format.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { projectSetting } from "../../schema/project-settings.ts";
 import { createArtifactContent } from "../artifacts/artifact-content.store.ts";
@@ -71,7 +72,9 @@ export function createSignatureCheck(env: Env, deps: SignatureCheckDeps): PullCh
     const isHarmless = await content.manifest(reader, listed, (manifest) => {
       if (manifest.type !== "image") return false;
       const parts = [manifest.config, ...manifest.layers];
-      return !parts.some(({ mediaType }) => deployableType.test(mediaType));
+      return !parts.some(
+        ({ mediaType }) => deployableType.test(mediaType) || isModelPart(mediaType),
+      );
     });
     return isHarmless === true;
   }

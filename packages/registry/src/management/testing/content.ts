@@ -1,6 +1,7 @@
 // Pushes manifests whose config and layers are really stored, for tests that read their content.
 
 import { computeDigest, type Digest, mediaTypes, parseManifest } from "@sampan/oci/model";
+import type { TestModel } from "@sampan/oci/testing";
 import { commitBlob } from "../../content/blobs/blob-links.ts";
 import { putManifest } from "../../content/manifests/manifest-push.ts";
 import { isStored, nowMs, repository, tag, value } from "../../meta/testing/meta-world.ts";
@@ -31,28 +32,46 @@ export async function pushContent(
   },
   tags: readonly string[] = [],
 ): Promise<Pushed> {
-  const upload = async ({ mediaType, bytes: given }: Content) => {
-    const bytes = Buffer.from(given as string);
-    const digest = computeDigest(bytes);
-    const file = await blobs.create();
-    await file.append(bytes);
-    await file.commit();
-    const { location } = file;
-    const commit = {
-      repository: app,
-      digest,
-      location,
-      bytes: bytes.length,
-      uploadId: null,
-      nowMs,
-    };
-    value(await commitBlob(store, { ...commit, isStored }));
-    return { mediaType, digest, size: bytes.length };
-  };
-  const config = await upload(content.config);
+  const config = await upload({ store, blobs }, content.config);
   const layers = [];
-  for (const layer of content.layers ?? []) layers.push(await upload(layer));
+  for (const layer of content.layers ?? []) layers.push(await upload({ store, blobs }, layer));
   return pushJson({ store }, mediaTypes.ociManifest, { config, layers, ...content.more }, tags);
+}
+
+export async function pushModel(
+  api: Pick<Api, "store" | "blobs">,
+  { manifest, config, layers }: TestModel,
+  tags: readonly string[] = [],
+): Promise<Pushed> {
+  for (const blob of [config, ...layers]) await upload(api, blob);
+  return pushJson(
+    api,
+    manifest.mediaType,
+    JSON.parse(Buffer.from(manifest.bytes).toString()),
+    tags,
+  );
+}
+
+async function upload(
+  { store, blobs }: Pick<Api, "store" | "blobs">,
+  { mediaType, bytes: given }: Content,
+): Promise<Pushed> {
+  const bytes = Buffer.from(given as string);
+  const digest = computeDigest(bytes);
+  const file = await blobs.create();
+  await file.append(bytes);
+  await file.commit();
+  const { location } = file;
+  const commit = {
+    repository: app,
+    digest,
+    location,
+    bytes: bytes.length,
+    uploadId: null,
+    nowMs,
+  };
+  value(await commitBlob(store, { ...commit, isStored }));
+  return { mediaType, digest, size: bytes.length };
 }
 
 export async function pushJson(

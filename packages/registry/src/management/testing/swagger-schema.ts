@@ -14,7 +14,7 @@ const retentionCounts = [
 
 /** Sampan's extra fields in Harbor's objects. Harbor's generated clients ignore unknown fields. */
 const ownFields: Readonly<Record<string, readonly string[]>> = {
-  Artifact: ["lazy_pull"],
+  Artifact: ["lazy_pull", "model"],
   ConfigurationsResponse: ["trash_retention"],
   Project: ["minimums", "mirror", "mirror_host", "virtual_members"],
   ProjectMetadata: ["trash_retention", "lazy_pull"],

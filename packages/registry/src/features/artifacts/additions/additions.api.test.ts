@@ -4,9 +4,19 @@ import assert from "node:assert/strict";
 import { buffer } from "node:stream/consumers";
 import { gzipSync } from "node:zlib";
 import { mediaTypes } from "@sampan/oci/model";
+import {
+  buildModel,
+  content,
+  descriptorOf,
+  sampleCard,
+  sampleLicense,
+  tarArchive,
+  testModelFormats,
+} from "@sampan/oci/testing";
 import { pack } from "tar-stream";
 import { check, codeOf } from "../../../management/testing/api-world.ts";
-import { pushContent } from "../../../management/testing/content.ts";
+import { pushContent, pushJson, pushModel } from "../../../management/testing/content.ts";
+import { modelFilePaths, modelTextBytesMax } from "../../../schema/index.ts";
 
 const artifacts = "/api/v2.0/projects/library/repositories/app/artifacts";
 
@@ -79,6 +89,130 @@ check("a chart that is none, or made to burst, has nothing to read", async (api)
     const answer = await api.call(`GET ${artifacts}/v${index}/additions/readme.md`);
     assert.equal(codeOf(answer), "404 NOT_FOUND");
   }
+});
+
+check("models of each format have Harbor's type and additions", async (api) => {
+  await pushContent(api, { config: { ...image, mediaType: mediaTypes.dockerConfig } }, ["image"]);
+  for (const format of testModelFormats) await pushModel(api, buildModel(format), [format]);
+  const get = (path: string) => api.call(`GET ${artifacts}${path}`);
+  const stated = {
+    modelpack: {
+      name: "tiny",
+      family: "llama3",
+      architecture: "transformer",
+      parameter_size: "8b",
+      precision: "bf16",
+      file_format: "safetensors",
+      licenses: ["Apache-2.0"],
+    },
+    docker: {
+      architecture: "llama",
+      parameter_size: "8.03 B",
+      quantization: "Q4_K_M",
+      file_format: "gguf",
+      context_size: 4096,
+    },
+    ollama: {
+      family: "llama",
+      parameter_size: "8.0B",
+      quantization: "Q4_K_M",
+      file_format: "gguf",
+      options: { stop: '["<|end|>"]', temperature: "0.6" },
+    },
+  };
+  const paths = {
+    modelpack: ["weights/model.safetensors", "LICENSE", "README.md"],
+    docker: ["LICENSE", "README.md", "model.gguf"],
+    ollama: ["LICENSE", "model.gguf", "params", "template"],
+  };
+  for (const format of testModelFormats) {
+    const { json } = await get(`/${format}`);
+    const hasCard = format !== "ollama";
+    assert.equal(json.type, "CNAI");
+    assert.match(json.icon, /^sha256:1e1e5c5f/);
+    assert.deepEqual(Object.keys(json.addition_links), ["readme.md", "license", "files"]);
+    assert.deepEqual(json.model, {
+      format,
+      has_card: hasCard,
+      has_license: true,
+      ...stated[format],
+    });
+    assert.deepEqual(json.extra_attrs, JSON.parse(String(buildModel(format).config.bytes)));
+    const card = await get(`/${format}/additions/README.MD`);
+    assert.equal(hasCard ? card.text : codeOf(card), hasCard ? sampleCard : "404 NOT_FOUND");
+    assert.equal((await get(`/${format}/additions/license`)).text, sampleLicense);
+    const files = modelFilePaths((await get(`/${format}/additions/files`)).json);
+    assert.deepEqual(
+      files.map(({ path }) => path),
+      paths[format],
+    );
+    assert.equal(codeOf(await get(`/${format}/additions/build_history`)), "400 BAD_REQUEST");
+  }
+  const tagsOf = async (query: string) =>
+    (await get(query)).json.map(({ tags }: { tags: { name: string }[] }) => tags[0]?.name).sort();
+  assert.deepEqual(await tagsOf("?q=type%3DCNAI"), ["docker", "modelpack", "ollama"]);
+  assert.deepEqual(await tagsOf("?q=type%3DIMAGE"), ["image"]);
+  assert.deepEqual(await tagsOf("?sort=-type&page_size=1"), ["image"]);
+
+  const manifests = [descriptorOf(buildModel("modelpack").manifest)];
+  const artifactType = "application/vnd.cncf.model.manifest.v1+json";
+  await pushJson(api, mediaTypes.ociIndex, { artifactType, manifests }, ["index"]);
+  const { json } = await get("/index");
+  assert.deepEqual([json.type, json.addition_links, json.model], ["CNAI", undefined, undefined]);
+});
+
+check("a card is unpacked within its limit, and weights are never one", async (api) => {
+  const tar = (path: string, bytes: Buffer) =>
+    Buffer.from(tarArchive([{ type: "file", path, bytes }]));
+  const card = tar("README.md", Buffer.from(sampleCard));
+  // A frame with a window of 2 MiB and one uncompressed block.
+  const zstd = Buffer.concat([Buffer.from("28b52ffd0058000000", "hex"), card]);
+  zstd.writeUIntLE(card.length * 8 + 1, 6, 3);
+  const tooLarge = /^413 .*card: it is larger than 4 MiB/;
+  const cases: [string, Buffer, RegExp][] = [
+    ["cncf.model.doc.v1.tar", card, /^200 # Tiny/],
+    ["cnai.model.doc.v1.tar+gzip", gzipSync(card), /^200 # Tiny/],
+    ["cncf.model.doc.v1.tar+zstd", zstd, /^200 # Tiny/],
+    ["cncf.model.doc.v1.raw", Buffer.alloc(modelTextBytesMax + 1), tooLarge],
+    ["cncf.model.doc.v1.tar+gzip", gzipSync(Buffer.alloc(2 * modelTextBytesMax)), tooLarge],
+    ["cncf.model.doc.v1.tar+gzip", gzipSync(card).subarray(0, 30), /^400 .*cannot be decompressed/],
+    ["cncf.model.doc.v1.tar", card.subarray(0, 520), /^400 .*not a valid tar archive/],
+    ["cncf.model.doc.v1.tar", tar("other", card), /^400 .*does not contain README.md/],
+    ["cncf.model.weight.v1.raw", card, /^404 .*the model has no card/],
+  ];
+  for (const [type, bytes, expected] of cases) {
+    const layer = content(`application/vnd.${type}`, bytes);
+    const annotations = { [`org.${type.slice(0, 4)}.model.filepath`]: "README.md" };
+    const fields = { layers: [{ ...descriptorOf(layer), annotations }] };
+    await pushModel(api, { ...buildModel("modelpack", { fields }), layers: [layer] }, ["v1"]);
+    const { status, text } = await api.call(`GET ${artifacts}/v1/additions/readme.md`);
+    assert.match(`${status} ${text}`, expected, type);
+  }
+});
+
+check("a model's odd config and paths do no harm", async (api) => {
+  const model = buildModel("modelpack");
+  const odd = { descriptor: { name: "n".repeat(9_000), licenses: "MIT" }, config: [] };
+  const config = content(model.config.mediaType, Buffer.from(JSON.stringify(odd)));
+  const deep = `${"d/".repeat(20_000)}f`;
+  const layers = ["a", "/a/b", "./a", "empty/", "", deep].map((path) => ({
+    ...descriptorOf(config),
+    annotations: { "org.cncf.model.filepath": path },
+  }));
+  const fields = { config: descriptorOf(config), layers };
+  await pushModel(api, { ...buildModel("modelpack", { fields }), config }, ["v1"]);
+  const { name, ...others } = (await api.call(`GET ${artifacts}/v1`)).json.model;
+  assert.deepEqual(
+    [name.length, others],
+    [500, { format: "modelpack", has_card: false, has_license: false }],
+  );
+  const { json } = await api.call(`GET ${artifacts}/v1/additions/files`);
+  const file = { type: "file", size: config.bytes.length };
+  assert.deepEqual(json[0], { name: "a", type: "directory", children: [{ name: "b", ...file }] });
+  assert.deepEqual(
+    modelFilePaths(json).map(({ path }) => path),
+    ["a/b", deep, "empty/", "a"],
+  );
 });
 
 check("accessories are listed page by page", async (api) => {

@@ -1,8 +1,9 @@
 // The accessories and layers of an artifact, and Harbor's additions: an image's build history, a Helm
-// chart's values, README and dependencies, and an SBOM's document.
+// chart's values, README and dependencies, an SBOM's document, and a model's card, licence and files.
 
 import type { Descriptor, Manifest } from "@sampan/oci/model";
 import type { XStatic } from "typebox/schema";
+import { readModelFormats } from "../../../content/manifests/model-formats.ts";
 import { failed } from "../../../management/failure.ts";
 import { comparatorOf, matches, parseFilter } from "../../../management/filter.ts";
 import { type PageQuery, pagedReply, pageOf, pageQuery } from "../../../management/paging.ts";
@@ -15,6 +16,7 @@ import { accessoriesOf } from "../accessories/accessories.store.ts";
 import { apiAccessory } from "../accessories/accessory.api.ts";
 import { additionsOf } from "../artifact.api.ts";
 import type { ArtifactContent } from "../artifact-content.store.ts";
+import type { ModelReader } from "../models/model-additions.api.ts";
 import type { ArtifactParams } from "../path-params.api.ts";
 import { artifactAt, artifactParams, artifactPath } from "../path-params.api.ts";
 import type { ChartReader } from "./chart.api.ts";
@@ -36,6 +38,7 @@ type AdditionParams = XStatic<typeof additionParams>;
 export interface AdditionDeps {
   readonly artifactContent: ArtifactContent;
   readonly charts: ChartReader;
+  readonly models: ModelReader;
 }
 
 export const additionRoutes: readonly Route<AdditionDeps>[] = [
@@ -123,16 +126,17 @@ function apiLayer({ digest, mediaType, size, annotations }: Descriptor): ApiLaye
 async function getAddition(
   context: Context,
   request: ApiRequest<AdditionParams>,
-  { artifactContent, charts }: AdditionDeps,
+  { artifactContent, charts, models }: AdditionDeps,
 ): Promise<ApiReply> {
   return read(context, async (reader) => {
     const source = await artifactAt(reader, request);
     if (!source.ok) return source.error;
-    const { artifactType } = source.value;
+    const [format = null] = await readModelFormats(reader, [source.value]);
     const addition = request.params.addition.toLowerCase();
-    if (!additionsOf(artifactType).includes(addition)) {
+    if (!additionsOf(source.value, format).includes(addition)) {
       return failed("bad-request", `the artifact has no addition ${addition}`);
     }
+    if (format !== null) return models.addition(reader, { ...source.value, format }, addition);
     if (addition === "sbom") return sbomAddition(reader, artifactContent, source.value, request);
     const blob = await artifactContent.manifest(reader, source.value, (it) => blobOf(it, addition));
     if (blob !== null && blob.size > additionBytesMax) {

@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 import { test } from "node:test";
+import { buildModel, testModelFormats } from "@sampan/oci/testing";
 import type { ProjectName } from "../../../core/project-name.ts";
 import { findSchedule, putSchedule } from "../../../jobs/records.ts";
 import { beginScheduled } from "../../../jobs/schedules.ts";
@@ -10,10 +11,55 @@ import { featurePrefix, under } from "../../../meta/keys.ts";
 import { withSnapshot } from "../../../meta/snapshot.ts";
 import { changeConfiguration } from "../../configuration/configuration.store.ts";
 import { findProject } from "../../projects/projects.store.ts";
+import { policyKey } from "../keys.store.ts";
+import { compileFilters } from "../policies/filters.core.ts";
+import type { Policy } from "../policies/policy.core.ts";
+import { findRecord } from "../records.store.ts";
 import { by, ended, openPeer, openSite, runPolicy, startPolicy, until } from "../testing/sites.ts";
 import { executionsRetained } from "./history.ts";
 
 const trigger = { type: "manual" } as const;
+
+test("the filter model selects every format, and image selects what it always did", async (t) => {
+  const [a, b] = await Promise.all([openSite(t), openPeer(t)]);
+  const tags = ["image", ...testModelFormats];
+  for (const [site, name] of [
+    [a, "library/push"],
+    [b, "library/pull"],
+  ] as const) {
+    await site.push(`${name}:image`, "layer");
+    for (const format of testModelFormats)
+      await site.pushModel(`${name}:${format}`, buildModel(format));
+  }
+  for (const [direction, target] of [
+    ["push", b],
+    ["pull", a],
+  ] as const) {
+    for (const [value, expected] of [
+      ["image", ["image", "ollama"]],
+      ["model", testModelFormats],
+    ] as const) {
+      const filters = [
+        { type: "name", value: `library/${direction}` },
+        { type: "resource", value },
+      ] as const;
+      const destination = { destNamespace: `library/${value}`, destNamespaceReplaceCount: 1 };
+      const { id } = await a.link(b, { trigger, direction, filters, ...destination });
+      assert.equal((await runPolicy(a, id)).status, "Succeed");
+      const digests = await Promise.all(
+        tags.map((tag) => target.digestOf(`library/${value}/${direction}`, tag)),
+      );
+      assert.deepEqual(
+        tags.filter((_, index) => digests[index] !== null),
+        expected,
+      );
+      // Release 0.3.0 applies the stored filters, and does not know `model`.
+      const stored = await withSnapshot(a.store, (at) => findRecord<Policy>(at, policyKey(id)));
+      const isSelected = compileFilters(stored?.filters ?? []).repository(`library/${direction}`);
+      assert.equal(isSelected, value === "image");
+    }
+  }
+});
 
 test("a run copies what the filters select, as its dry run predicts", async (t) => {
   const [a, b] = await Promise.all([openSite(t), openPeer(t)]);

@@ -10,7 +10,7 @@ import type { DryRun, DryRunItem, Outcome } from "../replication.ts";
 import { type CopyItem, isDigest, referenceOf } from "../transfer/item.core.ts";
 import { choose } from "../transfer/platform-choice.ts";
 import type { Attempted, Sides } from "../transfer/sides.ts";
-import { isImageManifest, preferringLocal } from "../transfer/sources.ts";
+import { kindOfManifest, preferringLocal } from "../transfer/sources.ts";
 import { destinationOf } from "./filters.core.ts";
 
 const referencesMax = 10_000;
@@ -61,11 +61,11 @@ interface Comparing {
 /** Applies the resource filter to an item of a remote source, whose list does not show the type. */
 async function isSelected(item: CopyItem, { sides, remote, signal }: Comparing): Promise<boolean> {
   const destination = destinationOf(sides.policy, item.repository);
-  if (!sides.filters.imagesOnly || item.isImage !== null || !destination.ok) return true;
+  if (!sides.filters.hasKind || item.isImage !== null || !destination.ok) return true;
   const local = sides.destination(remote, destination.value);
   const source = preferringLocal(sides.source(remote, item.repository), local);
   const found = await source.getManifest(referenceOf(item.reference), signal);
-  return !found.ok || isImageManifest(found.value);
+  return !found.ok || sides.filters.kind(kindOfManifest(found.value));
 }
 
 /** Returns null if the destination has the reference. */

@@ -6,12 +6,17 @@ import { parseRepositoryName } from "@sampan/oci/model";
 import { selects } from "../../../core/selector.ts";
 import type { PolicyFields, PolicyFilter } from "./policy.core.ts";
 
+/** An Ollama model is both. */
+export type ArtifactKind = Readonly<Record<"image" | "model", boolean>>;
+
 /** An artifact is selected if it passes all filters. An empty filter passes everything. */
 export interface Filters {
   /** A pattern that covers all selected repositories, for listing; empty for all. */
   readonly namePattern: string;
   readonly hasLabels: boolean;
-  readonly imagesOnly: boolean;
+  /** False if `kind` passes everything. */
+  readonly hasKind: boolean;
+  kind(kind: ArtifactKind): boolean;
   repository(name: string): boolean;
   /** An untagged artifact has the empty tag. */
   tag(tag: string): boolean;
@@ -28,10 +33,14 @@ export function compileFilters(filters: readonly PolicyFilter[]): Filters {
     .map(({ value, decoration }) =>
       selects({ pattern: value, excludes: decoration === "excludes" }),
     );
+  const kinds = given.flatMap((filter) =>
+    filter.type === "resource" && filter.value !== "artifact" ? [filter.value] : [],
+  );
   return {
     namePattern: names[0]?.value ?? "",
     hasLabels: labels.length > 0,
-    imagesOnly: given.some(({ type, value }) => type === "resource" && value === "image"),
+    hasKind: kinds.length > 0,
+    kind: (kind) => kinds.every((name) => kind[name]),
     repository: (name) => nameTests.every((test) => test(name)),
     tag: (tag) => tagTests.every((test) => test(tag)),
     labels: (present) =>

@@ -17,7 +17,7 @@ import { policyKey } from "../keys.store.ts";
 import { putRecord } from "../records.store.ts";
 import type { Outcome, ReplicationFailure } from "../replication.ts";
 import { queueComparison, signalWork } from "../workers/changes.store.ts";
-import { cursorName, findPolicy, listPolicies } from "./policies.store.ts";
+import { cursorName, findPolicy, listPolicies, withGuard } from "./policies.store.ts";
 import { followsEvents, type Policy, type PolicyFields } from "./policy.core.ts";
 
 /** Harbor's name for the job type and the vendor of its schedules. */
@@ -123,7 +123,12 @@ async function save(transaction: Transaction, policy: Policy): Promise<void> {
   const hasMark = policy.filters.some(
     ({ value }) => typeof value === "string" && markOf(value) !== null,
   );
-  putRecord(transaction, policyKey(id), policy, hasMark || policy.platforms?.length ? 2 : 1);
+  putRecord(
+    transaction,
+    policyKey(id),
+    withGuard(policy),
+    hasMark || policy.platforms?.length ? 2 : 1,
+  );
   if (followsEvents(policy)) {
     await createCursor(transaction, cursorName(id));
     await queueComparison(transaction, id, { nowMs, withDeletions: false });

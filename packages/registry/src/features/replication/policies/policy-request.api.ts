@@ -155,8 +155,9 @@ function parseFilter(filter: FilterRequest): Result<PolicyFilter | null, string>
       }
       return ok(value.length === 0 ? null : { type, value, ...decorated });
     case "resource":
-      if (value === "image" || value === "artifact") return ok({ type, value });
-      return err("the value of a resource filter must be image or artifact");
+      if (value === "image" || value === "model" || value === "artifact")
+        return ok({ type, value });
+      return err("the value of a resource filter must be model, image or artifact");
     default:
       return err(`invalid filter type "${type ?? ""}": expected name, tag, label or resource`);
   }

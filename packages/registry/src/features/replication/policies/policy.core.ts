@@ -10,8 +10,11 @@ export type PolicyFilter =
   | { readonly type: "tag"; readonly value: string; readonly decoration?: Decoration }
   /** Matches an artifact that has all of these labels. */
   | { readonly type: "label"; readonly value: readonly string[]; readonly decoration?: Decoration }
-  /** `image` selects container images and their indexes; `artifact` selects everything. */
-  | { readonly type: "resource"; readonly value: "image" | "artifact" };
+  /**
+   * `image` selects container images and their indexes, `model` AI models, and `artifact` everything.
+   * As in Harbor, `image` includes Ollama's models, which have the config type of an image.
+   */
+  | { readonly type: "resource"; readonly value: "image" | "model" | "artifact" };
 
 export type PolicyTrigger =
   | { readonly type: "scheduled"; readonly cron: string }

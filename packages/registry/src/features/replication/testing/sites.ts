@@ -11,6 +11,7 @@ import { openTestStore } from "@sampan/kv/client/testing";
 import { createMemoryEngine } from "@sampan/kv/engine/memory";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
 import { computeDigest, mediaTypes, pushTimeHeader, tagVersionHeader } from "@sampan/oci/model";
+import type { TestModel } from "@sampan/oci/testing";
 import { createMemoryBlobs } from "../../../blobs/memory.ts";
 import type { OpenLocalRepository } from "../../../content/repositories/local-repository.ts";
 import { createDistributionServices } from "../../../distribution/create.ts";
@@ -192,6 +193,15 @@ async function serve(t: Pick<TestContext, "after">, env: Env, served: Served) {
 
   const repository = (name: string) => served.localRepository(name as RepositoryName, "admin");
 
+  async function upload(path: string, mediaType: string, bytes: Uint8Array): Promise<Pushed> {
+    const digest = computeDigest(bytes);
+    const read = async function* (start: number, end: number) {
+      yield bytes.subarray(start, end);
+    };
+    assert.ok((await repository(path).putBlob(digest, { bytes: bytes.length, read })).ok);
+    return { mediaType, digest, size: bytes.length };
+  }
+
   /** `name` is `REPOSITORY:TAG`, or a repository to push by digest. */
   async function push(
     name: string,
@@ -200,20 +210,15 @@ async function serve(t: Pick<TestContext, "after">, env: Env, served: Served) {
     configFields: object = {},
   ): Promise<Pushed> {
     const [path = "", tag] = name.split(":");
-    const upload = async (mediaType: string, bytes: Buffer): Promise<Pushed> => {
-      const digest = computeDigest(bytes);
-      const read = async function* (start: number, end: number) {
-        yield bytes.subarray(start, end);
-      };
-      assert.ok((await repository(path).putBlob(digest, { bytes: bytes.length, read })).ok);
-      return { mediaType, digest, size: bytes.length };
-    };
     const mediaType = mediaTypes.ociManifest;
     const config = await upload(
+      path,
       "application/vnd.oci.image.config.v1+json",
       Buffer.from(JSON.stringify(configFields)),
     );
-    const layers = [await upload("application/vnd.oci.image.layer.v1.tar", Buffer.from(layer))];
+    const layers = [
+      await upload(path, "application/vnd.oci.image.layer.v1.tar", Buffer.from(layer)),
+    ];
     const bytes = Buffer.from(
       JSON.stringify({ schemaVersion: 2, mediaType, config, layers, ...fields }),
     );
@@ -224,6 +229,13 @@ async function serve(t: Pick<TestContext, "after">, env: Env, served: Served) {
     });
     assert.ok(put.ok, JSON.stringify(put));
     return { mediaType, digest, size: bytes.length };
+  }
+
+  /** `name` is `REPOSITORY:TAG`. */
+  async function pushModel(name: string, { manifest, config, layers }: TestModel): Promise<void> {
+    const [path = "", tag = ""] = name.split(":");
+    for (const { mediaType, bytes } of [config, ...layers]) await upload(path, mediaType, bytes);
+    assert.ok((await repository(path).putManifest(referenceOf(tag), manifest)).ok);
   }
 
   /** `name` is as for `push`. */
@@ -252,7 +264,7 @@ async function serve(t: Pick<TestContext, "after">, env: Env, served: Served) {
     assert.ok((await repository(path).deleteManifest(referenceOf(reference))).ok);
   }
 
-  return { url, faults, requests, push, pushIndex, pushTimeOf, digestOf, remove };
+  return { url, faults, requests, push, pushModel, pushIndex, pushTimeOf, digestOf, remove };
 }
 
 /** Waits until `read` returns a truthy value. */

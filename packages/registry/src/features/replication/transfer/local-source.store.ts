@@ -12,6 +12,7 @@ import {
   type ManifestOf,
 } from "../../../content/manifests/manifest-records.ts";
 import { listManifests } from "../../../content/manifests/manifests.ts";
+import { readModelFormats } from "../../../content/manifests/model-formats.ts";
 import { listRepositoryNames } from "../../../content/repositories/repositories.ts";
 import { readTagState } from "../../../content/tags/tag-versions.ts";
 import { listTagsOf } from "../../../content/tags/tags.ts";
@@ -143,7 +144,7 @@ function deletionOf(
   }
   if (!filters.tag(reference)) return subjectOfTag(reference) && { ...item, when: "same" };
   // The labels and the type of the deleted artifact are no longer known.
-  const isCertain = policy.override && !filters.hasLabels && !filters.imagesOnly;
+  const isCertain = policy.override && !filters.hasLabels && !filters.hasKind;
   return { ...item, when: isCertain ? "always" : "same" };
 }
 
@@ -208,7 +209,8 @@ export async function readArtifact(
   // A damaged manifest still exists, so its replica is not deleted.
   const origin = originIn(tie);
   const subject = readable(outline, decodeOutline)?.subject ?? null;
-  const isImage = isImageType(describeManifest(link).artifactType);
+  const manifest = { digest, ...describeManifest(link) };
+  const isImage = isImageType(manifest.artifactType);
   const tags = await listTagsOf(reader, repository, { digest, limit: tagsMax });
   const artifact = {
     subject,
@@ -218,7 +220,12 @@ export async function readArtifact(
   };
   // An eStargz copy follows the tags of its original (lazy-tags.ts).
   if (origin?.isPushed === false && tags.length === 0) return { ...artifact, references: [] };
-  if (filters.imagesOnly && !isImage) return { ...artifact, references: [] };
+  if (!filters.kind({ image: isImage, model: false })) {
+    const isSelected =
+      filters.kind({ image: isImage, model: true }) &&
+      (await readModelFormats(reader, [manifest]))[0] !== null;
+    if (!isSelected) return { ...artifact, references: [] };
+  }
   if (filters.hasLabels) {
     const [labels = []] = await labelsOfArtifacts(reader, repository, [digest]);
     if (!filters.labels(labels.map(({ name }) => name))) return { ...artifact, references: [] };

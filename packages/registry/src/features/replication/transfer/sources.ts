@@ -9,8 +9,9 @@ import {
   type RemoteRepository,
   referrersTag,
 } from "@sampan/oci/remote";
+import { modelFormatOf } from "../../../core/model-format.ts";
 import type { Found } from "../deletion/ownership.core.ts";
-import { isImageType } from "../policies/filters.core.ts";
+import { type ArtifactKind, type Filters, isImageType } from "../policies/filters.core.ts";
 import { type CopyItem, nameOf, referenceOf } from "./item.core.ts";
 
 /**
@@ -116,10 +117,11 @@ export function selecting(
   options: {
     /** The filters have seen only the artifact that was listed. */
     readonly isPinned: boolean;
-    readonly imagesOnly: boolean;
+    readonly filters: Pick<Filters, "hasKind" | "kind">;
     readonly read: Map<string, Found>;
   },
 ): RemoteRepository {
+  const { filters } = options;
   return {
     ...source,
     async getManifest(reference, signal) {
@@ -129,7 +131,8 @@ export function selecting(
       let manifest: RemoteManifest = found.value;
       if (name === item.reference) {
         const isListed = (item.digest ?? manifest.digest) === manifest.digest;
-        const isOther = options.imagesOnly && item.isImage === null && !isImageManifest(manifest);
+        const isOther =
+          filters.hasKind && item.isImage === null && !filters.kind(kindOfManifest(manifest));
         if (isOther || (options.isPinned && !isListed)) {
           const message = `${nameOf(item)} is not selected`;
           return err({ code: "not-found", status: 404, errors: [], message, retryAfterMs: null });
@@ -160,10 +163,11 @@ export function storedTagsOnly(repository: RemoteRepository): RemoteRepository {
   };
 }
 
-export function isImageManifest(content: ManifestContent): boolean {
+export function kindOfManifest(content: ManifestContent): ArtifactKind {
   const parsed = parseManifest(content.bytes, content.mediaType);
-  if (!parsed.ok) return false;
+  if (!parsed.ok) return { image: false, model: false };
   const manifest = parsed.value;
   const configType = manifest.type === "image" ? manifest.config.mediaType : null;
-  return isImageType(manifest.artifactType ?? configType);
+  const image = isImageType(manifest.artifactType ?? configType);
+  return { image, model: modelFormatOf(manifest) !== null };
 }

@@ -399,10 +399,9 @@ export class Transfers {
     const { sides } = this.#deps;
     const { policy, filters } = sides;
     const { remote, destination, overridesNewer, signal } = transfer;
-    const { imagesOnly } = filters;
-    const isPinned = filters.hasLabels || (imagesOnly && item.isImage !== null);
+    const isPinned = filters.hasLabels || (filters.hasKind && item.isImage !== null);
     const reference = referenceOf(item.reference);
-    const source = selecting(ends.source, item, { isPinned, imagesOnly, read: ends.read });
+    const source = selecting(ends.source, item, { isPinned, filters, read: ends.read });
     const choosing = {
       source,
       target: sides.destination(remote, destination),

@@ -1,0 +1,102 @@
+// What the layers of a model hold, judged by their descriptors alone.
+
+import type { Descriptor } from "@sampan/oci/model";
+import type { ModelFormat } from "../../../core/model-format.ts";
+import type { ApiModelFile } from "../../../schema/index.ts";
+
+export type ModelText = "readme.md" | "license";
+
+const pathAnnotations = [
+  "org.cncf.model.filepath",
+  "org.cnai.model.filepath",
+  "org.opencontainers.image.title",
+];
+
+/** Returns "" for a layer that names no file. */
+export function pathOf({ annotations }: Descriptor): string {
+  return pathAnnotations.map((name) => annotations[name] ?? "").find((path) => path !== "") ?? "";
+}
+
+/** The layers that may hold a text. No layer of weights has one of these types. */
+const documentType =
+  /^application\/vnd\.(?:(?:cncf|cnai)\.model\.doc\.v1\.|docker\.ai\.model\.file$)/;
+const licenseType = /^application\/vnd\.(?:docker\.ai|ollama\.image)\.license$/;
+const textPaths: Readonly<Record<ModelText, RegExp>> = {
+  "readme.md": /^(?:\.\/)?readme(?:\.md|\.txt)?$/i,
+  license: /^(?:\.\/)?licen[cs]e(?:\.md|\.txt)?$/i,
+};
+
+/** Returns the layers that make up the text. A Docker or Ollama model may have several licences. */
+export function textLayers(layers: readonly Descriptor[], text: ModelText): Descriptor[] {
+  const licenses = layers.filter(({ mediaType }) => licenseType.test(mediaType));
+  if (text === "license" && licenses.length > 0) return licenses;
+  const file = layers.find(
+    (layer) => documentType.test(layer.mediaType) && textPaths[text].test(pathOf(layer)),
+  );
+  return file === undefined ? [] : [file];
+}
+
+export function isArchive({ mediaType }: Descriptor): boolean {
+  return /\.tar(?:\+\w+)?$/.test(mediaType);
+}
+
+/** Names for layers without a path, by the end of their media type. Any other end is the name. */
+const defaultNames: ReadonlyMap<string, string> = new Map([
+  ["model", "model.gguf"],
+  ["gguf.v3", "model.gguf"],
+  ["safetensors", "model.safetensors"],
+  ["license", "LICENSE"],
+]);
+
+/** The last name of a deeper path includes the rest of it. */
+const depthMax = 32;
+
+interface Directory {
+  readonly directories: Map<string, Directory>;
+  readonly files: Map<string, number>;
+}
+
+const emptyDirectory = (): Directory => ({ directories: new Map(), files: new Map() });
+
+/** As in Harbor, a ModelPack layer without a path is left out, and the first of equal paths counts. */
+export function fileTree(format: ModelFormat, layers: readonly Descriptor[]): ApiModelFile[] {
+  const root = emptyDirectory();
+  const counts = new Map<string, number>();
+  const nameOf = ({ mediaType }: Descriptor): string => {
+    const end = mediaType.replace(/^[^/]*\/(?:vnd\.(?:docker\.ai|ollama\.image)\.)?/, "");
+    const name = defaultNames.get(end) ?? end;
+    const count = (counts.get(name) ?? 0) + 1;
+    counts.set(name, count);
+    return count === 1 ? name : `${name} (${count})`;
+  };
+  for (const layer of layers) {
+    addPath(root, pathOf(layer) || (format === "modelpack" ? "" : nameOf(layer)), layer.size);
+  }
+  return entriesOf(root);
+}
+
+function addPath(root: Directory, path: string, size: number): void {
+  const names = path.split("/").filter((name) => name !== "" && name !== ".");
+  if (names.length > depthMax) names.push(names.splice(depthMax - 1).join("/"));
+  const file = path.endsWith("/") ? undefined : names.pop();
+  let directory = root;
+  for (const name of names) {
+    const next = directory.directories.get(name) ?? emptyDirectory();
+    directory.directories.set(name, next);
+    directory = next;
+  }
+  if (file !== undefined && !directory.files.has(file)) directory.files.set(file, size);
+}
+
+function entriesOf({ directories, files }: Directory): ApiModelFile[] {
+  const sorted = <Value>(map: Map<string, Value>) => [...map].sort(([a], [b]) => (a < b ? -1 : 1));
+  return [
+    ...sorted(directories).map(([name, directory]): ApiModelFile => {
+      const children = entriesOf(directory);
+      return { name, type: "directory", ...(children.length === 0 ? {} : { children }) };
+    }),
+    ...sorted(files).map(
+      ([name, size]): ApiModelFile => ({ name, type: "file", ...(size === 0 ? {} : { size }) }),
+    ),
+  ];
+}
