@@ -219,7 +219,7 @@ async function get(
   deps: ArtifactDeps,
 ): Promise<ApiReply> {
   return read(context, async (reader) => {
-    const source = await artifactAt(reader, request);
+    const source = await artifactAt(reader, request, { explains: true });
     if (!source.ok) return source.error;
     const reportType = reportTypeOf(request.headers);
     const nowMs = context.env.clock.now();

@@ -87,10 +87,14 @@ export function sourceOf(
   return { ...manifest, projectId: project.id, repository: repository.name };
 }
 
-/** Returns the artifact that the path references by tag or digest, or an error response. */
+/**
+ * Returns the artifact that the path references by tag or digest, or an error response. With `explains`, that
+ * says why an eStargz copy is missing, so the route's permission must cover the state of conversions.
+ */
 export async function artifactAt(
   reader: Reader,
   request: ApiRequest<ArtifactParams>,
+  { explains = false } = {},
 ): Promise<Result<ApiArtifactSource, ApiReply>> {
   const resolved = await resolveRepository(reader, request);
   if (!resolved.ok) return resolved;
@@ -102,7 +106,7 @@ export async function artifactAt(
     (await findAnyManifest(reader, name, reference.value)) ??
     (await findByLazyTag(reader, name, reference.value, findAnyManifest));
   if (manifest !== null) return ok(sourceOf(resolved.value, manifest));
-  const why = await whyNoCopy(reader, name, request.params.reference);
+  const why = explains ? await whyNoCopy(reader, name, request.params.reference) : null;
   const message = `artifact ${name}:${request.params.reference} not found`;
   return err(failed("not-found", why === null ? message : `${message}: ${why}`));
 }

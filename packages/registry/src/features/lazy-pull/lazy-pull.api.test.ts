@@ -93,6 +93,10 @@ check(
     assert.match((await ended(api, "v1")).error, /storage quota is exceeded/);
     assert.equal(await used(), before);
     assert.match((await api.call(`GET ${artifacts}/v1-esgz`)).text, /conversion failed.*quota/);
+    // A robot may have the permission to delete, and no other.
+    const unexplained = await api.call(`DELETE ${artifacts}/v1-esgz`);
+    assert.equal(unexplained.status, 404);
+    assert.doesNotMatch(unexplained.text, /conversion/);
 
     await setLimit(1_000_000);
     await api.call(`POST ${project}/repositories/app/lazy-pull`);

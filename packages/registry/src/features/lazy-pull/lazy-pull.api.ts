@@ -101,7 +101,7 @@ export const lazyPullRoutes: readonly Route[] = [
 
 function getState(context: Context, request: ApiRequest<ArtifactParams>): Promise<ApiReply> {
   return read(context, async (reader) => {
-    const source = await artifactAt(reader, request);
+    const source = await artifactAt(reader, request, { explains: true });
     if (!source.ok) return source.error;
     const { repository, digest } = source.value;
     return reply(200, (await lazyPullStates(reader, repository, [digest]))[0] ?? null);
