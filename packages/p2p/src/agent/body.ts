@@ -181,6 +181,7 @@ async function requireProof(
 ): Promise<void> {
   const { permission, wanted } = request;
   const isKnown = (): boolean => download.isComplete || download.listFor(wanted) !== null;
+  if (isKnown()) return;
   const ask = (): boolean =>
     permission.ticket !== null && hasSupernode() && download.membership.askList();
   await download
@@ -211,6 +212,7 @@ async function requireListed(
       .digest();
   };
   for (const piece of piecesOf(runOf(held.bytes, range))) {
+    if (download.isComplete) return;
     const hashes = download.listFor(wanted);
     if (hashes?.length === 0 && !membership.isWithheld(piece)) continue;
     if (hashes?.length) {
@@ -315,9 +317,7 @@ async function* readStored(
   };
   try {
     const rangeBytes = range.end - range.start;
-    if (isPart && !download.isComplete && download.listFor(wanted) === null) {
-      await requireProof(deps, { download, request }, signal);
-    }
+    if (isPart) await requireProof(deps, { download, request }, signal);
     if (rangeBytes <= atOnceBytesMax && isPart) await download.fetch(range, patienceMs(), signal);
     await verify(range);
     const isLarge = rangeBytes >= large.rangeBytesMin && download.readers <= large.readersMax;
@@ -332,6 +332,8 @@ async function* readStored(
       );
       if (isPart && !download.isComplete) {
         const part = { start, end: start + chunk.length };
+        // The read may have repaired a piece of a complete layer, which must then be verified again.
+        await requireProof(deps, { download, request }, signal);
         await verify(part);
         await requireListed(deps, download, { range: part, wanted });
       }

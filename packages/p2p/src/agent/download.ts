@@ -55,7 +55,10 @@ export class Download {
   list: PieceList | null = null;
   /** The parts of a supernode's list that have arrived. */
   #listParts: Uint8Array[] = [];
-  readonly #listReaders = new Set<() => void>();
+  /** Wake the readers in `waitForProof`. */
+  readonly #proofWaiters = new Set<() => void>();
+  /** The value of `membership.complete`, or null until it settles. */
+  #wasComplete: boolean | null = null;
   /** How often a supernode has said that the list is getting nearer. */
   #listSteps = 0;
   /** True while the source supplies a partly read layer, because its reader has no ticket. */
@@ -83,6 +86,11 @@ export class Download {
     this.#damaged = damaged;
     this.membership = membership;
     this.idleSince = env.clock.monotonic();
+    // One listener serves all readers, because this never settles for a partly read layer.
+    void membership.complete.then((isWhole) => {
+      this.#wasComplete = isWhole;
+      for (const wake of this.#proofWaiters) wake();
+    });
   }
 
   /** True if all bytes are stored and the digest is verified. */
@@ -122,7 +130,9 @@ export class Download {
   listFor({ registry }: BlobRequest): Uint8Array | null {
     const { list } = this;
     const applies = list?.registry === "" || list?.registry === registry.toLowerCase();
-    return list !== null && applies ? list.hashes : null;
+    if (list === null || !applies) return null;
+    // An empty list relies on signed hashes, which under an unproven ticket are of unverified pieces.
+    return list.hashes.length > 0 || this.membership.trust.isSure ? list.hashes : null;
   }
 
   setList(list: PieceList): void {
@@ -130,7 +140,7 @@ export class Download {
     if (known?.registry === list.registry && Buffer.compare(known.hashes, list.hashes) === 0)
       return;
     this.list = list;
-    for (const wake of this.#listReaders) wake();
+    for (const wake of this.#proofWaiters) wake();
   }
 
   takeListPart({ first, hashes, registry }: PieceList & { readonly first: PieceIndex }): void {
@@ -153,15 +163,17 @@ export class Download {
     signal: AbortSignal,
   ): Promise<void> {
     let wake = (): void => undefined;
-    const onList = (): void => wake();
-    let hasEnded = false;
-    void this.membership.complete.then(() => {
-      hasEnded = true;
-      wake();
-    });
+    const waiter = (): void => wake();
     const wait = async (until: AbortSignal): Promise<void> => {
       while (!this.isComplete && this.listFor(wanted) === null) {
-        if (hasEnded) throw new IoError("left", `the download of ${wanted.digest} has ended`);
+        if (this.#wasComplete === false)
+          throw new IoError("left", `the download of ${wanted.digest} has ended`);
+        const { have } = this.membership.held;
+        if (this.#wasComplete && !have.isFull) {
+          // A corrupt piece was dropped, and only a reader that waits for it gets it downloaded again.
+          await this.membership.wait(have.firstMissing(), until);
+          continue;
+        }
         if (!goesOn()) return;
         const woken = new Promise<void>((resolve) => {
           wake = resolve;
@@ -170,9 +182,9 @@ export class Download {
         await unlessAborted(woken, until).finally(() => timer.cancel());
       }
     };
-    this.#listReaders.add(onList);
+    this.#proofWaiters.add(waiter);
     await this.#unlessStalled(wait, stallMs, signal).finally(() =>
-      this.#listReaders.delete(onList),
+      this.#proofWaiters.delete(waiter),
     );
   }
 

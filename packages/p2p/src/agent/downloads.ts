@@ -426,11 +426,14 @@ export class Downloads {
       download?.readFrom.add(caller.registry);
       yield* response.value;
     }
-    const list = download?.notes ? await this.findList(wanted, bytes, signal) : ok(null);
+    // The digest verifies a whole download, so it does not wait for the registry's list.
+    const list = download?.isPartial
+      ? await this.findList(wanted, bytes, signal)
+      : ok(download?.listFor(wanted));
     if (!list.ok) throw new IoError("refused", list.error.message);
     const range = { start, end };
     const hashes = list.value;
-    const chunks = hashes
+    const chunks = hashes?.length
       ? this.lists.read({ wanted, bytes, read }, { hashes, range }, signal)
       : read(range);
     await cutIntoPieces(chunks, { bytes, first, count }, (piece, content) =>

@@ -150,7 +150,7 @@ test("a small range of a large file neither waits for the rest nor downloads it"
     cluster.supernode();
     const { agent } = cluster.agent("a");
     assertContent(await readTail(agent.filesFromSwarm), large.subarray(-100));
-    assert.ok(cluster.files.counts.bytes < large.length / 2);
+    assert.ok(cluster.files.counts.bytes < MiB, `${cluster.files.counts.bytes} bytes`);
     await clock.sleep(10_000);
     assert.ok(agent.received().supernode < large.length / 4);
     assertContent(await download(agent.filesFromSwarm), large);

@@ -14,7 +14,7 @@ import {
   pieceRange,
 } from "@sampan/oci/model";
 import { isListed } from "../exchange/signed-hashes.ts";
-import type { Refusal, Source } from "../source/source.ts";
+import { pendingMsMax, type Refusal, type Source } from "../source/source.ts";
 import type { BlobRequest } from "../wire/messages.ts";
 import { callerKey } from "./permissions.ts";
 
@@ -40,12 +40,15 @@ export class PieceLists {
   readonly #clock: Clock;
   readonly #source: Pick<Source, "find" | "pieceHashes">;
   readonly #lists: BoundedCache<string, Known>;
+  /** When the wait for each pending list ends. A client that hangs up and asks again continues it. */
+  readonly #deadlines: BoundedCache<string, number>;
   readonly #asking = new SingleFlight<string, Result<Uint8Array | null, Refusal>>();
   readonly #computing = new SingleFlight<string, Uint8Array>();
 
   constructor(clock: Clock, source: Pick<Source, "find" | "pieceHashes">) {
     this.#clock = clock;
     this.#source = source;
+    this.#deadlines = new BoundedCache<string, number>({ clock, max: listsMax });
     this.#lists = new BoundedCache<string, Known>({
       clock,
       max: listBytesMax,
@@ -75,11 +78,22 @@ export class PieceLists {
         const hashes = isOffered
           ? await this.#source.pieceHashes?.(wanted, { bytes }, until)
           : null;
-        if (hashes === "pending") continue;
-        if (!this.#lists.has(key)) this.#lists.set(key, hashes ?? "none", rememberMs);
-        return ok(hashes ?? null);
+        if (hashes === "pending" && this.#mayWait(key, bytes)) continue;
+        this.#deadlines.delete(key);
+        const list = hashes === "pending" ? null : (hashes ?? null);
+        if (!this.#lists.has(key)) this.#lists.set(key, list ?? "none", rememberMs);
+        return ok(list);
       }
     });
+  }
+
+  #mayWait(key: string, bytes: number): boolean {
+    const now = this.#clock.monotonic();
+    const deadline = this.#deadlines.get(key);
+    if (deadline !== undefined) return now < deadline;
+    const waitMs = pendingMsMax(bytes);
+    this.#deadlines.set(key, now + waitMs, waitMs + rememberMs);
+    return true;
   }
 
   /** Streams the layer once for all callers. Throws IoError `spoilt` if it does not match its digest. */

@@ -5,7 +5,9 @@ import { randomBytes } from "node:crypto";
 import { test } from "node:test";
 import type { Clock } from "@sampan/env";
 import { computeDigest, pieceBytes } from "@sampan/oci/model";
+import type { Membership } from "../exchange/exchange.ts";
 import { allFeatures } from "../wire/features.ts";
+import { Download } from "./download.ts";
 import { MiB } from "./testing/parts.ts";
 import { play, type VirtualAgent, type VirtualCluster } from "./testing/virtual-cluster.ts";
 
@@ -23,6 +25,19 @@ async function read(agent: VirtualAgent, index: number, signal?: AbortSignal): P
   const start = index * piece;
   const { body } = await ask(agent, `${start}-${start + 99}`, signal);
   ok(body.equals(content.subarray(start, start + 100)), `wrong piece ${index}`);
+}
+
+/** Hangs up after ten seconds and asks again, like a snapshotter. */
+async function readImpatiently(agent: VirtualAgent, clock: Clock): Promise<void> {
+  for (let attempts = 1; ; attempts++) {
+    const leaving = new AbortController();
+    const timer = clock.timer(10_000, () => leaving.abort());
+    const failure = await read(agent, 5, leaving.signal).catch((error: unknown) => error);
+    timer.cancel();
+    if (failure === undefined) break;
+    ok(leaving.signal.aborted && attempts < 5, String(failure));
+    await clock.sleep(15_000);
+  }
 }
 
 /** Makes the whole layer take this long. */
@@ -80,18 +95,64 @@ for (const [name, setUp] of Object.entries(setups)) {
       cluster.source.putBlob("library/app", content);
       slowDown(cluster, clock, 60_000);
       const agent = setUp(cluster);
-      for (let attempts = 1; ; attempts++) {
-        const leaving = new AbortController();
-        const timer = clock.timer(10_000, () => leaving.abort());
-        const failure = await read(agent, 5, leaving.signal).catch((error: unknown) => error);
-        timer.cancel();
-        if (failure === undefined) break;
-        ok(leaving.signal.aborted && attempts < 5, String(failure));
-        await clock.sleep(15_000);
-      }
+      await readImpatiently(agent, clock);
       ok(cluster.source.sentBytes <= size + 2 * piece, `${cluster.source.sentBytes} bytes`);
     }));
 }
+
+for (const name of ["a supernode", "no supernode"]) {
+  test(`with ${name}, a list that stays pending gives way to the digest`, () =>
+    play(async (cluster, clock) => {
+      cluster.source.putBlob("library/app", content);
+      cluster.source.hasPieceHashes = true;
+      cluster.source.pieceHashes = async () => "pending";
+      const agent = setups[name]?.(cluster);
+      ok(agent !== undefined);
+      await readImpatiently(agent, clock);
+    }));
+}
+
+test("a whole pull of a partly read layer does not ask for a list", () =>
+  play(async (cluster, clock) => {
+    const { source } = cluster;
+    source.putBlob("library/app", content);
+    source.hasPieceHashes = true;
+    source.pieceHashes = async () => "pending";
+    const supernode = cluster.supernode();
+    const agent = cluster.agent("a");
+    const reading = read(agent, 5);
+    await clock.sleep(1_000);
+    const before = clock.monotonic();
+    const pull = supernode.stop().then(() => agent.get(digest));
+    ok((await pull).body.equals(content));
+    equal([...agent.agent.downloads()][0]?.isComplete, true);
+    ok(clock.monotonic() - before < 10_000);
+    await reading;
+  }));
+
+test("a range of a complete layer with a damaged piece costs only that piece", () =>
+  play(async (cluster) => {
+    cluster.source.putBlob("library/app", content);
+    cluster.supernodes = [];
+    const first = cluster.agent("a");
+    await first.get(digest);
+    await first.stop();
+    first.pieces.damage(digest, 3 * piece);
+    await read(cluster.agent("a", first.pieces), 3);
+    ok(cluster.source.sentBytes < 2 * size, `${cluster.source.sentBytes} bytes`);
+  }));
+
+test("an empty list verifies nothing under an unproven ticket", () =>
+  play(async ({ world }) => {
+    const trust = { opening: 1, isSure: true };
+    const membership = { complete: new Promise(() => undefined), trust } as unknown as Membership;
+    const download = new Download(world.env, membership, () => undefined);
+    const wanted = { registry: "registry.example", repository: "app", digest, credential: "" };
+    download.setList({ hashes: new Uint8Array(), registry: "" });
+    equal(download.listFor(wanted)?.length, 0);
+    trust.isSure = false;
+    equal(download.listFor(wanted), null);
+  }));
 
 test("a range waits for the digest while a whole pull streams the same pieces", () =>
   play(async (cluster, clock) => {

@@ -124,3 +124,11 @@ export interface Source {
     signal: AbortSignal,
   ): Promise<Result<FoundReferrers, Refusal>>;
 }
+
+/**
+ * How long `pieceHashes` may answer `pending`: a minute, and the time to hash the blob at 20 MB/s, up to ten
+ * minutes. A container may be waiting, so a read of the whole blob then verifies its ranges.
+ */
+export function pendingMsMax(bytes: number): number {
+  return Math.min(60_000 + bytes / 20_000, 600_000);
+}

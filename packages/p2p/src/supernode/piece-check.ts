@@ -12,15 +12,13 @@ import { createDigester, createPieceHasher, digestAlgorithm } from "@sampan/oci/
 import type { PieceIndex } from "../core/index.ts";
 import { isListed } from "../exchange/signed-hashes.ts";
 import type { HeldBlob } from "../pieces/piece-store.ts";
-import type { Source } from "../source/source.ts";
+import { pendingMsMax, type Source } from "../source/source.ts";
 import type { BlobRequest } from "../wire/messages.ts";
 import type { Callers } from "./callers.ts";
 import type { ReadSlots } from "./read-slots.ts";
 
 /** The co-located registry's pieces wait this long for its list. */
 const storedListMs = 2_000;
-/** How long a registry may take to compute its list. */
-const pendingMsMax = 600_000;
 const askEveryMs = 1_000;
 /** Failed requests in a row, for the list or for the layer, before the attempt ends. */
 const failuresMax = 3;
@@ -155,7 +153,7 @@ export class PieceCheck {
     const { callers, held, isOffered, source } = this.#deps;
     const { clock } = this.#env;
     const request = { bytes: held.bytes, onlyStored: held.proved };
-    const deadline = clock.monotonic() + pendingMsMax;
+    const deadline = clock.monotonic() + pendingMsMax(held.bytes);
     for (let failures = 0; isOffered && failures < failuresMax && clock.monotonic() < deadline; ) {
       const caller = callers.latest;
       if (caller === null || this.#signal.aborted) break;
