@@ -77,7 +77,7 @@ function stageContents({ root, staged }: Release, folder: string): void {
     symlinkSync(`../lib/sampan/bin/${name}`, join(folder, "usr/bin", name));
 }
 
-function stageControl({ root, version, arch, glibc }: Release, folder: string): void {
+function stageControl({ root, version, arch, glibc, maintainer }: Release, folder: string): void {
   let kibibytes = 0;
   let sums = "";
   for (const file of filesBelow(folder).sort()) {
@@ -95,6 +95,7 @@ function stageControl({ root, version, arch, glibc }: Release, folder: string): 
     architecture: debianNames[arch] ?? arch,
     size: String(kibibytes),
     glibc,
+    maintainer,
     units: units.join(" "),
     unitsButAgent: units.filter((unit) => unit !== "sampan-agent.service").join(" "),
     conffiles: conffiles.join(" "),

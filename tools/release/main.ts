@@ -11,6 +11,7 @@ import { packChart } from "./chart.ts";
 import { writeChecksums } from "./checksums.ts";
 import { buildDeb } from "./deb.ts";
 import { buildImage } from "./image.ts";
+import { findMaintainer, placeholderMaintainer } from "./maintainer.ts";
 import { packNpm } from "./npm.ts";
 import type { Release, Step } from "./release.ts";
 import { writeSboms } from "./sbom.ts";
@@ -27,24 +28,26 @@ const steps: Record<string, Step> = {
   checksums: writeChecksums,
 };
 
-const usage = `usage: npm run release [-- [STEP…] [--output DIR]]
+const usage = `usage: npm run release [-- [STEP…] [--output DIR] [--maintainer TEXT]]
 
-  STEP          build only this, and what it is made from; one of
-                ${Object.keys(steps).join(", ")}
-  --output DIR  write the files here (default: release)
-  --help        show this help`;
+  STEP               build only this, and what it is made from; one of
+                     ${Object.keys(steps).join(", ")}
+  --output DIR       write the files here (default: release)
+  --maintainer TEXT  the Debian package's maintainer, as 'NAME <USER@HOST>'
+                     (default: DEBFULLNAME and DEBEMAIL, or git's user)
+  --help             show this help`;
 
-const { names, output } = readOptions();
+const { names, output, maintainer } = readOptions();
 const work = mkdtempSync(join(tmpdir(), "sampan-release-"));
 process.on("exit", () => rmSync(work, { recursive: true, force: true }));
 for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"]) process.on(signal, () => process.exit(1));
 try {
+  const release = createRelease();
   mkdirSync(output, { recursive: true });
   // The checksums of an earlier build would not match the new files.
   rmSync(join(output, "SHA256SUMS"), { force: true });
-  const release = createRelease();
   for (const [name, step] of Object.entries(steps)) {
-    if (names.length > 0 && !names.includes(name)) continue;
+    if (!isSelected(name)) continue;
     console.error(`sampan: building ${name}`);
     await step(release);
   }
@@ -68,6 +71,8 @@ function createRelease(): Release {
     version,
     arch: process.arch,
     glibc,
+    // An invalid value is reported before the build, which takes minutes.
+    maintainer: isSelected("deb") ? chooseMaintainer() : placeholderMaintainer,
     get npmPackage() {
       return npmPackage();
     },
@@ -84,22 +89,38 @@ function createRelease(): Release {
   return release;
 }
 
+function isSelected(step: string): boolean {
+  return names.length === 0 || names.includes(step);
+}
+
+function chooseMaintainer(): string {
+  const found = findMaintainer({ flag: maintainer, root, environment: process.env });
+  if (found !== null) return found;
+  console.error(
+    `sampan: warning: the Debian package names the placeholder ${placeholderMaintainer}; ` +
+      "before you publish it, pass --maintainer, or set DEBEMAIL or git's user.email",
+  );
+  return placeholderMaintainer;
+}
+
 function once<T>(build: () => T): () => T {
   let result: T | undefined;
   return () => (result ??= build());
 }
 
-function readOptions(): { names: string[]; output: string } {
+function readOptions(): { names: string[]; output: string; maintainer: string | undefined } {
   try {
     const options = {
       output: { type: "string", default: "release" },
+      maintainer: { type: "string" },
       help: { type: "boolean" },
     } as const;
     const { values, positionals: names } = parseArgs({ options, allowPositionals: true });
     const unknown = names.find((name) => !Object.hasOwn(steps, name));
     if (unknown !== undefined) throw new Error(`unknown step '${unknown}'`);
     if (values.output === "") throw new Error("--output needs a folder");
-    if (values.help !== true) return { names, output: resolve(values.output) };
+    if (values.help !== true)
+      return { names, output: resolve(values.output), maintainer: values.maintainer };
     console.log(usage);
     return process.exit(0);
   } catch (error) {

@@ -25,6 +25,8 @@ export type Release = {
   readonly npmPackage: string;
   /** The oldest version of glibc that runs the archive, such as "2.28". */
   readonly glibc: string;
+  /** The Debian package's maintainer, as `NAME <ADDRESS>`. */
+  readonly maintainer: string;
   readonly components: readonly NativeComponent[];
 };
 

@@ -1,5 +1,6 @@
 // Writes FILE.cdx.json, a CycloneDX SBOM, beside each file of the release. Sampan's scanner reads the
-// file itself. The build adds what leaves no metadata: native libraries and the portal's bundle.
+// file itself. The build adds what leaves no metadata: native libraries and the portal's bundle. For the
+// npm package it adds the libraries that npm installs, in the versions of the lock file.
 
 import { execFileSync } from "node:child_process";
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
@@ -14,6 +15,7 @@ import { chartPath } from "./chart.ts";
 import { sha256Of } from "./checksums.ts";
 import { debPath } from "./deb.ts";
 import { imagePath } from "./image.ts";
+import { dependencyGraph, type Library, library, lockedLibraries } from "./libraries.ts";
 import type { NativeComponent, Release } from "./release.ts";
 import { sourceDate } from "./tar.ts";
 
@@ -38,10 +40,11 @@ const products: Readonly<Record<string, string>> = {
 export async function writeSboms(release: Release): Promise<void> {
   const portal = portalLibraries(release.root);
   const bundled = [...release.components, ...partsOfNode(release.staged), ...portal];
+  const lock = JSON.parse(readFileSync(join(release.root, "package-lock.json"), "utf8"));
   const tarOf = (path: string) => [readFileSync(path)];
   const files = [
     { path: release.archive, read: tarOf, added: bundled },
-    { path: release.npmPackage, read: tarOf, added: [...portal, ...pinnedLibraries(release.root)] },
+    { path: release.npmPackage, read: tarOf, added: [...portal, ...lockedLibraries(lock)] },
     {
       path: debPath(release),
       read: (path: string) => [outputOf("dpkg-deb", "--fsys-tarfile", path)],
@@ -72,12 +75,7 @@ async function scan(tars: readonly Buffer[]): Promise<Inventory> {
   }
 }
 
-function describe(
-  release: Release,
-  path: string,
-  inventory: Inventory,
-  added: readonly NativeComponent[],
-) {
+function describe(release: Release, path: string, inventory: Inventory, added: readonly Library[]) {
   const { root, version } = release;
   const name = basename(path);
   const hash = sha256Of(path);
@@ -103,10 +101,7 @@ function describe(
     ...scanned,
     metadata: { ...scanned.metadata, component },
     components,
-    dependencies: [{ ref: name, dependsOn: components.map((each) => each["bom-ref"]) }],
-    // npm chooses the indirect dependencies when it installs the package.
-    compositions:
-      path === release.npmPackage ? [{ aggregate: "incomplete", dependencies: [name] }] : undefined,
+    dependencies: dependencyGraph(name, components, added),
   };
 }
 
@@ -142,17 +137,6 @@ function partsOfNode(staged: string): NativeComponent[] {
   return Object.entries(parts).flatMap(([type, names]) =>
     names.flatMap((name) => (versions[name] ? library(type, name, versions[name]) : [])),
   );
-}
-
-function pinnedLibraries(root: string): NativeComponent[] {
-  const { dependencies } = JSON.parse(readFileSync(join(root, "package.json"), "utf8"));
-  return Object.entries<string>(dependencies).map(([name, version]) =>
-    library("npm", name, version),
-  );
-}
-
-function library(type: string, name: string, version: string, license = ""): NativeComponent {
-  return { name, version, license, purl: `pkg:${type}/${name.replace("@", "%40")}@${version}` };
 }
 
 function layersOf(image: string): Buffer[] {

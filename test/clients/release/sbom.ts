@@ -44,7 +44,11 @@ export async function checkSboms({ files, folder, unpacked }: ReleaseUnderTest):
     `pkg:npm/undici@${versions.undici}`,
   ];
   const contentsOf = async (path: string) => {
-    if (path.endsWith(".tgz")) return await scan(`file:${path}`);
+    if (path.endsWith(".tgz")) {
+      // The npm package does not contain this library, but needs it through pg.
+      const indirect = inArchive.filter((purl) => purl.startsWith("pkg:npm/pg-protocol@"));
+      return [...(await scan(`file:${path}`)), ...(/chart-[^/]+$/.test(path) ? [] : indirect)];
+    }
     return [
       ...native,
       ...(path.endsWith(".oci.tar") ? await scan(`oci-archive:${path}`) : inArchive),
