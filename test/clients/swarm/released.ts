@@ -24,11 +24,7 @@ export function releasedNeed(version: ReleasedVersion): PreparedNeed {
       return code === 0 ? null : `this clone lacks commit ${commit}: git fetch --unshallow`;
     },
     async prepare(directory) {
-      await mkdir(directory, { recursive: true });
-      const archive = join(directory, "source.tar");
-      await run("git", ["-C", root, "archive", "--output", archive, commit]);
-      await run("tar", ["-xf", archive], { directory });
-      await rm(archive);
+      await unpackSource(version, directory);
       // Agents and standalone supernodes do not load the RocksDB addon, so it is compiled on demand.
       const quiet = ["--ignore-scripts", "--no-audit", "--no-fund", "--no-update-notifier"];
       await run("npm", ["ci", "--prefix", directory, "--include=dev", ...quiet], { directory });
@@ -36,6 +32,14 @@ export function releasedNeed(version: ReleasedVersion): PreparedNeed {
       await run(process.execPath, [compiler, "-b", "packages/cli", "--noCheck"], { directory });
     },
   };
+}
+
+export async function unpackSource(version: ReleasedVersion, directory: string): Promise<void> {
+  await mkdir(directory, { recursive: true });
+  const archive = join(directory, "source.tar");
+  await run("git", ["-C", root, "archive", "--output", archive, commits[version]]);
+  await run("tar", ["-xf", archive], { directory });
+  await rm(archive);
 }
 
 export function releasedProgram(version: ReleasedVersion): string {

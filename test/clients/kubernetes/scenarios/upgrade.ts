@@ -1,18 +1,16 @@
-// Upgrades from the chart and the image of 0.2.0: one pod with a volume and P2P, and then several
+// Upgrades from the chart and the image of 0.3.0: one pod with a volume and P2P, and then several
 // registries on S3 and the key-value store.
 
 import assert from "node:assert/strict";
 import type { ApiP2pStatus } from "@sampan/registry/schema";
 import { pushImage } from "../images.ts";
 import { storeOf, untilRolledOut } from "../kv-store.ts";
-import { releasedChart, releasedImage } from "../released-image.ts";
+import { releasedChart, releasedImage, releasedVersion } from "../released-image.ts";
 import type { Cluster, Login, Scenario } from "../scenario.ts";
 import { startTraffic } from "../traffic.ts";
 import { waitFor } from "../wait.ts";
 
 const release = "sampan";
-/** What the program and the chart of 0.2.0 give as their version. */
-const releasedVersion = "0.1.0";
 const nodePort = 30445;
 const wait = ["--wait", "--timeout=15m"];
 
@@ -42,7 +40,7 @@ async function withVolume(cluster: Cluster): Promise<void> {
     });
   const secrets = () => Promise.all(["sampan-registry", "sampan-p2p-keys"].map(cluster.readSecret));
 
-  const admin = await check("0.2.0 installs with a volume and P2P, and serves a pod", async () => {
+  const admin = await check("0.3.0 installs with a volume and P2P, and serves a pod", async () => {
     await cluster.kubectl("create", "configmap", "ca", `--from-file=ca.crt=${cluster.authority}`);
     await cluster.createTlsSecret("tls", [nodes[0].address]);
     await installReleased(cluster, {
@@ -86,7 +84,7 @@ async function withStore(cluster: Cluster): Promise<void> {
     blobs: { type: "s3", s3 },
   };
   await cluster.check(
-    "0.2.0 installs with two registries, S3 and the key-value store",
+    "0.3.0 installs with two registries, S3 and the key-value store",
     async () => {
       await installReleased(cluster, values);
       await storeOf(cluster).untilReplicated(3);
