@@ -15,16 +15,18 @@ const fileTimeoutMs = 1_200_000;
 /** Many files spend much of their time waiting, so there are more of them than cores. */
 const concurrentFiles = availableParallelism() + 2;
 
-const flags = ["--isolate", "--release", "--rewrite", "--slow", "--verbose"];
+const flags = ["--isolate", "--no-slow", "--release", "--rewrite", "--slow", "--verbose"];
 const args = process.argv.slice(2);
 const rewrite = args.includes("--rewrite");
 const slow = args.includes("--slow");
 const parts = args.filter((arg) => !arg.startsWith("--"));
-const usage = `usage: npm test [-- [PART…] [--slow] [--release] [--isolate] [--verbose] [--rewrite]]
+const usage = `usage: npm test [-- [PART…] [--slow | --no-slow] [--release] [--isolate]
+                   [--verbose] [--rewrite]]
 
   PART       run only the test files whose path contains this; without it all run, except for
              the slow ones
   --slow     run the slow test files
+  --no-slow  leave out the slow ones, even if a PART matches them
   --release  use the Node and RocksDB of the release archive; needs micromamba
   --isolate  run each file in a process of its own
   --verbose  also show the skipped tests, and the output of the files that pass
@@ -40,11 +42,18 @@ if (unknown !== undefined) {
   process.exit(2);
 }
 
+const noSlow = args.includes("--no-slow");
+if (slow && noSlow) {
+  console.error(`--slow and --no-slow exclude each other\n\n${usage}`);
+  process.exit(2);
+}
+
 const isDefaultRun = parts.length === 0 && !slow;
-const isSelected = (path: string): boolean =>
-  isDefaultRun
-    ? ![...slowTests, ...soakTests].includes(path)
-    : (slow && slowTests.includes(path)) || parts.some((part) => path.includes(part));
+function isSelected(path: string): boolean {
+  if ((isDefaultRun || noSlow) && [...slowTests, ...soakTests].includes(path)) return false;
+  if (isDefaultRun || (slow && slowTests.includes(path))) return true;
+  return parts.some((part) => path.includes(part));
+}
 const files = treeFiles().filter((path) => path.endsWith(".test.ts") && isSelected(path));
 if (files.length === 0) {
   console.error(`no test file matches ${parts.join(" or ")}`);

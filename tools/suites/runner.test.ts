@@ -173,6 +173,12 @@ test("CI starts with npm test and leaves only the listed suites to soak", () => 
   );
 });
 
+test("CI runs the slow tests once, on the release's runtime", () => {
+  const find = (name: string) => jobsFor("ci").find((job) => job.name === name);
+  equal(find("slow-tests")?.environment?.["SAMPAN_RUNTIME"], "release");
+  equal(find("test-on-release")?.command.includes("--no-slow"), true);
+});
+
 test("the tests that npm test leaves to CI exist", () => {
   deepEqual(
     [...slowTests, ...soakTests].filter((path) => !existsSync(join(root, path))),

@@ -136,7 +136,8 @@ const suites = [
   {
     name: "test-on-release",
     command: "npm test -- --release",
-    ci: "packages/rocksdb/ packages/kv/ roles/kv.test e2e/readme tools/test-runner/",
+    // In CI, the suite slow-tests has the same runtime.
+    ci: "--no-slow packages/rocksdb/ packages/kv/ roles/kv.test tools/test-runner/",
     soak: "",
     runtime: "release",
     slots: 2,

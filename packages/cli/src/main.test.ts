@@ -118,9 +118,8 @@ test("a password on the command line is refused with the place where it goes", a
   await check("user reset-password --password hunter2 admin", /pass it with --password-stdin\n$/);
 });
 
-test("help is one text: options begin small, arguments are capitals, no blank line ends it", async () => {
-  for (const [words, command] of commands) {
-    const { out } = await run(...words, "--help");
+test("help is one text: options begin small, arguments are capitals, no blank line ends it", () => {
+  for (const { words, command, out } of helps) {
     match(out, /[^\n]\n$/, words.join(" "));
     for (const { description, flags } of command.createHelp().visibleOptions(command)) {
       ok(!/^[A-Z][a-z]|\.$/.test(description), `${flags}: ${description}`);

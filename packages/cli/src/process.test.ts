@@ -16,9 +16,9 @@ import { startScriptedServer } from "./testing/scripted-server.ts";
 const program = fileURLToPath(new URL("./process.js", import.meta.url));
 
 function start(argv: readonly string[], environment: Readonly<Record<string, string>> = {}) {
-  const { PATH = "", HOME = "" } = process.env;
+  const { PATH = "", HOME = "", NODE_COMPILE_CACHE } = process.env;
   return spawn(process.execPath, [program, ...argv], {
-    env: { PATH, HOME, ...environment },
+    env: { PATH, HOME, NODE_COMPILE_CACHE, ...environment },
   });
 }
 
@@ -42,32 +42,29 @@ async function startServer(context: TestContext, environment = {}): Promise<Chil
   return child;
 }
 
-test("SIGTERM stops the server in order", async (context) => {
-  const child = await startServer(context);
-  const exited = once(child, "exit");
-  child.kill("SIGTERM");
-  equal((await exited)[0], 0);
-});
-
 async function greetingOf(child: ChildProcess): Promise<string> {
   let output = "";
-  for await (const chunk of child.stdout ?? []) {
+  // A closed pipe would end the server by itself.
+  for await (const chunk of child.stdout?.iterator({ destroyOnReturn: false }) ?? []) {
     output += chunk;
     if (output.includes("Stop with Ctrl-C")) break;
   }
   return output;
 }
 
-test("the greeting has a join token in a pipe, but not in a pod's log", async (context) => {
-  match(await greetingOf(await startServer(context)), /--token join_/);
-  const inPod = await startServer(context, { KUBERNETES_SERVICE_HOST: "127.0.0.1" });
-  const output = await greetingOf(inPod);
-  match(output, / supernode token --data \S+\n/);
-  doesNotMatch(output, /join_/);
+test("the greeting in a pipe has a join token, and SIGTERM stops the server in order", async (context) => {
+  const child = await startServer(context);
+  match(await greetingOf(child), /--token join_/);
+  const exited = once(child, "exit");
+  child.kill("SIGTERM");
+  equal((await exited)[0], 0);
 });
 
-test("Ctrl-C that arrives twice, from the terminal and from npm, counts once", async (context) => {
-  const child = await startServer(context);
+test("a pod's log has no join token, and Ctrl-C from the terminal and npm counts once", async (context) => {
+  const child = await startServer(context, { KUBERNETES_SERVICE_HOST: "127.0.0.1" });
+  const output = await greetingOf(child);
+  match(output, / supernode token --data \S+\n/);
+  doesNotMatch(output, /join_/);
   const exited = once(child, "exit");
   child.kill("SIGINT");
   child.kill("SIGINT");

@@ -11,7 +11,7 @@ import { type ImportOptions, importHarbor } from "@sampan/state/harbor";
 import { createEnds } from "../suite.ts";
 import { connectSides, notFound, type Replies, serveReplies } from "./content-sides.ts";
 import { importRecording, recordedStubHost } from "./import-command.ts";
-import { startSampan } from "./servers.ts";
+import { startSampanInProcess } from "./servers.ts";
 
 const env = createNodeEnv({ service: "test", log: { level: "error", format: "json" } });
 const defaults = {
@@ -42,7 +42,7 @@ export async function startReplay(t: TestContext) {
   );
   const harbor = await serveReplies(async (path) => replies[path] ?? notFound);
   ends.add(harbor.close);
-  const sampan = await startSampan({ folder, atEnd: ends.add });
+  const sampan = await startSampanInProcess({ folder, atEnd: ends.add });
   const sides = connectSides(harbor, sampan);
   ends.add(sides.close);
 

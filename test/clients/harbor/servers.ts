@@ -1,6 +1,10 @@
 // Connects to the running Harbor, and starts the Sampans that the checks use beside it.
 
+import { join } from "node:path";
+import { freeAddress } from "@sampan/env/testing/ports";
 import type { Api } from "@sampan/state";
+import { main } from "sampan";
+import { createRecordingTerminal, sampan } from "../../compatibility/terminal.ts";
 import type { Workspace } from "../client.ts";
 import { administrator, loopbackWebhooks } from "../registry/registry-under-test.ts";
 import { createManagementClient, type ManagementClient } from "../replication/management-client.ts";
@@ -94,6 +98,45 @@ export async function startSampan(
 ): Promise<Sampan> {
   const started = await startSite(workspace, name, { ...loopbackWebhooks, ...settings });
   return { ...started, url: `http://${started.host}`, login: administrator };
+}
+
+/** Runs an empty `sampan up` in this process, so that a file's tests share loaded and optimized code. */
+export async function startSampanInProcess({
+  folder,
+  atEnd,
+}: Workspace): Promise<Server & Pick<Process, "sampan">> {
+  const host = await freeAddress();
+  const terminal = createRecordingTerminal({
+    ...loopbackWebhooks,
+    SAMPAN_DATA: join(folder, "sampan"),
+    SAMPAN_LISTEN: host,
+    SAMPAN_ADMIN_LISTEN: "off",
+    SAMPAN_ADVISORY_FEED: "off",
+    SAMPAN_SUPERNODE_LISTEN: "off",
+    SAMPAN_ADMIN_PASSWORD: administrator.password,
+    SAMPAN_DRAIN_TIMEOUT: "0s",
+  });
+  const stopping = new AbortController();
+  await new Promise<void>((resolve, reject) => {
+    const out = (text: string) => void (text.includes("Stop with Ctrl-C") && resolve());
+    const ended = main(["up"], { ...terminal, out, stopSignal: () => stopping.signal });
+    ended.then(() => reject(new Error(`Sampan ended: ${terminal.stderr.join("")}`)), reject);
+    atEnd(async () => {
+      stopping.abort();
+      await ended;
+    });
+  });
+  const url = `http://${host}`;
+  const registry = createRegistryClient(url, administrator);
+  return {
+    name: "sampan",
+    url,
+    host,
+    login: administrator,
+    registry,
+    api: createManagementClient(registry),
+    sampan: (...args) => sampan(args, { SAMPAN_URL: url, SAMPAN_PASSWORD: administrator.password }),
+  };
 }
 
 /** Returns the server's API as `@sampan/state` calls it. No status throws. */

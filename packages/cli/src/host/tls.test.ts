@@ -17,9 +17,9 @@ const program = fileURLToPath(new URL("../process.js", import.meta.url));
 const first = makeKeyPair({ name: "first.test" });
 
 function start(argv: readonly string[], environment: Readonly<Record<string, string>>) {
-  const { PATH = "" } = process.env;
+  const { PATH = "", NODE_COMPILE_CACHE } = process.env;
   return spawn(process.execPath, [program, ...argv], {
-    env: { PATH, HOME: "/nonexistent", ...environment },
+    env: { PATH, HOME: "/nonexistent", NODE_COMPILE_CACHE, ...environment },
   });
 }
 
