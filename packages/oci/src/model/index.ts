@@ -47,6 +47,13 @@ export {
   repositoryNameCharsMax,
   tagCharsMax,
 } from "./names.ts";
+export {
+  isOllama,
+  isOllamaDownload,
+  isOllamaSignature,
+  ollamaDownloadQuery,
+  ollamaPullDenial,
+} from "./ollama-client.ts";
 export type { PieceHasher } from "./piece-hashes.ts";
 export {
   createPieceHasher,

@@ -436,6 +436,25 @@ test("a signal ends a request", async () => {
   });
 });
 
+test("a registry may lack /v2/ and send manifests as text, as Ollama's does", async () => {
+  const notFound: Answer = { status: 404, body: "404 page not found" };
+  const ollama: Handler = ({ target }) => {
+    if (target === "/v2/") return notFound;
+    if (!target.endsWith("/v1")) return { status: 404, body: errorBody("manifest-unknown") };
+    const headers = { "content-type": "text/plain; charset=utf-8" };
+    return { status: 200, headers, body: image.manifest.bytes };
+  };
+  await withRemote(ollama, async ({ remote, repository }) => {
+    assert.ok((await remote.ping()).ok);
+    const got = await repository.getManifest(tag("v1"));
+    assert.equal(got.ok && got.value.mediaType, image.manifest.mediaType);
+  });
+  await withRemote(
+    () => notFound,
+    async ({ remote }) => assert.equal((await remote.ping()).ok, false),
+  );
+});
+
 test("an answer that breaks off, or is larger than a manifest may be, throws", async () => {
   const long = { "content-length": "9999999" };
   const short: Handler = () => ({ status: 200, headers: long, body: "{}", breaks: true });

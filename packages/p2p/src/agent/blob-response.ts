@@ -10,8 +10,11 @@ import {
   digestAlgorithm,
   formatContentRange,
   formatUnsatisfiedRange,
+  isOllama,
+  isOllamaDownload,
   isOpenRange,
   multipartOf,
+  ollamaDownloadQuery,
   parseRanges,
   type ReadAheadBudget,
 } from "@sampan/oci/model";
@@ -57,6 +60,9 @@ export async function sendBlob(
 ): Promise<void> {
   const { request, response, signal } = visit;
   const [{ digest }] = candidates;
+  // The reference has only a query, because the client may be using the mirror as its HTTP proxy.
+  if (isOllama(request.headers["user-agent"]))
+    response.setHeader("location", `?${ollamaDownloadQuery}`);
   // Until the size is known, only a response with the whole blob can begin.
   const isWhole = (rangeHeaderOf(request, digest) ?? "bytes=0-") === "bytes=0-";
   const head: Head = {
@@ -136,7 +142,7 @@ async function respond(
     sendFailure(response, { error: "range-unsatisfiable", headers });
     return;
   }
-  const isOpenEnded = isOpenRange(rangeHeader);
+  const isOpenEnded = isOfWholePull(request, rangeHeader);
   const read = (range: ByteRange): AsyncIterable<Uint8Array> =>
     readBody(env, deps, { wanted, permission, range, isOpenEnded }, signal);
   const headers = headersOf(digest);
@@ -161,16 +167,22 @@ async function respond(
   else {
     const ranges =
       parsed.type === "multipart" ? parsed.ranges : parsed.type === "partial" ? [parsed.range] : [];
-    const ended = deps.starts.watch({ headers: request.headers, wanted, permission, ranges });
+    const watched = { headers: request.headers, wanted, permission };
+    const ended = deps.starts.watch({ ...watched, ranges: isOpenEnded ? [] : ranges });
     await sendBody(visit, writeHead, body).finally(ended);
   }
   response.end();
 }
 
+/** Returns true if the range's client reads the whole blob, and checks its digest. */
+function isOfWholePull({ url = "" }: IncomingMessage, range: string | undefined): boolean {
+  return isOpenRange(range) || isOllamaDownload(url.split("?", 2)[1] ?? "");
+}
+
 /** Marks a request that needs no whole blob, so that a supernode does not start to read it. */
 function withNeed([first, ...rest]: Candidates, request: IncomingMessage): Candidates {
   const range = rangeHeaderOf(request, first.digest);
-  const isPart = range !== undefined && !isOpenRange(range);
+  const isPart = range !== undefined && !isOfWholePull(request, range);
   const need = request.method === "HEAD" ? { isHead: true } : isPart ? { isPart } : {};
   return [{ ...first, ...need }, ...rest.map((other) => ({ ...other, ...need }))];
 }

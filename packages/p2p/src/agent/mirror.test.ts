@@ -119,6 +119,23 @@ test("the registry's challenge is forwarded, even for a cached blob", async (con
   equal(source.asked.filter((asked) => asked === "find").length, finds);
 });
 
+test("Ollama gets a location for its ranges, and a reason instead of a challenge", async (context) => {
+  const { url, digest, source } = await open(context);
+  const blob = `${url}/v2/library/app/blobs/${digest}`;
+  const headers = { "user-agent": "ollama/0.24.0" };
+  const location = new URL((await get(blob, { headers })).headers.location ?? "", blob).href;
+  equal(location, `${blob}?client=ollama`);
+  const part = await get(location, { headers: { range: "bytes=1000000-1999999" } });
+  ok(part.body.equals(content.subarray(1_000_000, 2_000_000)));
+
+  source.putBlob("team/app", content);
+  source.close("team/app", "Bearer good");
+  const denied = await get(`${url}/v2/team/app/blobs/${digest}`, { headers });
+  deepEqual([denied.status, denied.headers["www-authenticate"]], [403, undefined]);
+  match(denied.body.toString(), /Ollama cannot log in/);
+  equal((await get(`${url}/v2/team/app/blobs/${digest}?client=ollama`)).status, 401);
+});
+
 test("manifests by tag and digest, GET and HEAD", async (context) => {
   const { source, url } = await open(context);
   const manifest = Buffer.from('{"schemaVersion":2}');

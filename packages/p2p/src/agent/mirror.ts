@@ -4,8 +4,9 @@
 
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { type Env, errorCode, errorMessage, IoError } from "@sampan/env";
-import { createReadAheadBudget } from "@sampan/oci/model";
+import { createReadAheadBudget, isOllama, ollamaPullDenial } from "@sampan/oci/model";
 import { SourceWait } from "../files/waits.ts";
+import { isDefinite } from "../source/refusals.ts";
 import type { UpstreamHost } from "../source/registry-location.ts";
 import type { Refusal } from "../source/source.ts";
 import { type BlobResponseDeps, sendBlob, type Visit } from "./blob-response.ts";
@@ -80,9 +81,15 @@ export function createMirror(
       return;
     }
     const present = (refusal: Refusal): Refusal => {
-      if (options.asksForLogins !== true || !target.ok || target.value.type === "base")
-        return refusal;
-      return withOwnChallenge(request, target.value.registry, refusal);
+      if (!target.ok || target.value.type === "base") return refusal;
+      const { registry, repository } = target.value;
+      // Ollama has no login to answer a challenge with, and shows the body of a 403 only.
+      if (isOllama(request.headers["user-agent"])) {
+        if (refusal.status !== 401) return refusal;
+        const message = isDefinite(refusal) ? ollamaPullDenial(repository) : refusal.message;
+        return { status: 403, challenge: null, message };
+      }
+      return options.asksForLogins ? withOwnChallenge(request, registry, refusal) : refusal;
     };
     const visit = { request, response, signal: gone.signal, present };
     answer(env, deps, visit, target).catch((error: unknown) => {

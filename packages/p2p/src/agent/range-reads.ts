@@ -22,7 +22,7 @@ const urgentBytesMax = MiB;
 
 export interface RangeRead {
   readonly range: ByteRange;
-  /** True for `bytes=N-`, which runtimes send to resume a pull or to read it in parallel. */
+  /** True for `bytes=N-`, with which runtimes resume a pull or read in parallel, and for Ollama's ranges. */
   readonly isOpenEnded?: boolean;
 }
 

@@ -45,7 +45,7 @@ import type { Sessions } from "./sessions.ts";
 import { createSessions } from "./sessions.ts";
 import { createAccessTokenLogin } from "./tokens/access-token-login.ts";
 import { createScannerLogin, scannedRepositoryIn } from "./tokens/scanner-credential.ts";
-import type { IssuedToken, Tokens } from "./tokens/tokens.ts";
+import type { IssuedToken, TokenClient, Tokens } from "./tokens/tokens.ts";
 import { createTokens } from "./tokens/tokens.ts";
 import { createFailedLogins, type FailedLogins } from "./verification/failed-logins.ts";
 import { personOf } from "./verification/revalidation.ts";
@@ -77,6 +77,8 @@ export interface Caller extends Presented {
    * The scheme, host and port at which the client reaches the registry, without a trailing slash.
    */
   readonly origin: string;
+  /** If true, a request without credentials has an anonymous token's permissions, and no challenge. */
+  readonly skipsChallenge?: boolean;
 }
 
 export interface Auth {
@@ -84,7 +86,7 @@ export interface Auth {
 
   /**
    * Authorizes a request on /v2/. Returns synchronously for a recently verified credential, which
-   * is the usual case. A request without credentials always gets a challenge, even for a public
+   * is the usual case. A request without credentials gets a challenge, even for a public
    * project: docker requests a token (anonymous if it has no login) only after a challenge.
    */
   check(
@@ -122,6 +124,7 @@ export interface Auth {
   issueToken(
     identity: Identity,
     scopes: readonly Scope[],
+    client?: TokenClient,
   ): Promise<Result<IssuedToken, AuthFailure>>;
 
   /** Browser sessions. */
@@ -222,8 +225,8 @@ export function createAuth(
       revalidate();
       return changed;
     },
-    issueToken: (identity: Identity, scopes: readonly Scope[]) =>
-      issueToken(env, state, identity, scopes),
+    issueToken: (identity: Identity, scopes: readonly Scope[], client?: TokenClient) =>
+      issueToken(env, state, { identity, scopes, client }),
     hashPassword: async (password: string, client?: UnauthenticatedClient) => {
       const hash = await passwords.hash(password, laneOf(client));
       return hash.ok ? hash : err(tooMany(busyRetryAfterS));
@@ -296,7 +299,10 @@ async function unlessReadOnly(
 }
 
 function checkPermissions(state: AuthState, caller: Caller, need: Need) {
-  if (caller.authorization === null) return err(challengeFor(caller.origin, need, null));
+  if (caller.authorization === null) {
+    if (caller.skipsChallenge) return decideVerified(state.store, ok(anonymous), { caller, need });
+    return err(challengeFor(caller.origin, need, null));
+  }
   const verified = state.verification.verify(caller.authorization, caller.clientAddress);
   if (!(verified instanceof Promise))
     return decideVerified(state.store, verified, { caller, need });
@@ -354,11 +360,16 @@ async function identify(
   return err(unavailable);
 }
 
+interface TokenRequest {
+  readonly identity: Identity;
+  readonly scopes: readonly Scope[];
+  readonly client: TokenClient | undefined;
+}
+
 async function issueToken(
   env: Env,
   { store, tokens, configuration }: AuthState,
-  identity: Identity,
-  scopes: readonly Scope[],
+  { identity, scopes, client }: TokenRequest,
 ): Promise<Result<IssuedToken, AuthFailure>> {
   const access: TokenAccess[] = [];
   for (const scope of scopes) access.push(await grantedOf(store, identity, scope));
@@ -372,6 +383,6 @@ async function issueToken(
     lifeMinutes * 60,
     Math.max(1, Math.ceil((endMs - env.clock.now()) / 1000)),
   );
-  const issued = await tokens.issue({ user, credentialRef, access }, lifeS);
+  const issued = await tokens.issue({ user, credentialRef, access, client }, lifeS);
   return issued.ok ? issued : err(unavailable);
 }

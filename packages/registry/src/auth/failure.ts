@@ -87,6 +87,7 @@ export function denied(need: Need, identity: Identity): AuthFailure {
 
 /** A token gets a new challenge instead of 403, so that the client requests one with this scope. */
 export function insufficientAccess(origin: string, need: Need, identity: Identity): AuthFailure {
+  if (identity.type === "anonymous") return challengeFor(origin, need, null);
   if (identity.type !== "token") return denied(need, identity);
   const challenge = challengeFor(origin, need, "insufficient_scope");
   // A client that is already logged in is not told to log in.

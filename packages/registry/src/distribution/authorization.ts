@@ -5,9 +5,10 @@ import type { DistributionContext } from "./context.ts";
 import { failureReply, type Reply, tryAgainReply } from "./reply.ts";
 import type { Call, DistributionRequest } from "./request.ts";
 
-export function callerOf(request: DistributionRequest): Caller {
+export function callerOf(request: DistributionRequest, skipsChallenge = false): Caller {
   const { headers, origin, clientAddress, noteUser } = request;
-  return { authorization: headers.authorization ?? null, clientAddress, origin, noteUser };
+  const authorization = headers.authorization ?? null;
+  return { authorization, clientAddress, origin, noteUser, skipsChallenge };
 }
 
 export async function mayPush({ auth }: DistributionContext, call: Call): Promise<boolean> {

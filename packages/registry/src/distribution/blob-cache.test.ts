@@ -89,6 +89,20 @@ worldTest(
   },
 );
 
+worldTest(
+  "only the ranges of Ollama are redirected",
+  cached("http://127.0.0.1/signed"),
+  async (world) => {
+    const path = `/v2/${repository}/blobs/${await world.pushBlob(repository, layer)}`;
+    const first = await world.expect(200, "GET", path, {
+      headers: { "user-agent": "ollama/0.24.0" },
+    });
+    await world.expect(307, "GET", first.headers.location ?? "", {
+      headers: { range: "bytes=0-2" },
+    });
+  },
+);
+
 worldTest("several ranges are not redirected", cached("http://127.0.0.1/signed"), async (world) => {
   const path = `/v2/${repository}/blobs/${await world.pushBlob(repository, layer)}`;
   await world.expect(307, "GET", path, { headers: { range: "bytes=0-2" } });

@@ -3,15 +3,17 @@
 
 import { AssertionError, type Env, errorCode, errorMessage, IoError } from "@sampan/env";
 import { StoreError } from "@sampan/kv/txn";
-import { parseRepositoryName } from "@sampan/oci/model";
+import { isOllamaDownload, parseRepositoryName } from "@sampan/oci/model";
 import type { Identity, Need, RepositoryAction } from "../auth/auth.ts";
 import { authFailure, callerOf } from "./authorization.ts";
+import { adaptRefusal } from "./client-refusals.ts";
 import type {
   DistributionContext,
   RepositoryNeed,
   RepositoryRoute,
   Resolution,
 } from "./context.ts";
+import { getBlob } from "./endpoints/blobs.ts";
 import { createMatcher, type Match } from "./matcher.ts";
 import { dispatch } from "./miss-handler.ts";
 import {
@@ -46,7 +48,9 @@ export function createDistribution(context: DistributionContext): Distribution {
     match: createMatcher(routes),
     async answer(match: Match, request: DistributionRequest): Promise<Reply> {
       try {
-        return await answerMatch(context, match, request);
+        const reply = await answerMatch(context, match, request);
+        const isRefusal = reply.status === 401 || reply.status === 403;
+        return isRefusal ? adaptRefusal(reply, match, request) : reply;
       } catch (error) {
         return replyToFailure(context.env, request, error);
       }
@@ -105,8 +109,10 @@ async function answerRepository(
   const parsed = parseRepositoryName(name);
   if (!parsed.ok) return failureReply(parsed.error, { detail: { name: name.slice(0, 255) } });
   const repository = parsed.value;
+  const skipsChallenge = route.handle === getBlob && isOllamaDownload(request.query);
   // Without credentials, every name gets the same challenge.
-  const isChallenged = context.auth !== null && request.headers.authorization === undefined;
+  const isChallenged =
+    context.auth !== null && request.headers.authorization === undefined && !skipsChallenge;
   const resolving =
     route.needs === "pull" && !isChallenged && context.resolveName?.(repository, request);
   const { isAlias, serve } = (resolving && (await resolving)) || direct;
@@ -114,7 +120,7 @@ async function answerRepository(
     return serve(context, route, { request, repository, argument, identity: anyone });
   }
   const need: Need = { type: "repository", repository, actions: actions[route.needs], isAlias };
-  const checking = context.auth.check(callerOf(request), need);
+  const checking = context.auth.check(callerOf(request, skipsChallenge), need);
   const checked = checking instanceof Promise ? await checking : checking;
   if (!checked.ok) return authFailure(checked.error);
   return serve(context, route, { request, repository, argument, identity: checked.value });

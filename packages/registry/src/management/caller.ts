@@ -1,6 +1,7 @@
 // Identifies a management API caller by the `Authorization` header, or else by a browser session.
 
 import { err, ok, type Result } from "@sampan/env";
+import { isOllamaSignature } from "@sampan/oci/model";
 import type { FastifyRequest } from "fastify";
 import type { Identity } from "../auth/auth.ts";
 import { formChallenge } from "../auth/challenge.ts";
@@ -31,15 +32,18 @@ export async function identifyCaller(
       return isGuarded(request, secret) ? ok(identity) : err(unguarded);
     }
   }
+  const isForToken = request.routeOptions.url === "/service/token";
+  // Ollama's signature is no login here, so it gets an anonymous token and counts as no failed login.
+  const isSigned = isForToken && isOllamaSignature(headers.authorization ?? "");
   const identified = await context.auth.identify({
-    authorization: headers.authorization ?? null,
+    authorization: isSigned ? null : (headers.authorization ?? null),
     clientAddress: clientAddressOf(request.raw),
     noteUser,
   });
   if (!identified.ok) return err(authFailed(identified.error));
   // A scanner or a preheat provider needs the token service, and nothing else outside /v2/.
   const isConfined = onlyRepositoryOf(identified.value) !== null;
-  if (!isConfined || request.routeOptions.url === "/service/token") return identified;
+  if (!isConfined || isForToken) return identified;
   return err(failed("forbidden", "this credential can only pull from its repository"));
 }
 

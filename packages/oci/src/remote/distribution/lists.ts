@@ -27,9 +27,28 @@ export async function ping(
 ): Promise<Result<null, RemoteFailure>> {
   const url = new URL("/v2/", endpoint.registry);
   const answer = await endpoint.exchange({ method: "GET", url, scope: "", signal, expect: [200] });
-  if (!answer.ok) return answer;
+  if (answer.ok) {
+    answer.value.discard();
+    return ok(null);
+  }
+  const { code, errors } = answer.error;
+  const lacksPath = code === "not-found" && errors.length === 0;
+  return lacksPath && (await servesManifests(endpoint, signal)) ? ok(null) : answer;
+}
+
+/**
+ * Ollama's registry has no `/v2/` (ollama/ollama#6510). Its error for a missing manifest shows that it
+ * is a registry, and not some web server.
+ */
+async function servesManifests(
+  endpoint: RegistryEndpoint,
+  signal: AbortSignal | undefined,
+): Promise<boolean> {
+  const url = new URL("/v2/library/sampan-ping/manifests/latest", endpoint.registry);
+  const answer = await endpoint.exchange({ method: "GET", url, scope: "", signal, expect: [200] });
+  if (!answer.ok) return answer.error.errors.some(({ code }) => /^(MANIFEST|NAME)_/.test(code));
   answer.value.discard();
-  return ok(null);
+  return false;
 }
 
 export async function listRepositories(

@@ -13,6 +13,7 @@ import {
   manifestBytesMax,
   manifestMediaTypes,
   parseDigest,
+  parseManifest,
   parseTagVersion,
   pulledAgoHeader,
   pushTimeHeader,
@@ -67,7 +68,7 @@ export async function getManifest(
   const digest = given ?? computeDigest(bytes);
   return ok({
     digest,
-    mediaType: mediaTypeHeader(answer.value),
+    mediaType: mediaTypeOf(answer.value, bytes),
     bytes,
     ...writeStateOf(answer.value),
   });
@@ -190,6 +191,13 @@ function writeStateOf(response: HttpResponse): WriteState {
     ...(pushedMs === null ? {} : { pushedMs }),
     ...(tagOrigin === "local" || tagOrigin === "replicated" ? { tagOrigin } : {}),
   };
+}
+
+/** Ollama's registry has sent manifests as `text/plain` (ollama/ollama#6470). */
+function mediaTypeOf(response: HttpResponse, bytes: Uint8Array): string {
+  const header = mediaTypeHeader(response);
+  const parsed = header === "text/plain" ? parseManifest(bytes, null) : null;
+  return parsed?.ok ? parsed.value.mediaType : header;
 }
 
 function mediaTypeHeader(response: HttpResponse): string {

@@ -8,7 +8,7 @@ import type { Env, Result } from "@sampan/env";
 import { ok } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
 import type { JWK } from "jose";
-import { errors, jwtVerify, SignJWT } from "jose";
+import { decodeJwt, errors, jwtVerify, SignJWT } from "jose";
 import type { CommitFailure } from "../../meta/outcome.ts";
 import { runTransaction } from "../../meta/outcome.ts";
 import { findSetting, putSetting } from "../../meta/settings.ts";
@@ -28,6 +28,9 @@ export interface IssuedToken {
   readonly issuedMs: number;
 }
 
+/** A client that needs its own kind of refusal, and identifies itself only to the token service. */
+export type TokenClient = "oras-py";
+
 export interface TokenGrant {
   /** Null for an anonymous token. */
   readonly user: string | null;
@@ -37,6 +40,8 @@ export interface TokenGrant {
    */
   readonly credentialRef: CredentialRef | null;
   readonly access: readonly TokenAccess[];
+  /** It grants nothing, and only `peekToken` returns it. */
+  readonly client?: TokenClient | undefined;
 }
 
 export interface VerifiedToken extends TokenGrant {
@@ -109,10 +114,8 @@ async function sign(
 ): Promise<IssuedToken> {
   const issuedMs = env.clock.now();
   const issuedS = Math.floor(issuedMs / 1000);
-  const { access, credentialRef } = grant;
-  const token = await new SignJWT(
-    credentialRef === null ? { access } : { access, basis: credentialRef },
-  )
+  const { access, credentialRef, client } = grant;
+  const token = await new SignJWT({ access, basis: credentialRef ?? undefined, client })
     .setProtectedHeader({ alg: tokenAlgorithm, typ: "JWT", kid: key.kid })
     .setIssuer(tokenIssuer)
     .setAudience(tokenService)
@@ -141,6 +144,25 @@ async function check(env: Env, key: TokenKey, token: string): Promise<VerifiedTo
     // request a new one.
     if (sub !== "" && credentialRef === null) return null;
     return { user: sub || null, credentialRef, access: readAccess(access), expiresMs: exp * 1000 };
+  } catch (error) {
+    if (error instanceof errors.JOSEError) return null;
+    throw error;
+  }
+}
+
+export interface TokenHints {
+  readonly isAnonymous: boolean;
+  readonly client: TokenClient | null;
+}
+
+/**
+ * Reads a token without verifying it, so the result may choose the form of a refusal and nothing else.
+ * Returns null if the token is malformed.
+ */
+export function peekToken(token: string): TokenHints | null {
+  try {
+    const { sub, client } = decodeJwt(token);
+    return { isAnonymous: sub === "", client: client === "oras-py" ? client : null };
   } catch (error) {
     if (error instanceof errors.JOSEError) return null;
     throw error;

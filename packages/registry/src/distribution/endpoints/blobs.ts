@@ -6,7 +6,10 @@ import {
   type Digest,
   formatContentRange,
   formatUnsatisfiedRange,
+  isOllama,
+  isOllamaDownload,
   multipartOf,
+  ollamaDownloadQuery,
   parseDigest,
   parseRanges,
   type RangesRequest,
@@ -34,7 +37,9 @@ import { etagOf, isKnownToClient, isRangeWanted } from "./conditions.ts";
 import { offeringPieceHashes } from "./piece-hashes.ts";
 
 /** Content addressed by digest never changes, so it is cached for a year, as in distribution. */
-const cacheControl = "max-age=31536000";
+const cacheForYear = "max-age=31536000";
+/** A shared cache would store the response to a request without credentials, even once it is private. */
+const cachePrivately = `private, ${cacheForYear}`;
 const blobType = "application/octet-stream";
 
 /** Serves GET and HEAD. The HTTP edge omits the body for HEAD. */
@@ -93,7 +98,9 @@ export async function blobReply(
   wanted: RangesRequest = rangesOf(call, blob),
 ): Promise<Reply> {
   const { digest, body: bodyOf } = blob;
+  const { headers, path, query } = call.request;
   const etag = etagOf(digest);
+  const cacheControl = isOllamaDownload(query) ? cachePrivately : cacheForYear;
   if (isKnownToClient(headerOf(call.request, "if-none-match"), digest)) {
     return bareReply(304, ["ETag", etag, "Cache-Control", cacheControl]);
   }
@@ -122,7 +129,10 @@ export async function blobReply(
   const whole: ByteRange = { start: 0, end: blob.bytes };
   const range = wanted.type === "partial" ? wanted.range : whole;
   const body = call.request.method === "GET" && bodyOf !== null ? bodyOf(range) : null;
-  if (body?.type === "stream" && body.signedUrl !== undefined) {
+  if (body !== null && isOllama(headers["user-agent"])) {
+    // Ollama would use one signed URL for the whole download. From here, each range gets a new one.
+    answer.push("Location", `${path}?${ollamaDownloadQuery}`);
+  } else if (body?.type === "stream" && body.signedUrl !== undefined) {
     // No `Cache-Control`, because the signed URL expires. The client repeats its `Range` there.
     const location = await body.signedUrl();
     return emptyReply(307, ["Location", location, "Docker-Content-Digest", digest, "ETag", etag]);

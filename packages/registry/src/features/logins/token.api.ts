@@ -75,7 +75,7 @@ async function getToken(
   context: Context,
   request: ApiRequest<unknown, XStatic<typeof tokenQuery>>,
 ): Promise<ApiReply> {
-  return issue(context, request.identity, textsOf(request.query.scope));
+  return issue(context, request, request.identity, textsOf(request.query.scope));
 }
 
 async function postToken(
@@ -97,17 +97,20 @@ async function postToken(
     noteUser: request.noteUser,
   });
   if (!identified.ok) return authFailed(identified.error);
-  return issue(context, identified.value, textsOf(scope));
+  return issue(context, request, identified.value, textsOf(scope));
 }
 
 async function issue(
   context: Context,
+  { headers }: Pick<ApiRequest, "headers">,
   identity: Identity,
   scopes: readonly string[],
 ): Promise<ApiReply> {
   if (identity.type === "token")
     return unauthorized("a registry token cannot be used to request another token");
-  const issued = await context.auth.issueToken(identity, parseScopes(scopes));
+  // On /v2/, oras-py has the user agent of its HTTP library, which other clients share.
+  const client = /^oras-py\b/.test(headers["user-agent"] ?? "") ? "oras-py" : undefined;
+  const issued = await context.auth.issueToken(identity, parseScopes(scopes), client);
   if (!issued.ok) return authFailed(issued.error);
   return {
     status: 200,

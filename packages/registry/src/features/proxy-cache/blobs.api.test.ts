@@ -60,8 +60,11 @@ test("no range of wrong bytes is served, and a resumed pull of them does not com
 });
 
 test("if the storage fails, a range gets the whole layer, which can be verified", async (context) => {
-  const { blobs, read } = await open(context);
+  const { blobs, read, send } = await open(context);
   blobs.create = () => Promise.reject(new IoError("disk-full", "no space is left"));
   const { status, body } = await read("10-19");
   assert.ok(status === 200 && body.equals(layer.bytes));
+  // Ollama ignores the status, and checks the digest itself.
+  const part = await send("GET", `${path}?client=ollama`, { headers: { range: "bytes=10-19" } });
+  assert.deepEqual(part.body, layer.bytes.subarray(10, 20));
 });

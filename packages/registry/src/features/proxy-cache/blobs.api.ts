@@ -5,7 +5,13 @@
 // could withdraw it.
 
 import type { Env } from "@sampan/env";
-import { type Digest, isOpenRange, parseDigest, type RangesRequest } from "@sampan/oci/model";
+import {
+  type Digest,
+  isOllamaDownload,
+  isOpenRange,
+  parseDigest,
+  type RangesRequest,
+} from "@sampan/oci/model";
 import {
   blobReply,
   getBlob,
@@ -111,7 +117,8 @@ function servedBlob(digest: Digest, { bytes, read }: BlobReader): ServedBlob {
 
 function mustWait({ request }: Call, wanted: RangesRequest, bytes: number): boolean {
   if (wanted.type !== "partial") return wanted.type === "multipart";
-  // Sampan's own nodes read a whole blob as ranges, and check its digest themselves.
+  // Sampan's own nodes and Ollama read a whole blob as ranges, and check its digest themselves.
+  if (isOllamaDownload(request.query)) return false;
   if (headerOf(request, "user-agent")?.startsWith("sampan/")) return false;
   return !isOpenRange(request.headers.range) && wanted.range.end - wanted.range.start < bytes;
 }

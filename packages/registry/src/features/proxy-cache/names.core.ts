@@ -7,13 +7,22 @@ export interface ProxyNames {
   readonly local: RepositoryName;
 }
 
+interface Endpoint {
+  readonly type: string;
+  readonly url: string;
+}
+
+const ollamaUrl = /^https?:\/\/(?:registry\.ollama\.ai|ollama\.com)(?::\d+)?$/i;
+
 /**
- * `nginx` and `library/nginx` are one repository on Docker Hub, so they share one cached copy. Returns
- * null if a resulting name is invalid.
+ * `nginx` and `library/nginx` are one repository on Docker Hub, so they share one cached copy. The same
+ * holds for Ollama's registry, whose client can name only `PROJECT/MODEL`. Returns null if a resulting
+ * name is invalid.
  */
-export function proxyNamesOf(requested: string, registryType: string | null): ProxyNames | null {
+export function proxyNamesOf(requested: string, endpoint: Endpoint | null): ProxyNames | null {
   const [project, ...path] = requested.split("/");
-  if (registryType === "docker-hub" && path.length === 1) path.unshift("library");
+  const hasLibrary = endpoint?.type === "docker-hub" || ollamaUrl.test(endpoint?.url ?? "");
+  if (hasLibrary && path.length === 1) path.unshift("library");
   const remote = parseRepositoryName(path.join("/"));
   const local = parseRepositoryName([project, ...path].join("/"));
   return remote.ok && local.ok ? { remote: remote.value, local: local.value } : null;
@@ -21,13 +30,7 @@ export function proxyNamesOf(requested: string, registryType: string | null): Pr
 
 const dockerHubUrl = /^https?:\/\/(?:[\w-]+\.)*docker\.(?:io|com)(?::\d+)?$/i;
 
-export function isDockerHub({
-  type,
-  url,
-}: {
-  readonly type: string;
-  readonly url: string;
-}): boolean {
+export function isDockerHub({ type, url }: Endpoint): boolean {
   return type === "docker-hub" || dockerHubUrl.test(url);
 }
 

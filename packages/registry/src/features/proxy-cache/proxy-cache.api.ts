@@ -105,7 +105,7 @@ export function createProxyCache(
       if (project?.registryId === undefined) return null;
       const { registryId } = project;
       const registry = await findRemoteRegistry(reader, registryId);
-      const names = proxyNamesOf(name, registry?.type ?? null);
+      const names = proxyNamesOf(name, registry);
       if (registry === null || names === null) return null;
       return repositoryOf({ project, registryId, isOnDockerHub: isDockerHub(registry) }, names);
     });
@@ -122,7 +122,7 @@ export function createProxyCache(
         const message = `cannot push to ${project.name}: it is a proxy cache project`;
         return failureReply("denied", { message });
       }
-      const names = proxyNamesOf(call.repository, registry?.type ?? null);
+      const names = proxyNamesOf(call.repository, registry);
       if (names === null) return failureReply("name-invalid");
       const { remote, local } = names;
       if (route.needs === "pull" && !(filter.ok && filter.value(remote))) {

@@ -206,7 +206,8 @@ async function isPartOfPush(
 
 /** An agent passes on its client's login only after a 401. A missing signature tag must stay a 404. */
 function needsLogin({ identity, argument }: Call): boolean {
-  return identity.type === "token" && identity.name === null && !argument.startsWith("sha256-");
+  const isAnonymous = identity.type === "anonymous" || identity.name === null;
+  return isAnonymous && !argument.startsWith("sha256-");
 }
 
 function refusal({ request, repository, identity }: Call): Reply {

@@ -310,3 +310,89 @@ test("a virtual project refuses rules that would have no effect, and says why", 
   const missing = await api(404, "GET", "/projects/all/repositories/app/artifacts");
   match(String(missing.body), /use one of its members/);
 });
+
+test("oras-py gets the 403 after which it replaces its token, and no wider token", async (context) => {
+  const { api, send, addUser, skip } = await open(context);
+  const ann = await addUser({ corp: { role_id: 2 } });
+  const issue = async (actions: string, client: string) => {
+    const headers = { authorization: ann, "user-agent": client };
+    const path = `/service/token?scope=repository:corp/app:${actions}`;
+    return `Bearer ${json(await send("GET", path, { headers })).token}`;
+  };
+  const upload = async (authorization: string, client = "python-requests/2.32.3") => {
+    const { status, headers } = await send("POST", "/v2/corp/app/blobs/uploads/", {
+      headers: { authorization, "user-agent": client },
+    });
+    return [status, /:pull,push"(?:,error=")?(\w*)/.exec(headers["www-authenticate"] ?? "")?.[1]];
+  };
+  const pull = await issue("pull", "oras-py");
+  deepEqual(await upload(pull), [403, "insufficient_scope"]);
+  deepEqual(await upload(pull, "sampan/0.3.0"), [401, "insufficient_scope"]);
+  deepEqual(await upload(await issue("pull", "python-requests/2.32.3")), [
+    401,
+    "insufficient_scope",
+  ]);
+  const push = await issue("pull,push", "oras-py");
+  deepEqual(await upload(push), [202, undefined]);
+  await api(200, "PUT", "/configurations", { read_only: true });
+  deepEqual(await upload(push), [403, ""]);
+  skip(3_600_000);
+  deepEqual(await upload(push), [403, "invalid_token"]);
+});
+
+test("Ollama downloads what an anonymous client may pull, under any of its names", async (context) => {
+  const { upstream, api, create, push, send, skip } = await open(context);
+  upstream.add(outside, "v1");
+  await create("open");
+  await create("all", { virtual_members: ["open", "corp"] });
+  await push("open/tiny", inside);
+  await push("corp/secret", other);
+  const signature = `${"A".repeat(68)}:${"B".repeat(86)}==`;
+  const asOllama = async (name: string) => {
+    const issued = await send("GET", `/service/token?scope=repository:${name}:pull,push`, {
+      headers: { authorization: signature },
+    });
+    return {
+      headers: { authorization: `Bearer ${json(issued).token}`, "user-agent": "ollama/0.24.0" },
+    };
+  };
+  const range = { headers: { range: "bytes=1-4" } };
+  const locations: string[] = [];
+  for (const [name, { config }] of [
+    ["open/tiny", inside],
+    ["all/tiny", inside],
+    ["hub/team/app", outside],
+    ["team/app", outside],
+  ] as const) {
+    const path = `/v2/${name}/blobs/${config.digest}`;
+    const { location = "" } = (await send("GET", path, await asOllama(name))).headers;
+    const { status, body, headers } = await send("GET", location, range);
+    deepEqual([status, body], [206, Buffer.from(config.bytes.subarray(1, 5))], name);
+    match(headers["cache-control"] ?? "", /^private/);
+    equal((await send("GET", path, range)).status, 401);
+    locations.push(location);
+  }
+
+  for (const name of ["corp/secret", "all/secret"]) {
+    const denied = await send("GET", `/v2/${name}/manifests/v1`, await asOllama(name));
+    equal(denied.status, 403);
+    match(denied.body.toString(), /it is private or does not exist, and Ollama cannot log in/);
+    const blob = await send("GET", `/v2/${name}/blobs/${other.config.digest}?client=ollama`);
+    equal(blob.status, 401);
+  }
+  const ollama = await asOllama("open/tiny");
+  const pushed = await send("POST", "/v2/open/tiny/blobs/uploads/", ollama);
+  match(pushed.body.toString(), /cannot push to open\/tiny: Ollama cannot log in/);
+  equal((await send("DELETE", locations[0] ?? "")).status, 401);
+  equal((await send("GET", "/v2/open/tiny/manifests/v1?client=ollama")).status, 401);
+  const signed = { headers: { authorization: signature } };
+  equal((await send("GET", "/api/v2.0/projects", signed)).status, 401);
+  // An expired token still gets the challenge.
+  skip(3_600_000);
+  equal((await send("GET", "/v2/open/tiny/manifests/v1", ollama)).status, 401);
+
+  for (const project of ["open", "hub"])
+    await api(200, "PUT", `/projects/${project}`, { public: false });
+  for (const location of locations)
+    equal((await send("GET", location, range)).status, 401, location);
+});

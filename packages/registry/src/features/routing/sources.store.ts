@@ -141,7 +141,7 @@ export async function findCandidates(
     }
   }
   for (const { name, upstream } of members) {
-    const names = upstream && proxyNamesOf(`${name}/${path}`, upstream.type);
+    const names = upstream && proxyNamesOf(`${name}/${path}`, upstream);
     if (names === null) continue;
     candidates.push({
       repository: names.local,

@@ -114,7 +114,7 @@ export class Sides {
     const upstream = registryId === undefined ? null : await this.#deps.connect(registryId);
     if (!upstream?.ok) return await use(null);
     try {
-      const names = proxyNamesOf(name, upstream.value.registry.type);
+      const names = proxyNamesOf(name, upstream.value.registry);
       return await use(names && upstream.value.repository(names.remote));
     } finally {
       upstream.value.close();
