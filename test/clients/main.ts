@@ -10,6 +10,7 @@ import { lazyPodman } from "./lazy/podman.ts";
 import { lazyStargz } from "./lazy/stargz.ts";
 import { lazyTrees } from "./lazy/trees.ts";
 import { logins } from "./logins/logins.ts";
+import { ollama } from "./models/ollama.ts";
 import { monitoring } from "./monitoring/monitoring.ts";
 import { canHaveOwnMachine, isOwnMachine, runOnOwnMachine } from "./own-machine.ts";
 import { portal } from "./portal/portal.ts";
@@ -23,6 +24,7 @@ import { harborCli } from "./registry/harbor-cli.ts";
 import { helm } from "./registry/helm.ts";
 import { helmRepository } from "./registry/helm-repository.ts";
 import { oras } from "./registry/oras.ts";
+import { orasPy } from "./registry/oras-py.ts";
 import { podman } from "./registry/podman.ts";
 import { regctl } from "./registry/regctl.ts";
 import { skopeo } from "./registry/skopeo.ts";
@@ -47,7 +49,7 @@ import { undo } from "./trust/undo.ts";
 const parts: Readonly<Record<string, readonly Client[]>> = {
   registry: [
     ...[skopeo, podman, buildah, ctr, cri, docker],
-    ...[crane, oras, helm, helmRepository, regctl],
+    ...[crane, oras, orasPy, helm, helmRepository, regctl, ollama],
     ...[goClient, harborCli],
     chart,
   ],
