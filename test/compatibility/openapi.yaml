@@ -1528,13 +1528,17 @@ paths:
                   type:
                     - string
                     - "null"
+                ldap_start_tls:
+                  type:
+                    - boolean
+                    - "null"
                 ldap_uid:
                   maxLength: 1024
                   type:
                     - string
                     - "null"
                 ldap_url:
-                  maxLength: 1024
+                  maxLength: 2048
                   type:
                     - string
                     - "null"
@@ -3604,6 +3608,45 @@ paths:
                       type: string
                     media_type:
                       type: string
+                    model:
+                      properties:
+                        architecture:
+                          type: string
+                        context_size:
+                          type: integer
+                        description:
+                          type: string
+                        family:
+                          type: string
+                        file_format:
+                          type: string
+                        format:
+                          type: string
+                        has_card:
+                          type: boolean
+                        has_license:
+                          type: boolean
+                        licenses:
+                          items:
+                            type: string
+                          type: array
+                        name:
+                          type: string
+                        options:
+                          additionalProperties:
+                            type: string
+                          type: object
+                        parameter_size:
+                          type: string
+                        precision:
+                          type: string
+                        quantization:
+                          type: string
+                      required:
+                        - format
+                        - has_card
+                        - has_license
+                      type: object
                     project_id:
                       type: integer
                     pull_time:
@@ -6177,6 +6220,45 @@ paths:
                       type: string
                     media_type:
                       type: string
+                    model:
+                      properties:
+                        architecture:
+                          type: string
+                        context_size:
+                          type: integer
+                        description:
+                          type: string
+                        family:
+                          type: string
+                        file_format:
+                          type: string
+                        format:
+                          type: string
+                        has_card:
+                          type: boolean
+                        has_license:
+                          type: boolean
+                        licenses:
+                          items:
+                            type: string
+                          type: array
+                        name:
+                          type: string
+                        options:
+                          additionalProperties:
+                            type: string
+                          type: object
+                        parameter_size:
+                          type: string
+                        precision:
+                          type: string
+                        quantization:
+                          type: string
+                      required:
+                        - format
+                        - has_card
+                        - has_license
+                      type: object
                     project_id:
                       type: integer
                     pull_time:
@@ -6752,6 +6834,45 @@ paths:
                     type: string
                   media_type:
                     type: string
+                  model:
+                    properties:
+                      architecture:
+                        type: string
+                      context_size:
+                        type: integer
+                      description:
+                        type: string
+                      family:
+                        type: string
+                      file_format:
+                        type: string
+                      format:
+                        type: string
+                      has_card:
+                        type: boolean
+                      has_license:
+                        type: boolean
+                      licenses:
+                        items:
+                          type: string
+                        type: array
+                      name:
+                        type: string
+                      options:
+                        additionalProperties:
+                          type: string
+                        type: object
+                      parameter_size:
+                        type: string
+                      precision:
+                        type: string
+                      quantization:
+                        type: string
+                    required:
+                      - format
+                      - has_card
+                      - has_license
+                    type: object
                   project_id:
                     type: integer
                   pull_time:
@@ -8483,6 +8604,45 @@ paths:
                           type: string
                         media_type:
                           type: string
+                        model:
+                          properties:
+                            architecture:
+                              type: string
+                            context_size:
+                              type: integer
+                            description:
+                              type: string
+                            family:
+                              type: string
+                            file_format:
+                              type: string
+                            format:
+                              type: string
+                            has_card:
+                              type: boolean
+                            has_license:
+                              type: boolean
+                            licenses:
+                              items:
+                                type: string
+                              type: array
+                            name:
+                              type: string
+                            options:
+                              additionalProperties:
+                                type: string
+                              type: object
+                            parameter_size:
+                              type: string
+                            precision:
+                              type: string
+                            quantization:
+                              type: string
+                          required:
+                            - format
+                            - has_card
+                            - has_license
+                          type: object
                         project_id:
                           type: integer
                         pull_time:

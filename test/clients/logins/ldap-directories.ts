@@ -75,6 +75,27 @@ export function directoryChecks(site: Site): Check[] {
       },
     },
     {
+      name: "finds nested groups by a search, over StartTLS",
+      async run() {
+        const member = [personDn("frank"), groupDn("developers")];
+        await directory.change((client) =>
+          client.add(groupDn("inner"), { objectClass: "groupOfNames", cn: "inner", member }),
+        );
+        await site.modify(groupDn("developers"), "add", "member", groupDn("inner"));
+        const settings = {
+          ldap_url: directory.url.replace("127.0.0.1", "localhost"),
+          ldap_start_tls: true,
+          ldap_group_membership_attribute: "none",
+        };
+        await site.configure(settings);
+        const frank = as("frank");
+        expectStatus(await frank(project), 403);
+        await site.configure({ ...settings, ldap_nested_groups: true });
+        await awaitStatus(() => frank(project), 200);
+        expectStatus(await frank("GET /configurations"), 403);
+      },
+    },
+    {
       name: "identifies an entry without a UUID by its DN, and applies ldap_filter to known users",
       async run() {
         await site.configure();

@@ -1,13 +1,13 @@
 // An OpenLDAP server on free loopback ports, with its data in a temporary directory.
 
-import { existsSync } from "node:fs";
-import { mkdir, readdir, rm, writeFile } from "node:fs/promises";
+import { mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { freeAddress } from "@sampan/env/testing/ports";
 import { Client } from "ldapts";
-import { type Daemon, isInstalled, run, startDaemon } from "../../harness/command.ts";
+import { type Daemon, run, startDaemon } from "../../harness/command.ts";
 import { programFolder } from "../built-programs.ts";
-import type { Need, PreparedNeed } from "../client.ts";
+import type { Need } from "../client.ts";
+import { libraryPath, unpackedPackages } from "../debian-packages.ts";
 import { authorityNeeds, issueCertificate } from "../registry/authority.ts";
 import {
   domain,
@@ -18,32 +18,7 @@ import {
   windowsDomain,
 } from "./ldap-entries.ts";
 
-/** The package is unpacked into the cache, because installing it would start a system service. */
-const slapd: PreparedNeed = {
-  command: "slapd",
-  version: "unpacked",
-  whyUnavailable: () => (isInstalled("apt-get") ? null : "needs apt-get"),
-  async prepare(folder) {
-    const downloads = join(folder, "apt");
-    for (const name of ["lists", "archives"]) {
-      await mkdir(join(downloads, name, "partial"), { recursive: true });
-    }
-    const options = [
-      `Dir::State::lists=${downloads}/lists`,
-      `Dir::Cache=${downloads}`,
-      "Debug::NoLocking=true",
-    ].flatMap((option) => ["-o", option]);
-    await run("apt-get", [...options, "update"]);
-    // This also downloads the libraries that the machine lacks.
-    const only = ["--download-only", "--reinstall", "--no-install-recommends", "-y"];
-    await run("apt-get", [...options, "install", ...only, "slapd"]);
-    for (const name of await readdir(join(downloads, "archives"))) {
-      if (!name.endsWith(".deb")) continue;
-      await run("dpkg-deb", ["--extract", join(downloads, "archives", name), folder]);
-    }
-    await rm(downloads, { recursive: true });
-  },
-};
+const slapd = unpackedPackages("slapd", ["slapd"]);
 
 export const ldapServerNeeds: readonly Need[] = [slapd, ...authorityNeeds];
 
@@ -64,10 +39,7 @@ export interface LdapServer {
 export async function createLdapServer(folder: string): Promise<LdapServer> {
   const root = programFolder(slapd);
   const program = join(root, "usr/sbin/slapd");
-  const libraries = ["usr/lib", "lib"].flatMap((name) =>
-    ["x86_64-linux-gnu", "aarch64-linux-gnu"].map((system) => join(root, name, system)),
-  );
-  const environment = { LD_LIBRARY_PATH: libraries.filter(existsSync).join(":") };
+  const environment = { LD_LIBRARY_PATH: libraryPath(root) };
   const at = (name: string) => join(folder, name);
   await mkdir(at("db"), { recursive: true });
   const { authority, certificate, key } = await issueCertificate(folder, "localhost");

@@ -28,26 +28,30 @@ export interface Answer {
 /** Sends a request such as `GET /users` to the management API. */
 export type Caller = (what: string, body?: object) => Promise<Answer>;
 
-export interface Site {
+export interface SiteRegistry {
   readonly url: string;
   readonly registry: OwnRegistry;
-  readonly directory: LdapServer;
   /** The local administrator. */
   readonly admin: Caller;
   as(name: string, secret?: string): Caller;
   /** Runs a `sampan` command as the local administrator. */
   sampan(...args: string[]): Promise<string>;
+}
+
+export interface Site extends SiteRegistry {
+  readonly directory: LdapServer;
   /** Applies the usual settings with these changes. */
   configure(changes?: object): Promise<void>;
   modify(dn: string, operation: Change["operation"], type: string, value: string): Promise<void>;
 }
 
-export async function startSite({ folder, atEnd }: Bench): Promise<Site> {
-  const directory = await createLdapServer(join(folder, "directory"));
-  atEnd(() => directory.stop());
-  await directory.start();
+/** Starts a registry that trusts the CA in the file `authority`, and rechecks users every second. */
+export async function startSiteRegistry(
+  { folder, atEnd }: Bench,
+  authority: string,
+): Promise<SiteRegistry> {
   const environment = {
-    NODE_EXTRA_CA_CERTS: directory.authority,
+    NODE_EXTRA_CA_CERTS: authority,
     SAMPAN_LOGIN_RECHECK: "1s",
     SAMPAN_TRUSTED_PROXIES: "127.0.0.1",
   };
@@ -72,7 +76,23 @@ export async function startSite({ folder, atEnd }: Bench): Promise<Site> {
       return { status: response.status, text, json: /^[[{]/.test(text) ? JSON.parse(text) : null };
     };
   };
-  const admin = as(administrator.username, administrator.password);
+  return {
+    url,
+    registry,
+    admin: as(administrator.username, administrator.password),
+    as,
+    sampan: (...args) =>
+      run(process.execPath, [sampanProgram(), ...args], {
+        environment: { SAMPAN_URL: url, SAMPAN_PASSWORD: administrator.password },
+      }),
+  };
+}
+
+export async function startSite(bench: Bench): Promise<Site> {
+  const directory = await createLdapServer(join(bench.folder, "directory"));
+  bench.atEnd(() => directory.stop());
+  await directory.start();
+  const site = await startSiteRegistry(bench, directory.authority);
   const settings = {
     auth_mode: "ldap_auth",
     ldap_url: directory.url,
@@ -88,19 +108,14 @@ export async function startSite({ folder, atEnd }: Bench): Promise<Site> {
     ldap_group_admin_dn: groupDn("admins").toUpperCase().replaceAll(",", ", "),
     ldap_group_membership_attribute: "memberof",
     ldap_group_attach_parallel: false,
+    ldap_start_tls: false,
+    ldap_nested_groups: false,
   };
   return {
-    url,
-    registry,
+    ...site,
     directory,
-    admin,
-    as,
-    sampan: (...args) =>
-      run(process.execPath, [sampanProgram(), ...args], {
-        environment: { SAMPAN_URL: url, SAMPAN_PASSWORD: administrator.password },
-      }),
     async configure(changes = {}) {
-      expectStatus(await admin("PUT /configurations", { ...settings, ...changes }), 200);
+      expectStatus(await site.admin("PUT /configurations", { ...settings, ...changes }), 200);
     },
     modify: (dn, operation, type, value) =>
       directory.change((client) => {
@@ -108,6 +123,12 @@ export async function startSite({ folder, atEnd }: Bench): Promise<Site> {
         return client.modify(dn, new Change({ operation, modification }));
       }),
   };
+}
+
+/** Returns a caller that uses a new access token, so that the directory is not sent a password. */
+export async function tokenOf(site: SiteRegistry, name: string): Promise<Caller> {
+  const created = await site.as(name)("POST /users/current/tokens", { name: "check" });
+  return site.as(name, expectStatus(created, 201).json.secret);
 }
 
 /** Makes a group a member of the private project `team-a`. */

@@ -20,6 +20,7 @@ import {
   expectStatus,
   type Site,
   startSite,
+  tokenOf,
 } from "./ldap-site.ts";
 
 export const ldap: Client = {
@@ -186,12 +187,6 @@ function accountChecks(site: Site): Check[] {
       },
     },
   ];
-}
-
-/** Returns a caller that uses a new access token, so that the directory is not sent a password. */
-async function tokenOf(site: Site, name: string): Promise<Caller> {
-  const created = await site.as(name)("POST /users/current/tokens", { name: "check" });
-  return site.as(name, expectStatus(created, 201).json.secret);
 }
 
 function removalChecks(site: Site): Check[] {

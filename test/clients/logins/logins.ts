@@ -4,6 +4,7 @@
 import type { Client } from "../client.ts";
 import { ldap } from "./ldap.ts";
 import { oidc } from "./oidc.ts";
+import { samba } from "./samba.ts";
 import { workload } from "./workload.ts";
 
-export const logins: readonly Client[] = [ldap, oidc, workload];
+export const logins: readonly Client[] = [ldap, samba, oidc, workload];

@@ -19,8 +19,8 @@ const slow = { timeoutMs: 600_000 };
 const ping = verb({
   name: "ping",
   description:
-    "Test the stored LDAP settings. The server connects, binds as the search account and " +
-    "searches for a user.",
+    "Test the stored LDAP settings. The registry connects to each LDAP server, binds as the " +
+    "search account and searches for a user. The test fails if no server works.",
   notes: "To change the settings, use sampan config set.",
   examples: ["sampan ldap ping"],
   async run(call) {

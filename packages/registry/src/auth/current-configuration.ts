@@ -4,7 +4,7 @@
 import type { Env } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
 import type { Configuration } from "../features/configuration/configuration.core.ts";
-import { readConfiguration } from "../features/configuration/configuration.store.ts";
+import { readFullConfiguration } from "../features/configuration/configuration.store.ts";
 import { withSnapshot } from "../meta/snapshot.ts";
 import { revalidateMs } from "./verification/credential-cache.ts";
 
@@ -26,7 +26,7 @@ export function createCurrentConfiguration(
   async function read(): Promise<Configuration> {
     const asOf = changes;
     const untilMs = env.clock.monotonic() + revalidateMs;
-    const value = await withSnapshot(store, (snapshot) => readConfiguration(snapshot));
+    const value = await withSnapshot(store, (snapshot) => readFullConfiguration(snapshot));
     if (asOf === changes) known = { value, untilMs };
     return value;
   }

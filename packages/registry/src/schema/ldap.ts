@@ -8,9 +8,9 @@ const text = { type: ["string", "null"], maxLength: 1024 } as const;
 export const ldapPingRequestSchema = {
   type: ["object", "null"],
   properties: {
-    ldap_url: text,
+    ldap_url: { type: ["string", "null"], maxLength: 2048 },
     ldap_search_dn: text,
-    /** If it is empty, the stored password is used, but only for the stored URL. */
+    /** If it is empty, the stored password is used, but only for the stored servers. */
     ldap_search_password: text,
     ldap_base_dn: text,
     ldap_filter: { type: ["string", "null"], maxLength: 4096 },
@@ -20,6 +20,8 @@ export const ldapPingRequestSchema = {
     /** In seconds. 0 selects the stored `ldap_timeout`. */
     ldap_connection_timeout: { type: ["integer", "null"], minimum: 0, maximum: 60 },
     ldap_verify_cert: { type: ["boolean", "null"] },
+    /** Harbor does not have this field. */
+    ldap_start_tls: { type: ["boolean", "null"] },
   },
 } as const;
 export type ApiLdapPingRequest = XStatic<typeof ldapPingRequestSchema>;

@@ -40,11 +40,12 @@ test("a project's scanner is a conflict only if it was chosen in Sampan", async 
   );
 });
 
-test("--overwrite keeps a mirror and chosen platforms, which Harbor does not have", async () => {
+test("--overwrite keeps a mirror, platforms and StartTLS, which Harbor does not have", async () => {
   const registries = [{ name: "up", type: "harbor", url: "https://up.example.com" }];
   const project = { name: "hub", proxy_cache: "up" };
   const policy = { name: "copy", to: "up" };
   const current = {
+    settings: { ldap_url: "a.test", ldap_start_tls: true, ldap_nested_groups: true },
     registries,
     projects: [{ ...project, mirror: true }],
     replication: [{ ...policy, platforms: ["linux/arm64"] }],
@@ -60,6 +61,7 @@ test("--overwrite keeps a mirror and chosen platforms, which Harbor does not hav
   };
   const { report } = new Findings();
   const harbor = {
+    settings: { ldap_url: "b.test" },
     registries,
     projects: [{ ...project, public: true }],
     replication: [{ ...policy, description: "new" }],
@@ -72,6 +74,6 @@ test("--overwrite keeps a mirror and chosen platforms, which Harbor does not hav
   );
   deepEqual(
     changes.map(({ fields }) => fields),
-    [["public"], ["description"]],
+    [["ldap_url"], ["public"], ["description"]],
   );
 });

@@ -22,7 +22,8 @@ export type UnitChange = Unit & Change;
 export const absent = "";
 
 const groups: readonly (readonly [RegExp, string])[] = [
-  [/^ldap_/, "ldap_*"],
+  // Harbor lacks these three, so replacing its settings must not turn them off.
+  [/^ldap_(?!start_tls|nested_groups|primary_group)/, "ldap_*"],
   [/^oidc_/, "oidc_*"],
   [/^(auth_mode|self_registration)$/, "auth_mode"],
   [/^skip_audit_log_database$/, "audit_log_forward_endpoint"],

@@ -9,6 +9,7 @@ import {
   SimpleGrid,
   Stack,
   Switch,
+  Textarea,
   TextInput,
 } from "@mantine/core";
 import type { ApiConfiguration, ApiLdapPingResult } from "@sampan/registry/schema";
@@ -188,14 +189,14 @@ function Field({ name, value, onChange }: FieldProps): ReactNode {
   }
   if (isSecret(name))
     return <PasswordInput {...input} autoComplete="new-password" maxLength={1024} />;
-  return (
-    <TextInput
-      {...input}
-      placeholder={examples[name]}
-      autoComplete="off"
-      autoCapitalize="none"
-      spellCheck={false}
-      maxLength={2048}
-    />
-  );
+  const text = {
+    ...input,
+    placeholder: examples[name],
+    autoComplete: "off",
+    autoCapitalize: "none",
+    spellCheck: false,
+    maxLength: 2048,
+  };
+  // A one-line field would join the servers of a list that has one on each line.
+  return name === "ldap_url" ? <Textarea {...text} rows={2} /> : <TextInput {...text} />;
 }

@@ -9,6 +9,7 @@ export const providerSections = {
       "ldap_search_dn",
       "ldap_search_password",
       "ldap_timeout",
+      "ldap_start_tls",
       "ldap_verify_cert",
     ],
     ldapUsers: ["ldap_base_dn", "ldap_uid", "ldap_filter", "ldap_scope"],
@@ -19,6 +20,8 @@ export const providerSections = {
       "ldap_group_membership_attribute",
       "ldap_group_admin_dn",
       "ldap_group_search_scope",
+      "ldap_nested_groups",
+      "ldap_primary_group",
       "ldap_group_attach_parallel",
     ],
   },
@@ -101,6 +104,7 @@ export function ldapPingOf(values: Values): ApiLdapPingRequest {
     ldap_uid: text("ldap_uid"),
     ldap_scope: Number(values.ldap_scope),
     ldap_connection_timeout: Number(values.ldap_timeout),
+    ldap_start_tls: values.ldap_start_tls === true,
     ldap_verify_cert: values.ldap_verify_cert === true,
   };
 }

@@ -22,7 +22,7 @@ import {
 import {
   changeConfiguration,
   type InvalidChange,
-  readConfiguration,
+  readFullConfiguration,
   readSentTexts,
 } from "./configuration.store.ts";
 import { sealChangedSecrets } from "./configuration-secrets.ts";
@@ -65,7 +65,7 @@ async function get(context: Context): Promise<ApiReply> {
 
 async function readItems(context: Context): Promise<ApiConfiguration> {
   const configuration = await read(context, async (reader) => {
-    const stored = await readConfiguration(reader);
+    const stored = await readFullConfiguration(reader);
     return { ...stored, ...(await readSentTexts(reader, stored)) };
   });
   const items = Object.entries(configuration).map(([name, value]) => {
@@ -89,7 +89,7 @@ async function update(
   if (items.read_only === true && context.auth.mode === "none") {
     return failed("bad-request", "cannot turn on read_only while authentication is off");
   }
-  const before = await read(context, readConfiguration);
+  const before = await read(context, readFullConfiguration);
   const after = { ...before, ...items };
   const lasting = lastingChange(before, after);
   const denied = lasting === null ? null : denyIfExpiring(request.identity, lasting);

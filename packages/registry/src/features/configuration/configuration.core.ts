@@ -101,6 +101,12 @@ export type Configuration = {
   readonly [Name in keyof Items]: Widened<Items[Name]["default"]>;
 };
 
+type AddedName = {
+  [Name in keyof Items]: Items[Name] extends { isAdded: true } ? Name : never;
+}[keyof Items];
+/** The items in the first of the two stored records. */
+export type BaseConfiguration = Omit<Configuration, AddedName>;
+
 export const defaultConfiguration = Object.fromEntries(
   Object.entries(configurationItems).map(([name, item]) => [name, item.default]),
 ) as Configuration;

@@ -1,9 +1,9 @@
-// The runtime settings, in one record. It holds only the items that were changed, so that the
+// The runtime settings, in two records. They hold only the items that were changed, so that the
 // others follow the program's defaults.
 
 import { isDeepStrictEqual } from "node:util";
 import { err, ok, type Result } from "@sampan/env";
-import type { Reader, Store } from "@sampan/kv/txn";
+import type { Reader, Store, Transaction } from "@sampan/kv/txn";
 import { parseEventTypes } from "../../events/audit-terms.ts";
 import { exclusionItems, putExclusions } from "../../events/exclusions.ts";
 import { createOutbox } from "../../events/outbox.ts";
@@ -14,8 +14,10 @@ import { withSnapshot } from "../../meta/snapshot.ts";
 import { switchForwarding } from "../audit/forwarding.store.ts";
 import { type GroupFilter, groupFilterFault, groupFilterOf } from "../oidc/group-filter.core.ts";
 import {
+  type BaseConfiguration,
   type Configuration,
   combinationFault,
+  configurationItems,
   defaultConfiguration,
   type SentTexts,
 } from "./configuration.core.ts";
@@ -24,23 +26,46 @@ import { type SecretName, secretNames, secretUrlItems } from "./login-items.core
 const configurationSetting = "configuration";
 /** A separate record, so that a `Configuration` never contains a secret. */
 const secretsSetting = "configuration-secrets";
-/** A separate record, because earlier releases fail on an item that they do not know. */
+/** Separate records, because earlier releases fail on an item that they do not know. */
 const textsSetting = "configuration-texts";
+const addedSetting = "configuration-added";
 
 /** Reads a single key. */
-export async function readConfiguration(reader: Reader): Promise<Configuration> {
+export async function readConfiguration(reader: Reader): Promise<BaseConfiguration> {
   const changed = await findSetting<Partial<Configuration>>(reader, configurationSetting);
   return changed === null ? defaultConfiguration : { ...defaultConfiguration, ...changed };
+}
+
+/** Also reads the items that have `isAdded`, in the same round trip. */
+export async function readFullConfiguration(reader: Reader): Promise<Configuration> {
+  const [base, added] = await Promise.all([
+    readConfiguration(reader),
+    findSetting<Partial<Configuration>>(reader, addedSetting),
+  ]);
+  return { ...defaultConfiguration, ...base, ...added };
+}
+
+/** Always writes the first record, so that concurrent changes conflict. */
+async function putItems(transaction: Transaction, change: Partial<Configuration>): Promise<void> {
+  for (const setting of [configurationSetting, addedSetting]) {
+    const items = Object.entries(change).filter(([name]) => {
+      const isAdded = "isAdded" in configurationItems[name as keyof Configuration];
+      return isAdded === (setting === addedSetting);
+    });
+    if (items.length === 0 && setting === addedSetting) continue;
+    const saved = await findSetting<Partial<Configuration>>(transaction, setting);
+    putSetting(transaction, setting, { ...saved, ...Object.fromEntries(items) });
+  }
 }
 
 /** Omits the items that an earlier release has stored, also if it has changed them since. */
 export async function readSentTexts(
   reader: Reader,
-  configuration: Configuration,
+  configuration: BaseConfiguration,
 ): Promise<SentTexts> {
   const texts = Object.entries((await findSetting<SentTexts>(reader, textsSetting)) ?? {});
   return Object.fromEntries(
-    texts.filter(([name, text]) => text.trim() === configuration[name as keyof Configuration]),
+    texts.filter(([name, text]) => text.trim() === configuration[name as keyof BaseConfiguration]),
   );
 }
 
@@ -83,7 +108,7 @@ export function changeConfiguration(
   { change, texts = {}, secrets = {}, actor, nowMs }: ConfigurationSetting,
 ): Promise<Result<null, InvalidChange | CommitFailure>> {
   return runTransaction<null, InvalidChange>(store, async (transaction) => {
-    const before = await readConfiguration(transaction);
+    const before = await readFullConfiguration(transaction);
     const after = { ...before, ...change };
     const items = Object.keys(change) as (keyof Configuration)[];
     const textsBefore = await readSentTexts(transaction, before);
@@ -101,8 +126,7 @@ export function changeConfiguration(
     const kept = secretsFor(after, { ...stored, ...secrets });
     if (!kept.ok) return kept;
     if (!isDeepStrictEqual(kept.value, stored)) putSetting(transaction, secretsSetting, kept.value);
-    const saved = await findSetting<Partial<Configuration>>(transaction, configurationSetting);
-    putSetting(transaction, configurationSetting, { ...saved, ...change });
+    await putItems(transaction, change);
     const newTexts = Object.entries(texts).filter(([name]) => names.includes(name));
     if (newTexts.length > 0)
       putSetting(transaction, textsSetting, { ...textsBefore, ...Object.fromEntries(newTexts) });

@@ -14,6 +14,8 @@ export interface Item {
   readonly zeroIsDefault?: true;
   /** Spaces and line breaks around a pasted value have no effect, but the API returns them. */
   readonly trimmed?: true;
+  /** Release 0.3.0 does not know the item, so it is stored where that release does not read. */
+  readonly isAdded?: true;
 }
 
 export const oneOf =

@@ -1,6 +1,7 @@
 // The runtime settings of LDAP and OIDC logins, under Harbor's names.
 
 import { tryParseJsonObject } from "@sampan/env/parse";
+import { parseServerUrls, serverUrlsRule } from "../ldap/servers.core.ts";
 import { storedGroupFilterFault } from "../oidc/group-filter.core.ts";
 import { unsafeUrlReason } from "../oidc/issuer-url.core.ts";
 import { atMost, type Item, oneOf, type Value } from "./item.core.ts";
@@ -35,11 +36,8 @@ function isPlainUrl(value: string, protocols: readonly string[]): boolean {
   return url.username === "" && url.password === "" && url.search === "" && url.hash === "";
 }
 
-/** As in Harbor, a host without a scheme means `ldap://`. */
-function ldapUrl(value: string): string | null {
-  return isPlainUrl(value.includes("://") ? value : `ldap://${value}`, ["ldap:", "ldaps:"])
-    ? null
-    : "must be ldap://HOST[:PORT] or ldaps://HOST[:PORT]";
+function ldapUrls(value: string): string | null {
+  return parseServerUrls(value) === null ? serverUrlsRule : null;
 }
 
 function issuerUrl(value: string): string | null {
@@ -64,7 +62,7 @@ export const loginItems = {
     refuse: oneOf("db_auth", "ldap_auth", "oidc_auth"),
   },
   primary_auth_mode: { default: false, means: "Make the provider the portal's default login" },
-  ldap_url: text("URL of the LDAP server", ldapUrl),
+  ldap_url: text("URL of the LDAP server, or several for failover", ldapUrls),
   ldap_search_dn: text("DN that searches the directory; empty for anonymous searches"),
   ldap_base_dn: text("DN under which users are searched"),
   ldap_filter: text("LDAP filter that users must match"),
@@ -84,6 +82,11 @@ export const loginItems = {
         : `must be between 1 and ${ldapTimeoutSMax}`,
   },
   ldap_verify_cert: { default: true, means: "Verify the certificate of the LDAP server" },
+  ldap_start_tls: {
+    default: false,
+    means: "Require StartTLS on ldap:// connections",
+    isAdded: true,
+  },
   ldap_group_base_dn: text("DN under which groups are searched"),
   ldap_group_admin_dn: text("DN of the group whose members are administrators"),
   ldap_group_attribute_name: text("Attribute that holds the group name", attribute),
@@ -97,6 +100,17 @@ export const loginItems = {
     ),
     default: "memberof",
     zeroIsDefault: true,
+  },
+  ldap_nested_groups: {
+    default: false,
+    means:
+      "Also count the groups that contain a user's groups, including the administrators' group",
+    isAdded: true,
+  },
+  ldap_primary_group: {
+    default: false,
+    means: "Also count a user's primary group in Active Directory, usually Domain Users",
+    isAdded: true,
   },
   oidc_name: text("Name of the OIDC provider on the login page"),
   oidc_endpoint: text("Issuer URL of the OIDC provider", issuerUrl),

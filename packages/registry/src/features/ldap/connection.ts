@@ -1,20 +1,22 @@
 // One connection to an LDAP server, with limits on time and size. A connection serves one operation
 // of the registry and is then closed, so no request can inherit another user's bind.
 
-import { connect as connectTcp, isIP, type Socket } from "node:net";
-import { type ConnectionOptions, connect as connectTls } from "node:tls";
 import { type Env, errorCode, errorMessage } from "@sampan/env";
-import { createContextFor } from "@sampan/oci/remote";
 import { Client, type Filter, type Entry as RawEntry, ResultCodeError } from "ldapts";
 import { idAttributes } from "../users/entry-identity.core.ts";
 import type { Entry } from "./entry.core.ts";
 import { DirectoryError, type Scope, type Server } from "./settings.core.ts";
+import { openSocket } from "./socket.ts";
 
 /** Active Directory returns at most 1,000 entries to one request, and OpenLDAP 500. */
 const pageSize = 250;
 const receivedBytesMax = 16 * 1024 * 1024;
-/** A whole operation may take this many times the timeout of one request. */
-const operationTimeouts = 4;
+const searchesMax = 20_000;
+/** The library otherwise decodes bytes that happen to be UTF-8, and drops a byte order mark. */
+const binaryAttributes = [...idAttributes, "objectSid"].flatMap((name) => [
+  name,
+  name.toLowerCase(),
+]);
 
 /** Result codes of RFC 4511, appendix A. */
 export const resultCodes = {
@@ -27,18 +29,24 @@ export const resultCodes = {
   invalidDnSyntax: 34,
   inappropriateAuthentication: 48,
   invalidCredentials: 49,
+  busy: 51,
+  unavailable: 52,
   unwillingToPerform: 53,
 } as const;
 
+const requiresTls = "the server requires TLS; use an ldaps:// URL, or turn on ldap_start_tls";
 const explanations: Readonly<Record<number, string>> = {
-  [resultCodes.strongerAuthRequired]: "the server requires TLS; use an ldaps:// URL",
-  [resultCodes.confidentialityRequired]: "the server requires TLS; use an ldaps:// URL",
+  [resultCodes.sizeLimitExceeded]: "more entries match than the server's size limit allows",
+  [resultCodes.strongerAuthRequired]: requiresTls,
+  [resultCodes.confidentialityRequired]: requiresTls,
   [resultCodes.referral]:
     "the server refers to another server, and referrals are not followed; check the DN, or use " +
     "that server or a global catalog",
   [resultCodes.noSuchObject]: "the entry does not exist, or the search account cannot read it",
   [resultCodes.invalidDnSyntax]: "the DN is not valid",
   [resultCodes.invalidCredentials]: "invalid credentials",
+  [resultCodes.busy]: "the server is busy",
+  [resultCodes.unavailable]: "the server is unavailable",
 };
 
 export interface Search {
@@ -46,8 +54,11 @@ export interface Search {
   readonly scope: Scope;
   readonly filter: Filter;
   readonly attributes: readonly string[];
-  /** The search stops after this many entries. */
-  readonly entriesMax: number;
+  /**
+   * The search stops after this many entries, or at the server's own limit. With `all`, it fails at that
+   * limit instead, and is not paged, because OpenLDAP allows a connection one paged search at a time.
+   */
+  readonly entriesMax: number | "all";
 }
 
 /** Both methods throw DirectoryError. */
@@ -63,62 +74,57 @@ export async function withConnection<T>(
   body: (connection: Connection) => Promise<T>,
 ): Promise<T> {
   const { url, timeoutMs } = server;
-  let socket: Socket | undefined;
-  const open = <Opened extends Socket>(connect: () => Opened): Opened => {
-    // The library reconnects by itself, without a bind. An anonymous search may find nothing, which
-    // would look as if the user had been removed.
-    if (socket !== undefined) throw new Error("the server closed the connection");
-    const opened = connect();
-    socket = opened;
-    let receivedBytes = 0;
-    opened.on("data", (chunk: Buffer) => {
-      receivedBytes += chunk.length;
-      if (receivedBytes <= receivedBytesMax) return;
-      opened.destroy(new Error(`the server sent more than ${receivedBytesMax} bytes`));
-    });
-    return opened;
-  };
-  const host = url.hostname.replace(/^\[|\]$/g, "");
-  const port = Number(url.port);
-  const client = new Client({
-    url: url.href,
-    timeout: timeoutMs,
-    connectTimeout: timeoutMs,
-    createConnection: () => open(() => connectTcp({ host, port, noDelay: true })),
-    createSecureConnection: () =>
-      open(() => connectTls({ host, port, ...tlsOptions(env, server, host) })),
-  });
-  const deadline = env.clock.timer(timeoutMs * operationTimeouts, () =>
-    socket?.destroy(new Error("the operation timed out")),
-  );
+  const endMs = env.clock.monotonic() + server.operationMs;
   const attempt = async <V>(what: string, request: () => Promise<V>): Promise<V> => {
     try {
       return await request();
     } catch (error) {
       const code = error instanceof ResultCodeError ? error.code : null;
-      throw new DirectoryError(`cannot ${what} at ${url.href}: ${causeOf(error)}`, code);
+      throw new DirectoryError(`cannot ${what} ${url.href}: ${causeOf(error)}`, code);
     }
   };
+  const socket = await attempt("connect to", () => openSocket(env, server));
+  let isHandedOver = false;
+  const handOver = () => {
+    // The library reconnects by itself, without StartTLS or a bind. That would expose a password, and an
+    // anonymous search may find nothing, which would look as if the user had been removed.
+    if (isHandedOver || socket.readyState !== "open") {
+      throw new Error("the server closed the connection");
+    }
+    isHandedOver = true;
+    let receivedBytes = 0;
+    return socket.on("data", (chunk: Buffer) => {
+      receivedBytes += chunk.length;
+      if (receivedBytes <= receivedBytesMax) return;
+      socket.destroy(new Error(`the server sent more than ${receivedBytesMax} bytes`));
+    });
+  };
+  // The socket already has the TLS that it needs, so the library must treat it as a plain one.
+  const client = new Client({
+    url: `ldap://${url.host}`,
+    timeout: timeoutMs,
+    createConnection: handOver,
+  });
+  const deadline = env.clock.timer(Math.max(0, endMs - env.clock.monotonic()), () =>
+    socket.destroy(new Error("the operation timed out")),
+  );
+  let searches = 0;
   try {
     return await body({
-      bind: (dn, password) => attempt(`bind as "${dn}"`, () => client.bind(dn, password)),
-      search: (search) => attempt(`search "${search.base}"`, () => runSearch(client, search)),
+      bind: (dn, password) => attempt(`bind as "${dn}" at`, () => client.bind(dn, password)),
+      search: (search) =>
+        attempt(`search "${search.base}" at`, () => {
+          searches += 1;
+          if (searches > searchesMax) throw new Error(`it takes more than ${searchesMax} searches`);
+          return runSearch(client, search);
+        }),
     });
   } finally {
     deadline.cancel();
     // The unbind request is written at once. The server sends no response to it.
     client.unbind().catch(() => undefined);
-    socket?.destroy();
+    socket.destroy();
   }
-}
-
-function tlsOptions(env: Env, { url, verifyCert }: Server, host: string): ConnectionOptions {
-  const contextFor = createContextFor(env.clock, { insecure: !verifyCert });
-  return {
-    secureContext: contextFor(url).secureContext,
-    rejectUnauthorized: verifyCert,
-    ...(isIP(host) === 0 ? { servername: host } : {}),
-  };
 }
 
 async function runSearch(client: Client, search: Search): Promise<Entry[]> {
@@ -127,9 +133,10 @@ async function runSearch(client: Client, search: Search): Promise<Entry[]> {
     scope,
     filter,
     attributes: [...search.attributes],
-    // The library otherwise decodes bytes that happen to be UTF-8, and drops a byte order mark.
-    explicitBufferAttributes: idAttributes.flatMap((name) => [name, name.toLowerCase()]),
+    explicitBufferAttributes: binaryAttributes,
   };
+  // The library hides the result sizeLimitExceeded if the request has a limit of its own.
+  if (entriesMax === "all") return (await client.search(base, options)).searchEntries.map(entryOf);
   if (entriesMax <= pageSize) {
     const { searchEntries } = await client.search(base, { ...options, sizeLimit: entriesMax });
     return searchEntries.slice(0, entriesMax).map(entryOf);

@@ -4,7 +4,7 @@
 import type { Env } from "@sampan/env";
 import { Semaphore } from "@sampan/env/async";
 import type { Filter } from "ldapts";
-import { isSameDn } from "../../core/distinguished-name.ts";
+import { isSameDn, normalizeDn } from "../../core/distinguished-name.ts";
 import { reportedGroupsMax } from "../groups/group.core.ts";
 import {
   type Account,
@@ -12,9 +12,17 @@ import {
   isEntryOf,
   knownIdentity,
 } from "../users/entry-identity.core.ts";
-import { type Connection, resultCodes, type Search, withConnection } from "./connection.ts";
+import { type Connection, resultCodes, type Search } from "./connection.ts";
 import { type DirectoryUser, type Entry, textsOf, userAttributes, userOf } from "./entry.core.ts";
-import { both, equals, hasMember, parseFilter, present } from "./filters.ts";
+import { both, either, equals, hasMember, hasMemberDn, parseFilter, present } from "./filters.ts";
+import {
+  domainOf,
+  expandedGroupsMax,
+  levelsMax,
+  primaryGroupAttributes,
+  primaryGroupSid,
+  withAncestors,
+} from "./nested-groups.ts";
 import { DirectoryError, isInScope, type LdapSettings, SettingsError } from "./settings.core.ts";
 
 export interface DirectoryGroup {
@@ -35,7 +43,7 @@ export const entriesMax = 1000;
  */
 const lookupsAtOnce = { anonymous: 64, usual: 256, parallel: 512 } as const;
 
-/** The most values of a user's membership attribute that are read, within the groups' base or not. */
+/** The most values of an entry's membership attribute that are read, within the groups' base or not. */
 const listedGroupsMax = 50_000;
 
 /** With these results, a server refuses the user's password or account; others are its failures. */
@@ -46,18 +54,8 @@ const refusals: readonly (number | null)[] = [
   resultCodes.unwillingToPerform,
 ];
 
-/** Connects, binds as the search account and runs `body`. */
-export function withDirectory<T>(
-  env: Env,
-  settings: LdapSettings,
-  body: (directory: Directory) => Promise<T>,
-): Promise<T> {
-  return withConnection(env, settings, async (connection) => {
-    const directory = new Directory(env, settings, connection);
-    await directory.bindSearchAccount();
-    return body(directory);
-  });
-}
+/** With these results, a server has not checked the password. */
+const postponements: readonly (number | null)[] = [resultCodes.busy, resultCodes.unavailable];
 
 export class Directory {
   readonly #env: Env;
@@ -65,8 +63,15 @@ export class Directory {
   readonly #connection: Connection;
   readonly #userFilter: Filter;
   readonly #groupFilter: Filter;
+  /** Many lookups are sent at a time, so that a distant server costs few round trips. */
+  readonly #lookups: Semaphore;
   /** True once a user's password has been sent, after which a failure still counts as a guess. */
   hasSentPassword = false;
+  /**
+   * True if a user's password was sent and got no verdict. It must not go to another server, because a
+   * wrong one would count twice towards a lockout.
+   */
+  mayHaveCountedGuess = false;
 
   constructor(env: Env, settings: LdapSettings, connection: Connection) {
     this.#env = env;
@@ -77,6 +82,8 @@ export class Directory {
       "ldap_group_search_filter",
       settings.groups.filter || usualGroups,
     );
+    const width = lookupsAtOnce[settings.groups.isParallel ? "parallel" : "usual"];
+    this.#lookups = new Semaphore(settings.searchDn === "" ? lookupsAtOnce.anonymous : width);
   }
 
   /** Without a search DN, the bind is anonymous. */
@@ -96,7 +103,9 @@ export class Directory {
     try {
       await this.#connection.bind(found.user.dn, password);
     } catch (error) {
-      if (error instanceof DirectoryError && refusals.includes(error.resultCode)) return null;
+      const code = error instanceof DirectoryError ? error.resultCode : null;
+      if (refusals.includes(code)) return null;
+      this.mayHaveCountedGuess = !postponements.includes(code);
       throw error;
     }
     // The groups must be the same as in a later recheck, which has only the search account.
@@ -153,6 +162,7 @@ export class Directory {
     const { baseDn, scope, nameAttribute, groups } = this.#settings;
     if (baseDn === "") throw new SettingsError("ldap_base_dn is not set");
     const attributes = [...userAttributes, nameAttribute, groups.membershipAttribute];
+    if (groups.includesPrimary) attributes.push(...primaryGroupAttributes);
     return {
       base: baseDn,
       scope,
@@ -185,9 +195,12 @@ export class Directory {
 
   /** Returns null if the entry does not exist on this server or does not match. */
   async #read(dn: string, filter: Filter, attributes: readonly string[]): Promise<Entry | null> {
+    return this.#first({ base: dn, scope: "base", filter, attributes });
+  }
+
+  async #first(search: Omit<Search, "entriesMax">): Promise<Entry | null> {
     try {
-      const search = { base: dn, scope: "base", filter, attributes, entriesMax: 1 } as const;
-      return (await this.#connection.search(search))[0] ?? null;
+      return (await this.#connection.search({ ...search, entriesMax: 1 }))[0] ?? null;
     } catch (error) {
       const code = error instanceof DirectoryError ? error.resultCode : null;
       if (code === resultCodes.noSuchObject || code === resultCodes.referral) return null;
@@ -196,40 +209,101 @@ export class Directory {
   }
 
   async #withGroups({ entry, user }: Found): Promise<Member> {
-    const { membershipAttribute, adminDn } = this.#settings.groups;
-    if (membershipAttribute === "") {
-      const filter = hasMember(user);
-      const isAdmin = adminDn !== "" && (await this.#read(adminDn, filter, ["cn"])) !== null;
-      return { ...user, groups: await this.#searchGroups(filter, reportedGroupsMax), isAdmin };
-    }
-    const dns = await this.#allValues(entry, membershipAttribute);
+    const { membershipAttribute, adminDn, isNested } = this.#settings.groups;
+    const primary = await this.#primaryGroup(entry);
+    const isListed = membershipAttribute !== "";
+    const searched = isListed ? [] : await this.#searchGroups(hasMember(user), reportedGroupsMax);
+    const own = isListed
+      ? await this.#allValues(entry, membershipAttribute)
+      : await this.#groupsWith(hasMember(user), isNested ? reportedGroupsMax : 0);
+    const direct = [...primary, ...own];
+    const dns = isNested ? await this.#withAncestors(user, direct) : direct;
+    const known = new Set(searched.map(({ dn }) => normalizeDn(dn)));
+    const read = await this.#findGroups(
+      isListed ? dns : dns.filter((dn) => !known.has(normalizeDn(dn))),
+    );
     const isAdmin = dns.some((dn) => isSameDn(dn, adminDn));
-    return { ...user, groups: await this.#findGroups(dns), isAdmin };
+    return { ...user, groups: [...searched, ...read], isAdmin };
+  }
+
+  /**
+   * Active Directory lists the primary group in neither `memberOf` nor `member`. It is in the user's
+   * domain, and often outside both bases.
+   */
+  async #primaryGroup(user: Entry): Promise<string[]> {
+    const { includesPrimary, baseDn } = this.#settings.groups;
+    const sid = includesPrimary ? primaryGroupSid(user) : null;
+    if (sid === null) return [];
+    const base = domainOf(user.dn) ?? baseDn;
+    const filter = equals("objectSid", sid);
+    const group = await this.#first({ base, scope: "sub", filter, attributes: ["cn"] });
+    if (group !== null) return [group.dn];
+    this.#env.log.warn("LDAP primary group not found; let the search account read it", {
+      user: user.dn,
+      base,
+    });
+    return [];
+  }
+
+  /** A chain may lead through groups outside the groups' base and filter, which give no role themselves. */
+  async #withAncestors(user: DirectoryUser, own: readonly string[]): Promise<readonly string[]> {
+    const { dns, isTruncated } = await withAncestors(own, (dn) =>
+      this.#lookups.run(1, () => this.#parentsOf(dn)),
+    );
+    if (isTruncated) {
+      this.#env.log.warn("LDAP nested groups reach a limit; groups beyond it give no role", {
+        user: user.dn,
+        levelsMax,
+        expandedGroupsMax,
+      });
+    }
+    return dns;
+  }
+
+  async #parentsOf(dn: string): Promise<string[]> {
+    const { membershipAttribute } = this.#settings.groups;
+    if (membershipAttribute === "") return this.#groupsWith(hasMemberDn(dn), "all");
+    const entry = await this.#read(dn, present("objectClass"), [membershipAttribute]);
+    return entry === null ? [] : this.#allValues(entry, membershipAttribute);
+  }
+
+  /**
+   * Returns the DNs of the administrators' group if it matches, and of up to `limit` groups that do anywhere
+   * below the groups' base.
+   */
+  async #groupsWith(member: Filter, limit: Search["entriesMax"]): Promise<string[]> {
+    const { baseDn: base, adminDn } = this.#settings.groups;
+    const admins = adminDn === "" ? null : await this.#read(adminDn, member, ["cn"]);
+    const filter = both(either(this.#groupFilter, usualGroupsFilter), member);
+    const search = { base, scope: "sub", filter, attributes: ["cn"], entriesMax: limit } as const;
+    const groups = limit === 0 ? [] : await this.#connection.search(search);
+    return [...(admins === null ? [] : [adminDn]), ...groups.map(({ dn }) => dn)];
   }
 
   /** Active Directory returns a long list in ranges, usually of 1,500 values. */
   async #allValues(entry: Entry, attribute: string): Promise<string[]> {
     const values: string[] = [];
-    for (let part: Entry | null = entry, start = 0; part !== null; ) {
+    for (let part = entry, start = 0; ; ) {
       values.push(...textsOf(part, attribute).slice(0, listedGroupsMax));
       const next = part.nextRanges?.get(attribute.toLowerCase()) ?? 0;
-      if (next <= start || next >= listedGroupsMax) break;
+      if (next <= start || next >= listedGroupsMax) return values;
       start = next;
-      part = await this.#read(entry.dn, present("objectClass"), [`${attribute};range=${start}-*`]);
+      const range = `${attribute};range=${start}-*`;
+      const rest = await this.#read(entry.dn, present("objectClass"), [range]);
+      if (rest === null) {
+        throw new DirectoryError(
+          `cannot read ${range} of "${entry.dn}": the entry has disappeared`,
+        );
+      }
+      part = rest;
     }
-    return values;
   }
 
-  /** Sends many lookups at a time, so that a distant server costs few round trips. */
   async #findGroups(dns: readonly string[]): Promise<DirectoryGroup[]> {
-    const { searchDn, groups: settings } = this.#settings;
-    const wanted = dns
-      .filter((dn) => isInScope(dn, settings.baseDn, settings.scope))
-      .slice(0, reportedGroupsMax);
-    const width = lookupsAtOnce[settings.isParallel ? "parallel" : "usual"];
-    const slots = new Semaphore(searchDn === "" ? lookupsAtOnce.anonymous : width);
-    const groups = await Promise.all(wanted.map((dn) => slots.run(1, () => this.#readGroup(dn))));
-    return groups.filter((group) => group !== null);
+    const { baseDn, scope } = this.#settings.groups;
+    const wanted = dns.filter((dn) => isInScope(dn, baseDn, scope)).slice(0, reportedGroupsMax);
+    const lookups = wanted.map((dn) => this.#lookups.run(1, () => this.#readGroup(dn)));
+    return (await Promise.all(lookups)).filter((group) => group !== null);
   }
 
   async #readGroup(dn: string): Promise<DirectoryGroup | null> {
@@ -260,3 +334,4 @@ interface Found {
 const usualGroups =
   "(|(objectClass=groupOfNames)(objectClass=groupOfUniqueNames)(objectClass=posixGroup)" +
   "(objectClass=group))";
+const usualGroupsFilter = parseFilter("ldap_group_search_filter", usualGroups);

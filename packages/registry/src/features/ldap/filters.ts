@@ -25,10 +25,18 @@ export function both(first: Filter, second: Filter): Filter {
   return new AndFilter({ filters: [first, second] });
 }
 
+export function either(...filters: Filter[]): Filter {
+  return new OrFilter({ filters });
+}
+
+/** Matches a groupOfNames or a groupOfUniqueNames that lists the entry. */
+export function hasMemberDn(dn: string): Filter {
+  return either(equals("member", dn), equals("uniqueMember", dn));
+}
+
 /** Matches a groupOfNames, a groupOfUniqueNames or a posixGroup that lists the user. */
 export function hasMember({ dn, name }: DirectoryUser): Filter {
-  const filters = [equals("member", dn), equals("uniqueMember", dn), equals("memberUid", name)];
-  return new OrFilter({ filters });
+  return either(hasMemberDn(dn), equals("memberUid", name));
 }
 
 /**

@@ -1,46 +1,78 @@
 // The LDAP routes against scripted servers, mainly ones that misbehave. `npm run clients -- ldap` tests
 // logins and searches against OpenLDAP.
 
-import { deepEqual, equal, match, ok } from "node:assert/strict";
+import { deepEqual, doesNotMatch, equal, match, ok } from "node:assert/strict";
+import { spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { type AddressInfo, createServer, type Socket } from "node:net";
+import { TLSSocket } from "node:tls";
+import { freeAddress } from "@sampan/env/testing/ports";
 import { BerWriter } from "ldapts";
+import { basic } from "../../auth/testing/auth-world.ts";
 import { type Api, check, codeOf } from "../../management/testing/api-world.ts";
+import { findSetting } from "../../meta/settings.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { findUser } from "../users/users.store.ts";
+import { createUseDirectory } from "./access.ts";
 
 const secret = "stored-search-secret";
 const base = "/api/v2.0/ldap";
 
-type Respond = (socket: Socket, messageId: number) => void;
+type Respond = (socket: Socket, messageId: number, request: string) => void;
+
+interface Script {
+  readonly onSearch: Respond;
+  /** By default, every bind is accepted. */
+  onBind?: Respond;
+  /** `serve` serves the requests of another socket. */
+  onStartTls?: (socket: Socket, serve: (secure: Socket) => void) => void;
+}
 
 interface Scripted {
   readonly url: string;
-  /** Everything that the server has received. */
+  /** Everything that the server has received, after decryption. */
   received(): string;
+  /** What it has received without TLS. */
+  receivedInClear(): string;
+  connections(): number;
 }
 
-/** Accepts every bind, and passes every search to `onSearch`. Requests must not be pipelined. */
-async function withServer(onSearch: Respond, body: (server: Scripted) => Promise<void>) {
-  let received = "";
-  const server = createServer((socket) => {
+/** Requests must not be pipelined. */
+async function withServer(given: Respond | Script, body: (server: Scripted) => Promise<void>) {
+  const script: Script = typeof given === "function" ? { onSearch: given } : given;
+  const seen = { all: "", inClear: "", connections: 0 };
+  const serve = (socket: Socket) => {
     socket.on("error", () => undefined);
     socket.on("data", (request: Buffer) => {
-      received += request.toString("latin1");
+      const text = request.toString("latin1");
+      seen.all += text;
+      if (!(socket instanceof TLSSocket)) seen.inClear += text;
       const lengthBytes = request.readUInt8(1) > 0x80 ? request.readUInt8(1) - 0x80 : 0;
       const [messageId = 0, operation] = request.subarray(4 + lengthBytes);
-      if (operation === 0x60) socket.write(success(messageId, 0x61));
-      if (operation === 0x63) onSearch(socket, messageId);
+      if (operation === 0x60) (script.onBind ?? bindResult(0))(socket, messageId, text);
+      if (operation === 0x63) script.onSearch(socket, messageId, text);
+      if (operation === 0x77) script.onStartTls?.(socket, serve);
     });
+  };
+  const server = createServer((socket) => {
+    seen.connections += 1;
+    serve(socket);
   });
   await once(server.listen(0, "127.0.0.1"), "listening");
-  const url = `ldap://127.0.0.1:${(server.address() as AddressInfo).port}`;
-  await body({ url, received: () => received }).finally(() => server.close());
+  await body({
+    url: `ldap://127.0.0.1:${(server.address() as AddressInfo).port}`,
+    received: () => seen.all,
+    receivedInClear: () => seen.inClear,
+    connections: () => seen.connections,
+  }).finally(() => server.close());
 }
 
-/** A response with the result code 0. */
-function success(messageId: number, operation: number): Buffer {
-  return Buffer.from([0x30, 12, 2, 1, messageId, operation, 7, 0x0a, 1, 0, 4, 0, 4, 0]);
+function result(messageId: number, operation: number, code = 0): Buffer {
+  return Buffer.from([0x30, 12, 2, 1, messageId, operation, 7, 0x0a, 1, code, 4, 0, 4, 0]);
+}
+
+function bindResult(code: number): Respond {
+  return (socket, messageId) => void socket.write(result(messageId, 0x61, code));
 }
 
 function entry(messageId: number, dn: string, attributes: Record<string, string>): Buffer {
@@ -62,7 +94,7 @@ function entry(messageId: number, dn: string, attributes: Record<string, string>
   return writer.buffer;
 }
 
-const nothing: Respond = (socket, messageId) => void socket.write(success(messageId, 0x65));
+const nothing: Respond = (socket, messageId) => void socket.write(result(messageId, 0x65));
 
 async function configure({ call }: Api, url: string, more: object = {}): Promise<void> {
   const body = {
@@ -101,6 +133,14 @@ check("a ping sends the stored password only to the stored server, as the stored
       for (const body of [{ ldap_verify_cert: false }, { ldap_url: own.url }]) {
         match((await ping(api, body)).message, /ldap_search_password is not set/);
       }
+      await configure(api, own.url, { ldap_start_tls: true });
+      const weaker = [{ ldap_start_tls: false }, { ldap_verify_cert: false }];
+      for (const body of [...weaker, { ldap_url: `${own.url} ${other.url}` }]) {
+        match((await ping(api, body)).message, /ldap_search_password is not set/);
+      }
+      // Release 0.3.0 fails if this record has an item that it does not know.
+      const old = await withSnapshot(api.store, (reader) => findSetting(reader, "configuration"));
+      ok(old !== null && "ldap_url" in old && !("ldap_start_tls" in old));
       ok(!api.lines.join().includes(secret));
     }),
   ),
@@ -115,9 +155,9 @@ check("searches and imports explain missing settings and invalid input", async (
 
 check("users and groups are found and imported, also with a ranged memberOf", (api) => {
   const attributes = { cn: "ann", mail: "ann@example.com", "memberOf;range=0-1499": "cn=ops,dc=y" };
-  const ann: Respond = (socket, id) => {
+  const ann: Respond = (socket, id, request) => {
     socket.write(entry(id, "cn=ann,dc=x", attributes));
-    nothing(socket, id);
+    nothing(socket, id, request);
   };
   return withServer(ann, async ({ url }) => {
     const { call } = api;
@@ -166,3 +206,123 @@ for (const [fault, respond, cause] of faults) {
     }),
   );
 }
+
+/** Finds ann, whatever the search. */
+const findAnn: Respond = (socket, id) =>
+  void socket.write(Buffer.concat([entry(id, "cn=ann,dc=x", { cn: "ann" }), result(id, 0x65)]));
+
+async function logIn({ call }: Api, password: string): Promise<number> {
+  const authorization = basic("ann", password);
+  return (await call("GET /api/v2.0/users/current", { authorization })).status;
+}
+
+/** Returns a self-signed certificate and its key in one PEM text, or "" without openssl. */
+function selfSigned(): string {
+  const key = "-newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -keyout - -out -";
+  const args = `req -x509 -subj /CN=ldap.test ${key}`.split(" ");
+  return spawnSync("openssl", args, { encoding: "utf8" }).stdout ?? "";
+}
+
+check("with StartTLS, a password is sent only over a connection that was upgraded", (api) => {
+  const script: Script = { onSearch: findAnn };
+  return withServer(script, async (server) => {
+    await configure(api, server.url, { auth_mode: "ldap_auth", ldap_start_tls: true });
+    const accepted = result(1, 0x78);
+    const failures: readonly (readonly [(socket: Socket) => void, RegExp])[] = [
+      [(socket) => socket.write(result(1, 0x78, 2)), /refused StartTLS \(LDAP result code 2\)/],
+      [(socket) => socket.end(), /closed the connection/],
+      [(socket) => socket.end(accepted), /cannot connect/],
+      [(socket) => socket.write(Buffer.concat([accepted, result(2, 0x61)])), /is not valid/],
+    ];
+    for (const [onStartTls, cause] of failures) {
+      script.onStartTls = onStartTls;
+      match((await ping(api)).message, cause);
+    }
+    const pem = selfSigned();
+    if (pem !== "") {
+      script.onStartTls = (socket, serve) => {
+        socket.removeAllListeners("data").write(accepted);
+        serve(new TLSSocket(socket, { isServer: true, key: pem, cert: pem }));
+      };
+      match((await ping(api)).message, /certificate is not trusted/);
+      ok(!server.received().includes(secret));
+      await configure(api, server.url, { ldap_verify_cert: false });
+      equal(await logIn(api, "first-password"), 200);
+
+      // The library reconnects for a request that follows the end of the connection.
+      const before = server.connections();
+      script.onBind = (socket, id, request) =>
+        request.includes("cn=ann") ? socket.destroy() : bindResult(0)(socket, id, request);
+      const used = await createUseDirectory(api.env, api)(
+        await api.auth.configuration(),
+        (directory) =>
+          directory
+            .checkPassword("ann", "second-password")
+            .catch(() => directory.bindSearchAccount()),
+      );
+      match(used.ok ? "" : used.error.message, /closed the connection/);
+      equal(server.connections(), before + 1);
+    }
+    doesNotMatch(server.receivedInClear(), /secret|password/);
+  });
+});
+
+check("logins fail over, stay with the server that works, and try a wrong password once", (api) => {
+  const scripts: [Script, Script] = [{ onSearch: findAnn }, { onSearch: findAnn }];
+  return withServer(scripts[0], (first) =>
+    withServer(scripts[1], async (second) => {
+      const onUserBind = (index: 0 | 1, respond: Respond) => {
+        scripts[index].onBind = (socket, id, request) =>
+          (request.includes("cn=ann") ? respond : bindResult(0))(socket, id, request);
+      };
+      const attempt = async (password: string) => [
+        await logIn(api, password),
+        ...[first, second].map((server) => server.received().includes(password)),
+      ];
+      const refusing = `ldap://${await freeAddress()}`;
+      await configure(api, `${refusing}, ${first.url}\n${second.url}`, { auth_mode: "ldap_auth" });
+      deepEqual(await attempt("after-refusal"), [200, true, false]);
+      const { success, message } = await ping(api);
+      equal(success, true);
+      match(message, /connection refused; connected to .*; connected to /);
+
+      onUserBind(0, bindResult(49));
+      deepEqual(await attempt("wrong-one"), [401, true, false]);
+      onUserBind(0, bindResult(51));
+      deepEqual(await attempt("when-busy"), [200, true, true]);
+      onUserBind(0, bindResult(0));
+      deepEqual(await attempt("remembered"), [200, false, true]);
+      onUserBind(1, (socket) => socket.destroy());
+      deepEqual(await attempt("no-verdict"), [503, false, true]);
+      deepEqual(await attempt("next-login"), [200, true, false]);
+
+      scripts[0].onBind = bindResult(49);
+      const before = second.connections();
+      equal(await logIn(api, "wrong-search-password"), 503);
+      equal(second.connections(), before);
+    }),
+  );
+});
+
+check("a server that hangs in StartTLS or in a search is left at its deadline", (api) => {
+  let expire = () => {};
+  const timer: typeof api.env.clock.timer = (ms, fire) => {
+    expire = fire;
+    return api.env.clock.timer(ms, fire);
+  };
+  const env = { ...api.env, clock: { ...api.env.clock, timer } };
+  return withServer({ onSearch: () => expire(), onStartTls: () => expire() }, (hung) =>
+    withServer({ onSearch: findAnn, onStartTls: (socket) => socket.end() }, async (other) => {
+      const find = async (ldap_start_tls: boolean) => {
+        await configure(api, `${hung.url} ${other.url}`, { ldap_start_tls });
+        const found = await createUseDirectory(env, api)(
+          await api.auth.configuration(),
+          (directory) => directory.findByName("ann"),
+        );
+        return found.ok ? String(found.value?.name) : found.error.message;
+      };
+      equal(await find(false), "ann");
+      match(await find(true), /did not respond within ldap_timeout; .*closed the connection/);
+    }),
+  );
+});

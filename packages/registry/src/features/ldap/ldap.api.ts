@@ -25,7 +25,9 @@ import type { Configuration } from "../configuration/configuration.core.ts";
 import { readConfigurationSecret } from "../configuration/configuration-secrets.ts";
 import { groupTypeIds } from "../groups/group.core.ts";
 import type { UseDirectory } from "./access.ts";
+import type { Directory } from "./directory.ts";
 import { ldapSource, profileOf } from "./provider.ts";
+import { parseServerUrls } from "./servers.core.ts";
 import { type DirectoryError, mayUseStoredPassword, SettingsError } from "./settings.core.ts";
 
 const base = "/api/v2.0/ldap";
@@ -82,7 +84,10 @@ export const ldapRoutes: readonly Route<UseDirectory>[] = [
 /** A few entries, because the first may be a disabled user. */
 const pingEntriesMax = 20;
 
-/** As in Harbor, a test that fails is a 200 response with the cause. */
+/**
+ * As in Harbor, a test that fails is a 200 response with the cause. Every server is tested,
+ * because failover would hide a broken one. The test succeeds if logins can, so if one server works.
+ */
 async function ping(
   context: Context,
   { body }: ApiRequest<unknown, unknown, ApiLdapPingRequest>,
@@ -94,23 +99,36 @@ async function ping(
   if (password === "" && mayUseStoredPassword(stored, tested)) {
     password = await readConfigurationSecret(context.store, stored, "ldap_search_password");
   }
-  const found = await useDirectory(
-    tested,
-    async (directory) =>
-      tested.ldap_base_dn === "" ? null : directory.searchUsers("", pingEntriesMax),
-    password,
+  // If the list is invalid, `useDirectory` reports why.
+  const urls = parseServerUrls(tested.ldap_url)?.map(({ href }) => href) ?? [tested.ldap_url];
+  const results = await Promise.all(
+    urls.map((ldap_url) =>
+      useDirectory({ ...tested, ldap_url }, (directory) => probe(directory, tested), password),
+    ),
   );
-  const result: ApiLdapPingResult = found.ok
-    ? { success: true, message: pingMessage(found.value) }
-    : { success: false, message: found.error.message };
+  const failures = results.flatMap((each) => (each.ok ? [] : each.error.message));
+  const successes = results.flatMap((each, index) =>
+    each.ok
+      ? `connected to ${urls.length === 1 ? "the LDAP server" : urls[index]}${each.value}`
+      : [],
+  );
+  const result: ApiLdapPingResult = {
+    success: successes.length > 0,
+    message: [...new Set(failures), ...successes].join("; "),
+  };
   return reply(200, result);
 }
 
-function pingMessage(users: readonly { readonly name: string }[] | null): string {
-  if (users === null) return "connected to the LDAP server; ldap_base_dn is not set";
-  return users[0] === undefined
-    ? "connected to the LDAP server, but found no users; check ldap_base_dn, ldap_filter and ldap_uid"
-    : `connected to the LDAP server and found users, such as ${users[0].name}`;
+/** Returns the end of a sentence that starts with "connected to the server". */
+async function probe(directory: Directory, tested: Configuration): Promise<string> {
+  if (tested.ldap_base_dn === "") return "; ldap_base_dn is not set";
+  const [user] = await directory.searchUsers("", pingEntriesMax);
+  if (user === undefined)
+    return ", but found no users; check ldap_base_dn, ldap_filter and ldap_uid";
+  const found = ` and found users, such as ${user.name}`;
+  if (!tested.ldap_nested_groups && !tested.ldap_primary_group) return found;
+  const member = await directory.findByName(user.name);
+  return member === null ? found : `${found} (groups: ${member.groups.length})`;
 }
 
 function testedConfiguration(stored: Configuration, given: NonNullable<ApiLdapPingRequest>) {
@@ -123,6 +141,7 @@ function testedConfiguration(stored: Configuration, given: NonNullable<ApiLdapPi
     ldap_uid: given.ldap_uid?.trim() || stored.ldap_uid,
     ldap_scope: given.ldap_scope ?? stored.ldap_scope,
     ldap_timeout: given.ldap_connection_timeout || stored.ldap_timeout,
+    ldap_start_tls: given.ldap_start_tls ?? stored.ldap_start_tls,
     ldap_verify_cert: given.ldap_verify_cert ?? stored.ldap_verify_cert,
   };
 }

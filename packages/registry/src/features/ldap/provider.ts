@@ -26,13 +26,14 @@ export function createLdapProvider(useDirectory: UseDirectory): LoginProvider {
     name: ldapSource.provider,
     issuer: () => ldapSource.issuer,
     async checkPassword(configuration, { name, password }) {
-      let used: Directory | undefined;
+      const used: Directory[] = [];
       const found = await useDirectory(configuration, (directory) => {
-        used = directory;
+        used.push(directory);
         return directory.checkPassword(name, password);
       });
       if (!found.ok) {
-        return { ...unavailable(found.error), beforePassword: used?.hasSentPassword !== true };
+        const beforePassword = !used.some(({ hasSentPassword }) => hasSentPassword);
+        return { ...unavailable(found.error), beforePassword };
       }
       return found.value === null ? { status: "wrong" } : active(found.value);
     },

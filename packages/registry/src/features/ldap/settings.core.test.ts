@@ -1,9 +1,10 @@
 import { equal, throws } from "node:assert/strict";
 import test from "node:test";
 import { parseFilter } from "./filters.ts";
-import { isInScope, parseServerUrl } from "./settings.core.ts";
+import { parseServerUrls } from "./servers.core.ts";
+import { isInScope } from "./settings.core.ts";
 
-test("a server's URL is accepted in the forms that Harbor accepts", () => {
+test("a server's URL is accepted in the forms that Harbor accepts, and so is a list", () => {
   const cases = {
     "LDAP.example.com": "ldap://ldap.example.com:389",
     " ldaps://example.com/ ": "ldaps://example.com:636",
@@ -12,8 +13,19 @@ test("a server's URL is accepted in the forms that Harbor accepts", () => {
     "https://example.com": undefined,
     "ldap://me:secret@example.com": undefined,
     "": undefined,
+    "ldap://a/ou=My People, dc=x": "ldap://a:389",
+    "ldap://a/dc=x,dc=y, ldap://b/dc=x\nc": "ldap://a:389 ldap://b:389 ldap://c:389",
+    "a b,c ;\r\n\t[::1], A:389,": "ldap://a:389 ldap://b:389 ldap://c:389 ldap://[::1]:389",
+    "ldaps://a/, b:3269 LDAP://c": "ldaps://a:636 ldaps://b:3269 ldap://c:389",
+    "a, https://b": undefined,
+    "a, me:secret@b": undefined,
+    "ldap:// a": undefined,
+    " , ": undefined,
+    "a b c d e f g h i": undefined,
   };
-  for (const [text, href] of Object.entries(cases)) equal(parseServerUrl(text)?.href, href, text);
+  for (const [text, href] of Object.entries(cases)) {
+    equal(parseServerUrls(text)?.join(" "), href, text);
+  }
 });
 
 test("a scope compares whole components of a DN", () => {

@@ -2,18 +2,27 @@
 
 import { normalizeDn } from "../../core/distinguished-name.ts";
 import type { Configuration } from "../configuration/configuration.core.ts";
+import { parseServerUrls, serverUrlsRule } from "./servers.core.ts";
 
 export type Scope = "base" | "one" | "sub";
 
-export interface Server {
-  /** It always has a port. */
-  readonly url: URL;
+interface Transport {
+  /** Applies to `ldap://` URLs. */
+  readonly startTls: boolean;
   readonly verifyCert: boolean;
   /** For connecting, and for each request. */
   readonly timeoutMs: number;
 }
 
-export interface LdapSettings extends Server {
+export interface Server extends Transport {
+  /** It always has a port. */
+  readonly url: URL;
+  /** For the whole use of the connection. */
+  readonly operationMs: number;
+}
+
+export interface LdapSettings extends Transport {
+  readonly urls: readonly URL[];
   /** Empty for anonymous searches. Active Directory also accepts `user@domain`. */
   readonly searchDn: string;
   readonly searchPassword: string;
@@ -30,6 +39,8 @@ export interface LdapSettings extends Server {
     readonly membershipAttribute: string;
     readonly adminDn: string;
     readonly isParallel: boolean;
+    readonly isNested: boolean;
+    readonly includesPrimary: boolean;
   };
 }
 
@@ -47,26 +58,11 @@ export class DirectoryError extends Error {
 /** The settings are incomplete or invalid, so the directory was not asked. */
 export class SettingsError extends DirectoryError {}
 
-const defaultPorts: Readonly<Record<string, string>> = { "ldap:": "389", "ldaps:": "636" };
-
-/** As in Harbor, the scheme is optional and port 636 implies TLS. Returns null if it is invalid. */
-export function parseServerUrl(text: string): URL | null {
-  const full = text.includes("://") ? text.trim() : `ldap://${text.trim()}`;
-  if (!URL.canParse(full)) return null;
-  const { protocol, hostname, port, username, password } = new URL(full);
-  const defaultPort = defaultPorts[protocol];
-  if (defaultPort === undefined || hostname === "" || username + password !== "") return null;
-  const scheme = port === defaultPorts["ldaps:"] ? "ldaps:" : protocol;
-  return new URL(`${scheme}//${hostname.toLowerCase()}:${port || defaultPort}`);
-}
-
 /** Throws SettingsError if the settings cannot work. */
 export function settingsOf(configuration: Configuration, searchPassword: string): LdapSettings {
   if (configuration.ldap_url === "") throw new SettingsError("ldap_url is not set");
-  const url = parseServerUrl(configuration.ldap_url);
-  if (url === null) {
-    throw new SettingsError("ldap_url must be ldap://HOST[:PORT] or ldaps://HOST[:PORT]");
-  }
+  const urls = parseServerUrls(configuration.ldap_url);
+  if (urls === null) throw new SettingsError(`ldap_url ${serverUrlsRule}`);
   for (const item of ["ldap_base_dn", "ldap_group_base_dn", "ldap_group_admin_dn"] as const) {
     if (configuration[item] !== "" && normalizeDn(configuration[item]) === null) {
       throw new SettingsError(`${item} must be a DN, such as ou=people,dc=example,dc=com`);
@@ -78,7 +74,8 @@ export function settingsOf(configuration: Configuration, searchPassword: string)
   }
   const membershipAttribute = configuration.ldap_group_membership_attribute;
   return {
-    url,
+    urls,
+    startTls: configuration.ldap_start_tls,
     verifyCert: configuration.ldap_verify_cert,
     timeoutMs: configuration.ldap_timeout * 1000,
     searchDn: configuration.ldap_search_dn,
@@ -95,6 +92,8 @@ export function settingsOf(configuration: Configuration, searchPassword: string)
       membershipAttribute: membershipAttribute.toLowerCase() === "none" ? "" : membershipAttribute,
       adminDn: configuration.ldap_group_admin_dn,
       isParallel: configuration.ldap_group_attach_parallel,
+      isNested: configuration.ldap_nested_groups,
+      includesPrimary: configuration.ldap_primary_group,
     },
   };
 }
@@ -119,11 +118,17 @@ export function isInScope(dn: string, base: string, scope: Scope): boolean {
  * the password goes where it always goes, and is as well protected on the way.
  */
 export function mayUseStoredPassword(stored: Configuration, tested: Configuration): boolean {
-  const url = parseServerUrl(stored.ldap_url);
+  const known = new Set(parseServerUrls(stored.ldap_url)?.map(({ href }) => href));
+  const isSafe = (url: URL) =>
+    known.has(url.href) && protection(url, tested) >= protection(url, stored);
   return (
-    url !== null &&
-    url.href === parseServerUrl(tested.ldap_url)?.href &&
     stored.ldap_search_dn === tested.ldap_search_dn &&
-    (url.protocol === "ldap:" || tested.ldap_verify_cert || !stored.ldap_verify_cert)
+    (parseServerUrls(tested.ldap_url)?.every(isSafe) ?? false)
   );
+}
+
+/** Returns 0 for clear text, 1 for TLS, and 2 for TLS with a verified certificate. */
+function protection(url: URL, { ldap_start_tls, ldap_verify_cert }: Configuration): number {
+  if (url.protocol === "ldap:" && !ldap_start_tls) return 0;
+  return ldap_verify_cert ? 2 : 1;
 }

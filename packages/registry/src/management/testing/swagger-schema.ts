@@ -15,7 +15,12 @@ const retentionCounts = [
 /** Sampan's extra fields in Harbor's objects. Harbor's generated clients ignore unknown fields. */
 const ownFields: Readonly<Record<string, readonly string[]>> = {
   Artifact: ["lazy_pull", "model"],
-  ConfigurationsResponse: ["trash_retention"],
+  ConfigurationsResponse: [
+    "trash_retention",
+    "ldap_start_tls",
+    "ldap_nested_groups",
+    "ldap_primary_group",
+  ],
   Project: ["minimums", "mirror", "mirror_host", "virtual_members"],
   ProjectMetadata: ["trash_retention", "lazy_pull"],
   CVEAllowlist: ["expiring_items", "reasons"],
