@@ -1,12 +1,12 @@
-// Saves a retention rule and a replication policy that use expressions, versions, labels and platforms.
+// Saves a retention rule and a replication policy that use each kind of selector.
 
-import { deepEqual } from "node:assert/strict";
+import { deepEqual, equal } from "node:assert/strict";
 import type { ApiReplicationPolicy } from "@sampan/registry/schema";
 import { buildDemoImage } from "./demo/images.ts";
 import { button, link, openDialog, submit, type TabCheck, tableRow, textbox } from "./fixture.ts";
 
 export const selectorFlow: TabCheck = {
-  name: "selects by expression, version, label and platform",
+  name: "selects by expression, version, label, platform and type",
   user: "admin",
   async run({ page }, { site }) {
     await site.api.send("POST", "/projects", { project_name: "versions" });
@@ -50,6 +50,7 @@ export const selectorFlow: TabCheck = {
     await policy.getByLabel("Trigger").selectOption("manual");
     await textbox(policy, "Platforms").fill("linux/arm64, linux/arm/v7");
     await policy.getByText("gets a new digest").waitFor();
+    await policy.getByLabel("Artifact types").selectOption("Only AI models");
     await submit(policy, "Create");
     await link(page, "arm-only").click();
     await page.getByText("linux/arm/v7").waitFor();
@@ -57,5 +58,6 @@ export const selectorFlow: TabCheck = {
       "/replication/policies?name=arm-only",
     );
     deepEqual(saved?.platforms, ["linux/arm/v7", "linux/arm64"]);
+    equal(saved?.filters.find(({ type }) => type === "resource")?.value, "model");
   },
 };

@@ -50,6 +50,7 @@ async function projectStops(site: DemoSite): Promise<Stop[]> {
   const image = await artifactPage(site, "shop/storefront", "2.3.0");
   const index = await artifactPage(site, "shop/storefront", "2.4.1");
   const chart = await artifactPage(site, "shop/charts/storefront", "1.2.0");
+  const model = await artifactPage(site, "shop/models/assistant", "1.0");
   const [webhook] = await site.api.read<{ id: number }[]>("/projects/shop/webhook/policies");
   return [
     ["/projects", "library", both],
@@ -81,6 +82,8 @@ async function projectStops(site: DemoSite): Promise<Stop[]> {
     [`${index}?tab=platforms`, "linux/arm64"],
     [`${chart}?tab=readme`, "The number of pods"],
     [`${chart}?tab=values`, "shop.example.com"],
+    [`${model}?tab=card`, "text-generation"],
+    [`${model}?tab=files`, "adapter_model.safetensors"],
     ["/account", "Change password"],
     ["/account/tokens", "No access tokens"],
   ];

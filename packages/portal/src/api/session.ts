@@ -12,6 +12,8 @@ export interface Session {
   readonly info: ApiSystemInfo;
   /** The host and port to put in `docker pull` commands. */
   readonly registryHost: string;
+  /** True if clients reach the registry without TLS. */
+  readonly isPlainHttp: boolean;
 }
 
 export interface ProjectScope {
@@ -48,7 +50,8 @@ export async function loadSession(): Promise<Session> {
   const user = isOpen || info.sampan_version === undefined ? null : await loadUser();
   const registryHost = info.registry_url ?? location.host;
   const isAdmin = isOpen || user?.sysadmin_flag === true || user?.admin_role_in_auth === true;
-  return { user, info, registryHost, isAdmin };
+  const isPlainHttp = (info.external_url ?? location.origin).startsWith("http:");
+  return { user, info, registryHost, isPlainHttp, isAdmin };
 }
 
 function loadUser(): Promise<ApiUser | null> {

@@ -68,6 +68,7 @@ export const { useText: useCommonText, text: commonText } = defineMessages(
     succeeded: "Succeeded",
     failed: "Failed",
     stopped: "Stopped",
+    unformatted: "This text is too long or too complex to format, so it is shown as it is.",
     emptyLog: "The log is empty.",
   },
   {
@@ -133,6 +134,7 @@ export const { useText: useCommonText, text: commonText } = defineMessages(
     succeeded: "成功",
     failed: "失败",
     stopped: "已停止",
+    unformatted: "文本过长或过于复杂，无法排版，因此按原样显示。",
     emptyLog: "日志为空。",
   },
 );

@@ -153,7 +153,7 @@ function pipStep(isOutdated: boolean): Step {
 }
 
 /** Returns bytes that do not compress and depend only on `seed`. */
-function filler(seed: string, size: number): Uint8Array {
+export function filler(seed: string, size: number): Uint8Array {
   return createHash("shake128", { outputLength: size }).update(seed).digest();
 }
 
@@ -167,6 +167,6 @@ function manifestOf(config: Content, layers: readonly Content[], annotations: ob
   });
 }
 
-function jsonContent(mediaType: string, value: unknown): Content {
+export function jsonContent(mediaType: string, value: unknown): Content {
   return content(mediaType, Buffer.from(JSON.stringify(value)));
 }

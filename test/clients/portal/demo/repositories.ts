@@ -4,6 +4,7 @@ import type { Content } from "@sampan/oci/testing";
 import { buildCosignSignature, createTestKey, type TestKey } from "@sampan/trust/testing";
 import type { Image } from "../../replication/registry-client.ts";
 import { buildChart, buildDemoImage, buildMultiPlatformImage, type ImageSpec } from "./images.ts";
+import { buildDemoModel } from "./model.ts";
 import { artifactPath, type DemoSite, repositoryPath } from "./site.ts";
 
 interface Release extends Omit<ImageSpec, "name" | "runtime"> {
@@ -98,6 +99,7 @@ export async function addRepositories(
   await api.send("PUT", repositoryPath("shop/charts/storefront"), {
     description: "The Helm chart of the sample shop's front end.",
   });
+  await registry.push("shop/models/assistant", buildDemoModel(), "1.0");
 
   for (const { name, runtime, description, releases } of repositories) {
     for (const release of releases) {

@@ -5,14 +5,14 @@ import type { ApiArtifact, ApiTag } from "@sampan/registry/schema";
 import { Lock, ShieldAlert, ShieldCheck, ShieldQuestion } from "lucide-react";
 import type { ReactNode } from "react";
 import { LabelBadge } from "../../components/label-badge.tsx";
-import { isIndex, platformsOf } from "./artifact-facts.ts";
+import { isImage, isIndex, isModel, platformsOf } from "./artifact-facts.ts";
 import { useText } from "./messages.ts";
 
 interface Props {
   readonly artifact: ApiArtifact;
 }
 
-const platformsShownMax = 2;
+const variantsShownMax = 2;
 
 export function Muted({ children }: { readonly children: ReactNode }): ReactNode {
   return (
@@ -24,21 +24,26 @@ export function Muted({ children }: { readonly children: ReactNode }): ReactNode
 
 export function Kind({ artifact }: Props): ReactNode {
   const t = useText();
-  if (artifact.type === "IMAGE") return t(isIndex(artifact) ? "kindIndex" : "kindImage");
+  if (isImage(artifact)) return t(isIndex(artifact) ? "kindIndex" : "kindImage");
   if (artifact.type === "CHART") return t("kindChart");
+  if (isModel(artifact)) return t("kindModel");
   return artifact.type === "UNKNOWN" ? t("kindOther") : artifact.type;
 }
 
-export function KindAndPlatforms({ artifact }: Props): ReactNode {
-  const platforms = platformsOf(artifact);
-  const more = platforms.length - platformsShownMax;
+/** The variants are an image's platforms, or a model's size and quantization. */
+export function KindAndVariants({ artifact }: Props): ReactNode {
+  const { model } = artifact;
+  const variants = model
+    ? [model.parameter_size, model.quantization || model.precision].filter(Boolean)
+    : platformsOf(artifact);
+  const more = variants.length - variantsShownMax;
   return (
     <>
       <Text inherit truncate maw={200}>
         <Kind artifact={artifact} />
       </Text>
-      <Text size="xs" c="dimmed" truncate maw={200} title={platforms.join(", ")}>
-        {platforms.slice(0, platformsShownMax).join(", ")}
+      <Text size="xs" c="dimmed" truncate maw={200} title={variants.join(", ")}>
+        {variants.slice(0, variantsShownMax).join(", ")}
         {more > 0 && ` +${more}`}
       </Text>
     </>

@@ -1,21 +1,9 @@
-// Pull commands, build steps and typed tags.
+// Build steps, typed tags and the metadata of model cards.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { buildSteps, isRepositoryName, parseTags, pullCommand } from "./artifact-facts.ts";
-
-test("a pull command fits its tool and reference", () => {
-  const cases = [
-    ["docker", "1.0", "docker pull r/app:1.0"],
-    ["oras", "sha256:ab", "oras pull r/app@sha256:ab"],
-    ["helm", "1.2.3_build.4", "helm pull oci://r/app --version 1.2.3+build.4"],
-    ["helm", "stable", "helm pull oci://r/app:stable"],
-    ["helm", "sha256:ab", "helm pull oci://r/app@sha256:ab"],
-  ] as const;
-  for (const [tool, reference, command] of cases) {
-    assert.equal(pullCommand(tool, "r/app", reference), command);
-  }
-});
+import { buildSteps, isRepositoryName, parseTags } from "./artifact-facts.ts";
+import { parseCard } from "./model-card.ts";
 
 test("build steps get their layers only if the numbers agree", () => {
   const layers = [1, 2].map((size) => ({ digest: `sha256:${size}`, media_type: "tar", size }));
@@ -36,4 +24,42 @@ test("typed tags and repository names are checked", () => {
   assert.equal(parseTags("v1 -x").invalid, "-x");
   const names = ["team/my-app", "a__b", "App", "a//b", ""];
   assert.deepEqual(names.filter(isRepositoryName), ["team/my-app", "a__b"]);
+});
+
+test("a card's front matter becomes metadata", () => {
+  const lines = [
+    "\uFEFF---",
+    "# Generated",
+    "license: 'apache-2.0' # SPDX",
+    "license_name: other",
+    'language: [en, "zh"]',
+    "tags:",
+    "- c#",
+    "",
+    "  - arxiv:2401.1",
+    "datasets:",
+    "- name: nested",
+    "base_model: >-",
+    "  folded",
+    "model-index:",
+    "  library_name: nested",
+    "---",
+    "# Title",
+    "---",
+  ];
+  const metadata = {
+    license: ["apache-2.0"],
+    language: ["en", "zh"],
+    tags: ["c#", "arxiv:2401.1"],
+  };
+  for (const end of ["\n", "\r\n"]) {
+    assert.deepEqual(parseCard(lines.join(end)), { metadata, body: `${end}# Title${end}---` });
+  }
+  assert.deepEqual(parseCard("---\n---\nText"), { metadata: {}, body: "\nText" });
+  assert.equal(parseCard(`---\ntags:\n${"- a\n".repeat(99)}---`).metadata.tags?.length, 50);
+});
+
+test("a card without front matter is unchanged", () => {
+  const cards = ["", "# A\n---\na: b\n---", "---\nSome text\n---", "---\n# A\n---", "---\na: b"];
+  for (const body of cards) assert.deepEqual(parseCard(body), { metadata: {}, body });
 });

@@ -1,7 +1,12 @@
 // Derives what the pages show from an artifact. Its config and history come from the client,
 // so a field may have any type.
 
-import type { ApiArtifact, ApiArtifactReference, ApiLayer } from "@sampan/registry/schema";
+import {
+  type ApiArtifact,
+  type ApiArtifactReference,
+  type ApiLayer,
+  modelType,
+} from "@sampan/registry/schema";
 
 /** Returns a string, a number or a list of them as text, and "" for anything else. */
 export function textOf(value: unknown): string {
@@ -18,6 +23,14 @@ export function shortDigest(digest: string): string {
   return digest.slice(0, digest.indexOf(":") + 13);
 }
 
+export function isImage({ type }: ApiArtifact): boolean {
+  return type === "IMAGE";
+}
+
+export function isModel({ type }: ApiArtifact): boolean {
+  return type === modelType;
+}
+
 export function isIndex({ manifest_media_type: type }: ApiArtifact): boolean {
   return type.includes("image.index") || type.includes("manifest.list");
 }
@@ -29,29 +42,11 @@ export function platformName(platform: ApiArtifactReference["platform"]): string
 }
 
 export function platformsOf(artifact: ApiArtifact): string[] {
-  const config = fieldsOf(artifact.extra_attrs);
+  // Ollama writes linux/amd64 into the config of every model.
+  const config = isModel(artifact) ? {} : fieldsOf(artifact.extra_attrs);
   const own = { os: textOf(config["os"]), architecture: textOf(config["architecture"]) };
   const platforms = artifact.references?.map(({ platform }) => platform) ?? [own];
   return [...new Set(platforms.map(platformName))].filter((name) => name !== "");
-}
-
-export type PullTool = "docker" | "podman" | "helm" | "oras";
-
-/** The first is the default. */
-export function pullTools({ type }: Pick<ApiArtifact, "type">): readonly [PullTool, ...PullTool[]] {
-  if (type === "IMAGE") return ["docker", "podman"];
-  return type === "CHART" ? ["helm", "oras"] : ["oras"];
-}
-
-/** `name` is the host and the repository. `reference` is a tag or a digest. */
-export function pullCommand(tool: PullTool, name: string, reference: string): string {
-  const isDigest = reference.includes(":");
-  const target = `${name}${isDigest ? "@" : ":"}${reference}`;
-  if (tool !== "helm") return `${tool} pull ${target}`;
-  // Helm stores the + of a version as _, and takes only a version after --version.
-  const isVersion = /^v?\d+\.\d+\.\d+(?:[-_]|$)/.test(reference);
-  if (!isVersion) return `helm pull oci://${target}`;
-  return `helm pull oci://${name} --version ${reference.replaceAll("_", "+")}`;
 }
 
 export interface BuildStep {

@@ -1,7 +1,12 @@
 // The two lists of a repository: one row per tag, and one row per digest.
 
-import { Anchor, Checkbox, Group, Select, Text } from "@mantine/core";
-import type { ApiArtifact, ApiRepositoryTag, ApiTag } from "@sampan/registry/schema";
+import { Anchor, Box, Checkbox, Group, NativeSelect, Select, Text } from "@mantine/core";
+import {
+  type ApiArtifact,
+  type ApiRepositoryTag,
+  type ApiTag,
+  modelType,
+} from "@sampan/registry/schema";
 import { Package, SearchX, Tag } from "lucide-react";
 import { type ReactNode, useState } from "react";
 import { Link } from "react-router";
@@ -19,17 +24,19 @@ import { ScanSummary } from "../security/findings/scan-summary.tsx";
 import { ActionDialog, ArtifactMenu, type OpenAction } from "./artifact-actions.tsx";
 import {
   ImmutableMark,
-  KindAndPlatforms,
+  Kind,
+  KindAndVariants,
   Labels,
   SignedState,
   TagBadges,
 } from "./artifact-badges.tsx";
-import { pullCommand, pullTools } from "./artifact-facts.ts";
+import { isImage } from "./artifact-facts.ts";
 import {
   artifactDetails,
   isBeingScanned,
   repositoryTarget,
   useAvailableLabels,
+  usePullCommands,
 } from "./artifact-queries.ts";
 import { useText } from "./messages.ts";
 import { useArtifactSelection } from "./selection-actions.tsx";
@@ -54,7 +61,7 @@ export function TagList({ repository }: Props): ReactNode {
   });
   const selected = useArtifactSelection(repository, query);
   const [action, setAction] = useState<OpenAction | null>(null);
-  const columns = useColumns<ApiRepositoryTag>(repository, setAction, (tag) => ({
+  const columns = useColumns(repository, query.data?.rows, setAction, (tag) => ({
     artifact: tag.artifact,
     tag,
   }));
@@ -109,10 +116,12 @@ export function DigestList({ repository }: Props): ReactNode {
   const t = useText();
   const list = useListState({ defaultSort: "-push_time" });
   const label = labelOf(list);
+  const type = typeOf(list);
   const isUntagged = list.get("untagged") === "true";
   const q = allOf(
     contains("digest", list.search),
     label && `labels=${label}`,
+    type && `type=${type}`,
     isUntagged ? "tags=nil" : "",
   );
   const query = usePage<ApiArtifact>(`${repositoryTarget(repository)}/artifacts`, {
@@ -121,7 +130,7 @@ export function DigestList({ repository }: Props): ReactNode {
   });
   const selected = useArtifactSelection(repository, query);
   const [action, setAction] = useState<OpenAction | null>(null);
-  const columns = useColumns<ApiArtifact>(repository, setAction, (artifact) => ({ artifact }));
+  const columns = useColumns(repository, query.data?.rows, setAction, (artifact) => ({ artifact }));
   const name = (artifact: ApiArtifact): ReactNode => (
     <>
       <Group gap={6} mb={2}>
@@ -142,6 +151,7 @@ export function DigestList({ repository }: Props): ReactNode {
   return (
     <>
       <Toolbar list={list} placeholder={t("filterByDigest")}>
+        <KindFilter list={list} />
         <LabelFilter list={list} />
         <Checkbox
           ml={4}
@@ -176,28 +186,29 @@ export function DigestList({ repository }: Props): ReactNode {
 /** The columns that both lists have. */
 function useColumns<Row>(
   repository: string,
+  rows: readonly Row[] | undefined,
   onOpen: (action: OpenAction) => void,
   contentOf: (row: Row) => RowContent,
 ): Column<Row>[] {
   const t = useText();
   const common = useCommonText();
   const { bytes } = useFormats();
-  const { registryHost } = useSession();
+  const commandsOf = usePullCommands(repository);
+  const hasImages = rows?.some((row) => isImage(contentOf(row).artifact)) ?? false;
   const actions = ({ artifact, tag }: RowContent): ReactNode => {
-    const [tool] = pullTools(artifact);
-    const text = pullCommand(tool, `${registryHost}/${repository}`, tag?.name ?? artifact.digest);
+    const [{ command }] = commandsOf(artifact, tag?.name ?? artifact.digest);
     return (
       <Group gap={0} justify="flex-end" wrap="nowrap">
-        <CopyButton text={text} label={t("copyPullCommand")} />
+        <CopyButton text={command} label={t("copyPullCommand")} />
         <ArtifactMenu repository={repository} artifact={artifact} tag={tag} onOpen={onOpen} />
       </Group>
     );
   };
-  const columns: Column<RowContent>[] = [
+  const columns: (Column<RowContent> | false)[] = [
     {
       title: t("kind"),
-      visibleFrom: "lg",
-      cell: ({ artifact }) => <KindAndPlatforms artifact={artifact} />,
+      visibleFrom: hasImages ? "lg" : undefined,
+      cell: ({ artifact }) => <KindAndVariants artifact={artifact} />,
     },
     {
       title: common("size"),
@@ -206,7 +217,10 @@ function useColumns<Row>(
       visibleFrom: "sm",
       cell: ({ artifact }) => <span className="nowrap">{bytes(artifact.size)}</span>,
     },
-    { title: t("vulnerabilities"), cell: ({ artifact }) => <ScanSummary artifact={artifact} /> },
+    hasImages && {
+      title: t("vulnerabilities"),
+      cell: ({ artifact }) => <ScanOrKind artifact={artifact} />,
+    },
     {
       title: t("signature"),
       visibleFrom: "md",
@@ -226,7 +240,24 @@ function useColumns<Row>(
     },
     { title: common("actions"), align: "right", cell: actions },
   ];
-  return columns.map((column) => ({ ...column, cell: (row) => column.cell(contentOf(row)) }));
+  return columns
+    .filter((column) => column !== false)
+    .map((column) => ({ ...column, cell: (row) => column.cell(contentOf(row)) }));
+}
+
+/** Only images are scanned. If the screen has no room for the kind's column, other rows show it here. */
+function ScanOrKind({ artifact }: RowContent): ReactNode {
+  if (isImage(artifact)) return <ScanSummary artifact={artifact} />;
+  return (
+    <>
+      <Box visibleFrom="lg">
+        <ScanSummary artifact={artifact} />
+      </Box>
+      <Text inherit truncate maw={200} c="dimmed" hiddenFrom="lg">
+        <Kind artifact={artifact} />
+      </Text>
+    </>
+  );
 }
 
 function allOf(...conditions: string[]): string {
@@ -253,6 +284,26 @@ function LabelFilter({ list }: { readonly list: ListState }): ReactNode {
       data={labels.map(({ id, name }) => ({ value: String(id), label: name }))}
       value={labelOf(list) || null}
       onChange={(label) => list.set({ label })}
+    />
+  );
+}
+
+const kinds = { IMAGE: "kindImage", CHART: "kindChart", [modelType]: "kindModel" } as const;
+
+/** The artifact type to filter by, or "". */
+function typeOf(list: ListState): string {
+  return Object.keys(kinds).find((type) => type === list.get("type")) ?? "";
+}
+
+function KindFilter({ list }: { readonly list: ListState }): ReactNode {
+  const t = useText();
+  const options = Object.entries(kinds).map(([value, name]) => ({ value, label: t(name) }));
+  return (
+    <NativeSelect
+      aria-label={t("filterByKind")}
+      data={[{ value: "", label: t("anyKind") }, ...options]}
+      value={typeOf(list)}
+      onChange={(event) => list.set({ type: event.currentTarget.value })}
     />
   );
 }

@@ -26,7 +26,7 @@ import {
   useAllowedActions,
 } from "./artifact-actions.tsx";
 import { Kind, Labels } from "./artifact-badges.tsx";
-import { isIndex, isRepositoryName, shortDigest } from "./artifact-facts.ts";
+import { isImage, isIndex, isRepositoryName, shortDigest } from "./artifact-facts.ts";
 import {
   type ArtifactProps,
   artifactDetails,
@@ -37,6 +37,7 @@ import {
 import { DependenciesTab, ReadmeTab, ValuesTab } from "./chart-tabs.tsx";
 import { LayersTab } from "./layers-tab.tsx";
 import { useText } from "./messages.ts";
+import { CardTab, FilesTab, LicenseTab } from "./model-tabs.tsx";
 import { OverviewTab } from "./overview-tab.tsx";
 import { PlatformsTable } from "./platforms-table.tsx";
 import { PolicyAlerts } from "./policy-alerts.tsx";
@@ -44,16 +45,21 @@ import { PullCommand } from "./pull-command.tsx";
 import { TagsTab } from "./tags-tab.tsx";
 
 const always = (): boolean => true;
-const isImage = ({ type }: ApiArtifact): boolean => type === "IMAGE";
 const isChart = (artifact: ApiArtifact): boolean => artifact.type === "CHART" && !isIndex(artifact);
+const hasModel = ({ model }: ApiArtifact): boolean => model !== undefined;
+/** The layers of a model are its files. */
+const hasLayers = (artifact: ApiArtifact): boolean => !isIndex(artifact) && !hasModel(artifact);
 
 const tabs = [
   { name: "overview", Content: OverviewTab, isShown: always },
   { name: "readme", Content: ReadmeTab, isShown: isChart },
   { name: "values", Content: ValuesTab, isShown: isChart },
   { name: "dependencies", Content: DependenciesTab, isShown: isChart },
+  { name: "card", Content: CardTab, isShown: hasModel },
+  { name: "files", Content: FilesTab, isShown: hasModel },
+  { name: "license", Content: LicenseTab, isShown: hasModel },
   { name: "platforms", Content: PlatformsTable, isShown: isIndex },
-  { name: "layers", Content: LayersTab, isShown: (it: ApiArtifact) => !isIndex(it) },
+  { name: "layers", Content: LayersTab, isShown: hasLayers },
   { name: "vulnerabilities", Content: ArtifactVulnerabilities, isShown: isImage },
   { name: "sbom", Content: ArtifactSbom, isShown: isImage },
   { name: "signatures", Content: ArtifactSignatures, isShown: always },

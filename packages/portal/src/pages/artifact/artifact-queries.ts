@@ -1,10 +1,11 @@
 // The API paths and queries that the repository and artifact pages share.
 
-import type { ApiArtifact, ApiLabel } from "@sampan/registry/schema";
+import { type ApiArtifact, type ApiLabel, pullCommands } from "@sampan/registry/schema";
 import { repositoryPath } from "../../api/client.ts";
 import { usePage } from "../../api/queries.ts";
 import { useProject, useSession } from "../../api/session.ts";
 import { isUnfinished } from "../../components/values.tsx";
+import { isImage } from "./artifact-facts.ts";
 
 export interface ArtifactProps {
   /** The full name, with the project. */
@@ -29,6 +30,31 @@ export function repositoryTarget(repository: string): string {
 
 export function artifactTarget(repository: string, digest: string): string {
   return `${repositoryTarget(repository)}/artifacts/${encodeURIComponent(digest)}`;
+}
+
+export function additionTarget({ repository, artifact }: ArtifactProps, addition: string): string {
+  return `${artifactTarget(repository, artifact.digest)}/additions/${addition}`;
+}
+
+/** The returned function takes a tag or a digest. Its first command is the default. */
+export function usePullCommands(
+  repository: string,
+): (artifact: ApiArtifact, reference: string) => ReturnType<typeof pullCommands> {
+  const { registryHost, isPlainHttp } = useSession();
+  const name = `${registryHost}/${repository}`;
+  return (artifact, reference) => pullCommands(artifact, { name, reference, isPlainHttp });
+}
+
+/** Filtering by type reads every artifact, so that is done only if the newest one is not an image. */
+export function useHasImages(repository: string, enabled: boolean): boolean {
+  const target = `${repositoryTarget(repository)}/artifacts`;
+  const query = { page_size: 1, with_tag: false, with_accessory: false };
+  const newest = usePage<ApiArtifact>(target, { query, enabled }).data?.rows[0];
+  const images = usePage<ApiArtifact>(target, {
+    query: { ...query, q: "type=IMAGE" },
+    enabled: newest !== undefined && !isImage(newest),
+  });
+  return [newest, images.data?.rows[0]].some((it) => it !== undefined && isImage(it));
 }
 
 export function isBeingScanned({

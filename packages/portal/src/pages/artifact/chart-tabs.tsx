@@ -12,12 +12,8 @@ import { Section } from "../../components/page.tsx";
 import { EmptyState, Loaded } from "../../components/states.tsx";
 import { useCommonText } from "../../i18n/shared-messages.ts";
 import { fieldsOf, textOf } from "./artifact-facts.ts";
-import { type ArtifactProps, artifactTarget } from "./artifact-queries.ts";
+import { type ArtifactProps, additionTarget } from "./artifact-queries.ts";
 import { useText } from "./messages.ts";
-
-function additionTarget({ repository, artifact }: ArtifactProps, addition: string): string {
-  return `${artifactTarget(repository, artifact.digest)}/additions/${addition}`;
-}
 
 export function ReadmeTab(props: ArtifactProps): ReactNode {
   const t = useText();

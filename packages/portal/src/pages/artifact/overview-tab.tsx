@@ -1,28 +1,26 @@
 // An artifact's key figures, details, runtime configuration and annotations.
 
-import { Anchor, Group, Stack } from "@mantine/core";
-import { Fragment, type ReactNode } from "react";
+import { Group, Stack } from "@mantine/core";
+import type { ReactNode } from "react";
 import { CopyButton } from "../../components/code.tsx";
-import { Section } from "../../components/page.tsx";
 import { Time, useFormats } from "../../components/values.tsx";
 import { useCommonText } from "../../i18n/shared-messages.ts";
 import { LazyPullSection } from "../lazy-pull/sections.tsx";
 import { ScanSummary } from "../security/findings/scan-summary.tsx";
 import { SignedState, TagBadges } from "./artifact-badges.tsx";
-import { fieldsOf, platformsOf, textOf } from "./artifact-facts.ts";
+import { fieldsOf, isImage, isModel, platformsOf, textOf } from "./artifact-facts.ts";
 import type { ArtifactProps } from "./artifact-queries.ts";
+import { type Fact, Facts, factsOf } from "./facts.tsx";
 import { useText } from "./messages.ts";
-import "./artifact.css";
-
-/** A fact whose value is "" or false is left out. */
-type Fact = readonly [name: string, value: ReactNode];
+import { ModelParameters } from "./model-tabs.tsx";
 
 export function OverviewTab({ repository, artifact }: ArtifactProps): ReactNode {
   const t = useText();
   const common = useCommonText();
   const { bytes } = useFormats();
   const config = fieldsOf(artifact.extra_attrs);
-  const runtime = fieldsOf(config["config"]);
+  // In a model, this field holds the parameters.
+  const runtime = isModel(artifact) ? {} : fieldsOf(config["config"]);
   const created = textOf(config["created"]);
   const digest = (
     <Group gap={4} wrap="nowrap" align="flex-start">
@@ -35,16 +33,18 @@ export function OverviewTab({ repository, artifact }: ArtifactProps): ReactNode 
   const pushed = <Time value={artifact.push_time} />;
   const isPulled = Date.parse(artifact.pull_time ?? "") > 0;
   const pulled = isPulled ? <Time value={artifact.pull_time} /> : common("never");
+  // Ollama's config has the media type of a container image's.
+  const type = artifact.model?.format === "ollama" ? undefined : artifact.artifact_type;
   const details: Fact[] = [
     [t("digest"), digest],
     [t("tags"), tags],
     [t("platforms"), platformsOf(artifact).join(", ")],
     [common("size"), bytes(artifact.size)],
     [t("author"), textOf(config["author"])],
-    [t("mediaType"), artifact.artifact_type ?? artifact.manifest_media_type],
+    [t("mediaType"), type ?? artifact.manifest_media_type],
   ];
   const status: Fact[] = [
-    [t("vulnerabilities"), artifact.type === "IMAGE" && <ScanSummary artifact={artifact} />],
+    [t("vulnerabilities"), isImage(artifact) && <ScanSummary artifact={artifact} />],
     [t("signature"), signature],
     [t("built"), created && <Time value={created} />],
     [t("pushed"), pushed],
@@ -69,6 +69,7 @@ export function OverviewTab({ repository, artifact }: ArtifactProps): ReactNode 
   ];
   return (
     <Stack>
+      {artifact.model && <ModelParameters model={artifact.model} />}
       <div className="artifact-summary">
         <Facts title={t("details")} facts={details} />
         <Facts title={common("status")} facts={status} />
@@ -84,39 +85,4 @@ export function OverviewTab({ repository, artifact }: ArtifactProps): ReactNode 
 
 function code(text: string): ReactNode {
   return text && <code>{text}</code>;
-}
-
-function factsOf(map: unknown): Fact[] {
-  return Object.entries(fieldsOf(map)).map(([name, value]) => [name, textOf(value) || "—"]);
-}
-
-interface FactsProps {
-  readonly title: string;
-  readonly facts: readonly Fact[];
-  readonly hasLongNames?: boolean;
-}
-
-function Facts({ title, facts, hasLongNames }: FactsProps): ReactNode {
-  const shown = facts.filter(([, value]) => value !== "" && value !== false);
-  if (shown.length === 0) return null;
-  return (
-    <Section title={title}>
-      <dl className="artifact-facts" data-long-names={hasLongNames}>
-        {shown.map(([name, value]) => (
-          <Fragment key={name}>
-            <dt>{name}</dt>
-            <dd>
-              {typeof value === "string" && /^https?:\/\/\S+$/.test(value) ? (
-                <Anchor href={value} target="_blank" rel="noopener noreferrer nofollow">
-                  {value}
-                </Anchor>
-              ) : (
-                value
-              )}
-            </dd>
-          </Fragment>
-        ))}
-      </dl>
-    </Section>
-  );
 }

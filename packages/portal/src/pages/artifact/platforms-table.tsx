@@ -14,7 +14,7 @@ import { useCommonText } from "../../i18n/shared-messages.ts";
 import { artifactLink } from "../../links.ts";
 import { ScanSummary } from "../security/findings/scan-summary.tsx";
 import { Muted } from "./artifact-badges.tsx";
-import { platformName } from "./artifact-facts.ts";
+import { isImage, platformName } from "./artifact-facts.ts";
 import { type ArtifactProps, isBeingScanned, repositoryTarget } from "./artifact-queries.ts";
 import { useText } from "./messages.ts";
 
@@ -57,7 +57,7 @@ export function PlatformsTable({ repository, artifact }: ArtifactProps): ReactNo
           visibleFrom: "sm",
           cell: (row) => <ShortDigest digest={row.child_digest} />,
         },
-        {
+        isImage(artifact) && {
           title: t("vulnerabilities"),
           cell: withChild((child) => child && <ScanSummary artifact={child} />),
         },

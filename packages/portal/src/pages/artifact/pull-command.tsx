@@ -3,10 +3,8 @@
 import { Box, Group, SegmentedControl } from "@mantine/core";
 import { useLocalStorage } from "@mantine/hooks";
 import { type ReactNode, useState } from "react";
-import { useSession } from "../../api/session.ts";
 import { CopyLine } from "../../components/code.tsx";
-import { pullCommand, pullTools } from "./artifact-facts.ts";
-import type { ArtifactProps } from "./artifact-queries.ts";
+import { type ArtifactProps, usePullCommands } from "./artifact-queries.ts";
 import { useText } from "./messages.ts";
 
 export function PullCommand(
@@ -14,24 +12,21 @@ export function PullCommand(
 ): ReactNode {
   const { repository, artifact, tag } = props;
   const t = useText();
-  const { registryHost } = useSession();
-  const tools = pullTools(artifact);
+  const commandsOf = usePullCommands(repository);
   const [preferred, setPreferred] = useLocalStorage<string>({ key: "sampan-pull-tool" });
   const [by, setBy] = useState("tag");
-  const tool = tools.find((each) => each === preferred) ?? tools[0];
   const reference = by === "tag" && tag !== undefined ? tag : artifact.digest;
+  const commands = commandsOf(artifact, reference);
+  const { tool, command } = commands.find((each) => each.tool === preferred) ?? commands[0];
   return (
     <Group gap="xs">
       <Box flex="1 1 24rem" miw={0}>
-        <CopyLine
-          text={pullCommand(tool, `${registryHost}/${repository}`, reference)}
-          label={t("copyPullCommand")}
-        />
+        <CopyLine text={command} label={t("copyPullCommand")} />
       </Box>
-      {tools.length > 1 && (
+      {commands.length > 1 && (
         <SegmentedControl
           aria-label={t("pullTool")}
-          data={[...tools]}
+          data={commands.map((each) => each.tool)}
           value={tool}
           onChange={setPreferred}
         />

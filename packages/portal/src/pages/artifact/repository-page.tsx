@@ -19,7 +19,7 @@ import { useText as useLazyText } from "../lazy-pull/messages.ts";
 import { RestoreToTimeButton } from "../undo/restore-plan.tsx";
 import { isRepositoryName } from "./artifact-facts.ts";
 import { DigestList, TagList } from "./artifact-lists.tsx";
-import { nameInProject, repositoryTarget } from "./artifact-queries.ts";
+import { nameInProject, repositoryTarget, useHasImages } from "./artifact-queries.ts";
 import { useText } from "./messages.ts";
 import { RepositoryDescription } from "./repository-description.tsx";
 
@@ -51,10 +51,11 @@ function Repository({ repository }: { readonly repository: ApiRepository }): Rea
   const t = useText();
   const lazyText = useLazyText();
   const { number } = useFormats();
-  const { project } = useProject();
+  const { project, can } = useProject();
   const [parameters] = useSearchParams();
   const active = tabs.find((tab) => tab === parameters.get("tab")) ?? "tags";
   const { name, artifact_count: artifacts, pull_count: pulls = 0 } = repository;
+  const hasImages = useHasImages(name, can("repository:push") && can("artifact:list"));
   return (
     <>
       <PageHeader
@@ -65,11 +66,13 @@ function Repository({ repository }: { readonly repository: ApiRepository }): Rea
         ]}
         actions={
           <>
-            <ConvertAllButton
-              name={name}
-              target={repositoryTarget(name)}
-              label={lazyText("convert")}
-            />
+            {hasImages && (
+              <ConvertAllButton
+                name={name}
+                target={repositoryTarget(name)}
+                label={lazyText("convert")}
+              />
+            )}
             <RestoreToTimeButton repository={name} />
           </>
         }

@@ -6,7 +6,7 @@ import { History, Tag } from "lucide-react";
 import { type ReactNode, useState } from "react";
 import { Link } from "react-router";
 import { usePage } from "../../api/queries.ts";
-import { useProject, useSession } from "../../api/session.ts";
+import { useProject } from "../../api/session.ts";
 import { CopyButton } from "../../components/code.tsx";
 import { DataTable } from "../../components/data-table.tsx";
 import { useListState } from "../../components/list-state.ts";
@@ -16,8 +16,7 @@ import { Time } from "../../components/values.tsx";
 import { useCommonText } from "../../i18n/shared-messages.ts";
 import { tagHistoryLink } from "../../links.ts";
 import { ImmutableMark } from "./artifact-badges.tsx";
-import { pullCommand, pullTools } from "./artifact-facts.ts";
-import { type ArtifactProps, artifactTarget } from "./artifact-queries.ts";
+import { type ArtifactProps, artifactTarget, usePullCommands } from "./artifact-queries.ts";
 import { useText } from "./messages.ts";
 import { RemoveTagDialog } from "./tag-dialogs.tsx";
 
@@ -26,7 +25,7 @@ export function TagsTab(props: ArtifactProps): ReactNode {
   const t = useText();
   const common = useCommonText();
   const { can } = useProject();
-  const { registryHost } = useSession();
+  const commandsOf = usePullCommands(repository);
   const list = useListState({ defaultSort: "name" });
   const query = usePage<ApiTag>(`${artifactTarget(repository, artifact.digest)}/tags`, {
     query: { ...list.query, with_immutable_status: true },
@@ -40,10 +39,7 @@ export function TagsTab(props: ArtifactProps): ReactNode {
   );
   const actions = (tag: ApiTag): ReactNode => (
     <Group gap="xs" justify="flex-end" wrap="nowrap">
-      <CopyButton
-        text={pullCommand(pullTools(artifact)[0], `${registryHost}/${repository}`, tag.name)}
-        label={t("copyPullCommand")}
-      />
+      <CopyButton text={commandsOf(artifact, tag.name)[0].command} label={t("copyPullCommand")} />
       <ActionIcon
         component={Link}
         to={tagHistoryLink(repository, tag.name)}

@@ -10,12 +10,11 @@ import { useText } from "./messages.ts";
 
 export function Instructions(): ReactNode {
   const t = useText();
-  const { user, registryHost, info } = useSession();
+  const { user, registryHost, isPlainHttp } = useSession();
   const { project, can } = useProject();
   const [client, setClient] = useState<"docker" | "helm">("docker");
   const prefix = `${registryHost}/${project.name}`;
   // Helm, unlike Docker, has to be told on each command that a registry has no TLS.
-  const isPlainHttp = (info.external_url ?? location.origin).startsWith("http:");
   const flags = client === "helm" && isPlainHttp ? " --plain-http" : "";
 
   const pushSteps = {

@@ -24,6 +24,7 @@ test("an image reference is found on its own and inside a command", () => {
     "docker run -p 80:80 -v /a/b:/c shop/api": "shop/api untagged",
     '  image: "host:5000/shop/api:1"\n': "shop/api 1",
     "skopeo inspect docker://host/shop/api:1": "shop/api or host/shop/api 1",
+    "ollama pull --insecure host:5000/shop/llama:8b": "shop/llama 8b",
     "helm pull oci://host:443/shop/chart --version 1.0.0+b1": "shop/chart 1.0.0_b1",
   };
   for (const [text, meaning] of Object.entries(expected)) assert.equal(describe(text), meaning);
@@ -43,6 +44,7 @@ test("other text is a vulnerability id, a package, a digest or part of a name", 
     [digest]: `artifact ${digest}`,
     "shop/ap": "name shop/ap",
     "docker pull nginx:1.27": "name nginx",
+    "docker model pull llama:8b": "name llama",
     "ann@example.com": "name ann@example.com",
     ":": "name :",
     ["a".repeat(5_000)]: `name ${"a".repeat(255)}`,

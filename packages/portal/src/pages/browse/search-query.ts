@@ -72,7 +72,7 @@ export function parseSearch(input: string): SearchQuery {
   }
   // `docker pull nginx:1.27` has no project, so all repositories with that name are listed.
   const name = text
-    .replace(/^\w+ pull\s+/, "")
+    .replace(/^\w+ (?:model )?pull\s+/, "")
     .replace(/[:@]\S*$/, (end) => (isEmail(text) ? end : ""));
   const part = (name || text).slice(0, nameCharsMax);
   const [, , , tag, digest] = referenceForm.exec(text) ?? [];

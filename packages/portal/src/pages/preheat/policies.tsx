@@ -111,12 +111,14 @@ export function PreheatPoliciesPage(): ReactNode {
 }
 
 function Images({ policy }: { readonly policy: ApiPreheatPolicy }): ReactNode {
-  const { repository, tag, label } = decodePreheatSettings(policy);
+  const t = useText();
+  const { repository, tag, label, models } = decodePreheatSettings(policy);
   return (
     <>
       <Text span size="sm" ff="monospace" mr="xs" className="wrap-anywhere">
         {repository}:{tag}
       </Text>
+      {models && <Badge mr="xs">{t("withModels")}</Badge>}
       {label !== "" && <Badge color="gray">{label}</Badge>}
     </>
   );

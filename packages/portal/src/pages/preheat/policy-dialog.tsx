@@ -1,6 +1,6 @@
 // Adds or edits a preheat policy.
 
-import { NativeSelect, SimpleGrid, TextInput } from "@mantine/core";
+import { Checkbox, NativeSelect, SimpleGrid, TextInput } from "@mantine/core";
 import { matches, useForm } from "@mantine/form";
 import {
   type ApiPreheatPolicy,
@@ -107,6 +107,11 @@ export function PolicyDialog({ base, policy, onClose }: PolicyDialogProps): Reac
         rule={{ repositories: selections(values.repository), tags: selections(values.tag) }}
       />
       {input("label")}
+      <Checkbox
+        label={t("models")}
+        description={t("modelsHint")}
+        {...form.getInputProps("models", { type: "checkbox" })}
+      />
       <NativeSelect
         label={t("trigger")}
         data={triggers.map((value) => ({ value, label: t(value) }))}

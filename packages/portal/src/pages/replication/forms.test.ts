@@ -23,7 +23,7 @@ test("saving an unchanged policy loses no field", () => {
       { type: "name", value: "team/**" },
       { type: "tag", value: "a,b", decoration: "excludes" },
       { type: "label", value: ["a", "b"], decoration: "matches" },
-      { type: "resource", value: "image" },
+      { type: "resource", value: "model" },
       { type: "tag", value: "*-rc", decoration: "excludes" },
     ],
     dest_namespace: "mirror/eu",

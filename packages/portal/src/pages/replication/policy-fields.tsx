@@ -23,7 +23,7 @@ import { RuleMatches } from "../../components/rule-matches.tsx";
 import { useCommonText } from "../../i18n/shared-messages.ts";
 import { useText } from "./messages.ts";
 import { exampleNames, type PolicyForm, speedUnits } from "./policy-form.ts";
-import { filterText, flattenText } from "./policy-summary.tsx";
+import { filterText, flattenText, resourceText } from "./policy-summary.tsx";
 
 interface FieldsProps {
   readonly form: UseFormReturnType<PolicyForm>;
@@ -113,9 +113,11 @@ export function FilterFields({
             {t("platformsNotice")}
           </Alert>
         )}
-        <Checkbox
-          label={t("imagesOnly")}
-          {...form.getInputProps("imagesOnly", { type: "checkbox" })}
+        <NativeSelect
+          label={t("artifactTypes")}
+          description={form.values.resource === "image" && t("imagesOnlyHint")}
+          data={["", "image", "model"].map((value) => ({ value, label: resourceText(value) }))}
+          {...form.getInputProps("resource")}
         />
       </Stack>
     </Fieldset>

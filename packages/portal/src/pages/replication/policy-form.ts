@@ -25,7 +25,8 @@ export interface PolicyForm {
   labels: string[];
   excludedLabels: string[];
   platforms: string;
-  imagesOnly: boolean;
+  /** `image`, `model`, or "" for all types. */
+  resource: string;
   /** The API allows several filters of one kind. These have no field of their own. */
   otherFilters: ApiReplicationFilter[];
   namespace: string;
@@ -63,7 +64,7 @@ export function policyFormOf(policy: ApiReplicationPolicy | undefined): PolicyFo
     labels: take("label"),
     excludedLabels: take("label", "excludes"),
     platforms: policy?.platforms?.join(", ") ?? "",
-    imagesOnly: take("resource")[0] === "image",
+    resource: take("resource").find((value) => value !== "artifact") ?? "",
     otherFilters,
     namespace: policy?.dest_namespace ?? "",
     flatten: String(policy?.dest_namespace_replace_count ?? 1),
@@ -90,7 +91,7 @@ export function policyRequest(
     { type: "tag", value: pattern(form.excludedTags), decoration: "excludes" },
     { type: "label", value: form.labels, decoration: "matches" },
     { type: "label", value: form.excludedLabels, decoration: "excludes" },
-    { type: "resource", value: form.imagesOnly ? "image" : "" },
+    { type: "resource", value: form.resource },
     ...form.otherFilters,
   ];
   const remote = { id: Number(form.registryId) };

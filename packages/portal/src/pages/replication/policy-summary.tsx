@@ -21,9 +21,14 @@ export function executionLink(policyId: number, id: number): string {
 }
 
 export function filterText({ type, value, decoration }: ApiReplicationFilter): string {
-  if (type === "resource") return text(value === "image" ? "imagesOnly" : "allTypes");
+  if (type === "resource") return resourceText(value);
   const names = decoration === "excludes" ? excludingNames : matchingNames;
   return text("filter", { name: text(names[type]), value: [value].flat().join(", ") });
+}
+
+export function resourceText(value: ApiReplicationFilter["value"]): string {
+  if (value === "model") return text("modelsOnly");
+  return text(value === "image" ? "imagesOnly" : "allTypes");
 }
 
 const matchingNames = { name: "repositories", tag: "tags", label: "labels" } as const;
