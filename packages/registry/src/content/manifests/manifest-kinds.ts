@@ -47,6 +47,47 @@ export function hasAccessoryLayers(manifest: Manifest): boolean {
   return layers.length > 0 && layers.every(({ mediaType }) => accessoryLayer.test(mediaType));
 }
 
+interface Stored {
+  readonly reader: Reader;
+  readonly blobs: BlobStore;
+}
+
+/** Returns up to `bytesMax` leading bytes, or null if the registry does not store the blob. */
+async function readStart({ reader, blobs }: Stored, { digest }: Descriptor, bytesMax: number) {
+  const value = await reader.get(blobKey(digest));
+  if (value === null) return null;
+  // An unreadable record throws, because the answer decides whether a pull policy applies.
+  const stored = decodeBlob(value);
+  const end = Math.min(stored.bytes, bytesMax);
+  if (end === 0) return new Uint8Array();
+  return readBlobBody(blobs.body(stored.location, { start: 0, end }));
+}
+
+async function hasImageConfig(stored: Stored, manifest: ImageManifest): Promise<boolean> {
+  const { mediaType, config } = manifest;
+  if (mediaType === mediaTypes.dockerManifest) return true;
+  if (imageConfigs.includes(bareMediaType(config.mediaType))) return true;
+  const bytes = await readStart(stored, config, configBytesMax + 1);
+  return bytes === null || bytes.length > configBytesMax || mayBeImageConfig(bytes);
+}
+
+/**
+ * Yields the layers that a runtime might unpack and run, in no particular order. Those that show it
+ * in their media type come first, so the first result for an ordinary image takes no read.
+ */
+export async function* runnableLayersOf(
+  stored: Stored,
+  manifest: ImageManifest,
+): AsyncGenerator<Descriptor> {
+  if (!(await hasImageConfig(stored, manifest))) return;
+  const isDeclared = ({ mediaType }: Descriptor) => filesystemLayer.test(bareMediaType(mediaType));
+  yield* manifest.layers.filter(isDeclared);
+  for (const layer of manifest.layers.filter((each) => !isDeclared(each))) {
+    const start = await readStart(stored, layer, tarBlockBytes);
+    if (start === null || mayBeArchive(start)) yield layer;
+  }
+}
+
 export function createManifestKinds({ blobs }: { readonly blobs: BlobStore }): ManifestKinds {
   const cache = new BoundedCache<string, ManifestKind>({
     max: cacheLimit(cachedDigestsMax),
@@ -66,43 +107,14 @@ export function createManifestKinds({ blobs }: { readonly blobs: BlobStore }): M
     return parsed.ok ? parsed.value : null;
   }
 
-  /** Returns up to `bytesMax` leading bytes, or null if the registry does not store the blob. */
-  async function readStart(reader: Reader, { digest }: Descriptor, bytesMax: number) {
-    const value = await reader.get(blobKey(digest));
-    if (value === null) return null;
-    // An unreadable record throws, because the answer decides whether a pull policy applies.
-    const stored = decodeBlob(value);
-    const end = Math.min(stored.bytes, bytesMax);
-    if (end === 0) return new Uint8Array();
-    return readBlobBody(blobs.body(stored.location, { start: 0, end }));
-  }
-
-  async function hasImageConfig(reader: Reader, manifest: ImageManifest): Promise<boolean> {
-    const { mediaType, config } = manifest;
-    if (mediaType === mediaTypes.dockerManifest) return true;
-    if (imageConfigs.includes(bareMediaType(config.mediaType))) return true;
-    const bytes = await readStart(reader, config, configBytesMax + 1);
-    return bytes === null || bytes.length > configBytesMax || mayBeImageConfig(bytes);
-  }
-
-  async function hasFilesystem(reader: Reader, { layers }: ImageManifest): Promise<boolean> {
-    if (layers.some(({ mediaType }) => filesystemLayer.test(bareMediaType(mediaType)))) return true;
-    for (const layer of layers) {
-      const start = await readStart(reader, layer, tarBlockBytes);
-      if (start === null || mayBeArchive(start)) return true;
-    }
-    return false;
-  }
-
   async function classify(reader: Reader, stat: ManifestStat): Promise<ManifestKind> {
     const manifest = await readManifest(reader, stat);
     if (manifest === null) return { type: "runnable" };
     if (manifest.type === "index") {
       return { type: "index", children: [...new Set(manifest.children.map((c) => c.digest))] };
     }
-    if ((await hasImageConfig(reader, manifest)) && (await hasFilesystem(reader, manifest))) {
-      return { type: "runnable" };
-    }
+    const first = await runnableLayersOf({ reader, blobs }, manifest).next();
+    if (first.done !== true) return { type: "runnable" };
     const isAccessory = manifest.subject !== null || hasAccessoryLayers(manifest);
     return { type: isAccessory ? "accessory" : "artifact" };
   }

@@ -1,9 +1,11 @@
 // Finds out which stored manifests are AI models. The link shows it, except for Ollama's format, which
 // needs the manifest itself. Nothing is stored for this, so it holds for what any release has pushed.
 
+import { BoundedCache } from "@sampan/env/cache";
 import type { Reader } from "@sampan/kv/txn";
 import { type Digest, mediaTypes, parseManifest } from "@sampan/oci/model";
 import { formatOfType, type ModelFormat, modelFormatOf } from "../../core/model-format.ts";
+import { cacheLimit } from "../../meta/cache-limit.ts";
 import { readContents } from "./batch-lookups.ts";
 import type { ManifestRecord } from "./manifest-records.ts";
 import { manifestInlineBytesMax } from "./manifests.ts";
@@ -20,18 +22,35 @@ export function mayBeOllamaModel({ artifactType, bytes }: LinkedManifest): boole
 /** The total size of the manifests in one read. */
 const readBytesMax = 4 * 1024 * 1024;
 
+/** Whether a manifest is Ollama's. It spares a walk over many Docker images reading them again. */
+export type FormatCache = BoundedCache<Digest, boolean>;
+const cachedMax = 100_000;
+
+export function createFormatCache(): FormatCache {
+  return new BoundedCache({ max: cacheLimit(cachedMax) });
+}
+
 /** Returns the formats in the order of `manifests`, with null for one that is no model or unreadable. */
 export async function readModelFormats(
   reader: Reader,
   manifests: readonly LinkedManifest[],
+  cache?: FormatCache,
 ): Promise<(ModelFormat | null)[]> {
   const ollama = new Set<Digest>();
-  for (const batch of batchesOf(manifests.filter(mayBeOllamaModel))) {
+  const unknown: LinkedManifest[] = [];
+  for (const manifest of manifests.filter(mayBeOllamaModel)) {
+    const isOllama = cache?.get(manifest.digest);
+    if (isOllama === undefined) unknown.push(manifest);
+    else if (isOllama) ollama.add(manifest.digest);
+  }
+  for (const batch of batchesOf(unknown)) {
     const digests = batch.map(({ digest }) => digest);
     const contents = await readContents(reader, digests);
     for (const [index, { digest, mediaType }] of batch.entries()) {
       const content = contents[index];
-      if (content?.type === "inline" && isOllamaModel(content.bytes, mediaType)) ollama.add(digest);
+      if (content?.type !== "inline") continue;
+      if (isOllamaModel(content.bytes, mediaType)) ollama.add(digest);
+      cache?.set(digest, ollama.has(digest));
     }
   }
   return manifests.map(({ digest, artifactType }) =>

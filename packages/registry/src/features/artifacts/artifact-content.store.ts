@@ -2,8 +2,8 @@
 // unreadable or damaged is returned as null, so that it affects only its own artifact.
 
 import { type Env, errorCode, errorMessage } from "@sampan/env";
-import type { Reader } from "@sampan/kv/txn";
-import type { Descriptor, Digest, Manifest } from "@sampan/oci/model";
+import { type Reader, StoreError } from "@sampan/kv/txn";
+import type { Descriptor, Digest, ImageManifest, Manifest } from "@sampan/oci/model";
 import { computeDigest, parseManifest } from "@sampan/oci/model";
 import type { BlobStore } from "../../blobs/blobs.ts";
 import { readBlobBody } from "../../blobs/whole-body.ts";
@@ -12,6 +12,7 @@ import {
   locateBlobs,
   readContents,
 } from "../../content/manifests/batch-lookups.ts";
+import { runnableLayersOf } from "../../content/manifests/manifest-kinds.ts";
 import type { ListedManifest } from "../../content/manifests/manifests.ts";
 
 export interface ArtifactContent {
@@ -23,6 +24,8 @@ export interface ArtifactContent {
   ): Promise<T | null>;
   /** The caller must have checked that the descriptor's size is small enough. */
   blob(reader: Reader, blob: Pick<Descriptor, "digest" | "size">): Promise<Uint8Array | null>;
+  /** Returns the layers for which the vulnerability policy takes the manifest for an image. */
+  runnableLayers(reader: Reader, manifest: ImageManifest): Promise<Descriptor[] | null>;
   /** Returns the blobs that the blob store lacks, or has in another size. It reads no bytes. */
   missingBlobs(reader: Reader, digests: readonly Digest[]): Promise<Digest[]>;
 }
@@ -63,6 +66,17 @@ export function createArtifactContent(
     async blob(reader, { digest, size }) {
       const [stored = null] = await locateBlobs(reader, [digest]);
       return stored === null || stored.bytes > size ? null : readVerified(digest, stored);
+    },
+    async runnableLayers(reader, manifest) {
+      const found = new Set<Descriptor>();
+      try {
+        for await (const layer of runnableLayersOf({ reader, blobs }, manifest)) found.add(layer);
+      } catch (error) {
+        if (error instanceof StoreError) throw error;
+        env.log.warn("cannot read the content of an artifact", { error: errorMessage(error) });
+        return null;
+      }
+      return manifest.layers.filter((layer) => found.has(layer));
     },
     async missingBlobs(reader, digests) {
       const missing: Digest[] = [];

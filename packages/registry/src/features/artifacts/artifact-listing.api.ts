@@ -140,7 +140,9 @@ async function* scanArtifacts(
     batch = await passing(batch, tagTests, tags);
     batch = await passing(batch, labelTests, (visit) => visitLabels(reader, batch, visit));
     const pulls = fields.has("pull_time") ? await readPullTimesOf(reader, batch) : null;
-    const formats = fields.has("type") ? await readModelFormats(reader, batch) : null;
+    const formats = fields.has("type")
+      ? await readModelFormats(reader, batch, source.formats)
+      : null;
     yield pulls === null && formats === null
       ? batch
       : batch.map((artifact, index) => ({

@@ -5,6 +5,7 @@ import type { Snapshot } from "@sampan/kv/txn";
 import { type Digest, parseDigest } from "@sampan/oci/model";
 import type { XStatic } from "typebox/schema";
 import { actorOf } from "../../auth/auth.ts";
+import type { FormatCache } from "../../content/manifests/model-formats.ts";
 import type { Artifact } from "../../content/manifests/push-times.ts";
 import {
   finishProjectDeletions,
@@ -64,6 +65,7 @@ export interface ArtifactDeps {
   readonly details: ArtifactDetailsReader;
   readonly verdicts: Verdicts;
   readonly listIndex: ListIndex;
+  readonly formats: FormatCache;
 }
 
 export const artifactRoutes: readonly Route<ArtifactDeps>[] = [
@@ -117,7 +119,7 @@ async function list(
       return pageReply(context, { ...deps, reader }, { items: [], total: 0 }, request);
     const scope = { repository: resolved.value.repository.name };
     const page = await listed(
-      artifactsOf({ reader, scope, index: deps.listIndex }, project.id),
+      artifactsOf({ reader, scope, index: deps.listIndex, formats: deps.formats }, project.id),
       request.query,
     );
     return page.ok ? pageReply(context, { ...deps, reader }, page.value, request) : page.error;
@@ -142,7 +144,8 @@ async function listOfProject(
     if (!emptied.ok) return commitFailed(emptied.error);
   }
   return read(context, async (reader) => {
-    const all = artifactsOf({ reader, scope: { project: name }, index: deps.listIndex }, id);
+    const { listIndex: index, formats } = deps;
+    const all = artifactsOf({ reader, scope: { project: name }, index, formats }, id);
     const listing =
       isPaused || !repositories.all ? withinRepositories(reader, all, repositories) : all;
     const page = await (isLatest ? listLatest(listing, query) : listed(listing, query));

@@ -2,6 +2,7 @@
 
 import type { Env } from "@sampan/env";
 import type { BlobStore } from "../../blobs/blobs.ts";
+import { createFormatCache } from "../../content/manifests/model-formats.ts";
 import type { Feature } from "../../management/feature.ts";
 import { withDeps } from "../../management/route.ts";
 import { createDeletionLoop } from "../projects/repository-deletions.job.ts";
@@ -40,7 +41,12 @@ export function createArtifactsFeature(
       sizeRoute,
       createSearchRoute(),
       ...withDeps(
-        { details: createArtifactDetails(artifactContent), verdicts: deps.verdicts, listIndex },
+        {
+          details: createArtifactDetails(artifactContent),
+          verdicts: deps.verdicts,
+          listIndex,
+          formats: createFormatCache(),
+        },
         [...artifactRoutes, ...repositoryTagRoutes],
       ),
       ...withDeps({ store: deps.store, artifactContent }, copyRoutes),

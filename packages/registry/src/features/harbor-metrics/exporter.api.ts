@@ -3,20 +3,17 @@
 
 import { type Env, errorMessage } from "@sampan/env";
 import { sleepUnlessAborted } from "@sampan/env/async";
-import { BoundedCache } from "@sampan/env/cache";
 import type { Snapshot, Store } from "@sampan/kv/txn";
 import { describeManifest } from "../../content/manifests/manifest-records.ts";
 import {
-  type LinkedManifest,
-  mayBeOllamaModel,
+  createFormatCache,
+  type FormatCache,
   readModelFormats,
 } from "../../content/manifests/model-formats.ts";
 import { listRepositoryNames } from "../../content/repositories/repositories.ts";
-import type { ModelFormat } from "../../core/model-format.ts";
 import { listLeases } from "../../jobs/runs.ts";
 import { listSchedules } from "../../jobs/schedules.ts";
 import type { Context } from "../../management/route.ts";
-import { cacheLimit } from "../../meta/cache-limit.ts";
 import { projectManifestsRange, readKey } from "../../meta/keys.ts";
 import { isStoreFailure } from "../../meta/outcome.ts";
 import { scanPages } from "../../meta/scan-pages.ts";
@@ -43,15 +40,11 @@ export interface Exporter {
 const pauseMsMin = 30_000;
 const pauseTimes = 20;
 const limit = 500;
-/** Spares later refreshes reading the manifests of Docker images, which may be Ollama's models. */
-const formatsCachedMax = 100_000;
-
-type Formats = BoundedCache<string, ModelFormat | null>;
 
 export function createExporter(env: Env, deps: ExporterDeps): Exporter {
   const { store } = deps;
   const storage = createStorageTotal(env, store);
-  const formats: Formats = new BoundedCache({ max: cacheLimit(formatsCachedMax) });
+  const formats = createFormatCache();
   const declared = Object.entries(gauges).map(([name, [help, ...labels]]) => ({
     name,
     labels,
@@ -176,28 +169,13 @@ async function* projectSamples(store: Store, project: Project): AsyncGenerator<S
   } while (page.after !== null);
 }
 
-async function formatsOf(
-  store: Store,
-  manifests: readonly LinkedManifest[],
-  cache: Formats,
-): Promise<ReadonlyMap<string, ModelFormat | null | undefined>> {
-  const formats = new Map(manifests.map(({ digest }) => [digest, cache.get(digest)]));
-  const unknown = manifests.filter(({ digest }) => formats.get(digest) === undefined);
-  const found = await withSnapshot(store, (reader) => readModelFormats(reader, unknown));
-  for (const [index, manifest] of unknown.entries()) {
-    formats.set(manifest.digest, found[index]);
-    if (mayBeOllamaModel(manifest)) cache.set(manifest.digest, found[index] ?? null);
-  }
-  return formats;
-}
-
 /** Clients choose artifact types, so further types in a project count as UNKNOWN. */
 const typesMax = 32;
 
 async function* artifactSamples(
   store: Store,
   project: Project,
-  cache: Formats,
+  cache: FormatCache,
 ): AsyncGenerator<Sample[]> {
   const types = new Set<string>();
   const range = projectManifestsRange(project.name, null);
@@ -206,9 +184,11 @@ async function* artifactSamples(
       ...manifestIn(readKey(key)),
       ...describeManifest(value),
     }));
-    const formats = await formatsOf(store, manifests, cache);
-    yield manifests.map(({ digest, artifactType }) => {
-      const type = typeOf(artifactType, formats.get(digest) ?? null);
+    const formats = await withSnapshot(store, (reader) =>
+      readModelFormats(reader, manifests, cache),
+    );
+    yield manifests.map(({ artifactType }, index) => {
+      const type = typeOf(artifactType, formats[index] ?? null);
       if (types.size < typesMax) types.add(type);
       const labels = [project.name, String(project.public), types.has(type) ? type : "UNKNOWN"];
       return ["project_artifact_total", 1, ...labels];

@@ -1,7 +1,7 @@
 // Returns SBOM documents, by the image that they describe or by their own accessory.
 
 import type { Reader } from "@sampan/kv/txn";
-import type { Digest } from "@sampan/oci/model";
+import { type Digest, isForeignLayer } from "@sampan/oci/model";
 import type { XStatic } from "typebox/schema";
 import type { ManifestOf } from "../../content/manifests/manifest-records.ts";
 import { findListedManifest, type ListedManifest } from "../../content/manifests/manifests.ts";
@@ -92,7 +92,9 @@ export async function sbomAddition(
     return failed("bad-request", message);
   }
   request.reserve(layer?.size ?? 0);
-  const bytes = layer === null ? null : await content.blob(reader, layer);
+  // A push may name any digest as a foreign layer, also that of another project's blob.
+  const isOwn = layer !== null && !isForeignLayer(layer.mediaType);
+  const bytes = isOwn ? await content.blob(reader, layer) : null;
   if (bytes !== null) return reply(200, Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length));
   return failed("not-found", "cannot read the SBOM: the content is missing or damaged");
 }

@@ -6,7 +6,6 @@ import { mediaTypes } from "@sampan/oci/model";
 import type { Gap } from "@sampan/scanner/coverage";
 import type { Finding, InstalledPackage, Severity } from "@sampan/scanner/model";
 import { severities } from "@sampan/scanner/model";
-import { modelFormatOf } from "../../core/model-format.ts";
 import { gapsOf, reasonsAt, type StoredGaps, storeGaps } from "./coverage/gaps.core.ts";
 
 /** Harbor's job statuses. */
@@ -101,12 +100,11 @@ export function isImageConfig(mediaType: string | null): boolean {
 
 /**
  * Returns true if a container runtime could run the manifest. Only the config and the layers
- * decide: an annotation, a subject or an artifact type does not stop a runtime. An image that poses as
- * an Ollama model is not scanned, so the vulnerability policy, which checks the bytes, denies it.
+ * decide: an annotation, a subject or an artifact type does not stop a runtime. For a model, ask
+ * `ArtifactContent.runnableLayers` instead.
  */
 export function isRunnableImage(manifest: Manifest): boolean {
   if (manifest.type !== "image" || !isImageConfig(manifest.config.mediaType)) return false;
-  if (modelFormatOf(manifest) === "ollama") return false;
   const { layers } = manifest;
   return layers.length === 0 || !layers.every(({ mediaType }) => isDocumentLayer(mediaType));
 }

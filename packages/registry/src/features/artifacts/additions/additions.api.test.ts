@@ -215,6 +215,36 @@ check("a model's odd config and paths do no harm", async (api) => {
   );
 });
 
+check("a tree of files has a limited number of directories, and every file", async (api) => {
+  const model = buildModel("modelpack");
+  const paths = Array.from({ length: 400 }, (_, index) => `${index}/${"d/".repeat(29)}f`);
+  const layers = paths.map((path) => ({
+    ...descriptorOf(model.config),
+    annotations: { "org.cncf.model.filepath": path },
+  }));
+  await pushModel(api, buildModel("modelpack", { fields: { layers } }), ["v1"]);
+  const { json, text } = await api.call(`GET ${artifacts}/v1/additions/files`);
+  assert.equal(text.match(/"directory"/g)?.length, 10_000);
+  assert.deepEqual(
+    modelFilePaths(json)
+      .map(({ path }) => path)
+      .sort(),
+    paths.sort(),
+  );
+});
+
+check("an SBOM's foreign layer exposes no blob", async (api) => {
+  const foreign = "application/vnd.oci.image.layer.nondistributable.v1.tar";
+  const more = { artifactType: "application/vnd.cyclonedx+json" };
+  for (const [mediaType, status] of [
+    [more.artifactType, 200],
+    [foreign, 404],
+  ] as const) {
+    await pushContent(api, { config: image, layers: [{ mediaType, bytes: "{ }" }], more }, ["v1"]);
+    assert.equal((await api.call(`GET ${artifacts}/v1/additions/sbom`)).status, status);
+  }
+});
+
 check("accessories are listed page by page", async (api) => {
   const subject = await pushContent(api, { config: image }, ["v1"]);
   for (const artifactType of ["application/vnd.cncf.notary.signature", "text/a", "text/b"]) {

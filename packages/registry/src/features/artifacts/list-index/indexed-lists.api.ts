@@ -3,6 +3,7 @@
 import type { Snapshot } from "@sampan/kv/txn";
 import { hasTag } from "../../../content/manifests/artifact-visibility.ts";
 import type { ManifestOf } from "../../../content/manifests/manifest-records.ts";
+import type { FormatCache } from "../../../content/manifests/model-formats.ts";
 import { type Artifact, readArtifacts } from "../../../content/manifests/push-times.ts";
 import { boundsOf, type Condition } from "../../../management/filter.ts";
 import type { IndexRequest, Page } from "../../../management/listing.ts";
@@ -15,6 +16,7 @@ export interface ArtifactSource {
   readonly reader: Snapshot;
   readonly scope: ArtifactScope;
   readonly index: ListIndex;
+  readonly formats?: FormatCache;
 }
 
 const orderedFields: readonly OrderedField[] = ["push_time", "size", "pull_time"];

@@ -50,6 +50,8 @@ const defaultNames: ReadonlyMap<string, string> = new Map([
 
 /** The last name of a deeper path includes the rest of it. */
 const depthMax = 32;
+/** A manifest can name half a million. Further ones become part of their files' names. */
+const directoriesMax = 10_000;
 
 interface Directory {
   readonly directories: Map<string, Directory>;
@@ -69,18 +71,27 @@ export function fileTree(format: ModelFormat, layers: readonly Descriptor[]): Ap
     counts.set(name, count);
     return count === 1 ? name : `${name} (${count})`;
   };
+  const tree = { root, directories: 0 };
   for (const layer of layers) {
-    addPath(root, pathOf(layer) || (format === "modelpack" ? "" : nameOf(layer)), layer.size);
+    addPath(tree, pathOf(layer) || (format === "modelpack" ? "" : nameOf(layer)), layer.size);
   }
   return entriesOf(root);
 }
 
-function addPath(root: Directory, path: string, size: number): void {
+function addPath(
+  tree: { readonly root: Directory; directories: number },
+  path: string,
+  size: number,
+): void {
   const names = path.split("/").filter((name) => name !== "" && name !== ".");
   if (names.length > depthMax) names.push(names.splice(depthMax - 1).join("/"));
-  const file = path.endsWith("/") ? undefined : names.pop();
-  let directory = root;
-  for (const name of names) {
+  let file = path.endsWith("/") ? undefined : names.pop();
+  let directory = tree.root;
+  for (const [depth, name] of names.entries()) {
+    if (!directory.directories.has(name) && ++tree.directories > directoriesMax) {
+      file &&= [...names.slice(depth), file].join("/");
+      break;
+    }
     const next = directory.directories.get(name) ?? emptyDirectory();
     directory.directories.set(name, next);
     directory = next;

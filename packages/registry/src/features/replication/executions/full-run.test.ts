@@ -44,7 +44,9 @@ test("the filter model selects every format, and image selects what it always di
         { type: "resource", value },
       ] as const;
       const destination = { destNamespace: `library/${value}`, destNamespaceReplaceCount: 1 };
-      const { id } = await a.link(b, { trigger, direction, filters, ...destination });
+      // The config of the Ollama model says linux/amd64.
+      const platforms = ["linux/arm64"];
+      const { id } = await a.link(b, { trigger, direction, filters, platforms, ...destination });
       assert.equal((await runPolicy(a, id)).status, "Succeed");
       const digests = await Promise.all(
         tags.map((tag) => target.digestOf(`library/${value}/${direction}`, tag)),

@@ -13,6 +13,7 @@ import {
   parseManifest,
 } from "@sampan/oci/model";
 import { platformOfConfig, type RemoteManifest, type RemoteRepository } from "@sampan/oci/remote";
+import { modelFormatOf } from "../../../core/model-format.ts";
 import { isImageType, subjectOfTag } from "../policies/filters.core.ts";
 import {
   chosenChildren,
@@ -88,8 +89,11 @@ export async function choose(at: Choosing, reference: string, depth = 0): Attemp
 async function chooseImage(
   { source, platforms, signal }: Choosing,
   same: Choice,
-  { image: { config }, isTagged }: { readonly image: ImageManifest; readonly isTagged: boolean },
+  { image, isTagged }: { readonly image: ImageManifest; readonly isTagged: boolean },
 ): Attempted<Choice> {
+  const { config } = image;
+  // The platform in an Ollama model's config is that of the machine that made it.
+  if (modelFormatOf(image) !== null) return ok(same);
   if (!isImageType(config.mediaType) || config.size > configBytesMax) return ok(same);
   const blob = await source.getBlob(config.digest, { size: config.size, signal });
   if (!blob.ok) return blob;

@@ -1,12 +1,23 @@
 // Gaps as summaries store them. A gap may open on a date, so the caller passes the time.
 
 import type { Gap, StrictGap } from "@sampan/scanner/coverage";
+import type { Inventory } from "@sampan/scanner/model";
 
 export interface StoredGaps {
   /** The reasons that deny a pull with or without strict coverage. Release 0.2.0 reads only these. */
   readonly notCovered: readonly string[];
   /** Absent if release 0.2.0 wrote the summary. */
   readonly strictGaps?: readonly StrictGap[];
+}
+
+/** Returns the gaps of a built-in scan. In archives without a program, finding nothing is no gap. */
+export function gapsOfScan(
+  { notCovered }: { readonly notCovered: readonly Gap[] },
+  { distribution, packages, warnings }: Inventory,
+  { skipped, isData }: { readonly skipped: readonly string[]; readonly isData?: true },
+): Gap[] {
+  const isEmpty = distribution === null && packages.length + warnings.length === 0;
+  return [...(isData === true && isEmpty ? [] : notCovered), ...skipped];
 }
 
 /** Drops repeated gaps. */

@@ -2,6 +2,7 @@
 // inventory is merged from these indexes whenever it is needed, and is never stored.
 
 import { createReadStream } from "node:fs";
+import { Readable } from "node:stream";
 import { type Env, errorCode, IoError, ok } from "@sampan/env";
 import { SingleFlight, unlessAborted } from "@sampan/env/async";
 import { BoundedCache } from "@sampan/env/cache";
@@ -11,10 +12,12 @@ import type { LayerIndex, LayerIndexer } from "@sampan/scanner/layers";
 import { type Inventory, ScanError } from "@sampan/scanner/model";
 import type { BlobBody, BlobStore } from "../../../blobs/blobs.ts";
 import { heldBlobs } from "../../../content/blobs/manifest-blobs.ts";
+import { mayHoldProgram } from "../../../content/blobs/runnable.core.ts";
 import { locateBlobs } from "../../../content/manifests/batch-lookups.ts";
 import { outlineOf } from "../../../content/manifests/content-records.ts";
 import type { ManifestOf } from "../../../content/manifests/manifest-records.ts";
 import { findListedManifest } from "../../../content/manifests/manifests.ts";
+import { modelFormatOf } from "../../../core/model-format.ts";
 import { cacheLimit } from "../../../meta/cache-limit.ts";
 import { runTransaction } from "../../../meta/outcome.ts";
 import { withSnapshot } from "../../../meta/snapshot.ts";
@@ -24,7 +27,7 @@ import { layerIndexKey } from "../records/scan-keys.store.ts";
 import type { LayerList } from "../records/scan-records.store.ts";
 import { isDocumentLayer, isRunnableImage } from "../scan.core.ts";
 
-export type ImageLayers = Pick<LayerList, "layers" | "skipped">;
+export type ImageLayers = Pick<LayerList, "layers" | "skipped" | "isData">;
 
 export interface Inventories {
   /** Indexes the image's layers that have no current index. Throws `ScanError` for a bad layer. */
@@ -66,28 +69,46 @@ export function createInventories(
     return library;
   }
 
-  async function listLayers(reader: Reader, image: ManifestOf): Promise<ImageLayers> {
+  async function listLayers(
+    reader: Reader,
+    image: ManifestOf,
+  ): Promise<ImageLayers & { readonly isModel: boolean }> {
     const { repository, digest } = image;
     const name = `${repository}@${digest}`;
     const listed = await findListedManifest(reader, repository, { type: "digest", digest });
     if (listed === null) throw new ScanError(`artifact ${name} not found`);
     const manifest = await content.manifest(reader, listed, (parsed) => parsed);
     if (manifest === null) throw new ScanError(`the manifest of ${name} is missing or damaged`);
-    if (manifest.type !== "image" || !isRunnableImage(manifest)) {
+    const isModel = modelFormatOf(manifest) !== null;
+    if (manifest.type !== "image" || !(isModel || isRunnableImage(manifest))) {
       throw new ScanError(`${name} is not a runnable image`);
     }
+    // No runtime can unpack a model's other layers, such as its weights, so they leave no gap.
+    const wanted = isModel ? await content.runnableLayers(reader, manifest) : manifest.layers;
+    if (wanted === null) throw new ScanError(`a blob of ${name} is missing or damaged`);
     // A foreign layer is read only if this repository has it. Its URLs are never fetched.
     const held = new Set(await heldBlobs(reader, image, outlineOf(manifest)));
     const layers: Digest[] = [];
     const skipped: string[] = [];
-    for (const { digest: layer, mediaType } of manifest.layers) {
+    for (const { digest: layer, mediaType } of wanted) {
       if (!held.has(layer)) skipped.push(`layer ${layer} is not stored in this registry`);
       else if (isDocumentLayer(mediaType)) skipped.push(`layer ${layer} has the type ${mediaType}`);
       else layers.push(layer);
     }
     const further = skipped.splice(reasonsMax).length;
     if (further > 0) skipped.push(`${further} more layers were skipped`);
-    return { layers, skipped };
+    return { layers, skipped, isModel };
+  }
+
+  async function hasProgram(layers: readonly Digest[], signal: AbortSignal): Promise<boolean> {
+    for (const digest of layers) {
+      const [blob = null] = await withSnapshot(store, (reader) => locateBlobs(reader, [digest]));
+      if (blob === null) return true;
+      const body = blobs.body(blob.location, { start: 0, end: blob.bytes });
+      if (await mayHoldProgram(Readable.from(openBody(body), { signal, highWaterMark: 1 })))
+        return true;
+    }
+    return false;
   }
 
   /** Returns false if the layer already had a current index. */
@@ -129,13 +150,15 @@ export function createInventories(
 
   return {
     async index(image, log, signal) {
-      const listed = await withSnapshot(store, (reader) => listLayers(reader, image));
+      const { isModel, ...listed } = await withSnapshot(store, (reader) =>
+        listLayers(reader, image),
+      );
       const unique = [...new Set(listed.layers)];
       for (const [position, digest] of unique.entries()) {
         const state = (await indexOnce(digest, signal)) ? "indexed" : "already indexed";
         log(`layer ${position + 1} of ${unique.length} ${state}: ${digest}`);
       }
-      return listed;
+      return isModel && !(await hasProgram(unique, signal)) ? { ...listed, isData: true } : listed;
     },
     async merge(reader, layers) {
       const { mergeLayers, indexVersion } = await loadLibrary();

@@ -14,6 +14,7 @@ import { readable } from "../../../meta/record-bytes.ts";
 import { scanPages } from "../../../meta/scan-pages.ts";
 import { snapshotPerRead, withSnapshot } from "../../../meta/snapshot.ts";
 import { readChangedKeys, readFeedRevision } from "../../advisories/advisories.store.ts";
+import { gapsOfScan } from "../coverage/gaps.core.ts";
 import { manifestOfScanKey, scanKey, scanRange } from "../records/scan-keys.store.ts";
 import {
   decodeLayerList,
@@ -220,9 +221,10 @@ async function matchImage(
     const wanted = new Set([...changed, ...vulnerable]);
     only = (lookupKey) => wanted.has(hashKey(lookupKey));
   }
-  const matched = await feed.match(await inventories.merge(reader, list.layers), only);
+  const inventory = await inventories.merge(reader, list.layers);
+  const matched = await feed.match(inventory, only);
   return {
-    summary: summarize(matched.findings, [...matched.notCovered, ...list.skipped]),
+    summary: summarize(matched.findings, gapsOfScan(matched, inventory, list)),
     vulnerableHashes: encodeKeyHashes(matched.vulnerableKeys),
   };
 }

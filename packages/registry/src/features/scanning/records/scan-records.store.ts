@@ -35,6 +35,8 @@ export interface LayerList {
   readonly layers: readonly Digest[];
   /** A reason for each layer that could not be read. */
   readonly skipped: readonly string[];
+  /** Set for a model whose archives hold no program. */
+  readonly isData?: true;
   /** Hashes of the packages' advisory lookup keys (key-hashes.core.ts). */
   readonly keyHashes: string;
   /** The same for only the packages that have findings. */

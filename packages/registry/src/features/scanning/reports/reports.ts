@@ -9,7 +9,7 @@ import { cacheLimit } from "../../../meta/cache-limit.ts";
 import { readable } from "../../../meta/record-bytes.ts";
 import { readFeedRevision } from "../../advisories/advisories.store.ts";
 import type { ArtifactContent } from "../../artifacts/artifact-content.store.ts";
-import { gapsOf, reasonsAt } from "../coverage/gaps.core.ts";
+import { gapsOf, gapsOfScan, reasonsAt } from "../coverage/gaps.core.ts";
 import type { Inventories } from "../matching/inventories.ts";
 import type { Matcher } from "../matching/matcher.ts";
 import { decodeCompressed } from "../records/compressed.store.ts";
@@ -61,11 +61,11 @@ export function createReports({ content, inventories, matcher }: ReportsDeps): R
   async function derive(reader: Reader, image: ManifestOf): Promise<Report | null> {
     const value = await reader.get(scanKey("layers", image));
     if (value === null) return null;
-    const { layers, skipped } = decodeLayerList(value);
-    const inventory = await inventories.merge(reader, layers);
+    const list = decodeLayerList(value);
+    const inventory = await inventories.merge(reader, list.layers);
     const matched = await (await matcher(reader)).match(inventory);
     const { findings, covered, notes, unratedDistribution } = matched;
-    const notCovered = [...matched.notCovered, ...skipped];
+    const notCovered = gapsOfScan(matched, inventory, list);
     return { findings, inventory, covered, notCovered, notes, unratedDistribution };
   }
 

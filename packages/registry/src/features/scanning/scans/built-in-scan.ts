@@ -6,6 +6,7 @@ import type { NeededEcosystems } from "@sampan/scanner/coverage";
 import type { ManifestOf } from "../../../content/manifests/manifest-records.ts";
 import { withSnapshot } from "../../../meta/snapshot.ts";
 import type { Advisories } from "../../advisories/advisories.job.ts";
+import { gapsOfScan } from "../coverage/gaps.core.ts";
 import { encodeKeyHashes } from "../matching/key-hashes.core.ts";
 import { registerSummary } from "../matching/matched-revision.store.ts";
 import type { RematchDeps } from "../matching/rematch.job.ts";
@@ -36,8 +37,8 @@ export async function scanWithBuiltIn(
   { signal, log, waitFor }: Caller,
 ): Promise<Scanned> {
   const { env, store, inventories, advisories } = deps;
-  const { layers, skipped } = await inventories.index(image, log, signal);
-  const inventory = await withSnapshot(store, (reader) => inventories.merge(reader, layers));
+  const listed = await inventories.index(image, log, signal);
+  const inventory = await withSnapshot(store, (reader) => inventories.merge(reader, listed.layers));
   const system = inventory.distribution?.name ?? "none";
   log(`found ${inventory.packages.length} packages; distribution: ${system}`);
   const { neededEcosystems } = await import("@sampan/scanner/coverage");
@@ -51,12 +52,12 @@ export async function scanWithBuiltIn(
   return {
     result: {
       scanner: deps.builtIn,
-      summary: summarize(matched.findings, [...matched.notCovered, ...skipped]),
+      summary: summarize(matched.findings, gapsOfScan(matched, inventory, listed)),
       feedRevision: revision,
       generatedMs: env.clock.now(),
     },
     async write(transaction) {
-      putLayerList(transaction, image, { layers, skipped, keyHashes, vulnerableHashes });
+      putLayerList(transaction, image, { ...listed, keyHashes, vulnerableHashes });
       transaction.delete(scanKey("findings", image));
       await registerSummary(transaction, revision);
     },

@@ -1,9 +1,10 @@
 // Finds the images that a scan of a manifest covers.
 
 import type { Reader } from "@sampan/kv/txn";
-import type { Digest } from "@sampan/oci/model";
+import type { Digest, Manifest } from "@sampan/oci/model";
 import { ScanError } from "@sampan/scanner/model";
 import { describeManifest, type ManifestOf } from "../../../content/manifests/manifest-records.ts";
+import { modelFormatOf } from "../../../core/model-format.ts";
 import { manifestKey } from "../../../meta/keys.ts";
 import type { ArtifactContent } from "../../artifacts/artifact-content.store.ts";
 import { isRunnableImage } from "../scan.core.ts";
@@ -11,6 +12,8 @@ import { isRunnableImage } from "../scan.core.ts";
 /** One transaction queues the scans of all images of an index. */
 const imagesMax = 500;
 const manifestsMax = 4 * imagesMax;
+/** A model with more layers gets a scan, whose job reads their first bytes outside a transaction. */
+const modelLayersMax = 64;
 
 /**
  * Returns the manifest itself if it is a runnable image, and for an index the runnable images below
@@ -28,16 +31,26 @@ export async function findRunnableImages(
   for (const digest of manifests) {
     const link = await reader.get(manifestKey(repository, digest));
     if (link === null) continue;
-    const found = await content.manifest(reader, { digest, ...describeManifest(link) }, (it) => ({
-      isImage: isRunnableImage(it),
-      children: it.type === "index" ? it.children.map((child) => child.digest) : [],
-    }));
-    if (found === null || found.isImage) images.push(digest);
-    for (const child of found?.children ?? []) manifests.add(child);
+    const found = await content.manifest(reader, { digest, ...describeManifest(link) }, (it) => it);
+    if (found === null || (await needsScan(reader, content, found))) images.push(digest);
+    for (const child of found?.type === "index" ? found.children : []) manifests.add(child.digest);
     if (images.length > imagesMax || manifests.size > manifestsMax) {
       const limits = `${imagesMax} images or ${manifestsMax} manifests`;
       throw new ScanError(`cannot scan ${repository}@${root}: the index has more than ${limits}`);
     }
   }
   return images;
+}
+
+/** A model needs a scan if the vulnerability policy would deny it without one. */
+async function needsScan(
+  reader: Reader,
+  content: ArtifactContent,
+  manifest: Manifest,
+): Promise<boolean> {
+  if (manifest.type === "index" || modelFormatOf(manifest) === null)
+    return isRunnableImage(manifest);
+  if (manifest.layers.length > modelLayersMax) return true;
+  const layers = await content.runnableLayers(reader, manifest);
+  return layers === null || layers.length > 0;
 }
