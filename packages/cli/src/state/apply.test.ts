@@ -34,6 +34,7 @@ test("every kind is created, exported to another server, updated and pruned", as
   const output = await sampan("apply -f - --prune", /^applied \d+ changes$/m, sample);
   await sampan("apply -f - --prune", unchanged, sample);
   const exported = await sampan("export", /tags: "1.10"/);
+  match(exported, /ldap_start_tls: true\n {2}ldap_nested_groups: true/);
   const json = await sampan("export --json");
   ok(![plan, output, exported, json].join().includes(secret));
   for (const input of [exported, json]) await sampan("apply -f - --prune", unchanged, { input });

@@ -6,6 +6,8 @@ settings:
   ldap_url: ldap://127.0.0.1:1
   ldap_search_dn: cn=search,dc=example
   ldap_search_password: {env: SECRET}
+  ldap_start_tls: true
+  ldap_nested_groups: true
 cve_allowlist:
   expires: 2099-01-31
   cves: [CVE-2024-3094, CVE-2023-45853]

@@ -23,7 +23,13 @@ import {
   primaryGroupSid,
   withAncestors,
 } from "./nested-groups.ts";
-import { DirectoryError, isInScope, type LdapSettings, SettingsError } from "./settings.core.ts";
+import {
+  DirectoryError,
+  isInScope,
+  type LdapSettings,
+  SearchAccountError,
+  SettingsError,
+} from "./settings.core.ts";
 
 export interface DirectoryGroup {
   readonly dn: string;
@@ -46,13 +52,14 @@ const lookupsAtOnce = { anonymous: 64, usual: 256, parallel: 512 } as const;
 /** The most values of an entry's membership attribute that are read, within the groups' base or not. */
 const listedGroupsMax = 50_000;
 
-/** With these results, a server refuses the user's password or account; others are its failures. */
-const refusals: readonly (number | null)[] = [
+const wrongCredentials: readonly (number | null)[] = [
   resultCodes.invalidCredentials,
   resultCodes.inappropriateAuthentication,
   resultCodes.constraintViolation,
-  resultCodes.unwillingToPerform,
 ];
+
+/** With these results, a server refuses the user's password or account; others are its failures. */
+const refusals = [...wrongCredentials, resultCodes.unwillingToPerform];
 
 /** With these results, a server has not checked the password. */
 const postponements: readonly (number | null)[] = [resultCodes.busy, resultCodes.unavailable];
@@ -87,9 +94,15 @@ export class Directory {
   }
 
   /** Without a search DN, the bind is anonymous. */
-  bindSearchAccount(): Promise<void> {
+  async bindSearchAccount(): Promise<void> {
     const { searchDn, searchPassword } = this.#settings;
-    return this.#connection.bind(searchDn, searchDn === "" ? "" : searchPassword);
+    try {
+      await this.#connection.bind(searchDn, searchDn === "" ? "" : searchPassword);
+    } catch (error) {
+      if (!(error instanceof DirectoryError && wrongCredentials.includes(error.resultCode)))
+        throw error;
+      throw new SearchAccountError(error.message, error.resultCode);
+    }
   }
 
   /** Returns null unless exactly one enabled user has this name and the password is theirs. */

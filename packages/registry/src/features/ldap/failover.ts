@@ -1,19 +1,17 @@
 // Runs an operation on the first of the directory's servers that can complete it.
 
 import type { Env } from "@sampan/env";
-import { resultCodes, withConnection } from "./connection.ts";
+import { withConnection } from "./connection.ts";
 import { Directory } from "./directory.ts";
-import { DirectoryError, type LdapSettings, SettingsError } from "./settings.core.ts";
+import {
+  DirectoryError,
+  type LdapSettings,
+  SearchAccountError,
+  SettingsError,
+} from "./settings.core.ts";
 
 /** An operation may take this many times the timeout of one request, and one more for each further server. */
 const operationTimeouts = 4;
-
-/** Every server would refuse the search account in the same way, and count it towards a lockout. */
-const wrongCredentials: readonly (number | null)[] = [
-  resultCodes.invalidCredentials,
-  resultCodes.inappropriateAuthentication,
-  resultCodes.constraintViolation,
-];
 
 /** The state that the operations of one process share. */
 export interface Failover {
@@ -55,7 +53,7 @@ export async function withDirectory<T>(
       });
     } catch (error) {
       if (!(error instanceof DirectoryError) || error instanceof SettingsError) throw error;
-      if (urls.length === 1 || wrongCredentials.includes(error.resultCode)) throw error;
+      if (urls.length === 1 || error instanceof SearchAccountError) throw error;
       preferNext(env, failover, { urls, failed: url, reason: error.message });
       if (directory?.mayHaveCountedGuess) throw error;
       causes.push(error.message);

@@ -299,6 +299,9 @@ check("logins fail over, stay with the server that works, and try a wrong passwo
       scripts[0].onBind = bindResult(49);
       const before = second.connections();
       equal(await logIn(api, "wrong-search-password"), 503);
+      const refused = await ping(api);
+      equal(refused.success, false);
+      match(refused.message, /invalid credentials.*remaining servers were not tested/);
       equal(second.connections(), before);
     }),
   );

@@ -28,7 +28,12 @@ import type { UseDirectory } from "./access.ts";
 import type { Directory } from "./directory.ts";
 import { ldapSource, profileOf } from "./provider.ts";
 import { parseServerUrls } from "./servers.core.ts";
-import { type DirectoryError, mayUseStoredPassword, SettingsError } from "./settings.core.ts";
+import {
+  type DirectoryError,
+  mayUseStoredPassword,
+  SearchAccountError,
+  SettingsError,
+} from "./settings.core.ts";
 
 const base = "/api/v2.0/ldap";
 
@@ -85,7 +90,7 @@ export const ldapRoutes: readonly Route<UseDirectory>[] = [
 const pingEntriesMax = 20;
 
 /**
- * As in Harbor, a test that fails is a 200 response with the cause. Every server is tested,
+ * As in Harbor, a test that fails is a 200 response with the cause. The servers are tested in turn,
  * because failover would hide a broken one. The test succeeds if logins can, so if one server works.
  */
 async function ping(
@@ -101,17 +106,26 @@ async function ping(
   }
   // If the list is invalid, `useDirectory` reports why.
   const urls = parseServerUrls(tested.ldap_url)?.map(({ href }) => href) ?? [tested.ldap_url];
-  const results = await Promise.all(
-    urls.map((ldap_url) =>
-      useDirectory({ ...tested, ldap_url }, (directory) => probe(directory, tested), password),
-    ),
-  );
-  const failures = results.flatMap((each) => (each.ok ? [] : each.error.message));
-  const successes = results.flatMap((each, index) =>
-    each.ok
-      ? `connected to ${urls.length === 1 ? "the LDAP server" : urls[index]}${each.value}`
-      : [],
-  );
+  const failures: string[] = [];
+  const successes: string[] = [];
+  for (const [index, ldap_url] of urls.entries()) {
+    const probed = await useDirectory(
+      { ...tested, ldap_url },
+      (directory) => probe(directory, tested),
+      password,
+    );
+    if (probed.ok) {
+      successes.push(
+        `connected to ${urls.length === 1 ? "the LDAP server" : ldap_url}${probed.value}`,
+      );
+      continue;
+    }
+    failures.push(probed.error.message);
+    if (probed.error instanceof SearchAccountError && index < urls.length - 1) {
+      failures.push("the remaining servers were not tested, to avoid locking the search account");
+      break;
+    }
+  }
   const result: ApiLdapPingResult = {
     success: successes.length > 0,
     message: [...new Set(failures), ...successes].join("; "),

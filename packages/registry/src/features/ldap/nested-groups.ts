@@ -28,7 +28,8 @@ export async function withAncestors(
   let isTruncated = false;
   for (let level = 1, found = own; found.length > 0; level += 1) {
     const added: string[] = [];
-    for (const dn of found) {
+    // Many groups share their parents, and parsing a DN is slow.
+    for (const dn of new Set(found)) {
       const key = normalizeDn(dn);
       if (key === null || seen.has(key)) continue;
       seen.set(key, dn);

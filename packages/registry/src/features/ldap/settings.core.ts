@@ -58,6 +58,9 @@ export class DirectoryError extends Error {
 /** The settings are incomplete or invalid, so the directory was not asked. */
 export class SettingsError extends DirectoryError {}
 
+/** A server refused the search account. Every other would too, and count it towards a lockout. */
+export class SearchAccountError extends DirectoryError {}
+
 /** Throws SettingsError if the settings cannot work. */
 export function settingsOf(configuration: Configuration, searchPassword: string): LdapSettings {
   if (configuration.ldap_url === "") throw new SettingsError("ldap_url is not set");
