@@ -27,14 +27,18 @@ import { secretFingerprint } from "./verification/secret-fingerprint.ts";
 
 export interface Sessions {
   /** Starts a session for a user who logged in with a password, and returns its secret. */
-  begin(user: Identity): Promise<Result<string, CommitFailure | { readonly code: "no-password" }>>;
+  begin(
+    user: Identity,
+    logoutHint?: string,
+  ): Promise<Result<string, CommitFailure | { readonly code: "no-password" }>>;
   /**
    * Returns the session's user, or null if the session has ended or never existed. With `isUse`,
    * the request extends the session. Takes three reads and caches no session, so changes in any
    * process apply at once.
    */
   identify(secret: string, isUse: boolean): Promise<Identity | null>;
-  end(secret: string): Promise<Result<null, CommitFailure>>;
+  /** Returns the session that it ended, or null. */
+  end(secret: string): Promise<Result<Session | null, CommitFailure>>;
 }
 
 /**
@@ -59,14 +63,15 @@ export function createSessions(
 ): Sessions {
   const idleMs = async () => (await configuration.get()).session_timeout * minuteMs;
   return {
-    async begin(user) {
+    async begin(user, logoutHint) {
       if (user.type !== "user" || user.credentialRef?.type !== "password") {
         return err({ code: "no-password" });
       }
       const secret = Buffer.from(env.random.bytes(secretBytes)).toString("base64url");
       const nowMs = env.clock.now();
       const { userId, stamp } = user.credentialRef;
-      const session: Session = { userId, stamp, createdMs: nowMs, usedMs: nowMs };
+      const hint = logoutHint === undefined ? {} : { logoutHint };
+      const session: Session = { userId, stamp, createdMs: nowMs, usedMs: nowMs, ...hint };
       const idleMsMax = (await idleMs()) * (1 + unwrittenShare);
       const name = nameOf(secret);
       const created = await createSession(store, { name, session, user: user.name, idleMsMax });

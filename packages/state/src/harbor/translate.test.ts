@@ -16,3 +16,13 @@ test("a schedule keeps the days on which Harbor runs it", () => {
     ["*/15 0 1 * *", "0 0 * * 1"],
   );
 });
+
+test("a groups claim that Sampan may read as a nested one is reported", () => {
+  const reported = ["groups", "https://a.test/groups", "realm_access.roles"].filter((claim) => {
+    const subjects: string[] = [];
+    const harbor = { settings: { oidc_groups_claim: claim } };
+    translate(harbor, new Set(), (_type, subject) => void subjects.push(subject));
+    return subjects.includes("setting oidc_groups_claim");
+  });
+  deepEqual(reported, ["realm_access.roles"]);
+});

@@ -79,6 +79,12 @@ function translateSettings(given: Settings, report: Report): Settings {
   const filter = compileRegex(given.oidc_group_filter ?? "");
   if (!filter.ok && filter.error.isSyntax)
     drop("oidc_group_filter", "changed", "it is left out, because Harbor ignores an invalid one");
+  // A URL is the usual name of a custom claim at the top level.
+  if (/^[^:]*[./]/.test(given.oidc_groups_claim ?? "")) {
+    const message =
+      "Sampan also reads it as a nested claim, so users may get groups that they lack in Harbor";
+    report("changed", "setting oidc_groups_claim", message);
+  }
   if (given.quota_per_project_enable === false)
     drop(
       "quota_per_project_enable",

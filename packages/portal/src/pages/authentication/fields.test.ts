@@ -37,3 +37,12 @@ test("an empty secret and a value that was changed back are not saved", () => {
     {},
   );
 });
+
+test("a nested claim that was typed again is saved", () => {
+  const oidc = {
+    auth_mode: { value: "oidc_auth", editable: true },
+    oidc_groups_claim: { value: "realm_access.roles", editable: true },
+  };
+  const edits = { oidc_groups_claim: "realm_access.roles" };
+  deepEqual([changeOf(oidc, {}), changeOf(oidc, edits)], [{}, edits]);
+});

@@ -84,7 +84,9 @@ export function changeOf(items: ApiConfiguration, edits: Values): Record<string,
     if (edit === undefined) continue;
     let value = typeof edit === "string" && !isSecret(name) ? edit.trim() : edit;
     if (typeof saved[name] === "number") value = Number(value);
-    if (value !== (saved[name] ?? "")) change[name] = value;
+    // A nested claim that an earlier release stored takes effect only once it is saved again.
+    const isClaimPath = name.endsWith("_claim") && /[./]/.test(String(value));
+    if (isClaimPath || value !== (saved[name] ?? "")) change[name] = value;
   }
   // The registry does not allow self-registration beside a provider.
   if (isProviderMode(change["auth_mode"]) && items["self_registration"]?.value === true) {

@@ -13,6 +13,7 @@ import {
   configurationSchema,
 } from "../../schema/index.ts";
 import { sendToSyslog } from "../audit/syslog-client.ts";
+import { claimItems, isClaimPath } from "../oidc/claims.core.ts";
 import {
   absentItems,
   type Configuration,
@@ -22,6 +23,7 @@ import {
 import {
   changeConfiguration,
   type InvalidChange,
+  readClaimPaths,
   readFullConfiguration,
   readSentTexts,
 } from "./configuration.store.ts";
@@ -91,7 +93,8 @@ async function update(
   }
   const before = await read(context, readFullConfiguration);
   const after = { ...before, ...items };
-  const lasting = lastingChange(before, after);
+  const resaved = newClaimPaths(items, await read(context, readClaimPaths));
+  const lasting = lastingChange(before, after, resaved);
   const denied = lasting === null ? null : denyIfExpiring(request.identity, lasting);
   if (denied !== null) return denied;
   const { env, store } = context;
@@ -106,6 +109,7 @@ async function update(
   const changed = await changeConfiguration(store, {
     change: items,
     texts,
+    resaved,
     secrets: secrets.value,
     actor: actorOf(request.identity),
     nowMs: env.clock.now(),
@@ -116,11 +120,28 @@ async function update(
   return reply(200, null);
 }
 
+/**
+ * Returns the settings for which a request turns on nested claims, even with an unchanged value. A request
+ * with other than login settings does not, because some clients send back all that they have read.
+ */
+function newClaimPaths(items: Partial<Configuration>, paths: readonly string[]): string[] {
+  const isAboutLogins = (name: string) => name in loginItems || name === "self_registration";
+  if (!Object.keys(items).every(isAboutLogins)) return [];
+  return claimItems.filter((item) => {
+    const name = items[item] ?? "";
+    return isClaimPath(name) && !paths.includes(name);
+  });
+}
+
 /** Describes a change that could give the caller a lasting account, or returns null. */
-function lastingChange(before: Configuration, after: Configuration): string | null {
+function lastingChange(
+  before: Configuration,
+  after: Configuration,
+  resaved: readonly string[],
+): string | null {
   if (after.self_registration && !before.self_registration) return "turn on self_registration";
   const names = Object.keys(loginItems) as (keyof typeof loginItems)[];
-  const changed = names.find((name) => before[name] !== after[name]);
+  const changed = names.find((name) => before[name] !== after[name] || resaved.includes(name));
   return changed === undefined ? null : `change ${changed}`;
 }
 

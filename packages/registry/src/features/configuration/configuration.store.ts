@@ -12,6 +12,7 @@ import { runTransaction } from "../../meta/outcome.ts";
 import { findSetting, putSetting } from "../../meta/settings.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { switchForwarding } from "../audit/forwarding.store.ts";
+import { claimItems } from "../oidc/claims.core.ts";
 import { type GroupFilter, groupFilterFault, groupFilterOf } from "../oidc/group-filter.core.ts";
 import {
   type BaseConfiguration,
@@ -75,6 +76,15 @@ export async function readGroupFilter(reader: Reader): Promise<GroupFilter> {
   return groupFilterOf(configuration.oidc_group_filter, texts.oidc_group_filter);
 }
 
+/**
+ * Returns the claim names that may be paths. A name that release 0.3 or an earlier one stored is left out
+ * until it is saved again, so that an upgrade gives no user a new role.
+ */
+export async function readClaimPaths(reader: Reader): Promise<string[]> {
+  const texts = await readSentTexts(reader, await readConfiguration(reader));
+  return claimItems.flatMap((item) => texts[item]?.trim() ?? []);
+}
+
 /** Background work that deletes anything must pause while this returns true. */
 export async function isReadOnly(store: Store): Promise<boolean> {
   return (await withSnapshot(store, readConfiguration)).read_only;
@@ -97,6 +107,8 @@ export interface InvalidChange {
 export interface ConfigurationSetting {
   readonly change: Partial<Configuration>;
   readonly texts?: SentTexts;
+  /** These items count as changed even if their value is the same. */
+  readonly resaved?: readonly string[];
   readonly secrets?: SealedSecrets;
   readonly actor: string;
   /** Milliseconds since the epoch. */
@@ -105,7 +117,7 @@ export interface ConfigurationSetting {
 
 export function changeConfiguration(
   store: Store,
-  { change, texts = {}, secrets = {}, actor, nowMs }: ConfigurationSetting,
+  { change, texts = {}, resaved = [], secrets = {}, actor, nowMs }: ConfigurationSetting,
 ): Promise<Result<null, InvalidChange | CommitFailure>> {
   return runTransaction<null, InvalidChange>(store, async (transaction) => {
     const before = await readFullConfiguration(transaction);
@@ -113,6 +125,7 @@ export function changeConfiguration(
     const items = Object.keys(change) as (keyof Configuration)[];
     const textsBefore = await readSentTexts(transaction, before);
     const isChanged = (item: keyof Configuration) =>
+      resaved.includes(item) ||
       (textsBefore[item] ?? before[item]) !== (texts[item] ?? after[item]);
     const names = [...items.filter(isChanged), ...Object.keys(secrets)];
     if (names.length === 0) return ok(null);

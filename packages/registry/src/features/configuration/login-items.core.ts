@@ -116,8 +116,10 @@ export const loginItems = {
   oidc_endpoint: text("Issuer URL of the OIDC provider", issuerUrl),
   oidc_client_id: text("Client ID of this registry at the provider"),
   oidc_scope: text("Scopes to request, separated by commas"),
-  oidc_user_claim: text("Claim that holds the user name"),
-  oidc_groups_claim: text("Claim that lists the user's groups"),
+  oidc_user_claim: text("Claim that holds the user name; may be nested"),
+  oidc_groups_claim: text(
+    "Claim that lists the user's groups; may be nested, as realm_access.roles",
+  ),
   oidc_admin_group: text("Group whose members are administrators"),
   oidc_group_filter: text("Regular expression that groups must match", storedGroupFilterFault),
   oidc_verify_cert: { default: true, means: "Verify the certificate of the OIDC provider" },

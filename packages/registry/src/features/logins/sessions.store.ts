@@ -22,6 +22,8 @@ export interface Session {
   readonly createdMs: number;
   /** The approximate time of the last request. It is not written on every request. */
   readonly usedMs: number;
+  /** The encrypted ID token of this browser's OIDC sign-in, which names its session at the provider. */
+  readonly logoutHint?: string;
 }
 
 /** Returns true if the session has expired through inactivity. */
@@ -77,19 +79,20 @@ export function useSession(
   });
 }
 
+/** Returns the deleted session, or null if there was none. */
 export function deleteSession(
   store: Store,
   name: string,
   nowMs: number,
-): Promise<Result<null, CommitFailure>> {
-  return runTransaction<null, never>(store, async (transaction) => {
+): Promise<Result<Session | null, CommitFailure>> {
+  return runTransaction<Session | null, never>(store, async (transaction) => {
     const session = await findSession(transaction, name);
     if (session === null) return ok(null);
     transaction.delete(sessionKey(name));
     const user = await findUserById(transaction, session.userId);
-    if (user === null) return ok(null);
+    if (user === null) return ok(session);
     const outbox = createOutbox(transaction, { actor: user.name, occurredMs: nowMs });
     outbox.add({ type: "user.logged-out", user: user.name });
-    return ok(null);
+    return ok(session);
   });
 }

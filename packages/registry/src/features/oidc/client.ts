@@ -5,6 +5,7 @@ import { createHash } from "node:crypto";
 import { type Env, err, errorCode, errorMessage, IoError, ok, type Result } from "@sampan/env";
 import * as openid from "openid-client";
 import type { Claims } from "./claims.core.ts";
+import type { Tokens } from "./grant-secrets.core.ts";
 import { unsafeUrlReason } from "./issuer-url.core.ts";
 import { type IssuerMetadata, type Issuers, issuerLimits } from "./issuers.ts";
 
@@ -14,14 +15,6 @@ export interface Challenge {
   readonly nonce: string;
   readonly verifier: string;
   readonly redirectUri: string;
-}
-
-export interface Tokens {
-  readonly accessToken: string;
-  readonly refreshToken: string | null;
-  readonly idToken: string | null;
-  /** When the access token expires, or null if the provider does not say. */
-  readonly expiresMs: number | null;
 }
 
 export interface ClientFailure {

@@ -2,8 +2,11 @@ import { deepEqual, equal, match, ok } from "node:assert/strict";
 import type { AddressInfo } from "node:net";
 import { basic } from "../../auth/testing/auth-world.ts";
 import { type Api, check, codeOf } from "../../management/testing/api-world.ts";
+import { runTransaction } from "../../meta/outcome.ts";
+import { putSetting } from "../../meta/settings.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { disablePolicies } from "../backup/restore-policies.ts";
+import { unverifiedClaims } from "./claims.core.ts";
 import { listGrants } from "./grants.store.ts";
 import { issuerLimits } from "./issuers.ts";
 import { keepGrantsAlive } from "./keep-alive.job.ts";
@@ -361,6 +364,80 @@ checkOidc("a user in thousands of groups has the role of the last one", async (w
   const cli = await cliLogin(await world.signedIn());
   world.pass(6 * minuteMs);
   equal((await world.call("GET /api/v2.0/projects/team/members", cli)).status, 200);
+});
+
+checkOidc("a nested claim of an earlier release counts once it is saved again", async (world) => {
+  const { provider, call } = world;
+  const nested = { oidc_groups_claim: "realm_access.roles" };
+  const stored = { ...(await world.auth.configuration()), ...nested };
+  await runTransaction(world.store, async (transaction) => {
+    putSetting(transaction, "configuration", stored);
+    return { ok: true, value: null };
+  });
+  // This is what a client sends that changes one setting and returns the others.
+  await world.configure({ ...stored, token_expiration: 5, oidc_user_claim: "realm_access/login" });
+  provider.accounts.set("ann", { realm_access: { login: "Ann_Lee", roles: ["admins"] } });
+  const cli = await cliLogin(await world.signedIn());
+  const statusAfterRecheck = async () => {
+    world.pass(6 * minuteMs);
+    return (await call("GET /api/v2.0/configurations", cli)).status;
+  };
+  equal(await statusAfterRecheck(), 403);
+  ok(world.lines.some((line) => line.includes("config set oidc_groups_claim realm_access.roles")));
+
+  const body = { name: "short", expires_in_days: 1 };
+  const { secret } = (await call("POST /api/v2.0/users/current/tokens", { body })).json;
+  const expiring = { authorization: basic("admin", secret), body: nested };
+  equal((await call("PUT /api/v2.0/configurations", expiring)).status, 403);
+  await world.configure(nested);
+  equal(await statusAfterRecheck(), 200);
+  provider.accounts.set("ann", { realm_access: {} });
+  equal(await statusAfterRecheck(), 403);
+  provider.alteredClaims = { realm_access: { roles: ["admins"] } };
+  equal(await statusAfterRecheck(), 200);
+});
+
+checkOidc("a logout names the provider's session of its own browser, or none", async (world) => {
+  await world.configure({ oidc_logout: true, oidc_auto_onboard: false });
+  const signIn = async (sid: string) => {
+    world.provider.alteredClaims = { sid };
+    const browser = world.visitor();
+    await browser.signIn("ann");
+    return browser;
+  };
+  const signOut = async (browser: Visitor) => {
+    const url = new URL(await browser.follow("/c/oidc/logout"));
+    return unverifiedClaims(url.searchParams.get("id_token_hint") ?? "")["sid"];
+  };
+  const overtaken = await signIn("overtaken");
+  await signIn("abandoned");
+  await overtaken.send("/c/oidc/onboard", { username: "Ann_Lee" });
+  equal(await signOut(overtaken), undefined);
+
+  const { user_id: id } = (await world.call("GET /api/v2.0/users/search?username=Ann")).json[0];
+  equal((await world.call(`DELETE /api/v2.0/users/${id}`)).status, 200);
+  const laptop = await signIn("laptop");
+  await laptop.send("/c/oidc/onboard", { username: "Ann_Lee" });
+  const [desktop, phone] = [await signIn("desktop"), await signIn("phone")];
+  world.pass(6 * minuteMs);
+  deepEqual([await signOut(laptop), await signOut(desktop)], ["laptop", "desktop"]);
+  equal(await phone.userName(), "Ann_Lee");
+});
+
+checkOidc("a logout that revokes the latest refresh token ends no other access", async (world) => {
+  const { provider, call } = world;
+  const laptop = await world.signedIn();
+  const cli = await cliLogin(laptop);
+  await world.signedIn();
+  await world.signedIn();
+  provider.revokeLatestGrant();
+  provider.accounts.set("ann", { name: "Ann Lee", groups: ["admins"] });
+  world.pass(6 * minuteMs);
+  equal((await call("GET /api/v2.0/configurations", cli)).status, 200);
+  equal(await laptop.userName(), "Ann_Lee");
+  provider.accounts.delete("ann");
+  world.pass(6 * minuteMs);
+  deepEqual([(await call(current, cli)).status, await world.subjects()], [401, []]);
 });
 
 checkOidc("logout goes to the provider only with oidc_logout", async (world) => {

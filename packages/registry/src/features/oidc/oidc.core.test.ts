@@ -1,6 +1,7 @@
 import { deepEqual, equal, match } from "node:assert/strict";
 import test from "node:test";
-import { profileOf } from "./claims.core.ts";
+import { type Claims, claimOf, profileOf, usedClaims } from "./claims.core.ts";
+import { type Secrets, sparesFrom, sparesMax, withNextSpare } from "./grant-secrets.core.ts";
 import { groupFilterOf } from "./group-filter.core.ts";
 import { unsafeUrlReason } from "./issuer-url.core.ts";
 import { configuredParameters, portalPath } from "./redirects.core.ts";
@@ -62,4 +63,59 @@ test("a profile has the filtered groups, and no unverified email address", () =>
     { type: "oidc", name: "team-b" },
   ]);
   equal(profileOf("1", { roles }, { ...settings, oidc_admin_group: "" }, filter).admin, false);
+});
+
+test("a claim may be nested, and one at the top level wins", () => {
+  const read = (name: string, ...sources: Claims[]) => {
+    const settings = { oidc_user_claim: "", oidc_groups_claim: name, oidc_admin_group: "" };
+    const used = sources.map((claims) => usedClaims(claims, settings, [name]));
+    return claimOf(Object.assign({}, ...used), name);
+  };
+  const url = "https://a.test/claims";
+  const claims = {
+    realm: { roles: 1, list: [2], none: null },
+    access: { "my.client": { roles: 3 }, my: { client: { roles: 4, other: 5 } } },
+    [url]: { roles: 6 },
+  };
+  const expected = {
+    "realm.roles": 1,
+    "realm/roles": 1,
+    "access.my.client.roles": 3,
+    "access/my.client/roles": 3,
+    "access/my/client/roles": 4,
+    "access.my.client.other": 5,
+    [`${url}.roles`]: 6,
+    "realm.list.0": undefined,
+    "realm.none.roles": undefined,
+    "realm.constructor.name": undefined,
+    "realm..roles": undefined,
+  };
+  for (const [name, value] of Object.entries(expected)) equal(read(name, claims), value, name);
+  equal(read("realm.roles", { ...claims, "realm.roles": 7 }), 7);
+  equal(read("realm.roles", { "realm.roles": 7 }, claims), 7);
+  equal(read("realm.roles", claims, { realm: { roles: 8 } }), 8);
+  equal(read("realm.roles", claims, { realm: {} }), 1);
+});
+
+const tokens: Secrets = {
+  accessToken: "access",
+  refreshToken: null,
+  idToken: "id",
+  expiresMs: 1,
+  idClaims: {},
+};
+
+test("a grant falls back to its latest sign-ins, without their claims or ID tokens", () => {
+  let secrets = tokens;
+  for (let count = 1; count <= sparesMax + 2; count += 1) {
+    const spares = sparesFrom(secrets);
+    secrets = { ...tokens, refreshToken: `${count}`, nonce: "n", idClaims: { count }, spares };
+  }
+  const tried = [];
+  for (let next = withNextSpare(secrets); next !== null; next = withNextSpare(next)) {
+    deepEqual([next.idClaims, next.idToken, next.nonce], [secrets.idClaims, null, undefined]);
+    tried.push(next.refreshToken);
+  }
+  deepEqual(tried, ["6", "5", "4", "3", "2"]);
+  equal(sparesFrom(tokens)[0]?.accessToken, "access");
 });

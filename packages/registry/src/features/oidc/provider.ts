@@ -4,7 +4,6 @@
 import { type Env, err, ok, type Result } from "@sampan/env";
 import { Semaphore } from "@sampan/env/async";
 import type { Store } from "@sampan/kv/txn";
-import { decodeJwt } from "jose";
 import type {
   BearerVerdict,
   ExternalProfile,
@@ -12,30 +11,36 @@ import type {
 } from "../../auth/external/login-provider.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import type { Configuration } from "../configuration/configuration.core.ts";
-import { readGroupFilter } from "../configuration/configuration.store.ts";
+import { readClaimPaths, readGroupFilter } from "../configuration/configuration.store.ts";
 import { readConfigurationSecret } from "../configuration/configuration-secrets.ts";
-import { type Claims, profileOf, usedClaims } from "./claims.core.ts";
+import {
+  type Claims,
+  claimItems,
+  claimOf,
+  issuedMsOf,
+  profileOf,
+  usedClaims,
+  valueAt,
+} from "./claims.core.ts";
 import {
   type Challenge,
   type ClientFailure,
   connect,
   type OidcClient,
-  type Tokens,
   unusableReason,
 } from "./client.ts";
+import { sparesFrom, sparesMax, type Tokens, withNextSpare } from "./grant-secrets.core.ts";
+import { grantIdOf, openGrant, readOwnSecrets, sealGrant } from "./grant-secrets.ts";
 import {
   changeGrant,
   findGrant,
   type Grant,
   type GrantId,
-  grantPurpose,
   leaseGrant,
   putGrant,
 } from "./grants.store.ts";
 import type { GroupFilter } from "./group-filter.core.ts";
-import { issuerName } from "./issuer-url.core.ts";
 import { createIssuers, issuerLimits } from "./issuers.ts";
-import { openJson, sealJson } from "./sealed-json.ts";
 
 type Outcome<T> = Promise<Result<T, ClientFailure>>;
 
@@ -51,15 +56,7 @@ export interface OidcProvider {
   ): Outcome<ExternalProfile>;
   recheck(configuration: Configuration, subject: string): Promise<RecheckVerdict>;
   checkBearer(configuration: Configuration, token: string): Promise<BearerVerdict>;
-  /** Returns the person's latest ID token, or null. */
-  idTokenOf(id: GrantId): Promise<{ readonly token: string; readonly issuedMs: number } | null>;
   close(): void;
-}
-
-/** What a grant holds in encrypted form. */
-export interface Secrets extends Tokens {
-  /** The claims that only an ID token supplies. A refresh need not return a new ID token. */
-  readonly idClaims: Claims;
 }
 
 /**
@@ -82,10 +79,6 @@ export function createOidcProvider(env: Env, { store }: { readonly store: Store 
   const verifying = createIssuers(env);
   const trusting = createIssuers(env, { insecure: true });
   const exchanges = new Semaphore(exchangeLimits.running);
-  const seal = (id: GrantId, secrets: Secrets) =>
-    sealJson({ env, store }, grantPurpose(id), secrets);
-  const groupFilter = () => withSnapshot(store, readGroupFilter);
-  const open = (grant: Grant) => openJson<Secrets>(store, grantPurpose(grant), grant.sealed);
 
   async function client(configuration: Configuration): Outcome<Connection> {
     const connected = await connect(env, configuration.oidc_verify_cert ? verifying : trusting, {
@@ -93,7 +86,8 @@ export function createOidcProvider(env: Env, { store }: { readonly store: Store 
       clientId: configuration.oidc_client_id,
       clientSecret: await readConfigurationSecret(store, configuration, "oidc_client_secret"),
     });
-    return connected.ok ? ok({ ...connected.value, groupFilter }) : connected;
+    const claimRules = () => readClaimRules(store);
+    return connected.ok ? ok({ ...connected.value, claimRules }) : connected;
   }
 
   async function signIn(
@@ -113,11 +107,21 @@ export function createOidcProvider(env: Env, { store }: { readonly store: Store 
     if (!tokens.ok) return tokens;
     const read = await readClaims(connected.value, configuration, tokens.value, null);
     if (!read.ok) return read;
-    const { profile, idClaims } = read.value;
-    const id = { issuer: issuerName(configuration.oidc_endpoint), subject: profile.subject };
+    const { profile, idClaims, ignoredItems } = read.value;
+    for (const item of ignoredItems) env.log.warn(nestingIsOff(item, configuration[item]));
+    const id = grantIdOf(configuration, profile.subject);
     const issuedMs = env.clock.now();
     const expiresMs = tokens.value.expiresMs ?? issuedMs + accessMsDefault;
-    const sealed = await seal(id, { ...tokens.value, expiresMs, idClaims });
+    const previous = await readOwnSecrets(store, id);
+    const spares = previous === null ? [] : sparesFrom(previous);
+    const { nonce } = challenge;
+    const sealed = await sealGrant({ env, store }, id, {
+      ...tokens.value,
+      expiresMs,
+      idClaims,
+      nonce,
+      spares,
+    });
     if (!sealed.ok) return storeBusy;
     const stored = await putGrant(store, { ...id, sealed: sealed.value, issuedMs });
     if (tokens.value.refreshToken === null) {
@@ -131,62 +135,39 @@ export function createOidcProvider(env: Env, { store }: { readonly store: Store 
     return stored.ok ? ok(profile) : storeBusy;
   }
 
-  /** The caller holds the grant's lease. */
-  async function confirm(
-    connected: Connection,
+  /** Tries the tokens of one sign-in after another, each under a lease of its own. */
+  async function refreshProfile(
     configuration: Configuration,
-    grant: Grant,
+    id: GrantId,
   ): Outcome<ExternalProfile> {
-    const before = await open(grant);
-    if (before === null) return revoked("the stored tokens cannot be decrypted");
-    const known = { subject: grant.subject, idClaims: before.idClaims };
-    if (before.refreshToken === null) {
-      if (env.clock.now() >= (before.expiresMs ?? 0)) {
-        return revoked("the access token has expired, and there is no refresh token");
-      }
-      const read = await readClaims(connected, configuration, { ...before, idToken: null }, known);
-      if (read.ok) return ok(read.value.profile);
-      return read.error.code === "invalid" ? revoked(read.error.message) : read;
-    }
-
-    const refreshed = await connected.refresh(before.refreshToken);
-    if (!refreshed.ok) return refreshed;
-    const save = async (idClaims: Claims) => {
-      const sealed = await seal(grant, {
-        ...refreshed.value,
-        refreshToken: refreshed.value.refreshToken ?? before.refreshToken,
-        idToken: refreshed.value.idToken ?? before.idToken,
-        idClaims,
-      });
-      if (!sealed.ok) return sealed;
-      return changeGrant(store, grant, {
-        sealed: sealed.value,
-        issuedMs: env.clock.now(),
-        imported: false,
-      });
-    };
-    // The old refresh token may be void now, so the new one is stored before anything else can fail.
-    if (!(await save(before.idClaims)).ok) return storeBusy;
-    const read = await readClaims(connected, configuration, refreshed.value, known);
-    if (!read.ok) return read;
-    const { profile, idClaims } = read.value;
-    if (JSON.stringify(idClaims) !== JSON.stringify(before.idClaims)) await save(idClaims);
-    return ok(profile);
-  }
-
-  async function refreshProfile(configuration: Configuration, id: GrantId) {
     const connected = await client(configuration);
     if (!connected.ok) return connected;
-    const grant = await waitForLease(env, store, id);
-    if (!grant.ok) return grant;
-    let isRevoked = false;
-    try {
-      const confirmed = await confirm(connected.value, configuration, grant.value);
-      isRevoked = !confirmed.ok && confirmed.error.code === "revoked";
-      return confirmed;
-    } finally {
-      await changeGrant(store, grant.value, isRevoked ? null : { lease: null });
+    for (let attempt = 0; attempt <= sparesMax; attempt += 1) {
+      const grant = await waitForLease(env, store, id);
+      if (!grant.ok) return grant;
+      let change: Partial<Grant> | null = { lease: null };
+      try {
+        const confirmed = await confirm(
+          { env, store },
+          connected.value,
+          configuration,
+          grant.value,
+        );
+        if (confirmed.ok || confirmed.error.code !== "revoked") return confirmed;
+        const secrets = await openGrant(store, grant.value);
+        const next = secrets && withNextSpare(secrets);
+        if (next === null) {
+          change = null;
+          return confirmed;
+        }
+        const sealed = await sealGrant({ env, store }, id, next);
+        if (!sealed.ok) return storeBusy;
+        change = { sealed: sealed.value, lease: null };
+      } finally {
+        await changeGrant(store, grant.value, change);
+      }
     }
+    return storeBusy;
   }
 
   return {
@@ -197,7 +178,7 @@ export function createOidcProvider(env: Env, { store }: { readonly store: Store 
     client,
     signIn,
     async recheck(configuration, subject) {
-      const id = { issuer: issuerName(configuration.oidc_endpoint), subject };
+      const id = grantIdOf(configuration, subject);
       if ((await withSnapshot(store, (reader) => findGrant(reader, id))) === null) {
         return { status: "removed" };
       }
@@ -219,11 +200,6 @@ export function createOidcProvider(env: Env, { store }: { readonly store: Store 
       const { code, message: reason } = claims.error;
       return code === "unavailable" ? { status: "unavailable", reason } : { status: "wrong" };
     },
-    async idTokenOf(id) {
-      const grant = await withSnapshot(store, (reader) => findGrant(reader, id));
-      const token = (grant === null ? null : await open(grant))?.idToken ?? null;
-      return token === null ? null : { token, issuedMs: issuedMsOf(decodeJwt(token)) };
-    },
     close() {
       verifying.close();
       trusting.close();
@@ -232,6 +208,65 @@ export function createOidcProvider(env: Env, { store }: { readonly store: Store 
 }
 
 const storeBusy = err({ code: "unavailable", message: "the metadata store is busy" } as const);
+
+/** The caller holds the grant's lease. */
+async function confirm(
+  { env, store }: { readonly env: Env; readonly store: Store },
+  connected: Connection,
+  configuration: Configuration,
+  grant: Grant,
+): Outcome<ExternalProfile> {
+  const before = await openGrant(store, grant);
+  if (before === null) return revoked("the stored tokens cannot be decrypted");
+  const known = { subject: grant.subject, idClaims: before.idClaims };
+  if (before.refreshToken === null) {
+    if (env.clock.now() >= (before.expiresMs ?? 0)) {
+      return revoked("the access token has expired, and there is no refresh token");
+    }
+    const read = await readClaims(connected, configuration, { ...before, idToken: null }, known);
+    if (read.ok) return ok(read.value.profile);
+    return read.error.code === "invalid" ? revoked(read.error.message) : read;
+  }
+
+  const refreshed = await connected.refresh(before.refreshToken);
+  if (!refreshed.ok) return refreshed;
+  const save = async (idClaims: Claims) => {
+    const sealed = await sealGrant({ env, store }, grant, {
+      ...before,
+      ...refreshed.value,
+      refreshToken: refreshed.value.refreshToken ?? before.refreshToken,
+      idToken: refreshed.value.idToken ?? before.idToken,
+      idClaims,
+    });
+    if (!sealed.ok) return sealed;
+    return changeGrant(store, grant, {
+      sealed: sealed.value,
+      issuedMs: env.clock.now(),
+      imported: false,
+    });
+  };
+  // The old refresh token may be void now, so the new one is stored before anything else can fail.
+  if (!(await save(before.idClaims)).ok) return storeBusy;
+  const read = await readClaims(connected, configuration, refreshed.value, known);
+  if (!read.ok) return read;
+  const { profile, idClaims } = read.value;
+  if (JSON.stringify(idClaims) !== JSON.stringify(before.idClaims)) await save(idClaims);
+  return ok(profile);
+}
+
+function readClaimRules(store: Store): Promise<ClaimRules> {
+  return withSnapshot(store, async (reader) => {
+    const [filter, paths] = await Promise.all([readGroupFilter(reader), readClaimPaths(reader)]);
+    return { filter, paths };
+  });
+}
+
+function nestingIsOff(item: string, path: string): string {
+  return (
+    `${item} names a nested claim, which is ignored because an earlier release stored the ` +
+    `setting; to use it, run: sampan config set ${item} ${path}`
+  );
+}
 
 /** Waits for another process that is refreshing the same grant. */
 async function waitForLease(env: Env, store: Store, id: GrantId): Outcome<Grant> {
@@ -248,15 +283,23 @@ async function waitForLease(env: Env, store: Store, id: GrantId): Outcome<Grant>
   return err({ code: "unavailable", message: "another process is refreshing the user's tokens" });
 }
 
-function issuedMsOf({ iat }: Claims): number {
-  return typeof iat === "number" ? iat * 1000 : 0;
-}
-
 function revoked(message: string): Result<never, ClientFailure> {
   return err({ code: "revoked", message });
 }
 
-type Connection = OidcClient & { groupFilter(): Promise<GroupFilter> };
+interface ClaimRules {
+  readonly filter: GroupFilter;
+  readonly paths: readonly string[];
+}
+
+type Connection = OidcClient & { claimRules(): Promise<ClaimRules> };
+
+interface ReadClaims {
+  readonly profile: ExternalProfile;
+  readonly idClaims: Claims;
+  /** The settings that name a nested claim of this user, but for which nesting is off. */
+  readonly ignoredItems: readonly (typeof claimItems)[number][];
+}
 
 interface Known {
   readonly subject: string;
@@ -269,12 +312,18 @@ async function readClaims(
   configuration: Configuration,
   { idToken, accessToken }: Tokens,
   before: Known | null,
-): Outcome<{ readonly profile: ExternalProfile; readonly idClaims: Claims }> {
+): Outcome<ReadClaims> {
+  const { filter, paths } = await client.claimRules();
   let known = before;
+  let tokenClaims: Claims = {};
   if (idToken !== null) {
     const verified = await client.verify(idToken, true);
     if (!verified.ok) return verified;
-    known = { subject: verified.value.sub, idClaims: usedClaims(verified.value, configuration) };
+    tokenClaims = verified.value;
+    known = {
+      subject: verified.value.sub,
+      idClaims: usedClaims(tokenClaims, configuration, paths),
+    };
   }
   if (known === null || known.subject !== (before ?? known).subject) {
     return err({ code: "invalid", message: "the provider sent no ID token for this user" });
@@ -284,18 +333,19 @@ async function readClaims(
   if (!info.ok) {
     // A new ID token is enough, unless an outage of the endpoint would cost the user their groups.
     const { oidc_groups_claim: groupsClaim } = configuration;
-    const lacksGroups = groupsClaim !== "" && !(groupsClaim in idClaims);
+    const lacksGroups = groupsClaim !== "" && claimOf(idClaims, groupsClaim) === undefined;
     if (idToken === null || (lacksGroups && info.error.code === "unavailable")) return info;
   }
-  const infoClaims = (info.ok ? info.value : null) ?? {};
+  const allInfo = (info.ok ? info.value : null) ?? {};
+  const infoClaims = usedClaims(allInfo, configuration, paths);
+  const claims = { ...idClaims, ...infoClaims };
+  const isIgnored = (name: string) =>
+    claimOf(claims, name) === undefined &&
+    [tokenClaims, allInfo].some((source) => valueAt(source, name) !== undefined);
   const onlyInToken = Object.entries(idClaims).filter(([name]) => !(name in infoClaims));
   return ok({
-    profile: profileOf(
-      subject,
-      { ...idClaims, ...infoClaims },
-      configuration,
-      await client.groupFilter(),
-    ),
+    profile: profileOf(subject, claims, configuration, filter),
     idClaims: Object.fromEntries(onlyInToken),
+    ignoredItems: claimItems.filter((item) => isIgnored(configuration[item])),
   });
 }

@@ -13,8 +13,10 @@ import { endIdTokens } from "../users/external-users.store.ts";
 import { userNameProblem } from "../users/user-profile.core.ts";
 import { findUserById } from "../users/users.store.ts";
 import { findUnmovedAccount } from "./account-moves.ts";
+import { issuedMsOf, unverifiedClaims } from "./claims.core.ts";
 import type { Challenge } from "./client.ts";
 import { signInMs } from "./keep-alive.job.ts";
+import { openLogoutHint, sealLogoutHint } from "./logout-hint.ts";
 import type { OidcProvider } from "./provider.ts";
 import { configuredParameters, portalPath } from "./redirects.core.ts";
 import { openJson, sealJson } from "./sealed-json.ts";
@@ -29,11 +31,9 @@ export type OnboardRequest = ApiRequest<unknown, unknown, ApiOidcOnboard>;
 /** The content of the cookie at each step. */
 interface Steps {
   readonly "sign-in": Challenge & { readonly next: string };
-  readonly onboard: { readonly subject: string };
+  /** A cookie that release 0.3 or an earlier one set has no nonce. */
+  readonly onboard: { readonly subject: string; readonly nonce?: string };
 }
-
-/** An ID token with many groups is too long for a URL. Without it, the provider asks for confirmation. */
-const logoutHintCharsMax = 3_500;
 
 const notInUse = failed("precondition", "OIDC sign-in is off; set auth_mode to oidc_auth");
 
@@ -67,7 +67,7 @@ export async function callback(
   const { searchParams: query } = new URL(request.url, "http://registry.invalid");
   const flow = await readStep(context, request, active, "sign-in");
   if (flow === null || flow.state !== query.get("state")) return toSignInPage("state", null);
-  const { next } = flow;
+  const { next, nonce } = flow;
   if (query.has("error")) {
     const reason = `${query.get("error")} ${query.get("error_description") ?? ""}`.slice(0, 300);
     const code = query.get("error") === "access_denied" ? "denied" : "rejected";
@@ -83,7 +83,7 @@ export async function callback(
   const source = { provider: "oidc", issuer: active.issuer } as const;
   const { external } = context.auth;
   const askForName = async (): Promise<ApiReply> => {
-    const cookie = await stepCookie(context, request, active, ["onboard", { subject }]);
+    const cookie = await stepCookie(context, request, active, ["onboard", { subject, nonce }]);
     if (!cookie.ok) return signInFailed(context, "unavailable", next, storeBusy);
     const page = `/oidc-onboard?${new URLSearchParams({ username: name, redirect_url: next })}`;
     return redirect(page, { "Set-Cookie": cookie.value });
@@ -101,7 +101,8 @@ export async function callback(
   if (isNew && !active.configuration.oidc_auto_onboard) return askForName();
   const signedIn = await external.signInExternal(source, profile.value);
   if (signedIn.ok) {
-    const headers = await beginSession(context, request, signedIn.value.identity);
+    const hint = await sealLogoutHint(context, active.configuration, { subject, nonce });
+    const headers = await beginSession(context, request, signedIn.value.identity, hint);
     if (headers !== null) return redirect(next, headers);
     return signInFailed(context, "unavailable", next, storeBusy);
   }
@@ -143,11 +144,15 @@ export async function onboard(
     const isValid = userNameProblem(profile.name) === null;
     return failed(isValid ? "conflict" : "bad-request", error.message);
   }
-  const headers = await beginSession(context, request, signedIn.value.identity);
+  const hint = await sealLogoutHint(context, active.configuration, step);
+  const headers = await beginSession(context, request, signedIn.value.identity, hint);
   return headers === null ? expired : { status: 200, headers, body: null };
 }
 
-/** Ends the session. With `oidc_logout`, the browser then goes to the provider's logout page. */
+/**
+ * Ends the session. With `oidc_logout`, the browser then goes to the provider's logout page, with the ID
+ * token of its own sign-in or with none. The user's grant stays, for their other sessions and credentials.
+ */
 export async function logout(
   context: Context,
   request: ApiRequest,
@@ -165,17 +170,17 @@ export async function logout(
   if (identity?.type !== "user" || active?.configuration.oidc_logout !== true) return home;
   const user = await read(context, (reader) => findUserById(reader, identity.id));
   if (user?.external?.provider !== "oidc") return home;
-  const provider = await deps.provider();
-  const client = await provider.client(active.configuration);
+  const client = await (await deps.provider()).client(active.configuration);
   if (!client.ok) return home;
   const back = `${context.originOf(request.headers)}/sign-in`;
-  const hint = await provider.idTokenOf(user.external);
-  const isUsable = hint !== null && hint.token.length <= logoutHintCharsMax;
-  const url = client.value.logoutUrl(isUsable ? hint.token : null, back);
+  const stored = { subject: user.external.subject, sealed: ended.value?.logoutHint };
+  const hint = await openLogoutHint(context.store, active.configuration, stored);
+  const url = client.value.logoutUrl(hint, back);
   if (url === null) return home;
   if (hint !== null) {
     // The URL stays in the browser's history, so its ID token must not work as a bearer token.
-    const saved = await endIdTokens(context.store, { id: user.id, issuedMs: hint.issuedMs });
+    const issuedMs = issuedMsOf(unverifiedClaims(hint));
+    const saved = await endIdTokens(context.store, { id: user.id, issuedMs });
     if (!saved.ok) return commitFailed(saved.error);
   }
   return redirect(url, headers);
@@ -191,8 +196,9 @@ async function beginSession(
   context: Context,
   request: ApiRequest,
   identity: Identity,
+  logoutHint: string | null,
 ): Promise<Record<string, string> | null> {
-  const begun = await context.auth.sessions.begin(identity);
+  const begun = await context.auth.sessions.begin(identity, logoutHint ?? undefined);
   if (!begun.ok) return null;
   if (identity.type === "user") request.noteUser?.(identity.name);
   return {

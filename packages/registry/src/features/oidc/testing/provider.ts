@@ -30,6 +30,8 @@ export interface TestProvider {
   usesUnknownKey: boolean;
   /** Replaces the signing key, and withdraws the old one. */
   rotateKey(): void;
+  /** Revokes the tokens of the latest sign-in, as some providers do at its logout. */
+  revokeLatestGrant(): void;
   /** Signs an ID token for the registry with the current key. */
   sign(claims: Record<string, unknown>): Promise<string>;
   close(): Promise<void>;
@@ -102,7 +104,7 @@ export async function startProvider(...registries: string[]): Promise<TestProvid
       claims: {
         email: ["email", "email_verified"],
         profile: ["name", "preferred_username"],
-        groups: ["groups"],
+        groups: ["groups", "realm_access"],
       },
       findAccount(_context, sub) {
         const claims = self.accounts.get(sub);
@@ -155,6 +157,9 @@ export async function startProvider(...registries: string[]): Promise<TestProvid
       signer = newKey();
       // Grants survive, because all instances share one storage.
       provider = createProvider();
+    },
+    revokeLatestGrant() {
+      storage.delete([...storage.keys()].findLast((key) => key.startsWith("Grant ")) ?? "");
     },
     sign: (claims) => signWith(signer.key, claims),
     async close() {

@@ -2,7 +2,7 @@
 
 export interface Visitor {
   readonly cookies: Map<string, string>;
-  /** Sends one request, to the registry unless the URL is absolute. A body is posted as JSON. */
+  /** Sends one request, to the registry unless the URL is absolute. It posts a body as a form or as JSON. */
   send(url: string, body?: object): Promise<Response>;
   /** Signs in at the provider, and returns the callback URL without opening it. */
   authorize(account: string, next?: string): Promise<string>;
@@ -19,10 +19,11 @@ export function createVisitor(registry: string): Visitor {
 
   const send: Visitor["send"] = async (url, body) => {
     const cookie = [...cookies].map(([name, value]) => `${name}=${value}`).join("; ");
+    const isForm = body instanceof URLSearchParams;
     const response = await fetch(new URL(url, registry), {
       redirect: "manual",
-      headers: { cookie, "content-type": "application/json" },
-      ...(body === undefined ? {} : { method: "POST", body: JSON.stringify(body) }),
+      headers: isForm ? { cookie } : { cookie, "content-type": "application/json" },
+      ...(body === undefined ? {} : { method: "POST", body: isForm ? body : JSON.stringify(body) }),
     });
     for (const header of response.headers.getSetCookie()) {
       const [, name = "", value = ""] = /^([^=]+)=([^;]*)/.exec(header) ?? [];
