@@ -86,6 +86,7 @@ The name replication copies between two Sampans and the CNCF distribution regist
 through a proxy cache project.
 The name logins signs in through OpenLDAP and an OIDC provider, in Chromium and with podman.
 It includes samba, which tests nested groups, StartTLS and failover with Active Directory.
+It also includes keycloak, which tests nested roles and logouts, and which --short leaves out.
 The name monitoring runs the alert rules and the dashboard's queries in Prometheus.
 The name package runs a separate suite, which installs Sampan from a tarball and from git.
 The name kubernetes runs another, which installs the Helm chart on a cluster with two nodes.

@@ -2,9 +2,10 @@
 // applies to a whole registry.
 
 import type { Client } from "../client.ts";
+import { keycloak } from "./keycloak.ts";
 import { ldap } from "./ldap.ts";
 import { oidc } from "./oidc.ts";
 import { samba } from "./samba.ts";
 import { workload } from "./workload.ts";
 
-export const logins: readonly Client[] = [ldap, samba, oidc, workload];
+export const logins: readonly Client[] = [ldap, samba, oidc, keycloak, workload];
