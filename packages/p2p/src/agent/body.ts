@@ -132,12 +132,11 @@ export async function* readBody(
   }
   const direct: ReadRaw = (part, until) =>
     readDirect(deps, { ...request, range: part }, part.start, until);
-  const rest = checkIfClosed(
-    deps,
-    { ...request, range: { start: position, end: range.end } },
-    direct,
-    signal,
-  );
+  const unsent = { start: position, end: range.end };
+  // The rest of a whole blob looks like a closed range, but the digest verifies it.
+  const rest = isClosed(request)
+    ? checkIfClosed(deps, { ...request, range: unsent }, direct, signal)
+    : direct(unsent, signal);
   yield* isPart ? rest : verifyRest(deps, request, { sent: position }, rest);
 }
 

@@ -108,6 +108,8 @@ test("a response that continues from the registry is verified from its first byt
         cluster.source.asked.at(-1),
         `read ${4 * pieceBytes(content.length)}-${content.length}`,
       );
+      // A search for piece hashes would be a second request, and would then read the whole layer first.
+      equal(cluster.source.asked.filter((asked) => asked === "find").length, 1);
     });
   }
 });

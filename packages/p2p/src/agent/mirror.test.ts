@@ -7,6 +7,7 @@ import { type TestContext, test } from "node:test";
 import { checkParts, spacedRanges } from "@sampan/oci/testing";
 import { createMemorySource } from "../source/index.ts";
 import { get, startAgent } from "./testing/node.ts";
+import { play } from "./testing/virtual-cluster.ts";
 
 const content = randomBytes(3_000_000);
 
@@ -94,13 +95,19 @@ function readAndClose(url: string, start: number, bytes: number): Promise<Buffer
   });
 }
 
-test("a hundred containers that start together read the source once", async (context) => {
-  const { blob, source } = await open(context);
-  const all = await Promise.all(Array.from({ length: 100 }, () => get(blob)));
-  ok(all.every(({ body }) => body.equals(content)));
-  equal(source.asked.filter((asked) => asked === "find").length, 1);
-  equal(source.sentBytes, content.length);
-});
+// In simulated time, because on a slow machine a grant can expire or a download count as stalled.
+test("a hundred containers that start together read the source once", () =>
+  play(async (cluster) => {
+    const { source } = cluster;
+    const layer = content.subarray(0, 300_000);
+    const digest = source.putBlob("library/app", layer);
+    cluster.supernodes = [];
+    const agent = cluster.agent("a");
+    const all = await Promise.all(Array.from({ length: 100 }, () => agent.get(digest)));
+    ok(all.every(({ body }) => body.equals(layer)));
+    equal(source.asked.filter((asked) => asked === "find").length, 1);
+    equal(source.sentBytes, layer.length);
+  }));
 
 test("the registry's challenge is forwarded, even for a cached blob", async (context) => {
   const { blob, source } = await open(context);
