@@ -8,7 +8,7 @@ import { freePort } from "@sampan/env/testing/ports";
 import type { OpenS3Options } from "@sampan/registry/blobs/s3";
 import { isInstalled, run, startDaemon } from "../harness/command.ts";
 
-const version = "4.18";
+export const weedVersion = "4.18";
 const installTimeoutMs = 600_000;
 const bucket = "blobs";
 const credentials = { accessKeyId: "sampan-test", secretAccessKey: "sampan-test-secret" };
@@ -24,14 +24,14 @@ export interface SeaweedFs {
  */
 export async function findWeed(): Promise<string | null> {
   const cache = process.env["XDG_CACHE_HOME"] || join(homedir(), ".cache");
-  const prefix = join(cache, "sampan", `seaweedfs-${version}`);
+  const prefix = join(cache, "sampan", `seaweedfs-${weedVersion}`);
   const program = join(prefix, "bin", "weed");
   const marker = join(prefix, "installed");
   if (existsSync(marker)) return program;
   if (!isInstalled("micromamba")) return isInstalled("weed") ? "weed" : null;
-  console.log(`installing SeaweedFS ${version} into ${prefix}`);
+  console.log(`installing SeaweedFS ${weedVersion} into ${prefix}`);
   const channel = ["--override-channels", "--channel", "conda-forge"];
-  const args = ["create", "--yes", "--prefix", prefix, ...channel, `seaweedfs==${version}`];
+  const args = ["create", "--yes", "--prefix", prefix, ...channel, `seaweedfs==${weedVersion}`];
   await run("micromamba", args, { timeoutMs: installTimeoutMs });
   await writeFile(marker, "");
   return program;

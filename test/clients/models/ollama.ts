@@ -14,6 +14,7 @@ import { programFolder } from "../built-programs.ts";
 import type { Bench, Check, Client, PreparedNeed, Workspace } from "../client.ts";
 import { administrator, freeEndpoint, startSampanDaemon } from "../registry/registry-under-test.ts";
 import { installConda } from "../scan/installers.ts";
+import { seaweedFsNeed } from "../seaweedfs-need.ts";
 import { end, sampan, startAgent, startSupernode } from "../swarm/cluster.ts";
 import { ggufFile } from "./gguf.ts";
 import { startOllamaLibrary } from "./ollama-library.ts";
@@ -27,7 +28,7 @@ const program: PreparedNeed = {
 
 export const ollama: Client = {
   name: "ollama",
-  needs: [program],
+  needs: [program, seaweedFsNeed],
   needsRoot: false,
   onlyWay: "http",
   mayBeMissing: true,

@@ -11,11 +11,13 @@ import { findWeed, startSeaweedFs } from "../../s3/seaweedfs.ts";
 import type { Bench, Need } from "../client.ts";
 import { authorityNeeds, issueCertificate } from "../registry/authority.ts";
 import { nginxNeeds } from "../registry/nginx.ts";
+import { seaweedFsNeed } from "../seaweedfs-need.ts";
 
 export const sourceNeeds: readonly Need[] = [
   ...nginxNeeds,
   ...authorityNeeds,
   { command: "vsftpd", packages: ["vsftpd"] },
+  seaweedFsNeed,
 ];
 
 export interface Sources {
