@@ -1,6 +1,6 @@
 // `dfget hf://…` against a local stand-in for the Hub.
 
-import { deepEqual, equal, match } from "node:assert/strict";
+import { deepEqual, doesNotMatch, equal, match } from "node:assert/strict";
 import { mkdtemp, readdir, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -57,6 +57,17 @@ test("a private repository comes from one commit, and files of another are repor
   const before = hub.cdnBytes;
   match(await dfget("hf://Team/Model", "--overwrite"), /^0 /);
   deepEqual([await readFile(at("Model/config.json"), "utf8"), hub.cdnBytes], ["[]", before]);
+});
+
+test("a gated repository suggests HF_TOKEN, or a request for access", async (t) => {
+  const { hub, dfget } = await setUp(t);
+  hub.tokens = ["hf_secret"];
+  hub.isGated = true;
+  hub.commit("a/b", "main", files);
+  const anonymous = await dfget("hf://a/b");
+  match(anonymous, /^1 .*401.*set HF_TOKEN/s);
+  doesNotMatch(anonymous, /--header/);
+  match(await dfget("hf://a/b/config.json", "--hf-token", "other"), /^1 .*403.*request access/s);
 });
 
 test("a URL can name a revision, a data set, a directory or one file", async (t) => {

@@ -19,6 +19,8 @@ export class Hub {
   url = "";
   /** If there are any, every request to the Hub needs one. */
   tokens: readonly string[] = [];
+  /** Anyone may list the files, but only `tokens` may read them. */
+  isGated = false;
   /** Is called with the path of each request to the Hub. */
   onRequest = (_path: string): void => {};
   /** Sends zeros instead of each file. */
@@ -62,7 +64,8 @@ export class Hub {
     const token = response.req.headers.authorization?.replace("Bearer ", "") ?? "public";
     const fail = (status: number, code: string) =>
       response.writeHead(status, { "x-error-code": code }).end();
-    if (this.tokens.length > 0 && !this.tokens.includes(token)) return fail(401, "RepoNotFound");
+    const isAllowed = this.tokens.length === 0 || this.tokens.includes(token);
+    if (!isAllowed && !this.isGated) return fail(401, "RepoNotFound");
     const [, id, action, revision = "main", encoded = ""] = route.exec(url.pathname) ?? [];
     const found = this.#revisions.get(`${id}@${decodeURIComponent(revision)}`);
     if (found === undefined) return fail(404, "RevisionNotFound");
@@ -73,6 +76,7 @@ export class Hub {
       const siblings = Object.keys(files).map((rfilename) => ({ rfilename }));
       return response.end(JSON.stringify({ id, sha, siblings }));
     }
+    if (!isAllowed) return fail(token === "public" ? 401 : 403, "GatedRepo");
     response.setHeader("x-repo-commit", sha);
     const content = files[path];
     if (content === undefined) return fail(404, "EntryNotFound");

@@ -2,6 +2,7 @@
 
 import { type Clock, errorCode, IoError, type Result } from "@sampan/env";
 import { backoffMs } from "@sampan/env/backoff";
+import { hubRemedy } from "../files/hugging-face-url.ts";
 import { SourceWait, type Waiter, waitOf } from "../files/waits.ts";
 import type { Refusal } from "../source/source.ts";
 
@@ -12,13 +13,31 @@ const backoff = { firstMs: 250, maxMs: Number.POSITIVE_INFINITY };
 const transientStatuses = new Set([408, 429, 500, 502, 503, 504]);
 const networkCodes = new Set(["unreachable", "stalled", "interrupted"]);
 
+class Refused extends IoError {
+  readonly refusal: Refusal;
+
+  constructor(refusal: Refusal) {
+    const remedy = refusal.status === 401 ? "; pass credentials with --header or in the URL" : "";
+    super("refused", refusal.message + remedy);
+    this.refusal = refusal;
+  }
+}
+
 /** Throws a refusal as IoError `unavailable` if a retry may help, and otherwise as `refused`. */
 export function accepted<Value>(answer: Result<Value, Refusal>): Value {
   if (answer.ok) return answer.value;
   const { status, message } = answer.error;
-  const remedy = status === 401 ? "; pass credentials with --header or in the URL" : "";
-  const code = transientStatuses.has(status) ? "unavailable" : "refused";
-  throw waitOf(answer.error) ?? new IoError(code, message + remedy);
+  const wait = waitOf(answer.error);
+  if (wait) throw wait;
+  throw transientStatuses.has(status)
+    ? new IoError("unavailable", message)
+    : new Refused(answer.error);
+}
+
+/** Gives a refusal the remedy for `hf://`. A gated repository lists its files, and refuses their content. */
+export function withHubRemedy(error: unknown): unknown {
+  if (!(error instanceof Refused)) return error;
+  return new IoError(error.code, error.refusal.message + hubRemedy(error.refusal.status));
 }
 
 export function isNetworkFailure(error: unknown): boolean {

@@ -13,7 +13,7 @@ export {
   downloadFile,
   type Route,
 } from "./download.ts";
-export { accepted } from "./failures.ts";
+export { accepted, withHubRemedy } from "./failures.ts";
 export { checkOutput } from "./output.ts";
 export type { AcquireLock } from "./staging.ts";
 export { createThrottle } from "./throttle.ts";

@@ -1,4 +1,4 @@
-// Parses `hf://[models/|datasets/|spaces/]OWNER/NAME[@REVISION][/PATH]`. Pure.
+// Parses `hf://[models/|datasets/|spaces/]OWNER/NAME[@REVISION][/PATH]`, and explains refusals. Pure.
 
 export interface HubLocation {
   readonly type: string;
@@ -18,6 +18,17 @@ const grammar = new RegExp(
 );
 
 export const invalidHubUrl = "the URL is not hf://[datasets/|spaces/]OWNER/NAME[@REVISION][/PATH]";
+
+const remedies: Readonly<Record<number, string>> = {
+  401: "; check the name, and set HF_TOKEN for a private or gated repository",
+  403: "; check that HF_TOKEN may read this repository, and request access on its page if it is gated",
+  404: "; check the name, the revision and the path",
+};
+
+/** Returns the text to append to the message of a response with this status. */
+export function hubRemedy(status: number): string {
+  return remedies[status] ?? "";
+}
 
 /** Returns null if the URL is invalid. */
 export function parseHubUrl(url: string): HubLocation | null {

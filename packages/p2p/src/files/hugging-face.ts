@@ -6,7 +6,7 @@ import { IoError } from "@sampan/env";
 import { parseFileRequest, redactUrl } from "./file-request.ts";
 import type { FileRequest } from "./file-source.ts";
 import type { GetFile } from "./http-requests.ts";
-import type { HubLocation } from "./hugging-face-url.ts";
+import { type HubLocation, hubRemedy } from "./hugging-face-url.ts";
 import {
   isSafePath,
   type ListedFile,
@@ -46,12 +46,6 @@ interface TreeEntry {
   readonly oid?: unknown;
   readonly lfs?: { readonly oid?: unknown } | null;
 }
-
-const remedies: Readonly<Record<number, string>> = {
-  401: "; check the name, and set HF_TOKEN for a private or gated repository",
-  403: "; check that the token may read this repository",
-  404: "; check the name, the revision and the path",
-};
 
 /** Returns every file or throws an IoError. Paths are relative to the listed directory. */
 export async function listHubFiles(
@@ -122,7 +116,7 @@ async function readJson(
   const got = url.ok
     ? await get({ url: url.value, headers: file.headers, extra: {}, signal })
     : url;
-  if (!got.ok) throw new IoError("refused", got.error.message + (remedies[got.error.status] ?? ""));
+  if (!got.ok) throw new IoError("refused", got.error.message + hubRemedy(got.error.status));
   const { response } = got.value;
   const text = Buffer.from(await response.bytes(pageBytesMax)).toString();
   const next = /<[^<>?]*(\?[^<>]*|)>[^<]*?\brel="?next\b/.exec(response.header("link") ?? "");

@@ -13,6 +13,7 @@ import {
   type Downloaded,
   type DownloadObserver,
   downloadFile,
+  withHubRemedy,
 } from "@sampan/p2p/dfget";
 import type { FileSource, HubFile, OriginSource } from "@sampan/p2p/files";
 import { Closers } from "../closers.ts";
@@ -109,7 +110,11 @@ export async function runDfget(
         output,
         observer: observer.observe(output),
       };
-      return { kind: "saved", ...(await downloadFile(env, deps, download, signal)) };
+      try {
+        return { kind: "saved", ...(await downloadFile(env, deps, download, signal)) };
+      } catch (error) {
+        throw options.hub === undefined ? error : withHubRemedy(error);
+      }
     };
     const list = async () => {
       const { listDownloads } = await import("./listing.ts");
