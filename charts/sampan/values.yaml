@@ -180,8 +180,8 @@ blobs:
     bucket: ""
     # Prefix of the objects in the bucket.
     prefix: ""
-    # Region of the bucket.
-    region: us-east-1
+    # Region of the bucket. By default, the pod's `AWS_REGION` if the bucket answers there, else `us-east-1`.
+    region: ""
     # URL of a service other than AWS.
     endpoint: ""
     # Access key ID. Without keys, the pod's AWS role is used.
@@ -194,6 +194,10 @@ blobs:
     existingSecretAccessKey: access-key
     # Key of the secret access key in that Secret.
     existingSecretSecretKey: secret-key
+    # Server-side encryption of new objects: `sse-s3` or `sse-kms`. By default, the bucket decides.
+    encryption: ""
+    # ID, alias or ARN of the key for `sse-kms`, which it implies.
+    kmsKeyId: ""
     # Size of each pod's disk cache of large blobs, such as `20GiB`; off by default. It uses the node's ephemeral storage.
     diskCache: ""
 
@@ -214,8 +218,8 @@ backup:
     bucket: ""
     # Prefix of the backups in the bucket. It must not overlap `blobs.s3.prefix` in the same bucket.
     prefix: ""
-    # Region of the bucket.
-    region: us-east-1
+    # Region of the bucket. By default, the pod's `AWS_REGION` if the bucket answers there, else `us-east-1`.
+    region: ""
     # URL of a service other than AWS.
     endpoint: ""
     # Secret with the access key ID and the secret access key. Without it, the pod's AWS role is used.
@@ -224,6 +228,10 @@ backup:
     existingSecretAccessKey: access-key
     # Key of the secret access key in that Secret.
     existingSecretSecretKey: secret-key
+    # Server-side encryption of new objects: `sse-s3` or `sse-kms`. By default, the bucket decides.
+    encryption: ""
+    # ID, alias or ARN of the key for `sse-kms`, which it implies.
+    kmsKeyId: ""
 
 kv:
   # Run the replicated key-value store.

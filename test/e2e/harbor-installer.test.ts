@@ -20,6 +20,8 @@ storage_service:
     region: eu-1
     regionendpoint: s3.example.com
     secretkey: hidden-2
+    encrypt: true
+    keyid: alias/images
 external_database:
   harbor:
     host: db.example.com
@@ -59,6 +61,8 @@ test("Sampan loads the translation, which has no secret and reports the rest", a
     blobs: "s3://images/sampan",
     s3Region: "eu-1",
     s3Endpoint: "https://s3.example.com",
+    s3Encryption: "sse-kms",
+    s3KmsKeyId: "alias/images",
     s3Redirect: "20m",
     adminListen: "127.0.0.1:9090",
     harborMetrics: "true",
@@ -80,6 +84,7 @@ test("the translation avoids Harbor's database and prefix, and a weaker connecti
   );
   match(same["store"] ?? "", /\/sampan_metadata\?/);
   equal(same["blobs"], "s3://images/blobs-of-sampan");
+  equal((await load(full.replace(/.*keyid.*/, "")))["s3Encryption"], "sse-s3");
   equal((await load(full.replace(/.*private_key.*/, "")))["listen"], undefined);
   equal((await load(full.replace("s3.example.com", "https://a/b")))["blobs"], undefined);
 });

@@ -260,6 +260,10 @@ const expectations: Readonly<Record<string, (manifests: readonly Manifest[]) => 
   },
   "existing-secrets.yaml": (manifests) => {
     assert.ok(manifests.every(({ kind }) => kind !== "Secret"));
+    const { variables } = registryOf(manifests);
+    assert.equal(variables["SAMPAN_S3_KMS_KEY_ID"], "alias/images");
+    assert.equal(variables["SAMPAN_BACKUP_S3_ENCRYPTION"], "sse-s3");
+    assert.equal(variables["SAMPAN_S3_REGION"], undefined);
   },
   "text.yaml": (manifests) => {
     const { variables, image } = registryOf(manifests);

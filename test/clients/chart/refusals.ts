@@ -36,6 +36,8 @@ export const refusals: readonly (readonly [values: string, says: RegExp])[] = [
   ["blobs.s3.diskCache=20GiB", /diskCache has no effect/],
   ["blobs.s3.bucket=b", /set blobs.type to s3/],
   [`${s3},blobs.s3.accessKey=k`, /needs both keys/],
+  ["blobs.s3.encryption=sse-s3", /kmsKeyId have no effect/],
+  [`${s3},blobs.s3.encryption=sse-s3,blobs.s3.kmsKeyId=k`, /set blobs.s3.encryption to sse-kms/],
   ["backup.enabled=true", /set backup.s3.bucket/],
   ["backup.s3.bucket=b", /set backup.enabled/],
   [`${s3},backup.enabled=true,backup.s3.bucket=b,backup.s3.prefix=p`, /overlaps the blobs/],

@@ -62,6 +62,8 @@ const constraints: Readonly<Record<string, Schema>> = {
   "p2p.agent.maxUnavailable": { type: ["string", "integer"] },
   "expose.service.port": port,
   "expose.service.nodePort": port,
+  ".encryption": optional("sse-s3|sse-kms|AES256|aws:kms"),
+  ".kmsKeyId": optional("\\S+"),
   ".size": { pattern: "^[0-9.]+([MGTP]i?)$" },
   ".settings": { propertyNames: { pattern: "^[a-z][A-Za-z0-9]*$" } },
 };

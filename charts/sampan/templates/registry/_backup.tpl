@@ -41,6 +41,8 @@ backupSchedule: {{ quote $backup.schedule }}
 backupKeep: {{ int $backup.keep | default "" | quote }}
 backupS3Region: {{ quote $backup.s3.region }}
 backupS3Endpoint: {{ quote $backup.s3.endpoint }}
+backupS3Encryption: {{ quote $backup.s3.encryption }}
+backupS3KmsKeyId: {{ quote $backup.s3.kmsKeyId }}
 {{- if $backup.passphrase.existingSecret }}
 backupPassphraseFile: /etc/sampan/backup-passphrase/passphrase
 {{- end }}

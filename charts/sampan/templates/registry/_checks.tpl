@@ -39,12 +39,19 @@
   {{- fail "blobs.s3.bucket has no effect: set blobs.type to s3" }}
 {{- else if and (ne .Values.blobs.type "s3") $s3.diskCache }}
   {{- fail "blobs.s3.diskCache has no effect: set blobs.type to s3" }}
+{{- else if and (ne .Values.blobs.type "s3") (or $s3.encryption $s3.kmsKeyId) }}
+  {{- fail "blobs.s3.encryption and blobs.s3.kmsKeyId have no effect: set blobs.type to s3" }}
 {{- else if ne (empty $s3.accessKey) (empty $s3.secretKey) }}
   {{- fail "S3 needs both keys: set blobs.s3.accessKey and blobs.s3.secretKey" }}
 {{- else if and $s3.accessKey $s3.existingSecret }}
   {{- fail "blobs.s3.accessKey and blobs.s3.existingSecret are both set: set only one" }}
 {{- end }}
 {{- include "sampan.backup.check" . }}
+{{- range $name, $bucket := dict "blobs.s3" $s3 "backup.s3" .Values.backup.s3 }}
+  {{- if and $bucket.kmsKeyId (has (toString $bucket.encryption) (list "sse-s3" "AES256")) }}
+    {{- fail (printf "%s.kmsKeyId is set: set %s.encryption to sse-kms" $name $name) }}
+  {{- end }}
+{{- end }}
 
 {{- if and (not $expose.host) (or (include "sampan.registry.isProxied" .) $expose.tls.certManager.issuer) }}
   {{- fail "an Ingress, a route or a cert-manager certificate needs a host name: set expose.host" }}

@@ -162,6 +162,8 @@ blobs: {{ include "sampan.registry.blobs" . | quote }}
 {{- if eq .Values.blobs.type "s3" }}
 s3Region: {{ quote .Values.blobs.s3.region }}
 s3Endpoint: {{ quote .Values.blobs.s3.endpoint }}
+s3Encryption: {{ quote .Values.blobs.s3.encryption }}
+s3KmsKeyId: {{ quote .Values.blobs.s3.kmsKeyId }}
 {{- with .Values.blobs.s3.diskCache }}
 s3CacheDisk: {{ quote . }}
 s3CacheDirectory: /var/cache/sampan

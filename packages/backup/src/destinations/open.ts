@@ -11,11 +11,11 @@ export type DestinationOptions =
   | { readonly directory: string }
   | { readonly s3: S3DestinationOptions };
 
-/** Reads and writes nothing yet. The caller must close the result. */
+/** Writes nothing yet. The caller must close the result. */
 export async function openDestination(env: Env, options: DestinationOptions): Promise<Destination> {
   if ("directory" in options) return createDirectoryDestination(options.directory);
   // Operators cannot act on the SDK's warning about future Node requirements.
   process.env["AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED"] ??= "true";
-  const { createS3Destination } = await import("./s3.ts");
-  return createS3Destination(env, options.s3);
+  const { openS3Destination } = await import("./s3.ts");
+  return await openS3Destination(env, options.s3);
 }

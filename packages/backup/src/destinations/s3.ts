@@ -2,10 +2,11 @@
 
 import { assert, type Env, errorCode, IoError } from "@sampan/env";
 import {
+  chooseRegion,
   type ObjectKeys,
+  type S3Location,
   S3Objects,
   type S3RequestOptions,
-  type S3Target,
   s3Error,
 } from "@sampan/oci/s3";
 import type { Destination, SizedStream } from "./destination.ts";
@@ -15,19 +16,22 @@ const defaultPartBytes = 8 * 1024 * 1024;
 const partsMax = 10_000;
 const keysPerPage = 1_000;
 
-export interface S3DestinationOptions extends S3Target {
-  readonly prefix: string;
+export interface S3DestinationOptions extends S3Location {
   readonly checksums?: S3RequestOptions["checksums"];
   /** The size of the parts of large blobs, at least 5 MiB. Each upload buffers one part. */
   readonly partBytes?: number | null | undefined;
 }
 
-export function createS3Destination(env: Env, options: S3DestinationOptions): Destination {
+export async function openS3Destination(
+  env: Env,
+  options: S3DestinationOptions,
+): Promise<Destination> {
   const prefix = options.prefix.replace(/([^/])$/, "$1/");
   const url = `s3://${options.bucket}/${prefix}`;
   // A damaged blob must be replaceable, so no write is conditional.
   const features = { checksums: options.checksums ?? "auto", conditionalWrites: "off" } as const;
-  const objects = new S3Objects(env, options, features);
+  const region = await chooseRegion(env, { ...options, prefix });
+  const objects = new S3Objects(env, { ...options, region }, features);
 
   /** Adds the object's URL to the error of a request. */
   async function at<T>(path: string, request: (key: string) => Promise<T>): Promise<T> {
@@ -38,7 +42,7 @@ export function createS3Destination(env: Env, options: S3DestinationOptions): De
       const remedy =
         error.code === "disk-full"
           ? "the destination is full; free some space or delete old backups"
-          : "check the bucket, the endpoint, the region and the credentials";
+          : "check the bucket, the endpoint, the region, the encryption and the credentials";
       throw new IoError(error.code, `${url}${path}: ${error.message}; ${remedy}`, error.cause);
     }
   }

@@ -28,6 +28,11 @@ export interface S3Credentials {
   readonly sessionToken?: string;
 }
 
+/** With SSE-KMS, a null `keyId` selects the service's default key. */
+export type S3Encryption =
+  | { readonly type: "sse-s3" }
+  | { readonly type: "sse-kms"; readonly keyId: string | null };
+
 export interface S3Target {
   readonly bucket: string;
   readonly region: string;
@@ -39,6 +44,8 @@ export interface S3Target {
   readonly credentials: S3Credentials | null;
   /** If present, it replaces `credentials` and is asked for each request, so keys can be rotated. */
   readonly readCredentials?: (() => Promise<S3Credentials>) | undefined;
+  /** The server-side encryption of new objects. If absent, the bucket's default applies. */
+  readonly encryption?: S3Encryption | undefined;
 }
 
 export interface ClientOptions extends RetryOptions {

@@ -7,7 +7,9 @@ export {
   type ObjectKeys,
   type ObjectStat,
   type S3Credentials,
+  type S3Encryption,
   S3Objects,
   type S3RequestOptions,
   type S3Target,
 } from "./objects.ts";
+export { chooseRegion, type S3Location } from "./region.ts";

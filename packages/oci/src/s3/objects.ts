@@ -23,11 +23,12 @@ import { getSignedUrl } from "@aws-sdk/s3-request-presigner";
 import { type Env, errorCode, IoError } from "@sampan/env";
 import { forEachConcurrently } from "@sampan/env/async";
 import { type ClientOptions, createClient, isRequest, type S3Target } from "./client.ts";
-import { isAbsent, mayLackOperation, s3Error } from "./errors.ts";
+import { Encryption, type EncryptionHeaders, withHeaders } from "./encryption.ts";
+import { isAbsent, mayLackOperation, readS3Failure, s3Error } from "./errors.ts";
 import { retryPauses } from "./retries.ts";
 import { type Feature, type FeatureMode, WriteFeatures } from "./write-features.ts";
 
-export type { S3Credentials, S3Target } from "./client.ts";
+export type { S3Credentials, S3Encryption, S3Target } from "./client.ts";
 
 export const defaultIdleTimeoutMs = 30_000;
 /**
@@ -82,6 +83,7 @@ export class S3Objects {
   /** For large writes and for completing multipart uploads: it has a longer idle timeout. */
   readonly #largeWriteClient: S3Client;
   readonly #features: WriteFeatures;
+  readonly #encryption: Encryption;
   #deletesBatches = true;
 
   constructor(env: Env, target: S3Target, options: S3RequestOptions = {}) {
@@ -95,6 +97,7 @@ export class S3Objects {
       idleTimeoutMs: idleTimeoutMs * largeWriteTimeoutFactor,
     });
     this.#features = new WriteFeatures(env.log, { checksums, conditionalWrites });
+    this.#encryption = new Encryption(target.encryption);
   }
 
   async put(key: string, bytes: Uint8Array, options: PutOptions = {}): Promise<void> {
@@ -103,12 +106,15 @@ export class S3Objects {
     await explained("put", () =>
       this.#features.write(wanted, (enabled) =>
         this.#clientFor(bytes).send(
-          new PutObjectCommand({
-            ...this.#at(key),
-            ...bodyFields(bytes, enabled),
-            ...conditionFields(enabled),
-            ...(metadata === undefined ? {} : { Metadata: { ...metadata } }),
-          }),
+          withHeaders(
+            this.#encryption.headers,
+            new PutObjectCommand({
+              ...this.#at(key),
+              ...bodyFields(bytes, enabled),
+              ...conditionFields(enabled),
+              ...(metadata === undefined ? {} : { Metadata: { ...metadata } }),
+            }),
+          ),
         ),
       ),
     );
@@ -223,26 +229,33 @@ export class S3Objects {
    */
   async startMultipart(key: string): Promise<string> {
     return await explained("start multipart", async () => {
-      const got = await this.#client.send(new CreateMultipartUploadCommand(this.#at(key)));
+      const command = new CreateMultipartUploadCommand(this.#at(key));
+      const got = await this.#client.send(withHeaders(this.#encryption.headers, command));
       if (got.UploadId === undefined) throw new IoError("io", "the S3 response has no upload ID");
       return got.UploadId;
     });
   }
 
-  /** Uploads a part and returns its ETag. An existing part with the same number is replaced. */
+  /**
+   * Uploads a part and returns its ETag, which is opaque: with SSE-KMS it is not the part's MD5. An
+   * existing part with the same number is replaced.
+   */
   async putPart(
     key: string,
     part: { readonly uploadId: string; readonly number: number; readonly bytes: Uint8Array },
   ): Promise<string> {
     return await explained(`put part ${part.number}`, async () => {
-      const got = await this.#features.write(["checksums"], (enabled) =>
+      const got = await this.#continueUpload("checksums", (enabled, headers) =>
         this.#clientFor(part.bytes).send(
-          new UploadPartCommand({
-            ...this.#at(key),
-            ...bodyFields(part.bytes, enabled),
-            UploadId: part.uploadId,
-            PartNumber: part.number,
-          }),
+          withHeaders(
+            headers,
+            new UploadPartCommand({
+              ...this.#at(key),
+              ...bodyFields(part.bytes, enabled),
+              UploadId: part.uploadId,
+              PartNumber: part.number,
+            }),
+          ),
         ),
       );
       if (got.ETag === undefined)
@@ -257,16 +270,19 @@ export class S3Objects {
     parts: readonly { readonly etag: string }[],
   ): Promise<void> {
     await explained("complete multipart", () =>
-      this.#features.write(["conditionalWrites"], (enabled) =>
+      this.#continueUpload("conditionalWrites", (enabled, headers) =>
         this.#largeWriteClient.send(
-          new CompleteMultipartUploadCommand({
-            ...this.#at(key),
-            ...conditionFields(enabled),
-            UploadId: uploadId,
-            MultipartUpload: {
-              Parts: parts.map(({ etag }, index) => ({ PartNumber: index + 1, ETag: etag })),
-            },
-          }),
+          withHeaders(
+            headers,
+            new CompleteMultipartUploadCommand({
+              ...this.#at(key),
+              ...conditionFields(enabled),
+              UploadId: uploadId,
+              MultipartUpload: {
+                Parts: parts.map(({ etag }, index) => ({ PartNumber: index + 1, ETag: etag })),
+              },
+            }),
+          ),
         ),
       ),
     );
@@ -288,13 +304,17 @@ export class S3Objects {
 
   /** The first 1,000 unfinished multipart uploads whose keys start with `prefix`. */
   async multipartsUnder(prefix: string): Promise<{ key: string; uploadId: string }[]> {
-    return await explained("list multiparts", async () => {
+    try {
       const what = { Bucket: this.#target.bucket, Prefix: prefix };
       const got = await this.#client.send(new ListMultipartUploadsCommand(what));
       return (got.Uploads ?? []).flatMap(({ Key: key, UploadId: uploadId }) =>
         key?.startsWith(prefix) === true && uploadId !== undefined ? [{ key, uploadId }] : [],
       );
-    });
+    } catch (error) {
+      // rclone's server returns this error until the bucket has had a multipart upload.
+      if (readS3Failure(error).name === "NoSuchUpload") return [];
+      throw s3Error("list multiparts", error);
+    }
   }
 
   /** Returns a presigned GET URL that is valid for `seconds`. */
@@ -307,6 +327,15 @@ export class S3Objects {
   close(): void {
     this.#client.destroy();
     this.#largeWriteClient.destroy();
+  }
+
+  #continueUpload<T>(
+    feature: Feature,
+    send: (enabled: readonly Feature[], headers: EncryptionHeaders) => Promise<T>,
+  ): Promise<T> {
+    return this.#encryption.continueUpload((headers) =>
+      this.#features.write([feature], (enabled) => send(enabled, headers)),
+    );
   }
 
   #clientFor(body: Uint8Array): S3Client {

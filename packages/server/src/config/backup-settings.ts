@@ -10,6 +10,7 @@ import {
   region,
 } from "./blob-location.ts";
 import { count, directory, file, httpUrl, type Kind, line, orOff, secret, toggle } from "./kind.ts";
+import { encryptionMode, kmsKeyId } from "./s3-encryption.ts";
 import { optional, setting } from "./table.ts";
 
 export type BackupLocation = { readonly directory: string } | BucketLocation;
@@ -93,8 +94,8 @@ export const backupPassphraseSettings = {
 
 /** These are separate from the settings of the blob store, because a restore uses both. */
 export const backupS3Settings = {
-  backupS3Region: setting(region, {
-    default: "us-east-1",
+  backupS3Region: optional(region, {
+    absent: "`AWS_REGION` or `AWS_DEFAULT_REGION` if the bucket answers there, else `us-east-1`",
     description: "Region of the bucket that holds the backups.",
   }),
   backupS3Endpoint: optional(httpUrl, {
@@ -122,5 +123,13 @@ export const backupS3Settings = {
   backupS3SecretKeyFile: optional(file, {
     absent: "none",
     description: "File that contains the secret access key for the backups.",
+  }),
+  backupS3Encryption: optional(encryptionMode, {
+    absent: "`sse-kms` where `backupS3KmsKeyId` is set, else the bucket's default",
+    description: "Server-side encryption to request for backups in S3. `sse-s3` or `sse-kms`.",
+  }),
+  backupS3KmsKeyId: optional(kmsKeyId, {
+    absent: "the service's default key",
+    description: "KMS key that encrypts backups in S3. Its ID, alias or ARN.",
   }),
 } as const;

@@ -43,16 +43,23 @@ test("a mistyped URL does not become a directory", () => {
   for (const text of ["", "file:///a#b", ...urls]) assert.ok(!backupLocation.parse(text).ok, text);
 });
 
-test("the backups' bucket has its own endpoint and keys", async () => {
+test("the backups' bucket has its own endpoint, keys and encryption", async () => {
   const blobs = { blobs: "s3://images", s3Endpoint: "http://a.test", s3AccessKey: "a" };
-  const flags = { ...blobs, s3SecretKey: "a", backupS3AccessKey: "b" };
+  const flags = {
+    ...blobs,
+    s3SecretKey: "a",
+    s3KmsKeyId: "a",
+    backupS3AccessKey: "b",
+    backupS3KmsKeyId: "b",
+  };
   const location = { bucket: "backups", prefix: "" };
   const half = await readBackupAccess(configOf(flags), location);
   assert.match(half.ok ? "" : half.error, /set SAMPAN_BACKUP_S3_SECRET_KEY/);
   const access = await readBackupAccess(configOf({ ...flags, backupS3SecretKey: "c" }), location);
   const credentials = { accessKeyId: "b", secretAccessKey: "c" };
+  const encryption = { type: "sse-kms", keyId: "b" };
   assert.deepEqual(access.ok && access.value.destination, {
-    s3: { ...location, region: "us-east-1", endpoint: null, pathStyle: false, credentials },
+    s3: { ...location, region: null, endpoint: null, pathStyle: false, credentials, encryption },
   });
 });
 

@@ -4,8 +4,10 @@
 import { readFile, realpath } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
 import { err, ok, type Result } from "@sampan/env";
+import type { S3Encryption } from "@sampan/oci/s3";
 import { type BackupLocation, backupS3Settings, formatBackupLocation } from "./backup-settings.ts";
 import { formatBucketLocation } from "./blob-location.ts";
+import { encryptionOf } from "./s3-encryption.ts";
 import { readSecretSetting } from "./secret-file.ts";
 import type { Config, SettingName } from "./settings.ts";
 
@@ -24,11 +26,13 @@ export interface BackupBucket {
   readonly bucket: string;
   /** Empty, or ends with a slash. */
   readonly prefix: string;
-  readonly region: string;
+  /** Null if none is configured. */
+  readonly region: string | null;
   readonly endpoint: string | null;
   readonly pathStyle: boolean;
   /** Null selects the AWS credential chain. */
   readonly credentials: { readonly accessKeyId: string; readonly secretAccessKey: string } | null;
+  readonly encryption?: S3Encryption | undefined;
 }
 
 export interface BackupAccess {
@@ -68,6 +72,7 @@ export async function readBackupAccess(
       accessKey.value === null || secretKey.value === null
         ? null
         : { accessKeyId: accessKey.value, secretAccessKey: secretKey.value },
+    encryption: encryptionOf(config.backupS3Encryption, config.backupS3KmsKeyId),
   };
   return ok({ ...common, destination: { s3 } });
 }

@@ -243,6 +243,15 @@ test("settings of S3 go together, and with blobs in S3", async () => {
   );
   await check({ SAMPAN_S3_REGION: "eu-west-1" }, /^SAMPAN_S3_REGION: .* set --blobs s3:/);
   await check(
+    { SAMPAN_BLOBS, SAMPAN_S3_ENCRYPTION: "sse-c" },
+    /not a supported kind of encryption/,
+  );
+  await check({ SAMPAN_BLOBS, SAMPAN_S3_KMS_KEY_ID: "a\nb" }, /is not a key ID/);
+  await check(
+    { SAMPAN_BACKUP_S3_ENCRYPTION: "off", SAMPAN_BACKUP_S3_KMS_KEY_ID: "k" },
+    /^SAMPAN_BACKUP_S3_KMS_KEY_ID: cannot be combined with off in SAMPAN_BACKUP_S3_ENCRYPTION/,
+  );
+  await check(
     { SAMPAN_BLOBS: "s3://IMAGES" },
     /has an invalid bucket name; expected s3:.*filesystem$/,
   );

@@ -7,6 +7,7 @@ import { type BucketLocation, formatBucketLocation } from "./blob-location.ts";
 import { type Address, formatAddress } from "./kind.ts";
 import type { Layer } from "./layer.ts";
 import type { ResolvedConfig } from "./resolved-config.ts";
+import { conflictsWithKey } from "./s3-encryption.ts";
 import { type SecretName, secretNames } from "./secret-file.ts";
 import { type Config, type SettingName, settingNames, settings } from "./settings.ts";
 import { type ClusterLocation, formatClusterLocation } from "./store-location.ts";
@@ -86,6 +87,11 @@ function formsOf(name: SecretName): string {
   return `${environmentNameOf(name)} or ${flagOf(`${name}File`)}`;
 }
 
+const encryptionSettings = [
+  ["s3Encryption", "s3KmsKeyId"],
+  ["backupS3Encryption", "backupS3KmsKeyId"],
+] as const;
+
 /**
  * Each rule returns a problem or null. It names a value by its origin, which need not be a flag.
  */
@@ -136,6 +142,11 @@ const rules: readonly ((config: Config, origins: Origins) => string | null)[] = 
     const origin = origins.get(given) ?? originOf(origins, `${given}File`);
     return `${origin}: S3 needs an access key and a secret key; set ${formsOf(missing)} too`;
   },
+  ...encryptionSettings.map(([mode, key]) => (config: Config, origins: Origins) => {
+    if (!conflictsWithKey(config[mode], config[key])) return null;
+    const other = `${config[mode]} in ${originOf(origins, mode)}`;
+    return `${originOf(origins, key)}: cannot be combined with ${other}; use sse-kms, or remove the key`;
+  }),
   ({ blobs }, origins) => {
     const given = blobs === null ? s3Settings.find((name) => origins.has(name)) : undefined;
     if (given === undefined) return null;

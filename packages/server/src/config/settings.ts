@@ -32,6 +32,7 @@ import {
 import { logSettings } from "./log-settings.ts";
 import { originSettings } from "./origin-settings.ts";
 import { preheatToken } from "./preheat-token.ts";
+import { encryptionMode, kmsKeyId } from "./s3-encryption.ts";
 import { storeLocation } from "./store-location.ts";
 import { type ConfigOf, optional, setting } from "./table.ts";
 import { upstreams } from "./upstreams.ts";
@@ -259,8 +260,8 @@ export const settings = {
       "Make this installation the only owner of its blob store. Give the code from the error or " +
       "warning; it works once. Blobs that only another copy references are then deleted.",
   }),
-  s3Region: setting(region, {
-    default: "us-east-1",
+  s3Region: optional(region, {
+    absent: "`AWS_REGION` or `AWS_DEFAULT_REGION` if the bucket answers there, else `us-east-1`",
     description: "Region of the S3 bucket. Most services other than AWS accept any region.",
   }),
   s3Endpoint: optional(httpUrl, {
@@ -291,6 +292,16 @@ export const settings = {
   s3SecretKeyFile: optional(file, {
     absent: "none",
     description: "File that contains the secret access key for S3. A change needs no restart.",
+  }),
+  s3Encryption: optional(encryptionMode, {
+    absent: "`sse-kms` where `s3KmsKeyId` is set, else the bucket's default",
+    description:
+      "Server-side encryption to request for new objects in S3. `sse-s3` uses the service's own " +
+      "keys, and `sse-kms` a key in its KMS.",
+  }),
+  s3KmsKeyId: optional(kmsKeyId, {
+    absent: "the service's default key",
+    description: "KMS key that encrypts new objects in S3. Its ID, alias or ARN.",
   }),
   s3Redirect: setting(orOff(duration({ min: "1m", max: "7d" })), {
     default: "off",

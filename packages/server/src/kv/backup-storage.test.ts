@@ -6,6 +6,7 @@ import { Readable } from "node:stream";
 import { type TestContext, test } from "node:test";
 import { createSimulatedWorld } from "@sampan/env/simulated";
 import { brpb } from "@sampan/kv/proto";
+import { startTestS3 } from "@sampan/registry/blobs/s3/testing";
 import { mayUseOwnIdentity, openBackupStorage } from "./backup-storage.ts";
 
 const { env } = createSimulatedWorld(1);
@@ -69,10 +70,36 @@ test("other kinds of storage and unsupported S3 options are refused by name", as
     return openBackupStorage(env, backend.value, { allowed: [], data: "/" });
   };
   await assert.rejects(open(null), /use local:\/\/ or s3:\/\//);
-  await assert.rejects(open({ bucket: "b", sse: "AES256" }), /option sse is not supported/);
+  await assert.rejects(open({ bucket: "b", acl: "private" }), /option acl is not supported/);
+  await assert.rejects(open({ bucket: "b", sse: "aws:kms:dsse" }), /option sse is not a supported/);
+  await assert.rejects(open({ bucket: "b", sse: "AES256", sseKmsKeyId: "k" }), /sse=aws:kms/);
   await assert.rejects(open({ bucket: "b", endpoint: "nonsense" }), /HTTP or HTTPS URL/);
   const foreign = { bucket: "b", endpoint: "https://s3.invalid" };
   await assert.rejects(open(foreign), { ...refused, message: /give access-key/ });
+});
+
+test("a backup to S3 has BR's encryption, and by default the region of AWS_REGION", async (t) => {
+  const server = await startTestS3(env.clock, { bucket: "b", accessKeyId: "key" });
+  const original = process.env;
+  process.env = { ...original, AWS_REGION: "eu-1" };
+  t.after(() => {
+    process.env = original;
+    return server.close();
+  });
+  const writes: unknown[] = [];
+  server.fault = ({ operation, headers }) => {
+    const region = headers.authorization?.split("/")[2];
+    const keyId = headers["x-amz-server-side-encryption-aws-kms-key-id"];
+    if (operation === "PutObject") writes.push([region, keyId]);
+    return null;
+  };
+  const access = { endpoint: server.endpoint, accessKey: "key", secretAccessKey: "secret" };
+  const s3 = { ...access, bucket: "b", forcePathStyle: true, sse: "aws:kms", sseKmsKeyId: "k" };
+  const backend = brpb.StorageBackend.decode(brpb.StorageBackend.encode({ s3 }));
+  assert.ok(backend.ok);
+  const storage = await openBackupStorage(env, backend.value, { allowed: [], data: "/" });
+  await storage.write("a.sst", content()).finally(() => storage.close());
+  assert.deepEqual(writes, [["eu-1", "k"]]);
 });
 
 test("the store's own AWS identity is only for S3 itself and the endpoint in its environment", () => {

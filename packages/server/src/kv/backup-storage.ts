@@ -8,7 +8,15 @@ import { openDestination } from "@sampan/backup";
 import { type Env, errorCode, errorMessage, IoError } from "@sampan/env";
 import type { brpb } from "@sampan/kv/proto";
 import type { BackupStorage } from "@sampan/kv/store";
+import type { S3Encryption } from "@sampan/oci/s3";
 import { withoutLinks } from "../config/backup.ts";
+import type { Kind } from "../config/kind.ts";
+import {
+  conflictsWithKey,
+  encryptionMode,
+  encryptionOf,
+  kmsKeyId,
+} from "../config/s3-encryption.ts";
 
 export interface BackupDirectories {
   /** Null selects the default. */
@@ -115,8 +123,6 @@ async function openBucket(env: Env, s3: brpb.S3): Promise<BackupStorage> {
   const { accessKey: accessKeyId, bucket, endpoint, prefix, secretAccessKey, sessionToken } = s3;
   const unsupported = {
     "storage-class": s3.storageClass,
-    sse: s3.sse,
-    "sse-kms-key-id": s3.sseKmsKeyId,
     acl: s3.acl,
     "role-arn": s3.roleArn,
   };
@@ -145,10 +151,25 @@ async function openBucket(env: Env, s3: brpb.S3): Promise<BackupStorage> {
     s3: {
       bucket,
       prefix,
-      region: s3.region || "us-east-1",
+      region: s3.region || null,
       endpoint: endpoint || null,
       pathStyle: s3.forcePathStyle,
       credentials: accessKeyId === "" ? null : { accessKeyId, secretAccessKey, ...token },
+      encryption: requestedEncryption(s3),
     },
   });
+}
+
+function requestedEncryption({ sse, sseKmsKeyId }: brpb.S3): S3Encryption | undefined {
+  const mode = parseOption("sse", sse, encryptionMode);
+  const keyId = parseOption("sse-kms-key-id", sseKmsKeyId, kmsKeyId);
+  if (!conflictsWithKey(mode, keyId)) return encryptionOf(mode, keyId);
+  throw new IoError("invalid", "the S3 option sse-kms-key-id needs sse=aws:kms");
+}
+
+function parseOption<Value>(name: string, text: string, kind: Kind<Value>): Value | null {
+  if (text === "") return null;
+  const parsed = kind.parse(text);
+  if (parsed.ok) return parsed.value;
+  throw new IoError("invalid", `the S3 option ${name} ${parsed.error}; expected ${kind.allowed}`);
 }

@@ -1,13 +1,13 @@
 // Which blobs a data directory starts with, and which it refuses.
 
-import { equal, match } from "node:assert/strict";
+import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { createNodeEnv } from "@sampan/env/node";
 import { startTestS3, type TestS3Server } from "@sampan/registry/blobs/s3/testing";
-import { type Config, readEnvironment, resolveConfig } from "../config/config.ts";
+import { type Config, type Environment, readEnvironment, resolveConfig } from "../config/config.ts";
 import { openBlobStore } from "./blob-store.ts";
 import { openLocalStore } from "./local-store.ts";
 import type { Records } from "./records.ts";
@@ -52,11 +52,12 @@ async function open(
   return null;
 }
 
-function configOf(s3: TestS3Server, SAMPAN_BLOBS: string): Config {
+function configOf(s3: TestS3Server, SAMPAN_BLOBS: string, more: Environment = {}): Config {
   const s3Settings = {
     SAMPAN_S3_ENDPOINT: s3.endpoint,
     SAMPAN_S3_ACCESS_KEY: "AKID",
     SAMPAN_S3_SECRET_KEY: "secret",
+    ...more,
   };
   const isS3 = SAMPAN_BLOBS.startsWith("s3:");
   const resolved = resolveConfig([
@@ -142,6 +143,63 @@ test("AWS_REQUEST_CHECKSUM_CALCULATION decides whether writes carry a checksum",
       };
       equal(await open("s3://images/eu", "store"), null);
       equal(hasChecksum, expected, value);
+    }
+  });
+});
+
+test("the region is the setting, else AWS's variable if it works, else us-east-1", async (t) => {
+  const original = process.env;
+  t.after(() => {
+    process.env = original;
+  });
+  await inWorld(async ({ s3, records }) => {
+    /** Returns the regions that the requests were signed for, and the error if the start fails. */
+    const start = async (accepted: string, variables: Environment): Promise<string> => {
+      const regions = new Set<string | undefined>();
+      s3.fault = ({ headers }) => {
+        const region = headers.authorization?.split("/")[2];
+        regions.add(region);
+        const code = "AuthorizationHeaderMalformed";
+        return region === accepted ? null : { type: "refuse", status: 400, code };
+      };
+      process.env = { ...original, AWS_REGION: "", AWS_DEFAULT_REGION: "", ...variables };
+      const config = configOf(s3, "s3://images", variables);
+      const opened = await openBlobStore(env, { records, config });
+      if (opened.ok) opened.value.close();
+      return [...regions, ...(opened.ok ? [] : [opened.error])].join(" ");
+    };
+    equal(await start("eu-1", { AWS_REGION: "eu-1\r", AWS_DEFAULT_REGION: "eu-2" }), "eu-1");
+    equal(await start("eu-2", { AWS_DEFAULT_REGION: "eu-2" }), "eu-2");
+    equal(await start("eu-2", { AWS_REGION: "eu-1", SAMPAN_S3_REGION: "eu-2" }), "eu-2");
+    equal(await start("us-east-1", { AWS_REGION: "eu-1" }), "eu-1 us-east-1");
+    equal(await start("us-east-1", { AWS_REGION: "not a region" }), "us-east-1");
+    match(await start("eu-2", { AWS_REGION: "eu-1" }), /^eu-1 us-east-1 .*set s3Region/);
+    match(await start("us-east-1", { SAMPAN_S3_REGION: "eu-1" }), /^eu-1 s3:.*set s3Region/);
+  });
+});
+
+test("every request that creates an object asks for the encryption, and no other does", async () => {
+  await inWorld(async ({ s3, records }) => {
+    s3.bucket.hasOpaqueEtags = true;
+    for (const [variables, expected] of [
+      [{ SAMPAN_S3_ENCRYPTION: "AES256" }, "AES256,"],
+      [{ SAMPAN_S3_ENCRYPTION: "sse-kms" }, "aws:kms,"],
+      [{ SAMPAN_S3_KMS_KEY_ID: "alias/images" }, "aws:kms,alias/images"],
+    ] as const) {
+      const seen = new Set<string>();
+      s3.fault = ({ operation, headers }) => {
+        const name = "x-amz-server-side-encryption";
+        const asked = [headers[name], headers[`${name}-aws-kms-key-id`]].join();
+        if (asked !== "," || operation === "PutObject") seen.add(`${operation} ${asked}`);
+        return null;
+      };
+      const config = configOf(s3, "s3://images", variables);
+      const opened = await openBlobStore(env, { records, config });
+      ok(opened.ok);
+      const upload = await opened.value.blobs.create();
+      await upload.append(Buffer.alloc(5 * 1024 * 1024));
+      await upload.commit().finally(opened.value.close);
+      deepEqual([...seen], [`PutObject ${expected}`, `CreateMultipartUpload ${expected}`]);
     }
   });
 });

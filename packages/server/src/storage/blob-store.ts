@@ -16,6 +16,7 @@ import { createFilesystemBlobs } from "@sampan/registry/blobs/filesystem";
 import type { OpenS3Options, S3Blobs } from "@sampan/registry/blobs/s3";
 import { readBlobOwnership } from "@sampan/registry/meta";
 import { type BucketLocation, type Config, formatBucketLocation } from "../config/config.ts";
+import { encryptionOf } from "../config/s3-encryption.ts";
 import { followS3Keys } from "../config/secret-file.ts";
 import type { DataDirectory } from "../data-directory/data-directory.ts";
 import { writeFileDurably } from "../data-directory/durable-file.ts";
@@ -195,16 +196,20 @@ async function openBucket(
   const keys = await followS3Keys(env, config, "blobs");
   if (!keys.ok) return keys;
   const { openS3Blobs } = await loadS3();
+  const { chooseRegion } = await import("@sampan/oci/s3");
+  const { bucket, prefix } = start.place;
+  const target = {
+    bucket,
+    endpoint: config.s3Endpoint,
+    pathStyle: config.s3PathStyle ?? config.s3Endpoint !== null,
+    credentials: null,
+    readCredentials: keys.value,
+    encryption: encryptionOf(config.s3Encryption, config.s3KmsKeyId),
+  };
+  const location = { ...target, region: config.s3Region, prefix: `${prefix}blobs/` };
   return await openS3Blobs(env, {
-    place: {
-      bucket: start.place.bucket,
-      region: config.s3Region,
-      endpoint: config.s3Endpoint,
-      pathStyle: config.s3PathStyle ?? config.s3Endpoint !== null,
-      credentials: null,
-      readCredentials: keys.value,
-    },
-    prefix: start.place.prefix,
+    place: { ...target, region: await chooseRegion(env, location) },
+    prefix,
     redirectSeconds: config.s3Redirect === null ? null : Math.floor(config.s3Redirect / 1000),
     ...claim,
     checksums: checksumsOf(config),

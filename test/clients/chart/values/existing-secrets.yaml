@@ -13,7 +13,7 @@ store:
   external: {url: "tikv://pd-0:2379,pd-1:2379", caSecret: my-store, clientSecret: my-store}
 blobs:
   type: s3
-  s3: {bucket: images, endpoint: "https://s3.example.com", existingSecret: my-s3}
+  s3: {bucket: images, endpoint: "https://s3.example.com", existingSecret: my-s3, kmsKeyId: alias/images}
 outbound:
   caBundle: {secret: my-cas}
   existingSecret: my-proxy
@@ -22,4 +22,4 @@ backup:
   schedule: "30 2 * * *"
   keep: 14
   passphrase: {existingSecret: my-backup-passphrase}
-  s3: {bucket: backups, prefix: sampan, endpoint: "https://s3.example.com", existingSecret: my-backup-s3}
+  s3: {bucket: backups, prefix: sampan, endpoint: "https://s3.example.com", existingSecret: my-backup-s3, encryption: sse-s3}

@@ -1,4 +1,5 @@
-// The idle timeout, with a short setting and a server that reads slowly or not at all.
+// The idle timeout, with a short setting and a server that reads slowly or not at all, and the
+// encryption of parts.
 
 import assert from "node:assert/strict";
 import { once } from "node:events";
@@ -6,13 +7,17 @@ import { createServer, type RequestListener } from "node:http";
 import type { AddressInfo } from "node:net";
 import { type TestContext, test } from "node:test";
 import { createNodeEnv } from "@sampan/env/node";
-import { S3Objects } from "@sampan/oci/s3";
+import { type S3Encryption, S3Objects } from "@sampan/oci/s3";
 
 const quiet = { level: "error", format: "json", stream: { write: () => undefined } } as const;
 const env = createNodeEnv({ service: "test", log: quiet });
 const idleTimeoutMs = 200;
 
-async function connect(t: TestContext, listener: RequestListener): Promise<S3Objects> {
+async function connect(
+  t: TestContext,
+  listener: RequestListener,
+  given: { readonly idleTimeoutMs?: number; readonly encryption?: S3Encryption } = {},
+): Promise<S3Objects> {
   const server = createServer(listener).listen(0, "127.0.0.1");
   await once(server, "listening");
   const place = {
@@ -21,9 +26,13 @@ async function connect(t: TestContext, listener: RequestListener): Promise<S3Obj
     endpoint: `http://127.0.0.1:${(server.address() as AddressInfo).port}`,
     pathStyle: true,
     credentials: { accessKeyId: "AKIDEXAMPLE", secretAccessKey: "secret" },
+    encryption: given.encryption,
   };
   const pauses = { failureMs: 1, throttleMs: 1 };
-  const objects = new S3Objects(env, place, { idleTimeoutMs, pauses });
+  const objects = new S3Objects(env, place, {
+    idleTimeoutMs: given.idleTimeoutMs ?? idleTimeoutMs,
+    pauses,
+  });
   t.after(() => {
     objects.close();
     server.closeAllConnections();
@@ -78,3 +87,27 @@ for (const bytes of [10, 1024 * 1024]) {
     assert.deepEqual(received.slice(0, 2), [bytes, bytes]);
   });
 }
+
+test("parts and the completion get the encryption headers after a denial", async (t) => {
+  const seen: string[] = [];
+  let rejectsHeaders = true;
+  const listener: RequestListener = (request, response) => {
+    const asked = request.headers["x-amz-server-side-encryption"];
+    seen.push(`${request.method} ${asked ?? "none"}`);
+    const fail = (status: number, code: string) =>
+      response.writeHead(status).end(`<Error><Code>${code}</Code><Message>no</Message></Error>`);
+    if (asked === undefined) fail(403, "AccessDenied");
+    else if (rejectsHeaders) fail(400, "InvalidArgument");
+    else response.writeHead(200, { etag: '"e"' }).end("<Result></Result>");
+  };
+  const objects = await connect(t, listener, {
+    idleTimeoutMs: 60_000,
+    encryption: { type: "sse-s3" },
+  });
+  const putPart = () => objects.putPart("key", { uploadId: "u", number: 1, bytes: Buffer.of(1) });
+  await assert.rejects(putPart(), /AccessDenied/);
+  rejectsHeaders = false;
+  seen.length = 0;
+  await objects.complete("key", "u", [{ etag: await putPart() }]);
+  assert.deepEqual(seen, ["PUT none", "PUT AES256", "POST AES256"]);
+});

@@ -69,6 +69,29 @@ test("a key that may not do one of the things it will have to do is told at the 
   }
 });
 
+test("a service may report that it has no multipart uploads as NoSuchUpload", async (t) => {
+  const s3 = await startTestS3(clock, { bucket, accessKeyId });
+  t.after(() => s3.close());
+  const openWith = (code: string) => {
+    s3.fault = ({ operation }) =>
+      operation === "ListMultipartUploads" ? { type: "refuse", status: 404, code } : null;
+    return openIn(s3, {});
+  };
+  assert.equal(await openWith("NoSuchUpload"), null);
+  assert.match((await openWith("NoSuchBucket")) ?? "opened", /no such bucket/);
+});
+
+test("a KMS key that encrypts but does not decrypt prevents the first start", async (t) => {
+  const s3 = await startTestS3(clock, { bucket, accessKeyId });
+  t.after(() => s3.close());
+  s3.fault = ({ operation, key }) =>
+    operation === "GetObject" && s3.bucket.objects.has(key)
+      ? { type: "refuse", status: 403, code: "AccessDenied" }
+      : null;
+  const place = { encryption: { type: "sse-kms", keyId: "alias/images" } } as const;
+  assert.match((await openIn(s3, { place })) ?? "opened", /permission to use that key/);
+});
+
 test("what is wrong with the place is told with the next step, and without the secret", async () => {
   const check = async (wrong: Wrong, expected: RegExp): Promise<void> => {
     const said = await open(wrong);

@@ -99,10 +99,13 @@ async function checkMarker(
 }
 
 /** Rewrites the marker at every start to check write access. */
-async function writeMarker(objects: S3Objects, { prefix, owner }: OpenS3Options): Promise<null> {
+async function writeMarker(objects: S3Objects, options: OpenS3Options): Promise<null> {
+  const { place, prefix, owner } = options;
   const key = `${prefix}sampan.json`;
   const marker = { format, version: formatVersion, owner };
   await objects.put(key, Buffer.from(`${JSON.stringify(marker)}\n`));
+  // A KMS key has separate permissions for writing and for reading.
+  if (place.encryption?.type === "sse-kms") await objects.read(key);
   await objects.multiparts(key);
   await probeWrite(objects, `${key}.probe`);
   return null;
@@ -159,7 +162,8 @@ const steps: Readonly<Record<string, string>> = {
   SignatureDoesNotMatch: "the secret key does not match the access key; correct s3SecretKey",
   AccessDenied:
     "access denied; the key needs permission to get, put, list and delete objects, and " +
-    "to list and abort multipart uploads",
+    "to list and abort multipart uploads; if the bucket requires encryption, check s3Encryption, " +
+    "s3KmsKeyId and the permission to use that key",
   CredentialsProviderError:
     "no credentials were found; set SAMPAN_S3_ACCESS_KEY and SAMPAN_S3_SECRET_KEY, or AWS_PROFILE",
   PermanentRedirect: "the bucket is in another region; set s3Region",

@@ -39,7 +39,7 @@ const remarks: readonly (readonly [RegExp, Finding["type"], string])[] = [
     "secret",
     "set s3AccessKeyFile and s3SecretKeyFile",
   ],
-  [/^storage_service\.s3(?=\.(encrypt|keyid))/, "missing", "set the bucket's default encryption"],
+  [/^storage_service\.s3\.keyid/, "missing", "set s3KmsKeyId to encrypt blobs with this key"],
   [
     /^storage_service\.(azure|gcs|oss|swift)/,
     "missing",
@@ -184,11 +184,16 @@ function s3({ take, report }: Installer): Settings {
   const isDirect = ["disable", "disabled"].map((name) =>
     take(`storage_service.redirect.${name}`, flag),
   );
+  const encrypts = take(`${at}.encrypt`, flag) === true;
+  const s3KmsKeyId = encrypts ? take(`${at}.keyid`, matching(/^[!-~]{1,2048}$/)) : undefined;
+  const mode = s3KmsKeyId === undefined ? "sse-s3" : "sse-kms";
   return {
     blobs,
     s3Region: take(`${at}.region`, matching(/^[A-Za-z0-9-]{1,64}$/)),
     s3Endpoint,
     s3PathStyle: take(`${at}.forcepathstyle`, flag),
+    s3Encryption: encrypts ? mode : undefined,
+    s3KmsKeyId,
     s3Redirect: isDirect.includes(true) ? undefined : "20m",
   };
 }
