@@ -33,6 +33,8 @@ import { mirror } from "./replication/mirror.ts";
 import { replication } from "./replication/replication.ts";
 import { scanPeers } from "./scan/peers/peers.ts";
 import { scan } from "./scan/scan.ts";
+import { minio } from "./servers/minio.ts";
+import { traefik } from "./servers/traefik.ts";
 import { goes, runSuite, type Score } from "./suite.ts";
 import { agent } from "./swarm/agent.ts";
 import { dfget } from "./swarm/dfget.ts";
@@ -52,6 +54,7 @@ const parts: Readonly<Record<string, readonly Client[]>> = {
     ...[crane, oras, orasPy, helm, helmRepository, regctl, ollama],
     ...[goClient, harborCli],
     chart,
+    ...[minio, traefik],
   ],
   swarm: [
     ...[agent, agentOutage, dockerEngine, dfget, huggingFace, preheat, preheatPull, ...upgrades],
@@ -74,6 +77,7 @@ const usage = `usage: npm run clients -- [NAME… | --part PART] [--except NAME]
 Clients: ${clients.map((client) => client.name).join(", ")}.
 By default all of them run. The name kv selects all clients of the key-value store.
 The name chart lints the Helm chart and checks the manifests that it renders.
+The names minio and traefik put those servers behind and before a registry; --short omits them.
 The name dfget downloads files from HTTP, FTP and S3 servers, directly and through the swarm.
 The name scan compares the findings for a Debian image with Trivy's, and tests the pull gate.
 It includes scan-peers, which compares images of real packages with Syft, Trivy and osv-scanner.

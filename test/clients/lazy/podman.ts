@@ -4,26 +4,19 @@
 import { equal } from "node:assert/strict";
 import { readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { isInstalled, run } from "../../harness/command.ts";
+import { run } from "../../harness/command.ts";
 import { programFolder } from "../built-programs.ts";
-import type { Bench, Check, Client, PreparedNeed } from "../client.ts";
+import type { Bench, Check, Client } from "../client.ts";
 import {
   containersEnvironment,
   containersNeeds,
   credentials,
 } from "../registry/containers-tools.ts";
-import { installConda } from "../scan/installers.ts";
+import { condaNeed } from "../scan/installers.ts";
 import { sampan } from "../swarm/cluster.ts";
 import { expectBytes, fileBytes, startCountedSwarm, writeFileImage } from "./fixture.ts";
 
-const version = "5.8.2";
-
-const podmanNeed: PreparedNeed = {
-  command: "podman",
-  version,
-  whyUnavailable: () => (isInstalled("micromamba") ? null : "micromamba is not installed"),
-  prepare: (folder) => installConda(folder, [`podman==${version}`]),
-};
+const podmanNeed = condaNeed("podman", "5.8.2");
 
 export const lazyPodman: Client = {
   name: "lazy-podman",

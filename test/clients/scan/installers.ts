@@ -2,8 +2,8 @@
 
 import { mkdir, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { run } from "../../harness/command.ts";
-import type { Need } from "../client.ts";
+import { isInstalled, run } from "../../harness/command.ts";
+import type { Need, PreparedNeed } from "../client.ts";
 
 export const installerNeeds: readonly Need[] = [
   { command: "debootstrap", packages: ["debootstrap"] },
@@ -56,4 +56,14 @@ export async function installPython(target: string, packages: readonly string[])
 export async function installConda(prefix: string, args: readonly string[]): Promise<void> {
   const channel = ["--override-channels", "--channel", "conda-forge"];
   await run("micromamba", ["create", "--yes", "--prefix", prefix, ...channel, ...args]);
+}
+
+/** A package from conda-forge. Its programs are in `bin` of the need's folder. */
+export function condaNeed(name: string, version: string): PreparedNeed {
+  return {
+    command: name,
+    version,
+    whyUnavailable: () => (isInstalled("micromamba") ? null : "micromamba is not installed"),
+    prepare: (folder) => installConda(folder, [`${name}==${version}`]),
+  };
 }
