@@ -23,8 +23,16 @@ export class Encryption {
 
   /** Sends a part or the completion of a multipart upload, with the headers if the service needs them. */
   async continueUpload<T>(send: (headers: EncryptionHeaders) => Promise<T>): Promise<T> {
-    if (this.#isNeededOnParts || Object.keys(this.headers).length === 0)
-      return await send(this.headers);
+    if (Object.keys(this.headers).length === 0) return await send({});
+    if (this.#isNeededOnParts) {
+      try {
+        return await send(this.headers);
+      } catch (error) {
+        if (!mayRejectFeature(error)) throw error;
+        // The denial was temporary, and the request that followed it merely tolerated the headers.
+        this.#isNeededOnParts = false;
+      }
+    }
     try {
       return await send({});
     } catch (denial) {

@@ -164,7 +164,8 @@ test("the region is the setting, else AWS's variable if it works, else us-east-1
       };
       process.env = { ...original, AWS_REGION: "", AWS_DEFAULT_REGION: "", ...variables };
       const config = configOf(s3, "s3://images", variables);
-      const opened = await openBlobStore(env, { records, config });
+      // An environment remembers the region that it chose.
+      const opened = await openBlobStore({ ...env }, { records, config });
       if (opened.ok) opened.value.close();
       return [...regions, ...(opened.ok ? [] : [opened.error])].join(" ");
     };
