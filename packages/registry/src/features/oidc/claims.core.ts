@@ -94,7 +94,7 @@ export function profileOf(
   const text = (claim: string): string => textsOf(claimOf(claims, claim))[0]?.trim() ?? "";
   const { oidc_user_claim: userClaim, oidc_admin_group: adminGroup } = settings;
   const name = userClaim === "" ? text("name") || text("preferred_username") : text(userClaim);
-  const groups = [...new Set(textsOf(claimOf(claims, settings.oidc_groups_claim)))];
+  const groups = groupsOf(claims, settings);
   return {
     subject,
     name: name.replace(/\s+/g, "_"),
@@ -105,6 +105,11 @@ export function profileOf(
     // As in Harbor, the filter does not apply to the administrators' group.
     admin: groups.includes(adminGroup),
   };
+}
+
+/** Takes a result of `usedClaims`, and applies no filter. */
+export function groupsOf(claims: Claims, settings: ClaimSettings): string[] {
+  return [...new Set(textsOf(claimOf(claims, settings.oidc_groups_claim)))];
 }
 
 /** Some providers send a single group as a string. */

@@ -1,5 +1,6 @@
 // Writes and reads the encrypted part of a person's grant.
 
+import { hash } from "node:crypto";
 import type { Env, Result } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
 import type { CommitFailure } from "../../meta/outcome.ts";
@@ -12,6 +13,13 @@ import { openJson, sealJson } from "./sealed-json.ts";
 
 export function grantIdOf(configuration: Configuration, subject: string): GrantId {
   return { issuer: issuerName(configuration.oidc_endpoint), subject };
+}
+
+const groupHashChars = 12;
+
+/** A person may have thousands of groups with long names, which would make the grant too large. */
+export function hashGroup(name: string): string {
+  return hash("sha256", name, "base64url").slice(0, groupHashChars);
 }
 
 export function sealGrant(

@@ -440,6 +440,33 @@ checkOidc("a logout that revokes the latest refresh token ends no other access",
   deepEqual([(await call(current, cli)).status, await world.subjects()], [401, []]);
 });
 
+checkOidc(
+  "an earlier sign-in restores no lost group, and its failure is no outage",
+  async (world) => {
+    const { provider, call } = world;
+    // The groups are only in ID tokens here, where a provider may repeat those of the token's sign-in.
+    const signInWith = (groups: string[]) => {
+      provider.alteredClaims = { groups };
+      return world.signedIn();
+    };
+    provider.accounts.set("ann", { name: "Ann Lee" });
+    const cli = await cliLogin(await signInWith(["admins"]));
+    const statusAfterRevocation = async () => {
+      provider.revokeLatestGrant();
+      world.pass(6 * minuteMs);
+      return (await call("GET /api/v2.0/configurations", cli)).status;
+    };
+    await signInWith([]);
+    provider.alteredClaims = { groups: ["admins"] };
+    equal(await statusAfterRevocation(), 401);
+
+    await signInWith(["admins"]);
+    await signInWith(["admins"]);
+    provider.alteredClaims = { aud: "another-client" };
+    deepEqual([await statusAfterRevocation(), await world.subjects()], [401, []]);
+  },
+);
+
 checkOidc("logout goes to the provider only with oidc_logout", async (world) => {
   const ann = await world.signedIn();
   const session = ann.cookies.get("sid") ?? "";

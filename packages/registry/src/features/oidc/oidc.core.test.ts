@@ -103,12 +103,13 @@ const tokens: Secrets = {
   idToken: "id",
   expiresMs: 1,
   idClaims: {},
+  groupHashes: ["dev"],
 };
 
 test("a grant falls back to its latest sign-ins, without their claims or ID tokens", () => {
   let secrets = tokens;
   for (let count = 1; count <= sparesMax + 2; count += 1) {
-    const spares = sparesFrom(secrets);
+    const spares = sparesFrom(secrets, ["dev", "ops"]);
     secrets = { ...tokens, refreshToken: `${count}`, nonce: "n", idClaims: { count }, spares };
   }
   const tried = [];
@@ -117,5 +118,10 @@ test("a grant falls back to its latest sign-ins, without their claims or ID toke
     tried.push(next.refreshToken);
   }
   deepEqual(tried, ["6", "5", "4", "3", "2"]);
-  equal(sparesFrom(tokens)[0]?.accessToken, "access");
+});
+
+test("an earlier access token replaces only an access token", () => {
+  const spares = sparesFrom(tokens, ["dev"]);
+  equal(withNextSpare({ ...tokens, accessToken: "later", spares })?.accessToken, "access");
+  equal(withNextSpare({ ...tokens, refreshToken: "rejected", spares }), null);
 });

@@ -1,6 +1,7 @@
 // The configured provider: connects to it, stores the tokens of a sign-in, and uses them later to
 // ask whether the person still exists. Load this file with `await import`.
 
+import { isDeepStrictEqual } from "node:util";
 import { type Env, err, ok, type Result } from "@sampan/env";
 import { Semaphore } from "@sampan/env/async";
 import type { Store } from "@sampan/kv/txn";
@@ -17,6 +18,7 @@ import {
   type Claims,
   claimItems,
   claimOf,
+  groupsOf,
   issuedMsOf,
   profileOf,
   usedClaims,
@@ -30,7 +32,7 @@ import {
   unusableReason,
 } from "./client.ts";
 import { sparesFrom, sparesMax, type Tokens, withNextSpare } from "./grant-secrets.core.ts";
-import { grantIdOf, openGrant, readOwnSecrets, sealGrant } from "./grant-secrets.ts";
+import { grantIdOf, hashGroup, openGrant, readOwnSecrets, sealGrant } from "./grant-secrets.ts";
 import {
   changeGrant,
   findGrant,
@@ -107,18 +109,19 @@ export function createOidcProvider(env: Env, { store }: { readonly store: Store 
     if (!tokens.ok) return tokens;
     const read = await readClaims(connected.value, configuration, tokens.value, null);
     if (!read.ok) return read;
-    const { profile, idClaims, ignoredItems } = read.value;
+    const { profile, idClaims, groupHashes, ignoredItems } = read.value;
     for (const item of ignoredItems) env.log.warn(nestingIsOff(item, configuration[item]));
     const id = grantIdOf(configuration, profile.subject);
     const issuedMs = env.clock.now();
     const expiresMs = tokens.value.expiresMs ?? issuedMs + accessMsDefault;
     const previous = await readOwnSecrets(store, id);
-    const spares = previous === null ? [] : sparesFrom(previous);
+    const spares = previous === null ? [] : sparesFrom(previous, groupHashes);
     const { nonce } = challenge;
     const sealed = await sealGrant({ env, store }, id, {
       ...tokens.value,
       expiresMs,
       idClaims,
+      groupHashes,
       nonce,
       spares,
     });
@@ -153,12 +156,15 @@ export function createOidcProvider(env: Env, { store }: { readonly store: Store 
           configuration,
           grant.value,
         );
-        if (confirmed.ok || confirmed.error.code !== "revoked") return confirmed;
+        if (confirmed.ok) return confirmed;
+        const { code, message } = confirmed.error;
+        // After a rejection, a spare that fails in another way must not count as an outage.
+        if (code === "unavailable" || (code === "invalid" && attempt === 0)) return confirmed;
         const secrets = await openGrant(store, grant.value);
         const next = secrets && withNextSpare(secrets);
         if (next === null) {
           change = null;
-          return confirmed;
+          return revoked(message);
         }
         const sealed = await sealGrant({ env, store }, id, next);
         if (!sealed.ok) return storeBusy;
@@ -230,13 +236,13 @@ async function confirm(
 
   const refreshed = await connected.refresh(before.refreshToken);
   if (!refreshed.ok) return refreshed;
-  const save = async (idClaims: Claims) => {
+  const save = async (learned: Partial<Pick<ReadClaims, "idClaims" | "groupHashes">>) => {
     const sealed = await sealGrant({ env, store }, grant, {
       ...before,
       ...refreshed.value,
       refreshToken: refreshed.value.refreshToken ?? before.refreshToken,
       idToken: refreshed.value.idToken ?? before.idToken,
-      idClaims,
+      ...learned,
     });
     if (!sealed.ok) return sealed;
     return changeGrant(store, grant, {
@@ -246,11 +252,12 @@ async function confirm(
     });
   };
   // The old refresh token may be void now, so the new one is stored before anything else can fail.
-  if (!(await save(before.idClaims)).ok) return storeBusy;
+  if (!(await save({})).ok) return storeBusy;
   const read = await readClaims(connected, configuration, refreshed.value, known);
   if (!read.ok) return read;
-  const { profile, idClaims } = read.value;
-  if (JSON.stringify(idClaims) !== JSON.stringify(before.idClaims)) await save(idClaims);
+  const { profile, idClaims, groupHashes } = read.value;
+  const isSame = isDeepStrictEqual([idClaims, groupHashes], [before.idClaims, before.groupHashes]);
+  if (!isSame) await save({ idClaims, groupHashes });
   return ok(profile);
 }
 
@@ -297,6 +304,7 @@ type Connection = OidcClient & { claimRules(): Promise<ClaimRules> };
 interface ReadClaims {
   readonly profile: ExternalProfile;
   readonly idClaims: Claims;
+  readonly groupHashes: readonly string[];
   /** The settings that name a nested claim of this user, but for which nesting is off. */
   readonly ignoredItems: readonly (typeof claimItems)[number][];
 }
@@ -346,6 +354,7 @@ async function readClaims(
   return ok({
     profile: profileOf(subject, claims, configuration, filter),
     idClaims: Object.fromEntries(onlyInToken),
+    groupHashes: groupsOf(claims, configuration).map(hashGroup).sort(),
     ignoredItems: claimItems.filter((item) => isIgnored(configuration[item])),
   });
 }
