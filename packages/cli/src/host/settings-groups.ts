@@ -40,6 +40,7 @@ const groups: readonly (readonly [heading: string, names: readonly (Name | RegEx
   ],
   ["Regions:", [/^region/, /Locks$/, /[mM]erge/, "storeDownTime", "labels"]],
   ["Storage:", [/^store/, /^blob/, "memoryLimit", "cacheSize", "reserveSpace", "apiVersion"]],
+  ["Cache of blobs from S3:", [/^s3Cache/]],
   ["Blobs in S3:", [/^s3/]],
   ["Backups:", [/^backup/]],
   [

@@ -16,33 +16,7 @@ export function mayBeArchive(start: Uint8Array): boolean {
   return isCompressed(start) || isTarHeader(start);
 }
 
-/** ELF and WebAssembly. A script needs one of them as its interpreter. */
-const programMagic: readonly number[] = [0x7f454c46, 0x0061736d];
-
-/**
- * Returns false only for an uncompressed tar archive in which no file starts like a program. Every
- * file starts at a block, so this needs no parser, and cannot disagree with a runtime's.
- */
-export async function mayHoldProgram(chunks: AsyncIterable<Uint8Array>): Promise<boolean> {
-  let rest = Buffer.alloc(0);
-  let isTar = false;
-  for await (const chunk of chunks) {
-    const bytes = Buffer.concat([rest, chunk]);
-    let at = 0;
-    for (; at + tarBlockBytes <= bytes.length; at += tarBlockBytes) {
-      if (!isTar) {
-        const header = bytes.subarray(0, tarBlockBytes);
-        if (isCompressed(header) || !isTarHeader(header)) return true;
-        isTar = true;
-      }
-      if (programMagic.includes(bytes.readUInt32BE(at))) return true;
-    }
-    rest = bytes.subarray(at);
-  }
-  return !isTar || rest.length > 0;
-}
-
-function isCompressed(start: Uint8Array): boolean {
+export function isCompressed(start: Uint8Array): boolean {
   if (compressionMagic.some((magic) => magic.every((byte, at) => start[at] === byte))) return true;
   return isSkippableZstdFrame(start);
 }
@@ -55,7 +29,7 @@ const checksumStart = 148;
 const checksumEnd = 156;
 
 /** The oldest tar format has no magic, so only the checksum identifies a header. */
-function isTarHeader(block: Uint8Array): boolean {
+export function isTarHeader(block: Uint8Array): boolean {
   if (block.length < tarBlockBytes) return false;
   const field = String.fromCharCode(...block.subarray(checksumStart, checksumEnd));
   const expected = Number.parseInt(field.replaceAll("\0", " "), 8);

@@ -12,7 +12,7 @@ import type { LayerIndex, LayerIndexer } from "@sampan/scanner/layers";
 import { type Inventory, ScanError } from "@sampan/scanner/model";
 import type { BlobBody, BlobStore } from "../../../blobs/blobs.ts";
 import { heldBlobs } from "../../../content/blobs/manifest-blobs.ts";
-import { mayHoldProgram } from "../../../content/blobs/runnable.core.ts";
+import { mayHoldProgram } from "../../../content/blobs/programs.ts";
 import { locateBlobs } from "../../../content/manifests/batch-lookups.ts";
 import { outlineOf } from "../../../content/manifests/content-records.ts";
 import type { ManifestOf } from "../../../content/manifests/manifest-records.ts";
