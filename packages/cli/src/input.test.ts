@@ -93,6 +93,14 @@ test("a quota without a unit is echoed as bytes, and settings take units", async
   deepEqual(bodyOf(asked[1]), { session_timeout: 90 });
 });
 
+test("a setting that is cleared is echoed as an empty string", async (context) => {
+  const run = await scriptedApi(context, {
+    "GET /configurations": { ldap_url: { value: "ldap://127.0.0.1" } },
+    "PUT /configurations": done,
+  });
+  equal((await run(["config", "set", "ldap_url", ""])).out, 'set ldap_url to ""\n');
+});
+
 test("changing a schedule preserves the parameters that were not given", async (context) => {
   const purge = { audit_retention_hour: 87_600, include_event_types: "other", dry_run: true };
   const gc = { dry_run: false, delete_untagged: true, workers: 3 };

@@ -77,7 +77,10 @@ const set = verb<{ yes?: boolean }>({
     if (name === "trash_retention") await confirmPeriod(call, text);
     await call.server.demand("PUT", api`/configurations`, { [name]: value });
     const shown = name === "storage_per_project" ? limitSize(Number(value)) : value;
-    printDone(call, { text: `set ${name} to ${shown}`, json: { name, value } });
+    printDone(call, {
+      text: `set ${name} to ${shown === "" ? '""' : shown}`,
+      json: { name, value },
+    });
   },
 });
 
