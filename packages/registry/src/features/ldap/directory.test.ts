@@ -51,6 +51,9 @@ check("thousands of groups are read in ranges and many at a time", async ({ env,
   );
   equal(ann?.isAdmin, true);
   ok(counts.pendingMax > 50 && counts.pendingMax < 100, JSON.stringify(counts));
+
+  const mistyped = settingsOf({ ...configuration, ldap_group_admin_dn: "Domain Admins" }, "");
+  equal((await new Directory(env, mistyped, connection).findByName("ann"))?.isAdmin, false);
 });
 
 const sid = (id: number) =>

@@ -238,6 +238,9 @@ check("with StartTLS, a password is sent only over a connection that was upgrade
       script.onStartTls = onStartTls;
       match((await ping(api)).message, cause);
     }
+    await configure(api, server.url, { ldap_group_admin_dn: "Domain Admins" });
+    match((await ping(api)).message, /ldap_group_admin_dn must be a DN/);
+    await configure(api, server.url, { ldap_group_admin_dn: "" });
     const pem = selfSigned();
     if (pem !== "") {
       script.onStartTls = (socket, serve) => {

@@ -30,6 +30,7 @@ import { ldapSource, profileOf } from "./provider.ts";
 import { parseServerUrls } from "./servers.core.ts";
 import {
   type DirectoryError,
+  hasInvalidAdminDn,
   mayUseStoredPassword,
   SearchAccountError,
   SettingsError,
@@ -100,6 +101,11 @@ async function ping(
 ): Promise<ApiReply> {
   const stored = await context.auth.configuration();
   const tested = testedConfiguration(stored, body ?? {});
+  if (hasInvalidAdminDn(tested)) {
+    const message =
+      "ldap_group_admin_dn must be a DN, such as cn=admins,ou=groups,dc=example,dc=com";
+    return reply(200, { success: false, message } satisfies ApiLdapPingResult);
+  }
   let password = body?.ldap_search_password ?? "";
   if (password === "" && mayUseStoredPassword(stored, tested)) {
     password = await readConfigurationSecret(context.store, stored, "ldap_search_password");

@@ -61,12 +61,17 @@ export class SettingsError extends DirectoryError {}
 /** A server refused the search account. Every other would too, and count it towards a lockout. */
 export class SearchAccountError extends DirectoryError {}
 
+/** As in Harbor, such a value matches no group, and logins go on. The connection test reports it. */
+export function hasInvalidAdminDn({ ldap_group_admin_dn: dn }: Configuration): boolean {
+  return dn !== "" && normalizeDn(dn) === null;
+}
+
 /** Throws SettingsError if the settings cannot work. */
 export function settingsOf(configuration: Configuration, searchPassword: string): LdapSettings {
   if (configuration.ldap_url === "") throw new SettingsError("ldap_url is not set");
   const urls = parseServerUrls(configuration.ldap_url);
   if (urls === null) throw new SettingsError(`ldap_url ${serverUrlsRule}`);
-  for (const item of ["ldap_base_dn", "ldap_group_base_dn", "ldap_group_admin_dn"] as const) {
+  for (const item of ["ldap_base_dn", "ldap_group_base_dn"] as const) {
     if (configuration[item] !== "" && normalizeDn(configuration[item]) === null) {
       throw new SettingsError(`${item} must be a DN, such as ou=people,dc=example,dc=com`);
     }
@@ -93,7 +98,7 @@ export function settingsOf(configuration: Configuration, searchPassword: string)
       filter: configuration.ldap_group_search_filter,
       nameAttribute: configuration.ldap_group_attribute_name || "cn",
       membershipAttribute: membershipAttribute.toLowerCase() === "none" ? "" : membershipAttribute,
-      adminDn: configuration.ldap_group_admin_dn,
+      adminDn: hasInvalidAdminDn(configuration) ? "" : configuration.ldap_group_admin_dn,
       isParallel: configuration.ldap_group_attach_parallel,
       isNested: configuration.ldap_nested_groups,
       includesPrimary: configuration.ldap_primary_group,

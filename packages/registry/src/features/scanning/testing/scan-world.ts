@@ -172,7 +172,8 @@ async function start(
     advisoryFeed,
   });
   await registry.ready();
-  const server = createHttpServer(env, registry, { stallMs: 30_000 }).listen(0, "127.0.0.1");
+  // The client shares this thread, which a large match can hold for a long time on a busy machine.
+  const server = createHttpServer(env, registry, { stallMs: 600_000 }).listen(0, "127.0.0.1");
   await once(server, "listening");
   const end = new AbortController();
   setMaxListeners(0, end.signal);
