@@ -93,7 +93,7 @@ async function update(
   }
   const before = await read(context, readFullConfiguration);
   const after = { ...before, ...items };
-  const resaved = newClaimPaths(items, await read(context, readClaimPaths));
+  const resaved = newClaimPaths(before, items, await read(context, readClaimPaths));
   const lasting = lastingChange(before, after, resaved);
   const denied = lasting === null ? null : denyIfExpiring(request.identity, lasting);
   if (denied !== null) return denied;
@@ -122,11 +122,16 @@ async function update(
 
 /**
  * Returns the settings for which a request turns on nested claims, even with an unchanged value. A request
- * with other than login settings does not, because some clients send back all that they have read.
+ * that repeats another unchanged setting does not, because clients such as Terraform's send whole groups.
  */
-function newClaimPaths(items: Partial<Configuration>, paths: readonly string[]): string[] {
-  const isAboutLogins = (name: string) => name in loginItems || name === "self_registration";
-  if (!Object.keys(items).every(isAboutLogins)) return [];
+function newClaimPaths(
+  before: Configuration,
+  items: Partial<Configuration>,
+  paths: readonly string[],
+): string[] {
+  const names = Object.keys(items) as (keyof Configuration)[];
+  const others = names.filter((name) => !claimItems.some((item) => item === name));
+  if (others.some((name) => items[name] === before[name])) return [];
   return claimItems.filter((item) => {
     const name = items[item] ?? "";
     return isClaimPath(name) && !paths.includes(name);

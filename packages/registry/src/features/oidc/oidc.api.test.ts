@@ -376,6 +376,8 @@ checkOidc("a nested claim of an earlier release counts once it is saved again", 
   });
   // This is what a client sends that changes one setting and returns the others.
   await world.configure({ ...stored, token_expiration: 5, oidc_user_claim: "realm_access/login" });
+  // Terraform's provider sends all login settings, and no others.
+  await world.configure({ ...nested, auth_mode: "oidc_auth", oidc_name: "renamed" });
   provider.accounts.set("ann", { realm_access: { login: "Ann_Lee", roles: ["admins"] } });
   const cli = await cliLogin(await world.signedIn());
   const statusAfterRecheck = async () => {
@@ -389,7 +391,7 @@ checkOidc("a nested claim of an earlier release counts once it is saved again", 
   const { secret } = (await call("POST /api/v2.0/users/current/tokens", { body })).json;
   const expiring = { authorization: basic("admin", secret), body: nested };
   equal((await call("PUT /api/v2.0/configurations", expiring)).status, 403);
-  await world.configure(nested);
+  await world.configure({ ...nested, token_expiration: 10 });
   equal(await statusAfterRecheck(), 200);
   provider.accounts.set("ann", { realm_access: {} });
   equal(await statusAfterRecheck(), 403);
