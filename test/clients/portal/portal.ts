@@ -8,6 +8,7 @@ import { startDemo } from "./demo/demo.ts";
 import { inNewTab } from "./fixture.ts";
 import { flows } from "./flows.ts";
 import { limitFlow } from "./limit-flow.ts";
+import { modelFlow } from "./model-flow.ts";
 import { operationFlows } from "./operation-flows.ts";
 import { policiesFlow } from "./policies-flow.ts";
 import { reportFlow } from "./report-flow.ts";
@@ -49,6 +50,7 @@ async function prepare({ folder, atEnd }: Bench): Promise<readonly Check[]> {
     untrustedText,
     ...usability,
     reportFlow,
+    modelFlow,
     ...operationFlows,
   ];
   return checks.map((check) => inNewTab({ ...demo, browser }, check));

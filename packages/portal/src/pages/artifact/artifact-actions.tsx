@@ -12,7 +12,7 @@ import { useProject, useSession } from "../../api/session.ts";
 import { batchOf } from "../../components/selection.ts";
 import { RowMenu } from "../../components/toolbar.tsx";
 import { tagHistoryLink } from "../../links.ts";
-import { isImage, shortDigest } from "./artifact-facts.ts";
+import { isScannable, shortDigest } from "./artifact-facts.ts";
 import { type ArtifactProps, artifactTarget, isBeingScanned } from "./artifact-queries.ts";
 import { CopyDialog } from "./copy-dialog.tsx";
 import { DeleteDialog } from "./delete-dialog.tsx";
@@ -42,7 +42,7 @@ export function useAllowedActions(artifact?: ApiArtifact): AllowedActions {
     removeTag: can("tag:delete"),
     labels: can("artifact-label:create"),
     copy: user !== null || isAdmin,
-    scan: can("scan:create") && (artifact === undefined || isImage(artifact)),
+    scan: can("scan:create") && (artifact === undefined || isScannable(artifact)),
     delete: can("artifact:delete"),
   };
 }

@@ -27,6 +27,11 @@ export function isImage({ type }: ApiArtifact): boolean {
   return type === "IMAGE";
 }
 
+/** Only a model's bytes tell whether it can be scanned, so a model counts once it has a scan or an SBOM. */
+export function isScannable(artifact: ApiArtifact): boolean {
+  return isImage(artifact) || (artifact.scan_overview ?? artifact.sbom_overview) !== undefined;
+}
+
 export function isModel({ type }: ApiArtifact): boolean {
   return type === modelType;
 }

@@ -30,7 +30,7 @@ import {
   SignedState,
   TagBadges,
 } from "./artifact-badges.tsx";
-import { isImage } from "./artifact-facts.ts";
+import { isScannable } from "./artifact-facts.ts";
 import {
   artifactDetails,
   isBeingScanned,
@@ -194,7 +194,7 @@ function useColumns<Row>(
   const common = useCommonText();
   const { bytes } = useFormats();
   const commandsOf = usePullCommands(repository);
-  const hasImages = rows?.some((row) => isImage(contentOf(row).artifact)) ?? false;
+  const hasScans = rows?.some((row) => isScannable(contentOf(row).artifact)) ?? false;
   const actions = ({ artifact, tag }: RowContent): ReactNode => {
     const [{ command }] = commandsOf(artifact, tag?.name ?? artifact.digest);
     return (
@@ -207,7 +207,7 @@ function useColumns<Row>(
   const columns: (Column<RowContent> | false)[] = [
     {
       title: t("kind"),
-      visibleFrom: hasImages ? "lg" : undefined,
+      visibleFrom: hasScans ? "lg" : undefined,
       cell: ({ artifact }) => <KindAndVariants artifact={artifact} />,
     },
     {
@@ -217,7 +217,7 @@ function useColumns<Row>(
       visibleFrom: "sm",
       cell: ({ artifact }) => <span className="nowrap">{bytes(artifact.size)}</span>,
     },
-    hasImages && {
+    hasScans && {
       title: t("vulnerabilities"),
       cell: ({ artifact }) => <ScanOrKind artifact={artifact} />,
     },
@@ -245,9 +245,9 @@ function useColumns<Row>(
     .map((column) => ({ ...column, cell: (row) => column.cell(contentOf(row)) }));
 }
 
-/** Only images are scanned. If the screen has no room for the kind's column, other rows show it here. */
+/** If the screen has no room for the kind's column, rows that cannot be scanned show it here. */
 function ScanOrKind({ artifact }: RowContent): ReactNode {
-  if (isImage(artifact)) return <ScanSummary artifact={artifact} />;
+  if (isScannable(artifact)) return <ScanSummary artifact={artifact} />;
   return (
     <>
       <Box visibleFrom="lg">

@@ -26,7 +26,7 @@ import {
   useAllowedActions,
 } from "./artifact-actions.tsx";
 import { Kind, Labels } from "./artifact-badges.tsx";
-import { isImage, isIndex, isRepositoryName, shortDigest } from "./artifact-facts.ts";
+import { isIndex, isRepositoryName, isScannable, shortDigest } from "./artifact-facts.ts";
 import {
   type ArtifactProps,
   artifactDetails,
@@ -60,8 +60,8 @@ const tabs = [
   { name: "license", Content: LicenseTab, isShown: hasModel },
   { name: "platforms", Content: PlatformsTable, isShown: isIndex },
   { name: "layers", Content: LayersTab, isShown: hasLayers },
-  { name: "vulnerabilities", Content: ArtifactVulnerabilities, isShown: isImage },
-  { name: "sbom", Content: ArtifactSbom, isShown: isImage },
+  { name: "vulnerabilities", Content: ArtifactVulnerabilities, isShown: isScannable },
+  { name: "sbom", Content: ArtifactSbom, isShown: isScannable },
   { name: "signatures", Content: ArtifactSignatures, isShown: always },
   { name: "tags", Content: TagsTab, isShown: always },
   { name: "accessories", Content: AccessoriesTab, isShown: always },

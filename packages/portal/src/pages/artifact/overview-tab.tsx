@@ -8,7 +8,7 @@ import { useCommonText } from "../../i18n/shared-messages.ts";
 import { LazyPullSection } from "../lazy-pull/sections.tsx";
 import { ScanSummary } from "../security/findings/scan-summary.tsx";
 import { SignedState, TagBadges } from "./artifact-badges.tsx";
-import { fieldsOf, isImage, isModel, platformsOf, textOf } from "./artifact-facts.ts";
+import { fieldsOf, isModel, isScannable, platformsOf, textOf } from "./artifact-facts.ts";
 import type { ArtifactProps } from "./artifact-queries.ts";
 import { type Fact, Facts, factsOf } from "./facts.tsx";
 import { useText } from "./messages.ts";
@@ -44,7 +44,7 @@ export function OverviewTab({ repository, artifact }: ArtifactProps): ReactNode 
     [t("mediaType"), type ?? artifact.manifest_media_type],
   ];
   const status: Fact[] = [
-    [t("vulnerabilities"), isImage(artifact) && <ScanSummary artifact={artifact} />],
+    [t("vulnerabilities"), isScannable(artifact) && <ScanSummary artifact={artifact} />],
     [t("signature"), signature],
     [t("built"), created && <Time value={created} />],
     [t("pushed"), pushed],

@@ -1,19 +1,20 @@
 // Says which of the project's pull policies block an artifact, and why.
 
-import { Alert } from "@mantine/core";
+import { Alert, Box } from "@mantine/core";
 import type { ApiPolicyViolation } from "@sampan/registry/schema";
 import { ShieldAlert, ShieldBan } from "lucide-react";
 import { type ReactNode, useEffect, useRef } from "react";
 import { useJson } from "../../api/queries.ts";
 import { ErrorAlert } from "../../components/states.tsx";
+import { ScanControls } from "../security/scan-controls.tsx";
+import { isModel, isScannable } from "./artifact-facts.ts";
 import { type ArtifactProps, artifactTarget, isBeingScanned } from "./artifact-queries.ts";
 import { useText } from "./messages.ts";
 
 export function PolicyAlerts({ repository, artifact }: ArtifactProps): ReactNode {
   const t = useText();
-  const { data, error, refetch } = useJson<ApiPolicyViolation[]>(
-    `${artifactTarget(repository, artifact.digest)}/policy-violations`,
-  );
+  const target = artifactTarget(repository, artifact.digest);
+  const { data, error, refetch } = useJson<ApiPolicyViolation[]>(`${target}/policy-violations`);
   // The end of a scan may change the verdict.
   const isScanning = isBeingScanned(artifact);
   const wasScanning = useRef(isScanning);
@@ -23,6 +24,8 @@ export function PolicyAlerts({ repository, artifact }: ArtifactProps): ReactNode
   }, [isScanning, refetch]);
 
   if (error !== null) return <ErrorAlert error={error} title={t("policyUnknown")} />;
+  // A model has no tab for scans before its first one.
+  const offersScan = isModel(artifact) && !isScannable(artifact);
   return data?.map(({ policy, enforced, reason }) => {
     const name = t(policy === "signature" ? "signaturePolicy" : "vulnerabilityPolicy");
     const cause = reason.replace(/^blocked by the \w+ policy: /, "");
@@ -35,6 +38,16 @@ export function PolicyAlerts({ repository, artifact }: ArtifactProps): ReactNode
         className="wrap-anywhere"
       >
         {cause.charAt(0).toUpperCase() + cause.slice(1)}
+        {policy !== "signature" && offersScan && (
+          <Box mt="xs">
+            <ScanControls
+              target={target}
+              type="vulnerability"
+              latest={undefined}
+              startLabel={t("scan")}
+            />
+          </Box>
+        )}
       </Alert>
     );
   });

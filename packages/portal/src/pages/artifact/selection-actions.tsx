@@ -7,7 +7,7 @@ import { request } from "../../api/client.ts";
 import { notify, type Page, useAction } from "../../api/queries.ts";
 import { useSelection } from "../../components/selection.ts";
 import { useAllowedActions } from "./artifact-actions.tsx";
-import { isImage, shortDigest } from "./artifact-facts.ts";
+import { isScannable, shortDigest } from "./artifact-facts.ts";
 import { artifactTarget, isBeingScanned } from "./artifact-queries.ts";
 import { type ArtifactRow, artifactOf, artifactsIn, tagsIn } from "./batches.ts";
 import { CopyDialog } from "./copy-dialog.tsx";
@@ -60,7 +60,7 @@ export function useArtifactSelection<Row extends ArtifactRow>(
     );
   const actions = (
     <>
-      {allowed.scan && artifacts.rows.some(isImage) && (
+      {allowed.scan && artifacts.rows.some(isScannable) && (
         <Button variant="default" size="xs" loading={scan.isPending} onClick={() => scan.mutate()}>
           {t("scan")}
         </Button>

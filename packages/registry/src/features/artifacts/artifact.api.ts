@@ -112,7 +112,7 @@ export async function artifactsJson(
     const lazyPull = lazy[index];
     const pulledMs = pulls[index] ?? null;
     const artifact: ApiArtifact = {
-      ...apiArtifact(source, formats[index] ?? null),
+      ...apiArtifact(source, formats[index] ?? null, scan !== null),
       pull_time: timeOrZero(pulledMs),
       // Harbor returns null for an artifact without tags.
       tags: tags[index]?.length ? tags[index] : null,
@@ -132,10 +132,17 @@ export async function artifactsJson(
   });
 }
 
-function apiArtifact(source: ApiArtifactSource, format: ModelFormat | null): ApiArtifact {
+function apiArtifact(
+  source: ApiArtifactSource,
+  format: ModelFormat | null,
+  hasScan: boolean,
+): ApiArtifact {
   const { repository, digest, artifactType, mediaType } = source;
   const type = typeOf(artifactType, format);
-  const names = [...additionsOf(source, format), ...(type === "IMAGE" ? ["vulnerabilities"] : [])];
+  const names = [
+    ...additionsOf(source, format),
+    ...(type === "IMAGE" || hasScan ? ["vulnerabilities"] : []),
+  ];
   const links = names.map((addition) => [
     addition,
     { href: `${pathOf(repository, digest)}/additions/${addition}`, absolute: false },

@@ -2,7 +2,7 @@
 
 import { Alert, List, Loader, Paper, Stack, Text } from "@mantine/core";
 import type { ApiArtifact, ApiReport, ApiScanSummary } from "@sampan/registry/schema";
-import { CircleAlert, ScanSearch, ShieldOff, ShieldQuestion } from "lucide-react";
+import { CircleAlert, ScanSearch, ShieldQuestion } from "lucide-react";
 import type { ReactNode } from "react";
 import { useJson } from "../../../api/queries.ts";
 import { useProject } from "../../../api/session.ts";
@@ -18,15 +18,11 @@ import { ReportExport } from "./report-export.tsx";
 import { SeverityBadges } from "./severity.tsx";
 
 export function ArtifactVulnerabilities(props: ArtifactTabProps): ReactNode {
-  const t = useArtifactText();
   const target = artifactTarget(props);
-  const isImage = props.artifact.type === "IMAGE";
   const current = useJson<ApiArtifact>(target, {
     query: { with_scan_overview: true, with_tag: false, with_accessory: false },
-    enabled: isImage,
     pollWhile: (artifact) => isUnfinished(scanOf(artifact)?.scan_status),
   });
-  if (!isImage) return <EmptyState icon={ShieldOff} title={t("notImage")} />;
   return (
     <Loaded query={current}>{(artifact) => <Scan image={props} scan={scanOf(artifact)} />}</Loaded>
   );

@@ -2,7 +2,7 @@
 
 import { Alert, Badge, Button, Group, Loader, Paper, Stack, Text } from "@mantine/core";
 import type { ApiArtifact, SbomFormat } from "@sampan/registry/schema";
-import { CircleAlert, Download, Layers, PackageSearch, ShieldOff } from "lucide-react";
+import { CircleAlert, Download, Layers, PackageSearch } from "lucide-react";
 import { type ReactNode, useMemo } from "react";
 import { Link, useLocation } from "react-router";
 import { useAction, useJson } from "../../../api/queries.ts";
@@ -24,14 +24,10 @@ import { useSbomText } from "./sbom-messages.ts";
 import { commentOf, packagesOf, type SbomPackage } from "./spdx.ts";
 
 export function ArtifactSbom(props: ArtifactTabProps): ReactNode {
-  const t = useArtifactText();
-  const isImage = props.artifact.type === "IMAGE";
   const current = useJson<ApiArtifact>(artifactTarget(props), {
     query: { with_sbom_overview: true, with_tag: false },
-    enabled: isImage,
     pollWhile: (artifact) => isUnfinished(artifact.sbom_overview?.scan_status),
   });
-  if (!isImage) return <EmptyState icon={ShieldOff} title={t("notImage")} />;
   return (
     <Loaded query={current}>
       {(artifact) => <Sbom repository={props.repository} artifact={artifact} />}
