@@ -399,6 +399,15 @@ checkOidc("a nested claim of an earlier release counts once it is saved again", 
   equal(await statusAfterRecheck(), 200);
 });
 
+checkOidc("a groups claim that finds nothing is logged", async (world) => {
+  await world.configure({ oidc_groups_claim: "$.realm_access.roles" });
+  world.provider.accounts.set("ann", { name: "Ann Lee", realm_access: { roles: ["admins"] } });
+  await world.signedIn();
+  ok(
+    world.lines.some((line) => /is \$\.realm_access\.roles, .* sent [^;]*realm_access/.test(line)),
+  );
+});
+
 checkOidc("a logout names the provider's session of its own browser, or none", async (world) => {
   await world.configure({ oidc_logout: true, oidc_auto_onboard: false });
   const signIn = async (sid: string) => {

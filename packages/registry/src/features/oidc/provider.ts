@@ -109,8 +109,15 @@ export function createOidcProvider(env: Env, { store }: { readonly store: Store 
     if (!tokens.ok) return tokens;
     const read = await readClaims(connected.value, configuration, tokens.value, null);
     if (!read.ok) return read;
-    const { profile, idClaims, groupHashes, ignoredItems } = read.value;
+    const { profile, idClaims, groupHashes, ignoredItems, claimNames } = read.value;
     for (const item of ignoredItems) env.log.warn(nestingIsOff(item, configuration[item]));
+    const { oidc_groups_claim: groupsClaim } = configuration;
+    if (groupsClaim !== "" && groupHashes.length === 0 && ignoredItems.length === 0) {
+      env.log.info(
+        `OIDC sign-in without groups: oidc_groups_claim is ${groupsClaim}, and the provider sent ` +
+          `${claimNames.join(", ")}; a nested claim is written as realm_access.roles`,
+      );
+    }
     const id = grantIdOf(configuration, profile.subject);
     const issuedMs = env.clock.now();
     const expiresMs = tokens.value.expiresMs ?? issuedMs + accessMsDefault;
@@ -307,6 +314,7 @@ interface ReadClaims {
   readonly groupHashes: readonly string[];
   /** The settings that name a nested claim of this user, but for which nesting is off. */
   readonly ignoredItems: readonly (typeof claimItems)[number][];
+  readonly claimNames: readonly string[];
 }
 
 interface Known {
@@ -356,5 +364,6 @@ async function readClaims(
     idClaims: Object.fromEntries(onlyInToken),
     groupHashes: groupsOf(claims, configuration).map(hashGroup).sort(),
     ignoredItems: claimItems.filter((item) => isIgnored(configuration[item])),
+    claimNames: Object.keys({ ...tokenClaims, ...allInfo }),
   });
 }
