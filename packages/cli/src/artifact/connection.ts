@@ -57,6 +57,15 @@ export async function credentialsFor(
   return { username: environment["SAMPAN_USER"]?.trim() || "admin", password: given.password };
 }
 
+/** Like Harbor, Sampan reports a full quota as DENIED, which no other login would change. */
+export function needsOtherLogin(failure: {
+  readonly code: string;
+  readonly message: string;
+}): boolean {
+  const isOverQuota = failure.message.includes("exceed the configured upper limit");
+  return failure.code === "unauthorized" || (failure.code === "denied" && !isOverQuota);
+}
+
 export function readPair(line: string | undefined): Credentials {
   const colon = line?.indexOf(":") ?? -1;
   if (line !== undefined && colon > 0) {

@@ -104,6 +104,20 @@ test("a login comes from standard input, or from the file that is named", async 
   assert.match(wrong.err, /; logged in as bob at 127\.0\.0\.1:[0-9]+: log in with docker login/);
 });
 
+test("a full quota is not blamed on the login", async (context) => {
+  const from = hostOf(await source(context, image));
+  const message =
+    "adding 1 KiB of storage resource, which when updated to current usage of 1 MiB " +
+    "will exceed the configured upper limit of 1 MiB.";
+  const body = JSON.stringify({ errors: [{ code: "DENIED", message }] });
+  const full = await startScriptedServer(context, ({ method }) =>
+    method === "HEAD" || method === "GET" ? missing : { status: 403, body },
+  );
+  const { err } = await run([`${from}/team/app:1.0`, `${hostOf(full)}/team/copy`]);
+  assert.match(err, /upper limit of 1 MiB/);
+  assert.doesNotMatch(err, /docker login/);
+});
+
 test("a failure is one line with the registry and its error", async (context) => {
   const from = hostOf(await source(context, image));
   const to = hostOf(await target(context));

@@ -14,6 +14,7 @@ import {
   credentialsFor,
   explained,
   type Login,
+  needsOtherLogin,
   readCa,
   readPair,
 } from "./connection.ts";
@@ -235,9 +236,7 @@ function show(terminal: Terminal, done: Done, options: CopyOptions): void {
 
 function refusal(failure: CopyFailure, logins: Logins): CommandFailure {
   const message = printable(failure.message);
-  if (failure.code !== "unauthorized" && failure.code !== "denied") {
-    return new CommandFailure(message);
-  }
+  if (!needsOtherLogin(failure)) return new CommandFailure(message);
   // The URL in the message shows which of the two registries denied access.
   const { location, credentials } =
     [logins.source, logins.target].find(({ location: { registry } }) => {

@@ -14,6 +14,7 @@ import {
   connect,
   credentialsFor,
   explained,
+  needsOtherLogin,
   readCa,
   readPair,
 } from "./connection.ts";
@@ -103,9 +104,8 @@ export async function withImage(
 
   function expect<Value>(result: Result<Value, RemoteFailure>): Value {
     if (result.ok) return result.value;
-    const { code } = result.error;
     const message = printable(result.error.message);
-    if (code !== "unauthorized" && code !== "denied") throw new CommandFailure(message);
+    if (!needsOtherLogin(result.error)) throw new CommandFailure(message);
     const who = credentials === null ? "not logged in" : `logged in as ${credentials.username}`;
     throw new CommandFailure(
       `${message}; ${who} at ${location.host}: log in with docker login, or use --creds-stdin`,
