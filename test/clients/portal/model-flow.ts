@@ -16,7 +16,7 @@ export const modelFlow: TabCheck = {
     const image = buildDemoImage({ name, version: "1", runtime: "node", isOutdated: true });
     const [packages] = image.layers;
     ok(packages);
-    const model = buildModel("docker", { weights: packages.bytes });
+    const model = buildModel("docker", { weights: Buffer.from(packages.bytes) });
     const layers = model.layers.map((layer) => ({ ...layer, diffId: layer.digest }));
     await site.registry.push(name, { ...image, ...model, layers }, "1");
 

@@ -39,6 +39,7 @@ export const untrustedText: TabCheck = {
     const description = [
       "**Markdown works**",
       markup("description"),
+      "Score: 68.4<sup>1</sup><!-- a comment -->.",
       "<script>alert(1)</script>",
       `[a link](${scriptUrl})`,
       "![an image](/injected)",
@@ -52,6 +53,8 @@ export const untrustedText: TabCheck = {
 
     await page.goto("/projects/sandbox/repositories/markup?tab=description");
     await page.getByRole("strong").filter({ hasText: "Markdown works" }).waitFor();
+    await page.getByText("Score: 68.4<sup>1</sup>.").waitFor();
+    await page.getByText("<script>alert(1)</script>").waitFor();
     await expectNothingInjected(tab);
 
     await page.goto(await artifactPage(site, repository, "1.0"));

@@ -1,9 +1,9 @@
-// Renders GitHub-flavoured Markdown without raw HTML, without images, and with only web and mail
+// Renders GitHub-flavoured Markdown with its HTML as text, without images, and with only web and mail
 // links. Use it through markdown.tsx.
 
 import { Anchor, Typography } from "@mantine/core";
 import type { ReactNode } from "react";
-import ReactMarkdown, { type Components } from "react-markdown";
+import ReactMarkdown, { type Components, type Options } from "react-markdown";
 import remarkGfm from "remark-gfm";
 import "./markdown.css";
 
@@ -25,9 +25,11 @@ const components: Components = {
   // Loading an image would tell its host who reads the page.
   img: ({ alt }) => <em>{alt}</em>,
   input: ({ checked }) => (checked ? "☑" : "☐"),
-  pre: ({ children }) => (
+  pre: ({ children, className }) => (
     // biome-ignore lint/a11y/noNoninteractiveTabindex: keyboard users must be able to scroll it.
-    <pre tabIndex={0}>{children}</pre>
+    <pre tabIndex={0} className={className}>
+      {children}
+    </pre>
   ),
   table: ({ children }) => (
     // biome-ignore lint/a11y/noNoninteractiveTabindex: keyboard users must be able to scroll it.
@@ -37,10 +39,32 @@ const components: Components = {
   ),
 };
 
+const blockParents: readonly string[] = ["root", "blockquote", "listItem", "footnoteDefinition"];
+
+/** Dropping the tags would change the text: `68.4<sup>1</sup>` would read as 68.41. */
+const htmlAsText: NonNullable<Options["remarkRehypeOptions"]> = {
+  handlers: {
+    html(_state, node: { value: string }, parent) {
+      const value = node.value.trim();
+      if (value.startsWith("<!--") && value.indexOf("-->") === value.length - 3) return undefined;
+      if (/^<br ?\/?>$/i.test(value)) {
+        return { type: "element", tagName: "br", properties: {}, children: [] };
+      }
+      const tagName = blockParents.includes(parent?.type ?? "") ? "pre" : "code";
+      const properties = { className: ["html-source"] };
+      return { type: "element", tagName, properties, children: [{ type: "text", value }] };
+    },
+  },
+};
+
 export function MarkdownRenderer({ text }: { readonly text: string }): ReactNode {
   return (
     <Typography className="markdown">
-      <ReactMarkdown skipHtml remarkPlugins={[remarkGfm]} components={components}>
+      <ReactMarkdown
+        remarkPlugins={[remarkGfm]}
+        remarkRehypeOptions={htmlAsText}
+        components={components}
+      >
         {text}
       </ReactMarkdown>
     </Typography>
