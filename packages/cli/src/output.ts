@@ -80,9 +80,9 @@ export function printable(text: string): string {
   return text.replace(unsafe, "\u{fffd}");
 }
 
-/** Like `printable`, but preserves tabs and line endings. */
+/** Like `printable`, but preserves tabs and line endings. A page break, as in the GPL, ends a line. */
 export function printableLines(text: string): string {
-  return text.replace(/\r\n/g, "\n").replace(/[^\n\t]+/g, printable);
+  return text.replace(/\r\n|\f/g, "\n").replace(/[^\n\t]+/g, printable);
 }
 
 /** Returns JSON in which unsafe characters are `\u` escapes, which parse to the same value. */

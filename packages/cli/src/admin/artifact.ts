@@ -121,7 +121,7 @@ const show = verb({
         sbom: accessoriesOf(artifact, "sbom"),
         estargz:
           artifact.lazy_pull && lazyPullText(artifact.lazy_pull, artifact.repository_name ?? ""),
-        ...modelFacts(artifact, name, call.server.url),
+        ...(await modelFacts(artifact, name, call.server)),
       },
       json: withoutZeroTimes(artifact),
     });

@@ -3,14 +3,17 @@
 import {
   type ApiArtifact,
   type ApiModelFile,
+  type ApiProject,
   modelFilePaths,
   modelType,
+  projectSetting,
   pullCommands,
 } from "@sampan/registry/schema";
 import { CommandFailure } from "../failure.ts";
 import { printableLines, printJson } from "../output.ts";
 import { printRows } from "./client/lists.ts";
 import { artifactPath, parseArtifact } from "./client/names.ts";
+import { api } from "./client/paths.ts";
 import type { ApiResponse } from "./client/server-client.ts";
 import { binarySize } from "./client/sizes.ts";
 import { type Call, type Verb, verb } from "./client/verb.ts";
@@ -23,15 +26,16 @@ export function typeName({ type }: Partial<ApiArtifact>): string | undefined {
 }
 
 /** `name` is the artifact as the user typed it. Returns no facts for an artifact of another type. */
-export function modelFacts(
+export async function modelFacts(
   { type, model }: Partial<ApiArtifact>,
   name: string,
-  url: string,
-): Readonly<Record<string, string | number | undefined>> {
+  server: Call["server"],
+): Promise<Readonly<Record<string, string | number | undefined>>> {
   if (type !== modelType || model === undefined) return {};
-  const { project, repository, reference } = parseArtifact(name, url);
-  const { host, protocol } = new URL(url);
-  const target = { name: `${host}/${project}/${repository}`, reference };
+  const { project, repository, reference } = parseArtifact(name, server.url);
+  const { host, protocol } = new URL(server.url);
+  const isPrivate = model.format === "ollama" && !(await isPublic(server, project));
+  const target = { name: `${host}/${project}/${repository}`, reference, isPrivate };
   const [pull] = pullCommands({ type, model }, { ...target, isPlainHttp: protocol === "http:" });
   const license = model.has_license ? `sampan artifact license ${name}` : undefined;
   const options = Object.entries(model.options ?? {}).map(([key, value]) => `${key}=${value}`);
@@ -52,6 +56,12 @@ export function modelFacts(
     files: `sampan artifact files ${name}`,
     pull: pull.command,
   };
+}
+
+/** A project that the caller may not read is private. */
+async function isPublic(server: Call["server"], project: string): Promise<boolean> {
+  const { status, body } = await server.ask("GET", api`/projects/${project}`);
+  return status === 200 && projectSetting((body as ApiProject).metadata, "public");
 }
 
 /** Reads the type first, to name it in the error. The digest keeps both requests on one artifact. */

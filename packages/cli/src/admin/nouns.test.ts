@@ -54,6 +54,8 @@ test("projects and their contents", async (context) => {
   await sampan("artifact list team-a/app:pack --type image -q", /^$|^sampan: no artifacts/);
   const facts = /type +model\n.*parameters +8\.0B\n.*temperature=0\.6\n.*ollama pull --insecure /s;
   ok(!(await sampan("artifact show team-a/app:llama", facts)).includes("amd64"));
+  await sampan("project update team-a --private");
+  await sampan("artifact show team-a/app:llama", /pull +oras copy /);
   await sampan("artifact card team-a/app:pack", /^# Tiny\n\ufffd\]0;title\ufffd\ufffd2J\n$/);
   equal(JSON.parse(await sampan("artifact card team-a/app:pack --json")).text, card);
   await sampan("artifact card team-a/app:llama", /the model has no card/, { code: 1 });
@@ -62,7 +64,7 @@ test("projects and their contents", async (context) => {
   await sampan("artifact files team-a/app:stable", /not a model: its type is image/, { code: 1 });
   // Neither the scanner nor the converter reads weights.
   await sampan("scan run team-a/app:llama", /contains no runnable image/, { code: 1 });
-  await sampan("artifact convert team-a/app:llama", /it is no image/, { code: 1 });
+  await sampan("artifact convert team-a/app:llama", /it is not a container image/, { code: 1 });
 
   await sampan("quota set team-a 2GiB", /quota of team-a to 2\.0 GiB; \d.* used/);
   await sampan("quota show team-a", /limit +2\.0 GiB/);

@@ -12,6 +12,8 @@ export interface PullTarget {
   readonly reference: string;
   /** True if the registry has no TLS. The clients of models then need a flag. */
   readonly isPlainHttp?: boolean;
+  /** True if a pull needs a login, which Ollama cannot send. */
+  readonly isPrivate?: boolean;
 }
 
 export interface PullCommand {
@@ -34,7 +36,7 @@ export function pullCommands(
 
 function toolsOf(
   { type, model }: Pick<ApiArtifact, "type" | "model">,
-  { name, reference }: PullTarget,
+  { name, reference, isPrivate }: PullTarget,
 ): readonly [PullTool, ...PullTool[]] {
   if (type === "IMAGE") return ["docker", "podman"];
   if (type === "CHART") return ["helm", "oras"];
@@ -42,7 +44,7 @@ function toolsOf(
   if (model?.format === "docker") return ["docker model", "oras"];
   // Ollama's names are HOST/NAMESPACE/MODEL:TAG, with no digest and no further path component.
   const fitsOllama = name.split("/").length === 3 && !isDigest(reference);
-  return model?.format === "ollama" && fitsOllama ? ["ollama", "oras"] : ["oras"];
+  return model?.format === "ollama" && fitsOllama && !isPrivate ? ["ollama", "oras"] : ["oras"];
 }
 
 function command(tool: PullTool, target: PullTarget): string {

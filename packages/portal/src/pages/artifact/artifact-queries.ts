@@ -1,6 +1,11 @@
 // The API paths and queries that the repository and artifact pages share.
 
-import { type ApiArtifact, type ApiLabel, pullCommands } from "@sampan/registry/schema";
+import {
+  type ApiArtifact,
+  type ApiLabel,
+  projectSetting,
+  pullCommands,
+} from "@sampan/registry/schema";
 import { repositoryPath } from "../../api/client.ts";
 import { usePage } from "../../api/queries.ts";
 import { useProject, useSession } from "../../api/session.ts";
@@ -41,8 +46,10 @@ export function usePullCommands(
   repository: string,
 ): (artifact: ApiArtifact, reference: string) => ReturnType<typeof pullCommands> {
   const { registryHost, isPlainHttp } = useSession();
+  const isPrivate = !projectSetting(useProject().project.metadata, "public");
   const name = `${registryHost}/${repository}`;
-  return (artifact, reference) => pullCommands(artifact, { name, reference, isPlainHttp });
+  return (artifact, reference) =>
+    pullCommands(artifact, { name, reference, isPlainHttp, isPrivate });
 }
 
 /** Filtering by type reads every artifact, so that is done only if the newest one is not an image. */

@@ -209,7 +209,10 @@ async function convert(context: Context, request: ApiRequest, select: Select): P
     } else if (!isPage) {
       return outcome === "manifest-unknown"
         ? failed("not-found", `artifact ${name} not found`)
-        : failed("bad-request", `cannot convert ${name}: it is no image, or is itself a copy`);
+        : failed(
+            "bad-request",
+            `cannot convert ${name}: it is not a container image, or is itself a copy`,
+          );
     }
   }
   context.jobs.wake();

@@ -173,6 +173,7 @@ check("a card is unpacked within its limit, and weights are never one", async (a
     ["cncf.model.doc.v1.tar", card, /^200 # Tiny/],
     ["cnai.model.doc.v1.tar+gzip", gzipSync(card), /^200 # Tiny/],
     ["cncf.model.doc.v1.tar+zstd", zstd, /^200 # Tiny/],
+    ["cncf.model.doc.v1.raw", Buffer.from(`\uFEFF${sampleCard}`, "utf16le"), /^200 # Tiny/],
     ["cncf.model.doc.v1.raw", Buffer.alloc(modelTextBytesMax + 1), tooLarge],
     ["cncf.model.doc.v1.tar+gzip", gzipSync(Buffer.alloc(2 * modelTextBytesMax)), tooLarge],
     ["cncf.model.doc.v1.tar+gzip", gzipSync(card).subarray(0, 30), /^400 .*cannot be decompressed/],
@@ -188,6 +189,22 @@ check("a card is unpacked within its limit, and weights are never one", async (a
     const { status, text } = await api.call(`GET ${artifacts}/v1/additions/readme.md`);
     assert.match(`${status} ${text}`, expected, type);
   }
+});
+
+check("licences with longer names are joined", async (api) => {
+  const layers = ["LICENSE-CODE", "MODEL_LICENSE.txt", "license_check.py"].map((path) => ({
+    ...content("application/vnd.cncf.model.doc.v1.raw", Buffer.from(path)),
+    annotations: { "org.cncf.model.filepath": path },
+  }));
+  const listed = layers.map((layer) => ({
+    ...descriptorOf(layer),
+    annotations: layer.annotations,
+  }));
+  await pushModel(api, { ...buildModel("modelpack", { fields: { layers: listed } }), layers }, [
+    "v1",
+  ]);
+  const { text } = await api.call(`GET ${artifacts}/v1/additions/license`);
+  assert.equal(text, "LICENSE-CODE\n\nMODEL_LICENSE.txt");
 });
 
 check("a model's odd config and paths do no harm", async (api) => {

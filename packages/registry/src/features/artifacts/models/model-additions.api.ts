@@ -4,6 +4,7 @@
 import { buffer } from "node:stream/consumers";
 import { err, errorMessage, ok, type Result } from "@sampan/env";
 import { Semaphore } from "@sampan/env/async";
+import { decodeText } from "@sampan/env/parse";
 import type { Reader } from "@sampan/kv/txn";
 import type { Descriptor } from "@sampan/oci/model";
 import type { ListedManifest } from "../../../content/manifests/manifests.ts";
@@ -30,9 +31,11 @@ const licensesMax = 32;
 /** The window is that of the zstd command up to level 19. Each block costs a copy of the window. */
 const zstdLimits = { zstdWindowBytesMax: 8 * 1024 * 1024, zstdSmallBlocksMax: 64 };
 
-const texts: Readonly<Record<ModelText, { readonly noun: string; readonly type: string }>> = {
-  "readme.md": { noun: "card", type: "text/markdown" },
-  license: { noun: "licence", type: "text/plain" },
+const texts: Readonly<
+  Record<ModelText, { readonly noun: string; readonly file: string; readonly type: string }>
+> = {
+  "readme.md": { noun: "card", file: "README.md", type: "text/markdown" },
+  license: { noun: "licence", file: "LICENSE", type: "text/plain" },
 };
 
 interface Problem {
@@ -69,7 +72,9 @@ export function createModelReader(content: ArtifactContent): ModelReader {
         : ok(bytes);
       if (!text.ok) return text;
       if (parts.length > 0) parts.push(Buffer.from("\n\n"));
-      parts.push(text.value);
+      parts.push(asUtf8(text.value));
+      if (parts.reduce((sum, { length }) => sum + length, 0) > modelTextBytesMax)
+        return err(tooLarge);
     }
     return ok(Buffer.concat(parts));
   }
@@ -85,9 +90,11 @@ export function createModelReader(content: ArtifactContent): ModelReader {
       if (name !== "readme.md" && name !== "license") {
         return reply(200, Buffer.from(JSON.stringify(fileTree(model.format, layers))));
       }
-      const { noun, type } = texts[name];
+      const { noun, file, type } = texts[name];
       const found = textLayers(layers, name);
-      if (found.length === 0) return failed("not-found", `the model has no ${noun}`);
+      if (found.length === 0) {
+        return failed("not-found", `the model has no ${noun}: its top folder has no ${file}`);
+      }
       const text = await readText(reader, found);
       if (!text.ok) {
         return failed(text.error.failure, `cannot read the model's ${noun}: ${text.error.cause}`);
@@ -96,6 +103,12 @@ export function createModelReader(content: ArtifactContent): ModelReader {
       return { status: 200, headers, body: text.value };
     },
   };
+}
+
+/** Windows PowerShell saves text as UTF-16, with a byte order mark. */
+function asUtf8(bytes: Uint8Array): Uint8Array {
+  const text = bytes[0] === 0xff || bytes[0] === 0xfe ? decodeText(bytes) : null;
+  return text?.ok ? Buffer.from(text.value) : bytes;
 }
 
 /** Returns the file that the layer's path names. The first bytes decide the compression. */
@@ -126,5 +139,5 @@ async function unpack(layer: Descriptor, bytes: Uint8Array): Promise<Result<Uint
   const file = findInTar(archive, (path) => baseName(path).toLowerCase() === name.toLowerCase());
   if (file === "damaged") return invalid("is not a valid tar archive");
   if (file === null) return invalid(`does not contain ${name}`);
-  return file.length > modelTextBytesMax ? err(tooLarge) : ok(file);
+  return ok(file);
 }

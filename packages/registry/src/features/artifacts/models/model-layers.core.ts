@@ -25,15 +25,17 @@ const textPaths: Readonly<Record<ModelText, RegExp>> = {
   "readme.md": /^(?:\.\/)?readme(?:\.md|\.txt)?$/i,
   license: /^(?:\.\/)?licen[cs]e(?:\.md|\.txt)?$/i,
 };
+/** Matches `LICENSE-MODEL` and `MODEL_LICENSE`. */
+const namedLicense = /^(?:\.\/)?(?:licen[cs]e[-_]\w+|[a-z]+[-_]licen[cs]e)(?:\.md|\.txt)?$/i;
 
-/** Returns the layers that make up the text. A Docker or Ollama model may have several licences. */
+/** Returns the layers that make up the text. A model may have several licences. */
 export function textLayers(layers: readonly Descriptor[], text: ModelText): Descriptor[] {
   const licenses = layers.filter(({ mediaType }) => licenseType.test(mediaType));
   if (text === "license" && licenses.length > 0) return licenses;
-  const file = layers.find(
-    (layer) => documentType.test(layer.mediaType) && textPaths[text].test(pathOf(layer)),
-  );
-  return file === undefined ? [] : [file];
+  const documents = layers.filter(({ mediaType }) => documentType.test(mediaType));
+  const file = documents.find((layer) => textPaths[text].test(pathOf(layer)));
+  if (file !== undefined) return [file];
+  return text === "license" ? documents.filter((layer) => namedLicense.test(pathOf(layer))) : [];
 }
 
 export function isArchive({ mediaType }: Descriptor): boolean {
