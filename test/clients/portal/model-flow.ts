@@ -4,7 +4,7 @@ import { equal, ok } from "node:assert/strict";
 import { buildModel } from "@sampan/oci/testing";
 import type { ApiArtifact } from "@sampan/registry/schema";
 import { buildDemoImage } from "./demo/images.ts";
-import { artifactPage, button, link, type TabCheck, tableRow } from "./fixture.ts";
+import { button, link, type TabCheck, tableRow } from "./fixture.ts";
 
 export const modelFlow: TabCheck = {
   name: "scans a model that the vulnerability policy blocks, and shows its findings",
@@ -20,7 +20,7 @@ export const modelFlow: TabCheck = {
     const layers = model.layers.map((layer) => ({ ...layer, diffId: layer.digest }));
     await site.registry.push(name, { ...image, ...model, layers }, "1");
 
-    await page.goto(await artifactPage(site, name, "1"));
+    await page.goto(`/projects/research/artifacts/tagger@${model.manifest.digest}`);
     await page.getByText("Pulls are blocked by the vulnerability policy").waitFor();
     equal(await link(page, "Vulnerabilities").count(), 0);
     await button(page, "Scan").click();
