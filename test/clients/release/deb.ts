@@ -45,7 +45,7 @@ async function useServices(sh: Shell): Promise<void> {
   const eventually = (script: string) => waitFor(script, () => sh(script));
   const running = () =>
     sh(`systemctl list-units --state=active,activating --plain --no-legend 'sampan*' |
-cut -d. -f1 | uniq | xargs`);
+cut -d. -f1 | sort -u | xargs`);
   const enabled = () => sh("find /etc/systemd -name 'sampan*'");
   const invocation = (unit = "sampan-registry") =>
     sh(`systemctl show --property=InvocationID ${unit}`);
