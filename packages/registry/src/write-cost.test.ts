@@ -156,8 +156,9 @@ check(
     startBackground();
     await pass(10_000);
     await push("v1");
-    // The others log the event, request a count of the project's usage, and store it.
-    assert.equal((await count(() => pass(5_000))).commits, 4);
+    // The others log the event, set the repository's update time, request a count of the project's
+    // usage, and store it.
+    assert.equal((await count(() => pass(5_000))).commits, 5);
   },
 );
 

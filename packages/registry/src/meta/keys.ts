@@ -187,6 +187,7 @@ export const featureBytes = {
   roles: 30,
   routing: 29,
   pieceHashes: 50,
+  repositories: 60,
   lists: 41,
   lazyPull: 45,
 } as const;

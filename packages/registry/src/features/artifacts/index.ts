@@ -22,6 +22,7 @@ import {
 import { createModelReader } from "./models/model-additions.api.ts";
 import { repositoryRoutes } from "./repositories/repositories.api.ts";
 import { sizeRoute } from "./repositories/size.api.ts";
+import { updateTimesConsumer } from "./repositories/update-times.store.ts";
 import { createSearchRoute } from "./search/search.api.ts";
 import { repositoryTagRoutes } from "./tags/repository-tags.api.ts";
 import { ruleMatchesRoutes } from "./tags/rule-matches.api.ts";
@@ -62,6 +63,7 @@ export function createArtifactsFeature(
         additionRoutes,
       ),
     ],
+    consumers: [updateTimesConsumer],
     loops: [createDeletionLoop(env, deps.store), listIndex],
     listIndex,
   };

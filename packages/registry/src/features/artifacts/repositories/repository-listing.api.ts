@@ -17,6 +17,7 @@ import { numberOf } from "../../../management/number.ts";
 import { findProjects } from "../../projects/projects.store.ts";
 import { readPullCounts } from "../../pulls/pulls.store.ts";
 import { readDescriptions } from "./repository-descriptions.store.ts";
+import { readUpdateTimes } from "./update-times.store.ts";
 
 /** The optional properties are read only if they are needed. */
 interface CountedRepository extends Repository {
@@ -135,14 +136,17 @@ export async function withCounts(
   fields: ReadonlySet<string>,
 ): Promise<readonly Required<CountedRepository>[]> {
   const names = repositories.map(({ name }) => name);
-  const pulls = fields.has("pull_count") ? await readPullCounts(reader, names) : [];
   const needsPushes = fields.has("update_time") || fields.has("artifact_count");
-  const pushes = await Promise.all(needsPushes ? names.map((it) => countPushes(reader, it)) : []);
+  const [pulls, changes, pushes] = await Promise.all([
+    fields.has("pull_count") ? readPullCounts(reader, names) : [],
+    fields.has("update_time") ? readUpdateTimes(reader, names) : [],
+    Promise.all(needsPushes ? names.map((it) => countPushes(reader, it)) : []),
+  ]);
   return repositories.map((repository, index) => ({
     ...repository,
     pullCount: pulls[index] ?? 0,
     artifactCount: pushes[index]?.count ?? 0,
-    updatedMs: Math.max(repository.createdMs, pushes[index]?.newestMs ?? 0),
+    updatedMs: Math.max(repository.createdMs, pushes[index]?.newestMs ?? 0, changes[index] ?? 0),
   }));
 }
 

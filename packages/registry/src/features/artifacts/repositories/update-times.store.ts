@@ -1,0 +1,78 @@
+// When each repository last changed. A consumer of the event log writes the time, so that concurrent
+// pushes do not conflict on it.
+//
+//   featurePrefix("repositories", 1) ‖ repository   version ‖ updatedMs:varint
+
+import type { Key, Reader, Transaction } from "@sampan/kv/txn";
+import type { RepositoryName } from "@sampan/oci/model";
+import { findRepository } from "../../../content/repositories/repositories.ts";
+import type { EventConsumer } from "../../../events/consumer.ts";
+import type { LogEvent } from "../../../events/event.ts";
+import { textSegment } from "../../../meta/key-segments.ts";
+import { bytes, featurePrefix } from "../../../meta/keys.ts";
+import { RecordReader, RecordWriter, readable } from "../../../meta/record-bytes.ts";
+
+const recordVersion = 1;
+
+function updateTimeKey(repository: RepositoryName): Key {
+  return bytes(featurePrefix("repositories", 1) + textSegment(repository));
+}
+
+/** In the order of `repositories`; 0 if no change is recorded. */
+export async function readUpdateTimes(
+  reader: Reader,
+  repositories: readonly RepositoryName[],
+): Promise<number[]> {
+  const values = await reader.getMany(repositories.map(updateTimeKey));
+  const decode = (value: Uint8Array): number => new RecordReader(value, recordVersion).varint();
+  return values.map((value) => readable(value, decode) ?? 0);
+}
+
+export const updateTimesConsumer: EventConsumer = {
+  name: "repository-update-times",
+  wants: (event) => changedRepository(event) !== null,
+  async handle(transaction, events) {
+    const latest = new Map<RepositoryName, number>();
+    for (const event of events) {
+      const name = changedRepository(event);
+      if (name !== null) latest.set(name, Math.max(latest.get(name) ?? 0, event.occurredMs));
+    }
+    await Promise.all([...latest].map(([name, atMs]) => recordChange(transaction, name, atMs)));
+  },
+};
+
+function changedRepository(event: LogEvent): RepositoryName | null {
+  switch (event.type) {
+    case "artifact.pushed":
+    case "artifact.deleted":
+    case "tag.deleted":
+    case "repository.deleted":
+      return event.repository;
+    case "managed":
+      return event.resource === "repository" && event.operation === "update"
+        ? (event.name as RepositoryName)
+        : null;
+    default:
+      return null;
+  }
+}
+
+/** It needs no lock: a concurrent deletion of the repository has its own event, which removes the time. */
+async function recordChange(
+  transaction: Transaction,
+  name: RepositoryName,
+  changedMs: number,
+): Promise<void> {
+  const [repository, [storedMs = 0]] = await Promise.all([
+    findRepository(transaction, name),
+    readUpdateTimes(transaction, [name]),
+  ]);
+  if (repository === null) {
+    if (storedMs !== 0) transaction.delete(updateTimeKey(name));
+    return;
+  }
+  const writer = new RecordWriter(recordVersion);
+  // Clients poll the time for changes, so it also advances for a change that committed late.
+  writer.varint(Math.max(storedMs + 1, Math.floor(changedMs)));
+  transaction.put(updateTimeKey(name), writer.finish());
+}
