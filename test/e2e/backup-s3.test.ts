@@ -25,7 +25,11 @@ async function open(t: TestContext, bucket = "backups") {
   return { server, destination };
 }
 
-destinationConformance("S3", async (t) => (await open(t)).destination);
+destinationConformance("S3", async (t) => {
+  const { server, destination } = await open(t);
+  server.fault = () => ({ type: "sparse-pages" });
+  return destination;
+});
 
 test("a backup to S3 resumes after a full bucket, and survives a lost response", async (t) => {
   const { server, destination } = await open(t);

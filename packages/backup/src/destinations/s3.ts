@@ -3,7 +3,6 @@
 import { assert, type Env, errorCode, IoError } from "@sampan/env";
 import {
   chooseRegion,
-  type ObjectKeys,
   type S3Location,
   S3Objects,
   type S3RequestOptions,
@@ -12,9 +11,8 @@ import {
 import type { Destination, SizedStream } from "./destination.ts";
 
 const defaultPartBytes = 8 * 1024 * 1024;
-/** The limits of S3. */
+/** The limit of S3. */
 const partsMax = 10_000;
-const keysPerPage = 1_000;
 
 export interface S3DestinationOptions extends S3Location {
   readonly checksums?: S3RequestOptions["checksums"];
@@ -92,16 +90,12 @@ export async function openS3Destination(
   }
 
   async function* list(folder: string): AsyncGenerator<string> {
-    for (let after: string | null = null; ; ) {
-      const start: string | null = after;
-      const { keys, more }: ObjectKeys = await at(folder, (key) =>
-        objects.list(key, start, keysPerPage),
-      );
+    const pages = objects.pages(prefix + folder);
+    for (;;) {
+      const page = await at(folder, () => pages.next());
+      if (page.done) return;
       // Consoles represent a folder by an empty object whose key ends with a slash.
-      for (const key of keys) if (!key.endsWith("/")) yield key.slice(prefix.length);
-      if (!more) return;
-      after = keys.at(-1) ?? null;
-      if (after === null) throw new IoError("io", `${url}${folder}: S3 cut a listing short`);
+      for (const key of page.value.keys) if (!key.endsWith("/")) yield key.slice(prefix.length);
     }
   }
 

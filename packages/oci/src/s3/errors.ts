@@ -94,6 +94,14 @@ export function mayLackOperation(error: unknown): boolean {
   return status !== null && [400, 403, 404, 405, 501].includes(status);
 }
 
+/** Returns true if the service lacks the operation. A missing permission or bucket does not count. */
+export function lacksOperation(error: unknown): boolean {
+  const { name, status } = readS3Failure(error);
+  if (status === 405 || status === 501) return true;
+  if (status === 400 && ["InvalidRequest", "InvalidArgument"].includes(name)) return true;
+  return /NotImplemented|NotSupported|Unsupported/.test(name);
+}
+
 function statusOf(error: unknown): number | null {
   if (typeof error !== "object" || error === null || !("$metadata" in error)) return null;
   const metadata = error.$metadata;

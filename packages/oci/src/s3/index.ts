@@ -1,10 +1,10 @@
 // The S3 client of the blob store and of backups. Importing it loads the AWS SDK.
 
 export { readS3Failure, type S3Failure, s3Error } from "./errors.ts";
+export { listObjectPages, type ObjectKeys } from "./listing.ts";
 export {
   defaultIdleTimeoutMs,
   type ObjectContent,
-  type ObjectKeys,
   type ObjectStat,
   type S3Credentials,
   type S3Encryption,

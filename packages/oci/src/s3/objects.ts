@@ -12,19 +12,18 @@ import {
   DeleteObjectsCommand,
   GetObjectCommand,
   HeadObjectCommand,
-  ListMultipartUploadsCommand,
-  ListObjectsV2Command,
   PutObjectCommand,
   type PutObjectCommandInput,
   type S3Client,
   UploadPartCommand,
 } from "@aws-sdk/client-s3";
 import { getSignedUrl } from "@aws-sdk/s3-request-presigner";
-import { type Env, errorCode, IoError } from "@sampan/env";
+import { type Env, errorCode, IoError, type Log } from "@sampan/env";
 import { forEachConcurrently } from "@sampan/env/async";
 import { type ClientOptions, createClient, isRequest, type S3Target } from "./client.ts";
 import { Encryption, type EncryptionHeaders, withHeaders } from "./encryption.ts";
-import { isAbsent, mayLackOperation, readS3Failure, s3Error } from "./errors.ts";
+import { isAbsent, lacksOperation, mayLackOperation, readS3Failure, s3Error } from "./errors.ts";
+import { listMultiparts, listObjectPages, type Multipart, type ObjectKeys } from "./listing.ts";
 import { retryPauses } from "./retries.ts";
 import { type Feature, type FeatureMode, WriteFeatures } from "./write-features.ts";
 
@@ -41,6 +40,8 @@ const largeWriteTimeoutFactor = 4;
 const namesPerPageMax = 1_000;
 /** The concurrency of `deleteAll` on a service that cannot delete in batches. */
 const deletionsAtOnce = 32;
+/** Beyond this, the oldest multipart upload is forgotten. */
+const startedMultipartsMax = 10_000;
 
 export interface S3RequestOptions extends Partial<ClientOptions> {
   /** A request is retried after its connection was idle for this long. Default: 30 s. */
@@ -71,11 +72,6 @@ export interface PutOptions {
   readonly onlyNew?: boolean;
 }
 
-export interface ObjectKeys {
-  readonly keys: readonly string[];
-  readonly more: boolean;
-}
-
 /** Methods throw `IoError` (see errors.ts). */
 export class S3Objects {
   readonly #target: S3Target;
@@ -84,13 +80,18 @@ export class S3Objects {
   readonly #largeWriteClient: S3Client;
   readonly #features: WriteFeatures;
   readonly #encryption: Encryption;
+  readonly #log: Log;
+  /** The keys of this client's unfinished multipart uploads by ID, if the service cannot list them. */
+  readonly #started = new Map<string, string>();
   #deletesBatches = true;
+  #listsMultiparts = true;
 
   constructor(env: Env, target: S3Target, options: S3RequestOptions = {}) {
     const { pauses = retryPauses, idleTimeoutMs = defaultIdleTimeoutMs } = options;
     const { checksums = "auto", conditionalWrites = "auto" } = options;
     const retries = { ...options, pauses };
     this.#target = target;
+    this.#log = env.log;
     this.#client = createClient(env, target, { ...retries, idleTimeoutMs });
     this.#largeWriteClient = createClient(env, target, {
       ...retries,
@@ -207,21 +208,39 @@ export class S3Objects {
 
   /**
    * Lists the keys that start with `prefix`, after `after`, in ascending order of their UTF-8
-   * bytes.
+   * bytes. Any page may be short or empty.
    */
+  async *pages(
+    prefix: string,
+    after: string | null = null,
+    pageKeysMax: number = namesPerPageMax,
+  ): AsyncGenerator<ObjectKeys> {
+    try {
+      yield* listObjectPages(this.#client, {
+        Bucket: this.#target.bucket,
+        Prefix: prefix,
+        MaxKeys: Math.min(pageKeysMax, namesPerPageMax),
+        ...(after === null ? {} : { StartAfter: after }),
+      });
+    } catch (error) {
+      throw s3Error("list", error);
+    }
+  }
+
+  /** Returns the first `limit` keys of `pages`, and fewer only if there are no more. */
   async list(prefix: string, after: string | null, limit: number): Promise<ObjectKeys> {
-    return await explained("list", async () => {
-      const got = await this.#client.send(
-        new ListObjectsV2Command({
-          Bucket: this.#target.bucket,
-          Prefix: prefix,
-          MaxKeys: Math.min(limit, namesPerPageMax),
-          ...(after === null ? {} : { StartAfter: after }),
-        }),
-      );
-      const keys = (got.Contents ?? []).flatMap(({ Key }) => (Key === undefined ? [] : [Key]));
-      return { keys, more: got.IsTruncated === true };
-    });
+    const keys: string[] = [];
+    for await (const page of this.pages(prefix, after, limit)) {
+      keys.push(...page.keys);
+      if (keys.length < limit) continue;
+      return { keys: keys.slice(0, limit), more: page.more || keys.length > limit };
+    }
+    return { keys, more: false };
+  }
+
+  /** Checks with one request that the prefix can be listed. */
+  async checkListing(prefix: string): Promise<void> {
+    await this.pages(prefix, null, 1).next();
   }
 
   /**
@@ -232,6 +251,9 @@ export class S3Objects {
       const command = new CreateMultipartUploadCommand(this.#at(key));
       const got = await this.#client.send(withHeaders(this.#encryption.headers, command));
       if (got.UploadId === undefined) throw new IoError("io", "the S3 response has no upload ID");
+      if (!this.#listsMultiparts) this.#started.set(got.UploadId, key);
+      const [oldest = ""] = this.#started.keys();
+      if (this.#started.size > startedMultipartsMax) this.#started.delete(oldest);
       return got.UploadId;
     });
   }
@@ -286,6 +308,7 @@ export class S3Objects {
         ),
       ),
     );
+    this.#started.delete(uploadId);
   }
 
   /** Idempotent. */
@@ -294,6 +317,7 @@ export class S3Objects {
       const what = { ...this.#at(key), UploadId: uploadId };
       await this.#client.send(new AbortMultipartUploadCommand(what));
     });
+    this.#started.delete(uploadId);
   }
 
   /** The multipart uploads of this key that are neither complete nor aborted. */
@@ -302,19 +326,34 @@ export class S3Objects {
     return uploads.filter((upload) => upload.key === key).map(({ uploadId }) => uploadId);
   }
 
-  /** The first 1,000 unfinished multipart uploads whose keys start with `prefix`. */
-  async multipartsUnder(prefix: string): Promise<{ key: string; uploadId: string }[]> {
-    try {
-      const what = { Bucket: this.#target.bucket, Prefix: prefix };
-      const got = await this.#client.send(new ListMultipartUploadsCommand(what));
-      return (got.Uploads ?? []).flatMap(({ Key: key, UploadId: uploadId }) =>
-        key?.startsWith(prefix) === true && uploadId !== undefined ? [{ key, uploadId }] : [],
-      );
-    } catch (error) {
+  /** Is false if the last listing of multipart uploads showed that the service lacks the request. */
+  get listsMultiparts(): boolean {
+    return this.#listsMultiparts;
+  }
+
+  /**
+   * The unfinished multipart uploads whose keys start with `prefix`. If the service cannot list them,
+   * these are only the ones that this client has started since it found that out.
+   */
+  async multipartsUnder(prefix: string): Promise<Multipart[]> {
+    const { bucket } = this.#target;
+    const request = { Bucket: bucket, Prefix: prefix };
+    const listed = await listMultiparts(this.#client, request).catch((error: unknown) => {
       // rclone's server returns this error until the bucket has had a multipart upload.
       if (readS3Failure(error).name === "NoSuchUpload") return [];
+      if (lacksOperation(error)) return null;
       throw s3Error("list multiparts", error);
+    });
+    if (listed === null && this.#listsMultiparts) {
+      this.#log.warn(
+        "S3 lacks ListMultipartUploads; add a lifecycle rule that aborts the uploads that a crash leaves",
+        { bucket },
+      );
     }
+    this.#listsMultiparts = listed !== null;
+    if (listed !== null) return listed;
+    const started = [...this.#started].map(([uploadId, key]) => ({ key, uploadId }));
+    return started.filter(({ key }) => key.startsWith(prefix));
   }
 
   /** Returns a presigned GET URL that is valid for `seconds`. */

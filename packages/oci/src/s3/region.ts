@@ -70,7 +70,7 @@ interface Attempt {
 async function tryRegion(env: Env, location: S3Location, region: string): Promise<Attempt> {
   const objects = new S3Objects(env, { ...location, region }, { retryWindowMs });
   try {
-    await objects.list(location.prefix, null, 1);
+    await objects.checkListing(location.prefix);
     return { region, rank: ranks.listed };
   } catch (error) {
     return { region, rank: rankOf(error), error: errorMessage(error) };

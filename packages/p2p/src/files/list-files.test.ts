@@ -53,13 +53,23 @@ test("an S3 prefix is listed page by page, and an unsafe key is refused", async 
     const query = new URL(request.url ?? "", "http://a.example").searchParams;
     const keys = (...names: string[]) =>
       names.map((name) => `<Contents><Key>${query.get("prefix")}${name}</Key></Contents>`).join("");
-    const body = query.has("continuation-token")
-      ? keys(query.get("prefix") === "bad/" ? "../x" : "sub/c")
-      : `${keys("", "a&amp;?")}<NextContinuationToken>a+b=</NextContinuationToken>`;
+    const token = query.get("continuation-token");
+    if (token === "a+b=") {
+      const next =
+        query.get("prefix") === "cut/" ? "" : "<NextContinuationToken>c</NextContinuationToken>";
+      return void response.end(
+        `<ListBucketResult><IsTruncated>true</IsTruncated>${next}</ListBucketResult>`,
+      );
+    }
+    const body =
+      token === "c"
+        ? keys(query.get("prefix") === "bad/" ? "../x" : "sub/c")
+        : `${keys("", "a&amp;?")}<NextContinuationToken>a+b=</NextContinuationToken>`;
     response.end(`<ListBucketResult>${body}</ListBucketResult>`);
   });
   const s3 = { endpoint, variables };
   equal(await list(t, "s3://box/d", s3), "a&? s3://box/d/a%26%3F\nsub/c s3://box/d/sub/c");
+  match(await list(t, "s3://box/cut", s3).catch(String), /no continuation token/);
   match(await list(t, "s3://box/bad/", s3), /not a safe file name/);
   match(await list(t, "s3://box/d", { endpoint, variables: {} }), /HTTP 403/);
 });

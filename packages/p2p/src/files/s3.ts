@@ -105,13 +105,9 @@ export async function* listS3(
   if (!opened.ok) return yield opened;
   const { client, bucket, key } = opened.value;
   const prefix = key === "" || key.endsWith("/") ? key : `${key}/`;
-  const { paginateListObjectsV2 } = await import("@aws-sdk/client-s3");
+  const { listObjectPages } = await import("@sampan/oci/s3");
   try {
-    for await (const page of paginateListObjectsV2(
-      { client },
-      { Bucket: bucket, Prefix: prefix },
-    )) {
-      const keys = (page.Contents ?? []).map(({ Key }) => Key ?? "");
+    for await (const { keys } of listObjectPages(client, { Bucket: bucket, Prefix: prefix })) {
       // A key that ends with a slash only marks a folder.
       const objects = keys.filter((each) => each.startsWith(prefix) && !each.endsWith("/"));
       yield ok(

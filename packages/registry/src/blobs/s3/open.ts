@@ -21,7 +21,7 @@ import { createS3Blobs, type S3BlobsOptions } from "./s3.ts";
 
 const format = "sampan-blobs";
 const formatVersion = 1;
-/** One page. There is one claim for each copy of an installation. */
+/** There is one claim for each copy of an installation. A longer list is an error. */
 const claimsMax = 1_000;
 /** Clients wait for most requests, so one whose connections hang fails after two idle timeouts. */
 const retryWindowMs = 20_000;
@@ -78,7 +78,8 @@ export async function openS3Blobs(
 function bucketClaims(objects: S3Objects, folder: string): ClaimList {
   return {
     async list(): Promise<string[]> {
-      const { keys } = await objects.list(folder, null, claimsMax);
+      const { keys, more } = await objects.list(folder, null, claimsMax);
+      if (more) throw new IoError("io", `list claims: ${folder} has over ${claimsMax} objects`);
       return keys.map((key) => key.slice(folder.length)).filter(isClaimId);
     },
     add: (id) => objects.put(folder + id, Buffer.alloc(0)),
@@ -93,7 +94,7 @@ async function checkMarker(
 ): Promise<string | null> {
   const found = await objects.read(`${prefix}sampan.json`);
   // Otherwise a missing permission would show only at the first sweep, hours later.
-  await objects.list(`${prefix}blobs/`, null, 1);
+  await objects.checkListing(`${prefix}blobs/`);
   const where = `s3://${place.bucket}/${prefix}`;
   return found === null ? null : judge(found.toString(), { where, owner });
 }

@@ -6,7 +6,7 @@
 //
 // upload.ts describes what a crash can leave.
 
-import { type Env, errorMessage, IoError } from "@sampan/env";
+import { type Env, errorCode, errorMessage, IoError } from "@sampan/env";
 import type { ObjectStat, S3Objects } from "@sampan/oci/s3";
 import type { BlobBody, BlobLocation, BlobStat, BlobStore, BlobUpload } from "../blobs.ts";
 import { checkBlobLocation, newBlobLocation, parseBlobLocation } from "../location.ts";
@@ -26,7 +26,6 @@ const partsOnTheWayMax = 16;
 const noteEnding = ".upload";
 /** Sorts after the keys of a note and of claims. SeaweedFS would read a slash as a directory. */
 const afterUploadKeys = "~";
-const namesPerPage = 1_000;
 
 export interface S3BlobsOptions {
   /** Empty, or ends with a slash. */
@@ -138,11 +137,10 @@ class S3BlobStore implements BlobStore {
     const keys = this.#keysOf(location);
     this.#uploads.delete(location);
     await about("delete", location, async () => {
-      for (const id of await this.#objects.multiparts(keys.object)) {
-        await this.#objects.abort(keys.object, id);
+      await abortMultiparts(this.#objects, keys.object);
+      for await (const claims of this.#objects.pages(keys.object + claimInfix)) {
+        for (const claim of claims.keys) await this.#objects.delete(claim);
       }
-      const claims = await this.#objects.list(keys.object + claimInfix, null, namesPerPage);
-      for (const claim of claims.keys) await this.#objects.delete(claim);
       await this.#objects.delete(keys.object);
       // The note is deleted last, so that after a crash `list` still finds the location.
       await this.#objects.delete(keys.note);
@@ -211,10 +209,9 @@ async function listLocations(
   { root, after, limit }: ListRange,
 ): Promise<BlobLocation[]> {
   const found: BlobLocation[] = [];
-  let from = after === null ? null : root + checkBlobLocation(after) + afterUploadKeys;
+  const from = after === null ? null : root + checkBlobLocation(after) + afterUploadKeys;
   let lastObject: string | null = null;
-  while (found.length < limit) {
-    const page = await objects.list(root, from, namesPerPage);
+  for await (const page of objects.pages(root, from)) {
     for (const key of page.keys) {
       const location = locationOf(key.slice(root.length));
       if (location === null) continue;
@@ -223,8 +220,7 @@ async function listLocations(
       if (key === object) lastObject = object;
       else if (lastObject === object) await deleteLeftover(env, objects, { object, key });
     }
-    from = page.keys.at(-1) ?? null;
-    if (!page.more || from === null) break;
+    if (found.length >= limit) break;
   }
   return found.slice(0, limit);
 }
@@ -241,10 +237,23 @@ async function deleteLeftover(
   { object, key }: { readonly object: string; readonly key: string },
 ): Promise<void> {
   try {
-    for (const id of await objects.multiparts(object)) await objects.abort(object, id);
+    await abortMultiparts(objects, object);
     await objects.delete(key);
   } catch (error) {
     env.log.warn("cannot delete the upload state from S3", { key, error: errorMessage(error) });
+  }
+}
+
+async function abortMultiparts(objects: S3Objects, object: string): Promise<void> {
+  for (const id of await objects.multiparts(object)) await objects.abort(object, id);
+  if (objects.listsMultiparts) return;
+  // Without a listing, only the note names an upload that another process has started.
+  const note = await objects.read(object + noteEnding);
+  try {
+    const id = note === null ? null : parseNote(note).uploadId;
+    if (id !== null) await objects.abort(object, id);
+  } catch (error) {
+    if (errorCode(error) !== "corrupt") throw error;
   }
 }
 

@@ -95,11 +95,8 @@ export class Bucket {
     return this.multiparts.delete(id) ? null : noSuchUpload;
   }
 
-  keys(prefix: string, after: string, limit: number): { keys: string[]; more: boolean } {
-    const keys = [...this.objects.keys()]
-      .filter((key) => key.startsWith(prefix) && key > after)
-      .sort();
-    return { keys: keys.slice(0, limit), more: keys.length > limit };
+  keys(prefix: string): string[] {
+    return [...this.objects.keys()].filter((key) => key.startsWith(prefix)).sort();
   }
 }
 

@@ -46,6 +46,10 @@ export type S3Fault =
   | { readonly type: "whole-body" }
   /** DeleteObjects only: keeps this key, and reports an error for it. */
   | { readonly type: "keep-key"; readonly key: string }
+  /** Listings only: an empty page comes before each page, which has at most one entry. */
+  | { readonly type: "sparse-pages" }
+  /** Responds 200 with this text, without executing the request. */
+  | { readonly type: "other-body"; readonly text: string }
   | { readonly type: "slow"; readonly ms: number }
   /** The request is executed only once the promise resolves. */
   | { readonly type: "hold"; readonly until: Promise<unknown> };
@@ -104,6 +108,7 @@ export async function startTestS3(clock: Clock, options: TestS3Options): Promise
     }
     const refusal = refuse(request, { url, name, body, fault }, options);
     if (refusal !== null) return sendError(response, refusal);
+    if (fault?.type === "other-body") return send(response, xml(fault.text), null);
     const call = { request, url, key, body, fault };
     const answer = answers[operation](bucket, call);
     if (fault?.type === "done-but-cut") return void response.destroy();
@@ -232,13 +237,16 @@ const answers: Record<S3Operation, (bucket: Bucket, call: Call) => Answer | Refu
     const errors = kept.map((key) => `<Error><Key>${key}</Key><Code>InternalError</Code></Error>`);
     return xml(`<DeleteResult>${errors.join("")}</DeleteResult>`);
   },
-  ListObjectsV2(bucket, { url }) {
+  ListObjectsV2(bucket, { url, fault }) {
     const query = url.searchParams;
     const limit = Math.min(Number(query.get("max-keys") ?? 1000), 1000);
     const prefix = query.get("prefix") ?? "";
-    const { keys, more } = bucket.keys(prefix, query.get("start-after") ?? "", limit);
-    const contents = keys.map((key) => `<Contents><Key>${escapeXml(key)}</Key></Contents>`);
-    const text = `<IsTruncated>${more}</IsTruncated>${contents.join("")}`;
+    const token = query.get("continuation-token");
+    const after = query.get("start-after") ?? "";
+    const { names, next } = pageOf(bucket.keys(prefix), { token, after, limit }, fault);
+    const contents = names.map((key) => `<Contents><Key>${escapeXml(key)}</Key></Contents>`);
+    if (next !== null) contents.push(`<NextContinuationToken>${next}</NextContinuationToken>`);
+    const text = `<IsTruncated>${next !== null}</IsTruncated>${contents.join("")}`;
     return xml(`<ListBucketResult>${text}</ListBucketResult>`);
   },
   CreateMultipartUpload(bucket, { key }) {
@@ -268,17 +276,42 @@ const answers: Record<S3Operation, (bucket: Bucket, call: Call) => Answer | Refu
   AbortMultipartUpload(bucket, { url }) {
     return bucket.abort(url.searchParams.get("uploadId") ?? "") ?? empty(204, {});
   },
-  ListMultipartUploads(bucket, { url }) {
+  ListMultipartUploads(bucket, { url, fault }) {
     const prefix = url.searchParams.get("prefix") ?? "";
-    const uploads = [...bucket.multiparts]
-      .filter(([, { key }]) => key.startsWith(prefix))
-      .map(([id, { key }]) => {
-        return `<Upload><Key>${escapeXml(key)}</Key><UploadId>${id}</UploadId></Upload>`;
-      });
+    const keyOf = (id: string) => bucket.multiparts.get(id)?.key ?? "";
+    const ids = [...bucket.multiparts.keys()].filter((id) => keyOf(id).startsWith(prefix)).sort();
+    // S3 ignores the upload ID marker unless there is a key marker.
+    const token = url.searchParams.has("key-marker")
+      ? url.searchParams.get("upload-id-marker")
+      : null;
+    const { names, next } = pageOf(ids, { token, after: "", limit: 1000 }, fault);
+    const fields = names.map(
+      (id) => `<Upload><Key>${escapeXml(keyOf(id))}</Key><UploadId>${id}</UploadId></Upload>`,
+    );
+    if (next !== null) {
+      fields.push(`<NextKeyMarker>${escapeXml(prefix)}!</NextKeyMarker>`);
+      fields.push(`<NextUploadIdMarker>${next}</NextUploadIdMarker>`);
+    }
     const name = "ListMultipartUploadsResult";
-    return xml(`<${name}>${uploads.join("")}</${name}>`);
+    return xml(`<${name}><IsTruncated>${next !== null}</IsTruncated>${fields.join("")}</${name}>`);
   },
 };
+
+/** A token is the kind of its page, a colon, and the last name so far in hex. */
+function pageOf(
+  sorted: readonly string[],
+  request: { readonly token: string | null; readonly after: string; readonly limit: number },
+  fault: S3Fault | null,
+): { names: string[]; next: string | null } {
+  const hex = (name = "") => Buffer.from(name).toString("hex");
+  const [previous, last = hex(request.after)] = request.token?.split(":") ?? [];
+  const isSparse = fault?.type === "sparse-pages";
+  if (isSparse && previous !== "empty") return { names: [], next: `empty:${last}` };
+  const after = Buffer.from(last, "hex").toString();
+  const rest = sorted.filter((name) => name > after);
+  const names = rest.slice(0, isSparse ? 1 : request.limit);
+  return { names, next: rest.length > names.length ? `filled:${hex(names.at(-1))}` : null };
+}
 
 function metadataOf(request: IncomingMessage): Record<string, string> {
   const prefix = "x-amz-meta-";
