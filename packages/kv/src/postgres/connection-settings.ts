@@ -2,6 +2,7 @@
 // treats every sslmode as verify-full, and ignores the certificate variables.
 
 import { isIP } from "node:net";
+import { userInfo } from "node:os";
 import type { SecureVersion } from "node:tls";
 import { invalid, type Lookup, type Parameter, readParameters } from "./connection-url.ts";
 import type { PostgresOptions } from "./contract.ts";
@@ -40,6 +41,12 @@ export interface ConnectionSettings {
   readonly systemCas: (() => readonly string[]) | null;
   readonly sslCert: string | null;
   readonly sslKey: string | null;
+  readonly sslCrl: string | null;
+  readonly sslCrlDirectory: string | null;
+  /** The directory of the default `root.crt` and `root.crl`, or null if they do not apply. */
+  readonly defaultTrustDirectory: string | null;
+  /** The directory of the default `postgresql.crt` and `postgresql.key`. */
+  readonly defaultIdentityDirectory: string | null;
   readonly sslPassword: string | null;
   readonly sslNegotiation: "postgres" | "direct";
   readonly tlsVersionMin: SecureVersion;
@@ -81,11 +88,15 @@ export function resolveSettings(options: PostgresOptions): ConnectionSettings {
   const sslRootCert = setting("sslrootcert");
   const sslMode = sslModeOf(setting("sslmode"), sslRootCert);
   const sslNegotiation = choice("sslnegotiation", ["postgres", "direct"], "postgres");
+  const allowsPlainText = ["disable", "allow", "prefer"].includes(sslMode);
   // A server that lacks direct negotiation would otherwise be reached in plain text.
-  if (sslNegotiation === "direct" && ["disable", "allow", "prefer"].includes(sslMode)) {
+  if (sslNegotiation === "direct" && allowsPlainText) {
     throw invalid("sslnegotiation=direct requires sslmode=require, verify-ca or verify-full");
   }
-  const home = variables["HOME"];
+  const home = variables["HOME"] || (options.variables && homeOfAccount());
+  const tlsDirectory = home ? `${home}/.postgresql` : null;
+  // In the weaker modes, libpq answers a failed check with plain text, which is worse than no check.
+  const skipsDefaultTrust = allowsPlainText || setting("sslmode") === "no-verify";
   const hosts = servers.map(formatServer).join(",");
   return {
     servers,
@@ -102,6 +113,10 @@ export function resolveSettings(options: PostgresOptions): ConnectionSettings {
     systemCas,
     sslCert: setting("sslcert"),
     sslKey: setting("sslkey"),
+    sslCrl: setting("sslcrl"),
+    sslCrlDirectory: setting("sslcrldir"),
+    defaultTrustDirectory: skipsDefaultTrust || sslRootCert === "system" ? null : tlsDirectory,
+    defaultIdentityDirectory: tlsDirectory,
     sslPassword: setting("sslpassword"),
     sslNegotiation,
     tlsVersionMin: choice("ssl_min_protocol_version", tlsVersions, "TLSv1.2"),
@@ -115,6 +130,15 @@ export function resolveSettings(options: PostgresOptions): ConnectionSettings {
     keepAliveMs: whole("keepalives", 1) === 0 ? null : whole("keepalives_idle", 0) * 1000,
     address: `postgres://${hosts}/${encodeURIComponent(database)}?schema=${schema}`,
   };
+}
+
+/** A service may run without `HOME`, and a container's user may have no account. */
+function homeOfAccount(): string | null {
+  try {
+    return userInfo().homedir;
+  } catch {
+    return null;
+  }
 }
 
 export function isSocket({ host, hostAddress }: Server): boolean {
@@ -155,9 +179,6 @@ function sslModeOf(text: string | null, rootCert: string | null): SslMode {
   // Anyone can get a certificate from a public authority, so only the name proves anything.
   if (rootCert === "system" && mode !== "verify-full") {
     throw invalid("sslrootcert=system requires sslmode=verify-full");
-  }
-  if (rootCert === null && mode === "verify-ca") {
-    throw invalid("sslmode=verify-ca requires sslrootcert or PGSSLROOTCERT");
   }
   return mode;
 }

@@ -21,6 +21,8 @@ const parameters = {
   sslrootcert: "PGSSLROOTCERT",
   sslcert: "PGSSLCERT",
   sslkey: "PGSSLKEY",
+  sslcrl: "PGSSLCRL",
+  sslcrldir: "PGSSLCRLDIR",
   sslpassword: null,
   sslnegotiation: null,
   ssl_min_protocol_version: "PGSSLMINPROTOCOLVERSION",
@@ -45,8 +47,6 @@ const unsupported: Readonly<Record<string, readonly [string | null, RegExp]>> = 
   requirepeer: [null, /^$/],
   requiressl: ["PGREQUIRESSL", /^(?!1)/],
   sslcertmode: [null, /^(allow|)$/],
-  sslcrl: ["PGSSLCRL", /^$/],
-  sslcrldir: ["PGSSLCRLDIR", /^$/],
   sslsni: [null, /^1?$/],
   // This one is Prisma's.
   sslaccept: [null, /^accept_invalid_certs$/],

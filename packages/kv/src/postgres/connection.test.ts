@@ -1,7 +1,7 @@
 // Connection settings, passwords and TLS.
 
 import assert from "node:assert/strict";
-import { chmodSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { chmodSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { type TestContext, test } from "node:test";
@@ -81,7 +81,8 @@ test("ssl=true weakens nothing, and variables that 0.3.0 ignored are still ignor
     PGSSLNEGOTIATION: "direct",
     PGTARGETSESSIONATTRS: "prefer-standby",
   };
-  assert.deepEqual(resolveSettings({ url, variables: ignored }), resolveSettings({ url }));
+  const usual = resolveSettings({ url, variables: {} });
+  assert.deepEqual(resolveSettings({ url, variables: ignored }), usual);
 });
 
 test("a store refuses to look for a standby", async (t) => {
@@ -111,6 +112,23 @@ test("rotated files are used, and half-written or missing ones are not", async (
   rmSync(directory, { recursive: true });
   assert.equal(await credentials.password(), "two");
   assert.equal(await credentials.tls(), second);
+});
+
+test("a default root certificate counts once it appears, and still after it is lost", async (t) => {
+  const variables = { HOME: temporaryDirectory(t) };
+  const withMode = (mode: string) => credentialsFor(`postgres://u@db?sslmode=${mode}`, variables);
+  await assert.rejects(withMode("verify-ca").tls(), /requires sslrootcert/);
+  const credentials = withMode("require");
+  assert.equal((await credentials.tls()).rejectUnauthorized, false);
+  const root = join(variables.HOME, ".postgresql/root.crt");
+  mkdirSync(dirname(root));
+  writeFileSync(root, rootCertificates[0] ?? "");
+  assert.equal((await credentials.tls()).rejectUnauthorized, true);
+  assert.equal((await withMode("no-verify").tls()).rejectUnauthorized, false);
+  await assert.rejects(withMode(`require&sslcrl=${root}`).tls(), /holds no PEM CRL/);
+  rmSync(root);
+  assert.equal((await credentials.tls()).rejectUnauthorized, true);
+  await assert.rejects(credentials.anonymousTls(), /root.crt is gone/);
 });
 
 test("the URL overrides the variables, which fill in the rest", () => {
@@ -146,11 +164,9 @@ test("bad settings are explained without showing the password", () => {
     ["postgres://u:hunter2@h?require_auth=md5,!none", /cannot mix/],
     ["postgres://u:hunter2@h?sslnegotiation=direct", /requires sslmode=require/],
     ["postgres://u:hunter2@h?gssencmode=require", /gssencmode is not supported/],
-    ["postgres://u:hunter2@h?sslcrl=/revoked.pem", /sslcrl is not supported/],
     ["postgres://u:hunter2@h?sslaccept=strict", /sslaccept is not supported/],
     ["postgres://u:hunter2@h?sslmod=require", /unsupported parameter "sslmod"/],
     ["postgres://u:hunter2@h?sslmode=true", /sslmode must be one of/],
-    ["postgres://u:hunter2@h?sslmode=verify-ca", /requires sslrootcert/],
     ["postgres://u:hunter2@h?sslmode=require&sslrootcert=system", /requires sslmode=verify-full/],
     ["postgres://u:hunter2@h?schema=a'b", /the schema must be/],
     ["postgres://h", /set PGUSER/],
@@ -166,11 +182,7 @@ test("bad settings are explained without showing the password", () => {
 
 test("a variable that asks for an unsupported protection is refused", () => {
   const url = "postgres://u@h";
-  for (const variables of [
-    { PGSSLCRL: "/revoked.pem" },
-    { PGGSSENCMODE: "require" },
-    { PGREQUIRESSL: "1" },
-  ]) {
+  for (const variables of [{ PGGSSENCMODE: "require" }, { PGREQUIRESSL: "1" }]) {
     assert.throws(() => resolveSettings({ url, variables }), /is not supported; unset it/);
   }
   const variables = { PGSSLCRL: "", PGCHANNELBINDING: "prefer", PGGSSENCMODE: "disable" };

@@ -2,6 +2,7 @@
 // when it has failed or is slow. So a dead or hung server delays only the connections that find it so.
 
 import { isIP } from "node:net";
+import type { ConnectionOptions } from "node:tls";
 import { type Clock, type Env, errorCode, errorMessage, IoError } from "@sampan/env";
 import { sleepUnlessAborted, unlessAborted } from "@sampan/env/async";
 import pg from "pg";
@@ -15,6 +16,7 @@ import {
 } from "./connection-settings.ts";
 import { type Credentials, createCredentials } from "./credentials.ts";
 import { connectError, isTimeout, lacksTls, Timeout } from "./errors.ts";
+import { findDefaultCertificate } from "./tls-files.ts";
 
 export interface Connection {
   readonly client: pg.Client;
@@ -111,7 +113,29 @@ export class Connector {
   }
 
   async #logIn(candidate: Candidate, usesTls: boolean, signal: AbortSignal): Promise<pg.Client> {
+    const { settings, credentials } = candidate;
+    if (!usesTls) return this.#open(candidate, null, signal);
+    try {
+      return await this.#open(candidate, await credentials.tls(), signal);
+    } catch (error) {
+      // The default certificate may be meant for another server, and this one may need none.
+      const isOtherCause =
+        error instanceof pg.DatabaseError || error instanceof Timeout || lacksTls(error);
+      if (isOtherCause || (await findDefaultCertificate(settings)) === null) throw error;
+      const tls = await credentials.anonymousTls().catch(() => Promise.reject(error));
+      return this.#open(candidate, tls, signal).catch((second: unknown) => {
+        throw /client certificate/.test(errorMessage(second)) ? error : second;
+      });
+    }
+  }
+
+  async #open(
+    candidate: Candidate,
+    tls: ConnectionOptions | null,
+    signal: AbortSignal,
+  ): Promise<pg.Client> {
     const { server, settings, credentials } = candidate;
+    const usesTls = tls !== null;
     const { host, hostAddress, port } = server;
     const names = { host, ...(isIP(host) === 0 && { servername: host }) };
     const config = {
@@ -120,7 +144,7 @@ export class Connector {
       user: settings.user,
       database: settings.database,
       password: () => credentials.password(),
-      ssl: usesTls && { ...(await credentials.tls()), ...names },
+      ssl: usesTls && { ...tls, ...names },
       sslnegotiation: usesTls ? settings.sslNegotiation : "postgres",
       application_name: settings.applicationName,
       options: settings.serverOptions ?? undefined,

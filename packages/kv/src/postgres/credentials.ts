@@ -1,19 +1,21 @@
 // Reads the password file and the TLS files. Each new connection reads them, so they can be rotated.
 
-import { readFile, stat } from "node:fs/promises";
+import { stat } from "node:fs/promises";
 import { type ConnectionOptions, createSecureContext } from "node:tls";
 import { isDeepStrictEqual } from "node:util";
-import { type Env, err, errorCode, errorMessage, IoError, ok } from "@sampan/env";
+import { type Env, err, errorMessage, IoError, ok } from "@sampan/env";
 import { Reloadable } from "@sampan/env/async";
-import { isWholePem } from "@sampan/env/parse";
 import { type ConnectionSettings, isSocket, type Server } from "./connection-settings.ts";
 import { invalid } from "./connection-url.ts";
+import { readSetting, readTlsFiles, type TlsFiles } from "./tls-files.ts";
 
 /** Once a method has succeeded, it returns its last good result while a file is unusable. */
 export interface Credentials {
   /** Is called only if the server asks for a password. */
   password(): Promise<string>;
   tls(): Promise<ConnectionOptions>;
+  /** Is like `tls`, without the default client certificate. */
+  anonymousTls(): Promise<ConnectionOptions>;
 }
 
 export function createCredentials(
@@ -22,18 +24,24 @@ export function createCredentials(
   server: Server,
 ): Credentials {
   const fromFile = follow(env, "database password", () => readPasswordFile(settings, server));
-  let last: Tls | null = null;
-  const tls = follow(env, "TLS configuration of the database", async () => {
-    const files = await readTlsFiles(settings);
-    // A bundle of CAs takes long to parse.
-    if (last === null || !isDeepStrictEqual(files, last.files)) {
-      last = { files, options: tlsOptionsOf(settings, files) };
-    }
-    return last;
-  });
+  let lastFiles: TlsFiles = {};
+  function followTls(own: ConnectionSettings): () => Promise<ConnectionOptions> {
+    let last: Tls | null = null;
+    const tls = follow(env, "TLS configuration of the database", async () => {
+      const files = await readTlsFiles(own, lastFiles);
+      // A bundle of CAs takes long to parse.
+      if (last === null || !isDeepStrictEqual(files, last.files)) {
+        last = { files, options: tlsOptionsOf(own, files) };
+      }
+      lastFiles = files;
+      return last;
+    });
+    return async () => (await tls()).options;
+  }
   return {
     password: async () => (await settings.readPassword?.()) ?? settings.password ?? fromFile(),
-    tls: async () => (await tls()).options,
+    tls: followTls(settings),
+    anonymousTls: followTls({ ...settings, defaultIdentityDirectory: null }),
   };
 }
 
@@ -82,52 +90,21 @@ function findPassword(text: string, settings: ConnectionSettings, server: Server
 
 interface Tls {
   /** Shows a change, because a TLS context cannot be compared. */
-  readonly files: { ca?: string | string[]; cert?: string; key?: string; passphrase?: string };
+  readonly files: TlsFiles;
   readonly options: ConnectionOptions;
 }
 
-async function readTlsFiles(settings: ConnectionSettings): Promise<Tls["files"]> {
-  const { systemCas, sslRootCert, sslCert, sslKey, sslPassword } = settings;
-  if ((sslCert === null) !== (sslKey === null)) throw invalid("set both sslcert and sslkey");
-  const files: Tls["files"] = {};
-  if (sslRootCert !== null && sslRootCert !== "system") {
-    files.ca = await readPem("sslrootcert", sslRootCert);
-    if (!files.ca.includes("CERTIFICATE-----")) {
-      throw invalid(`the sslrootcert ${sslRootCert} holds no PEM certificate`);
-    }
-  }
-  if (sslRootCert === "system" && systemCas !== null) files.ca = [...systemCas()];
-  if (sslCert !== null) files.cert = await readPem("sslcert", sslCert);
-  if (sslKey !== null) files.key = await readPem("sslkey", sslKey);
-  if (sslPassword !== null) files.passphrase = sslPassword;
-  return files;
-}
-
-function tlsOptionsOf(settings: ConnectionSettings, files: Tls["files"]): ConnectionOptions {
-  const { sslMode, sslRootCert, tlsVersionMin: minVersion, tlsVersionMax: maxVersion } = settings;
+function tlsOptionsOf(settings: ConnectionSettings, files: TlsFiles): ConnectionOptions {
+  const { sslMode, tlsVersionMin: minVersion, tlsVersionMax: maxVersion } = settings;
   try {
     const secureContext = createSecureContext({ ...files, minVersion, maxVersion });
     // As in libpq, a root certificate makes the weaker modes verify the chain but not the name.
     const checks =
       sslMode === "verify-full"
         ? { rejectUnauthorized: true }
-        : { rejectUnauthorized: sslRootCert !== null, checkServerIdentity: () => undefined };
+        : { rejectUnauthorized: files.ca !== undefined, checkServerIdentity: () => undefined };
     return { secureContext, ...checks };
   } catch (error) {
-    throw invalid(`cannot use sslcert and sslkey: ${errorMessage(error)}`);
-  }
-}
-
-async function readPem(name: string, path: string): Promise<string> {
-  const text = await readSetting(name, path);
-  if (!isWholePem(text)) throw invalid(`the ${name} ${path} is not a complete PEM file`);
-  return text;
-}
-
-async function readSetting(name: string, path: string): Promise<string> {
-  try {
-    return (await readFile(path, "utf8")).replace(/^\uFEFF/, "");
-  } catch (error) {
-    throw invalid(`cannot read the ${name} ${path}: ${errorCode(error) ?? errorMessage(error)}`);
+    throw invalid(`cannot use sslcert, sslkey or sslcrl: ${errorMessage(error)}`);
   }
 }

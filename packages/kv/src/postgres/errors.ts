@@ -26,8 +26,12 @@ export function connectError(address: string, error: unknown): IoError {
   }
   if (state === "3D000")
     return new IoError("invalid", `${message}; check its name, or create it first`, error);
-  if (/CERT|SIGNATURE/.test(state) || lacksTls(error)) {
-    return new IoError("denied", `${message}; check sslmode, sslrootcert and the host name`, error);
+  if (/CERT|CRL|SIGNATURE/.test(state) || lacksTls(error)) {
+    return new IoError(
+      "denied",
+      `${message}; check sslmode, sslrootcert and the host name, and the files in ~/.postgresql`,
+      error,
+    );
   }
   return new IoError("unavailable", message, error);
 }
