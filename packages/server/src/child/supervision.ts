@@ -7,6 +7,12 @@ import { backoffMs } from "@sampan/env/backoff";
 
 /** The pause before a process is replaced doubles while processes end within `maxMs`. */
 const restartBackoff = { firstMs: 250, maxMs: 30_000 };
+/** A child sends a message at least this often, so that silence shows a frozen process. */
+export const heartbeatMs = 500;
+/** A child that has sent nothing for this long is killed. */
+const silenceMsMax = 60_000;
+/** The end of that wait has its own timer, so that a paused main process reads its messages first. */
+const lastChanceMs = 5_000;
 
 export interface Supervised {
   /** Resolves with the reason when the process has ended. */
@@ -30,6 +36,47 @@ export function endOf(child: ChildProcess): Promise<string> {
       resolve(signal === null ? `exited with status ${code}` : `killed by ${signal}`);
     });
   });
+}
+
+export interface Watchdog {
+  /** Gives the process this long to exit, whether or not it sends messages. */
+  expectExit(waitMs: number): void;
+}
+
+/** Kills the process if it freezes or does not stop. `report` gets a phrase such as "did not stop". */
+export function startWatchdog(
+  { clock }: Pick<Env, "clock">,
+  child: ChildProcess,
+  report: (fault: string) => void,
+): Watchdog {
+  let isWatching = true;
+  const killAfter = (waitMs: number, fault: string) =>
+    clock.timer(waitMs, () => {
+      report(fault);
+      child.kill("SIGKILL");
+    });
+  const killIfSilent = () =>
+    clock.timer(silenceMsMax - lastChanceMs, () => {
+      deadline = killAfter(lastChanceMs, "does not respond");
+    });
+  let deadline = killIfSilent();
+  child.on("message", () => {
+    if (!isWatching) return;
+    deadline.cancel();
+    deadline = killIfSilent();
+  });
+  void endOf(child).then(() => {
+    isWatching = false;
+    deadline.cancel();
+  });
+  return {
+    expectExit(waitMs) {
+      if (!isWatching) return;
+      isWatching = false;
+      deadline.cancel();
+      deadline = killAfter(waitMs, "did not stop");
+    },
+  };
 }
 
 /** Replaces a process whenever it ends. Resolves once the signal is aborted and the last has ended. */

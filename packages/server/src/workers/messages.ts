@@ -25,6 +25,7 @@ export type ToWorker =
   | { readonly type: "stop" };
 
 export type FromWorker =
+  | { readonly type: "heartbeat" }
   | { readonly type: "opened" }
   | { readonly type: "listening" }
   | { readonly type: "metrics"; readonly text: string }

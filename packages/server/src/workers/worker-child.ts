@@ -4,7 +4,7 @@ import { fork } from "node:child_process";
 import type { Server } from "node:net";
 import { fileURLToPath } from "node:url";
 import { type Env, err, ok, type Result } from "@sampan/env";
-import { endOf } from "../child/supervision.ts";
+import { endOf, startWatchdog } from "../child/supervision.ts";
 import { planMemory, workerArguments } from "../config/memory.ts";
 import type { FromWorker, ToWorker, WorkerStart } from "./messages.ts";
 
@@ -34,6 +34,10 @@ export function spawnWorker(env: Env, server: Server, start: WorkerStart): Worke
     stdio: ["ignore", "ignore", "inherit", "ipc"],
     serialization: "advanced",
   });
+  const fields = { worker: start.worker, pid: child.pid ?? 0 };
+  const watchdog = startWatchdog(env, child, (fault) =>
+    env.log.error(`killing a worker that ${fault}`, fields),
+  );
   let isServing = false;
   let failure: string | null = null;
   /** Concurrent scrapes share one request. */
@@ -60,7 +64,7 @@ export function spawnWorker(env: Env, server: Server, start: WorkerStart): Worke
           return;
         case "listening":
           isServing = true;
-          env.log.info("worker started", { worker: start.worker, pid: child.pid ?? 0 });
+          env.log.info("worker started", fields);
           return resolve(ok(null));
         case "metrics":
           return onMetrics(message.text);
@@ -92,12 +96,7 @@ export function spawnWorker(env: Env, server: Server, start: WorkerStart): Worke
     reload: () => send({ type: "reload" }),
     stop() {
       send({ type: "stop" });
-      const waitMs = start.config.drainTimeout + closeWaitMs;
-      const late = env.clock.timer(waitMs, () => {
-        env.log.warn("killing a worker that did not stop", { worker: start.worker, waitMs });
-        child.kill("SIGKILL");
-      });
-      void ended.then(() => late.cancel());
+      watchdog.expectExit(start.config.drainTimeout + closeWaitMs);
     },
   };
 }

@@ -5,6 +5,7 @@ import type { Server } from "node:net";
 import { keepNextTickFast } from "@sampan/env/next-tick";
 import type { NodeEnv } from "@sampan/env/node";
 import { createChildEnv } from "../child/child-env.ts";
+import { heartbeatMs } from "../child/supervision.ts";
 import { limitHeap } from "../config/heap.ts";
 import { planMemory } from "../config/memory.ts";
 import { withTracing } from "../tracing/tracing.ts";
@@ -47,6 +48,7 @@ function send(message: FromWorker): Promise<void> {
 async function run(start: WorkerStart): Promise<void> {
   limitHeap(planMemory(start.config));
   keepNextTickFast();
+  setInterval(() => void send({ type: "heartbeat" }), heartbeatMs);
   const plain = createChildEnv("registry", start.config, { worker: start.worker });
   env = await withTracing(plain, { service: "registry", version: start.version });
   const ended = await runWorker(

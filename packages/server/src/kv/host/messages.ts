@@ -4,9 +4,6 @@ import type { Phase } from "../../admin/health.ts";
 import type { KvConfig } from "../../config/kv-config.ts";
 import type { HostPlace } from "./host-config.ts";
 
-/** A store repeats its phase this often, so that silence shows a frozen process. */
-export const phaseIntervalMs = 500;
-
 export interface SiblingStart {
   readonly type: "start";
   readonly host: HostPlace;
@@ -19,6 +16,7 @@ export type ToSibling = SiblingStart | { readonly type: "stop" };
 export type FromSibling =
   /** The store has opened its port, at this advertised `host:port`. */
   | { readonly type: "serving"; readonly address: string }
+  /** The store repeats this as its heartbeat. */
   | { readonly type: "phase"; readonly phase: Phase }
   /** The error is one line for the operator. */
   | { readonly type: "failed"; readonly error: string };

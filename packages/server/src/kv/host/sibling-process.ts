@@ -4,15 +4,11 @@ import { setMaxListeners } from "node:events";
 import { keepNextTickFast } from "@sampan/env/next-tick";
 import type { Health } from "../../admin/health.ts";
 import { createChildEnv } from "../../child/child-env.ts";
+import { heartbeatMs } from "../../child/supervision.ts";
 import { limitHeap, trimOnGrowth } from "../../config/heap.ts";
 import { planStoreMemory, storeMemoryBytes } from "../../config/store-memory.ts";
 import { type KvRole, runKv, trimAllocator } from "../../roles/kv.ts";
-import {
-  type FromSibling,
-  phaseIntervalMs,
-  type SiblingStart,
-  type ToSibling,
-} from "./messages.ts";
+import type { FromSibling, SiblingStart, ToSibling } from "./messages.ts";
 import { directoryOfStore } from "./store-directories.ts";
 
 const stopping = new AbortController();
@@ -40,7 +36,7 @@ async function run({ config, host, version }: SiblingStart): Promise<void> {
   trimOnGrowth(() => void trimAllocator());
   const env = createChildEnv("kv", config, { storeNumber: host.number });
   let health: Health = { phase: () => "starting" };
-  setInterval(() => void send({ type: "phase", phase: health.phase() }), phaseIntervalMs);
+  setInterval(() => void send({ type: "phase", phase: health.phase() }), heartbeatMs);
   const role: KvRole = {
     config,
     version,

@@ -7,7 +7,7 @@ import { setMaxListeners } from "node:events";
 import { fileURLToPath } from "node:url";
 import { type Env, err, ok, type Result } from "@sampan/env";
 import type { Phase } from "../../admin/health.ts";
-import { endOf, keepRunning } from "../../child/supervision.ts";
+import { endOf, keepRunning, startWatchdog } from "../../child/supervision.ts";
 import type { KvConfig } from "../../config/kv-config.ts";
 import { closeLimitMs } from "../close-node.ts";
 import { configOfSibling, type FirstStore } from "./host-config.ts";
@@ -15,10 +15,6 @@ import type { FromSibling, SiblingStart, ToSibling } from "./messages.ts";
 import { directoryOfStore, readStoreNumbers } from "./store-directories.ts";
 
 const program = fileURLToPath(new URL("./sibling-process.js", import.meta.url));
-/** A store that has sent nothing for this long is frozen, and is killed. */
-const silenceMsMax = 60_000;
-/** The end of that wait has its own timer, so that a paused main process reads its messages first. */
-const lastChanceMs = 5_000;
 /** The errors of a store that cannot open a port, and of one that an operator has removed. */
 const portError = /choose (another|a port above \d+) with --/;
 const removedError = /has left the cluster/;
@@ -119,7 +115,7 @@ export function createSiblings(env: Env, options: SiblingsOptions, signal: Abort
 }
 
 function spawnSibling(env: Env, start: SiblingStart, stopping: AbortSignal): SiblingChild {
-  const { clock, log } = env;
+  const { log } = env;
   const child = fork(program, [], {
     stdio: ["ignore", "ignore", "inherit", "ipc"],
     serialization: "advanced",
@@ -130,26 +126,17 @@ function spawnSibling(env: Env, start: SiblingStart, stopping: AbortSignal): Sib
 
   // Sending fails only if the process has ended, which `ended` reports.
   const send = (message: ToSibling): void => void child.send(message, () => undefined);
-  const killAfter = (waitMs: number, why: string) =>
-    clock.timer(waitMs, () => {
-      log.error(`killing a store that ${why}`, fields);
-      child.kill("SIGKILL");
-    });
-  const killIfSilent = () =>
-    clock.timer(silenceMsMax - lastChanceMs, () => {
-      deadline = killAfter(lastChanceMs, "does not respond");
-    });
-  let deadline = killIfSilent();
+  const watchdog = startWatchdog(env, child, (fault) =>
+    log.error(`killing a store that ${fault}`, fields),
+  );
   const stop = (): void => {
     if (child.connected) send({ type: "stop" });
-    deadline.cancel();
-    deadline = killAfter(closeLimitMs(start.config.drainTimeout), "did not stop");
+    watchdog.expectExit(closeLimitMs(start.config.drainTimeout));
   };
   stopping.addEventListener("abort", stop);
 
   const ended = endOf(child).then((reason) => {
     stopping.removeEventListener("abort", stop);
-    deadline.cancel();
     phase = "starting";
     if (stopping.aborted && failure !== null) log.error(failure, fields);
     return failure ?? reason;
@@ -157,10 +144,6 @@ function spawnSibling(env: Env, start: SiblingStart, stopping: AbortSignal): Sib
   const started = new Promise<Result<string, string>>((resolve) => {
     void ended.then((reason) => resolve(err(reason)));
     child.on("message", (message: FromSibling) => {
-      if (!stopping.aborted) {
-        deadline.cancel();
-        deadline = killIfSilent();
-      }
       if (message.type === "phase") phase = message.phase;
       else if (message.type === "failed") failure = message.error;
       else {
