@@ -12,6 +12,7 @@ import { project } from "./kinds/projects.ts";
 import { labelsOf } from "./kinds/retention.ts";
 import { withImportMarks } from "./kinds/users.ts";
 import { withLiteralPatterns } from "./literal-patterns.ts";
+import { markPartial } from "./partial.ts";
 import { planChanges } from "./plan.ts";
 import type { Reading } from "./read.ts";
 import { isUnread } from "./rights.ts";
@@ -100,12 +101,11 @@ function withinRights(whole: Document, rights: Rights): { document: Document; om
     ...schedules,
   ]) as Document;
   return {
-    document: { ...sections, projects },
+    document: markPartial({ ...sections, projects }, rights),
     omitted: [
       {
         subject: "document",
-        message:
-          "it has only what your permissions cover, so an administrator must not prune with it",
+        message: "it has only what your permissions cover, and is marked as partial",
       },
       ...noteOf("sections", unread),
       ...projects.flatMap(({ name }) =>

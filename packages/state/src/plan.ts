@@ -15,6 +15,7 @@ import { defaultScanner } from "./kinds/scanners.ts";
 import { readOnlyMode, settings } from "./kinds/settings.ts";
 import { minimums } from "./kinds/system-policies.ts";
 import { user } from "./kinds/users.ts";
+import { unseenBy } from "./partial.ts";
 import { isUnread, setMembersLast, whyDenied, whyPartlyRead } from "./rights.ts";
 
 export interface Plan {
@@ -47,6 +48,8 @@ interface Draft extends Plan {
   /** The names of the projects that have images. */
   readonly withImages: ReadonlySet<string>;
   readonly isNewRegistry: boolean;
+  /** Returns true if the document is a partial export whose author could not see the object. */
+  readonly isUnseen: (entry: Entry) => boolean;
   readonly listed: Set<string>;
   /** The objects that exist after the changes so far. */
   readonly values: Map<string, unknown>;
@@ -80,6 +83,7 @@ export function planChanges(server: Document, desired: Document, options: PlanOp
     withImages: new Set(options.facts?.projectsWithImages),
     isNewRegistry:
       server.projects?.length === 1 && unusedLibrary(server, options.facts) !== undefined,
+    isUnseen: unseenBy(written),
     listed: new Set(),
     values: new Map(stored.map(({ subject, value }) => [subject, value])),
     usedBy: new Map(),
@@ -183,9 +187,10 @@ function report(
 }
 
 function planningOf(
-  { options, values, stored, withImages, isNewRegistry }: Draft,
-  { kind, keys, subject }: Entry,
+  { options, values, stored, withImages, isNewRegistry, isUnseen }: Draft,
+  entry: Entry,
 ): Planning<unknown> {
+  const { kind, keys, subject } = entry;
   const hasMinimums =
     options.checksMinimums && stored.get(minimums.metadata.name)?.value !== undefined;
   const planning = {
@@ -200,7 +205,7 @@ function planningOf(
     minimums: hasMinimums ? (values.get(minimums.metadata.name) as Project["metadata"]) : undefined,
     facts: options.facts ?? { caller: null, projectsWithImages: [] },
     hasImages: (name?: string) => (name === undefined ? withImages.size > 0 : withImages.has(name)),
-    prune: options.prune === true,
+    prune: options.prune === true && !isUnseen(entry),
     isNewRegistry,
   };
   if (stored.has(subject)) planning.before ??= kind.implied?.(planning);
@@ -274,7 +279,7 @@ function planEntry(draft: Draft, entry: Entry, faults: readonly Problem[]): void
 
   const invalid = faults.map(({ path }) => path[0]);
   const wanted = wantedOf(draft, entry, planning, invalid);
-  if (before !== undefined && !planning.prune) {
+  if (before !== undefined && !planning.prune && !draft.isUnseen(entry)) {
     const pruned = wantedOf(draft, entry, { ...planning, prune: true }, invalid);
     if (maskedText(wanted) !== maskedText(pruned)) draft.unlisted.push(subject);
   }
@@ -387,6 +392,9 @@ function planRemovals(
     const reason =
       kind.keep?.(value, planningOf(draft, entry)) ??
       whyPartlyRead(rights, childKinds(project), entry.name) ??
+      (families.get(entry)?.some(draft.isUnseen)
+        ? "the document is a partial export that does not cover it"
+        : null) ??
       (referrer && `${referrer} refers to it`);
     if (isOwn && !reason) {
       if (draft.options.prune) addChange(draft, entry, changeOf(entry, value, undefined, []));

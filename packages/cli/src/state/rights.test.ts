@@ -49,7 +49,7 @@ test("a project's administrator exports, applies and prunes its own projects", a
   const { sampan, as, endpoint } = await start(context);
   const alice = as("alice");
   const exported = await alice("export --json", /"proxy_cache": "hub"/);
-  deepEqual(Object.keys(JSON.parse(exported)), ["version", "projects"]);
+  deepEqual(Object.keys(JSON.parse(exported)), ["version", "partial", "projects"]);
   doesNotMatch(exported, /library|secret/);
   await alice("apply -f - --prune", unchanged, { input: exported });
 
@@ -120,4 +120,32 @@ test("a robot changes what it may, and prunes nothing that it cannot read", asyn
   await maker("apply -f -", /applied 1/, { input: "overrides: [{name: new}]" });
   const exported = await maker("export", /name: labeller/);
   await maker("apply -f - --prune", unchanged, { input: exported });
+});
+
+test("pruning with a partial export leaves what its author could not see", async (context) => {
+  const { sampan, as } = await start(context);
+  await sampan("apply -f -", /applied/, {
+    input: `projects:
+  - {name: cache, quota: unlimited, robots: [{name: ci, permissions: repository:pull}]}
+  - name: shop
+    labels: [{name: old}]
+    metadata: {auto_scan: true}
+    cve_allowlist: {cves: [CVE-2024-1234]}
+    retention: {rules: [{last_pushed: 3}]}`,
+  });
+  for (const author of ["alice", "bot_maker"]) {
+    await sampan("apply -f - --prune --yes", unchanged, { input: await as(author)("export") });
+  }
+  const input = await as("bot_labeller")("export");
+  await as("alice")("apply -f - --prune --yes", unchanged, { input });
+  await sampan("apply -f - --prune --yes --json", /"applied": 0,.*partial export/s, { input });
+  await sampan("apply -f - --prune", /delete \w* ?label shop\/old\napplied 2/, {
+    input: input.replace("name: old", "name: new"),
+  });
+  for (const mark of ["true", "{projects: 1}", "{}"]) {
+    await sampan("apply -f - --prune", /partial/, {
+      input: `partial: ${mark}\nprojects: []`,
+      code: 2,
+    });
+  }
 });

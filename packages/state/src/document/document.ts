@@ -477,8 +477,21 @@ function section<T>(item: Field<T>, maxItems?: number): Field<T[]> {
   return { ...list, schema: { ...list.schema, default: undefined } };
 }
 
+const unreadMax = 1_000_000;
+const partial = object(
+  {
+    projects: about("The projects that the export covers", withoutDefault(listOf(projectName))),
+    unread: about(
+      "The kinds of object that it lacks, each with its owner",
+      listOf(text(1024), unreadMax),
+    ),
+  },
+  ["projects"],
+);
+
 export const documentField = object({
   version: about("The version of this format", integer(1, 1)),
+  partial: about("What the author of this export could see; pruning leaves the rest", partial),
   settings,
   cve_allowlist: allowlist,
   schedules,
