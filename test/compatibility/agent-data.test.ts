@@ -1,14 +1,15 @@
-// Starts an agent on a data directory of release 0.3.0. Its registry and its supernode are down, so
+// Starts an agent on the data directory of a release. Its registry and its supernode are down, so
 // every byte comes from the cache, and no TLS handshake compares its certificate with today's date.
 
 import assert from "node:assert/strict";
 import { createServer } from "node:http";
 import { join } from "node:path";
 import { test } from "node:test";
+import { computeDigest } from "@sampan/oci/model";
 import { readInventory } from "@sampan/p2p/pieces";
 import { formatAddress } from "@sampan/server/config";
 import { assertContains } from "./contains.ts";
-import { openFixture } from "./fixture.ts";
+import { type Fixture, openFixture } from "./fixture.ts";
 import { assertContent, createClient, type RecordedContent } from "./registry-client.ts";
 import { agentRole } from "./sandbox.ts";
 
@@ -21,8 +22,30 @@ interface Expected {
   readonly privateLayer: { readonly path: string; readonly digest: string };
 }
 
+interface PartialLayer {
+  readonly path: string;
+  readonly ranges: readonly (readonly [range: string, digest: string])[];
+  /** A range that the cache lacks. */
+  readonly unread: string;
+}
+
 test("an agent of release 0.3.0 keeps its identity and serves from its cache", async (context) => {
-  const { sandbox, path, createEnv, read } = await openFixture(context, "agent-0.3.0");
+  await checkAgent(await openFixture(context, "agent-0.3.0"));
+});
+
+test("an agent of release 0.4.0 also serves the cached ranges of a partly read layer", async (context) => {
+  const fixture = await openFixture(context, "agent-0.4.0");
+  const origin = await checkAgent(fixture);
+  const { partialLayer } = await fixture.read<{ partialLayer: PartialLayer }>("expected.json");
+  const get = (range: string) => fetch(origin + partialLayer.path, { headers: { range } });
+  assert.equal(partialLayer.ranges.length, 3);
+  for (const [range, digest] of partialLayer.ranges)
+    assert.equal(computeDigest(Buffer.from(await (await get(range)).arrayBuffer())), digest, range);
+  assert.ok((await get(partialLayer.unread)).status >= 500);
+});
+
+/** Returns the origin of the agent, which runs until the test ends. */
+async function checkAgent({ sandbox, path, createEnv, read }: Fixture): Promise<string> {
   const { registry, supernode, status, content, privateLayer } =
     await read<Expected>("expected.json");
   for (const address of [registry, supernode]) {
@@ -39,11 +62,13 @@ test("an agent of release 0.3.0 keeps its identity and serves from its cache", a
   const found = await (await fetch(`http://${formatAddress(adminListen)}/status`)).json();
   assertContains(found, { node: status.node, supernodes: [{ address: supernode }] }, "status");
 
-  const send = createClient(`http://${formatAddress(listen)}`, null);
+  const origin = `http://${formatAddress(listen)}`;
+  const send = createClient(origin, null);
   await assertContent(send, content);
 
   // A private layer stays cached, but only the registry can authorize a pull of it.
   const cached = await readInventory(join(path, "data", "pieces"));
   assert.ok(cached.some(({ digest, isComplete }) => digest === privateLayer.digest && isComplete));
   assert.ok((await send("GET", privateLayer.path)).status >= 500);
-});
+  return origin;
+}

@@ -1,10 +1,10 @@
-// Loads the objects and the multipart upload that a registry of release 0.3.0 left in its bucket, and
+// Loads the objects and the multipart upload that a released registry left in its bucket, and
 // opens its data directory. The S3 server is the one in memory, because a real one cannot be given an
 // upload's ID.
 
 import assert from "node:assert/strict";
 import { join } from "node:path";
-import { test } from "node:test";
+import { type TestContext, test } from "node:test";
 import { startTestS3 } from "@sampan/registry/blobs/s3/testing";
 import { formatAddress } from "@sampan/server/config";
 import { openFixture } from "./fixture.ts";
@@ -18,7 +18,7 @@ import { registryRole } from "./sandbox.ts";
 
 interface Expected {
   readonly content: RecordedContent;
-  /** One is shorter than a part, and one has a part and a tail. */
+  /** One is shorter than a part, and one has a part and a tail. Since 0.4.0, one is staged in its record. */
   readonly uploads: readonly {
     readonly location: string;
     readonly sentBytes: number;
@@ -40,8 +40,17 @@ interface RecordedBucket {
   }[];
 }
 
-test("a bucket of release 0.3.0 has its blobs, and its uploads can be finished", async (context) => {
-  const { sandbox, path, createEnv, read } = await openFixture(context, "bucket-0.3.0");
+for (const [version, uploadCount] of Object.entries({ "0.3.0": 2, "0.4.0": 3 })) {
+  test(`a bucket of release ${version} has its blobs, and its uploads can be finished`, (context) =>
+    checkBucket(context, `bucket-${version}`, uploadCount));
+}
+
+async function checkBucket(
+  context: TestContext,
+  archive: string,
+  uploadCount: number,
+): Promise<void> {
+  const { sandbox, path, createEnv, read } = await openFixture(context, archive);
   const { content, uploads } = await read<Expected>("expected.json");
   const { objects, multiparts } = await read<RecordedBucket>("bucket.json");
   const env = createEnv();
@@ -68,7 +77,7 @@ test("a bucket of release 0.3.0 has its blobs, and its uploads can be finished",
   const send = createClient(`http://${formatAddress(listen)}`);
 
   await assertContent(send, content);
-  assert.deepEqual([uploads.length, multiparts.length], [2, 1]);
+  assert.deepEqual([uploads.length, multiparts.length], [uploadCount, 1]);
   for (const { location, sentBytes, rest, digest } of uploads) {
     assert.equal((await send("GET", location)).headers.get("range"), `0-${sentBytes - 1}`);
     const last = { body: Buffer.from(rest), type: "application/octet-stream" };
@@ -77,4 +86,4 @@ test("a bucket of release 0.3.0 has its blobs, and its uploads can be finished",
   }
   assert.equal(bucket.multiparts.size, 0);
   await assertUndamaged(send, 1);
-});
+}

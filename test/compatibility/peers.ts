@@ -13,11 +13,8 @@ export interface PeerRequest {
   readonly body: string;
 }
 
-/** Only the data of release 0.2.0 has an OIDC provider. */
-const issuer = "http://127.0.0.1:27706/oidc";
-
-/** Responses by the start of the path. */
-const responses: Readonly<Record<string, object>> = {
+/** Returns the responses by the start of the path. */
+const responsesOf = (issuer: string): Readonly<Record<string, object>> => ({
   "/oidc/.well-known/": {
     issuer,
     authorization_endpoint: `${issuer}/auth`,
@@ -43,7 +40,7 @@ const responses: Readonly<Record<string, object>> = {
     ],
   },
   "/dragonfly/": { id: 7, state: "SUCCESS", result: {} },
-};
+});
 
 /** Relays all other paths to the registry at `remote`. Returns the requests that it answers itself. */
 export async function startPeers(
@@ -51,6 +48,7 @@ export async function startPeers(
   address: string,
   remote: string,
 ): Promise<readonly PeerRequest[]> {
+  const responses = responsesOf(`http://${address}/oidc`);
   const requests: PeerRequest[] = [];
   const server = createServer(async (request, response) => {
     const { url: path = "", method, headers } = request;

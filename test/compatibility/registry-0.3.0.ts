@@ -3,61 +3,26 @@
 // after the first of two artifacts.
 
 import assert from "node:assert/strict";
-import { join } from "node:path";
 import type { TestContext } from "node:test";
 import { computeDigest } from "@sampan/oci/model";
-import { formatAddress } from "@sampan/server/config";
 import type { ImportReport } from "@sampan/state/harbor";
-import { type Replies, serveReplies } from "../clients/harbor/content-sides.ts";
+import type { Replies } from "../clients/harbor/content-sides.ts";
 import { assertContains, withoutTransient } from "./contains.ts";
 import type { Fixture } from "./fixture.ts";
-import { startPeers } from "./peers.ts";
 import {
-  adminPassword,
-  assertAudit,
-  assertContent,
-  assertLogins,
-  assertUndamaged,
-  assertViews,
-  collectGarbage,
-  createClient,
-  type RecordedContent,
-  type RecordedLogin,
-  type Send,
-} from "./registry-client.ts";
-import { registryRole } from "./sandbox.ts";
-import { sampan } from "./terminal.ts";
+  type Checks,
+  type RecordedRegistry,
+  serveRecorded,
+  sharedChecks,
+  startInstallation,
+} from "./installation.ts";
+import { assertContent, assertUndamaged, type RecordedContent } from "./registry-client.ts";
 
-interface Expected {
-  /** Responses by path. */
-  readonly views: Readonly<Record<string, unknown>>;
-  /** Oldest first. */
-  readonly audit: readonly unknown[];
-  readonly logins: readonly RecordedLogin[];
-  readonly content: RecordedContent;
-  /** What is in a recycle bin, by the arguments of `sampan trash restore`. */
-  readonly binned: Readonly<Record<string, RecordedContent>>;
+interface Expected extends RecordedRegistry {
   /** The digests that team/app:prod has had, newest first. */
   readonly history: readonly string[];
   /** What Harbor has. */
   readonly imported: RecordedContent;
-  /** What the mirror and the virtual project serve. The upstream has lost the cached blobs. */
-  readonly routed: RecordedContent;
-}
-
-interface RecordedServers {
-  /** The address of the upstream registry in the data. It also serves the advisory feed. */
-  readonly address: string;
-  readonly upstream: Replies;
-  readonly harbor: Replies;
-}
-
-interface Installation {
-  readonly expected: Expected;
-  readonly send: Send;
-  readonly harborUrl: string;
-  /** Runs a command line that must succeed, and returns its standard output. */
-  command(line: string): Promise<string>;
 }
 
 /** Recorded fields that change without a request: the server's own address and version, and health. */
@@ -69,79 +34,20 @@ export async function checkRegistry(
   data: string,
   flags: Readonly<Record<string, string>> = {},
 ): Promise<void> {
-  const { sandbox, path, createEnv } = fixture;
   const expected = await fixture.read<Expected>("expected.json", withoutTransient(transient));
-  const { address, upstream, harbor } = await fixture.read<RecordedServers>("replies.json");
-  const serve = async (replies: Replies): Promise<string> => {
-    const server = await serveReplies(
-      async (target) => replies[target] ?? replies[target.replace(/\?.*/, "")] ?? { status: 404 },
-    );
-    context.after(server.close);
-    return server.url;
-  };
+  const { harbor } = await fixture.read<{ harbor: Replies }>("replies.json");
   // Harbor has changed a setting since the first run.
   Object.assign(harbor["/api/v2.0/configurations"]?.json ?? {}, {
     robot_token_duration: { value: 91 },
   });
-  await startPeers(sandbox, address, await serve(upstream));
-  const settings = {
-    supernodeListen: "off",
-    advisoryFeed: `http://${address}/feed`,
-    webhookAllow: "127.0.0.1/32",
-    ...flags,
-  };
-  const { listen } = await sandbox.start(registryRole(createEnv(), join(path, data), settings));
-  const url = `http://${formatAddress(listen)}`;
-  const environment = {
-    SAMPAN_URL: url,
-    SAMPAN_PASSWORD: adminPassword,
-    HARBOR_PASSWORD: "unused",
-  };
-  const installation: Installation = {
-    expected,
-    send: createClient(url),
-    harborUrl: await serve(harbor),
-    command: (line) => sampan(line.split(" "), environment),
-  };
+  const harborUrl = await serveRecorded(context, harbor);
+  const installation = await startInstallation(context, fixture, data, flags);
   for (const [name, check] of Object.entries(checks))
-    await context.test(name, () => check(installation));
+    await context.test(name, () => check({ ...installation, expected, harborUrl }));
 }
 
-/** They run in this order, because the later ones change the data. */
-const checks: Readonly<Record<string, (installation: Installation) => Promise<void>>> = {
-  async "the records and the audit log are as before"({ expected, send }) {
-    await assertViews(send, expected.views);
-    await assertAudit(send, expected.audit);
-  },
-
-  async "a custom role and repository limits grant what they did"({ expected, send }) {
-    await assertLogins(send, expected.logins);
-  },
-
-  async "the stored layer indexes and advisories still block an image"({ send, command }) {
-    assert.equal((await send("GET", "/v2/guarded/app/manifests/vulnerable")).status, 412);
-    assert.match(await command("scan run guarded/app:vulnerable"), /CVE-2099-2001/);
-  },
-
-  async "manifests and blobs have their bytes after a garbage collection"({ expected, send }) {
-    await collectGarbage(send);
-    await assertContent(send, expected.content);
-  },
-
-  async "the bin restores an artifact, a repository, a project and a retention run"({
-    expected,
-    send,
-    command,
-  }) {
-    assert.equal(Object.keys(expected.binned).length, 4);
-    for (const [target, content] of Object.entries(expected.binned)) {
-      assert.notEqual((await send("GET", content[0][0])).status, 200, target);
-      await command(`trash restore ${target}${target.includes(":") ? "" : " --yes"}`);
-      await assertContent(send, content);
-    }
-    const path = "projects/team/repositories/app/artifacts/deleted?with_label=true";
-    assertContains((await send("GET", path)).json().labels, [{ name: "approved" }], "labels");
-  },
+const checks: Checks<{ readonly expected: Expected; readonly harborUrl: string }> = {
+  ...sharedChecks,
 
   async "a tag is rolled back, and its history continues"({
     expected: { history },
@@ -159,10 +65,6 @@ const checks: Readonly<Record<string, (installation: Installation) => Promise<vo
       [history[1], ...history].map((digest) => ({ digest })),
       "history",
     );
-  },
-
-  async "the mirror and the virtual project serve cached and new images"({ expected, send }) {
-    await assertContent(send, expected.routed);
   },
 
   async "the local names are overrides, listed for review"({ command }) {

@@ -130,6 +130,7 @@ export const slowTests = [
   "test/clients/harbor/import-faults.test.ts",
   "test/clients/harbor/import-ids.test.ts",
   "test/clients/harbor/import.test.ts",
+  "test/compatibility/flashback-data.test.ts",
   "test/compatibility/full-registry.test.ts",
   "test/compatibility/kv-cluster-data.test.ts",
   "test/compatibility/registry-data.test.ts",
