@@ -1,6 +1,10 @@
 // Parses the command line of `npm run crash` and builds the command that replays a series.
 
-import { type ReleasedVersion, releasedVersions } from "../clients/swarm/released.ts";
+import {
+  previousVersion,
+  type ReleasedVersion,
+  releasedVersions,
+} from "../clients/swarm/released.ts";
 import type { SeriesOptions } from "./registry/series.ts";
 
 /**
@@ -28,7 +32,6 @@ const regionsDefault = 1_000;
 const regionsMax = 10_000;
 const storesMin = 3;
 const storesMax = 5;
-const releaseDefault = "0.3.0";
 
 export const usage = `usage: npm run crash -- registry [--rounds N] [--seed N] [--power-loss]
                                  [--without-fsync X] [--collect] [--json FILE]
@@ -74,7 +77,7 @@ export const usage = `usage: npm run crash -- registry [--rounds N] [--seed N] [
   --seed N           seed of the first round, 0 to ${seedMax}; later rounds count up (${seedDefault})
   --stores N         number of stores, ${storesMin} to ${storesMax}; above 3, regions also move (${storesMin})
   --regions N        number of regions to merge, ${regionsMin} to ${regionsMax} (${regionsDefault})
-  --from X           the release to upgrade from: ${releasedVersions.join(" or ")} (${releaseDefault})
+  --from X           the release to upgrade from: ${releasedVersions.join(" or ")} (${previousVersion})
   --time-limits X    on: fail unless writes resume within 10 s and the median stale read takes
                      under 10 ms; off: only report the times, for a busy machine (on)
   --power-loss       discard unsynced writes at each kill
@@ -239,7 +242,7 @@ function plainOf(name: PlainName, given: ReadonlyMap<Valued, string>): Parsed {
   if (regions === null) return outOfRange("--regions", given, `${regionsMin} to ${regionsMax}`);
   const limits = given.get("--time-limits") ?? "on";
   if (limits !== "on" && limits !== "off") return wrong(`--time-limits ${limits}: give on or off`);
-  const release = given.get("--from") ?? releaseDefault;
+  const release = given.get("--from") ?? previousVersion;
   const from = releasedVersions.find((each) => each === release);
   if (from === undefined) return wrong(`--from ${release}: give ${releasedVersions.join(" or ")}`);
   const more = owned.flatMap(({ option }) =>

@@ -1,4 +1,4 @@
-// Release 0.3.0 and this code on one database and one bucket, behind a round-robin load balancer.
+// A release and this code on one database and one bucket, behind a round-robin load balancer.
 
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { randomBytes } from "node:crypto";
@@ -7,7 +7,12 @@ import { createNodeEnv } from "@sampan/env/node";
 import { startPostgres } from "@sampan/kv/postgres/testing";
 import { computeDigest } from "@sampan/oci/model";
 import { S3Objects } from "@sampan/oci/s3";
-import { prepareReleasedNodes, releasedProgram } from "../clients/swarm/released.ts";
+import {
+  prepareReleasedNodes,
+  previousVersion,
+  type ReleasedVersion,
+  releasedProgram,
+} from "../clients/swarm/released.ts";
 import { type Answer, type Call, createClient } from "../crash/registry/client.ts";
 import { eventually } from "../harness/wait.ts";
 import { findWeed, startSeaweedFs } from "../s3/seaweedfs.ts";
@@ -46,12 +51,19 @@ interface Image {
   readonly manifest: Buffer;
 }
 
-test("0.3.0 and this code share uploads, a quota and garbage", { skip }, async (t) => {
+// Release 0.3.0 has neither staged uploads nor list indexes.
+for (const release of ["0.3.0", previousVersion] as const) {
+  test(`${release} and this code share uploads, a quota and garbage`, { skip }, (t) =>
+    checkBeside(t, release),
+  );
+}
+
+async function checkBeside(t: TestContext, release: ReleasedVersion): Promise<void> {
   const weed = await findWeed();
   if (weed === null) return t.skip("neither weed nor micromamba is installed");
-  const missing = (await ensurePostgres()) ?? (await prepareReleasedNodes("0.3.0"));
+  const missing = (await ensurePostgres()) ?? (await prepareReleasedNodes(release));
   if (missing !== null) return t.skip(missing);
-  const site = await startSite(t, weed);
+  const site = await startSite(t, weed, release);
   let old = await site.start("old");
   const project = json({ project_name: "team", storage_limit: limitBytes });
   await old.send(201, { method: "POST", path: "/api/v2.0/projects", ...project });
@@ -104,9 +116,9 @@ test("0.3.0 and this code share uploads, a quota and garbage", { skip }, async (
     equal(checked.code, 0, checked.stderr + checked.stdout);
   }
   await Promise.all([old.stop(), current.stop()]);
-});
+}
 
-async function startSite(t: TestContext, weed: string): Promise<Site> {
+async function startSite(t: TestContext, weed: string, release: ReleasedVersion): Promise<Site> {
   const s3 = await startSeaweedFs(weed, newFolder());
   t.after(() => s3.stop());
   const postgres = await startPostgres();
@@ -127,7 +139,7 @@ async function startSite(t: TestContext, weed: string): Promise<Site> {
   return {
     countObjects: async () => (await bucket.list("site/blobs/", null, 1_000)).keys.length,
     async start(version, more) {
-      const program = version === "old" ? releasedProgram("0.3.0") : undefined;
+      const program = version === "old" ? releasedProgram(release) : undefined;
       const running = await spawnRegistry(t, folders[version], { ...variables, ...more }, program);
       await running.ready();
       const url = `http://${running.listen}`;

@@ -129,7 +129,7 @@ const suites = [
     command: "npm run --silent postgres --",
     ci: "registry/src/distribution/races registry/src/features/tag-history",
     soak: "packages/registry",
-    // Also runs release 0.3.0 beside this code, on one database and one bucket.
+    // Also runs releases 0.3.0 and 0.4.0 beside this code, on one database and one bucket.
     soakEnvironment: { SAMPAN_TEST_UPGRADE: "1" },
   },
   // On the release's Node and RocksDB. Skipped without micromamba.
@@ -210,7 +210,8 @@ const suites = [
   // Emptied regions merge while stores are killed.
   { name: "crash-kv-merge", command: `${crash} kv-merge`, ...soakRounds(1), alone: true },
   // A cluster of each earlier release is upgraded node by node under load.
-  { name: "crash-kv-upgrade", command: `${crash} kv-upgrade --from 0.3.0`, ...soakRounds(4) },
+  { name: "crash-kv-upgrade", command: `${crash} kv-upgrade`, ...soakRounds(4) },
+  { name: "crash-kv-upgrade-0.3", command: `${crash} kv-upgrade --from 0.3.0`, ...soakRounds(4) },
   { name: "crash-kv-upgrade-0.2", command: `${crash} kv-upgrade --from 0.2.0`, ...soakRounds(4) },
   { name: "crash-kv-upgrade-0.1", command: `${crash} kv-upgrade --from 0.1.0`, ...soakRounds(4) },
   { name: "crash-kv-cluster", command: `${crash} kv-cluster`, ...rounds(1, 7) },

@@ -5,11 +5,10 @@ import { join } from "node:path";
 import { run } from "../../harness/command.ts";
 import { programFolder } from "../built-programs.ts";
 import type { Need, PreparedNeed } from "../client.ts";
-import { releasedNeed, unpackSource } from "../swarm/released.ts";
+import { previousVersion, releasedNeed, unpackSource } from "../swarm/released.ts";
 
-export const releasedVersion = "0.3.0";
 const buildTimeoutMs = 60 * 60_000;
-const { version: commit, whyUnavailable } = releasedNeed(releasedVersion);
+const { version: commit, whyUnavailable } = releasedNeed(previousVersion);
 
 const imageNeed: PreparedNeed = {
   command: "sampan-released-image",
@@ -18,7 +17,7 @@ const imageNeed: PreparedNeed = {
   async prepare(folder) {
     // The build reinstalls the packages, so it cannot share the folder that other suites run.
     const directory = join(folder, "source");
-    await unpackSource(releasedVersion, directory);
+    await unpackSource(previousVersion, directory);
     const steps = ["image", "chart", `--output=${folder}`];
     await run("npm", ["run", "--no-update-notifier", "release", "--", ...steps], {
       directory,
@@ -26,7 +25,7 @@ const imageNeed: PreparedNeed = {
     });
     await rm(directory, { recursive: true });
     await mkdir(layout);
-    const image = join(folder, `sampan-${releasedVersion}-linux-${process.arch}.oci.tar`);
+    const image = join(folder, `sampan-${previousVersion}-linux-${process.arch}.oci.tar`);
     await run("tar", ["-xf", image, "-C", layout]);
     await rm(image);
   },
@@ -37,4 +36,4 @@ const layout = join(programFolder(imageNeed), "layout");
 export const releasedImageNeeds: readonly Need[] = [imageNeed];
 /** The source for `skopeo copy`. */
 export const releasedImage = `oci:${layout}`;
-export const releasedChart = join(programFolder(imageNeed), `sampan-chart-${releasedVersion}.tgz`);
+export const releasedChart = join(programFolder(imageNeed), `sampan-chart-${previousVersion}.tgz`);

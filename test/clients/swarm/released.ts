@@ -7,11 +7,19 @@ import { root } from "../../harness/root.ts";
 import { isPrepared, prepare, programFolder } from "../built-programs.ts";
 import type { PreparedNeed } from "../client.ts";
 
-const commits = { "0.1.0": "c7aecaa", "0.2.0": "ca45aa1e", "0.3.0": "0a9d0057" } as const;
+const commits = {
+  "0.1.0": "c7aecaa",
+  "0.2.0": "ca45aa1e",
+  "0.3.0": "0a9d0057",
+  "0.4.0": "a85f3a72",
+} as const;
 
 export type ReleasedVersion = keyof typeof commits;
 
 export const releasedVersions = Object.keys(commits) as readonly ReleasedVersion[];
+
+/** The release that the upgrade suites start from, unless they name another. */
+export const previousVersion: ReleasedVersion = "0.4.0";
 
 export function releasedNeed(version: ReleasedVersion): PreparedNeed {
   const commit = commits[version];

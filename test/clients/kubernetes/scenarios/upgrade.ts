@@ -1,11 +1,12 @@
-// Upgrades from the chart and the image of 0.3.0: one pod with a volume and P2P, and then several
-// registries on S3 and the key-value store.
+// Upgrades from the previous release's chart and image: one pod with a volume and P2P, and then
+// several registries on S3 and the key-value store.
 
 import assert from "node:assert/strict";
 import type { ApiP2pStatus } from "@sampan/registry/schema";
+import { previousVersion } from "../../swarm/released.ts";
 import { pushImage } from "../images.ts";
 import { storeOf, untilRolledOut } from "../kv-store.ts";
-import { releasedChart, releasedImage, releasedVersion } from "../released-image.ts";
+import { releasedChart, releasedImage } from "../released-image.ts";
 import type { Cluster, Login, Scenario } from "../scenario.ts";
 import { startTraffic } from "../traffic.ts";
 import { waitFor } from "../wait.ts";
@@ -17,7 +18,7 @@ const wait = ["--wait", "--timeout=15m"];
 export const scenario: Scenario = async (cluster) => {
   await pushImage(
     releasedImage,
-    `${cluster.image.repository}:${releasedVersion}`,
+    `${cluster.image.repository}:${previousVersion}`,
     cluster.bootstrap,
   );
   await cluster.enforce("privileged");
@@ -40,7 +41,7 @@ async function withVolume(cluster: Cluster): Promise<void> {
     });
   const secrets = () => Promise.all(["sampan-registry", "sampan-p2p-keys"].map(cluster.readSecret));
 
-  const admin = await check("0.3.0 installs with a volume and P2P, and serves a pod", async () => {
+  const admin = await check("the old chart serves a pod, with a volume and P2P", async () => {
     await cluster.kubectl("create", "configmap", "ca", `--from-file=ca.crt=${cluster.authority}`);
     await cluster.createTlsSecret("tls", [nodes[0].address]);
     await installReleased(cluster, {
@@ -84,7 +85,7 @@ async function withStore(cluster: Cluster): Promise<void> {
     blobs: { type: "s3", s3 },
   };
   await cluster.check(
-    "0.3.0 installs with two registries, S3 and the key-value store",
+    "the old chart installs with two registries, S3 and the key-value store",
     async () => {
       await installReleased(cluster, values);
       await storeOf(cluster).untilReplicated(3);
@@ -111,7 +112,7 @@ async function installReleased(cluster: Cluster, values: object): Promise<void> 
     `--set=image.repository=${cluster.image.repository},registry.settings.advisoryFeed=off`,
   ];
   await cluster.helm("install", release, releasedChart, ...flags, ...wait);
-  await expectVersion(cluster, releasedVersion);
+  await expectVersion(cluster, previousVersion);
 }
 
 async function expectVersion(cluster: Cluster, version: string): Promise<void> {

@@ -23,6 +23,15 @@ const featuresOf: Readonly<Record<ReleasedVersion, readonly string[]>> = {
   "0.1.0": [],
   "0.2.0": ["merge", "placement-rules", "stale-read"],
   "0.3.0": ["merge", "placement-rules", "stale-read", "rule-groups", "etcd"],
+  "0.4.0": [
+    "merge",
+    "placement-rules",
+    "stale-read",
+    "rule-groups",
+    "etcd",
+    "schedule-settings",
+    "flashback",
+  ],
 };
 const group = { id: "upgrade", index: 1 };
 const etcdKey = Buffer.from("/upgrade");
