@@ -10,3 +10,4 @@ export { Semaphore } from "./semaphore.ts";
 export { SingleFlight } from "./single-flight.ts";
 export { onTicks } from "./ticks.ts";
 export { unlessAborted } from "./unless-aborted.ts";
+export { waitAtMost } from "./wait-at-most.ts";

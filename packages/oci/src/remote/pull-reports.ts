@@ -22,9 +22,11 @@ export const intervalMsMax = 5 * 60_000;
 const intervalBackoff = { firstMs: 5_000, maxMs: intervalMsMax };
 export const retryMs = 10_000;
 /** A report that has failed for this long is dropped, and with it the client's credential. */
-const ageMsMax = 7 * 24 * 3_600_000;
-/** Pulls of further manifests are dropped with a warning. */
+const ageMsMax = 90 * 24 * 3_600_000;
+/** Only a registry that is down or too slow lets this many wait. Further pulls are dropped with a warning. */
 const pendingMax = 50_000;
+/** From this many reports on, they are sent without waiting for their interval. */
+const flushAt = pendingMax / 2;
 /** If an interval is evicted, the next pull of its manifest is reported early. */
 const intervalsMax = 50_000;
 const concurrentMax = 8;
@@ -102,6 +104,7 @@ export class PullReports {
   #isSaving = false;
   #pending = 0;
   #dropped = 0;
+  #flushedMs = Number.NEGATIVE_INFINITY;
 
   /** `signal` aborts when the process stops. */
   constructor(env: Env, signal: AbortSignal, store?: PullReportStore) {
@@ -139,6 +142,7 @@ export class PullReports {
       if (Number.isFinite(sinceLastMs)) this.#saveAfter(saveLaterMs);
       return;
     }
+    if (this.#pending >= flushAt) this.#flush();
     if (this.#pending >= pendingMax) {
       if (this.#dropped++ % pendingMax === 0) this.#warn(name, `${pendingMax} reports are waiting`);
       return;
@@ -150,6 +154,18 @@ export class PullReports {
     this.#saveAfter(
       sinceLastMs < saveLaterMs ? saveLaterMs : saveSoonMs + this.#pending / savesPerMs,
     );
+  }
+
+  /** Sends the scheduled reports now. It visits every queue, so it runs at most once a second. */
+  #flush(): void {
+    const nowMs = this.#env.clock.monotonic();
+    if (nowMs - this.#flushedMs < firstDelayMs) return;
+    this.#flushedMs = nowMs;
+    for (const queue of this.#queues.values()) {
+      if (!Number.isFinite(queue.dueMs)) continue;
+      queue.dueMs = nowMs;
+      this.#sendAfter(queue, 0);
+    }
   }
 
   #useClient(queue: Queue, report: Report): void {

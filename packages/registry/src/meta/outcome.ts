@@ -37,7 +37,7 @@ export const undeterminedRunsMax = 3;
  * that returns a failure must not have written anything.
  */
 export async function runTransaction<Value, Failure>(
-  store: Store,
+  store: Pick<Store, "transact">,
   body: Body<Value, Failure>,
 ): Promise<Result<Value, Failure | CommitFailure>> {
   const ours = new Set<Timestamp>();
@@ -74,7 +74,7 @@ export function unlessDone<Value, Failure>(
 
 /** A transaction that expired before its commit wrote nothing, so it is reported as contended. */
 export async function transactInTime<T>(
-  store: Store,
+  store: Pick<Store, "transact">,
   fn: (transaction: Transaction) => Promise<T>,
 ): Promise<Outcome<T>> {
   try {

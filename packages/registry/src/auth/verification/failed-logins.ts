@@ -128,10 +128,8 @@ export function createFailedLogins(env: Env, { store }: { readonly store: Store 
     record,
     flush: () => flush(false),
     async run(signal) {
-      while (!signal.aborted) {
-        await sleepUnlessAborted(env.clock, flushIntervalMs, signal);
-        await flush(signal.aborted);
-      }
+      while (await sleepUnlessAborted(env.clock, flushIntervalMs, signal)) await flush(false);
+      await flush(true);
     },
   };
 }

@@ -31,6 +31,7 @@ import { readConfiguration } from "../../features/configuration/configuration.st
 import { whyNoCopy, whyNotDeletable } from "../../features/lazy-pull/explanations.ts";
 import type { PulledBy } from "../../features/pulls/pulls.job.ts";
 import { statUndamagedManifest } from "../../features/storage/damage.store.ts";
+import { shownAddress } from "../../http/client-address.ts";
 import type { CommitFailure } from "../../meta/outcome.ts";
 import { openSnapshot, withSnapshot } from "../../meta/snapshot.ts";
 import { mayPush } from "../authorization.ts";
@@ -90,10 +91,18 @@ export async function getManifest(context: DistributionContext, call: Call): Pro
 /** The pull of an eStargz copy is that of its original. */
 function notePull(
   { pulls }: DistributionContext,
-  { repository }: Call,
-  { digest, origin, lazyTag }: ManifestStat,
-  by: PulledBy,
+  { repository, request }: Call,
+  { digest, origin, lazyTag, pushedMs }: ManifestStat,
+  puller: PulledBy,
 ): void {
+  const isCache =
+    headerOf(request, pulledAgoHeader) !== null ||
+    headerOf(request, "user-agent")?.startsWith("sampan/");
+  const by = {
+    ...puller,
+    pushedMs,
+    cache: isCache ? shownAddress(request.clientAddress) : undefined,
+  };
   if (lazyTag !== undefined) pulls.note(repository, lazyTag.original, { ...by, tag: lazyTag.base });
   else if (origin?.isPushed === false) pulls.note(repository, origin.original, by);
   else {

@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { ProjectName } from "../../core/project-name.ts";
+import { putCursor } from "../../events/cursors.ts";
 import { readEvents } from "../../events/log.ts";
 import { createSequencer } from "../../events/sequencer.ts";
 import { type JobWorld, withJobs } from "../../jobs/testing/job-world.ts";
@@ -72,4 +73,10 @@ test("old events of the kinds that are named go, the others stay", () =>
       undefined,
     );
     assert.equal(await left(world), "project.created");
+  }));
+
+test("events that are not yet forwarded are not purged", () =>
+  withLog(async (world) => {
+    await world.calm.transact(async (transaction) => putCursor(transaction, "audit-forwarding", 1));
+    assert.equal(await purge(world, { audit_retention_hour: 2, include_event_types: "other" }), 1);
   }));

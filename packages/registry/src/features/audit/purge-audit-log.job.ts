@@ -5,11 +5,15 @@ import { eventTypeOf, parseEventTypes } from "../../events/audit-terms.ts";
 import type { LogEvent } from "../../events/event.ts";
 import { purgeEventsBefore } from "../../events/purge.ts";
 import type { JobKind } from "../../jobs/job-kind.ts";
+import { withSnapshot } from "../../meta/snapshot.ts";
 import { isReadOnly } from "../configuration/configuration.store.ts";
+import { findForwarded } from "./forwarding.store.ts";
 
 export const purgeAuditLog = "PURGE_AUDIT_LOG";
 
 const hourMs = 3_600_000;
+/** An event that is not yet forwarded stays this much longer. A dead syslog server cannot fill the store. */
+const forwardingGraceMs = 30 * 24 * hourMs;
 
 export function createPurgeAuditLog({ store }: { readonly store: Store }): JobKind {
   return {
@@ -31,9 +35,13 @@ export function createPurgeAuditLog({ store }: { readonly store: Store }): JobKi
         log.warn("the registry is in read-only mode; no entries are purged");
         return;
       }
+      const beforeMs = env.clock.now() - hours * hourMs;
+      const forwarded = (await withSnapshot(store, findForwarded)) ?? Number.POSITIVE_INFINITY;
       const purge = {
-        beforeMs: env.clock.now() - hours * hourMs,
-        isMeant: (event: LogEvent) => isNamed(names, eventTypeOf(event)),
+        beforeMs,
+        isMeant: (event: LogEvent) =>
+          isNamed(names, eventTypeOf(event)) &&
+          (event.seq <= forwarded || event.occurredMs < beforeMs - forwardingGraceMs),
         dryRun,
       };
       const { purged } = await purgeEventsBefore(env, store, purge, signal);

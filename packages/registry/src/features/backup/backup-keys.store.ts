@@ -14,6 +14,7 @@ import { decodeLocation } from "../../content/blobs/locations.ts";
 import { textSegment, u8Segment, u64Segment } from "../../meta/key-segments.ts";
 import { bytes, featureBytes, featurePrefix, keyPrefixes, under } from "../../meta/keys.ts";
 import { readable } from "../../meta/record-bytes.ts";
+import { earlierLossesPrefix } from "../pulls/pull-keys.store.ts";
 
 const holdPrefix = featurePrefix("backup", 1);
 const deferredPrefix = featurePrefix("backup", 2);
@@ -42,6 +43,7 @@ const omittedPrefixes: readonly string[] = [
   keyPrefixes.feature + u8Segment(featureBytes.backup),
   keyPrefixes.upload,
   keyPrefixes.sequencerLease,
+  earlierLossesPrefix,
 ];
 
 /** Returns false for a record that is meaningful only in the installation that wrote it. */

@@ -34,7 +34,7 @@ import {
   type TagImmutable,
 } from "../immutability/immutable-tags.store.ts";
 import { importedRepositoryKey } from "../imported-content/import-keys.store.ts";
-import { repositoryPullsKey } from "../pulls/pull-keys.store.ts";
+import { repositoryCachesKey, repositoryPullsKey } from "../pulls/pull-keys.store.ts";
 import { reserveName } from "../routing/names.store.ts";
 import { keepDescription } from "../trash/entries/capture.store.ts";
 import { auditPurge } from "../trash/entries/purge.store.ts";
@@ -111,6 +111,7 @@ export async function condemnLive(
   if (owner?.registryId === undefined) reserveName(transaction, repository);
   transaction.delete(repositoryDescriptionKey(repository));
   transaction.delete(repositoryPullsKey(repository));
+  transaction.delete(repositoryCachesKey(repository));
   transaction.delete(importedRepositoryKey(repository));
   const outbox = createOutbox(transaction, { actor, occurredMs: nowMs });
   outbox.add({ type: "repository.deleted", repository });

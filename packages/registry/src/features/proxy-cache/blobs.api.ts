@@ -5,6 +5,7 @@
 // could withdraw it.
 
 import type { Env } from "@sampan/env";
+import { waitAtMost } from "@sampan/env/async";
 import {
   type Digest,
   isOllamaDownload,
@@ -24,7 +25,7 @@ import type { BlobDownloads, BlobReader } from "./blob-downloads.ts";
 import { fetchFailureReply } from "./failure.api.ts";
 import { manifestTimeoutMs } from "./manifest-fills.ts";
 import { headersWaitMs, type ProxyRequest } from "./manifests.api.ts";
-import { type CachedRepository, type Tasks, waitAtMost } from "./upstream.ts";
+import type { CachedRepository, Tasks } from "./upstream.ts";
 
 export interface ServeBlobDeps {
   readonly tasks: Tasks;

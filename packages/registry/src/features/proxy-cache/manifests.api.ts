@@ -2,6 +2,7 @@
 // memory, but only if the project enforces no pull policy: the checks judge stored images.
 
 import type { Env } from "@sampan/env";
+import { waitAtMost } from "@sampan/env/async";
 import {
   type Digest,
   parsePulledAgo,
@@ -25,7 +26,7 @@ import {
   type RevalidationOptions,
 } from "./revalidation.ts";
 import { createSignatures } from "./signatures.ts";
-import { type CacheDeps, type CachedRepository, waitAtMost } from "./upstream.ts";
+import type { CacheDeps, CachedRepository } from "./upstream.ts";
 import type { UpstreamPulls } from "./upstream-pulls.ts";
 
 export interface ProxyRequest {

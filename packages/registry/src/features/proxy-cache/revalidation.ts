@@ -6,7 +6,7 @@
 // if its download is making progress and has not failed before.
 
 import { type Env, ok } from "@sampan/env";
-import { SingleFlight } from "@sampan/env/async";
+import { SingleFlight, waitAtMost } from "@sampan/env/async";
 import { backoffMs } from "@sampan/env/backoff";
 import { BoundedCache } from "@sampan/env/cache";
 import type { Digest, Reference, Tag } from "@sampan/oci/model";
@@ -16,7 +16,7 @@ import { isReadOnly } from "../configuration/configuration.store.ts";
 import { readImmutableTags } from "../immutability/immutable-tags.store.ts";
 import { type Fill, keyOf, type ManifestFills } from "./manifest-fills.ts";
 import type { CacheDeps, CachedRepository, Fetched } from "./upstream.ts";
-import { fetchFailed, keepsDeleted, waitAtMost } from "./upstream.ts";
+import { fetchFailed, keepsDeleted } from "./upstream.ts";
 
 export interface Resolved {
   /** `stale`: the cached copy is served although the upstream has not confirmed it. */

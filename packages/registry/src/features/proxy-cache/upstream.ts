@@ -107,18 +107,6 @@ export function createTasks(env: Env): Tasks {
   };
 }
 
-/** Waits for the promise for at most `ms`, then returns null. The work itself continues. */
-export function waitAtMost<Value>(
-  env: Env,
-  ms: number,
-  promise: Promise<Value>,
-): Promise<Value | null> {
-  return new Promise((resolve, reject) => {
-    const timer = env.clock.timer(Math.max(ms, 0), () => resolve(null));
-    promise.finally(() => timer.cancel()).then(resolve, reject);
-  });
-}
-
 /** Returns true if the project goes on serving what its upstream has deleted. */
 export function keepsDeleted({ metadata }: Project): boolean {
   return projectSetting(metadata, "proxy_cache_local_on_not_found");

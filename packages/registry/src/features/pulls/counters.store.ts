@@ -8,12 +8,20 @@ import { allManifestsRange } from "../../meta/keys.ts";
 import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
 import { decodeJson, encodeJson } from "../../meta/record-bytes.ts";
 import type { PullLoss } from "../retention/evaluation.core.ts";
-import { counterKey, countersRange, flushRequestKey, pullLossKey } from "./pull-keys.store.ts";
+import {
+  counterKey,
+  countersRange,
+  earlierLossesKey,
+  flushRequestKey,
+  pullLossKey,
+} from "./pull-keys.store.ts";
 import { decodeNumber, putNumber } from "./pull-records.store.ts";
 
 const version = 1;
 /** More records than this are read in a later call, after the first have been removed. */
 const countersMax = 4_000;
+/** Beyond this number, the earlier losses are thinned out, which can only retain more. */
+const earlierLossesMax = 200;
 
 export interface CounterRecord {
   readonly instance: string;
@@ -40,9 +48,15 @@ export interface CheckIn {
 
 /** Returns null if no loss was ever detected. */
 export async function readPullLoss(reader: Reader): Promise<PullLoss | null> {
-  const value = await reader.get(pullLossKey());
+  const [value, earlierMs] = await Promise.all([reader.get(pullLossKey()), readEarlier(reader)]);
   const loss = value === null ? null : decodeJson<PullLoss>(value, version);
-  return loss?.untilMs === 0 ? null : loss;
+  return loss === null || loss.untilMs === 0 ? null : { ...loss, earlierMs: earlierMs ?? [] };
+}
+
+/** Returns null after a restore, because a backup leaves the record out. */
+async function readEarlier(reader: Reader): Promise<number[] | null> {
+  const value = await reader.get(earlierLossesKey());
+  return value === null ? null : decodeJson<{ times: number[] }>(value, version).times;
 }
 
 /** Returns true if a process has recorded pulls in this store before. */
@@ -50,9 +64,23 @@ export async function hasCountedPulls(reader: Reader): Promise<boolean> {
   return (await reader.get(pullLossKey())) !== null;
 }
 
-async function putLoss(transaction: Transaction, loss: PullLoss): Promise<void> {
-  const untilMs = Math.max(loss.untilMs, (await readPullLoss(transaction))?.untilMs ?? 0);
-  transaction.put(pullLossKey(), encodeJson(version, { ...loss, untilMs }));
+async function putLoss(
+  transaction: Transaction,
+  {
+    untilMs,
+    reason,
+    isCrash,
+  }: Pick<PullLoss, "untilMs" | "reason"> & { readonly isCrash: boolean },
+): Promise<void> {
+  const [last, earlier] = await Promise.all([readPullLoss(transaction), readEarlier(transaction)]);
+  const times = isCrash && last !== null && earlier !== null ? [...earlier, last.untilMs] : [];
+  if (times.length > earlierLossesMax) {
+    const gaps = times.slice(1).map((each, index) => each - (times[index] ?? 0));
+    times.splice(gaps.indexOf(Math.min(...gaps)) + 1, 1);
+  }
+  transaction.put(earlierLossesKey(), encodeJson(version, { times }));
+  const loss = { untilMs: Math.max(untilMs, last?.untilMs ?? 0), reason };
+  transaction.put(pullLossKey(), encodeJson(version, loss));
 }
 
 async function readCounter(reader: Reader, key: Key): Promise<CounterRecord | null> {
@@ -72,10 +100,11 @@ export function checkIn(
     let reason = given.dropped ?? lossShownBy(stored, given);
     if (given.writesBefore === null && (await transaction.get(pullLossKey())) === null) {
       const some = await transaction.scan(allManifestsRange(null), { limit: 1, keysOnly: true });
-      if (some.length === 0) await putLoss(transaction, { untilMs: 0, reason: "" });
+      if (some.length === 0) await putLoss(transaction, { untilMs: 0, reason: "", isCrash: false });
       else reason = "the previous release did not count pulls through agents and proxy caches";
     }
-    if (reason !== null) await putLoss(transaction, { untilMs: given.nowMs, reason });
+    const isCrash = given.dropped === null && given.writesBefore === null;
+    if (reason !== null) await putLoss(transaction, { untilMs: given.nowMs, reason, isCrash });
     if (given.isLast) transaction.delete(key);
     else transaction.put(key, encodeJson(version, given.record));
     return ok(reason);
@@ -119,7 +148,7 @@ export function giveUpOn(
     const stored = await readCounter(transaction, counterKey(instance));
     if (stored === null || stored.request >= request) return ok(null);
     const reason = `registry ${instance} does not respond, and did not stop cleanly`;
-    await putLoss(transaction, { untilMs: nowMs, reason });
+    await putLoss(transaction, { untilMs: nowMs, reason, isCrash: true });
     transaction.delete(counterKey(instance));
     return ok(null);
   });

@@ -2,6 +2,7 @@
 
 import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
 import type { TagPull } from "../../content/tags/tag-times.ts";
+import { type CachePulls, cachePullsTogetherMax } from "./caches.store.ts";
 import { pullsTogetherMax, type RepositoryPulls } from "./pulls.store.ts";
 
 interface Gathered {
@@ -15,12 +16,47 @@ export class PullBuffer {
   readonly #timesMax: number;
   #repositories = new Map<RepositoryName, Gathered>();
   #times = 0;
-  /** The number of pull times of manifests that did not fit. */
+  #caches = new Map<RepositoryName, Map<string, number>>();
+  #cacheTimes = 0;
+  /** The number of pull times that did not fit. */
   dropped = 0;
 
-  /** `timesMax` limits the pull times of manifests and tags together. */
+  /** `timesMax` limits the pull times of manifests and tags together, and those of caches. */
   constructor(timesMax: number) {
     this.#timesMax = timesMax;
+  }
+
+  /** Returns true if the buffer should be written now, while there is room for further pulls. */
+  isHalfFull(): boolean {
+    return 2 * Math.max(this.#times, this.#cacheTimes) > this.#timesMax;
+  }
+
+  /** Hot path. */
+  addCache(repository: RepositoryName, address: string, pulledMs: number): void {
+    const own = this.#caches.get(repository) ?? new Map<string, number>();
+    const known = own.get(address);
+    if (known === undefined && this.#cacheTimes >= this.#timesMax) {
+      this.dropped += 1;
+      return;
+    }
+    if (known === undefined) this.#cacheTimes += 1;
+    this.#caches.set(repository, own.set(address, Math.max(known ?? 0, pulledMs)));
+  }
+
+  /** Passes the pulls of caches to `write` in pages. If it throws, the unwritten ones stay. */
+  async drainCaches(write: (page: readonly CachePulls[]) => Promise<unknown>): Promise<void> {
+    const left = [...this.#caches];
+    this.#caches = new Map();
+    this.#cacheTimes = 0;
+    try {
+      while (left.length > 0) {
+        await write(left.slice(-cachePullsTogetherMax));
+        left.splice(-cachePullsTogetherMax);
+      }
+    } finally {
+      for (const [repository, times] of left)
+        for (const [address, pulledMs] of times) this.addCache(repository, address, pulledMs);
+    }
   }
 
   /** Hot path. */
@@ -45,16 +81,19 @@ export class PullBuffer {
     if (pull.pulledMs >= (ofTag?.pulledMs ?? 0)) own.tags.set(tag, pull);
   }
 
-  /** Adds the times of a page whose write failed, but not its counts, which may have been written. */
-  putBack(page: readonly RepositoryPulls[]): void {
-    for (const { repository, pulledMs, tags } of page) {
+  /** Adds a page again, but not its counts if they `mayBeWritten`. */
+  putBack(page: readonly RepositoryPulls[], mayBeWritten: boolean): void {
+    for (const { repository, count, pulledMs, tags } of page) {
+      const own = this.#repositories.get(repository) ?? emptyOf(repository);
+      if (!mayBeWritten) own.count += count;
+      if (this.#times < this.#timesMax) this.#repositories.set(repository, own);
       for (const [digest, atMs] of pulledMs)
         this.add(repository, { digest, pulledMs: atMs }, null, 0);
       for (const [tag, pull] of tags ?? []) this.add(repository, pull, tag, 0);
     }
   }
 
-  /** Empties the buffer. Each page fits in one transaction. */
+  /** Removes the counts and pull times. Each page fits in one transaction. */
   takePages(): RepositoryPulls[][] {
     const pages: Gathered[][] = [];
     let keys = pullsTogetherMax;

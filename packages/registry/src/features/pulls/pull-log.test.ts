@@ -2,13 +2,25 @@
 
 import assert from "node:assert/strict";
 import test from "node:test";
+import { IoError } from "@sampan/env";
+import type { Store } from "@sampan/kv/txn";
 import { auditTermsOf } from "../../events/audit-terms.ts";
 import { decodeEvent } from "../../events/outbox.ts";
 import { outboxRange } from "../../meta/keys.ts";
 import { brokenInvariants } from "../../meta/testing/invariants.ts";
 import type { MetaWorld } from "../../meta/testing/meta-world.ts";
-import { pushImage, repository, tag, testImage, withMeta } from "../../meta/testing/meta-world.ts";
+import {
+  overlapped,
+  pushImage,
+  repository,
+  tag,
+  testImage,
+  undeterminedOnce,
+  withMeta,
+} from "../../meta/testing/meta-world.ts";
 import { createPullLog, gatheredMax, toldAgainMs } from "./pull-log.ts";
+import { createPullCounter } from "./pulls.job.ts";
+import { readPullCounts } from "./pulls.store.ts";
 
 const app = repository("library/app");
 const image = testImage("one");
@@ -46,17 +58,43 @@ test("who pulled what is told once in a while, not for each pull", () =>
     assert.deepEqual(await pulled(meta), [...first, "ci library/app:v1"]);
   }));
 
-test("more pulls at once than one write takes are left out, and told of later", () =>
+test("a burst of pulls is logged without waiting for the interval", () =>
   withMeta({}, async (meta) => {
-    const { env, store } = meta;
-    await pushImage(store, app, image, ["v1"]);
-    const log = createPullLog(env, { store });
-    for (let n = 0; n < gatheredMax + 3; n += 1) {
-      log.note({ repository: app, digest, tag: null, actor: `user-${n}` });
-    }
+    await pushImage(meta.store, app, image);
+    const counter = createPullCounter(meta.env, meta);
+    for (let n = 0; n < 1_200; n += 1) counter.note(app, digest, { actor: `user-${n}`, tag: null });
+    await meta.env.clock.sleep(5_000);
+    assert.equal((await pulled(meta)).length, 1_200);
+  }));
+
+for (const writes of [0, 1, 2]) {
+  test(`a pull is logged and counted once if the disk is full after ${writes} writes`, () =>
+    withMeta({}, async (meta) => {
+      await pushImage(meta.store, app, image);
+      let left = writes;
+      const transact: Store["transact"] = (body) =>
+        left-- === 0 ? Promise.reject(new IoError("full", "no space")) : meta.store.transact(body);
+      const store = { ...overlapped(meta.store, async () => {}), transact };
+      const counter = createPullCounter(meta.env, { store });
+      counter.note(app, digest, { actor: "ci", tag: null });
+      await counter.flush();
+      assert.deepEqual(await pulled(meta), []);
+      await counter.run(AbortSignal.abort());
+      assert.equal((await pulled(meta)).length, 1);
+      assert.deepEqual(await meta.read((reader) => readPullCounts(reader, [app])), [1]);
+    }));
+}
+
+test("an undetermined commit loses no entry, and the buffer has a limit", () =>
+  withMeta({}, async (meta) => {
+    await pushImage(meta.store, app, image);
+    const log = createPullLog(meta.env, {
+      store: undeterminedOnce(meta.store, false, async () => {}),
+    });
+    const pull = { repository: app, digest, tag: null, actor: "ci" };
+    log.note(pull);
     await log.write();
-    assert.equal((await pulled(meta)).length, gatheredMax);
-    log.note({ repository: app, digest, tag: null, actor: `user-${gatheredMax}` });
-    await log.write();
-    assert.equal((await pulled(meta)).length, gatheredMax + 1);
+    assert.equal((await pulled(meta)).length, 1);
+    for (let n = 0; n <= gatheredMax; n += 1) log.note({ ...pull, actor: `${n}` });
+    assert.equal(log.size(), gatheredMax);
   }));

@@ -2,7 +2,7 @@
 // crash loses a few seconds of them. Repeated pulls are deduplicated: if a cluster's nodes pull an
 // image a thousand times with one account, it is logged once per interval.
 
-import type { Env } from "@sampan/env";
+import { type Env, IoError } from "@sampan/env";
 import { BoundedCache } from "@sampan/env/cache";
 import type { Store } from "@sampan/kv/txn";
 import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
@@ -11,6 +11,9 @@ import { logPulls, type PullEvent } from "./pulls.store.ts";
 export interface PullLog {
   /** Hot path. */
   note(pull: Pull): void;
+  /** The number of pulls that are not yet written. */
+  size(): number;
+  /** Pulls that cannot be written stay for the next call. Calls must not overlap. */
   write(): Promise<void>;
 }
 
@@ -26,13 +29,15 @@ export interface Pull {
 export const toldAgainMs = 10 * 60_000;
 /** Size of the deduplication cache. An evicted pull is logged again. */
 const toldMax = 10_000;
-/** Pulls buffered between two writes. Further pulls are only counted in a warning. */
-export const gatheredMax = 500;
+/** The pulls in one transaction. */
+export const loggedTogetherMax = 500;
+/** Only a store that fails lets the buffer reach this size. Further pulls are counted in a warning. */
+export const gatheredMax = 100_000;
 
 export function createPullLog(env: Env, { store }: { readonly store: Store }): PullLog {
   /** When each pull was last logged, on the monotonic clock. */
   const told = new BoundedCache<string, number>({ max: toldMax });
-  let gathered: PullEvent[] = [];
+  const gathered: PullEvent[] = [];
   let missing = 0;
   return {
     note({ repository, digest, tag, actor }) {
@@ -49,14 +54,19 @@ export function createPullLog(env: Env, { store }: { readonly store: Store }): P
       const occurredMs = env.clock.now();
       gathered.push({ type: "artifact.pulled", repository, digest, tags, actor, occurredMs });
     },
+    size: () => gathered.length,
     async write() {
-      const pulls = gathered;
-      gathered = [];
-      const written = pulls.length === 0 || (await logPulls(store, pulls)).ok;
-      if (!written) missing += pulls.length;
       if (missing > 0)
         env.log.warn("some pulls were not recorded in the audit log", { count: missing });
       missing = 0;
+      for (let left = gathered.length; left > 0; left -= loggedTogetherMax) {
+        const page = gathered.slice(0, loggedTogetherMax);
+        const written = await logPulls(store, page);
+        if (!written.ok) {
+          throw new IoError("busy", `cannot log pulls: the commit was ${written.error.code}`);
+        }
+        gathered.splice(0, page.length);
+      }
     },
   };
 }

@@ -1,4 +1,4 @@
-// Collects pulls in memory and writes them every few seconds, so that a pull itself writes nothing.
+// Collects pulls in memory and writes them every few seconds, or as soon as a buffer fills up.
 // Pull times that cannot be written stay in memory. If they are lost all the same, the loss is recorded
 // (counters.store.ts), and retention allows for it.
 
@@ -9,6 +9,7 @@ import { StoreError } from "@sampan/kv/txn";
 import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
 import type { CommitFailure } from "../../meta/outcome.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
+import { addCachePulls } from "./caches.store.ts";
 import {
   type CounterRecord,
   checkIn,
@@ -18,9 +19,10 @@ import {
   readFlushRequest,
   requestFlush,
 } from "./counters.store.ts";
+import { EarlyWrites } from "./early-writes.ts";
 import { PullBuffer } from "./pull-buffer.store.ts";
-import { createPullLog } from "./pull-log.ts";
-import { addPulls } from "./pulls.store.ts";
+import { createPullLog, gatheredMax, loggedTogetherMax } from "./pull-log.ts";
+import { addPulls, type RepositoryPulls } from "./pulls.store.ts";
 
 export interface PulledBy {
   /** Null if the client is anonymous; such a pull is not in the audit log. */
@@ -31,15 +33,19 @@ export interface PulledBy {
   readonly isCounted?: boolean;
   /** The age of a pull that a cache has served. Such a pull sets the pull time, but is not counted. */
   readonly agoMs?: number;
+  /** The client's address, if it is an agent, a supernode or a proxy cache. */
+  readonly cache?: string | undefined;
+  /** The push time of the tag or digest. */
+  readonly pushedMs?: number | undefined;
 }
 
 export interface PullCounter {
   /** Hot path. */
   note(repository: RepositoryName, digest: Digest, by: PulledBy | null): void;
   /**
-   * Resolves when a crash of this process would be detected, and returns null from then on. A pull
-   * waits for it before it responds. Once the last write has begun, it writes the pull itself. A failure
-   * is logged. Hot path.
+   * A pull calls this right after `note`, and waits for the result before it responds. That is null
+   * unless a crash of this process would not yet be detected, or the pull must be written first: its
+   * manifest was idle, a buffer is half full, or the last write has begun. A failure is logged. Hot path.
    */
   open(): Promise<void> | null;
   /** Writes the pulls that were noted before the call. A failure is logged. */
@@ -58,7 +64,7 @@ export interface PullCounter {
 export interface PullCounterOptions {
   /** Names this process among those that share the store, and is the same after a restart. */
   readonly instance: string;
-  /** The pull times that are held in memory. Further ones are recorded as lost. */
+  /** The pull times that are held in memory while the store fails. Further ones are recorded as lost. */
   readonly timesMax?: number;
 }
 
@@ -95,6 +101,7 @@ export function createPullCounter(
   let flushedAllMs = Number.NEGATIVE_INFINITY;
   /** The monotonic time by which the reports that the last outage has held up have arrived. */
   let reportedMs = Number.NEGATIVE_INFINITY;
+  const early = new EarlyWrites(env, (onStart) => orLog(write({ onStart })));
 
   function noteOutage(): void {
     reportedMs = env.clock.monotonic() + reportsWaitMs;
@@ -121,21 +128,24 @@ export function createPullCounter(
   }
 
   /** `request` is the number of a flush request that was read before the call. */
-  function write({ request = 0, isLast = false } = {}): Promise<void> {
+  function write({ request = 0, isLast = false, onStart = () => {} } = {}): Promise<void> {
     return writes.run(async () => {
+      onStart();
       const pages = buffer.takePages();
       if (pages.length > 0) record = { ...record, writes: record.writes + 1 };
-      for (const [index, page] of pages.entries()) {
-        try {
-          committed(await addPulls(store, page));
-        } catch (error) {
-          for (const left of pages.slice(index)) buffer.putBack(left);
-          throw error;
-        }
+      try {
+        await writePages(store, buffer, pages);
+        await buffer.drainCaches((page) =>
+          addCachePulls(store, page, env.clock.now()).then(committed),
+        );
+        if (request !== 0 && request !== record.request) record = { ...record, request };
+        await writeRecord(isLast);
+        await log.write();
+        early.isStoreFailing = false;
+      } catch (error) {
+        early.isStoreFailing = true;
+        throw error;
       }
-      if (request !== 0 && request !== record.request) record = { ...record, request };
-      await writeRecord(isLast);
-      await log.write();
     });
   }
 
@@ -148,6 +158,8 @@ export function createPullCounter(
 
   function open(): Promise<void> | null {
     if (isStopping) return orLog(write());
+    const writing = early.takeWait();
+    if (writing !== null) return Promise.all([open(), writing]).then(() => undefined);
     if (opening !== undefined) return opening;
     opening = orLog(writes.run(() => writeRecord(false))).then(() => {
       opening = null;
@@ -177,9 +189,14 @@ export function createPullCounter(
       const actor = by?.actor ?? null;
       const tag = by?.tag ?? null;
       if (actor !== null) log.note({ repository, digest, actor, tag });
+      if (log.size() >= loggedTogetherMax)
+        early.request({ isAwaited: 2 * log.size() > gatheredMax });
       if (by?.isCounted === false) return;
       const pulledMs = Math.max(env.clock.now() - (by?.agoMs ?? 0), 0);
       buffer.add(repository, { digest, pulledMs }, tag, by?.agoMs === undefined ? 1 : 0);
+      if (by?.cache !== undefined) buffer.addCache(repository, by.cache, pulledMs);
+      if (early.activate(repository, digest, by?.pushedMs) || buffer.isHalfFull())
+        early.request({ isAwaited: true });
     },
     open,
     flush: () => orLog(write()),
@@ -226,6 +243,28 @@ export function createPullCounter(
       await orLog(write({ isLast: true }));
     },
   };
+}
+
+/** After a failure, the unwritten pages go back to the buffer. */
+async function writePages(
+  store: Store,
+  buffer: PullBuffer,
+  pages: readonly RepositoryPulls[][],
+): Promise<void> {
+  for (const [index, page] of pages.entries()) {
+    let mayBeWritten = false;
+    const transact: Store["transact"] = async (body) => {
+      const outcome = await store.transact(body);
+      mayBeWritten ||= outcome.type === "undetermined";
+      return outcome;
+    };
+    try {
+      committed(await addPulls({ transact }, page));
+    } catch (error) {
+      for (const left of pages.slice(index)) buffer.putBack(left, left === page && mayBeWritten);
+      throw error;
+    }
+  }
 }
 
 export function isFailureOfStore(error: unknown): boolean {

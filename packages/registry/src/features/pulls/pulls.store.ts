@@ -1,5 +1,5 @@
-// Pull counts of repositories, and pull times of manifests and tags. A pull writes nothing itself:
-// each process collects its pulls and adds them here in batches (pulls.job.ts).
+// Pull counts of repositories, and pull times of manifests and tags.
+// Each process collects its pulls and adds them here in batches (pulls.job.ts).
 //
 //   pulls of a repository   version ‖ count:varint
 //   pull of a manifest      version ‖ pulledMs:varint
@@ -39,7 +39,7 @@ export const pullsTogetherMax = 1_500;
  * be written twice. After an undetermined commit the counts may be lost, but are never added twice.
  */
 export function addPulls(
-  store: Store,
+  store: Pick<Store, "transact">,
   pulls: readonly RepositoryPulls[],
 ): Promise<Result<null, CommitFailure>> {
   const counted = pulls.map(({ repository }) => repositoryPullsKey(repository));
@@ -101,15 +101,14 @@ export type PullEvent = OutboxEvent & { readonly type: "artifact.pulled" };
 
 /**
  * Appends the pulls to the event log. Skips deleted manifests, because a new project may have taken
- * the name. After an undetermined commit the batch may be lost, but is never logged twice.
+ * the name. After an undetermined commit the batch may be logged twice, but is never lost.
  */
 export function logPulls(
   store: Store,
   pulls: readonly PullEvent[],
 ): Promise<Result<null, CommitFailure>> {
   const keys = pulls.map(({ repository, digest }) => manifestKey(repository, digest));
-  return runTransaction<null, never>(store, async (transaction, attempt) => {
-    if (attempt.mayBeDone) return ok(null);
+  return runTransaction<null, never>(store, async (transaction) => {
     const links = await transaction.getMany(keys);
     const isThere = (_: unknown, index: number) => (links[index] ?? null) !== null;
     await transaction.lock(keys.filter(isThere));

@@ -5,6 +5,7 @@ import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
 import type { TagVersion } from "../../core/loose-version.ts";
 import { parseSelector } from "../../core/selector.ts";
 import { isRange, type PolicyFields, type Rule, type Selector } from "./policy.core.ts";
+import { type KnownCache, mayStillServe, silentCachesFor } from "./silent-caches.core.ts";
 import { contendersAmong, highestOf, rangeTestOf, versionBy } from "./versions.core.ts";
 
 /** An artifact that the rules apply to. Times are milliseconds since the epoch. */
@@ -96,6 +97,7 @@ export interface Circumstances {
   /** True if the items come from only a part of the repository. */
   readonly isPartial: boolean;
   readonly loss: PullLoss | null;
+  readonly caches?: readonly KnownCache[];
 }
 
 /** The times by which the templates that retain the K latest items rank them. */
@@ -112,6 +114,7 @@ const rankedTimes: Partial<Record<Rule["template"], (item: Item) => number>> = {
 export class Ranking {
   readonly rule: Rule;
   readonly #given: Circumstances;
+  readonly #silentCaches: readonly KnownCache[];
   readonly #versionsOf: (item: Item) => TagVersion[];
   /** The latest items so far, in order. */
   readonly #latest: Item[] = [];
@@ -123,6 +126,8 @@ export class Ranking {
   constructor(rule: Rule, given: Circumstances) {
     this.rule = rule;
     this.#given = given;
+    const caches = dependsOnPulls(rule) && rule.amount > 0 ? (given.caches ?? []) : [];
+    this.#silentCaches = silentCachesFor(rule, caches, given.nowMs);
     this.#versionsOf = versionsBy(rule);
   }
 
@@ -166,12 +171,23 @@ export class Ranking {
   }
 
   /** Returns true if the rule might retain the item if no pull had been lost. */
-  isUncertain({ candidate }: Item): boolean {
+  isUncertain({ candidate, pushedMs }: Item): boolean {
     const { rule } = this;
     const { loss, nowMs } = this.#given;
     if (loss === null || !dependsOnPulls(rule) || nowMs > lossEndsMs(rule, loss)) return false;
     if (rule.template !== "nDaysSinceLastPull" && this.#afterLoss >= rule.amount) return false;
-    return candidate.createdMs <= loss.untilMs;
+    if (candidate.createdMs > loss.untilMs) return false;
+    // Repeated crashes must not keep an unused artifact for ever, so one that has been idle for two
+    // windows gets only one postponement. A pull of an idle artifact is written before the response.
+    const windowMs = lossEndsMs(rule, loss) - loss.untilMs;
+    const usedMs = Math.max(candidate.pulledMs, candidate.repushedMs, pushedMs);
+    const wasPostponed = loss.earlierMs?.some((each) => each >= usedMs && each + windowMs < nowMs);
+    return wasPostponed !== true || nowMs <= usedMs + 2 * windowMs;
+  }
+
+  /** Returns a silent cache whose unreported pulls might make the rule retain the item. */
+  silentCacheOf({ candidate }: Item): KnownCache | undefined {
+    return this.#silentCaches.find((cache) => mayStillServe(this.rule, cache, candidate));
   }
 
   /** An item without a version cannot be ranked, so it stays. */
@@ -233,6 +249,8 @@ export function explainExpiry(expiresMs: number, nowMs: number): string {
 export interface PullLoss {
   readonly untilMs: number;
   readonly reason: string;
+  /** The times of the earlier losses that only crashes have followed. */
+  readonly earlierMs?: readonly number[];
 }
 
 /** A rule that counts artifacts assumes that those in use are pulled again within this time. */

@@ -6,6 +6,7 @@ import type { Reader } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { readImmutableTags } from "../immutability/immutable-tags.store.ts";
+import { listKnownCaches } from "../pulls/caches.store.ts";
 import { readPullLoss } from "../pulls/counters.store.ts";
 import { listCandidates } from "./candidates.store.ts";
 import {
@@ -23,6 +24,7 @@ import { PackedPages } from "./packed-pages.core.ts";
 import { labelNamesOf, type PolicyFields, type Rule } from "./policy.core.ts";
 import type { Removal } from "./removal.ts";
 import { withLabels } from "./rule-labels.store.ts";
+import { explainSilence } from "./silent-caches.core.ts";
 import type { Verdict } from "./task-log.core.ts";
 
 /** The part of a run that reads and evaluates. */
@@ -63,14 +65,14 @@ export async function evaluatePart(
   after: Digest | null,
 ): Promise<Part> {
   const labelsCount = rules.some((rule) => labelNamesOf(rule).length > 0);
-  const { candidates, ...part } = await withSnapshot(run.store, (at) =>
+  const { candidates, caches, ...part } = await withSnapshot(run.store, (at) =>
     readPart(at, run, { repository, labelsCount }, after),
   );
   const nowMs = run.env.clock.now();
   const isPartial = after !== null || part.next !== null;
   const expiryOf = expiryReader(run, repository);
   const rankings = (of: readonly Rule[]) =>
-    of.map((rule) => new Ranking(rule, { nowMs, isPartial, loss: part.loss }));
+    of.map((rule) => new Ranking(rule, { nowMs, isPartial, loss: part.loss, caches }));
   const own = createJudge(run, rankings(rules), { nowMs, expiryOf });
   const minimums = createJudge(run, rankings(rulesFor(run.minimums, repository)), {
     nowMs,
@@ -112,7 +114,10 @@ async function readPart(
 ) {
   const { repository, labelsCount } = of;
   const immutable = await readImmutableTags(reader, repository);
-  const loss = await readPullLoss(reader);
+  const [loss, caches] = await Promise.all([
+    readPullLoss(reader),
+    listKnownCaches(reader, repository),
+  ]);
   const candidates = new PackedPages<Candidate>();
   /** The digests of each page, in order and joined, which takes far less memory than a set. */
   const digests: { readonly last: Digest; readonly joined: Buffer }[] = [];
@@ -135,7 +140,15 @@ async function readPart(
     next = page.next;
     if (next === null || size >= run.partSizeMax) {
       const isKnown = next === null && after === null && related.size <= relatedMax;
-      return { candidates, evaluated, next, immutable, loss, related: isKnown ? related : null };
+      return {
+        candidates,
+        evaluated,
+        next,
+        immutable,
+        loss,
+        caches,
+        related: isKnown ? related : null,
+      };
     }
     await run.pause();
   }
@@ -192,8 +205,9 @@ function createJudge(
           decide(item, expiresMs > nowMs, explainExpiry(expiresMs, nowMs));
         for (const item of selected) {
           const isRetained = ranking.retains(item);
-          decide(item, isRetained, explain(item, isRetained));
-          if (!kept.has(item) && ranking.isUncertain(item)) kept.set(item, "UNCERTAIN");
+          const cache = isRetained ? undefined : ranking.silentCacheOf(item);
+          decide(item, isRetained, cache ? explainSilence(cache) : explain(item, isRetained));
+          if (!kept.has(item) && (cache || ranking.isUncertain(item))) kept.set(item, "UNCERTAIN");
         }
       }
       return kept;

@@ -11,8 +11,9 @@ import {
   testImage,
   withMeta,
 } from "../../meta/testing/meta-world.ts";
+import { isBackedUp } from "../backup/backup-keys.store.ts";
 import { readPullLoss } from "../pulls/counters.store.ts";
-import { counterKey } from "../pulls/pull-keys.store.ts";
+import { counterKey, earlierLossesKey } from "../pulls/pull-keys.store.ts";
 import { createPullCounter, type PullCounter } from "../pulls/pulls.job.ts";
 import { dayMs, exists, pushAt, ruleOf, runPolicy, setPolicy } from "./testing/retention-world.ts";
 
@@ -79,7 +80,7 @@ const losses: Record<string, (meta: MetaWorld) => Promise<PullCounter>> = {
     const counter = counterOf(meta, "a", 1);
     await pullBoth(meta, counter);
     await counter.flush();
-    for (const name of ["once", "live"]) await pull(meta, counter, name);
+    for (const name of ["once", "live"]) counter.note(app, testImage(name).digest, null);
     return counter;
   },
   async "the previous release"(meta) {
@@ -219,3 +220,58 @@ test("a new registry has no reports to wait for", () =>
   withMeta({}, async (meta) => {
     await assert.doesNotReject(counterOf(meta).awaitReports(AbortSignal.abort()));
   }));
+
+test("a buffer that fills up is written, so nothing is lost", () =>
+  withMeta({}, async (meta) => {
+    await setPolicy(meta, [pulledLast]);
+    const counter = counterOf(meta, "a", 2);
+    await pullBoth(meta, counter);
+    for (const name of names) await pull(meta, counter, name);
+    assert.deepEqual(await retain(meta, counter), ["never"]);
+  }));
+
+for (const [last, left] of [
+  ["crash", ["live"]],
+  ["restore", names],
+] as const) {
+  test(`after frequent crashes, a pull just before a ${last} leaves ${left.join(", ")}`, () =>
+    withMeta({}, async (meta) => {
+      await setPolicy(meta, [ruleOf("nDaysSinceLastPull", 7)]);
+      const pushedMs = meta.env.clock.now();
+      let counter = counterOf(meta);
+      await pullBoth(meta, counter);
+      for (let crashes = 0; crashes < 400; crashes += 1) {
+        await meta.env.clock.sleep(dayMs / 24);
+        counter = counterOf(meta);
+        await counter.open();
+      }
+      counter.note(app, testImage("live").digest, { actor: null, tag: null, pushedMs });
+      await counter.open();
+      const key = earlierLossesKey();
+      if (last === "restore" && !isBackedUp({ key, value: new Uint8Array() }))
+        await meta.calm.transact(async (transaction) => transaction.delete(key));
+      assert.deepEqual(await retain(meta, counterOf(meta)), left);
+    }));
+}
+
+for (const rule of [ruleOf("nDaysSinceLastPull", 7), pulledLast]) {
+  for (const ending of ["reports again", "is gone for good"]) {
+    test(`${rule.template} keeps what a silent cache may serve until it ${ending}`, () =>
+      withMeta({}, async (meta) => {
+        await setPolicy(meta, [rule]);
+        const counter = counterOf(meta);
+        await pullBoth(meta, counter);
+        const by = { actor: null, tag: null, agoMs: 0, cache: "192.0.2.1" };
+        const retainAfter = async (days: number) => {
+          await meta.env.clock.sleep(days * dayMs);
+          counter.note(app, testImage("once").digest, { ...by, cache: "192.0.2.2" });
+          return retain(meta, counter);
+        };
+        counter.note(app, testImage("live").digest, by);
+        assert.deepEqual(await retainAfter(20), ["live", "once"]);
+        const isBack = ending === "reports again";
+        if (isBack) counter.note(repository("library/other"), testImage("other").digest, by);
+        assert.deepEqual(await retainAfter(isBack ? 0 : 18), ["once"]);
+      }));
+  }
+}

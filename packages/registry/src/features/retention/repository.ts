@@ -61,7 +61,9 @@ export async function applyRules(
     const part = await evaluatePart(run, { repository, rules }, after);
     const { immutable, related, loss, evaluated } = part;
     const { wholly, partly, isUncertain, dueMs } = await sortOut(run, part, progress);
-    if (loss !== null && isUncertain) progress.warn(lossWarning([...rules, ...minimums], loss));
+    const warning =
+      loss && isUncertain ? lossWarning([...rules, ...minimums], loss, part.nowMs) : null;
+    if (warning !== null) progress.warn(warning);
     if (Number.isFinite(dueMs)) progress.warn(restoredWarning(repository, dueMs));
     const removal = {
       ...run,
@@ -126,8 +128,10 @@ function restoredWarning(repository: RepositoryName, dueMs: number): string {
   );
 }
 
-function lossWarning(rules: readonly Rule[], loss: PullLoss): string {
+/** Returns null if the loss no longer affects the rules. */
+function lossWarning(rules: readonly Rule[], loss: PullLoss, nowMs: number): string | null {
   const endMs = Math.max(...rules.filter(dependsOnPulls).map((rule) => lossEndsMs(rule, loss)));
+  if (nowMs > endMs) return null;
   const days = Math.round((endMs - loss.untilMs) / 86_400_000);
   return (
     `Pulls before ${new Date(loss.untilMs).toISOString()} may have been lost: ${loss.reason}. ` +

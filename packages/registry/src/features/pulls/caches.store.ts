@@ -1,0 +1,80 @@
+// The agents, supernodes and proxy caches that pull from this registry, by address. One that falls
+// silent may be cut off and still serving images, which retention allows for.
+
+import { ok, type Result } from "@sampan/env";
+import type { Key, Reader, Store, Transaction } from "@sampan/kv/txn";
+import type { RepositoryName } from "@sampan/oci/model";
+import { decodeRepository } from "../../content/repositories/repositories.ts";
+import { repositoryKey } from "../../meta/keys.ts";
+import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
+import { decodeJson, encodeJson } from "../../meta/record-bytes.ts";
+import { cacheTimeStepMs, type KnownCache } from "../retention/silent-caches.core.ts";
+import { allCachesKey, repositoryCachesKey } from "./pull-keys.store.ts";
+
+const version = 1;
+/** A record lists this many caches, and drops those that have been silent for longest. */
+const cachesMax = 1_000;
+/** The most repositories in one `addCachePulls`, so that full records fit in a transaction. */
+export const cachePullsTogetherMax = 40;
+
+/** The address of a cache, and the wall-clock time of its last pull. */
+type CacheTime = readonly [address: string, pulledMs: number];
+export type CachePulls = readonly [RepositoryName, ReadonlyMap<string, number>];
+
+async function readTimes(reader: Reader, key: Key): Promise<Map<string, number>> {
+  const value = await reader.get(key);
+  return new Map(value === null ? [] : decodeJson<{ caches: CacheTime[] }>(value, version).caches);
+}
+
+async function putTimes(
+  transaction: Transaction,
+  key: Key,
+  { times, nowMs }: { readonly times: Iterable<CacheTime>; readonly nowMs: number },
+): Promise<void> {
+  const stored = await readTimes(transaction, key);
+  let isChanged = false;
+  for (const [address, pulledMs] of times) {
+    const beforeMs = stored.get(address) ?? Number.NEGATIVE_INFINITY;
+    // A stored time in the future came from a wrong clock, so it is replaced.
+    if (pulledMs < beforeMs + cacheTimeStepMs && beforeMs < nowMs + cacheTimeStepMs) continue;
+    stored.set(address, pulledMs);
+    isChanged = true;
+  }
+  if (!isChanged) return;
+  const caches = [...stored].sort((a, b) => b[1] - a[1]).slice(0, cachesMax);
+  transaction.put(key, encodeJson(version, { caches }));
+}
+
+/** Skips deleted repositories. It is safe to repeat. */
+export function addCachePulls(
+  store: Store,
+  pulls: readonly CachePulls[],
+  nowMs: number,
+): Promise<Result<null, CommitFailure>> {
+  return runTransaction<null, never>(store, async (transaction) => {
+    const ofRepositories = pulls.map(async ([repository, times]) => {
+      const record = await transaction.get(repositoryKey(repository));
+      if (record === null || decodeRepository(record).state.type !== "live") return;
+      await putTimes(transaction, repositoryCachesKey(repository), { times, nowMs });
+    });
+    const times = pulls.flatMap(([, each]) => [...each]);
+    await Promise.all([...ofRepositories, putTimes(transaction, allCachesKey(), { times, nowMs })]);
+    return ok(null);
+  });
+}
+
+/** Lists the caches that have pulled from the repository, or from any if it is null. */
+export async function listKnownCaches(
+  reader: Reader,
+  repository: RepositoryName | null,
+): Promise<KnownCache[]> {
+  const [all, own] = await Promise.all([
+    readTimes(reader, allCachesKey()),
+    repository === null ? null : readTimes(reader, repositoryCachesKey(repository)),
+  ]);
+  return [...(own ?? all)].map(([address, pulledMs]) => ({
+    address,
+    pulledMs,
+    lastSeenMs: Math.max(all.get(address) ?? 0, pulledMs),
+  }));
+}

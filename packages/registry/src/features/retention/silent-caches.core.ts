@@ -1,0 +1,56 @@
+// A cache that is cut off from the registry goes on serving images, but cannot report those pulls. It
+// looks like one that is idle or gone for good, so what was in use when it fell silent stays, for a
+// limited time.
+
+import type { Rule } from "./policy.core.ts";
+
+export interface KnownCache {
+  readonly address: string;
+  /** Its last known pull from the repository. */
+  readonly pulledMs: number;
+  /** Its last known pull from any repository. */
+  readonly lastSeenMs: number;
+}
+
+/** The stored times of a cache may be earlier than the true ones by this much. */
+export const cacheTimeStepMs = 60_000;
+/** A cache in constant use reports every five minutes. */
+const silentAfterMs = 15 * 60_000;
+const dayMs = 24 * 3_600_000;
+/** A cache counts as gone if its silence outlasts a rule's window by this time. */
+const goneAfterMs = 30 * dayMs;
+
+/** A rule that counts artifacts has no window of its own, so it takes one day. */
+function windowMsOf({ template, amount }: Rule): number {
+  return template === "nDaysSinceLastPull" ? amount * dayMs : dayMs;
+}
+
+/** Returns the silent caches that were using the repository, and do not yet count as gone. */
+export function silentCachesFor(
+  rule: Rule,
+  caches: readonly KnownCache[],
+  nowMs: number,
+): KnownCache[] {
+  const windowMs = windowMsOf(rule);
+  return caches.filter(
+    ({ pulledMs, lastSeenMs }) =>
+      nowMs - lastSeenMs > silentAfterMs &&
+      nowMs - lastSeenMs <= windowMs + goneAfterMs &&
+      pulledMs >= lastSeenMs - windowMs,
+  );
+}
+
+/** Returns true if the cache may hold the artifact, and it was in use when the cache fell silent. */
+export function mayStillServe(
+  rule: Rule,
+  cache: KnownCache,
+  { createdMs, pulledMs }: { readonly createdMs: number; readonly pulledMs: number },
+): boolean {
+  const wasInUse = pulledMs > 0 && pulledMs >= cache.lastSeenMs - windowMsOf(rule);
+  return wasInUse && createdMs <= cache.pulledMs + cacheTimeStepMs;
+}
+
+export function explainSilence({ address, lastSeenMs }: KnownCache): string {
+  const since = new Date(lastSeenMs).toISOString().slice(0, 19);
+  return `the cache at ${address} has reported no pull since ${since}Z`;
+}
