@@ -280,6 +280,7 @@ const suites = [
   { name: "sim-kv-node", command: `${sim} kv-node`, ...seeds(4, 60) },
   { name: "sim-kv", command: `${sim} kv`, ...seeds(4, 40) },
   { name: "sim-jobs", command: `${sim} jobs`, ...seeds(2, 40) },
+  { name: "sim-full-disk", command: `${sim} full-disk`, ...seeds(1, 10) },
   { name: "sim-quota", command: `${sim} quota`, ...seeds(1, 10) },
   { name: "check", command: "npm run --silent check", runtime: "local", after: [] },
 ];

@@ -46,7 +46,11 @@ import {
   type Infrastructure,
 } from "./features/infrastructure/index.ts";
 import { createLabelsFeature } from "./features/labels/index.ts";
-import { type ConversionDeps, createLazyPullFeature } from "./features/lazy-pull/index.ts";
+import {
+  type ConversionDeps,
+  createLazyPullFeature,
+  listUnusedCopies,
+} from "./features/lazy-pull/index.ts";
 import { createLdapFeature } from "./features/ldap/index.ts";
 import { createLoginsFeature } from "./features/logins/index.ts";
 import { createMembersFeature } from "./features/members/index.ts";
@@ -76,6 +80,7 @@ import { createSecurityHubFeature } from "./features/security-hub/index.ts";
 import { createSigningFeature, createVerdicts } from "./features/signing/index.ts";
 import type { StoreCheckDeps } from "./features/storage/check.ts";
 import { createStorageFeature } from "./features/storage/index.ts";
+import type { ListReclaimable } from "./features/storage/reclaimable.ts";
 import { createSystemFeature } from "./features/system/index.ts";
 import type { SystemDeps } from "./features/system/system.api.ts";
 import { createTagHistoryFeature } from "./features/tag-history/index.ts";
@@ -277,14 +282,18 @@ function createWorkers(
   return { jobs, consumers, sequencer };
 }
 
-export function createRegistry(env: Env, deps: RegistryDeps, options: RegistryOptions): Registry {
-  const { store } = deps;
-  const { version, externalUrl, uploadExpiryMs } = options;
-  const auth = createAuth(
+function createRegistryAuth(env: Env, store: Store, options: RegistryOptions) {
+  return createAuth(
     env,
     { store, matchRule: createLazyRuleMatcher(env) },
     { mode: options.auth === "none" ? "none" : "token", recheckMs: options.loginRecheckMs },
   );
+}
+
+export function createRegistry(env: Env, deps: RegistryDeps, options: RegistryOptions): Registry {
+  const { store } = deps;
+  const { version, externalUrl, uploadExpiryMs } = options;
+  const auth = createRegistryAuth(env, store, options);
   const pulls = createPullsFeature(env, { store }, options);
   const flushPulls = (sinceMs: number) => pulls.counter.flushAll(sinceMs);
   const backup = createBackupFeature(env, {
@@ -294,8 +303,12 @@ export function createRegistry(env: Env, deps: RegistryDeps, options: RegistryOp
     flush: () => pulls.counter.flush(),
     version,
   });
+  const replaceable: ListReclaimable[] = [
+    (signal) => proxyCache.listReplaceable(signal),
+    (signal) => listUnusedCopies(env, { store, flushPulls }, signal),
+  ];
   // Everything else uses this store, which keeps the bytes that a backup needs and makes room for uploads.
-  const diskGuard = createDiskGuardFeature(env, { store, blobs: backup.blobs });
+  const diskGuard = createDiskGuardFeature(env, { store, blobs: backup.blobs, replaceable });
   const { blobs } = diskGuard;
   // The features supply the checks of /v2/, so they are created first. They hash only in jobs.
   const hash: StoreCheckDeps["hash"] = (body, algorithm) => services.hash(body, algorithm);

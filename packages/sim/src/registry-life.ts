@@ -22,11 +22,12 @@ export const installedName = "installed";
  */
 export async function installRegistry(
   fill: (store: Store) => Promise<void> = async () => undefined,
+  options: Pick<Parameters<typeof initialise>[2], "trash"> = {},
 ): Promise<MemoryEngine> {
   const { env } = createSimulatedWorld(0);
   const engine = createMemoryEngine(env, {});
   const store = await openEmbeddedStore(env, { engine }, {});
-  const made = await initialise(env, store, { adminPassword: "not asked for in here" });
+  const made = await initialise(env, store, { ...options, adminPassword: "not asked for in here" });
   if (!made.ok) throw new Error(`cannot initialise the registry: ${made.error.code}`);
   await fill(store);
   await store.close();

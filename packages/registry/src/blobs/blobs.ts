@@ -114,6 +114,8 @@ export interface BlobUpload {
   readonly isComplete?: boolean;
   /** True after an `unavailable` that no later writer can recover from. */
   readonly isStranded?: boolean;
+  /** Announces that this many more bytes follow. Throws `disk-full` if they cannot fit. */
+  expect?(bytes: number): Promise<void>;
   /** Appends the chunk. The caller may reuse the buffer once the promise resolves. */
   append(chunk: Uint8Array): Promise<void>;
   /** Makes the appended bytes and the directory entry durable, then closes the upload. */

@@ -146,7 +146,9 @@ export function storageUnavailableReply(): Reply {
 
 export function diskFullReply(): Reply {
   const headers = ["Retry-After", String(diskFullRetryAfterS)];
-  const message = "no space is left in the registry's storage";
+  const message =
+    "no space is left in the registry's storage; an administrator can enlarge the disk, " +
+    "or delete artifacts and purge the recycle bin with `sampan trash purge`";
   return failureReply("unavailable", { message, headers });
 }
 

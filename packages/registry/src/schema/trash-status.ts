@@ -9,6 +9,8 @@ import type { XStatic } from "typebox/schema";
 
 /** The response to `GET /projects/{project}` has the project's `retention` in this header. */
 export const trashRetentionHeader = "x-trash-retention";
+/** This header has the part of that period that also holds on a full disk, or `off`. */
+export const trashGuaranteeHeader = "x-trash-guarantee";
 
 export const trashPeriodSchema = {
   type: "object",
@@ -18,6 +20,8 @@ export const trashPeriodSchema = {
     retention: { type: "string" },
     /** 0 if the bin is off. */
     retention_seconds: { type: "number" },
+    /** The part of the period that also holds on a full disk. */
+    guaranteed_seconds: { type: "number" },
     /** With `upgrade` and `gc_grace`, the bin is off until an administrator turns it on. */
     retention_source: {
       type: "string",

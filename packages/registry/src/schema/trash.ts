@@ -94,6 +94,8 @@ export const trashEntrySchema = {
     pull_time: textOrNull,
     deletion_time: time,
     expiry_time: time,
+    /** From this time on, a full disk may purge the entry before it expires. */
+    guaranteed_time: time,
     user: text,
     cause: changeCauseSchema,
     /** True if the repository has this digest now. */

@@ -2,6 +2,7 @@
 
 import type { Simulation } from "../simulation.ts";
 import { features } from "./features.ts";
+import { fullDisk } from "./full-disk.ts";
 import { jobs } from "./jobs.ts";
 import { kv } from "./kv.ts";
 import { kvCluster } from "./kv-cluster.ts";
@@ -19,6 +20,7 @@ export const simulations: readonly Simulation[] = [
   pushPullSimulation,
   jobs,
   quota,
+  fullDisk,
   replication,
   features,
 ];

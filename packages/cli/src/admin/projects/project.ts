@@ -234,8 +234,10 @@ const remove = verb<DeleteOptions>({
   async run(call, name) {
     const { server } = call;
     await rejectIfDeleted(call, api`/projects/${name}`, name);
-    const { repo_count: count = 0, period } = await readProject(server, name);
-    const undo = undoWithin(call, period, { needsAdministrator: true });
+    const answer = await server.demand("GET", api`/projects/${name}`);
+    const { repo_count: count = 0 } = answer.body as Partial<ApiProject>;
+    const period = periodIn(answer);
+    const undo = undoWithin(call, answer, { needsAdministrator: true });
     const what = count === 1 ? "1 repository" : `${count} repositories`;
     if (call.options.permanent) {
       await confirm(

@@ -5,6 +5,7 @@ import {
   type ApiPurged,
   type ApiTrashPeriod,
   type ApiTrashStatus,
+  trashGuaranteeHeader,
   trashRetentionHeader,
 } from "@sampan/registry/schema";
 import { CommandFailure } from "../../failure.ts";
@@ -78,28 +79,32 @@ export interface Undo {
 }
 
 export async function prepareUndo(call: Call<DeleteOptions>, project: string): Promise<Undo> {
-  return undoWithin(call, periodIn(await call.server.ask("GET", api`/projects/${project}`)));
+  return undoWithin(call, await call.server.ask("GET", api`/projects/${project}`));
 }
 
 export function undoWithin(
   call: Call<DeleteOptions>,
-  period: string | undefined,
+  project: ApiResponse,
   { needsAdministrator = false } = {},
 ): Undo {
   const { terminal, options } = call;
+  const period = periodIn(project);
   const who = needsAdministrator ? "A system administrator" : "You";
   const as = needsAdministrator ? " as a system administrator" : "";
   const final = (notice: string) => ({ notice, print: () => undefined });
   if (options.permanent) return final(" This cannot be undone.");
   if (period === undefined) return final("");
   if (period === "off") return final(" The recycle bin is off.");
+  const guarantee = project.headers.get(trashGuaranteeHeader) ?? "off";
+  const least = guarantee === "off" ? "less" : `at least ${guarantee}`;
+  const time = guarantee === period ? period : `${period} (${least} if the disk fills up)`;
   return {
-    notice: ` ${who} can undo this for ${period}.`,
+    notice: ` ${who} can undo this for ${time}.`,
     print(words, stream = "err") {
       if (options.json || options.quiet) return;
       const url = options.url === undefined ? "" : ` --url ${call.server.url}`;
       const command = `${programName(terminal)} trash restore ${words}${url}`;
-      terminal[stream](`to undo this within ${period}${as}, run: ${command}\n`);
+      terminal[stream](`to undo this within ${time}${as}, run: ${command}\n`);
     },
   };
 }

@@ -24,7 +24,10 @@ test("each kind of deletion is undone by the command that it prints", async (con
     "project delete team",
   ]) {
     const { out, err } = await run([...line.split(" "), "--yes"], { environment });
-    const [, who, undo] = /to undo this within 14d(.*), run: sampan (.*)/.exec(out + err) ?? [];
+    const [, who, undo] =
+      /to undo this within 14d \(at least 1d if the disk fills up\)(.*), run: sampan (.*)/.exec(
+        out + err,
+      ) ?? [];
     deepEqual(who, line.startsWith("project") ? " as a system administrator" : "");
     await sampan(`${undo} --dry-run`, /would restore/);
     await sampan(`${undo} --yes`, /^restored /m);

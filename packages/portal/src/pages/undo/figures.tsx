@@ -21,7 +21,14 @@ export function BinFigures(): ReactNode {
   });
   return (
     <Loaded query={status}>
-      {({ entries, size, reclaimable_size: freed, retention_seconds: seconds, complete }) => (
+      {({
+        entries,
+        size,
+        reclaimable_size: freed,
+        retention_seconds: seconds,
+        guaranteed_seconds: least = 0,
+        complete,
+      }) => (
         <Box className="key-figures" mb="lg">
           <Stat label={t("entries")} value={number(entries)} hint={!complete && t("counting")} />
           <Stat
@@ -32,7 +39,7 @@ export function BinFigures(): ReactNode {
           <Stat
             label={t("period")}
             value={seconds > 0 ? period(seconds * 1000) : t("off")}
-            hint={seconds > 0 && t("fullDisk")}
+            hint={seconds > least && t("fullDisk")}
           />
         </Box>
       )}

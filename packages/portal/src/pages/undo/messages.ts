@@ -46,6 +46,9 @@ export const { useText, text } = defineMessages(
 
     period: "Period",
     off: "Off",
+    keptAlways: "Deletions can be restored from the recycle bin for {{period}}.",
+    keptAtLeast:
+      "Deletions can be restored from the recycle bin for {{period}}, and for at least {{least}} if the disk fills up.",
     keptFor:
       "Deletions can be restored from the recycle bin for {{period}}, or less if the disk is nearly full.",
     offNote:
@@ -202,6 +205,8 @@ export const { useText, text } = defineMessages(
 
     period: "保留时长",
     off: "关闭",
+    keptAlways: "删除的内容可在{{period}}内从回收站恢复。",
+    keptAtLeast: "删除的内容可在{{period}}内从回收站恢复；磁盘将满时至少保留{{least}}。",
     keptFor: "删除的内容可在{{period}}内从回收站恢复；磁盘将满时会提前清除。",
     offNote: "回收站已关闭，此操作无法撤销。管理员可在项目设置中开启回收站。",
     offForCache: "代理缓存没有回收站，删除操作无法撤销。",

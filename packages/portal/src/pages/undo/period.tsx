@@ -51,16 +51,28 @@ export function usePeriod(): UseQueryResult<ApiTrashPeriod> {
   return useJson<ApiTrashPeriod>(`${useBin().target}/period`);
 }
 
+function keptMessage(seconds: number, guaranteedSeconds: number) {
+  if (guaranteedSeconds === 0) return "keptFor";
+  return guaranteedSeconds < seconds ? "keptAtLeast" : "keptAlways";
+}
+
 /** States whether a deletion can be undone, and for how long. */
 export function PeriodNote(): ReactNode {
   const t = useText();
   const format = useFormats();
   return (
     <Loaded query={usePeriod()}>
-      {({ retention_seconds: seconds, retention_source: source }) => (
+      {({
+        retention_seconds: seconds,
+        retention_source: source,
+        guaranteed_seconds: least = 0,
+      }) => (
         <Text size="sm">
           {seconds > 0
-            ? t("keptFor", { period: format.period(seconds * 1000) })
+            ? t(keptMessage(seconds, least), {
+                period: format.period(seconds * 1000),
+                least: format.period(least * 1000),
+              })
             : t(source === "proxy_cache" ? "offForCache" : "offNote")}
         </Text>
       )}

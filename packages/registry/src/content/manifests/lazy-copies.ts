@@ -9,12 +9,20 @@
 // Both exist as long as the copy does, so a deletion of the original still finds it. Release 0.3.0
 // deletes manifests without them, so readers also check that the other manifest is there.
 
-import type { Key, Reader, Snapshot, Transaction } from "@sampan/kv/txn";
+import type { Key, Reader, Snapshot, Store, Transaction } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
 import type { ProjectName } from "../../core/project-name.ts";
 import { digestSegment, textSegment } from "../../meta/key-segments.ts";
-import { bytes, featurePrefix, manifestKey, under } from "../../meta/keys.ts";
+import {
+  bytes,
+  featurePrefix,
+  keyAfter,
+  manifestKey,
+  readFeatureKey,
+  under,
+} from "../../meta/keys.ts";
 import { decodeJson, encodeJson, readable } from "../../meta/record-bytes.ts";
+import { withSnapshot } from "../../meta/snapshot.ts";
 import type { ManifestOf } from "./manifest-records.ts";
 
 const recordVersion = 1;
@@ -62,6 +70,23 @@ export async function hasCopies(reader: Reader, repository: RepositoryName): Pro
 export async function projectHasCopies(reader: Reader, project: ProjectName): Promise<boolean> {
   const range = under(`${featurePrefix("lazyPull", 1)}${project}/`);
   return (await reader.scan(range, { limit: 1, keysOnly: true })).length > 0;
+}
+
+const originalsPage = 256;
+
+/** Lists the manifests of all repositories that have a copy. */
+export async function* listOriginals(store: Store): AsyncGenerator<ManifestOf> {
+  for (let range = under(featurePrefix("lazyPull", 1)); ; ) {
+    const rows = await withSnapshot(store, (reader) =>
+      reader.scan(range, { limit: originalsPage, keysOnly: true }),
+    );
+    for (const { key } of rows) {
+      const segments = readFeatureKey(key);
+      yield { repository: segments.text() as RepositoryName, digest: segments.digest() };
+      range = { ...range, start: keyAfter(key) };
+    }
+    if (rows.length < originalsPage) return;
+  }
 }
 
 /** Returns the copies that exist, in the order of `originals`. An original need not exist any more. */

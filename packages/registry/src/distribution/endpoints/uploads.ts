@@ -390,6 +390,7 @@ async function receive(
     if (!(await allowance.grant(request)))
       return await refuseGrant(context, call, target, allowance);
   }
+  if (bytesExpected !== null) await file.expect?.(bytesExpected);
   const metered = allowance !== null && bytesExpected === null;
   const source = metered ? allowance.meter(body, storedBytes) : body;
   try {

@@ -9,6 +9,7 @@ import type { BlobLocation, BlobStore } from "../../blobs/blobs.ts";
 import { findLocations } from "../../content/blobs/locations.ts";
 import { listUploadsOlder, type Upload, type UploadPage } from "../../content/uploads/uploads.ts";
 import { isReadOnly } from "../../features/configuration/configuration.store.ts";
+import type { Reclaimable } from "../../features/storage/reclaimable.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import type { UploadSessions } from "./sessions.ts";
 import { isAbandoned } from "./upload.core.ts";
@@ -56,7 +57,8 @@ export function createSweep(env: Env, deps: SweepDeps, options: SweepOptions): S
   async function pass(signal: AbortSignal): Promise<void> {
     deps.sessions.dropIdle();
     if (await isReadOnly(deps.store)) return;
-    await sweepUploads(env, deps, { options, signal });
+    const expired = listIdleUploads(env, deps, { expiryMs: options.uploadExpiryMs, signal });
+    for await (const upload of expired) await upload.remove();
     const nowMs = env.clock.monotonic();
     if (nowMs < bytesDueMs) return;
     bytesDueMs = nowMs + bytesIntervalMs;
@@ -76,13 +78,19 @@ export function createSweep(env: Env, deps: SweepDeps, options: SweepOptions): S
   };
 }
 
-async function sweepUploads(
+/** Lists the uploads that have received no data for `expiryMs`. */
+export async function* listIdleUploads(
   env: Env,
-  deps: SweepDeps,
-  { options, signal }: { readonly options: SweepOptions; readonly signal: AbortSignal },
-): Promise<void> {
+  deps: Pick<SweepDeps, "store" | "blobs">,
+  { expiryMs, signal }: { readonly expiryMs: number; readonly signal: AbortSignal },
+): AsyncGenerator<Reclaimable> {
+  async function remove(upload: Upload): Promise<boolean> {
+    const isGone = await tryDiscard(env, deps, upload);
+    if (isGone) env.log.info("deleted an expired upload", { repository: upload.repository });
+    return isGone;
+  }
   const nowMs = env.clock.now();
-  const beforeMs = nowMs - options.uploadExpiryMs;
+  const beforeMs = nowMs - expiryMs;
   let after: string | null = null;
   while (!signal.aborted) {
     const from: string | null = after;
@@ -90,25 +98,14 @@ async function sweepUploads(
       listUploadsOlder(reader, { beforeMs, after: from, limit: uploadsPage }),
     );
     for (const upload of page.uploads) {
-      if (await isLeft(deps, upload, { nowMs, expiryMs: options.uploadExpiryMs })) {
-        const { repository } = upload;
-        const gone = await tryDiscard(env, deps, upload);
-        if (gone) env.log.info("deleted an expired upload", { repository });
-      }
+      const stat = await statUpload(deps.blobs, upload);
+      const age = { startedMs: upload.startedMs, modifiedMs: stat?.modifiedMs ?? null };
+      if (isAbandoned(age, nowMs, expiryMs))
+        yield { bytes: stat?.bytes ?? 0, remove: () => remove(upload) };
     }
     after = page.next;
     if (after === null) return;
   }
-}
-
-async function isLeft(
-  deps: SweepDeps,
-  upload: Upload,
-  time: { readonly nowMs: number; readonly expiryMs: number },
-): Promise<boolean> {
-  const stat = await statUpload(deps.blobs, upload);
-  const age = { startedMs: upload.startedMs, modifiedMs: stat?.modifiedMs ?? null };
-  return isAbandoned(age, time.nowMs, time.expiryMs);
 }
 
 interface Watch {

@@ -2,7 +2,7 @@
 // Harbor's items for features that this registry lacks.
 
 import type { Result } from "@sampan/env";
-import { normalizeTrashSetting } from "../../core/trash-period.ts";
+import { normalizeTrashSetting, parseTrashPeriod } from "../../core/trash-period.ts";
 import { parseSyslogEndpoint } from "../audit/syslog.core.ts";
 import { atMost, type Item, oneOf, type Value } from "./item.core.ts";
 import { loginItems, type SecretName, secretCharsMax, secretUrlItems } from "./login-items.core.ts";
@@ -62,6 +62,18 @@ export const configurationItems = {
     },
     trimmed: true,
   },
+  trash_min_age: {
+    default: "1d",
+    means:
+      "How long a deletion stays in the recycle bin even if the disk is full, such as 12h or 0",
+    refuse(value) {
+      const age = parseTrashPeriod(String(value));
+      return age.ok ? null : `${age.error}; use a duration from 1s to 365d such as 1d, or 0`;
+    },
+    trimmed: true,
+    isAdded: true,
+    isExtra: true,
+  },
   notification_enable: {
     default: true,
     means: "Send project webhooks; if false, new events are dropped and waiting ones are held",
@@ -104,7 +116,7 @@ export type Configuration = {
 type AddedName = {
   [Name in keyof Items]: Items[Name] extends { isAdded: true } ? Name : never;
 }[keyof Items];
-/** The items in the first of the two stored records. */
+/** The items in the first of the stored records. */
 export type BaseConfiguration = Omit<Configuration, AddedName>;
 
 export const defaultConfiguration = Object.fromEntries(

@@ -1,4 +1,4 @@
-// The runtime settings, in two records. They hold only the items that were changed, so that the
+// The runtime settings, in three records. They hold only the items that were changed, so that the
 // others follow the program's defaults.
 
 import { isDeepStrictEqual } from "node:util";
@@ -30,6 +30,8 @@ const secretsSetting = "configuration-secrets";
 /** Separate records, because earlier releases fail on an item that they do not know. */
 const textsSetting = "configuration-texts";
 const addedSetting = "configuration-added";
+/** Its unknown items are ignored, so later releases can add theirs here. */
+const extraSetting = "configuration-extra";
 
 /** Reads a single key. */
 export async function readConfiguration(reader: Reader): Promise<BaseConfiguration> {
@@ -39,21 +41,24 @@ export async function readConfiguration(reader: Reader): Promise<BaseConfigurati
 
 /** Also reads the items that have `isAdded`, in the same round trip. */
 export async function readFullConfiguration(reader: Reader): Promise<Configuration> {
-  const [base, added] = await Promise.all([
+  const [base, added, extra] = await Promise.all([
     readConfiguration(reader),
     findSetting<Partial<Configuration>>(reader, addedSetting),
+    findSetting<Partial<Configuration>>(reader, extraSetting),
   ]);
-  return { ...defaultConfiguration, ...base, ...added };
+  const known = Object.entries(extra ?? {}).filter(([name]) => name in configurationItems);
+  return { ...defaultConfiguration, ...base, ...added, ...Object.fromEntries(known) };
 }
 
 /** Always writes the first record, so that concurrent changes conflict. */
 async function putItems(transaction: Transaction, change: Partial<Configuration>): Promise<void> {
-  for (const setting of [configurationSetting, addedSetting]) {
+  for (const setting of [configurationSetting, addedSetting, extraSetting]) {
     const items = Object.entries(change).filter(([name]) => {
-      const isAdded = "isAdded" in configurationItems[name as keyof Configuration];
-      return isAdded === (setting === addedSetting);
+      const item = configurationItems[name as keyof Configuration];
+      if ("isExtra" in item) return setting === extraSetting;
+      return setting === ("isAdded" in item ? addedSetting : configurationSetting);
     });
-    if (items.length === 0 && setting === addedSetting) continue;
+    if (items.length === 0 && setting !== configurationSetting) continue;
     const saved = await findSetting<Partial<Configuration>>(transaction, setting);
     putSetting(transaction, setting, { ...saved, ...Object.fromEntries(items) });
   }

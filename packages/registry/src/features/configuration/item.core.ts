@@ -16,6 +16,8 @@ export interface Item {
   readonly trimmed?: true;
   /** Release 0.3.0 does not know the item, so it is stored where that release does not read. */
   readonly isAdded?: true;
+  /** With `isAdded`: release 0.4.0 does not know the item either. */
+  readonly isExtra?: true;
 }
 
 export const oneOf =

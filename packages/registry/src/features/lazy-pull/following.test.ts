@@ -2,6 +2,7 @@
 // those of the original.
 
 import assert from "node:assert/strict";
+import { test } from "node:test";
 import type { Store } from "@sampan/kv/txn";
 import type { Digest, Tag } from "@sampan/oci/model";
 import { pulledAgoHeader } from "@sampan/oci/model";
@@ -13,8 +14,9 @@ import { listManifests } from "../../content/manifests/manifests.ts";
 import { resolveLazyTag } from "../../content/tags/lazy-tags.ts";
 import { app } from "../../management/testing/content.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
-import { testImage, testIndex, value } from "../../meta/testing/meta-world.ts";
+import { testImage, testIndex, value, withMeta } from "../../meta/testing/meta-world.ts";
 import { deleteUntagged, estimateUntagged } from "../gc/untagged.ts";
+import { putPullTime } from "../pulls/pulls.store.ts";
 import { findQuota, setQuota } from "../quotas/quotas.store.ts";
 import {
   library,
@@ -34,6 +36,7 @@ import {
 import { type GateWorld, gateTest } from "../vulnerability-policy/testing/gate-world.ts";
 import { removeCopy } from "./removal.ts";
 import { attachCopy } from "./testing/attach-copy.ts";
+import { listUnusedCopies } from "./unused-copies.ts";
 
 const repository = "/projects/library/repositories/app";
 const artifacts = `${repository}/artifacts`;
@@ -307,3 +310,16 @@ gateTest(
     assert.equal(head.headers.get("docker-content-digest"), copy.digest);
   },
 );
+
+test("a full disk takes only the copies of images that are neither new nor ever pulled", () =>
+  withMeta({}, async ({ env, store }) => {
+    await pushConverted(store, "idle");
+    await pushConverted(store, "new", ["new"], env.clock.now());
+    const { digest } = (await pushConverted(store, "pulled")).image;
+    await store.transact((at) => putPullTime(at, { repository: app, digest }, 2_000));
+    const deps = { store, flushPulls: async () => {} };
+    for await (const copy of listUnusedCopies(env, deps, new AbortController().signal))
+      assert.ok(await copy.remove());
+    const copies = await Promise.all(["idle", "new", "pulled"].map((tag) => lazy(store, tag)));
+    assert.deepEqual(copies.map(Boolean), [false, true, true]);
+  }));

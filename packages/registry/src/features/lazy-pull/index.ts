@@ -7,6 +7,7 @@ import { lazyPullRoutes } from "./lazy-pull.api.ts";
 import { convertOnPush } from "./on-push.ts";
 import type { ConversionDeps } from "./run.ts";
 
+export { listUnusedCopies } from "./unused-copies.ts";
 export type { ConversionDeps };
 
 export function createLazyPullFeature(env: Env, deps: ConversionDeps): Feature {

@@ -27,6 +27,7 @@ import {
   projectRequestSchema,
   projectSchema,
   projectUpdateSchema,
+  trashGuaranteeHeader,
   trashRetentionHeader,
 } from "../../schema/index.ts";
 import { purgedSchema } from "../../schema/trash.ts";
@@ -39,7 +40,7 @@ import { createProjectWithDefaults } from "../system-policy/defaults.ts";
 import { apiMinimums } from "../system-policy/policies.api.ts";
 import { denyWeakening } from "../system-policy/weakening.api.ts";
 import { denyShorterPeriod } from "../trash/period/period.api.ts";
-import { readTrashPeriod } from "../trash/period/period.store.ts";
+import { readMinAgeMs, readTrashPeriod } from "../trash/period/period.store.ts";
 import { apiProjects } from "./project.api.ts";
 import { deletionQuery, removeProject } from "./project-contents.api.ts";
 import { readSettings } from "./project-settings.api.ts";
@@ -285,7 +286,12 @@ async function get(context: Context, request: ApiRequest<Params>): Promise<ApiRe
   const project = projectIn(request);
   const shown = await read(context, (reader) => apiProjects(reader, [project], request.identity));
   const { periodMs } = await read(context, (reader) => readTrashPeriod(reader, project));
-  const headers = { [trashRetentionHeader]: formatTrashPeriod(periodMs) };
+  const headers = {
+    [trashRetentionHeader]: formatTrashPeriod(periodMs),
+    [trashGuaranteeHeader]: formatTrashPeriod(
+      Math.min(periodMs, await read(context, readMinAgeMs)),
+    ),
+  };
   const minimums = await read(context, (reader) => apiMinimums(reader, project));
   return { ...reply(200, { ...shown[0], ...minimums }), headers };
 }

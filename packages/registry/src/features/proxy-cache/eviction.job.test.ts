@@ -13,11 +13,13 @@ import { jsonOf } from "../../distribution/testing/http-client.ts";
 import type { LogEvent } from "../../events/event.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { changeConfiguration } from "../configuration/configuration.store.ts";
+import { createConnect } from "../registries/connection.ts";
 import { compileFilters } from "../replication/policies/filters.core.ts";
 import type { Policy } from "../replication/policies/policy.core.ts";
 import { wantsEvent } from "../replication/workers/consumer.ts";
 import { createEviction } from "./eviction.job.ts";
 import { proxyCacheActor } from "./names.core.ts";
+import { createProxyCache } from "./proxy-cache.api.ts";
 import { imageOf, layerOf, openProxyWorld } from "./testing/proxy-world.ts";
 
 const artifacts = "/projects/hub/repositories/team%252Fapp/artifacts";
@@ -183,4 +185,34 @@ test("replication copies a user's deletion, but not an eviction", () => {
     ({ type: "artifact.deleted", repository: "hub/team/app", actor }) as LogEvent;
   assert.equal(wantsEvent(policy, deletionBy("admin")), true);
   assert.equal(wantsEvent(policy, deletionBy(proxyCacheActor)), false);
+});
+
+test("a full disk takes only the images that the upstream can supply again", async (context) => {
+  const world = await openCache(context, 1_000_000);
+  const { env, upstream } = world;
+  const gone = await world.cache("gone");
+  await world.cache("there");
+  upstream.contents.delete(`team/app/manifests/${gone.manifest.digest}`);
+  const connect = createConnect(env, world, { retriesMax: 0 });
+  const cache = createProxyCache(env, { ...world, connect, checks: [] }, {});
+  context.after(() => cache.close().then(connect.close));
+  async function reclaim(): Promise<string[]> {
+    for await (const image of createEviction(env, world).listReplaceable(
+      cache.isUpstream,
+      context.signal,
+    ))
+      await image.remove();
+    return world.evict();
+  }
+  const keepDeleted = (is: string) =>
+    world.api("PUT", "/projects/hub", { metadata: { proxy_cache_local_on_not_found: is } });
+  await keepDeleted("true");
+  assert.deepEqual(await reclaim(), ["gone", "there"]);
+  await keepDeleted("false");
+  for (const status of [503, 200]) {
+    upstream.intercept = (_, response) => Boolean(response.writeHead(status).end("maintenance"));
+    assert.deepEqual(await reclaim(), ["gone", "there"]);
+  }
+  upstream.intercept = () => false;
+  assert.deepEqual(await reclaim(), ["gone"]);
 });

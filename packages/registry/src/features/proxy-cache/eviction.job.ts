@@ -1,33 +1,34 @@
 // Keeps each proxy cache project within its size limit by deleting the least recently pulled artifacts.
 // An artifact that alone exceeds the limit goes first, and no other is evicted to make room for it.
+// A nearly full disk also takes artifacts, but only those that the upstream still has.
 //
 // Every registry process runs this loop. They choose the same artifacts in the same order, and each
 // deletion checks again in its transaction, so they need no lease.
 
 import { AssertionError, type Env, errorMessage } from "@sampan/env";
 import { onTicks, sleepUnlessAborted } from "@sampan/env/async";
-import type { Reader, Store } from "@sampan/kv/txn";
+import { BoundedCache } from "@sampan/env/cache";
+import type { Store } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
 import type { ManifestOf } from "../../content/manifests/manifest-records.ts";
-import { statManifest } from "../../content/manifests/manifests.ts";
 import {
   listRepositoryNames,
   type RepositoryCursor,
 } from "../../content/repositories/repositories.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { deleteArtifact } from "../artifacts/deletion/artifact-removal.store.ts";
-import { nothingRemoved, planDeletion } from "../artifacts/deletion/dependants.store.ts";
+import { deletionBytes } from "../artifacts/deletion/deletion-size.store.ts";
 import { isReadOnly, readConfiguration } from "../configuration/configuration.store.ts";
 import { findProjectById, findProjects, type Project } from "../projects/projects.store.ts";
 import { readQuota } from "../quotas/quotas.store.ts";
 import { countUsage } from "../quotas/usage-count.store.ts";
 import { type CandidatePage, hasChanged, listCandidates } from "../retention/candidates.store.ts";
 import type { Candidate } from "../retention/evaluation.core.ts";
-import { addBlobSizes } from "../retention/freed-bytes.store.ts";
 import { lockPulls } from "../retention/pull-times.store.ts";
+import type { Reclaimable } from "../storage/reclaimable.ts";
 import { proxyCacheActor } from "./names.core.ts";
 import { findOversized, storedBytes } from "./oversized.store.ts";
-import { limitOf } from "./upstream.ts";
+import { keepsDeleted, limitOf } from "./upstream.ts";
 import { listProxyProjects } from "./upstream-links.store.ts";
 
 export interface EvictionDeps {
@@ -36,7 +37,12 @@ export interface EvictionDeps {
   readonly flushPulls: (sinceMs: number) => Promise<void>;
 }
 
+/** Returns whether the upstream has the manifest, or null if it does not answer. */
+export type IsUpstream = (manifest: ManifestOf) => Promise<boolean | null>;
+
 export interface Eviction {
+  /** Lists the artifacts of all caches that are not in use, least recently used first. */
+  listReplaceable(isUpstream: IsUpstream, signal: AbortSignal): AsyncIterable<Reclaimable>;
   /** Evicts from every project that is above its limit. */
   evict(signal: AbortSignal): Promise<void>;
   run(signal: AbortSignal): Promise<void>;
@@ -49,6 +55,8 @@ const inUseMs = 30_000;
 const restMs = 30_000;
 /** One pass holds the oldest artifacts in memory, up to this many. The next pass takes the rest. */
 const victimsMax = 5_000;
+/** An upstream that has failed, or lacks an artifact, is asked again after this long. */
+const askAgainMs = 5 * 60_000;
 const repositoriesPage = 500;
 
 interface Victim extends ManifestOf {
@@ -58,25 +66,30 @@ interface Victim extends ManifestOf {
 
 const sizeLimitOf = (project: Project): number => limitOf(project, "proxy_cache_size_limit");
 
+async function* repositoriesOf(
+  store: Store,
+  { name: project }: Project,
+): AsyncGenerator<RepositoryName> {
+  for (let after: string | null = null; ; ) {
+    const cursor: RepositoryCursor = { project, after, limit: repositoriesPage };
+    const { names, more } = await withSnapshot(store, (reader) =>
+      listRepositoryNames(reader, cursor),
+    );
+    yield* names;
+    if (!more) return;
+    after = names.at(-1) ?? null;
+  }
+}
+
 export function createEviction(env: Env, { store, flushPulls }: EvictionDeps): Eviction {
   /** The monotonic time until which each project rests. */
   const resting = new Map<number, number>();
+  /** Project names and artifacts that cannot be fetched again, with the monotonic time of that answer. */
+  const irreplaceable = new BoundedCache<string, number>({ max: 2 * victimsMax });
   const evictions = env.metrics.counter("sampan_registry_proxy_cache_evictions_total", {
     help: "Artifacts that proxy cache projects deleted to stay within their size limits.",
     labels: ["project"],
   });
-
-  async function* repositoriesOf({ name: project }: Project): AsyncGenerator<RepositoryName> {
-    for (let after: string | null = null; ; ) {
-      const cursor: RepositoryCursor = { project, after, limit: repositoriesPage };
-      const { names, more } = await withSnapshot(store, (reader) =>
-        listRepositoryNames(reader, cursor),
-      );
-      yield* names;
-      if (!more) return;
-      after = names.at(-1) ?? null;
-    }
-  }
 
   /** Returns the oversized artifacts, and the others that are not in use, least recently used first. */
   async function listVictims(
@@ -86,7 +99,7 @@ export function createEviction(env: Env, { store, flushPulls }: EvictionDeps): E
     const oversized: Victim[] = [];
     let victims: Victim[] = [];
     const oldest = () => victims.sort((a, b) => a.usedMs - b.usedMs).slice(0, victimsMax);
-    for await (const repository of repositoriesOf(project)) {
+    for await (const repository of repositoriesOf(store, project)) {
       let after: Digest | null = null;
       do {
         const from: Digest | null = after;
@@ -109,30 +122,19 @@ export function createEviction(env: Env, { store, flushPulls }: EvictionDeps): E
     return { oversized, victims: oldest() };
   }
 
-  /** Returns the most that the deletion can free, or null if the artifact is gone. */
-  async function sizeOf(reader: Reader, root: ManifestOf): Promise<number | null> {
-    const stat = ({ repository, digest }: ManifestOf) =>
-      statManifest(reader, repository, { type: "digest", digest });
-    if ((await stat(root)) === null) return null;
-    const gone = nothingRemoved.manifests;
-    const { manifests } = await planDeletion(reader, root, { gone, keepSinceMs: null });
-    const sizes = new Map<Digest, number>();
-    await addBlobSizes(reader, manifests, sizes);
-    for (const each of manifests) sizes.set(each.digest, (await stat(each))?.bytes ?? 0);
-    return [...sizes.values()].reduce((sum, bytes) => sum + bytes, 0);
-  }
-
   /** Returns the most that was freed, or null if another process has deleted the artifact. */
   async function remove(
     project: Project,
     { repository, candidate }: Victim,
+    { isPermanent = false } = {},
   ): Promise<number | null> {
     const root = { repository, digest: candidate.digest };
-    const bytes = await withSnapshot(store, (reader) => sizeOf(reader, root));
+    const bytes = await withSnapshot(store, (reader) => deletionBytes(reader, root));
     if (bytes === null) return null;
     const deleted = await deleteArtifact(store, {
       cause: { type: "proxy-cache" },
       ...root,
+      isPermanent,
       actor: proxyCacheActor,
       nowMs: env.clock.now(),
       async isKept(transaction) {
@@ -177,10 +179,41 @@ export function createEviction(env: Env, { store, flushPulls }: EvictionDeps): E
     return leftBytes <= 0 && exemptBytes === 0;
   }
 
+  const listCaches = (): Promise<readonly Project[]> =>
+    withSnapshot(store, async (reader) => findProjects(reader, await listProxyProjects(reader)));
+
+  async function* listReplaceable(
+    isUpstream: IsUpstream,
+    signal: AbortSignal,
+  ): AsyncGenerator<Reclaimable> {
+    const startMs = env.clock.monotonic();
+    const mustStay = (name: string) =>
+      startMs - (irreplaceable.get(name) ?? Number.NEGATIVE_INFINITY) < askAgainMs;
+    let oldest: (Victim & { readonly project: Project })[] = [];
+    for (const project of await listCaches()) {
+      if (keepsDeleted(project) || mustStay(project.name)) continue;
+      const { victims } = await listVictims(project, env.clock.now() - inUseMs);
+      oldest.push(...victims.map((victim) => ({ ...victim, project })));
+      oldest = oldest.sort((a, b) => a.usedMs - b.usedMs).slice(0, victimsMax);
+    }
+    for (const { project, ...victim } of oldest) {
+      const name = `${victim.repository}@${victim.digest}`;
+      if (signal.aborted || mustStay(project.name) || mustStay(name)) continue;
+      yield {
+        bytes: (await withSnapshot(store, (reader) => deletionBytes(reader, victim))) ?? 0,
+        async remove() {
+          await flushPulls(startMs);
+          const isThere = await isUpstream(victim);
+          if (isThere && (await remove(project, victim, { isPermanent: true }))) return true;
+          irreplaceable.set(isThere === null ? project.name : name, env.clock.monotonic());
+          return false;
+        },
+      };
+    }
+  }
+
   async function evict(signal: AbortSignal): Promise<void> {
-    const projects = await withSnapshot(store, async (reader) =>
-      findProjects(reader, await listProxyProjects(reader)),
-    );
+    const projects = await listCaches();
     for (const [id, untilMs] of resting) if (untilMs <= env.clock.monotonic()) resting.delete(id);
     for (const project of projects) {
       const limitBytes = sizeLimitOf(project);
@@ -203,6 +236,7 @@ export function createEviction(env: Env, { store, flushPulls }: EvictionDeps): E
 
   return {
     evict,
+    listReplaceable,
     async run(signal) {
       while (await sleepUnlessAborted(onTicks(env.clock), intervalMs, signal)) {
         await evict(signal).catch(logFailure({}));

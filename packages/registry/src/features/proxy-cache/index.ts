@@ -6,6 +6,7 @@ import type { FindMissHandler } from "../../distribution/context.ts";
 import { refuseChanges } from "../../distribution/miss-handler.ts";
 import { createProjectCache, type ProjectCacheDeps } from "../../distribution/project-cache.ts";
 import { createConnect } from "../registries/connection.ts";
+import type { ListReclaimable } from "../storage/reclaimable.ts";
 import { createEviction, type Eviction, type EvictionDeps } from "./eviction.job.ts";
 import type { ProxyCache, ProxyCacheDeps } from "./proxy-cache.api.ts";
 import type { RevalidationOptions } from "./revalidation.ts";
@@ -18,6 +19,7 @@ export type ProxyCacheOptions = RevalidationOptions;
 export interface ProxyCacheFeature {
   readonly findMissHandler: FindMissHandler;
   readonly eviction: Eviction;
+  readonly listReplaceable: ListReclaimable;
   /** Resumes the reports of pulls that an earlier process has left. */
   readonly unsentReports: { run(signal: AbortSignal): Promise<void> };
   /** Aborts the downloads in progress, and saves the unsent reports. */
@@ -34,6 +36,7 @@ export function createProxyCacheFeature(
   // A client is waiting, and either the cached copy or its own retry serves it better than a backoff.
   const connect = createConnect(env, deps, { retriesMax: 0, remembersWaits: true });
   let loaded: Promise<ProxyCache> | null = null;
+  const eviction = createEviction(env, deps);
   const unsentPulls = createUnsentPulls(deps.store);
 
   function load(): Promise<ProxyCache> {
@@ -64,7 +67,9 @@ export function createProxyCacheFeature(
       if (project.registryId === undefined) return null;
       return (await load()).handlerOf(project, project.registryId);
     }),
-    eviction: createEviction(env, deps),
+    eviction,
+    listReplaceable: (signal) =>
+      eviction.listReplaceable(async (manifest) => (await load()).isUpstream(manifest), signal),
     async close() {
       await (await loaded)?.close();
       await unsentPulls.flush();

@@ -19,6 +19,7 @@ import { findRemoteRegistry } from "../registries/remote-registries.store.ts";
 import { namespaceFor } from "../routing/hosts.core.ts";
 import { createBlobDownloads } from "./blob-downloads.ts";
 import { serveBlob } from "./blobs.api.ts";
+import type { IsUpstream } from "./eviction.job.ts";
 import { getMergedReferrers, getMergedTags } from "./lists.api.ts";
 import { createServeManifest, type ProxyRequest } from "./manifests.api.ts";
 import { isDockerHub, type ProxyNames, proxyNamesOf } from "./names.core.ts";
@@ -33,7 +34,11 @@ export interface ProxyCacheDeps extends Omit<CacheDeps, "tasks"> {
   readonly unsentPulls?: PullReportStore;
 }
 
+/** An upload may be waiting for the eviction that asks. */
+const presenceTimeoutMs = 5_000;
+
 export interface ProxyCache {
+  readonly isUpstream: IsUpstream;
   handlerOf(project: Project, registryId: number): Promise<MissHandler>;
   /** Reports the pulls that an earlier process has left. */
   restore(pulls: readonly UnsentPull[]): void;
@@ -138,6 +143,15 @@ export function createProxyCache(
 
   return {
     handlerOf,
+    async isUpstream({ repository: name, digest }) {
+      const repository = await findRepository(name);
+      if (repository === null) return null;
+      const head = await tasks.run(presenceTimeoutMs, async (signal) =>
+        (await repository.upstream(signal)).headManifest({ type: "digest", digest }, signal),
+      );
+      if (head.ok) return head.value.digest === digest;
+      return head.error.code === "not-found" ? false : null;
+    },
     restore: (pulls) => upstreamPulls.restore(pulls, findRepository),
     close() {
       upstreamPulls.close();

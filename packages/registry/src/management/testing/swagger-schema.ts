@@ -17,6 +17,7 @@ const ownFields: Readonly<Record<string, readonly string[]>> = {
   Artifact: ["lazy_pull", "model"],
   ConfigurationsResponse: [
     "trash_retention",
+    "trash_min_age",
     "ldap_start_tls",
     "ldap_nested_groups",
     "ldap_primary_group",

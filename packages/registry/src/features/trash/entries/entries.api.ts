@@ -33,7 +33,7 @@ import {
 } from "../../../schema/trash.ts";
 import { findLabels } from "../../labels/labels.store.ts";
 import type { Project } from "../../projects/projects.store.ts";
-import { keptMsOf, readTrashPeriod } from "../period/period.store.ts";
+import { keptMsOf, readMinAgeMs, readTrashPeriod } from "../period/period.store.ts";
 import { entriesRange, entryTagsRange } from "./keys.store.ts";
 import { purgeAccess, purgeReply } from "./permanent.api.ts";
 import { entriesToPurge } from "./purge.store.ts";
@@ -249,6 +249,7 @@ async function apiEntries(
   project: Project,
   entries: readonly TrashEntry[],
 ): Promise<ApiTrashEntry[]> {
+  const minAgeMs = await readMinAgeMs(reader);
   const period = await readTrashPeriod(reader, project);
   const shown: ApiTrashEntry[] = [];
   for (const entry of entries) {
@@ -275,6 +276,9 @@ async function apiEntries(
       push_time: isoTime(entry.pushedMs),
       pull_time: entry.pulledMs === null ? null : isoTime(entry.pulledMs),
       deletion_time: isoTime(entry.deletedMs),
+      guaranteed_time: isoTime(
+        entry.deletedMs + Math.min(minAgeMs, keptMsOf(period, entry.deletedMs)),
+      ),
       expiry_time: isoTime(entry.deletedMs + keptMsOf(period, entry.deletedMs)),
       user: entry.actor,
       cause: changeCauseOf(entry.cause),

@@ -7,12 +7,19 @@
 
 import { ok, type Result } from "@sampan/env";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
-import { defaultTrashPeriodMs, parseTrashPeriod } from "../../../core/trash-period.ts";
+import {
+  defaultTrashPeriodMs,
+  parseTrashPeriod,
+  trashPeriodMsMax,
+} from "../../../core/trash-period.ts";
 import { type CommitFailure, runTransaction } from "../../../meta/outcome.ts";
 import { findSetting, putSetting } from "../../../meta/settings.ts";
 import type { TrashPeriodSource } from "../../../schema/trash-status.ts";
 import { millisecondsOf } from "../../backup/origin.store.ts";
-import { readConfiguration } from "../../configuration/configuration.store.ts";
+import {
+  readConfiguration,
+  readFullConfiguration,
+} from "../../configuration/configuration.store.ts";
 import type { Project } from "../../projects/projects.store.ts";
 
 export interface TrashSettings {
@@ -53,6 +60,12 @@ export async function readTrashPeriod(
   if (!server.isNew) return { periodMs: 0, source: "upgrade", former };
   if (server.setsGcGrace) return { periodMs: 0, source: "gc_grace", former };
   return { periodMs: defaultTrashPeriodMs, source: "default", former };
+}
+
+/** Returns the age below which a full disk purges no entry. An unreadable setting protects them all. */
+export async function readMinAgeMs(reader: Reader): Promise<number> {
+  const age = parseTrashPeriod((await readFullConfiguration(reader)).trash_min_age);
+  return age.ok ? age.value : trashPeriodMsMax;
 }
 
 function parseIfSet(text = "default") {

@@ -1,15 +1,19 @@
-// Keeps the recycle bin from filling the disk. Below the reserve, entries are evicted in the background.
-// Below the floor, uploads wait for that, so that neither they nor the embedded store run out of space.
+// Keeps the disk from filling up. Below the reserve, eviction runs in the background. Below the floor,
+// uploads wait for it. No upload may take the margin, which the embedded store needs to record deletions.
 
-import { type Env, errorMessage } from "@sampan/env";
+import { type Env, errorMessage, IoError } from "@sampan/env";
 import type { BlobSpace, BlobStore, BlobUpload } from "../../../blobs/blobs.ts";
 import { overriding } from "../../../blobs/overriding.ts";
 import { isStoreFailure } from "../../../meta/outcome.ts";
-import { createEviction, type SpaceDeps } from "./eviction.ts";
+import { createEviction, type SpaceDeps, type SpaceGoal } from "./eviction.ts";
 
 const MiB = 1024 * 1024;
 const reserveOf = ({ totalBytes }: BlobSpace) => Math.min(totalBytes / 10, 2048 * MiB);
 const floorOf = (space: BlobSpace) => Math.min(reserveOf(space) / 2, 512 * MiB);
+const marginOf = (space: BlobSpace) => Math.min(floorOf(space) / 8, 32 * MiB);
+/** After an eviction that found nothing, the next waits this many times as long as it took. */
+const restTimes = 20;
+const restMsMax = 60_000;
 /** Other programs use the disk too, so a measurement is valid only for this long. */
 const measuredMsMax = 100;
 /** An upload of unknown length asks for this share of what it has written, so it rarely waits. */
@@ -24,47 +28,90 @@ export interface DiskGuard {
 
 export function createDiskGuard(env: Env, deps: SpaceDeps, closed: AbortSignal): DiskGuard {
   const { blobs } = deps;
-  const evict = createEviction(env, deps, closed);
+  const { clock } = env;
+  const eviction = createEviction(env, deps, closed);
+  let restUntilMs = 0;
   let evicting: Promise<boolean> | null = null;
   /** What uploads may write before the disk is measured again. */
   let budget = { bytes: 0, untilMs: 0 };
   /** Bytes of appends that were admitted, but may not be on the disk yet. */
   let writingBytes = 0;
 
-  function evictOnce(targetBytes: number): Promise<boolean> {
-    evicting ??= evict(targetBytes).finally(() => {
+  function evictOnce(goal: SpaceGoal): Promise<boolean> {
+    evicting ??= evict(goal).finally(() => {
       evicting = null;
     });
     return evicting;
   }
 
-  /** Also returns if the bin has nothing more to free. The write then takes what space is left. */
-  async function awaitRoom(bytes: number, aheadBytes: number): Promise<void> {
+  async function evict(goal: SpaceGoal): Promise<boolean> {
+    const startMs = clock.monotonic();
+    if (await eviction.evict(goal)) return true;
+    const endMs = clock.monotonic();
+    restUntilMs = endMs + Math.min((endMs - startMs) * restTimes, restMsMax);
+    return false;
+  }
+
+  const isInBudget = (bytes: number) => bytes <= budget.bytes && clock.monotonic() < budget.untilMs;
+
+  /** A stated length evicts nothing, because the client may never send the bytes. */
+  async function mayFit(bytes: number): Promise<boolean> {
+    const space = await blobs.space();
+    if (space === null) return true;
+    const neededBytes = marginOf(space) + bytes;
+    if (neededBytes <= space.freeBytes) return true;
+    return neededBytes <= space.totalBytes && eviction.mayReach(neededBytes);
+  }
+
+  /** Returns false if `bytes` do not fit. `laterBytes` is the rest of the upload, if that is known. */
+  async function awaitRoom(
+    bytes: number,
+    aheadBytes: number,
+    laterBytes: number | null,
+  ): Promise<boolean> {
     for (let fruitless = 0; ; ) {
       const space = await blobs.space();
       if (space === null) {
         budget = { bytes: Number.POSITIVE_INFINITY, untilMs: Number.POSITIVE_INFINITY };
-        return;
+        return true;
       }
-      const neededBytes = bytes + writingBytes;
-      const spareBytes = space.freeBytes - floorOf(space) - neededBytes;
-      // The first eviction may have been running already, with a lower target.
-      if (spareBytes >= 0 || fruitless === 2) {
-        const leftBytes = spareBytes >= 0 ? spareBytes : space.freeBytes;
-        budget = { bytes: bytes + leftBytes / 2, untilMs: env.clock.monotonic() + measuredMsMax };
-        return;
+      const pendingBytes = bytes + writingBytes;
+      const spareBytes = space.freeBytes - floorOf(space) - pendingBytes;
+      const lastBytes = space.freeBytes - marginOf(space) - pendingBytes;
+      // The first eviction may have been running already, with another goal.
+      const isExhausted = fruitless === 2;
+      if (spareBytes >= 0 || (lastBytes >= 0 && (isExhausted || clock.monotonic() < restUntilMs))) {
+        const leftBytes = spareBytes >= 0 ? spareBytes : lastBytes;
+        budget = { bytes: bytes + leftBytes / 2, untilMs: clock.monotonic() + measuredMsMax };
+        return true;
       }
-      if (!(await evictOnce(reserveOf(space) + neededBytes + aheadBytes))) fruitless += 1;
+      if (isExhausted) return false;
+      const restBytes = laterBytes ?? aheadBytes;
+      const targetBytes = reserveOf(space) + pendingBytes + Math.min(aheadBytes, restBytes);
+      const neededBytes = marginOf(space) + pendingBytes + restBytes;
+      if (!(await evictOnce({ targetBytes, neededBytes }))) fruitless += 1;
     }
   }
 
-  async function append(upload: BlobUpload, chunk: Uint8Array): Promise<void> {
+  /** If the check itself fails, the write takes what space is left. */
+  async function demandRoom(bytes: number, check: Promise<boolean>): Promise<void> {
+    const fits = await check.catch((error: unknown) => {
+      if (!isStoreFailure(error)) throw error;
+      env.log.warn("cannot check the disk space for an upload", { error: errorMessage(error) });
+      return true;
+    });
+    if (!fits) throw new IoError("disk-full", `the disk has no room for ${bytes} more bytes`);
+  }
+
+  async function append(
+    upload: BlobUpload,
+    chunk: Uint8Array,
+    endBytes: number | null,
+  ): Promise<void> {
     const bytes = chunk.byteLength;
-    if (bytes > budget.bytes || env.clock.monotonic() >= budget.untilMs) {
-      await awaitRoom(bytes, upload.bytes * aheadShare).catch((error: unknown) => {
-        if (!isStoreFailure(error)) throw error;
-        env.log.warn("cannot check the disk space for an upload", { error: errorMessage(error) });
-      });
+    if (!isInBudget(bytes)) {
+      const laterBytes = endBytes === null ? null : Math.max(0, endBytes - upload.bytes - bytes);
+      await demandRoom(bytes, awaitRoom(bytes, upload.bytes * aheadShare, laterBytes));
     }
     budget.bytes -= bytes;
     writingBytes += bytes;
@@ -75,8 +122,16 @@ export function createDiskGuard(env: Env, deps: SpaceDeps, closed: AbortSignal):
     }
   }
 
-  const guard = (upload: BlobUpload) =>
-    overriding(upload, { append: (chunk) => append(upload, chunk) });
+  function guard(upload: BlobUpload): BlobUpload {
+    let endBytes: number | null = null;
+    return overriding(upload, {
+      append: (chunk) => append(upload, chunk, endBytes),
+      async expect(bytes) {
+        endBytes = upload.bytes + bytes;
+        if (!isInBudget(bytes)) await demandRoom(bytes, mayFit(bytes));
+      },
+    });
+  }
 
   return {
     blobs: overriding(blobs, {
@@ -88,8 +143,11 @@ export function createDiskGuard(env: Env, deps: SpaceDeps, closed: AbortSignal):
     }),
     async keepReserve() {
       const space = await blobs.space();
-      if (space !== null && space.freeBytes < reserveOf(space)) await evictOnce(reserveOf(space));
-      return space !== null;
+      if (space === null) return false;
+      const targetBytes = reserveOf(space);
+      if (space.freeBytes < targetBytes && clock.monotonic() >= restUntilMs)
+        await evictOnce({ targetBytes, neededBytes: targetBytes });
+      return true;
     },
   };
 }

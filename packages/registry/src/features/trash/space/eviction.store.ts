@@ -2,9 +2,7 @@
 // that was evicted last.
 
 import type { Key, Reader, Timestamp, Transaction } from "@sampan/kv/txn";
-import type { Digest } from "@sampan/oci/model";
 import { listWork, type WorkRow } from "../../../content/gc/work-queue.ts";
-import { locateBlobs } from "../../../content/manifests/batch-lookups.ts";
 import {
   bytes,
   type CollectionStage,
@@ -12,7 +10,6 @@ import {
   featurePrefix,
   keyAfter,
   readFeatureKey,
-  referencesRange,
 } from "../../../meta/keys.ts";
 import { ageKey, agesRange, type EntryOf } from "../entries/keys.store.ts";
 
@@ -28,13 +25,9 @@ export function putLastEvicted(transaction: Transaction, id: string): void {
 }
 
 /** Returns a page of the entries of all projects. It decodes no record, so none can block it. */
-export async function listByAge(
-  reader: Reader,
-  after: EntryOf | null,
-  reverse = false,
-): Promise<EntryOf[]> {
+export async function listByAge(reader: Reader, after: EntryOf | null): Promise<EntryOf[]> {
   const range = after === null ? agesRange() : { ...agesRange(), start: keyAfter(ageKey(after)) };
-  return (await reader.scan(range, { limit: rowsPage, keysOnly: true, reverse })).map(({ key }) => {
+  return (await reader.scan(range, { limit: rowsPage, keysOnly: true })).map(({ key }) => {
     const segments = readFeatureKey(key);
     return { id: segments.text(), projectId: segments.u32() };
   });
@@ -49,16 +42,4 @@ export async function listUrgentWork(reader: Reader, stage: CollectionStage, fro
     after = rows[rowsPage - 1]?.key;
   }
   return keys;
-}
-
-export async function unreferencedBytes(
-  reader: Reader,
-  digests: readonly Digest[],
-): Promise<number> {
-  let bytes = 0;
-  for (const digest of digests) {
-    const references = await reader.scan(referencesRange(digest, "blob", null), { limit: 1 });
-    if (references.length === 0) bytes += (await locateBlobs(reader, [digest]))[0]?.bytes ?? 0;
-  }
-  return bytes;
 }

@@ -1,47 +1,61 @@
-// Frees disk space by removing the oldest entries of all recycle bins before their time.
+// Frees disk space. Garbage goes first, then what can be fetched or made again, and last the oldest entries
+// of the recycle bins. Those go only if they have the minimum age, and only if that reaches a goal.
 
 import type { Env } from "@sampan/env";
 import { sleepUnlessAborted } from "@sampan/env/async";
 import { type Reader, type Store, transactionGoneMs } from "@sampan/kv/txn";
 import type { BlobStore } from "../../../blobs/blobs.ts";
 import { readWork } from "../../../content/gc/work-queue.ts";
+import { listIdleUploads } from "../../../distribution/uploads/sweep.ts";
 import { isPaused } from "../../../jobs/queues.ts";
 import { currentTimestamp, withSnapshot } from "../../../meta/snapshot.ts";
 import { listHolds } from "../../backup/holds.store.ts";
 import { readConfiguration } from "../../configuration/configuration.store.ts";
 import { garbageCollection } from "../../gc/collect.job.ts";
+import { listWaitingGarbage } from "../../gc/waiting-garbage.store.ts";
 import { findProjectById } from "../../projects/projects.store.ts";
+import type { ListReclaimable, Reclaimable } from "../../storage/reclaimable.ts";
 import type { EntryOf } from "../entries/keys.store.ts";
 import { auditPurge } from "../entries/purge.store.ts";
 import { repositoryOf } from "../entries/records.store.ts";
 import { removeEntry } from "../entries/removal.store.ts";
-import {
-  listByAge,
-  listUrgentWork,
-  putLastEvicted,
-  readLastEvicted,
-  unreferencedBytes,
-} from "./eviction.store.ts";
+import { listUrgentWork, putLastEvicted, readLastEvicted } from "./eviction.store.ts";
 import { skipUnreadable } from "./expiry.ts";
-import { listDeletedBlobs } from "./usage.store.ts";
+import { entriesToFree, planPurge } from "./purge-plan.ts";
 
 export interface SpaceDeps {
   readonly store: Store;
   readonly blobs: BlobStore;
+  /** What can be fetched or made again, in the order in which it is given up. */
+  readonly replaceable?: readonly ListReclaimable[];
+}
+
+/** Amounts of free space. */
+export interface SpaceGoal {
+  /** Eviction stops here. */
+  readonly targetBytes: number;
+  /** What the upload needs to finish. No entry is purged unless this is within reach. */
+  readonly neededBytes: number;
+}
+
+export interface Eviction {
+  /** Returns true if it removed anything, once the bytes are deleted. Calls must not overlap. */
+  evict(goal: SpaceGoal): Promise<boolean>;
+  /** Returns false if no eviction could make this much space free. It removes nothing. */
+  mayReach(neededBytes: number): Promise<boolean>;
 }
 
 /** A row commits at most this long after its timestamp, whose low 18 bits are a counter. */
 const commitLagTs = BigInt(transactionGoneMs) << 18n;
 const pollMs = 250;
 const collectorWaitMsMax = 60_000;
-/** The pause after a collector that did not finish, or a bin that had nothing to free. */
+/** The pause after a collector that did not finish. */
 const retryMs = 60_000;
+/** The client of an upload that has received no data for this long has given up. */
+const uploadIdleMs = 15 * 60_000;
 
-/**
- * The returned function tries to make `targetBytes` free, and resolves when the bytes are deleted. It
- * returns true if an entry was evicted. Calls must not overlap.
- */
-export function createEviction(env: Env, { store, blobs }: SpaceDeps, signal: AbortSignal) {
+export function createEviction(env: Env, deps: SpaceDeps, signal: AbortSignal): Eviction {
+  const { store, blobs } = deps;
   const { clock } = env;
   const evictions = env.metrics.counter("sampan_trash_evicted_total", {
     help: "Entries that left the recycle bin early because the disk was nearly full.",
@@ -51,7 +65,11 @@ export function createEviction(env: Env, { store, blobs }: SpaceDeps, signal: Ab
   /** No urgent row is older than this. */
   let collectedTs = 0n;
   let stuckUntilMs = 0;
-  let exhausted = { newest: "", untilMs: 0 };
+  const sources: readonly ListReclaimable[] = [
+    () => listWaitingGarbage(env, store, signal),
+    () => listIdleUploads(env, deps, { expiryMs: uploadIdleMs, signal }),
+    ...(deps.replaceable ?? []),
+  ];
 
   /** Waits for the bytes of the latest removals, of any process. Returns false if they stay. */
   async function awaitCollector(): Promise<boolean> {
@@ -77,10 +95,8 @@ export function createEviction(env: Env, { store, blobs }: SpaceDeps, signal: Ab
     return !signal.aborted;
   }
 
-  /** Returns the bytes that become garbage, or null if the entry stays. */
-  async function evict(entry: EntryOf): Promise<number | null> {
-    const digests = await read((reader) => listDeletedBlobs(reader, entry));
-    if (digests.length === 0) return null;
+  /** Returns false if the entry stays. */
+  async function purge(entry: EntryOf): Promise<boolean> {
     const project = await read((reader) => findProjectById(reader, entry.projectId));
     const by = { actor: garbageCollection, nowMs: clock.now() };
     const removed = await removeEntry(store, entry, {
@@ -94,47 +110,90 @@ export function createEviction(env: Env, { store, blobs }: SpaceDeps, signal: Ab
       },
     });
     if (removed.ok && removed.value) evictions.add(1);
-    // If another process removed the entry first, its bytes count all the same.
-    return removed.ok ? read((reader) => unreferencedBytes(reader, digests)) : null;
+    return removed.ok;
   }
 
-  async function* oldestFirst(): AsyncGenerator<EntryOf> {
-    for (let after: EntryOf | null = null; await read(canFreeBytes); ) {
-      const entries: EntryOf[] = await read((reader) => listByAge(reader, after));
-      yield* entries;
-      after = entries.at(-1) ?? null;
-      if (after === null || !(await sleepUnlessAborted(clock, 0, signal))) return;
+  async function* reclaimables(): AsyncGenerator<Reclaimable> {
+    for (const list of sources) {
+      try {
+        yield* list(signal);
+      } catch (error) {
+        skipUnreadable(env)(error);
+      }
     }
   }
 
-  return async (targetBytes: number): Promise<boolean> => {
+  /** Returns true if removals free bytes now, and the earlier ones have freed theirs. */
+  async function isReady(): Promise<boolean> {
     if (clock.monotonic() < stuckUntilMs || !(await read(canFreeBytes))) return false;
-    let lastEvicted = await read(readLastEvicted);
-    if (!(await awaitCollector())) return false;
-    const newest = (await read((reader) => listByAge(reader, null, true)))[0]?.id;
-    if (newest === undefined) return false;
-    if (newest === exhausted.newest && clock.monotonic() < exhausted.untilMs) return false;
-    const missingBytes = targetBytes - (await freeBytes());
-    if (missingBytes <= 0 || (await blobs.mayDelete?.()) === false) return false;
+    return (await blobs.mayDelete?.()) !== false && awaitCollector();
+  }
 
-    const total = { entries: 0, bytes: 0 };
-    for await (const entry of oldestFirst()) {
+  /** Removes garbage and replaceable data. Returns true if there was any. */
+  async function reclaim(targetBytes: number): Promise<boolean> {
+    let missingBytes = targetBytes - (await freeBytes());
+    if (missingBytes <= 0) return false;
+    let items = 0;
+    for await (const { bytes, remove } of reclaimables()) {
+      if (!(await remove().catch(skipUnreadable(env)))) continue;
+      items += 1;
+      missingBytes -= bytes;
+      // Shared layers stay, so only the disk can show that enough was freed.
+      if (missingBytes <= 0 && (await isReady())) missingBytes = targetBytes - (await freeBytes());
+      if (missingBytes <= 0) break;
+    }
+    if (items > 0)
+      env.log.warn("the disk is nearly full; removed garbage or cached content", { items });
+    return items > 0;
+  }
+
+  async function chooseEntries({ targetBytes, neededBytes }: SpaceGoal): Promise<EntryOf[]> {
+    const plan = await planPurge(
+      env,
+      store,
+      Math.max(targetBytes, neededBytes) - (await freeBytes()),
+    );
+    // The pressure may have ended while the plan was made.
+    const nowFreeBytes = await freeBytes();
+    const reachableBytes = nowFreeBytes + plan.bytes;
+    if (reachableBytes < neededBytes) return [];
+    const goalBytes = reachableBytes >= targetBytes ? targetBytes : neededBytes;
+    return entriesToFree(plan.steps, goalBytes - nowFreeBytes);
+  }
+
+  async function evict(goal: SpaceGoal): Promise<boolean> {
+    let lastEvicted = await read(readLastEvicted);
+    if (!(await isReady())) return false;
+    const hasReclaimed = await reclaim(goal.targetBytes);
+    if (!(await isReady())) return false;
+    let entries = 0;
+    for (const entry of await chooseEntries(goal)) {
       // If another process is evicting too, the disk is measured again after its bytes are gone.
       if ((await read(readLastEvicted)) !== lastEvicted) return awaitCollector();
-      const bytes = await evict(entry).catch(skipUnreadable(env));
-      if (bytes === null) continue;
+      if (signal.aborted || !(await read(canFreeBytes))) break;
+      if (!(await purge(entry).catch(skipUnreadable(env)))) continue;
       lastEvicted = entry.id;
-      total.entries += 1;
-      total.bytes += bytes;
-      if (total.bytes >= missingBytes || signal.aborted) break;
+      entries += 1;
     }
-    if (total.entries === 0) {
-      exhausted = { newest, untilMs: clock.monotonic() + retryMs };
-      return false;
-    }
-    env.log.warn("the disk is nearly full; removed the oldest entries of the recycle bin", total);
+    if (entries === 0) return hasReclaimed;
+    env.log.warn("the disk is nearly full; removed the oldest entries of the recycle bin", {
+      entries,
+    });
     return awaitCollector();
-  };
+  }
+
+  async function mayReach(neededBytes: number): Promise<boolean> {
+    const canEvict = await isReady();
+    let missingBytes = neededBytes - (await freeBytes());
+    if (missingBytes <= 0 || !canEvict) return missingBytes <= 0;
+    for await (const { bytes } of reclaimables()) {
+      missingBytes -= bytes;
+      if (missingBytes <= 0) return true;
+    }
+    return (await planPurge(env, store, missingBytes)).bytes >= missingBytes;
+  }
+
+  return { evict, mayReach };
 }
 
 /** Returns false while removing an entry would lose it without freeing its bytes. */

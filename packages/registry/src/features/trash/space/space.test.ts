@@ -2,13 +2,14 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { IoError } from "@sampan/env";
+import { type Env, IoError } from "@sampan/env";
 import type { BlobLocation } from "../../../blobs/blobs.ts";
 import { createMemoryBlobs } from "../../../blobs/memory.ts";
 import { overriding } from "../../../blobs/overriding.ts";
 import { commitBlob } from "../../../content/blobs/blob-links.ts";
 import { addWork } from "../../../content/gc/work-queue.ts";
 import { advanceDeletion } from "../../../content/repositories/repository-removal.ts";
+import { createUpload } from "../../../content/uploads/uploads.ts";
 import type { ProjectName } from "../../../core/project-name.ts";
 import { normalizeTrashSetting } from "../../../core/trash-period.ts";
 import {
@@ -26,6 +27,7 @@ import { changeConfiguration } from "../../configuration/configuration.store.ts"
 import { createCollector } from "../../gc/collect.job.ts";
 import { createProject } from "../../projects/projects.store.ts";
 import { condemnRepository } from "../../projects/repository-deletion.store.ts";
+import type { Reclaimable } from "../../storage/reclaimable.ts";
 import { entryKey } from "../entries/keys.store.ts";
 import { listOldestEntries } from "../entries/search.store.ts";
 import { keptMsOf, readTrashPeriod, saveTrashSettings } from "../period/period.store.ts";
@@ -47,7 +49,17 @@ function createWorld({ env, store, read }: MetaWorld, signal: AbortSignal) {
     return { totalBytes, freeBytes: sizes.reduce((free, bytes) => free - bytes, totalBytes) };
   }
   const disk = overriding(memory, { space });
-  const guard = createDiskGuard(env, { store, blobs: disk }, signal);
+  const cached = new Set<BlobLocation>();
+  async function* listCached(): AsyncGenerator<Reclaimable> {
+    for (const at of cached)
+      yield {
+        bytes: await sizeOf(at),
+        remove: () => memory.delete(at).then(() => cached.delete(at)),
+      };
+  }
+  const guardIn = (own: Env) =>
+    createDiskGuard(own, { store, blobs: disk, replaceable: [listCached] }, signal);
+  const guard = guardIn(env);
   const by = () => ({ actor: "ann", nowMs: env.clock.now() });
   async function push(name: string, image = testImage(name)) {
     const of = { repository: repository(name), digest: image.digest };
@@ -65,8 +77,19 @@ function createWorld({ env, store, read }: MetaWorld, signal: AbortSignal) {
   return {
     by,
     push,
+    cached,
+    configure: async (change: Record<string, string>) =>
+      value(await changeConfiguration(store, { change, ...by() })),
+    /** Takes space as another program would. */
+    async fill(chunks: number) {
+      const file = await memory.create();
+      await file.append(Buffer.alloc(chunks * blob.length));
+      await file.close();
+      return file.location;
+    },
     guard,
-    otherGuard: createDiskGuard(env, { store, blobs: disk }, signal),
+    guardIn,
+    otherGuard: guardIn(env),
     collecting: createCollector(env, { store, blobs: disk }, { graceMs }).run(signal),
     usage: createUsageCache(env, store, signal),
     expire: () => expireTrash(env, store, { graceMs, signal }),
@@ -96,6 +119,7 @@ function check(
       const stop = new AbortController();
       const world = createWorld(meta, stop.signal);
       value(await saveTrashSettings(meta.store, { retentionMs: 60_000 }));
+      await world.configure({ trash_min_age: "0" });
       const brief = { name: "brief" as ProjectName, metadata: { trash_retention: "10s" } };
       value(
         await createProject(meta.store, { ...brief, public: false, ownerId: 1, ...world.by() }),
@@ -189,8 +213,6 @@ check(
     assert.equal(copy, "copy");
     assert.ok(left.length >= 5, `only ${left} are left`);
     assert.deepEqual(left, names.slice(-left.length));
-    await assert.rejects(world.upload(40), { code: "disk-full" });
-    assert.deepEqual(await world.listed(), ["copy"]);
   },
 );
 
@@ -203,6 +225,7 @@ check(
     await world.guard.keepReserve();
     assert.deepEqual(await world.listed(), names);
     await deleteHold(world.store, "backup");
+    await world.env.clock.sleep(1_000);
     await world.guard.keepReserve();
     assert.deepEqual(await world.listed(), names.slice(1));
     assert.equal((await world.guard.blobs.space())?.freeBytes, totalBytes / 10);
@@ -256,7 +279,78 @@ check("eviction frees the blobs of a repository whose deletion is unfinished", a
   const deletion = { repository: repository("library/big"), ...by() };
   value(await condemnRepository(store, deletion));
   assert.equal(value(await advanceDeletion(store, deletion.repository)), "more");
-  await env.clock.sleep(2);
+  // The collector marks their links in its next round.
+  await env.clock.sleep(2_000);
   await upload(16);
   assert.ok((await listed()).length >= 5);
+});
+
+check(
+  "no upload purges an entry under the minimum age, or an older one with the same blobs",
+  async (world) => {
+    await world.configure({ trash_min_age: "30s" });
+    for (const name of "abcdefghijkl") await world.discard(`library/${name}`);
+    await world.env.clock.sleep(30_000);
+    await world.discard("library/young", testImage("library/a"));
+    await assert.rejects(world.upload(41), { code: "disk-full" });
+    const left = await world.listed();
+    assert.deepEqual(
+      ["a", "b", "young"].filter((name) => left.includes(name)),
+      ["a", "young"],
+    );
+  },
+);
+
+check("a stated length removes nothing, and is refused if it cannot fit", async (world) => {
+  await world.discard("library/a");
+  world.cached.add(await world.fill(10));
+  await world.fill(20);
+  const file = await world.guard.blobs.create();
+  await file.expect?.(19 * blob.length);
+  for (const chunks of [20, 41])
+    await assert.rejects(async () => file.expect?.(chunks * blob.length), { code: "disk-full" });
+  assert.deepEqual([await world.listed(), world.cached.size], [["a"], 1]);
+});
+
+check("entries stay if purging them would not restore the reserve", async (world) => {
+  await world.discard("library/a");
+  await world.fill(37);
+  await world.guard.keepReserve();
+  assert.deepEqual(await world.listed(), ["a"]);
+});
+
+check("garbage and abandoned pushes go first, then cached content, then entries", async (world) => {
+  const { env, store, fill, cached, by } = world;
+  await world.discard("library/a");
+  await world.configure({ trash_retention: "off" });
+  await world.discard("library/garbage");
+  const of = { repository: repository("library/left"), ...by() };
+  value(
+    await createUpload(store, {
+      ...of,
+      id: env.random.uuid(),
+      location: await fill(2),
+      startedMs: of.nowMs,
+    }),
+  );
+  const stored = { location: await fill(2), bytes: 2 * blob.length, uploadId: null, isStored };
+  value(await commitBlob(store, { ...of, ...stored, digest: testImage("left").digest }));
+  cached.add(await fill(2));
+  await fill(26);
+  await env.clock.sleep(2_000);
+  const later = {
+    ...env,
+    clock: overriding(env.clock, { now: () => env.clock.now() + 3_600_000 }),
+  };
+  const guard = world.guardIn(later);
+  for (const [chunks, ...left] of [
+    [6, 1, 1],
+    [2, 0, 1],
+    [2, 0, 0],
+  ] as const) {
+    await fill(chunks);
+    await guard.keepReserve();
+    assert.deepEqual([cached.size, (await world.listed()).length], left);
+    assert.equal((await world.guard.blobs.space())?.freeBytes, totalBytes / 10);
+  }
 });

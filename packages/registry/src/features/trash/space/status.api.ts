@@ -5,7 +5,7 @@ import type { ApiRequest, Context, Route } from "../../../management/route.ts";
 import { projectParams, read, reply } from "../../../management/route.ts";
 import type { ApiTrashPeriod, ApiTrashStatus } from "../../../schema/index.ts";
 import { trashPeriodSchema, trashStatusSchema } from "../../../schema/index.ts";
-import { readTrashPeriod } from "../period/period.store.ts";
+import { readMinAgeMs, readTrashPeriod } from "../period/period.store.ts";
 import type { ReadUsage } from "./usage-cache.ts";
 
 export const statusRoutes: readonly Route<ReadUsage>[] = [
@@ -49,6 +49,7 @@ function periodOf(context: Context, { project }: ApiRequest): Promise<ApiTrashPe
     return {
       retention: formatTrashPeriod(periodMs),
       retention_seconds: periodMs / 1000,
+      guaranteed_seconds: Math.min(periodMs, await readMinAgeMs(reader)) / 1000,
       retention_source: source,
       system_retention: formatTrashPeriod((await readTrashPeriod(reader, null)).periodMs),
     };

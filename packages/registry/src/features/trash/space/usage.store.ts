@@ -15,7 +15,7 @@ import {
   holdKeys,
   idIn,
 } from "../entries/keys.store.ts";
-import { membersOf } from "../entries/records.store.ts";
+import { membersOf, rowsIn } from "../entries/records.store.ts";
 
 export interface Usage {
   entries: number;
@@ -70,22 +70,33 @@ async function addEntry(reader: Reader, entry: EntryOf, projectId: number | null
   }
 }
 
-/** Returns the entry's blobs that no live artifact uses. Other entries may hold them too. */
-export async function listDeletedBlobs(reader: Reader, entry: EntryOf): Promise<Digest[]> {
-  const deleted = new Set<Digest>();
-  for await (const member of membersOf(reader, entry)) {
-    for (const digest of member.blobs) {
-      if ((await findSoleHolder(reader, digest, "blob")) !== null) deleted.add(digest);
-    }
+/** Returns the entries that hold the blob, or none if a live artifact or an entry after `newest` does. */
+export async function listSoleHolders(
+  reader: Reader,
+  digest: Digest,
+  newest: EntryOf,
+): Promise<EntryOf[]> {
+  const holders: EntryOf[] = [];
+  const range = referencesRange(digest, "blob", null);
+  // The last reference is usually the newest, which saves a long scan for each entry of a base layer.
+  const [last] = await reader.scan(range, { ...first, reverse: true });
+  if (last === undefined || (holderIn(last.key)?.id ?? "") > newest.id) return [];
+  for await (const { key } of rowsIn(reader, range)) {
+    const holder = holderIn(key);
+    if (holder === null || holder.id > newest.id) return [];
+    holders.push(holder);
   }
-  return [...deleted];
+  return holders;
 }
 
 /** Returns an entry that holds the content, or null if none does or if a live artifact uses it. */
 export async function findSoleHolder(reader: Reader, digest: Digest, kind: "blob" | "content") {
   const [row] = await reader.scan(referencesRange(digest, kind, null), first);
-  if (row === undefined) return null;
-  const segments = readKey(row.key);
+  return row === undefined ? null : holderIn(row.key);
+}
+
+function holderIn(referenceKey: Uint8Array): EntryOf | null {
+  const segments = readKey(referenceKey);
   segments.digest();
   segments.u8();
   return holderOf(segments.text());

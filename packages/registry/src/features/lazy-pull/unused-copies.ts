@@ -1,0 +1,54 @@
+// Finds the eStargz copies that a full disk may take. A container reads its layers for as long as it runs,
+// without further pulls, so only the copy of an image that was never pulled is certainly unused.
+
+import type { Env } from "@sampan/env";
+import type { Reader, Store } from "@sampan/kv/txn";
+import { findCopy, listOriginals } from "../../content/manifests/lazy-copies.ts";
+import { decodeManifest, type ManifestOf } from "../../content/manifests/manifest-records.ts";
+import { manifestKey } from "../../meta/keys.ts";
+import { withSnapshot } from "../../meta/snapshot.ts";
+import { deletionBytes } from "../artifacts/deletion/deletion-size.store.ts";
+import { garbageCollection } from "../gc/collect.job.ts";
+import { readLastPulls } from "../retention/pull-times.store.ts";
+import type { Reclaimable } from "../storage/reclaimable.ts";
+import { deleteCopy, removeCopy } from "./removal.ts";
+
+/** An image that was pushed within this time is probably about to be deployed. */
+const newMs = 24 * 3_600_000;
+
+export async function* listUnusedCopies(
+  env: Env,
+  { store, flushPulls }: { readonly store: Store; flushPulls(sinceMs: number): Promise<void> },
+  signal: AbortSignal,
+): AsyncGenerator<Reclaimable> {
+  const startMs = env.clock.monotonic();
+
+  async function findUnusedCopy(reader: Reader, original: ManifestOf): Promise<ManifestOf | null> {
+    const { repository } = original;
+    const link = await reader.get(manifestKey(repository, original.digest));
+    const record = link && decodeManifest(link);
+    if (record === null || env.clock.now() - record.pushedMs < newMs) return null;
+    const [pulledMs] = await readLastPulls(reader, repository, [{ ...record, ...original }]);
+    const digest = pulledMs === 0 ? await findCopy(reader, original) : null;
+    return digest === null ? null : { repository, digest };
+  }
+
+  async function remove(original: ManifestOf): Promise<boolean> {
+    await flushPulls(startMs);
+    const copy = await withSnapshot(store, (reader) => findUnusedCopy(reader, original));
+    const by = { actor: garbageCollection, nowMs: env.clock.now() };
+    // A copy that has to stay also keeps the record of its conversion.
+    if (copy === null || !(await deleteCopy(store, { ...copy, ...by })).ok) return false;
+    await removeCopy(store, { ...original, ...by });
+    return true;
+  }
+
+  for await (const original of listOriginals(store)) {
+    if (signal.aborted) return;
+    const bytes = await withSnapshot(store, async (reader) => {
+      const copy = await findUnusedCopy(reader, original);
+      return copy && deletionBytes(reader, copy);
+    });
+    if (bytes !== null) yield { bytes, remove: () => remove(original) };
+  }
+}

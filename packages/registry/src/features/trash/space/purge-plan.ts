@@ -1,0 +1,80 @@
+// Works out what purging the oldest entries of the recycle bins would free, before any is purged.
+
+import type { Env } from "@sampan/env";
+import type { Reader, Store } from "@sampan/kv/txn";
+import type { Digest } from "@sampan/oci/model";
+import { readBlobUses } from "../../../content/blobs/blob-uses.ts";
+import { locateBlobs } from "../../../content/manifests/batch-lookups.ts";
+import { withSnapshot } from "../../../meta/snapshot.ts";
+import { deletedMsIn, type EntryOf } from "../entries/keys.store.ts";
+import { findEntry, membersOf } from "../entries/records.store.ts";
+import { readMinAgeMs } from "../period/period.store.ts";
+import { listByAge } from "./eviction.store.ts";
+import { skipUnreadable } from "./expiry.ts";
+import { listSoleHolders } from "./usage.store.ts";
+
+/** A blob, and the entries that must all go to free it. */
+export interface PurgeStep {
+  readonly entries: readonly EntryOf[];
+  readonly bytes: number;
+}
+
+/** A plan ends when its steps name this many entries, even if it frees too little. */
+const plannedMax = 500_000;
+
+/** Returns steps that free `wantedBytes`, or all steps that the minimum age allows, oldest first. */
+export async function planPurge(
+  env: Env,
+  store: Store,
+  wantedBytes: number,
+): Promise<{ steps: PurgeStep[]; bytes: number }> {
+  const untilMs = env.clock.now() - (await withSnapshot(store, readMinAgeMs));
+  const plan = { steps: [] as PurgeStep[], bytes: 0 };
+  let planned = 0;
+  for (let after: EntryOf | null = null; ; await env.clock.sleep(0)) {
+    const entries: EntryOf[] = await withSnapshot(store, (reader) => listByAge(reader, after));
+    if (entries.length === 0) return plan;
+    for (const entry of entries) {
+      if (plan.bytes >= wantedBytes || planned >= plannedMax || deletedMsIn(entry.id) > untilMs)
+        return plan;
+      const steps = await withSnapshot(store, (reader) => stepsOf(reader, entry)).catch(
+        skipUnreadable(env),
+      );
+      for (const step of steps ?? []) {
+        plan.steps.push(step);
+        plan.bytes += step.bytes;
+        planned += step.entries.length;
+      }
+      after = entry;
+    }
+  }
+}
+
+/** A blob counts for the newest entry that holds it, so no step names an entry that is too young. */
+async function stepsOf(reader: Reader, entry: EntryOf): Promise<PurgeStep[]> {
+  if ((await findEntry(reader, entry)) === null) return [];
+  const digests = new Set<Digest>();
+  for await (const { blobs } of membersOf(reader, entry))
+    for (const digest of blobs) digests.add(digest);
+  const uses = await readBlobUses(reader, digests);
+  const steps: PurgeStep[] = [];
+  for (const digest of digests) {
+    if (uses.get(digest)?.linking.size !== 0) continue;
+    const entries = await listSoleHolders(reader, digest, entry);
+    if (entries.length === 0) continue;
+    steps.push({ entries, bytes: (await locateBlobs(reader, [digest]))[0]?.bytes ?? 0 });
+  }
+  return steps;
+}
+
+/** Returns the entries of the first steps that free `bytes`, oldest first. */
+export function entriesToFree(steps: readonly PurgeStep[], bytes: number): EntryOf[] {
+  const chosen = new Map<string, EntryOf>();
+  let leftBytes = bytes;
+  for (const step of steps) {
+    if (leftBytes <= 0) break;
+    for (const entry of step.entries) chosen.set(entry.id, entry);
+    leftBytes -= step.bytes;
+  }
+  return [...chosen.values()].sort((a, b) => (a.id < b.id ? -1 : 1));
+}
