@@ -6,6 +6,7 @@ import { computeDigest, type Digest, parseManifest, type RepositoryName } from "
 import { putManifest } from "../../../content/manifests/manifest-push.ts";
 import { findManifest } from "../../../content/manifests/manifests.ts";
 import { withSnapshot } from "../../../meta/snapshot.ts";
+import { originalAnnotation } from "../lazy-pull.core.ts";
 
 export interface AttachedCopy {
   readonly digest: Digest;
@@ -35,7 +36,8 @@ export async function attachCopy(
     Object.assign(child, { digest: copy.digest, size: copy.bytes.length });
     children.push(copy);
   }
-  const bytes = Buffer.from(JSON.stringify({ ...json, annotations: { copy: original + variant } }));
+  const annotations = { [originalAnnotation]: original, variant };
+  const bytes = Buffer.from(JSON.stringify({ ...json, annotations }));
   const { mediaType } = found;
   const [digest, manifest] = [computeDigest(bytes), parseManifest(bytes, mediaType)];
   assert.ok(manifest.ok);

@@ -92,6 +92,29 @@ test("a policy leaves a tag that it did not write, and needs no right to delete"
   assert.equal(await site.digestOf(app, "v1-esgz"), null);
 });
 
+test("a new policy takes over the name that a deleted one wrote for an earlier image", async (t) => {
+  const [site, peer] = await Promise.all([openSite(t), openPlainPeer(t)]);
+  async function expectAfterNewPolicy(digest: string | null) {
+    const { id } = await site.link(peer, { ...manual, deletion: false });
+    assert.equal((await runPolicy(site, id)).status, "Succeed");
+    await site.api("DELETE", `/replication/policies/${id}`);
+    assert.equal(await peer.digestOf(app, "v1-esgz"), digest);
+  }
+  const push = (text: string) => site.push(`${app}:v1`, text);
+  const convert = async (text: string) =>
+    (await attachCopy(site.store, app, await push(text))).digest;
+  await expectAfterNewPolicy(await convert("first"));
+  await expectAfterNewPolicy(await convert("second"));
+  peer.faults.intercept = ({ method }, response) =>
+    method === "DELETE" && Boolean(response.writeHead(405).end());
+  await expectAfterNewPolicy((await push("third")).digest);
+  await expectAfterNewPolicy(await convert("fourth"));
+  peer.faults.intercept = null;
+  await site.api("DELETE", "/projects/library/lazy-pull");
+  await push("fifth");
+  await expectAfterNewPolicy(null);
+});
+
 test("a Sampan converts its own replica, whether it is pushed, pushed back or pulled", async (t) => {
   const [a, b] = await Promise.all([openSite(t), openSite(t)]);
   const [there, back] = [await a.link(b, onlyV1), await b.link(a)];

@@ -1,16 +1,17 @@
 // Makes `TAG-esgz` follow `TAG`, after each transfer of a tag (ADR 0047). A registry cannot trust a copy that
 // is pushed to it, so a Sampan is asked to convert its own replica. Any other registry gets the copy under a
-// real tag, which the policy moves and deletes only while its record shows that it wrote it.
+// real tag, which the policy moves and deletes only while its record shows that it wrote or adopted it.
 
 import { ok } from "@sampan/env";
-import type { Digest, Tag } from "@sampan/oci/model";
-import type { RemoteRepository } from "@sampan/oci/remote";
+import { type Digest, parseDigest, type Tag } from "@sampan/oci/model";
+import type { RemoteFailure, RemoteRepository } from "@sampan/oci/remote";
 import type { LazyTag } from "../../../content/tags/lazy-tags.ts";
+import { originalAnnotation } from "../../lazy-pull/lazy-pull.core.ts";
 import type { CopyRecords } from "../deletion/copy-records.ts";
 import { isOwnCopy } from "../deletion/ownership.core.ts";
 import { type Policy, replicatesDeletions } from "../policies/policy.core.ts";
 import { referenceOf } from "./item.core.ts";
-import { type Answer, lookUp } from "./lookups.ts";
+import { type Answer, lookUp, readManifest } from "./lookups.ts";
 import type { Attempted } from "./sides.ts";
 
 /** The digest that a tag has at the source, and the one that it now has at the destination. */
@@ -30,6 +31,10 @@ export interface LazyPush {
   readonly stored: Digest | null;
   /** Null after a deletion, or if the destination has kept another image under the tag. */
   readonly replica: Replica | null;
+  /** The image that the transfer has replaced under the tag at the destination. */
+  readonly replaced: Digest | null;
+  /** True if any image in the source's repository has a copy. */
+  readonly hasCopies: boolean;
   readonly target: RemoteRepository;
   readonly records: CopyRecords;
   readonly signal: AbortSignal;
@@ -39,9 +44,11 @@ export interface LazyPush {
 
 const requested = "asked the destination to convert it to eStargz";
 
-/** Returns a note for the task's log, or an empty text. A tag that never had a copy costs no request. */
+/** Returns a note for the task's log, or an empty text. */
 export async function pushLazyTag(push: LazyPush): Attempted<string> {
   const { policy, base, name, lazy, replica, target, records, signal } = push;
+  const adopted = await adoptOutdatedName(push);
+  if (!adopted.ok) return adopted;
   const record = await records.find(name);
   if (lazy === null && record?.follows === undefined) return ok("");
   if (push.stored === record?.digest) return ok("");
@@ -81,6 +88,41 @@ export async function pushLazyTag(push: LazyPush): Attempted<string> {
   const sent = await push.send(replica.source, replica.digest);
   return sent.ok ? ok(`${name} has the image itself until it has a copy`) : sent;
 }
+
+/**
+ * Records the name as the policy's own if another policy, such as a deleted one, wrote it for an earlier
+ * image. In a repository without copies, only a moved tag costs a request.
+ */
+async function adoptOutdatedName(push: LazyPush): Answer<null> {
+  const { name, lazy, replica, replaced, target, records, signal } = push;
+  if (replica === null || push.stored !== null) return ok(null);
+  if (!push.hasCopies && replaced === null) return ok(null);
+  const found = await lookUp(target, name, signal);
+  if (!found.ok) return isDenial(found.error) ? ok(null) : found;
+  // A Sampan derives the name of its own copy, which is therefore never outdated.
+  if (found.value === null || "copyOf" in found.value) return ok(null);
+  const { digest } = found.value;
+  if (digest === lazy?.copy || isOwnCopy(await records.find(name), digest)) return ok(null);
+  // A policy that may not delete points the name at the image itself.
+  const original =
+    digest === replaced && push.hasCopies ? ok(digest) : await originalOf(push, digest);
+  if (!original.ok) return isDenial(original.error) ? ok(null) : original;
+  if (original.value !== null && ![replica.source, replica.digest].includes(original.value)) {
+    await records.following(name, original.value).save(name, { digest });
+  }
+  return ok(null);
+}
+
+/** Returns null unless the destination's manifest is a copy that a Sampan has made. */
+async function originalOf({ target, signal }: LazyPush, digest: Digest): Answer<Digest | null> {
+  const manifest = await readManifest(target, digest, signal);
+  if (!manifest.ok) return manifest;
+  const original = parseDigest(manifest.value?.annotations[originalAnnotation] ?? "");
+  return ok(original.ok ? original.value : null);
+}
+
+/** A registry may deny reads for good, by a pull policy or a permission. That must not fail the transfer. */
+const isDenial = ({ status }: RemoteFailure): boolean => [403, 412].includes(status);
 
 /** If a pull policy hides the digest, it is taken to be the one that the policy last wrote. */
 async function digestOfName(

@@ -14,6 +14,7 @@ import {
 } from "@sampan/oci/model";
 import type { CopyReport, RemoteRepository, UploadSessionStore } from "@sampan/oci/remote";
 import { copyArtifact, createMountCache } from "@sampan/oci/remote";
+import { hasCopies } from "../../../content/manifests/lazy-copies.ts";
 import { lastPushMs } from "../../../content/manifests/repeated-pushes.ts";
 import { baseTagOf, lazyTagOf, resolveLazyTag } from "../../../content/tags/lazy-tags.ts";
 import { readTagState } from "../../../content/tags/tag-versions.ts";
@@ -82,6 +83,8 @@ interface Transfer extends TransferRequest {
   choice?: Choice;
   /** Set once the destination has the source's manifest under the reference. */
   replica?: Replica;
+  /** Set once the transfer has moved the tag away from this digest at the destination. */
+  replaced?: Digest;
   /**
    * Waits without any lock until the queue is running and `isReady` returns true. Returns false if there
    * was no need to wait.
@@ -235,10 +238,11 @@ export class Transfers {
     let note: Awaited<Attempted<string>> = ok("");
     if (policy.direction === "push") {
       const { repository } = item;
-      const [lazy, own] = await withSnapshot(store, (reader) =>
+      const [lazy, own, isConverted] = await withSnapshot(store, (reader) =>
         Promise.all([
           resolveLazyTag(reader, repository, name),
           readTagState(reader, { repository, tag: name }),
+          hasCopies(reader, repository),
         ]),
       );
       const stored = filters.tag(name) ? (own?.digest ?? null) : null;
@@ -259,6 +263,8 @@ export class Transfers {
         lazy,
         stored,
         replica,
+        replaced: transfer.replaced ?? null,
+        hasCopies: isConverted,
         target,
         records,
         signal,
@@ -466,6 +472,7 @@ export class Transfers {
     const { signal } = transfer;
     const isPull = policy.direction === "pull";
     let wasMissing = true;
+    let before: Digest | null = null;
     const headManifest: RemoteRepository["headManifest"] = async (reference, abort) => {
       const head = await target.headManifest(reference, abort);
       if (!head.ok || isPull) return head;
@@ -478,7 +485,9 @@ export class Transfers {
       ...target,
       async headManifest(reference, abort) {
         const head = await headManifest(reference, abort);
-        if (formatReference(reference) === item.reference) wasMissing = !head.ok;
+        if (formatReference(reference) !== item.reference) return head;
+        wasMissing = !head.ok;
+        before = head.ok ? head.value.digest : null;
         return head;
       },
       putManifest: async (reference, content, abort, options) => {
@@ -505,6 +514,8 @@ export class Transfers {
           }
         }
         const pushed = await put();
+        if (pushed.ok && before !== null && before !== choice?.content.digest)
+          transfer.replaced = before;
         if (pushed.ok && !isPull && !this.#hasProbed) await headManifest(reference, signal);
         if (!storesTime()) await this.#env.clock.sleep(arrivalGapMs, signal);
         return pushed;
