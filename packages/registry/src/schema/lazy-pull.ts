@@ -17,7 +17,7 @@ export const lazyPullSchema = {
     digest: { type: "string" },
     size: { type: "integer" },
     tags: { type: "array", items: { type: "string" } },
-    /** With `Success`, if a layer stays as it is and is therefore not pulled lazily. */
+    /** With `Success`, if a layer is not pulled lazily, or a pushed tag has a name of the copy. */
     warning: { type: "string" },
     /** With `Copy`: the digest of the original. */
     original: { type: "string" },

@@ -11,6 +11,7 @@ import { text, useText } from "./messages.ts";
 
 export const jobTypes = [
   "ESTARGZ_BULK_CONVERSION",
+  "ESTARGZ_TAG_CLEANUP",
   "ESTARGZ_CONVERSION",
   "EXECUTION_SWEEP",
   "GARBAGE_COLLECTION",

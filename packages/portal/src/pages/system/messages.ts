@@ -7,6 +7,7 @@ export const { useText, text } = defineMessages(
   {
     GARBAGE_COLLECTION: "Garbage collection",
     ESTARGZ_BULK_CONVERSION: "eStargz bulk conversion",
+    ESTARGZ_TAG_CLEANUP: "eStargz tag cleanup",
     ESTARGZ_CONVERSION: "eStargz conversion",
     IMAGE_SCAN: "Image scan",
     PURGE_AUDIT_LOG: "Audit log purge",
@@ -175,6 +176,7 @@ export const { useText, text } = defineMessages(
   {
     GARBAGE_COLLECTION: "垃圾回收",
     ESTARGZ_BULK_CONVERSION: "eStargz 批量转换",
+    ESTARGZ_TAG_CLEANUP: "eStargz Tag 清理",
     ESTARGZ_CONVERSION: "eStargz 转换",
     IMAGE_SCAN: "镜像扫描",
     PURGE_AUDIT_LOG: "审计日志清理",

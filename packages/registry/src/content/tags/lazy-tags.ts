@@ -13,9 +13,9 @@ import { readKey, tagKey, tagsRange } from "../../meta/keys.ts";
 import { readable } from "../../meta/record-bytes.ts";
 import { lazyTagSuffix } from "../../schema/lazy-pull.ts";
 import { findCopies, findCopy, hasCopies } from "../manifests/lazy-copies.ts";
-import { decodeTag } from "../manifests/manifest-records.ts";
+import { decodeTag, type ManifestOf } from "../manifests/manifest-records.ts";
 import type { ManifestStat } from "../manifests/manifests.ts";
-import { listTags, type TagPage } from "./tags.ts";
+import { listTags, listTagsOf, type TagPage } from "./tags.ts";
 
 function tagIn(text: string): Tag | null {
   const reference = parseReference(text);
@@ -32,6 +32,24 @@ export function baseTagOf(name: Tag): Tag | null {
   if (!name.endsWith(lazyTagSuffix)) return null;
   const base = name.slice(0, -lazyTagSuffix.length);
   return base.endsWith(lazyTagSuffix) ? null : tagIn(base);
+}
+
+/** The names of a manifest's further tags are omitted. */
+const namesMax = 100;
+
+/** Returns `TAG-esgz` for each tag of a manifest, and whether a stored tag has taken that name. */
+export async function lazyNamesOf(
+  reader: Reader,
+  { repository, digest }: ManifestOf,
+): Promise<{ readonly base: Tag; readonly name: Tag; readonly isStored: boolean }[]> {
+  const tags = await listTagsOf(reader, repository, { digest, limit: namesMax });
+  const names = tags.flatMap((base) => {
+    const name = lazyTagOf(base);
+    return name === null ? [] : [{ base, name }];
+  });
+  if (names.length === 0) return [];
+  const stored = await reader.getMany(names.map(({ name }) => tagKey(repository, name)));
+  return names.map((each, index) => ({ ...each, isStored: stored[index] !== null }));
 }
 
 export interface LazyTag {

@@ -5,6 +5,7 @@ import type { Feature } from "../../management/feature.ts";
 import { createConversionJobs } from "./conversion.job.ts";
 import { lazyPullRoutes } from "./lazy-pull.api.ts";
 import { convertOnPush } from "./on-push.ts";
+import { createTagCleanupJob } from "./outdated-tags.job.ts";
 import type { ConversionDeps } from "./run.ts";
 
 export { listUnusedCopies } from "./unused-copies.ts";
@@ -13,7 +14,7 @@ export type { ConversionDeps };
 export function createLazyPullFeature(env: Env, deps: ConversionDeps): Feature {
   return {
     routes: lazyPullRoutes,
-    jobKinds: createConversionJobs(env, deps),
+    jobKinds: [...createConversionJobs(env, deps), createTagCleanupJob(env, deps.store)],
     consumers: [convertOnPush(env)],
   };
 }

@@ -10,6 +10,7 @@ import { pushContent } from "../../management/testing/content.ts";
 import { countDue, repository } from "../../meta/testing/meta-world.ts";
 import { readMetadata } from "../projects/project-metadata.api.ts";
 import { openSite, until } from "../replication/testing/sites.ts";
+import { attachCopy } from "./testing/attach-copy.ts";
 import { layerOf, storeImage } from "./testing/images.ts";
 
 const project = "/api/v2.0/projects/library";
@@ -69,6 +70,26 @@ test("with the setting, a pushed image is served and listed as TAG-esgz", async 
   assert.match(full, /includes eStargz copies.*sampan artifact convert library --remove/);
   await site.api("DELETE", "/projects/library/lazy-pull");
   assert.doesNotMatch(await (await upload()).text(), /eStargz/);
+});
+
+test("a pushed TAG-esgz gives way to the copy once TAG has moved", async (t) => {
+  const site = await openSite(t);
+  const served = (reference: string) => site.digestOf(app, reference);
+  await site.push(`${app}:latest`, "old");
+  const pushed = await site.push(`${app}:latest-esgz`, "converted in CI");
+  const copy = await attachCopy(site.store, app, await site.push(`${app}:v2`, "new"));
+  const current = await site.push(`${app}:v2-esgz`, "also converted in CI");
+  await site.api("PUT", "/projects/library", { metadata: { lazy_pull: "estargz" } });
+  await site.push(`${app}:latest`, "new");
+  await until(async () => (await served("latest-esgz")) === copy.digest);
+  assert.equal(await served(pushed.digest), pushed.digest);
+  assert.equal(await served("v2-esgz"), current.digest);
+  const state = await fetch(`${site.url}${artifacts}/v2/lazy-pull`);
+  assert.match(await state.text(), /served instead of the copy: v2-esgz"/);
+
+  // The name must not serve the old image even if the new one never gets a copy.
+  await site.push(`${app}:v2`, "not an archive");
+  await until(async () => (await served("v2-esgz")) === null);
 });
 
 check(

@@ -7,6 +7,8 @@ export const conversionJobName = "ESTARGZ_CONVERSION";
 /** The conversions of a whole repository or project have their own queue, so that pushes do not wait. */
 export const bulkJobName = "ESTARGZ_BULK_CONVERSION";
 
+export const tagCleanupJobName = "ESTARGZ_TAG_CLEANUP";
+
 /** Names the original in each copy, so that the copies of two originals differ. It grants nothing. */
 export const originalAnnotation = "io.sampan.estargz.original";
 

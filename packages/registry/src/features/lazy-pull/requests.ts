@@ -13,11 +13,18 @@ import { addExecution, stopAll } from "../../jobs/executions.ts";
 import { isFinal } from "../../jobs/jobs.core.ts";
 import { findTask, type Trigger } from "../../jobs/records.ts";
 import { manifestKey, outlineKey } from "../../meta/keys.ts";
-import { readable } from "../../meta/record-bytes.ts";
+import { ignoreUnreadable, readable } from "../../meta/record-bytes.ts";
 import { lazyTagSuffix } from "../../schema/lazy-pull.ts";
 import { findProject } from "../projects/projects.store.ts";
 import { findConversionRecord, putConversionRecord } from "./conversions.store.ts";
-import { bulkJobName, conversionJobName, mayBeImage, whyNoCopiesIn } from "./lazy-pull.core.ts";
+import {
+  bulkJobName,
+  conversionJobName,
+  mayBeImage,
+  tagCleanupJobName,
+  whyNoCopiesIn,
+} from "./lazy-pull.core.ts";
+import { findOutdatedTags } from "./outdated-tags.job.ts";
 
 export interface ConversionRequest extends ManifestOf, Actor {
   readonly trigger: Trigger;
@@ -52,13 +59,17 @@ export async function requestConversion(
     findConversionRecord(transaction, request),
   ]);
   if (linked === null || project === null) return "manifest-unknown";
-  if (copy !== null) return "converted";
+  if (copy !== null) {
+    await requestTagCleanup(transaction, request, project.id);
+    return "converted";
+  }
   const isAccessory = readable(outline, decodeOutline)?.isAccessory === true;
   const manifest = { digest, ...describeManifest(linked) };
   const isImage = !isAccessory && mayBeImage(manifest);
   if (!isImage || origin !== null || whyNoCopiesIn(project) !== null) return "not-convertible";
   const [format] = await readModelFormats(transaction, [manifest]);
   if (format !== null) return "not-convertible";
+  await requestTagCleanup(transaction, request, project.id);
   // A task ends a moment after it has recorded its outcome.
   const isOpen = record !== null && (record.failure ?? record.warning) === undefined;
   const task = isOpen ? await findTask(transaction, record.task) : null;
@@ -79,6 +90,24 @@ export async function requestConversion(
   });
   putConversionRecord(transaction, request, { task: execution.firstTask, actor });
   return "queued";
+}
+
+/** The cleanup is a job of its own, so that an old image is not served while conversions are queued. */
+async function requestTagCleanup(
+  transaction: Transaction,
+  { repository, digest, trigger, actor, nowMs }: ConversionRequest,
+  projectId: number,
+): Promise<void> {
+  const parameters = { projectId, repository, digest, actor };
+  const outdated = await findOutdatedTags(transaction, parameters).catch(ignoreUnreadable);
+  if (!outdated?.length) return;
+  await addExecution(transaction, {
+    vendor: { type: tagCleanupJobName, id: 0 },
+    trigger,
+    attributes: { repository, digest },
+    tasks: [{ kind: tagCleanupJobName, parameters }],
+    nowMs,
+  });
 }
 
 /** Returns false for the tags of signatures and the like, and for those of images converted elsewhere. */

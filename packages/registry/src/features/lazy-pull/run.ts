@@ -44,7 +44,7 @@ export interface Run extends ConversionDeps {
 /** The original was deleted, or the request withdrawn. */
 export class Unwanted extends Error {}
 
-const readOnlyWaitMs = 10_000;
+export const readOnlyWaitMs = 10_000;
 
 export function postponed({ repository, digest }: Run, waitMs: number): JobPostponed {
   return new JobPostponed(waitMs, { repository, digest });

@@ -4,15 +4,11 @@ import type { Reader } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
 import { findCopies, originIn, originKey } from "../../content/manifests/lazy-copies.ts";
 import { describeManifest, type ManifestOf } from "../../content/manifests/manifest-records.ts";
-import { lazyTagOf } from "../../content/tags/lazy-tags.ts";
-import { listTagsOf } from "../../content/tags/tags.ts";
+import { lazyNamesOf } from "../../content/tags/lazy-tags.ts";
 import { findTask } from "../../jobs/records.ts";
-import { manifestKey, tagKey } from "../../meta/keys.ts";
+import { manifestKey } from "../../meta/keys.ts";
 import type { ApiLazyPull } from "../../schema/index.ts";
 import { type ConversionRecord, findConversionRecords } from "./conversions.store.ts";
-
-/** The names of further tags are omitted. */
-const tagsShownMax = 100;
 
 /** Returns the states in the order of `digests`. */
 export async function lazyPullStates(
@@ -27,9 +23,8 @@ export async function lazyPullStates(
   ]);
   const states = digests.map(async (digest, index): Promise<ApiLazyPull> => {
     const [copy, record, origin] = [copies[index], records[index], originIn(origins[index])];
-    const warning = record?.warning === undefined ? null : { warning: record.warning };
-    if (copy) return { ...(await describeCopy(reader, { repository, digest }, copy)), ...warning };
-    if (record && warning === null) return describeTask(reader, record);
+    if (copy) return describeCopy(reader, { repository, digest }, copy, record?.warning);
+    if (record && record.warning === undefined) return describeTask(reader, record);
     return origin === null ? { status: "None" } : { status: "Copy", original: origin.original };
   });
   return Promise.all(states);
@@ -39,18 +34,22 @@ async function describeCopy(
   reader: Reader,
   { repository, digest }: ManifestOf,
   copy: Digest,
+  layerWarning: string | undefined,
 ): Promise<ApiLazyPull> {
-  const tags = await listTagsOf(reader, repository, { digest, limit: tagsShownMax });
-  const names = tags.flatMap((tag) => lazyTagOf(tag) ?? []);
-  const [link, ...taken] = await reader.getMany([
-    manifestKey(repository, copy),
-    ...names.map((name) => tagKey(repository, name)),
+  const [names, link] = await Promise.all([
+    lazyNamesOf(reader, { repository, digest }),
+    reader.get(manifestKey(repository, copy)),
   ]);
+  const taken = names.flatMap(({ name, isStored }) => (isStored ? [name] : []));
+  const warnings = layerWarning === undefined ? [] : [layerWarning];
+  if (taken.length > 0)
+    warnings.push(`pushed tags are served instead of the copy: ${taken.join(", ")}`);
   return {
     status: "Success",
     digest: copy,
     size: link ? describeManifest(link).totalBytes : 0,
-    tags: names.filter((_, index) => taken[index] === null),
+    tags: names.flatMap(({ name, isStored }) => (isStored ? [] : [name])),
+    ...(warnings.length > 0 && { warning: warnings.join("; ") }),
   };
 }
 

@@ -1,11 +1,13 @@
 // Reads the states that a tag has had, newest first.
 
 import type { Range, Reader } from "@sampan/kv/txn";
-import type { Digest } from "@sampan/oci/model";
-import { under } from "../../meta/keys.ts";
+import type { Digest, RepositoryName } from "@sampan/oci/model";
+import { decodeTag } from "../../content/manifests/manifest-records.ts";
+import { tagKey, under } from "../../meta/keys.ts";
 import { scanPages } from "../../meta/scan-pages.ts";
 import { oneSnapshot } from "../../meta/snapshot.ts";
 import type { TagHistoryEntry } from "../../schema/tag-history.ts";
+import { pathOf } from "../trash/entries/keys.store.ts";
 import {
   changesPrefix,
   decodeChange,
@@ -58,6 +60,27 @@ export async function* timelineOf(
     record = change.previous;
   }
   if (record !== null) yield unrecorded(record);
+}
+
+/** Returns the first `limit` states of a tag's timeline. */
+export async function recentStates(
+  reader: Reader,
+  {
+    projectId,
+    repository,
+    tag,
+  }: Omit<ProjectTag, "path"> & { readonly repository: RepositoryName },
+  limit: number,
+): Promise<PastState[]> {
+  const range = changesRange({ projectId, path: pathOf(repository), tag });
+  const [value, changes] = await Promise.all([
+    reader.get(tagKey(repository, tag)),
+    reader.scan(range, { limit, reverse: true }),
+  ]);
+  const states: PastState[] = [];
+  for await (const state of timelineOf(value && decodeTag(value), changes.map(decodeChange)))
+    states.push(state);
+  return states.slice(0, limit);
 }
 
 function unrecorded({ digest, pushedMs }: NonNullable<StoredChange["previous"]>): PastState {

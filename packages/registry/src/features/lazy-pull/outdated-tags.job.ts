@@ -1,0 +1,64 @@
+// Deletes a pushed tag `TAG-esgz` that belongs to an earlier image of `TAG`. It would hide the copy of the
+// current image, and go on serving the old one. The tag goes to the recycle bin, and its image stays.
+
+import { type Env, IoError } from "@sampan/env";
+import type { Reader, Store } from "@sampan/kv/txn";
+import type { Tag } from "@sampan/oci/model";
+import type { ManifestOf } from "../../content/manifests/manifest-records.ts";
+import { deleteTagUnless } from "../../content/manifests/manifest-removal.ts";
+import { lazyNamesOf } from "../../content/tags/lazy-tags.ts";
+import { FinalJobError, type JobKind, JobPostponed } from "../../jobs/job-kind.ts";
+import { withSnapshot } from "../../meta/snapshot.ts";
+import { isReadOnly } from "../configuration/configuration.store.ts";
+import { recentStates } from "../tag-history/timeline.store.ts";
+import { tagCleanupJobName } from "./lazy-pull.core.ts";
+import { isOutdated } from "./outdated-tags.core.ts";
+import { readOnlyWaitMs } from "./run.ts";
+
+type Original = Pick<ManifestOf, "repository" | "digest"> & { readonly projectId: number };
+
+/** A pushed tag that is older than this many states of `TAG` counts as made for the oldest of them. */
+const statesMax = 64;
+
+export async function findOutdatedTags(reader: Reader, original: Original): Promise<Tag[]> {
+  const stored = (await lazyNamesOf(reader, original)).filter(({ isStored }) => isStored);
+  const outdated = stored.map(async ({ name, base }) => {
+    const states = await Promise.all([
+      recentStates(reader, { ...original, tag: name }, 2),
+      recentStates(reader, { ...original, tag: base }, statesMax),
+    ]);
+    return isOutdated(...states) ? [name] : [];
+  });
+  return (await Promise.all(outdated)).flat();
+}
+
+export function createTagCleanupJob(env: Env, store: Store): JobKind {
+  return {
+    name: tagCleanupJobName,
+    runsMax: 1,
+    triesMax: 8,
+    kept: 200,
+    async run({ log }, parameters) {
+      if (await isReadOnly(store)) throw new JobPostponed(readOnlyWaitMs, parameters);
+      const { actor, ...original } = parameters as Original & { readonly actor: string };
+      const { repository } = original;
+      const find = (reader: Reader) => findOutdatedTags(reader, original);
+      const immutable: Tag[] = [];
+      for (const tag of await withSnapshot(store, find)) {
+        log.info(`deleting the tag ${repository}:${tag}, which was pushed for an earlier image`);
+        const deleted = await deleteTagUnless(
+          store,
+          { repository, tag, actor, nowMs: env.clock.now() },
+          async (transaction) => !(await find(transaction)).includes(tag),
+        );
+        if (deleted.ok || deleted.error.code === "tag-unknown") continue;
+        if (deleted.error.code === "tag-immutable") immutable.push(tag);
+        else throw new IoError("unavailable", `cannot delete ${tag}: ${deleted.error.code}`);
+      }
+      if (immutable.length === 0) return;
+      throw new FinalJobError(
+        `cannot delete outdated tags of ${repository}, because they are immutable: ${immutable.join(", ")}`,
+      );
+    },
+  };
+}
