@@ -45,3 +45,15 @@ export function opensAtMs(gap: Gap): number {
 export function reasonsAt(gaps: readonly Gap[], nowMs: number): string[] {
   return [...new Set(gaps.filter((gap) => opensAtMs(gap) <= nowMs).map(reasonOf))];
 }
+
+const noticeMs = 90 * 86_400_000;
+
+/** Returns a note for each gap that opens soon, which is the end of a release's life. */
+export function upcomingGapsAt(gaps: readonly Gap[], nowMs: number): string[] {
+  return gaps.flatMap((gap) => {
+    const leftMs = opensAtMs(gap) - nowMs;
+    if (leftMs <= 0 || leftMs > noticeMs) return [];
+    const days = Math.ceil(leftMs / 86_400_000);
+    return [`in ${days === 1 ? "1 day" : `${days} days`}, ${reasonOf(gap)}`];
+  });
+}

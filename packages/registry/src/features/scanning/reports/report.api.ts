@@ -11,7 +11,7 @@ import type { ArtifactParams } from "../../artifacts/path-params.api.ts";
 import { artifactAt, artifactParams, artifactPath } from "../../artifacts/path-params.api.ts";
 import { markFindings } from "../../vulnerability-policy/exemptions.store.ts";
 import type { Exemption } from "../../vulnerability-policy/policy.core.ts";
-import { gapsOf } from "../coverage/gaps.core.ts";
+import { gapsOf, upcomingGapsAt } from "../coverage/gaps.core.ts";
 import { type ReportedFinding, severityOf, summarize } from "../scan.core.ts";
 import type { Reports } from "../scan-services.ts";
 import { findingKey, worseOf } from "./index-scan.core.ts";
@@ -69,7 +69,8 @@ async function getReport(
         item.images.add(image);
         items.set(key, item);
       }
-      const { covered, notCovered, notes, unratedDistribution } = report;
+      const { covered, notCovered, unratedDistribution } = report;
+      const notes = [...upcomingGapsAt(notCovered, nowMs), ...report.notes];
       coverages.push({ covered, notCovered, notes, unratedDistribution });
       for (const warning of report.inventory?.warnings ?? []) warnings.add(warning);
       request.reserve(bytes);
