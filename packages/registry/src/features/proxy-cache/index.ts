@@ -8,13 +8,13 @@ import { createProjectCache, type ProjectCacheDeps } from "../../distribution/pr
 import { createConnect } from "../registries/connection.ts";
 import type { ListReclaimable } from "../storage/reclaimable.ts";
 import { createEviction, type Eviction, type EvictionDeps } from "./eviction.job.ts";
+import type { ManifestOptions } from "./manifests.api.ts";
 import type { ProxyCache, ProxyCacheDeps } from "./proxy-cache.api.ts";
-import type { RevalidationOptions } from "./revalidation.ts";
 import { createUnsentPulls, readUnsentPulls } from "./unsent-pulls.store.ts";
 
 export { findProxyProjectUse } from "./upstream-links.store.ts";
 
-export type ProxyCacheOptions = RevalidationOptions;
+export type ProxyCacheOptions = ManifestOptions;
 
 export interface ProxyCacheFeature {
   readonly findMissHandler: FindMissHandler;

@@ -7,6 +7,7 @@ import {
   type Digest,
   parsePulledAgo,
   parseReference,
+  parseTag,
   pulledAgoHeader,
   uncountedHeader,
 } from "@sampan/oci/model";
@@ -16,9 +17,11 @@ import type { DistributionContext, RepositoryRoute } from "../../distribution/co
 import { manifestReply, pulledAgoMs, pullerOf } from "../../distribution/endpoints/manifests.ts";
 import { type Reply, tryAgainReply } from "../../distribution/reply.ts";
 import { type Call, headerOf } from "../../distribution/request.ts";
+import { lacksScan } from "../vulnerability-policy/pull-check.ts";
 import type { BlobDownloads } from "./blob-downloads.ts";
 import { fetchFailureReply } from "./failure.api.ts";
 import { createManifestFills, type Fill } from "./manifest-fills.ts";
+import { createPendingScans, type PendingScanOptions } from "./pending-scans.ts";
 import {
   createRevalidation,
   isServable,
@@ -46,15 +49,23 @@ export interface ManifestDeps extends CacheDeps {
   count(repository: CachedRepository, kind: "manifest", result: Resolved["result"] | "error"): void;
 }
 
+export type ManifestOptions = RevalidationOptions & PendingScanOptions;
+
+interface Served {
+  readonly digest: Digest;
+  readonly reply: Reply;
+}
+
 export function createServeManifest(
   env: Env,
   deps: ManifestDeps,
-  options: RevalidationOptions,
+  options: ManifestOptions,
 ): (request: ProxyRequest) => Promise<Reply> {
   const { upstreamPulls, count } = deps;
   const fills = createManifestFills(env, deps);
   const revalidation = createRevalidation(env, { ...deps, fills }, options);
   const signatures = createSignatures(env, { ...deps, revalidation });
+  const pendingScans = createPendingScans(env, deps, options);
 
   async function serveManifest(request: ProxyRequest): Promise<Reply> {
     const { context, route, call, repository } = request;
@@ -97,7 +108,7 @@ export function createServeManifest(
     request: ProxyRequest,
     { result, digest, fill, previous }: Resolved,
     deadlineMs: number,
-  ): Promise<{ readonly digest: Digest; readonly reply: Reply }> {
+  ): Promise<Served> {
     const { context, route, call, repository } = request;
     const checks = deps.checks.filter((check) => check.modeOf(repository.project) !== "off");
     const needsSignatures = checks.some(({ name }) => name === "signature");
@@ -106,8 +117,11 @@ export function createServeManifest(
     async function serveStored(served: Digest, waitMs: number) {
       if (needsSignatures) await waitAtMost(env, waitMs, signatures.refresh(repository, served));
       const reply = await route.handle(context, call);
-      if (reply.status >= 400) signatures.expire(repository, served);
-      return { digest: served, reply };
+      const outcome = lacksScan(reply)
+        ? await serveAfterScan(request, served, leftMs())
+        : { digest: served, reply };
+      if (outcome.reply.status >= 400) signatures.expire(repository, served);
+      return outcome;
     }
 
     if (fill === null) {
@@ -127,6 +141,25 @@ export function createServeManifest(
       stored === null
         ? tryAgainReply("the image is being cached for the pull policy to check; try again")
         : fetchFailureReply(stored.error, "manifest-unknown");
+    return { digest, reply };
+  }
+
+  /** If the scan takes too long, a moved tag serves its last scanned image, provided that this passes. */
+  async function serveAfterScan(
+    { context, route, call, repository }: ProxyRequest,
+    digest: Digest,
+    waitMs: number,
+  ): Promise<Served> {
+    await waitAtMost(env, waitMs, pendingScans.wait(repository, digest));
+    // This read comes first, so that a scan which ends in between gives its verdict below.
+    const tag = parseTag(call.argument);
+    const earlier = tag.ok ? await pendingScans.earlierImages(repository, tag.value) : [];
+    const reply = await route.handle(context, call);
+    for (const image of lacksScan(reply) ? earlier : []) {
+      const fallback = await route.handle(context, { ...call, argument: image });
+      if (fallback.status < 400) return { digest: image, reply: fallback };
+      if (!lacksScan(fallback)) break;
+    }
     return { digest, reply };
   }
 

@@ -21,10 +21,10 @@ import { createBlobDownloads } from "./blob-downloads.ts";
 import { serveBlob } from "./blobs.api.ts";
 import type { IsUpstream } from "./eviction.job.ts";
 import { getMergedReferrers, getMergedTags } from "./lists.api.ts";
-import { createServeManifest, type ProxyRequest } from "./manifests.api.ts";
+import { createServeManifest, type ManifestOptions, type ProxyRequest } from "./manifests.api.ts";
 import { isDockerHub, type ProxyNames, proxyNamesOf } from "./names.core.ts";
 import { parseRepositoryFilter } from "./repository-filter.ts";
-import type { Resolved, RevalidationOptions } from "./revalidation.ts";
+import type { Resolved } from "./revalidation.ts";
 import { type CacheDeps, type CachedRepository, createTasks } from "./upstream.ts";
 import { createUpstreamPulls } from "./upstream-pulls.ts";
 
@@ -48,7 +48,7 @@ export interface ProxyCache {
 export function createProxyCache(
   env: Env,
   deps: ProxyCacheDeps,
-  options: RevalidationOptions,
+  options: ManifestOptions,
 ): ProxyCache {
   const tasks = createTasks(env);
   const downloads = createBlobDownloads(env, { ...deps, tasks });

@@ -127,6 +127,7 @@ export async function openProxyWorld(context: TestContext, options: ProxyWorldOp
       instance: "test",
       hashWorkers: 0,
       revalidationWaitMs: options.revalidationWaitMs ?? 600_000,
+      scanWaitMs: options.runsJobs === true ? 20_000 : 0,
     },
   );
   await registry.ready();

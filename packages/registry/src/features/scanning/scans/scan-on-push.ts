@@ -10,6 +10,7 @@ import { projectOf } from "../../../core/project-name.ts";
 import type { EventConsumer } from "../../../events/consumer.ts";
 import { outlineKey } from "../../../meta/keys.ts";
 import { readable } from "../../../meta/record-bytes.ts";
+import { findProject } from "../../projects/projects.store.ts";
 import { isOnFor } from "../../system-policy/policy.store.ts";
 import { indexesOf } from "../../vulnerability-policy/exemptions.store.ts";
 import { findScanRecords, type ImageRecord } from "../records/scan-records.store.ts";
@@ -54,7 +55,13 @@ function isScanned(record: ImageRecord | null): boolean {
 
 async function scansOnPush(reader: Reader, repository: RepositoryName): Promise<boolean> {
   const name = projectOf(repository);
-  return name !== null && isOnFor(reader, name, "auto_scan");
+  if (name === null) return false;
+  const [isOn, project] = await Promise.all([
+    isOnFor(reader, name, "auto_scan"),
+    findProject(reader, name),
+  ]);
+  // In a proxy cache an image arrives with its first pull, so no user can scan it in advance.
+  return isOn || (project?.registryId !== undefined && isOnFor(reader, name, "prevent_vul"));
 }
 
 async function hasScannedChild(
