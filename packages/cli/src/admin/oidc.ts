@@ -57,24 +57,45 @@ const issuers = verb({
 
 const moveTimeoutMs = 30 * 60_000;
 
-const moveAccounts = verb<{ dryRun?: boolean }>({
+const moveAccounts = verb<{ dryRun?: boolean; groupsOnly?: boolean }>({
   name: "move-accounts",
   words: { "<ISSUER>": "the provider's previous issuer URL, as sampan oidc issuers lists it" },
   description:
-    "Move accounts to the provider's new URL. They keep their roles, CLI secrets and access tokens.",
-  options: [{ flags: "--dry-run", means: "count the accounts and change nothing" }],
+    "Move accounts and groups to the provider's new URL. They keep their roles, CLI secrets and access tokens.",
+  options: [
+    { flags: "--dry-run", means: "count the accounts and change nothing" },
+    {
+      flags: "--groups-only",
+      means:
+        "move no account; give the groups' roles to the new provider's groups of the same names",
+    },
+  ],
   notes:
     "Set oidc_endpoint to the new URL first. Use this only if every person has the\n" +
     "same subject (sub) at both URLs: an account goes to the person who has its\n" +
     "subject at the new one.",
   examples: ["sampan oidc move-accounts https://login.example.com/auth/realms/staff"],
   async run(call, from: string) {
-    const request = { from, dry_run: call.options.dryRun === true };
+    const { dryRun = false, groupsOnly } = call.options;
+    const request = { from, dry_run: dryRun, ...(groupsOnly && { groups_only: true }) };
     const path = api`/system/oidc/move-accounts`;
+    if (groupsOnly) {
+      // An older server ignores the field, and would move the accounts.
+      const trial = await call.server.demand("POST", path, { ...request, dry_run: true });
+      if ((trial.body as ApiOidcMoveResult).groups === undefined) {
+        throw new CommandFailure(
+          "cannot move the groups: this server does not tie them to an issuer",
+        );
+      }
+    }
     const { body } = await call.server.demand("POST", path, request, { timeoutMs: moveTimeoutMs });
-    const { to, moved, skipped, conflicts } = body as ApiOidcMoveResult;
+    const { to, moved, skipped, conflicts, groups = 0 } = body as ApiOidcMoveResult;
     const action = request.dry_run ? "would move" : "moved";
-    const text = `${action} ${moved} of ${moved + skipped} accounts from ${from} to ${to}`;
+    const counts = [
+      ...(groupsOnly ? [] : [`${moved} of ${moved + skipped} accounts`]),
+      ...(groups === 0 ? [] : [groups === 1 ? "1 group" : `${groups} groups`]),
+    ];
+    const text = `${action} ${counts.join(" and ")} from ${from} to ${to}`;
     printDone(call, { text, json: body });
     if (skipped === 0) return;
     const pairs = conflicts.map((each) => `${each.username} (now ${each.new_username})`).join(", ");

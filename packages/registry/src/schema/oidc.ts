@@ -30,7 +30,11 @@ export type ApiOidcIssuer = XStatic<typeof oidcIssuerSchema>;
 export const oidcMoveSchema = {
   type: "object",
   required: ["from"],
-  properties: { from: { type: "string", maxLength: 2048 }, dry_run: { type: "boolean" } },
+  properties: {
+    from: { type: "string", maxLength: 2048 },
+    dry_run: { type: "boolean" },
+    groups_only: { type: "boolean" },
+  },
 } as const;
 export type ApiOidcMove = XStatic<typeof oidcMoveSchema>;
 
@@ -43,6 +47,7 @@ export const oidcMoveResultSchema = {
     to: { type: "string" },
     moved: { type: "integer" },
     skipped: { type: "integer" },
+    groups: { type: "integer" },
     conflicts: {
       type: "array",
       items: {

@@ -24,7 +24,7 @@ export const { useText } = defineMessages(
     moveAccounts: "Move accounts",
     moveWarning:
       "Each account of {{url}} goes to the person who has its subject (sub) at the current issuer URL. " +
-      "Continue only if both URLs are the same provider.",
+      "Groups keep their roles. Continue only if both URLs are the same provider.",
     accountsMoved: "The accounts were moved",
     moveConflicts:
       "These accounts stay, because their owners have a second account: {{names}}. " +
@@ -127,7 +127,7 @@ export const { useText } = defineMessages(
     otherIssuer: "属于签发方 {{url}} 且无法登录的账户：{{accounts}} 个",
     moveAccounts: "迁移账户",
     moveWarning:
-      "{{url}} 的每个账户都将归属于当前签发方 URL 下主体标识（sub）相同的人。请仅在两个 URL 为同一提供方时继续。",
+      "{{url}} 的每个账户都将归属于当前签发方 URL 下主体标识（sub）相同的人，用户组保留其角色。请仅在两个 URL 为同一提供方时继续。",
     accountsMoved: "账户已迁移",
     moveConflicts:
       "以下账户未迁移，因为其所有者已有第二个账户：{{names}}。请为每人删除一个账户后重试。",

@@ -4,6 +4,7 @@
 import { type Env, err, ok, type Result } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
 import type { Configuration } from "../../features/configuration/configuration.core.ts";
+import { withoutOtherIssuers } from "../../features/groups/group-issuers.store.ts";
 import { ensureGroups } from "../../features/groups/groups.store.ts";
 import {
   type Confirmation,
@@ -124,7 +125,7 @@ export function createExternalLogins(env: Env, deps: ExternalLoginsDeps): Extern
       if (problem !== null) return err(refused("name", `cannot create an account: ${problem}`));
     }
     const actor = importer ?? known?.name ?? name;
-    const confirmation = await confirmationOf(env, store, { profile, actor });
+    const confirmation = await confirmationOf(env, store, current, { profile, actor });
     if (!confirmation.ok) return confirmation;
     const saved = await saveExternalUser(store, {
       ...confirmation.value,
@@ -185,16 +186,21 @@ export function newNameProblem(
 export async function confirmationOf(
   env: Env,
   store: Store,
+  { provider, configuration }: ActiveProvider,
   { profile, actor }: { readonly profile: ExternalProfile; readonly actor: string },
 ): Promise<Result<Confirmation, CommitFailure>> {
   const nowMs = env.clock.now();
   const groupIds = await ensureGroups(store, profile.groups, { actor, nowMs });
   if (!groupIds.ok) return groupIds;
   const { admin, entry } = profile;
+  const reported = { groupIds: groupIds.value, admin };
+  const granted =
+    provider.name === "oidc"
+      ? await withSnapshot(store, (reader) => withoutOtherIssuers(reader, reported, configuration))
+      : reported;
   return ok({
     ...usableProfile(profile),
-    groupIds: groupIds.value,
-    admin,
+    ...granted,
     nowMs,
     ...(entry && { entry }),
   });

@@ -130,7 +130,7 @@ async function recheck(
       warn(verdict.reason);
     } else if (verdict.status === "active" && isAbout(verdict.profile, user)) {
       const { profile } = verdict;
-      const confirmation = await confirmationOf(env, store, { profile, actor: user.name });
+      const confirmation = await confirmationOf(env, store, current, { profile, actor: user.name });
       const saved = confirmation.ok
         ? await saveRecheck(store, user, confirmation.value)
         : confirmation;

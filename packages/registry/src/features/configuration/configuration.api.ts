@@ -13,6 +13,7 @@ import {
   configurationSchema,
 } from "../../schema/index.ts";
 import { sendToSyslog } from "../audit/syslog-client.ts";
+import { tieGroups } from "../groups/group-issuers.store.ts";
 import { claimItems, isClaimPath } from "../oidc/claims.core.ts";
 import {
   absentItems,
@@ -106,13 +107,15 @@ async function update(
   }
   const secrets = await sealChangedSecrets(env, store, { configuration: after, secrets: given });
   if (!secrets.ok) return changeFailed(secrets.error);
+  const by = { actor: actorOf(request.identity), nowMs: env.clock.now() };
+  const tied = await tieGroups(store, { before, after }, by);
+  if (!tied.ok) return commitFailed(tied.error);
   const changed = await changeConfiguration(store, {
     change: items,
     texts,
     resaved,
     secrets: secrets.value,
-    actor: actorOf(request.identity),
-    nowMs: env.clock.now(),
+    ...by,
   });
   if (!changed.ok) return changeFailed(changed.error);
   context.auth.forgetWrong();

@@ -13,6 +13,8 @@ const pageSize = 5_000;
 
 export interface Group extends GroupFields {
   readonly id: number;
+  /** The only OIDC issuer for whose users the group counts. If absent, it is the issuer in use. */
+  readonly issuer?: string | undefined;
 }
 
 const decodeGroup = (value: Uint8Array) => decodeJson<Group>(value, groupVersion);

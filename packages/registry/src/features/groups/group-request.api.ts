@@ -13,7 +13,8 @@ import {
   groupTypeIds,
   parseGroup,
 } from "./group.core.ts";
-import { findGroup, findGroupById, listGroups } from "./group-records.store.ts";
+import { isOfOtherIssuer } from "./group-issuers.store.ts";
+import { findGroup, findGroupById, type Group, listGroups } from "./group-records.store.ts";
 import { createGroup, type GroupActor, type GroupFailure, groupsMax } from "./groups.store.ts";
 
 const badRequest = (message: string) => err(failed("bad-request", message));
@@ -84,7 +85,7 @@ export async function resolveGroup(
   const { id = 0, group_name: name = "", ldap_group_dn: dn = "" } = request;
   if (id > 0) {
     const group = await read(context, (reader) => findGroupById(reader, id));
-    return group === null ? badRequest(`group ${id} not found`) : ok(id);
+    return group === null ? badRequest(`group ${id} not found`) : usableId(context, group);
   }
   const type = await typeOf(context, request);
   if (!type.ok) return type;
@@ -96,7 +97,7 @@ export async function resolveGroup(
   const fields = await readGroup(context, request);
   if (!fields.ok) return fields;
   const known = await read(context, (reader) => findGroup(reader, fields.value));
-  if (known !== null) return ok(known.id);
+  if (known !== null) return usableId(context, known);
   if ((await typeInUse(context)) !== type.value) {
     return badRequest(`group ${dn || name} not found, and auth_mode is not ${type.value}_auth`);
   }
@@ -107,6 +108,15 @@ export async function resolveGroup(
   return created.error.code === "group-exists"
     ? ok(created.error.id)
     : err(groupFailed(created.error));
+}
+
+/** A role for a group of an earlier issuer would silently reach no user. */
+async function usableId(context: Context, group: Group): Promise<Result<number, ApiReply>> {
+  if (!isOfOtherIssuer(group, await context.auth.configuration())) return ok(group.id);
+  return badRequest(
+    `group ${group.name} belongs to the earlier issuer ${group.issuer}; an administrator can delete ` +
+      `the group, or keep its roles with: sampan oidc move-accounts --groups-only ${group.issuer}`,
+  );
 }
 
 /** The names of LDAP groups are labels, which need not be unique. */

@@ -194,7 +194,7 @@ export async function deleteGroup(
   }
 }
 
-function putGroup(transaction: Transaction, group: Group): void {
+export function putGroup(transaction: Transaction, group: Group): void {
   transaction.put(groupKey(group.id), encodeJson(groupVersion, group));
   transaction.put(groupIdentityKey(group), encodeJson(groupVersion, { id: group.id }));
 }
@@ -208,6 +208,6 @@ function putCount(transaction: Transaction, count: number): void {
   transaction.put(groupCountKey(), encodeJson(groupVersion, { count }));
 }
 
-function groupEvent(operation: "create" | "update" | "delete", name: string) {
+export function groupEvent(operation: "create" | "update" | "delete", name: string) {
   return { type: "managed", resource: "user-group", operation, name, project: null } as const;
 }

@@ -1,4 +1,4 @@
-// Moves accounts to a provider's new URL. Only an administrator starts a move, because nothing else
+// Moves accounts and groups to a provider's new URL. Only an administrator starts a move, because nothing else
 // proves that a subject at the new URL is the same person as at the old one.
 
 import { type Env, ok, type Result } from "@sampan/env";
@@ -7,6 +7,7 @@ import type { ExternalProfile } from "../../auth/external/login-provider.ts";
 import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import type { ApiOidcMoveResult } from "../../schema/index.ts";
+import { moveGroups } from "../groups/group-issuers.store.ts";
 import {
   changeIssuer,
   findExternalUser,
@@ -24,6 +25,7 @@ export interface Move {
   readonly from: string;
   readonly to: string;
   readonly isDryRun: boolean;
+  readonly isGroupsOnly: boolean;
   readonly actor: string;
 }
 
@@ -58,9 +60,12 @@ export async function moveAccounts(
   store: Store,
   move: Move,
 ): Promise<Result<ApiOidcMoveResult, CommitFailure>> {
-  const counts = { moved: 0, skipped: 0 };
+  // The groups go first, so that no recheck of a moved account drops them.
+  const groups = await moveGroups(store, move, { actor: move.actor, nowMs: env.clock.now() });
+  if (!groups.ok) return groups;
+  const counts = { moved: 0, skipped: 0, groups: groups.value };
   const conflicts: ApiOidcMoveResult["conflicts"] = [];
-  for await (const user of scanExternalUsers(store, "oidc")) {
+  for await (const user of move.isGroupsOnly ? [] : scanExternalUsers(store, "oidc")) {
     if (user.external.issuer !== move.from) continue;
     const other = await moveAccount(env, store, user, move);
     if (!other.ok) return other;

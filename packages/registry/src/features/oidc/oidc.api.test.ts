@@ -302,7 +302,14 @@ checkOidc("an administrator moves accounts to the provider's new URL", async (wo
     equal((await move("https://unknown.example.com")).status, 404);
 
     const conflicts = [{ username: "bob", new_username: "carl" }];
-    const result = { from: old.issuer, to: next.issuer, moved: 1, skipped: 1, conflicts };
+    const result = {
+      from: old.issuer,
+      to: next.issuer,
+      moved: 1,
+      skipped: 1,
+      groups: 1,
+      conflicts,
+    };
     deepEqual((await move(old.issuer, { dry_run: true })).json, result);
     world.pass(6 * minuteMs);
     match((await call(current, cli)).text, /sampan oidc move-accounts/);
@@ -312,11 +319,56 @@ checkOidc("an administrator moves accounts to the provider's new URL", async (wo
       [await (await world.signedIn()).userName(), await carl.userName()],
       ["Ann_Lee", "carl"],
     );
-    deepEqual((await move(old.issuer)).json, { ...result, moved: 0 });
+    deepEqual((await move(old.issuer)).json, { ...result, moved: 0, groups: 0 });
     deepEqual((await call("GET /api/v2.0/system/oidc/issuers")).json, [
       { url: next.issuer, accounts: 2, current: true },
       { url: old.issuer, accounts: 1, current: false },
     ]);
+  } finally {
+    await next.close();
+  }
+});
+
+checkOidc("another provider's groups inherit no role until they are moved", async (world) => {
+  const { call, provider: old } = world;
+  const addGroup = (project: string, group_name: string) =>
+    call(`POST /api/v2.0/projects/${project}/members`, {
+      body: { role_id: 2, member_group: { group_name } },
+    });
+  const use = (oidc_endpoint: string) =>
+    world.configure({ oidc_endpoint, oidc_client_secret: clientSecret });
+  /** Returns the statuses of a request that needs a role, and of one that needs an administrator. */
+  async function accessOf(subject: string): Promise<number[]> {
+    const visitor = world.visitor();
+    await visitor.signIn(subject);
+    const paths = ["/api/v2.0/projects/team/members", "/api/v2.0/configurations"];
+    return Promise.all(paths.map(async (path) => (await visitor.send(path)).status));
+  }
+  const next = await startProvider(world.origin);
+  try {
+    next.accounts.set("eve", { name: "eve", groups: ["dev"] });
+    next.accounts.set("max", { name: "max", groups: ["admins"] });
+    // An issuer at which no user has signed in keeps no groups.
+    await use(next.issuer);
+    await addGroup("team", "dev");
+    await use(old.issuer);
+    deepEqual(await accessOf("ann"), [200, 403]);
+
+    await world.configure({ auth_mode: "db_auth", oidc_endpoint: "" });
+    await use(next.issuer);
+    await world.configure({ auth_mode: "oidc_auth" });
+    deepEqual(await accessOf("eve"), [403, 403]);
+    deepEqual(await accessOf("max"), [403, 403]);
+    match((await addGroup("library", "dev")).text, /belongs to the earlier issuer/);
+    await use(old.issuer);
+    deepEqual(await accessOf("ann"), [200, 403]);
+
+    await use(next.issuer);
+    const body = { from: old.issuer, groups_only: true };
+    const { json } = await call("POST /api/v2.0/system/oidc/move-accounts", { body });
+    deepEqual([json.moved, json.groups], [0, 2]);
+    deepEqual(await accessOf("eve"), [200, 403]);
+    deepEqual(await accessOf("max"), [200, 200]);
   } finally {
     await next.close();
   }

@@ -133,13 +133,20 @@ async function move(
       "cannot move the accounts: first set oidc_endpoint to the new URL",
     );
   }
-  const wanted = { from, to, isDryRun: body.dry_run === true, actor: actorOf(identity) };
+  const wanted = {
+    from,
+    to,
+    isDryRun: body.dry_run === true,
+    isGroupsOnly: body.groups_only === true,
+    actor: actorOf(identity),
+  };
   const result = await moveAccounts(context.env, context.store, wanted);
   context.auth.forgetWrong();
   if (!result.ok) return commitFailed(result.error);
-  if (result.value.moved + result.value.skipped > 0) return reply(200, result.value);
+  const { moved, skipped, groups = 0 } = result.value;
+  if (moved + skipped + groups > 0) return reply(200, result.value);
   return failed(
     "not-found",
-    `no account belongs to the issuer ${JSON.stringify(from)}; to list the issuers, run: sampan oidc issuers`,
+    `no ${wanted.isGroupsOnly ? "group" : "account"} belongs to the issuer ${JSON.stringify(from)}; to list the issuers, run: sampan oidc issuers`,
   );
 }
