@@ -22,6 +22,7 @@ import type { CommitFailure } from "../../meta/outcome.ts";
 import type { ApiLabel, ApiLabelRequest } from "../../schema/index.ts";
 import { arrayOf, labelRequestSchema, labelSchema } from "../../schema/index.ts";
 import type { Project } from "../projects/projects.store.ts";
+import { findExcludingPolicy } from "./excluding-policies.store.ts";
 import type { Label, LabelFields, LabelProject } from "./labels.store.ts";
 import {
   changeLabel,
@@ -238,6 +239,9 @@ async function update(
   if (!label.ok) return label.error;
   const fields = fieldsOf(request.body);
   if (!fields.ok) return failed("bad-request", fields.error);
+  const isRenamed = fields.value.name !== label.value.name;
+  const denied = isRenamed ? await denyIfExcluded(context, label.value, "rename") : null;
+  if (denied !== null) return denied;
   const change = { id: label.value.id, ...fields.value, ...byOf(context, request) };
   const changed = await changeLabel(context.store, change);
   return changed.ok ? reply(200, null) : labelFailed(changed.error, fields.value.name);
@@ -246,9 +250,25 @@ async function update(
 async function remove(context: Context, request: ApiRequest<Params>): Promise<ApiReply> {
   const label = await labelAt(context, request, "delete");
   if (!label.ok) return label.error;
+  const denied = await denyIfExcluded(context, label.value, "delete");
+  if (denied !== null) return denied;
   const { id, name } = label.value;
   const removed = await deleteLabel(context.store, { id, ...byOf(context, request) });
   return removed.ok ? reply(200, null) : labelFailed(removed.error, name);
+}
+
+async function denyIfExcluded(
+  context: Context,
+  label: Label,
+  action: "rename" | "delete",
+): Promise<ApiReply | null> {
+  const policyId = await read(context, (reader) => findExcludingPolicy(reader, label));
+  if (policyId === null) return null;
+  return failed(
+    "bad-request",
+    `cannot ${action} label ${label.name}: replication policy ${policyId} excludes it, and would ` +
+      "then copy its artifacts; first change the policy, or take the label off the artifacts",
+  );
 }
 
 type Failure =
