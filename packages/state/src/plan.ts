@@ -243,6 +243,7 @@ function wantedOf(
   const { kind, value: written } = entry;
   const { before, prune } = planning;
   if (written === undefined) return prune ? (kind.reset ?? kind.implied)?.(planning) : before;
+  if (Array.isArray(written)) return kind.merge?.(written, planning) ?? written;
   if (!isMapping(written)) return written;
   let wanted = omit(ownValue(kind, valueAt(draft.compact, entry.path) ?? {}), invalid) as object;
   if (kind.hasSeparateFields) {

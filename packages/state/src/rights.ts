@@ -28,7 +28,7 @@ import { projectRobot, projectWorkloadIdentity, robot } from "./kinds/robots.ts"
 import { customRole } from "./kinds/roles.ts";
 import { defaultScanner, projectScanner, scanner } from "./kinds/scanners.ts";
 import { schedules } from "./kinds/schedules.ts";
-import { projectSigner } from "./kinds/signers.ts";
+import { projectSigner, projectWithdrawnTrust } from "./kinds/signers.ts";
 import { group, user } from "./kinds/users.ts";
 import { webhook } from "./kinds/webhooks.ts";
 
@@ -71,6 +71,7 @@ const needs = new Map<Kind, Needs>([
   [quota, always("/quota:list", "/quota:update")],
   [projectScanner, always("scanner:create")],
   [projectAllowlist, always("project:update")],
+  [projectWithdrawnTrust, always("project:update")],
   [projectSigner, always("project:update")],
   [projectMetadata, always("project:update")],
   [member, byAction("member")],

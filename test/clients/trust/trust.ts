@@ -195,7 +195,6 @@ function removalCheck({ images, cosign, sampan }: Fixture, { project, trusted }:
       const image = await images.push(project);
       await cosign.sign(image.pinned, "bundle", trusted);
       await images.expectPulled(image);
-      // The keyless signers remain. Without any signer, every signature would be accepted.
       await sampan("trust", "remove", "release", "--project", project);
       await images.waitUntilRefused(image);
       await images.expectRefused(image, unknownSigner);

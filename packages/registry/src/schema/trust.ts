@@ -57,3 +57,19 @@ export const signerSchema = {
   },
 } as const;
 export type ApiSigner = XStatic<typeof signerSchema>;
+
+/** The formats whose last signer was removed. Their signatures are still verified, and so rejected. */
+export const withdrawnTrustSchema = {
+  type: "object",
+  required: ["formats"],
+  properties: {
+    formats: {
+      type: "array",
+      maxItems: 2,
+      items: { type: "string", enum: ["cosign", "notation"] },
+    },
+    /** Read-only: a signature only has to be present. For a project, the system's signers count too. */
+    accepts_any_signature: { type: "boolean" },
+  },
+} as const;
+export type ApiWithdrawnTrust = XStatic<typeof withdrawnTrustSchema>;

@@ -201,6 +201,11 @@ const preheatInstance = object(
   ["name", "vendor", "url"],
 );
 
+const withdrawnTrust = about(
+  "Signature formats whose last signer was removed; only sampan trust reset clears them",
+  setOf(choice(["cosign", "notation"]), 2),
+);
+
 const signer = object(
   {
     name: name(64),
@@ -463,6 +468,7 @@ const project = object(
     robots: listOf(projectRobot),
     labels: listOf(label),
     signers: listOf(signer, 64),
+    withdrawn_trust: withdrawnTrust,
     immutability,
     retention,
     webhooks: listOf(webhook, 50),
@@ -505,6 +511,7 @@ export const documentField = object({
   default_scanner: about("The name of a scanner; the built-in one is Sampan", name()),
   preheat_instances: section(preheatInstance, 100),
   signers: section(signer, 64),
+  withdrawn_trust: withdrawnTrust,
   project_defaults: about("The policies that a new project starts with", projectDefaults),
   project_minimums: about("The policies that no project can weaken", projectMinimums),
   projects: section(project),

@@ -16,7 +16,7 @@ import { customRole } from "./roles.ts";
 import { defaultScanner, projectScanner, scanner } from "./scanners.ts";
 import { schedules } from "./schedules.ts";
 import { readOnlyMode, settings } from "./settings.ts";
-import { projectSigner, signer } from "./signers.ts";
+import { projectSigner, projectWithdrawnTrust, signer, withdrawnTrust } from "./signers.ts";
 import { defaults, minimums } from "./system-policies.ts";
 import { group, user } from "./users.ts";
 import { systemWebhook, webhook } from "./webhooks.ts";
@@ -35,6 +35,7 @@ export const kinds: readonly Kind[] = [
   defaultScanner,
   preheatInstance,
   signer,
+  withdrawnTrust,
   ...Object.values(defaults),
   ...Object.values(minimums),
   override,
@@ -43,6 +44,7 @@ export const kinds: readonly Kind[] = [
   projectScanner,
   projectAllowlist,
   projectSigner,
+  projectWithdrawnTrust,
   projectMetadata,
   member,
   projectLabel,

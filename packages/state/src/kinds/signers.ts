@@ -2,14 +2,14 @@
 
 import { ok, type Result } from "@sampan/env";
 import { parseSignerRequest, signerRequestOf } from "@sampan/registry/checks";
-import type { ApiSigner, ApiSignerRequest } from "@sampan/registry/schema";
-import { call, listIfSupported } from "../api.ts";
+import type { ApiSigner, ApiSignerRequest, ApiWithdrawnTrust } from "@sampan/registry/schema";
+import { ApiError, call, get, listIfSupported } from "../api.ts";
 import type { Signer } from "../document/document.ts";
 import { byName, type Kind, projectPath, type Scope } from "./kind.ts";
 import { project } from "./projects.ts";
 
-const pathOf = (scope: Scope) =>
-  scope.project === null ? "/system/signers" : projectPath(scope, "/signers");
+const pathOf = (scope: Scope, rest = "/signers") =>
+  scope.project === null ? `/system${rest}` : projectPath(scope, rest);
 
 function bodyOf(value: Signer): ApiSignerRequest {
   const keyless = value.identity ?? value.identity_pattern ?? value.issuer;
@@ -61,3 +61,33 @@ export const signer: Kind<Signer> = {
 };
 
 export const projectSigner: Kind<Signer> = { ...signer, name: "project signer", parent: project };
+
+async function readWithdrawn(scope: Scope): Promise<string[]> {
+  try {
+    return (await get<ApiWithdrawnTrust>(scope.api, pathOf(scope, "/withdrawn-trust"))).formats;
+  } catch (error) {
+    if (error instanceof ApiError && error.status === 404) return [];
+    throw error;
+  }
+}
+
+/** A document only adds formats. Otherwise the run after one that pruned the last signer would admit every key. */
+export const withdrawnTrust: Kind<string[]> = {
+  name: "withdrawn trust",
+  at: ["withdrawn_trust"],
+  implied: () => [],
+  merge: (wanted, { before = [] }) => [...new Set([...before, ...wanted])].sort(),
+  reset: ({ before = [] }) => before,
+  async read(scope) {
+    const value = await readWithdrawn(scope);
+    return value.length === 0 ? [] : [{ id: 0, value }];
+  },
+  create: (scope, formats) =>
+    call(scope.api, "PUT", pathOf(scope, "/withdrawn-trust"), { formats }),
+};
+
+export const projectWithdrawnTrust: Kind<string[]> = {
+  ...withdrawnTrust,
+  name: "project withdrawn trust",
+  parent: project,
+};

@@ -36,10 +36,12 @@ test("signers are added, listed and removed, with warnings", async (context) => 
   await sampan("trust list --project library", /\nci +project +key .*sha256:.*\ncorp +system /);
   await sampan("trust remove corp --project library", /library has no signer named corp/, 1);
   await sampan("trust remove ci --project library", /from library\n$/);
-  await sampan("trust remove corp", /library requires signatures .* This is weak/);
+  await sampan("trust remove corp", /no image passes.*trust reset --project library\n/);
+  await sampan("trust reset --project library", /no image passes.*trust reset\n/);
+  await sampan("trust reset", /library requires signatures .* This is weak/);
   await sampan("project policy library", /require-cosign +on.*This is weak/s);
   await sampan(`trust add ci --project library --key ${key}`, /for library\n$/);
-  await sampan("trust remove ci --project library", /This is weak/);
+  await sampan("trust remove ci --project library", /no image passes/);
 });
 
 test("private keys and options that do not fit are refused before any request", async (context) => {

@@ -1,4 +1,4 @@
-// `sampan trust add|list|remove`: manages the trusted signers of a project or of the whole system.
+// `sampan trust add|list|remove|reset`: manages the trusted signers of a project or of the whole system.
 
 import type { ApiProject, ApiSigner } from "@sampan/registry/schema";
 import { pagesOf, printList } from "../client/lists.ts";
@@ -99,6 +99,7 @@ const remove = verb<Scope>({
   words: nameWord,
   description: "Stop trusting a signer. Its signatures no longer allow pulls.",
   options: [projectOption],
+  notes: "Without its last signer, a project that requires signatures denies every image.",
   examples: ["sampan trust remove release --project team-a"],
   async run(call, name) {
     const { project } = call.options;
@@ -109,22 +110,46 @@ const remove = verb<Scope>({
     await call.server.demand("DELETE", path);
     const text = `removed trusted signer ${name} from ${project ?? "the system"}`;
     printDone(call, { text, json: { name } });
-    if (project !== undefined) {
-      const shown = await readProject(call, project);
-      if (shown !== null) await warnOfMissingSigners(call, shown);
-      return;
-    }
-    // Any project may have relied on a signer of the system.
-    for await (const page of pagesOf<ApiProject>(call.server, api`/projects`)) {
-      for (const shown of page) await warnOfMissingSigners(call, shown);
-    }
+    await warnOfAffectedProjects(call);
   },
 });
+
+const reset = verb<Scope>({
+  name: "reset",
+  description:
+    "Reset the record of removed signers. Where no signer remains, any signature passes again.",
+  options: [projectOption],
+  examples: ["sampan trust reset --project team-a"],
+  async run(call) {
+    const { project } = call.options;
+    const path =
+      project === undefined
+        ? api`/system/withdrawn-trust`
+        : api`/projects/${project}/withdrawn-trust`;
+    const json = { formats: [] };
+    await call.server.demand("PUT", path, json);
+    printDone(call, { text: `reset the removed signers of ${project ?? "the system"}`, json });
+    await warnOfAffectedProjects(call);
+  },
+});
+
+async function warnOfAffectedProjects(call: Call<Scope>): Promise<void> {
+  const { project } = call.options;
+  if (project !== undefined) {
+    const shown = await readProject(call, project);
+    if (shown !== null) await warnOfMissingSigners(call, shown);
+    return;
+  }
+  // Any project may have relied on a signer of the system.
+  for await (const page of pagesOf<ApiProject>(call.server, api`/projects`)) {
+    for (const shown of page) await warnOfMissingSigners(call, shown);
+  }
+}
 
 export const trustNoun: Noun = {
   name: "trust",
   description: "Manage trusted signers and signing keys.",
-  verbs: [add, list, remove],
+  verbs: [add, list, remove, reset],
 };
 
 function signersPath(project: string | undefined): string {

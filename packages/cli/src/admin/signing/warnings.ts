@@ -1,6 +1,11 @@
 // Warns if a project's signature settings and its trusted signers do not fit together.
 
-import { type ApiProject, type ApiSigner, projectSetting } from "@sampan/registry/schema";
+import {
+  type ApiProject,
+  type ApiSigner,
+  type ApiWithdrawnTrust,
+  projectSetting,
+} from "@sampan/registry/schema";
 import { api, withQuery } from "../client/paths.ts";
 import type { Call } from "../client/verb.ts";
 
@@ -29,6 +34,16 @@ export async function warnOfMissingSigners(
   const signers = body as readonly ApiSigner[];
   const remedy = "see sampan trust add --help";
   if (signers.length === 0) {
+    const answer = await server.ask("GET", api`/projects/${name}/withdrawn-trust`);
+    const withdrawn = answer.status === 200 ? (answer.body as ApiWithdrawnTrust) : null;
+    if (withdrawn?.accepts_any_signature === false) {
+      const scope = withdrawn.formats.length > 0 ? ` --project ${name}` : "";
+      terminal.err(
+        `warning: ${name} requires signatures and its last trusted signer was removed, so no image ` +
+          `passes; ${remedy}, or accept any signature with: sampan trust reset${scope}\n`,
+      );
+      return;
+    }
     terminal.err(
       `warning: ${name} requires signatures but has no trusted signer. This is weak: a ` +
         `signature only has to be present, and anyone who can push can add one; ${remedy}\n`,

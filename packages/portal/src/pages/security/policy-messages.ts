@@ -133,7 +133,9 @@ export const { useText: usePolicyText } = defineMessages(
     removeSignerHint:
       "Signatures by {{name}} will no longer be trusted. Images that rely on them may be blocked.",
     lastSignerHint:
-      "This is the last signer. Where no signer remains, a signature policy accepts any signature.",
+      "This is the last signer. Where no signer remains, a signature policy denies every image.",
+    withdrawnHint:
+      "The last signer was removed. Where no signer remains, a signature policy denies every image. Add a signer, or accept any signature with: {{command}}",
   },
   {
     readOnly: "只有项目管理员可以更改这些设置。",
@@ -255,6 +257,8 @@ export const { useText: usePolicyText } = defineMessages(
     timestampHint: "可选。若不提供，签名将随其证书一起过期。",
     removeSigner: "移除签名者",
     removeSignerHint: "{{name}} 的签名将不再受信任。没有其他可信签名的镜像可能会被阻止拉取。",
-    lastSignerHint: "这是最后一个签名者。没有签名者时，签名策略将接受任何签名。",
+    lastSignerHint: "这是最后一个签名者。没有签名者时，签名策略将拒绝所有镜像。",
+    withdrawnHint:
+      "最后一个签名者已被移除。没有签名者时，签名策略将拒绝所有镜像。请添加签名者，或运行以下命令以接受任何签名：{{command}}",
   },
 );

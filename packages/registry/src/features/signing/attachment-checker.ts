@@ -118,7 +118,7 @@ export function createAttachmentChecker(env: Env, content: ArtifactContent): Att
     if (format === null || manifest.type !== "image") {
       return { signatures: [], untilMs: never, isComplete: true };
     }
-    if (trust.signers.length === 0) {
+    if (trust.acceptsAny) {
       const verdict = (await attestationOf(request, manifest)) ?? unverified;
       const signature = { ...attachment, format, layer: "", verdict };
       return { signatures: [signature], untilMs: never, isComplete: true };

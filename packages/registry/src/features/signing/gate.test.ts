@@ -129,6 +129,35 @@ signingTest("presence suffices only while there is no trusted signer", async (wo
   assert.match(await pull("v1"), /unknown signer/);
 });
 
+for (const scope of ["/projects/team", "/system"]) {
+  signingTest(`removing the last signer of ${scope} admits no key until a reset`, async (world) => {
+    const { pull, sign, trust, api } = world;
+    await world.push(other, "other");
+    await sign(image.manifest, release);
+    await sign(other.manifest, stranger);
+    const remove = () => api(`DELETE ${scope}/signers/release`);
+    const withdraw = (...formats: string[]) => api(`PUT ${scope}/withdrawn-trust`, { formats });
+    const steps: [string, () => Promise<unknown>, boolean[]][] = [
+      ["added", () => trust(release, scope), [true, false]],
+      ["reset with a signer", withdraw, [true, false]],
+      ["removed", remove, [false, false]],
+      ["name reused", () => trust(createTestKey("release"), scope), [false, false]],
+      ["removed again", remove, [false, false]],
+      ["reset", withdraw, [true, true]],
+      ["withdrawn", () => withdraw("notation"), [false, false]],
+    ];
+    for (const [name, change, expected] of steps) {
+      await change();
+      const results = [await pull("v1"), await pull("other")];
+      assert.deepEqual(
+        results.map((each) => each === "allowed"),
+        expected,
+        name,
+      );
+    }
+  });
+}
+
 signingTest("a signed index covers its children, and no image can pose", async (world) => {
   const { push, pull, sign, trust, remove } = world;
   await trust(release);

@@ -1,4 +1,4 @@
-// The routes of /api/v2.0/projects/{project}/signers and /api/v2.0/system/signers.
+// The routes of the signers and the withdrawn formats, of a project and of the system.
 //
 // Changing a project's signers needs the same permission as turning its pull gate off. Listing
 // them needs the permission to list members, which a public project does not give to everyone.
@@ -13,15 +13,23 @@ import type { ApiReply, ApiRequest, Context, Route } from "../../management/rout
 import { projectIn, projectParams, read, reply } from "../../management/route.ts";
 import { isoTime } from "../../management/time.ts";
 import type { CommitFailure } from "../../meta/outcome.ts";
-import type { ApiSigner, ApiSignerRequest } from "../../schema/index.ts";
-import { arrayOf, signerRequestSchema, signerSchema } from "../../schema/index.ts";
+import type { ApiSigner, ApiSignerRequest, ApiWithdrawnTrust } from "../../schema/index.ts";
+import {
+  arrayOf,
+  signerRequestSchema,
+  signerSchema,
+  withdrawnTrustSchema,
+} from "../../schema/index.ts";
 import { minimumsHint } from "../system-policy/minimums.ts";
 import type { SignerChange, SignerFailure, SignerRecord } from "./signers.store.ts";
 import {
   addSigner,
   listSigners,
+  listWithdrawn,
+  readEffectiveSigners,
   readOverruled,
   removeSigner,
+  setWithdrawn,
   signersBytesMax,
   signersMax,
 } from "./signers.store.ts";
@@ -51,6 +59,7 @@ const listQuery = {
 type ListRequest = ApiRequest<unknown, PageQuery & { readonly with_trusted_root?: boolean }>;
 type AddRequest = ApiRequest<unknown, unknown, ApiSignerRequest>;
 type RemoveRequest = ApiRequest<XStatic<typeof signerParams>>;
+type WithdrawRequest = ApiRequest<unknown, unknown, ApiWithdrawnTrust>;
 type Project = SignerChange["project"];
 
 export const signerRoutes: readonly Route[] = [
@@ -102,6 +111,39 @@ export const signerRoutes: readonly Route[] = [
     schema: { params: signerParams },
     handle: (context, request: RemoveRequest) => remove(context, request, null),
   },
+  {
+    operation: "sampanGetProjectWithdrawnTrust",
+    method: "GET",
+    path: "/api/v2.0/projects/:project/withdrawn-trust",
+    access: { project: "member:list" },
+    schema: { params: projectParams, reply: withdrawnTrustSchema },
+    handle: (context, request) => getWithdrawn(context, projectIn(request)),
+  },
+  {
+    operation: "sampanSetProjectWithdrawnTrust",
+    method: "PUT",
+    path: "/api/v2.0/projects/:project/withdrawn-trust",
+    access: { project: "project:update" },
+    schema: { params: projectParams, body: withdrawnTrustSchema },
+    handle: (context, request: WithdrawRequest) =>
+      putWithdrawn(context, request, projectIn(request)),
+  },
+  {
+    operation: "sampanGetSystemWithdrawnTrust",
+    method: "GET",
+    path: "/api/v2.0/system/withdrawn-trust",
+    access: { system: "configuration:read" },
+    schema: { reply: withdrawnTrustSchema },
+    handle: (context) => getWithdrawn(context, null),
+  },
+  {
+    operation: "sampanSetSystemWithdrawnTrust",
+    method: "PUT",
+    path: "/api/v2.0/system/withdrawn-trust",
+    access: { system: "configuration:update" },
+    schema: { body: withdrawnTrustSchema },
+    handle: (context, request: WithdrawRequest) => putWithdrawn(context, request, null),
+  },
 ];
 
 /** A project's list ends with the system's signers, because the project trusts them too. */
@@ -137,6 +179,30 @@ async function remove(
   const name = request.params.signer;
   const removed = await removeSigner(context.store, changeOf(context, request, project), name);
   return removed.ok ? reply(200, null) : signerFailed(removed.error, name, project);
+}
+
+function getWithdrawn(context: Context, project: Project): Promise<ApiReply> {
+  return read(context, async (reader) => {
+    const formats = await listWithdrawn(reader, project?.id ?? null);
+    const acceptsAny =
+      project === null
+        ? formats.length === 0 && (await listSigners(reader, null)).length === 0
+        : (await readEffectiveSigners(reader, project.id)).acceptsAny;
+    return reply(200, { formats, accepts_any_signature: acceptsAny });
+  });
+}
+
+async function putWithdrawn(
+  context: Context,
+  request: WithdrawRequest,
+  project: Project,
+): Promise<ApiReply> {
+  const saved = await setWithdrawn(
+    context.store,
+    changeOf(context, request, project),
+    request.body.formats,
+  );
+  return saved.ok ? reply(200, null) : signerFailed(saved.error, "", project);
 }
 
 function changeOf({ env }: Context, request: ApiRequest, project: Project): SignerChange {

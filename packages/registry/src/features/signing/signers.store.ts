@@ -2,14 +2,17 @@
 // signers and the system's, unless the minimums overrule its own.
 //
 //   SV signing 8 scope:u32    revision of the scope's signers
-//   SV signing 9 scope:u32    the signers, with their keys and certificates
+//   SV signing 9 scope:u32    the signers, with their keys and certificates, and the withdrawn formats
 //
 // The scope is the project's id, or 0 for the system. The revision has its own small record, so
 // that checking whether a stored verdict is current does not read the certificates.
+//
+// A format is withdrawn when a scope loses its last signer of it. The scope then counts as having a
+// signer that has signed nothing, so removing a signer never admits an image.
 
 import { err, ok, type Result } from "@sampan/env";
 import type { Key, Reader, Store, Transaction } from "@sampan/kv/txn";
-import type { Signer } from "@sampan/trust/model";
+import type { SignatureFormat, Signer } from "@sampan/trust/model";
 import type { ProjectName } from "../../core/project-name.ts";
 import { createOutbox } from "../../events/outbox.ts";
 import { u32Segment } from "../../meta/key-segments.ts";
@@ -42,10 +45,36 @@ function decodeRevision(value: Uint8Array | null): number {
   return value === null ? 0 : decodeJson<{ revision: number }>(value, recordVersion).revision;
 }
 
-function decodeRecords(value: Uint8Array | null): readonly SignerRecord[] {
+interface SignerList {
+  readonly signers: readonly SignerRecord[];
+  /** Absent in a list that release 0.4 or an earlier one stored. */
+  readonly withdrawn?: readonly SignatureFormat[];
+}
+
+async function readList(reader: Reader, projectId: number | null): Promise<SignerList> {
+  const value = await reader.get(signersKey(projectId ?? systemScope));
   return value === null
-    ? []
-    : decodeJson<{ signers: SignerRecord[] }>(value, recordVersion).signers;
+    ? { signers: [], withdrawn: [] }
+    : decodeJson<SignerList>(value, recordVersion);
+}
+
+const formatOf = ({ type }: Signer): SignatureFormat =>
+  type === "certificate" ? "notation" : "cosign";
+
+function verifiedFormats({ signers, withdrawn = [] }: SignerList): SignatureFormat[] {
+  return [...signers.map(({ signer }) => formatOf(signer)), ...withdrawn];
+}
+
+/** Returns a list in which each of `formats` is withdrawn, unless it has a signer. */
+function listOf(
+  signers: readonly SignerRecord[],
+  formats: readonly SignatureFormat[] = [],
+): SignerList {
+  const covered = verifiedFormats({ signers });
+  return {
+    signers,
+    withdrawn: [...new Set(formats)].filter((each) => !covered.includes(each)).sort(),
+  };
 }
 
 /** Returns a text that changes whenever the project's or the system's signers change. */
@@ -59,36 +88,41 @@ export interface EffectiveSigners {
   readonly revision: string;
   /** The project's signers, then the system's. */
   readonly signers: readonly Signer[];
+  /** True if there is no signer and no withdrawn format. A signature then only has to be present. */
+  readonly acceptsAny: boolean;
 }
 
 export async function readEffectiveSigners(
   reader: Reader,
   projectId: number,
 ): Promise<EffectiveSigners> {
-  const [revision, own, system] = await Promise.all([
+  const [revision, ownList, system] = await Promise.all([
     readSignersRevision(reader, projectId),
-    listSigners(reader, projectId),
-    listSigners(reader, null),
+    readList(reader, projectId),
+    readList(reader, null),
   ]);
+  const own = ownList.signers;
   const isOverruled = own.length === 0 ? () => false : await readOverruled(reader);
   const overruled = own.flatMap(({ signer }, index) => (isOverruled(signer) ? [index] : []));
-  const records = [...own.filter(({ signer }) => !isOverruled(signer)), ...system];
+  const records = [...own.filter(({ signer }) => !isOverruled(signer)), ...system.signers];
   return {
     revision: [revision, ...overruled].join("-"),
     signers: records.map(({ signer }) => signer),
+    acceptsAny: [ownList, system].flatMap(verifiedFormats).length === 0,
   };
 }
 
 /**
  * Returns a predicate for the signers that a project cannot trust, because the minimums require their
- * format. If the system has no signer of it, they count: with no signer left, any signature would pass.
+ * format. They count if the system has no signer of that format and has not withdrawn it.
  */
 export async function readOverruled(reader: Reader): Promise<(signer: Signer) => boolean> {
-  const [minimums, system] = await Promise.all([readMinimums(reader), listSigners(reader, null)]);
-  const settingOf = ({ type }: Signer) =>
-    type === "certificate" ? "enable_content_trust" : "enable_content_trust_cosign";
-  const covered = new Set(system.map(({ signer }) => settingOf(signer)));
-  return (signer) => covered.has(settingOf(signer)) && isEnforced(minimums, settingOf(signer));
+  const [minimums, system] = await Promise.all([readMinimums(reader), readList(reader, null)]);
+  const settings = { cosign: "enable_content_trust_cosign", notation: "enable_content_trust" };
+  const reserved = verifiedFormats(system).filter((format) =>
+    isEnforced(minimums, settings[format]),
+  );
+  return (signer) => reserved.includes(formatOf(signer));
 }
 
 /** Returns the signers of one project, or the system's if `projectId` is null, oldest first. */
@@ -96,7 +130,23 @@ export async function listSigners(
   reader: Reader,
   projectId: number | null,
 ): Promise<readonly SignerRecord[]> {
-  return decodeRecords(await reader.get(signersKey(projectId ?? systemScope)));
+  return (await readList(reader, projectId)).signers;
+}
+
+export async function listWithdrawn(
+  reader: Reader,
+  projectId: number | null,
+): Promise<readonly SignatureFormat[]> {
+  return (await readList(reader, projectId)).withdrawn ?? [];
+}
+
+/** Returns true if release 0.4 or an earlier one removed the last signer, which withdrew no format. */
+export async function wasEmptiedWithoutWithdrawal(
+  reader: Reader,
+  projectId: number | null,
+): Promise<boolean> {
+  const { signers, withdrawn } = await readList(reader, projectId);
+  return signers.length === 0 && withdrawn === undefined;
 }
 
 export interface SignerChange {
@@ -117,10 +167,8 @@ export function addSigner(
 ): Promise<Result<SignerRecord, SignerFailure | CommitFailure>> {
   const { project } = change;
   return runTransaction<SignerRecord, SignerFailure>(store, async (transaction, attempt) => {
-    if (project !== null && (await transaction.get(projectIdKey(project.id))) === null) {
-      return err({ code: "project-unknown" });
-    }
-    const records = await listSigners(transaction, project?.id ?? null);
+    if (!(await lockProject(transaction, change))) return err({ code: "project-unknown" });
+    const { signers: records, withdrawn } = await readList(transaction, project?.id ?? null);
     const existing = records.find((record) => record.signer.name === signer.name);
     if (existing !== undefined) {
       const isOurs = attempt.isOurs(BigInt(existing.birthTs));
@@ -133,12 +181,10 @@ export function addSigner(
       birthTs: String(transaction.startTs),
     };
     const signers = [...records, added];
-    const value = encodeJson(recordVersion, { signers });
+    const value = encodeJson(recordVersion, listOf(signers, withdrawn));
     if (signers.length > signersMax || value.length > signersBytesMax) {
       return err({ code: "limit-exceeded" });
     }
-    // The lock conflicts with a concurrent deletion of the project, which would leave these keys.
-    if (project !== null) await transaction.lock([projectIdKey(project.id)]);
     await putSigners(transaction, change, value);
     audit(transaction, change, "create", signer.name);
     return ok(added);
@@ -151,15 +197,43 @@ export function removeSigner(
   name: string,
 ): Promise<Result<null, SignerFailure | CommitFailure>> {
   return runTransaction<null, SignerFailure>(store, async (transaction, attempt) => {
-    const records = await listSigners(transaction, change.project?.id ?? null);
-    const signers = records.filter((record) => record.signer.name !== name);
-    if (signers.length === records.length) {
+    const before = await readList(transaction, change.project?.id ?? null);
+    const signers = before.signers.filter((record) => record.signer.name !== name);
+    if (signers.length === before.signers.length) {
       return attempt.mayBeDone ? ok(null) : err({ code: "signer-unknown" });
     }
-    await putSigners(transaction, change, encodeJson(recordVersion, { signers }));
+    const after = listOf(signers, verifiedFormats(before));
+    await putSigners(transaction, change, encodeJson(recordVersion, after));
     audit(transaction, change, "delete", name);
     return ok(null);
   });
+}
+
+/** Replaces the withdrawn formats. */
+export function setWithdrawn(
+  store: Store,
+  change: SignerChange,
+  formats: readonly SignatureFormat[],
+): Promise<Result<null, SignerFailure | CommitFailure>> {
+  const { project } = change;
+  return runTransaction<null, SignerFailure>(store, async (transaction) => {
+    if (!(await lockProject(transaction, change))) return err({ code: "project-unknown" });
+    const before = await readList(transaction, project?.id ?? null);
+    const after = { ...before, withdrawn: [...new Set(formats)].sort() };
+    const text = after.withdrawn.join();
+    if (text === before.withdrawn?.join()) return ok(null);
+    await putSigners(transaction, change, encodeJson(recordVersion, after));
+    audit(transaction, change, "update", `withdrawn=${text || "none"}`);
+    return ok(null);
+  });
+}
+
+/** Returns false if the project is gone. The lock conflicts with its deletion, which would leave these keys. */
+async function lockProject(transaction: Transaction, { project }: SignerChange): Promise<boolean> {
+  if (project === null) return true;
+  if ((await transaction.get(projectIdKey(project.id))) === null) return false;
+  await transaction.lock([projectIdKey(project.id)]);
+  return true;
 }
 
 async function putSigners(
@@ -176,7 +250,7 @@ async function putSigners(
 function audit(
   transaction: Transaction,
   { project, actor, nowMs }: SignerChange,
-  operation: "create" | "delete",
+  operation: "create" | "update" | "delete",
   name: string,
 ): void {
   createOutbox(transaction, { actor, occurredMs: nowMs }).add({

@@ -10,7 +10,7 @@ export interface Attachment {
   readonly isTagged: boolean;
 }
 
-/** The result for every signature while the project has no trusted signers. */
+/** The result for every signature while the project accepts any signature. */
 export const unverified = {
   valid: false,
   reason: "unverified",

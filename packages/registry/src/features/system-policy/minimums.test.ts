@@ -129,6 +129,10 @@ gateTest(
     match(await pull("v1"), /unknown signer.*minimum/);
     await refused("POST /projects/team/signers", signerOf(createTestKey("more")));
     await refused("PUT /projects/team", { metadata: { content_trust_audit_only: "true" } });
+    await expect(200, "DELETE /system/signers/system");
+    await expect(200, "PUT /projects/team/withdrawn-trust", { formats: [] });
+    match(await pull("v1"), /unknown signer.*minimum/);
+    await expect(200, "POST /system/signers", signerOf(system));
     await sign(system);
     equal(await pull("v1"), "allowed");
 

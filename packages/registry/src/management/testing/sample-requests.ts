@@ -45,6 +45,8 @@ const samples: Readonly<Record<string, (targets: Targets) => Sample>> = {
   sampanImportUser: () => ({ body: { origin: "other", username: "admin" } }),
   sampanLogin: () => ({ body: { principal: "admin", password: adminPassword } }),
   sampanOidcOnboard: () => ({ body: { username: "ann" } }),
+  sampanSetProjectWithdrawnTrust: () => ({ body: { formats: [] } }),
+  sampanSetSystemWithdrawnTrust: () => ({ body: { formats: [] } }),
   sampanMoveOidcAccounts: () => ({ body: { from: "https://old.example.com" } }),
   sampanAddOverride: () => ({ query: "name=overridden" }),
   sampanRemoveOverride: () => ({ query: "name=unknown" }),

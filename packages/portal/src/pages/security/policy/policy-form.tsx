@@ -33,6 +33,7 @@ import { Section } from "../../../components/page.tsx";
 import { useCommonText } from "../../../i18n/shared-messages.ts";
 import { ExportButton } from "../findings/export-dialog.tsx";
 import { usePolicyText } from "../policy-messages.ts";
+import { useWithdrawnHint } from "../signing/withdrawn-hint.ts";
 import { ScannerChoice } from "./scanner-choice.tsx";
 
 type Flag = {
@@ -98,6 +99,7 @@ export function PolicyForm({ system }: PolicyFormProps): ReactNode {
     query: { page_size: 1 },
     enabled: needsSignature && can("member:list"),
   });
+  const withdrawnHint = useWithdrawnHint(project?.name, signers.data?.total === 0);
   const graceHours = Number(get("prevent_vul_grace_hours"));
   const passesUnrated =
     isOn("prevent_vul") && get("severity") !== "none" && get("prevent_vul_unrated") === "allow";
@@ -129,7 +131,7 @@ export function PolicyForm({ system }: PolicyFormProps): ReactNode {
             {toggle("enable_content_trust")}
             {needsSignature && toggle("content_trust_audit_only", t("auditOnlyHint"))}
             {needsSignature && signers.data?.total === 0 && (
-              <Warning text={t("noSignersWarning")} />
+              <Warning text={withdrawnHint ?? t("noSignersWarning")} />
             )}
           </Stack>
         </Section>

@@ -17,12 +17,14 @@ import { useCommonText } from "../../../i18n/shared-messages.ts";
 import { usePolicyText } from "../policy-messages.ts";
 import { RemoveButton } from "../remove-button.tsx";
 import { SignerDialog } from "./signer-dialog.tsx";
+import { useWithdrawnHint } from "./withdrawn-hint.ts";
 
 export function ProjectSignersPage(): ReactNode {
   const { project, can } = useProject();
   return (
     <Signers
       scope="project"
+      project={project.name}
       target={path`/projects/${project.name}/signers`}
       canUpdate={can("project:update")}
     />
@@ -35,16 +37,18 @@ export function SystemSignersPage(): ReactNode {
 
 interface SignersProps {
   readonly scope: ApiSigner["scope"];
+  readonly project?: string;
   readonly target: string;
   readonly canUpdate: boolean;
 }
 
-function Signers({ scope, target, canUpdate }: SignersProps): ReactNode {
+function Signers({ scope, project, target, canUpdate }: SignersProps): ReactNode {
   const t = usePolicyText();
   const common = useCommonText();
   const [isAdding, setAdding] = useState(false);
   const list = useListState();
   const signers = usePage<ApiSigner>(target, { query: list.query });
+  const withdrawnHint = useWithdrawnHint(project, signers.data?.total === 0);
   const isSystem = scope === "system";
   const columns: (Column<ApiSigner> | false)[] = [
     {
@@ -105,7 +109,7 @@ function Signers({ scope, target, canUpdate }: SignersProps): ReactNode {
           <EmptyState
             icon={Signature}
             title={t("noSigners")}
-            hint={t(isSystem ? "noSystemSignersHint" : "noSignersHint")}
+            hint={withdrawnHint ?? t(isSystem ? "noSystemSignersHint" : "noSignersHint")}
           />
         }
       />
