@@ -61,7 +61,7 @@ const moveAccounts = verb<{ dryRun?: boolean; groupsOnly?: boolean }>({
   name: "move-accounts",
   words: { "<ISSUER>": "the provider's previous issuer URL, as sampan oidc issuers lists it" },
   description:
-    "Move accounts and groups to the provider's new URL. They keep their roles, CLI secrets and access tokens.",
+    "Move accounts and groups to the provider's new URL. They keep roles, CLI secrets and access tokens.",
   options: [
     { flags: "--dry-run", means: "count the accounts and change nothing" },
     {

@@ -71,7 +71,7 @@ async function readWithdrawn(scope: Scope): Promise<string[]> {
   }
 }
 
-/** A document only adds formats. Otherwise the run after one that pruned the last signer would admit every key. */
+/** A document only adds formats. Otherwise a second run that prunes the last signer would admit every key. */
 export const withdrawnTrust: Kind<string[]> = {
   name: "withdrawn trust",
   at: ["withdrawn_trust"],

@@ -135,7 +135,8 @@ export const { useText: usePolicyText } = defineMessages(
     lastSignerHint:
       "This is the last signer. Where no signer remains, a signature policy denies every image.",
     withdrawnHint:
-      "The last signer was removed. Where no signer remains, a signature policy denies every image. Add a signer, or accept any signature with: {{command}}",
+      "The last signer was removed. Where no signer remains, a signature policy denies every image. " +
+      "Add a signer, or accept any signature with: {{command}}",
   },
   {
     readOnly: "只有项目管理员可以更改这些设置。",

@@ -10,7 +10,7 @@ import { type Label, manifestIn } from "./labels.store.ts";
 /** A label on this many artifacts counts as being in every repository. */
 const artifactsMax = 1_000;
 
-/** Returns the ID of a push policy, even a disabled one, from which the label withholds an artifact, or null. */
+/** Returns the ID of a push policy, enabled or not, from which the label withholds an artifact, or null. */
 export async function findExcludingPolicy(reader: Reader, label: Label): Promise<number | null> {
   const policies = (await listPolicies(reader)).filter(
     ({ direction, filters }) =>

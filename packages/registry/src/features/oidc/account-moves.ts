@@ -1,5 +1,5 @@
-// Moves accounts and groups to a provider's new URL. Only an administrator starts a move, because nothing else
-// proves that a subject at the new URL is the same person as at the old one.
+// Moves accounts and groups to a provider's new URL. Only an administrator starts a move, because nothing
+// else proves that a subject at the new URL is the same person as at the old one.
 
 import { type Env, ok, type Result } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";

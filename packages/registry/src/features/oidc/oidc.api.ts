@@ -147,6 +147,7 @@ async function move(
   if (moved + skipped + groups > 0) return reply(200, result.value);
   return failed(
     "not-found",
-    `no ${wanted.isGroupsOnly ? "group" : "account"} belongs to the issuer ${JSON.stringify(from)}; to list the issuers, run: sampan oidc issuers`,
+    `no ${wanted.isGroupsOnly ? "group" : "account"} belongs to the issuer ${JSON.stringify(from)}; ` +
+      "to list the issuers, run: sampan oidc issuers",
   );
 }

@@ -228,7 +228,7 @@ export function setWithdrawn(
   });
 }
 
-/** Returns false if the project is gone. The lock conflicts with its deletion, which would leave these keys. */
+/** Returns false if the project is gone. The lock conflicts with its deletion, which would leave keys. */
 async function lockProject(transaction: Transaction, { project }: SignerChange): Promise<boolean> {
   if (project === null) return true;
   if ((await transaction.get(projectIdKey(project.id))) === null) return false;
