@@ -22,6 +22,7 @@ import { createDistributionServices, type DistributionServices } from "./distrib
 import type { Distribution } from "./distribution/distribution.ts";
 import type { PullFor } from "./distribution/local/pulls.ts";
 import { createPullPolicy } from "./distribution/pull-policy.ts";
+import { listIdleUploads } from "./distribution/uploads/sweep.ts";
 import { createEventConsumers } from "./events/consumer.ts";
 import { createSequencer } from "./events/sequencer.ts";
 import { createAccountImportFeature } from "./features/account-import/index.ts";
@@ -290,6 +291,19 @@ function createRegistryAuth(env: Env, store: Store, options: RegistryOptions) {
   );
 }
 
+/** What a nearly full disk gives up between garbage and the recycle bin, in that order. */
+function replaceableData(
+  env: Env,
+  deps: Pick<FeatureDeps, "store" | "blobs" | "flushPulls">,
+  listCached: ListReclaimable,
+): ListReclaimable[] {
+  return [
+    (signal) => listIdleUploads(env, deps, { signal }),
+    listCached,
+    (signal) => listUnusedCopies(env, deps, signal),
+  ];
+}
+
 export function createRegistry(env: Env, deps: RegistryDeps, options: RegistryOptions): Registry {
   const { store } = deps;
   const { version, externalUrl, uploadExpiryMs } = options;
@@ -303,10 +317,8 @@ export function createRegistry(env: Env, deps: RegistryDeps, options: RegistryOp
     flush: () => pulls.counter.flush(),
     version,
   });
-  const replaceable: ListReclaimable[] = [
-    (signal) => proxyCache.listReplaceable(signal),
-    (signal) => listUnusedCopies(env, { store, flushPulls }, signal),
-  ];
+  const listCached: ListReclaimable = (signal) => proxyCache.listReplaceable(signal);
+  const replaceable = replaceableData(env, { store, blobs: backup.blobs, flushPulls }, listCached);
   // Everything else uses this store, which keeps the bytes that a backup needs and makes room for uploads.
   const diskGuard = createDiskGuardFeature(env, { store, blobs: backup.blobs, replaceable });
   const { blobs } = diskGuard;

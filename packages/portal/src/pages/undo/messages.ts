@@ -48,7 +48,8 @@ export const { useText, text } = defineMessages(
     off: "Off",
     keptAlways: "Deletions can be restored from the recycle bin for {{period}}.",
     keptAtLeast:
-      "Deletions can be restored from the recycle bin for {{period}}, and for at least {{least}} if the disk fills up.",
+      "Deletions can be restored from the recycle bin for {{period}}, and for at least " +
+      "{{least}} if the disk fills up.",
     keptFor:
       "Deletions can be restored from the recycle bin for {{period}}, or less if the disk is nearly full.",
     offNote:

@@ -36,6 +36,8 @@ const intervalMs = 10 * 60_000;
 export const unnamedGraceMs = 60 * 60_000;
 /** A pass over all bytes lists every directory and looks up every location in the store. */
 const bytesIntervalMs = 30 * 60_000;
+/** On a nearly full disk, an upload expires after this long without data. */
+const fullDiskExpiryMs = 15 * 60_000;
 const uploadsPage = 256;
 const locationsPage = 2_048;
 /** The embedded store answers them without yielding, so requests wait meanwhile. */
@@ -82,7 +84,10 @@ export function createSweep(env: Env, deps: SweepDeps, options: SweepOptions): S
 export async function* listIdleUploads(
   env: Env,
   deps: Pick<SweepDeps, "store" | "blobs">,
-  { expiryMs, signal }: { readonly expiryMs: number; readonly signal: AbortSignal },
+  {
+    expiryMs = fullDiskExpiryMs,
+    signal,
+  }: { readonly expiryMs?: number; readonly signal: AbortSignal },
 ): AsyncGenerator<Reclaimable> {
   async function remove(upload: Upload): Promise<boolean> {
     const isGone = await tryDiscard(env, deps, upload);

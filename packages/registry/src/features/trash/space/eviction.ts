@@ -6,13 +6,12 @@ import { sleepUnlessAborted } from "@sampan/env/async";
 import { type Reader, type Store, transactionGoneMs } from "@sampan/kv/txn";
 import type { BlobStore } from "../../../blobs/blobs.ts";
 import { readWork } from "../../../content/gc/work-queue.ts";
-import { listIdleUploads } from "../../../distribution/uploads/sweep.ts";
 import { isPaused } from "../../../jobs/queues.ts";
 import { currentTimestamp, withSnapshot } from "../../../meta/snapshot.ts";
 import { listHolds } from "../../backup/holds.store.ts";
 import { readConfiguration } from "../../configuration/configuration.store.ts";
 import { garbageCollection } from "../../gc/collect.job.ts";
-import { listWaitingGarbage } from "../../gc/waiting-garbage.store.ts";
+import { listWaitingGarbage } from "../../gc/waiting-garbage.ts";
 import { findProjectById } from "../../projects/projects.store.ts";
 import type { ListReclaimable, Reclaimable } from "../../storage/reclaimable.ts";
 import type { EntryOf } from "../entries/keys.store.ts";
@@ -26,7 +25,7 @@ import { entriesToFree, planPurge } from "./purge-plan.ts";
 export interface SpaceDeps {
   readonly store: Store;
   readonly blobs: BlobStore;
-  /** What can be fetched or made again, in the order in which it is given up. */
+  /** What can be sent, fetched or made again, in the order in which it is given up. */
   readonly replaceable?: readonly ListReclaimable[];
 }
 
@@ -51,8 +50,6 @@ const pollMs = 250;
 const collectorWaitMsMax = 60_000;
 /** The pause after a collector that did not finish. */
 const retryMs = 60_000;
-/** The client of an upload that has received no data for this long has given up. */
-const uploadIdleMs = 15 * 60_000;
 
 export function createEviction(env: Env, deps: SpaceDeps, signal: AbortSignal): Eviction {
   const { store, blobs } = deps;
@@ -67,7 +64,6 @@ export function createEviction(env: Env, deps: SpaceDeps, signal: AbortSignal): 
   let stuckUntilMs = 0;
   const sources: readonly ListReclaimable[] = [
     () => listWaitingGarbage(env, store, signal),
-    () => listIdleUploads(env, deps, { expiryMs: uploadIdleMs, signal }),
     ...(deps.replaceable ?? []),
   ];
 

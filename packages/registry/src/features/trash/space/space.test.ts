@@ -12,6 +12,7 @@ import { advanceDeletion } from "../../../content/repositories/repository-remova
 import { createUpload } from "../../../content/uploads/uploads.ts";
 import type { ProjectName } from "../../../core/project-name.ts";
 import { normalizeTrashSetting } from "../../../core/trash-period.ts";
+import { listIdleUploads } from "../../../distribution/uploads/sweep.ts";
 import {
   isStored,
   type MetaWorld,
@@ -58,7 +59,15 @@ function createWorld({ env, store, read }: MetaWorld, signal: AbortSignal) {
       };
   }
   const guardIn = (own: Env) =>
-    createDiskGuard(own, { store, blobs: disk, replaceable: [listCached] }, signal);
+    createDiskGuard(
+      own,
+      {
+        store,
+        blobs: disk,
+        replaceable: [() => listIdleUploads(own, { store, blobs: disk }, { signal }), listCached],
+      },
+      signal,
+    );
   const guard = guardIn(env);
   const by = () => ({ actor: "ann", nowMs: env.clock.now() });
   async function push(name: string, image = testImage(name)) {
