@@ -182,7 +182,8 @@ function nameChecks({ bench, site, upstream, tools, tool, internal }: Mirrored):
     {
       name: "keeps serving the upstream's images beside a project of the same name",
       async run() {
-        await site.sampan("project", "create", "vendor");
+        await site.sampan("project", "create", "vendor", "--public");
+        await site.sampan("project", "release", "vendor");
         await rejects(site.registry.push("vendor/tool", internal, "v1"), /override add/);
         await tools.podman("pull", `${site.host}/all/app:v1`);
         await tools.podman("push", `${site.host}/all/app:v1`, `${site.host}/vendor/own:v1`);

@@ -64,7 +64,7 @@ const remove = verb({
 export const overrideNoun: Noun = {
   name: "override",
   description:
-    "Manage the local names that replace an upstream's. Without an override, a project does not " +
-    "change what a mirror or a virtual project serves.",
+    "Manage the local names that replace an upstream's. Without an override, no project " +
+    "answers a request that names a mirrored host.",
   verbs: [list, add, remove],
 };

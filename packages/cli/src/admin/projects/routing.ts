@@ -68,11 +68,14 @@ export async function describeRouting(
 
 export const releaseVerb = verb({
   name: "release",
-  words: { "<NAME>": "a deleted PROJECT or PROJECT/REPOSITORY" },
+  words: { "<NAME>": "a deleted PROJECT or PROJECT/REPOSITORY, or a name listed below" },
   description: "Let mirrors and virtual projects fetch a deleted name from an upstream.",
   notes:
     "Until then it is reserved, so that no public image replaces an internal one.\n" +
-    "This also removes its override.",
+    "This also removes its override. NAME can also be:\n" +
+    "  an empty PROJECT, to share its name with the mirror of Docker Hub\n" +
+    "  VIRTUAL/PROJECT, for a former member of a virtual project\n" +
+    "  the HOST of a former mirror, once no client sends its pulls here",
   examples: ["sampan project release library/alpine"],
   async run(call, typed) {
     const name = typed.replace(`${new URL(call.server.url).host}/`, "");

@@ -92,7 +92,8 @@ export const { useText } = defineMessages(
     mirrorHint:
       "Container runtimes that use this registry as a mirror pull with unchanged image names.",
     mirrorOn: "Answer for the upstream without the project's prefix",
-    mirrorWarning: "A local image replaces the upstream's only if its name has an override.",
+    mirrorWarning:
+      "A local image replaces the upstream's only in an administrator's project, or with an override.",
     overrides: "Overrides",
     overridesHint:
       "No upstream answers for these names, in any mirror or virtual project. " +
@@ -207,7 +208,7 @@ export const { useText } = defineMessages(
     mirror: "透明镜像源",
     mirrorHint: "将本仓库配置为镜像源的容器运行时，无需修改镜像名称即可拉取。",
     mirrorOn: "无需项目前缀即可代替上游响应",
-    mirrorWarning: "只有设置了覆盖的名称，本地镜像才会取代上游的同名镜像。",
+    mirrorWarning: "只有项目由管理员创建或名称设置了覆盖时，本地镜像才会取代上游的同名镜像。",
     overrides: "覆盖",
     overridesHint:
       "在所有透明镜像源和虚拟项目中，这些名称都不会由上游响应。有权推送到某个名称的用户决定客户端拉取到的内容。",

@@ -4,6 +4,7 @@
 import type { Result } from "@sampan/env";
 import { normalizeTrashSetting, parseTrashPeriod } from "../../core/trash-period.ts";
 import { parseSyslogEndpoint } from "../audit/syslog.core.ts";
+import { parseHostAliases } from "../routing/hosts.core.ts";
 import { atMost, type Item, oneOf, type Value } from "./item.core.ts";
 import { loginItems, type SecretName, secretCharsMax, secretUrlItems } from "./login-items.core.ts";
 
@@ -28,6 +29,17 @@ export const configurationItems = {
     default: "everyone",
     means: "Who can create projects: everyone (any logged-in user) or adminonly",
     refuse: oneOf("everyone", "adminonly"),
+  },
+  host_aliases: {
+    default: "",
+    means: "Other hosts in image names for which all projects answer, such as a replica's source",
+    refuse: (value) =>
+      atMost(2_048)(value) ??
+      (parseHostAliases(String(value)).includes(null)
+        ? "must be a list of HOST or HOST:PORT, such as old.example.com,eu.example.com:8443"
+        : null),
+    isAdded: true,
+    isExtra: true,
   },
   read_only: { default: false, means: "Reject pushes, deletions and changes; pulls still work" },
   token_expiration: {

@@ -14,6 +14,7 @@ import { withSnapshot } from "../../meta/snapshot.ts";
 import { switchForwarding } from "../audit/forwarding.store.ts";
 import { claimItems } from "../oidc/claims.core.ts";
 import { type GroupFilter, groupFilterFault, groupFilterOf } from "../oidc/group-filter.core.ts";
+import { requireDeclaredHosts } from "../routing/names.store.ts";
 import {
   type BaseConfiguration,
   type Configuration,
@@ -148,6 +149,7 @@ export function changeConfiguration(
     const newTexts = Object.entries(texts).filter(([name]) => names.includes(name));
     if (newTexts.length > 0)
       putSetting(transaction, textsSetting, { ...textsBefore, ...Object.fromEntries(newTexts) });
+    if (names.includes("host_aliases")) requireDeclaredHosts(transaction);
     if (names.includes("audit_log_forward_endpoint")) {
       await switchForwarding(transaction, after.audit_log_forward_endpoint);
     }

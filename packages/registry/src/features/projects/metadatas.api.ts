@@ -8,6 +8,7 @@ import type { ApiReply, ApiRequest, Context, Route } from "../../management/rout
 import { projectIn, projectParams, read, reply } from "../../management/route.ts";
 import { type ApiMetadata, metadataSchema } from "../../schema/index.ts";
 import { filterChangeProblem } from "../proxy-cache/repository-filter.ts";
+import { denyMirrorFilter } from "../routing/refusals.api.ts";
 import { mirrorExists, virtualPolicyProblem } from "../routing/settings.api.ts";
 import { denyWeakening } from "../system-policy/weakening.api.ts";
 import { denyShorterPeriod } from "../trash/period/period.api.ts";
@@ -148,6 +149,7 @@ async function write(
   }
   const denied =
     (await denyShorterPeriod(context, request, { [key]: value })) ??
+    (await denyMirrorFilter(context, projectIn(request), { [key]: value })) ??
     (await denyWeakening(context, projectIn(request), { metadata: { [key]: value } }));
   if (denied !== null) return denied;
   const change = key === "public" ? { public: value === "true" } : { metadata: { [key]: value } };

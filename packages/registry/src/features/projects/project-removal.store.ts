@@ -50,7 +50,8 @@ import { decodeQuota } from "../quotas/quota-records.store.ts";
 import { removeQuota } from "../quotas/quotas.store.ts";
 import { deletePage } from "../replication/records.store.ts";
 import { removeProjectRobots } from "../robots/robots.store.ts";
-import { mirrorKey, reserveName } from "../routing/names.store.ts";
+import { setLocalName } from "../routing/local-names.store.ts";
+import { moveMirror, reserveName } from "../routing/names.store.ts";
 import { putOverride } from "../routing/overrides.store.ts";
 import { auditPurge, purgeEntries } from "../trash/entries/purge.store.ts";
 import { readTrashPeriod } from "../trash/period/period.store.ts";
@@ -395,7 +396,8 @@ async function removeProject(
   // A virtual project has no repositories whose names would stay reserved.
   if (project.virtualOf !== undefined)
     putOverride(transaction, { name, origin: "declared", actor, createdMs: nowMs });
-  if (project.mirrorHost !== undefined) transaction.delete(mirrorKey(project.mirrorHost));
+  if (project.registryId ?? project.virtualOf) await setLocalName(transaction, name, "routed");
+  await moveMirror(transaction, { name }, project.mirrorHost);
   for (const cleanup of projectCleanups) await cleanup(transaction, project);
   await removeProjectMembers(transaction, name);
   if (what.isPermanent) auditPurge(transaction, what, { resource: "project", name });

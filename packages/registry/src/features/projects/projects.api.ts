@@ -34,8 +34,9 @@ import { purgedSchema } from "../../schema/trash.ts";
 import { readConfiguration } from "../configuration/configuration.store.ts";
 import { storageLimitProblem } from "../quotas/quota.core.ts";
 import { setStorageLimit } from "../quotas/quotas.api.ts";
-import { denyMirror, denyProjectName } from "../routing/refusals.api.ts";
+import { denyMirror, denyMirrorFilter, denyProjectName } from "../routing/refusals.api.ts";
 import { mirrorExists, readRouting } from "../routing/settings.api.ts";
+import { isCachedNamespace } from "../routing/sources.store.ts";
 import { createProjectWithDefaults } from "../system-policy/defaults.ts";
 import { apiMinimums } from "../system-policy/policies.api.ts";
 import { denyWeakening } from "../system-policy/weakening.api.ts";
@@ -245,8 +246,11 @@ async function create(
   if (!routing.ok) return routing.error;
   const denied = await denyWeakening(context, null, settings.value);
   if (denied !== null) return denied;
+  // Replication asks for the settings only, and any user of its source may have chosen the name.
+  const isChosen = isAdministrator && body.use_defaults !== "settings";
   const creation = {
     name,
+    hasLocalName: isChosen && !(await read(context, (reader) => isCachedNamespace(reader, name))),
     public: false,
     ...settings.value,
     storageLimitBytes,
@@ -322,6 +326,11 @@ async function update(
   const denied =
     (await denyShorterPeriod(context, request, settings.value.metadata)) ??
     (await denyWeakening(context, projectIn(request), settings.value)) ??
+    (await denyMirrorFilter(
+      context,
+      { ...projectIn(request), ...routing.value },
+      settings.value.metadata,
+    )) ??
     (await denyMirror(context, routing.value, {
       ...projectIn(request),
       metadata: { ...metadata, ...settings.value.metadata },

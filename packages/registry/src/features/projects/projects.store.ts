@@ -17,7 +17,8 @@ import { newMemberId, putMember } from "../members/members.store.ts";
 import { linkUpstream } from "../proxy-cache/upstream-links.store.ts";
 import { unlimitedBytes } from "../quotas/quota.core.ts";
 import { addQuota } from "../quotas/quotas.store.ts";
-import { type MirrorExists, moveMirror } from "../routing/names.store.ts";
+import { setLocalName } from "../routing/local-names.store.ts";
+import { isReserved, type MirrorExists, moveMirror, reserveName } from "../routing/names.store.ts";
 import { userIdKey } from "../users/user-keys.store.ts";
 import { type CveAllowlist, emptyAllowlist, replacedAllowlist } from "./allowlist.core.ts";
 import { auditPolicyChange } from "./policy-audit.store.ts";
@@ -37,6 +38,8 @@ const projectVersion = 1;
 export interface Routing {
   /** The host for which a proxy cache project answers without its prefix. */
   readonly mirrorHost?: string | undefined;
+  /** While its mirror is off, the cache still requests the images of this host from its endpoint. */
+  readonly formerMirrorHost?: string | undefined;
   /** The members of a virtual project, in order. The name is used only after a member's deletion. */
   readonly virtualOf?: readonly { readonly id: number; readonly name: ProjectName }[];
 }
@@ -195,6 +198,8 @@ export interface ProjectCreation {
   /** Makes the project a proxy cache of this registry. */
   readonly registryId?: number;
   readonly routing?: Routing;
+  /** If absent, the project shares its name with Docker Hub (routing/local-names.store.ts). */
+  readonly hasLocalName?: boolean;
   /** Becomes the owner. */
   readonly actor: string;
   /**
@@ -228,6 +233,7 @@ export function createProject(
     if (taken !== null) return err(taken);
     const outbox = createOutbox(transaction, { actor, occurredMs: nowMs });
     const project = await addProject(transaction, outbox, creation);
+    await setLocalName(transaction, name, creation.hasLocalName ? "ordinary" : null);
     await onCreated?.(transaction, project);
     return ok(project);
   });
@@ -339,6 +345,7 @@ export function changeProject(
     if (isDeepStrictEqual(changed, record)) return ok(projectIn(record));
     const taken = await moveMirror(transaction, changed, record.mirrorHost);
     if (taken !== null) return err(taken);
+    await reserveRemovedMembers(transaction, record, changed);
     putProject(transaction, { ...changed, updatedMs: nowMs });
     if (changed.public !== record.public) putIsPublic(transaction, changed);
     const outbox = createOutbox(transaction, { actor, occurredMs: nowMs });
@@ -347,6 +354,21 @@ export function changeProject(
     auditRouting(outbox, record, changed);
     return ok({ ...projectIn(changed), updatedMs: nowMs });
   });
+}
+
+/** Keeps the names of a local member from going to an upstream when it leaves a virtual project. */
+async function reserveRemovedMembers(
+  transaction: Transaction,
+  before: Routing,
+  after: Project,
+): Promise<void> {
+  for (const { id, name } of before.virtualOf ?? []) {
+    if (after.virtualOf?.some((member) => member.id === id)) continue;
+    const member = await findProjectById(transaction, id);
+    // The deletion of a proxy cache does not reserve its name.
+    const isLocal = member ? member.registryId === undefined : await isReserved(transaction, name);
+    if (isLocal) reserveName(transaction, `${after.name}/${member?.name ?? name}`);
+  }
 }
 
 function auditRouting(outbox: Outbox, before: Routing, after: Project): void {
@@ -375,7 +397,7 @@ export async function putProjectMetadata(
   putProject(transaction, { ...record, metadata: changedMetadata(record.metadata, change) });
 }
 
-function changedMetadata(
+export function changedMetadata(
   before: ProjectMetadata,
   change: Readonly<Record<string, string | null>>,
 ): ProjectMetadata {

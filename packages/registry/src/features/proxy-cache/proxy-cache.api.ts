@@ -98,7 +98,10 @@ export function createProxyCache(
         if (!connection.ok) throw new IoError("unavailable", connection.error.message);
         if (signal.aborted) connection.value.close();
         else signal.addEventListener("abort", () => connection.value.close());
-        const namespace = namespaceFor(of.project.mirrorHost, connection.value.registry);
+        const namespace = namespaceFor(
+          of.project.mirrorHost ?? of.project.formerMirrorHost,
+          connection.value.registry,
+        );
         return connection.value.repository(remote, namespace);
       },
     };

@@ -1,21 +1,29 @@
 // Docker and podman name no host when they pull from a mirror of Docker Hub, so such a pull cannot be
 // told from a pull of this registry's repository of the same name. These checks keep a name from having
-// both meanings: without an override, it is local only if the mirror did not have it.
+// both meanings. They apply only to projects that share their name with Docker Hub. A public repository
+// there may exist if the mirror does not have it. A private name is not sent, so it needs an override.
 
 import { AssertionError, type Env, errorCode } from "@sampan/env";
 import type { Snapshot, Store } from "@sampan/kv/txn";
 import { parseRepositoryName, type RepositoryName } from "@sampan/oci/model";
 import { findRepository } from "../../content/repositories/repositories.ts";
-import type { ProjectName } from "../../core/project-name.ts";
+import { type ProjectName, projectOf } from "../../core/project-name.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
-import { findProject, type Project } from "../projects/projects.store.ts";
+import { findProject, findProjects, type Project } from "../projects/projects.store.ts";
 import { parseRepositoryFilter } from "../proxy-cache/repository-filter.ts";
 import { createConnect } from "../registries/connection.ts";
 import { findRemoteRegistry } from "../registries/remote-registries.store.ts";
 import { dockerHub, namespaceFor } from "./hosts.core.ts";
-import { findMirror, reservedNames } from "./names.store.ts";
-import { findOverride, isOverridden } from "./overrides.store.ts";
-import { allProjects, isLeftToDockerHub, repositoriesOf } from "./sources.store.ts";
+import { findLocalName } from "./local-names.store.ts";
+import { findMirror, isHeldHost, reservedNames } from "./names.store.ts";
+import { findOverride } from "./overrides.store.ts";
+import {
+  allProjects,
+  isDecidedLocal,
+  isOrdinary,
+  isSharedWithDockerHub,
+  repositoriesOf,
+} from "./sources.store.ts";
 
 export interface NameRefusal {
   /** With `unavailable`, the upstream did not answer, and a retry may succeed. */
@@ -43,11 +51,26 @@ export async function checkNewRepository(
   deps: Deps,
   name: RepositoryName,
 ): Promise<NameRefusal | null> {
-  const mirror = await withSnapshot(deps.store, async (reader) =>
-    (await isLeftToDockerHub(reader, name)) ? findHubMirror(reader) : null,
+  // A reserved name is checked too, because it may have been created under an override.
+  const isContested = await withSnapshot(
+    deps.store,
+    async (reader) =>
+      (await isSharedWithDockerHub(reader, name)) && (await findRepository(reader, name)) === null,
   );
-  const found = mirror && (await findServed(deps, mirror, [name]));
-  if (found === null || found.length === 0) return null;
+  if (!isContested) return null;
+  const mirror = await withSnapshot(deps.store, findHubMirror);
+  if (mirror === null) {
+    return conflict(
+      `cannot create ${name}: clients of the former mirror would get it as ${dockerHub}/${name}; ` +
+        `an administrator can allow it with: ${declare} ${name}; or, if no client uses this ` +
+        `registry as a mirror, allow all names with: sampan project release ${dockerHub}`,
+    );
+  }
+  const names = [name].filter(filterOf(mirror));
+  const undecided = await refusePrivate(deps, names, `cannot create ${name}`);
+  if (undecided !== null) return undecided;
+  const found = await findServed(deps, mirror, names);
+  if (found.length === 0) return null;
   const remedy = `an administrator can allow it with: ${declare} ${name}`;
   return typeof found === "string"
     ? unavailable(`cannot create ${name}`, found, remedy)
@@ -57,16 +80,24 @@ export async function checkNewRepository(
       );
 }
 
-/** Checks the local names before a project becomes the mirror of Docker Hub. */
-export async function checkNewMirror(deps: Deps, mirror: Mirror): Promise<NameRefusal | null> {
+/** Checks the local names that the mirror of Docker Hub begins to serve. `before` is null if it is new. */
+export async function checkMirror(
+  deps: Deps,
+  mirror: Mirror,
+  before: Mirror | null,
+): Promise<NameRefusal | null> {
+  const [passes, passed] = [filterOf(mirror), before && filterOf(before)];
   const names = await withSnapshot(deps.store, async (reader) => {
     const found: RepositoryName[] = [];
     for await (const name of localNames(reader, null)) {
-      if (!(await isOverridden(reader, name)) && found.push(name) > namesMax) break;
+      if (!passes(name) || passed?.(name)) continue;
+      if (!(await isDecidedLocal(reader, name)) && found.push(name) > namesMax) break;
     }
     return found;
   });
-  const action = `cannot make ${mirror.name} the mirror of ${dockerHub}`;
+  const action = before
+    ? `cannot change the filter of ${mirror.name}`
+    : `cannot make ${mirror.name} the mirror of ${dockerHub}`;
   const remedy = `keep local names with: ${declare} NAME, where NAME is a project or a repository`;
   return checkLocalNames(deps, mirror, { names, action, remedy });
 }
@@ -80,9 +111,10 @@ export async function checkOverrideRemoval(
   const names: RepositoryName[] = [];
   const mirror = await withSnapshot(deps.store, async (reader) => {
     const found = await findHubMirror(reader);
-    if (found === null) return null;
+    if (found === null || (await findLocalName(reader, project))) return null;
+    const passes = filterOf(found);
     for await (const name of localNames(reader, project)) {
-      if (override !== project && name !== override) continue;
+      if (!passes(name) || (override !== project && name !== override)) continue;
       const other = override === project ? name : project;
       if ((await findOverride(reader, other)) === null && names.push(name) > namesMax) break;
     }
@@ -99,18 +131,53 @@ async function checkLocalNames(
   check: { readonly names: RepositoryName[]; readonly action: string; readonly remedy: string },
 ): Promise<NameRefusal | null> {
   const { names, action, remedy } = check;
+  const undecided = await refusePrivate(deps, names, action);
+  if (undecided !== null) return undecided;
   if (names.length > namesMax) {
     return conflict(`${action}: over ${namesMax} local repositories have no override; ${remedy}`);
   }
   const found = await findServed(deps, mirror, names);
   if (typeof found === "string") return unavailable(action, found, remedy);
   if (found.length === 0) return null;
-  const more = found.length > namesShownMax ? ` and ${found.length - namesShownMax} more` : "";
   return conflict(
     `${action}: local or deleted repositories would replace its images: ` +
-      `${found.slice(0, namesShownMax).join(", ")}${more}; ${remedy}; ` +
+      `${listed(found)}; ${remedy}; ` +
       "or delete each repository and run: sampan project release NAME",
   );
+}
+
+/** Returns true if 0.4.0 or earlier turned on the mirror of Docker Hub, which checks private names. */
+export async function sendsPrivateNames(reader: Snapshot): Promise<boolean> {
+  return (await findMirror(reader, dockerHub)) !== null && !(await isHeldHost(reader, dockerHub));
+}
+
+/** A deleted project counts as private. */
+async function refusePrivate(
+  { store }: Deps,
+  names: readonly RepositoryName[],
+  action: string,
+): Promise<NameRefusal | null> {
+  if (await withSnapshot(store, sendsPrivateNames)) return null;
+  const undecided = new Set(names.flatMap((name) => projectOf(name) ?? []));
+  for (const project of await withSnapshot(store, (at) => findProjects(at, [...undecided]))) {
+    if (project.public) undecided.delete(project.name);
+  }
+  if (undecided.size === 0) return null;
+  return conflict(
+    `${action}: private or deleted repositories of ${listed([...undecided])} could replace mirrored ` +
+      `images of ${dockerHub}; an administrator can allow that with: ` +
+      `${declare} NAME, where NAME is a project or a repository`,
+  );
+}
+
+function listed(names: readonly string[]): string {
+  const more = names.length > namesShownMax ? ` and ${names.length - namesShownMax} more` : "";
+  return names.slice(0, namesShownMax).join(", ") + more;
+}
+
+function filterOf({ metadata }: Mirror): (name: string) => boolean {
+  const filter = parseRepositoryFilter(metadata);
+  return (name) => filter.ok && filter.value(name);
 }
 
 function conflict(message: string): NameRefusal {
@@ -140,7 +207,10 @@ async function* localNames(
     if (project && project.registryId === undefined) yield* repositoriesOf(reader, project.name);
   }
   for await (const name of reservedNames(reader, only === null ? "" : `${only}/`)) {
-    if (name.includes("/") && (await findRepository(reader, name)) === null) yield name;
+    const owner = projectOf(name);
+    if (owner === null || (await findRepository(reader, name)) !== null) continue;
+    const project = await findProject(reader, owner);
+    if (project === null || isOrdinary(project)) yield name;
   }
 }
 
@@ -154,9 +224,7 @@ async function findServed(
   names: readonly RepositoryName[],
 ): Promise<RepositoryName[] | string> {
   const { registryId = 0 } = mirror;
-  const filter = parseRepositoryFilter(mirror.metadata);
-  const pending = names.filter((name) => filter.ok && filter.value(name));
-  if (pending.length === 0) return [];
+  if (names.length === 0) return [];
   const registry = await withSnapshot(store, (reader) => findRemoteRegistry(reader, registryId));
   const connect = createConnect(env, { store }, { retriesMax: 1 });
   const connection = await connect(registryId);
@@ -189,8 +257,8 @@ async function findServed(
 
   const served: RepositoryName[] = [];
   try {
-    for (let start = 0; start < pending.length; start += namesAtOnce) {
-      const batch = pending.slice(start, start + namesAtOnce);
+    for (let start = 0; start < names.length; start += namesAtOnce) {
+      const batch = names.slice(start, start + namesAtOnce);
       const answers = await Promise.all(batch.map(isServed));
       const cause = answers.find((answer) => typeof answer === "string");
       if (cause !== undefined) return cause;

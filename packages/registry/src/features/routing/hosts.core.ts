@@ -17,6 +17,11 @@ export function parseMirrorHost(text: string): string | null {
   return dockerHubAlias.test(host) ? dockerHub : host;
 }
 
+/** Parses the setting `host_aliases`. An invalid entry becomes null. */
+export function parseHostAliases(text: string): (string | null)[] {
+  return (text.match(/[^\s,]+/g) ?? []).map(parseMirrorHost);
+}
+
 /**
  * Returns the host that requests to an endpoint name in `ns`: the mirrored one, unless it is the
  * endpoint's.

@@ -9,9 +9,10 @@ import type { Reader, Snapshot, Store } from "@sampan/kv/txn";
 import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import type { Project } from "../projects/projects.store.ts";
+import { sharedProject } from "./local-names.store.ts";
 import { reservedNames } from "./names.store.ts";
 import { isOverridden, overridesMigratedKey, putOverride } from "./overrides.store.ts";
-import { allProjects, repositoriesOf, sharedProject } from "./sources.store.ts";
+import { allProjects, repositoriesOf } from "./sources.store.ts";
 
 const pageNames = 500;
 

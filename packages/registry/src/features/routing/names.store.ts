@@ -3,7 +3,12 @@
 // counts only for 0.3.0, which may share the store.
 //
 //   routing 1  host:text   the project's name
-//   routing 2  name:text   (empty)
+//   routing 2  name:text   (empty) VIRTUAL/PROJECT stands for a former member of a virtual project
+//   routing 5  host:text   (empty) the host is held
+//   routing 6              (empty) hosts must be declared
+//
+// A host is held from when its mirror is turned on or off until it is released, because its clients may
+// still send their pulls here. The host of a mirror that 0.4.0 or earlier turned on is not held.
 
 import type { Key, Reader, Transaction } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
@@ -13,26 +18,41 @@ import { bytes, featurePrefix, readFeatureKey, under } from "../../meta/keys.ts"
 import { scanPages } from "../../meta/scan-pages.ts";
 import { oneSnapshot } from "../../meta/snapshot.ts";
 
-const mirrorsMax = 10_000;
 const reservedPageMax = 1_000;
 const reservedPrefix = featurePrefix("routing", 2);
 const mirrorsPrefix = featurePrefix("routing", 1);
 
-export const mirrorKey = (host: string): Key => bytes(mirrorsPrefix + textSegment(host));
+const mirrorKey = (host: string): Key => bytes(mirrorsPrefix + textSegment(host));
 
 export const reservedNameKey = (name: string): Key => bytes(reservedPrefix + textSegment(name));
+
+export const heldHostKey = (host: string): Key =>
+  bytes(featurePrefix("routing", 5) + textSegment(host));
+
+export const declaredHostsKey = (): Key => bytes(featurePrefix("routing", 6));
+
+export async function isHeldHost(reader: Reader, host: string): Promise<boolean> {
+  return (await reader.get(heldHostKey(host))) !== null;
+}
+
+/** Returns true if clients may use this registry as the host's mirror, even if that is now off. */
+export async function hasMirrorClients(reader: Reader, host: string): Promise<boolean> {
+  const values = await reader.getMany([mirrorKey(host), heldHostKey(host)]);
+  return values.some((value) => value !== null);
+}
+
+/** Returns true for an installation from 0.4.0 or earlier that has never set `host_aliases`. */
+export async function answersAnyHost(reader: Reader): Promise<boolean> {
+  return (await reader.get(declaredHostsKey())) === null;
+}
+
+export function requireDeclaredHosts(transaction: Transaction): void {
+  transaction.put(declaredHostsKey(), Buffer.alloc(0));
+}
 
 export async function findMirror(reader: Reader, host: string): Promise<ProjectName | null> {
   const value = await reader.get(mirrorKey(host));
   return value === null ? null : (Buffer.from(value).toString() as ProjectName);
-}
-
-/** Returns the projects by host. */
-export async function listMirrors(reader: Reader): Promise<Map<string, string>> {
-  const entries = await reader.scan(under(mirrorsPrefix), { limit: mirrorsMax });
-  return new Map(
-    entries.map(({ key, value }) => [readFeatureKey(key).text(), Buffer.from(value).toString()]),
-  );
 }
 
 export interface MirrorExists {
@@ -57,6 +77,9 @@ export async function moveMirror(
     transaction.put(mirrorKey(host), Buffer.from(name));
   }
   if (formerHost !== undefined) transaction.delete(mirrorKey(formerHost));
+  for (const each of [host, formerHost]) {
+    if (each !== undefined) transaction.put(heldHostKey(each), Buffer.alloc(0));
+  }
   return null;
 }
 

@@ -20,6 +20,8 @@ const quay = { registry_id: 1, mirror_host: "quay.io" };
 test("a user's project changes nothing that is pulled under a host's name", async (context) => {
   const { api, create, createAs, addUser, publish, push, resolve, get } = await open(context);
   await api(200, "PUT", "/projects/hub", { mirror: false });
+  await api(200, "DELETE", "/reserved-names?name=docker.io");
+  await api(200, "PUT", "/configurations", { host_aliases: "this.registry" });
   const login = await addUser({});
   for (const name of ["early/db", "late/db", "late/tool"]) publish(name, outside);
   await createAs(login, "early");
@@ -90,6 +92,9 @@ test("a new repository cannot take a name that the mirror of Docker Hub serves",
 test("a mirror of Docker Hub is refused while local names would replace its images", async (context) => {
   const { api, create, publish, push, resolve } = await open(context);
   await api(200, "PUT", "/projects/hub", { mirror: false });
+  for (const name of ["docker.io", "corp"])
+    await api(200, "DELETE", `/reserved-names?name=${name}`);
+  await api(200, "PUT", "/projects/corp", { public: true });
   for (const name of ["corp/db", "corp/gone"]) publish(name, outside);
   for (const name of ["corp/db", "corp/gone", "corp/own"]) await push(name, inside);
   await api(200, "DELETE", "/projects/corp/repositories/gone");
@@ -160,6 +165,9 @@ test("a mirror names its host to the mirror behind it", async (context) => {
     deepEqual((await edge.send("GET", `/v2/team/app/${path}?ns=quay.io`)).body, Buffer.from(bytes));
   }
   deepEqual(json(await edge.send("GET", "/v2/quay/team/app/tags/list")).tags, ["v1"]);
+  await edge.api("PUT", "/projects/quay", { mirror: false });
+  central.publish("team/next", other);
+  equal((await edge.send("GET", "/v2/quay/team/next/manifests/v1")).status, 200);
   central.upstream.intercept = (_, response) => Boolean(response.writeHead(500).end());
   equal((await edge.send("GET", "/v2/quay/team/other/tags/list")).status, 503);
 });

@@ -51,6 +51,19 @@ export function throughMirror(source: RepositoryName, mayBeLocal: boolean): Reso
   };
 }
 
+/** Answers with a miss, after which a runtime may try the host itself. */
+export function notForHost(host: string): Resolution {
+  const why =
+    `this registry is not a mirror of ${host}; if its projects stand in for that host, ` +
+    "an administrator can add it to the setting host_aliases";
+  return {
+    isAlias: false,
+    serve(context, route, call) {
+      return isBeforePush(call) ? dispatch(context, route, call) : notFound(route, call, why);
+    },
+  };
+}
+
 export function throughVirtual(members: readonly Member[]): Resolution {
   return {
     isAlias: false,

@@ -8,11 +8,17 @@ import type { ProjectName } from "../../core/project-name.ts";
 import { failed } from "../../management/failure.ts";
 import { type ApiReply, type Context, read } from "../../management/route.ts";
 import type { ApiProjectUpdate } from "../../schema/index.ts";
-import type { Project, Routing } from "../projects/projects.store.ts";
+import {
+  changedMetadata,
+  findProject,
+  type Project,
+  type Routing,
+} from "../projects/projects.store.ts";
 import { dockerHub } from "./hosts.core.ts";
-import { findMirror } from "./names.store.ts";
+import { findLocalName } from "./local-names.store.ts";
+import { findMirror, hasMirrorClients } from "./names.store.ts";
 import { findOverrideIn, isOverridden } from "./overrides.store.ts";
-import { isCachedNamespace, isLeftToDockerHub } from "./sources.store.ts";
+import { isCachedNamespace, isSharedWithDockerHub } from "./sources.store.ts";
 
 /** Returns a refusal if a new project would take names from a mirror, or those of an override. */
 export async function denyProjectName(
@@ -21,6 +27,14 @@ export async function denyProjectName(
   name: ProjectName,
 ): Promise<ApiReply | null> {
   if (!administersProjects(identity)) {
+    const local = (await findProject(reader, name)) ? null : await findLocalName(reader, name);
+    if (local === "routed" || (local !== null && (await hasMirrorClients(reader, dockerHub)))) {
+      return failed(
+        "forbidden",
+        `only administrators can create ${name}: clients may still pull from the deleted project ` +
+          `of that name; an administrator can allow it with: sampan project release ${name}`,
+      );
+    }
     if ((await findOverrideIn(reader, name)) === null) return null;
     const reason = "it has an override, so its images would replace those of the upstreams";
     return failed("forbidden", `only administrators can create ${name}: ${reason}`);
@@ -47,8 +61,24 @@ export async function denyMirror(
   if (mirrorHost !== dockerHub) return null;
   // The transaction refuses a second mirror.
   if (await read(context, (reader) => findMirror(reader, dockerHub))) return null;
-  const { checkNewMirror } = await import("./contested-names.ts");
-  const refusal = await checkNewMirror(context, project);
+  const { checkMirror } = await import("./contested-names.ts");
+  const refusal = await checkMirror(context, project, null);
+  return refusal && failed(refusal.code, refusal.message);
+}
+
+/** Returns a refusal if a changed or removed filter admits names that local repositories have. */
+export async function denyMirrorFilter(
+  context: Context,
+  project: Project,
+  change: Readonly<Record<string, string | null>> = {},
+): Promise<ApiReply | null> {
+  const isChanged = Object.entries(change).some(
+    ([key, value]) => key.startsWith("proxy_cache_filter_") && value !== project.metadata[key],
+  );
+  if (project.mirrorHost !== dockerHub || !isChanged) return null;
+  const { checkMirror } = await import("./contested-names.ts");
+  const metadata = changedMetadata(project.metadata, change);
+  const refusal = await checkMirror(context, { ...project, metadata }, project);
   return refusal && failed(refusal.code, refusal.message);
 }
 
@@ -57,7 +87,7 @@ export async function denyRepositoryName(
   context: Context,
   name: RepositoryName,
 ): Promise<ApiReply | null> {
-  if (!(await read(context, (reader) => isLeftToDockerHub(reader, name)))) return null;
+  if (!(await read(context, (reader) => isSharedWithDockerHub(reader, name)))) return null;
   const { checkNewRepository } = await import("./contested-names.ts");
   const refusal = await checkNewRepository(context, name);
   return refusal && failed(refusal.code, refusal.message);
@@ -65,7 +95,7 @@ export async function denyRepositoryName(
 
 /** A restore does not ask the upstream, so the repositories of a renamed project need an override. */
 export async function denyRenaming(reader: Reader, name: ProjectName): Promise<ApiReply | null> {
-  if (!(await findMirror(reader, dockerHub)) || (await isOverridden(reader, name))) return null;
+  if (!(await isSharedWithDockerHub(reader, name))) return null;
   return failed(
     "conflict",
     `cannot restore the project as ${name}: it could replace mirrored images of ` +

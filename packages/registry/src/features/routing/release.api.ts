@@ -1,17 +1,21 @@
-// Releases the name of a deleted project or repository, so that upstreams may answer for it.
+// Releases a reserved or local name, so that upstreams may answer for it, or the host of a former mirror.
 
 import { err, ok } from "@sampan/env";
-import { parseRepositoryName } from "@sampan/oci/model";
+import type { Transaction } from "@sampan/kv/txn";
+import { parseRepositoryName, type RepositoryName } from "@sampan/oci/model";
 import { actorOf } from "../../auth/auth.ts";
 import { findRepository } from "../../content/repositories/repositories.ts";
 import { parseProjectName } from "../../core/project-name.ts";
 import { commitFailed, failed } from "../../management/failure.ts";
 import { type ApiReply, type Context, type Route, reply } from "../../management/route.ts";
+import { repositoriesRange } from "../../meta/keys.ts";
 import { runTransaction } from "../../meta/outcome.ts";
 import { findProject } from "../projects/projects.store.ts";
-import { isReserved, reservedNameKey } from "./names.store.ts";
+import { parseMirrorHost } from "./hosts.core.ts";
+import { findLocalName, setLocalName } from "./local-names.store.ts";
+import { findMirror, heldHostKey, isHeldHost, isReserved, reservedNameKey } from "./names.store.ts";
 import { auditName, invalidName, type NameRequest, nameQuery } from "./overrides.api.ts";
-import { overrideKey } from "./overrides.store.ts";
+import { isOverridden, overrideKey } from "./overrides.store.ts";
 
 export const releaseRoute: Route = {
   operation: "sampanReleaseName",
@@ -23,27 +27,52 @@ export const releaseRoute: Route = {
 };
 
 async function release(context: Context, request: NameRequest): Promise<ApiReply> {
-  const parsed = parseRepositoryName(request.query.name);
-  if (!parsed.ok) return invalidName();
-  const name = parsed.value;
-  const project = parseProjectName(name);
+  const { name } = request.query;
+  const [parsed, host] = [parseRepositoryName(name), parseMirrorHost(name)];
+  if (!parsed.ok && host === null) return invalidName();
   const by = { actor: actorOf(request.identity), occurredMs: context.env.clock.now() };
   const released = await runTransaction<null, { readonly code: "not-deleted" }>(
     context.store,
     async (transaction, attempt) => {
-      const live = await (project === null
-        ? findRepository(transaction, name)
-        : findProject(transaction, project));
-      if (live !== null || !(await isReserved(transaction, name))) {
-        return attempt.mayBeDone ? ok(null) : err({ code: "not-deleted" });
-      }
-      transaction.delete(reservedNameKey(name));
-      transaction.delete(overrideKey(name));
+      // A project may be named like a host. One request releases only one of them.
+      const isReleased =
+        (parsed.ok && (await releaseName(transaction, parsed.value))) ||
+        (host !== null && (await releaseHost(transaction, host)));
+      if (!isReleased) return attempt.mayBeDone ? ok(null) : err({ code: "not-deleted" });
       auditName(transaction, by, `${name}: name released`);
       return ok(null);
     },
   );
   if (released.ok) return reply(200, null);
   if (released.error.code !== "not-deleted") return commitFailed(released.error);
-  return failed("not-found", `${name} is not the reserved name of a deleted project or repository`);
+  return failed(
+    "not-found",
+    `${name} is not the reserved name of a deleted project or repository, or of a former member or mirror`,
+  );
+}
+
+async function releaseName(transaction: Transaction, name: RepositoryName): Promise<boolean> {
+  const project = parseProjectName(name);
+  const isLocal = project !== null && (await findLocalName(transaction, project)) !== null;
+  if (!isLocal && !(await isReserved(transaction, name))) return false;
+  if (project === null) {
+    if ((await findRepository(transaction, name)) !== null) return false;
+  } else {
+    if ((await findProject(transaction, project)) !== null) {
+      // Repositories under a local name were never compared with the mirror's.
+      const range = repositoriesRange(project, null);
+      const used = await transaction.scan(range, { limit: 1, keysOnly: true });
+      if (!isLocal || used.length > 0 || (await isOverridden(transaction, name))) return false;
+    }
+    await setLocalName(transaction, project, null);
+  }
+  transaction.delete(reservedNameKey(name));
+  transaction.delete(overrideKey(name));
+  return true;
+}
+
+async function releaseHost(transaction: Transaction, host: string): Promise<boolean> {
+  if (!(await isHeldHost(transaction, host)) || (await findMirror(transaction, host))) return false;
+  transaction.delete(heldHostKey(host));
+  return true;
 }

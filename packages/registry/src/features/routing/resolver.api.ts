@@ -8,21 +8,27 @@ import { projectOf } from "../../core/project-name.ts";
 import type { CheckPush, Resolution, ResolveName } from "../../distribution/context.ts";
 import { createProjectCache, type ProjectCacheDeps } from "../../distribution/project-cache.ts";
 import { failureReply, tryAgainReply } from "../../distribution/reply.ts";
-import { type DistributionRequest, queryOf } from "../../distribution/request.ts";
+import { type DistributionRequest, headerOf, queryOf } from "../../distribution/request.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import type { Project } from "../projects/projects.store.ts";
-import { dockerHub, parseMirrorHost } from "./hosts.core.ts";
-import { listMirrors } from "./names.store.ts";
-import { isOverridden } from "./overrides.store.ts";
-import { findMirrored, findServedHosts, readMembers } from "./sources.store.ts";
+import { parseMirrorHost } from "./hosts.core.ts";
+import { answersForHost } from "./hosts.store.ts";
+import {
+  findMirrored,
+  findServedHosts,
+  isOrdinary,
+  isSharedWithDockerHub,
+  readMembers,
+} from "./sources.store.ts";
 
 /** How the names under one project are resolved. */
 interface ProjectRouting {
-  /** The hosts whose mirrors may answer for them. Null stands for a request that names no host. */
-  readonly hosts: ReadonlySet<string | null>;
+  readonly project: Project;
+  /** True if a request that names no host may be for Docker Hub. */
+  readonly isShared: boolean;
   /** Answers if no mirror does. Null unless the project is virtual. */
   readonly virtual: Resolution | null;
-  /** `HOST NAME` of the pulls that no mirror answers. They are forgotten with the cached project. */
+  /** The keys of the pulls that the project answers. They are forgotten with the cached project. */
   readonly localNames: Set<string>;
 }
 
@@ -35,12 +41,12 @@ export function createNameRouting(
   const { store } = deps;
   let loaded: Promise<typeof import("./pulls.api.ts")> | undefined;
   const routingOf = createProjectCache<ProjectRouting>(env, deps, async (project) => {
-    const { hosts, members } = await withSnapshot(store, async (reader) => ({
-      hosts: await contendingHosts(reader, project),
+    const { isShared, members } = await withSnapshot(store, async (reader) => ({
+      isShared: isOrdinary(project) && (await isSharedWithDockerHub(reader, project.name)),
       members: project.virtualOf && (await readMembers(reader, project)),
     }));
     const virtual = members ? (await load()).throughVirtual(members) : null;
-    return { hosts, virtual, localNames: new Set() };
+    return { project, isShared, virtual, localNames: new Set() };
   });
 
   function load() {
@@ -55,16 +61,24 @@ export function createNameRouting(
     routing: ProjectRouting | null,
   ): ReturnType<ResolveName> {
     const own = routing?.virtual ?? null;
-    if (routing?.hosts.size === 0) return own;
-    const named = queryOf(request).get("ns");
+    const named = request.query === "" ? null : queryOf(request).get("ns");
+    if (named === null && routing?.isShared === false) return own;
     const host = named === null ? null : parseMirrorHost(named);
-    if ((named !== null && host === null) || routing?.hosts.has(host) === false) return own;
-    const key = `${host ?? ""} ${name}`;
+    if (named !== null && host === null) return own;
+    const isOwnHost = host === null || isAddressedTo(request, host);
+    const key = `${host ?? ""} ${isOwnHost} ${name}`;
     if (routing?.localNames.has(key)) return own;
-    const finding = withSnapshot(store, (reader) => findMirrored(reader, host, name));
-    return finding.then(async (source) => {
-      if (source !== null) {
+    return withSnapshot(store, async (reader) => {
+      const source = await findMirrored(reader, host, name);
+      if (source !== null && !(await keepsHost(reader, routing, host))) {
         return (await load()).throughMirror(source, host === null && routing !== null);
+      }
+      if (
+        routing &&
+        !isOwnHost &&
+        !(await answersForHost(reader, routing.project, { host, name }))
+      ) {
+        return (await load()).notForHost(host);
       }
       if (routing && routing.localNames.size < localNamesMax) routing.localNames.add(key);
       return own;
@@ -84,7 +98,7 @@ export function createNameRouting(
         : resolve(name, request, finding);
     },
     async checkPush(name) {
-      if (!(await routingFor(name))?.hosts.has(null)) return null;
+      if (!(await routingFor(name))?.isShared) return null;
       const { checkNewRepository } = await import("./contested-names.ts");
       const refusal = await checkNewRepository({ env, store }, name);
       if (refusal === null) return null;
@@ -98,12 +112,16 @@ export function createNameRouting(
  * Only an administrator creates a proxy cache or a virtual project, so it keeps the requests that name no
  * host, or one that it serves. containerd sends those if its `override_path` includes the project.
  */
-async function contendingHosts(reader: Snapshot, project: Project): Promise<Set<string | null>> {
-  const hosts = new Set<string | null>((await listMirrors(reader)).keys());
-  if (hosts.size === 0 || (await isOverridden(reader, project.name))) return new Set();
-  if (project.registryId !== undefined || project.virtualOf !== undefined) {
-    for (const host of await findServedHosts(reader, project)) hosts.delete(host);
-    return hosts;
-  }
-  return hosts.has(dockerHub) ? hosts.add(null) : hosts;
+async function keepsHost(
+  reader: Snapshot,
+  routing: ProjectRouting | null,
+  host: string | null,
+): Promise<boolean> {
+  if (routing === null || isOrdinary(routing.project)) return false;
+  return host === null || (await findServedHosts(reader, routing.project)).has(host);
+}
+
+/** Returns true if the host is that of the external URL, or the one that the client connected to. */
+function isAddressedTo(request: DistributionRequest, host: string): boolean {
+  return [request.origin, headerOf(request, "host") ?? ""].map(parseMirrorHost).includes(host);
 }

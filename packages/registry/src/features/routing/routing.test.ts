@@ -285,6 +285,7 @@ test("a mirror does not reveal the repositories of a private library", async (co
   const probe = () =>
     Promise.all(paths.map(async (path) => String((await get("library/secret", path)).body)));
   const before = await probe();
+  await api(200, "PUT", "/overrides?name=library/secret");
   await push("library/secret", inside);
   deepEqual(await probe(), before);
 });

@@ -49,7 +49,8 @@ export async function readRouting(
       failed("forbidden", "only system administrators can set up mirrors and virtual projects"),
     );
   }
-  if (names === undefined) return ok({ mirrorHost: host.value });
+  if (names === undefined)
+    return ok({ mirrorHost: host.value, formerMirrorHost: project?.mirrorHost });
   const members = await parseMembers(reader, names);
   return members.ok
     ? members
@@ -92,7 +93,7 @@ async function readMirrorHost(
   if (!(body.mirror ?? given)) return ok(undefined);
   const registry = await findRemoteRegistry(reader, project?.registryId ?? body.registry_id ?? 0);
   if (registry === null) return err("only a proxy cache project can be a mirror");
-  const text = given || addressOf(registry).host;
+  const text = (given ?? project?.formerMirrorHost) || addressOf(registry).host;
   const host = parseMirrorHost(text);
   return host === null
     ? err(

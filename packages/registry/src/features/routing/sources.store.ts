@@ -8,21 +8,16 @@ import {
   findRepository,
   listRepositoryNames,
 } from "../../content/repositories/repositories.ts";
-import { type ProjectName, projectOf } from "../../core/project-name.ts";
+import { type ProjectName, parseProjectName, projectOf } from "../../core/project-name.ts";
 import { allRepositories } from "../../core/repository-limit.ts";
 import { findProjectById, listProjects, type Project } from "../projects/projects.store.ts";
 import { proxyNamesOf } from "../proxy-cache/names.core.ts";
 import { addressOf } from "../registries/registry-type.core.ts";
 import { findRemoteRegistry, type RemoteRegistry } from "../registries/remote-registries.store.ts";
 import { dockerHub, parseMirrorHost } from "./hosts.core.ts";
-import { findMirror, isReserved } from "./names.store.ts";
+import { findLocalName, sharedProject } from "./local-names.store.ts";
+import { findMirror, hasMirrorClients, isReserved, reservedNames } from "./names.store.ts";
 import { isOverridden } from "./overrides.store.ts";
-
-/**
- * Both a new installation and Docker Hub have this project, so as a member of a virtual project it owns
- * only its repositories. Any other member owns every name under it.
- */
-export const sharedProject = "library";
 
 const listedTogether = 1_000;
 
@@ -38,21 +33,40 @@ export async function findMirrored(
   const mirror = await findMirror(reader, host ?? dockerHub);
   const [name] = validNames((host ?? dockerHub) === dockerHub ? withLibrary(asked) : asked);
   if (mirror === null || name === undefined || (await isOverridden(reader, name))) return null;
-  if (host === null && (await isOwned(reader, name))) return null;
+  if (host === null && ((await findLocalName(reader, name)) || (await isOwned(reader, name))))
+    return null;
   return validNames(`${mirror}/${name}`)[0] ?? null;
 }
 
 /** Returns true if a new repository of this name would take its pulls from the mirror of Docker Hub. */
 export async function isLeftToDockerHub(reader: Reader, name: RepositoryName): Promise<boolean> {
-  return (await findMirrored(reader, null, name)) !== null;
+  return (await isSharedWithDockerHub(reader, name)) && !(await isOwned(reader, name));
+}
+
+/** Returns true if a request for this project or repository that names no host may be for Docker Hub. */
+export async function isSharedWithDockerHub(reader: Reader, name: string): Promise<boolean> {
+  return (await hasMirrorClients(reader, dockerHub)) && !(await isDecidedLocal(reader, name));
+}
+
+export async function isDecidedLocal(reader: Reader, name: string): Promise<boolean> {
+  const found = await Promise.all([findLocalName(reader, name), isOverridden(reader, name)]);
+  return found.some(Boolean);
+}
+
+export function isOrdinary({ registryId, virtualOf }: Project): boolean {
+  return registryId === undefined && virtualOf === undefined;
 }
 
 /** Returns the hosts whose images a proxy cache or a virtual project serves under its own name. */
 export async function findServedHosts(reader: Reader, project: Project): Promise<Set<string>> {
   const hosts = new Set<string>();
-  for (const { registryId, mirrorHost } of [project, ...(await findMembers(reader, project))]) {
+  for (const { registryId, mirrorHost, formerMirrorHost } of [
+    project,
+    ...(await findMembers(reader, project)),
+  ]) {
     const registry = await findRemoteRegistry(reader, registryId ?? 0);
-    const host = mirrorHost ?? (registry && parseMirrorHost(addressOf(registry).host));
+    const host =
+      mirrorHost ?? formerMirrorHost ?? (registry && parseMirrorHost(addressOf(registry).host));
     if (host !== null) hosts.add(host);
   }
   return hosts;
@@ -91,24 +105,34 @@ export async function findMembers(reader: Reader, { virtualOf = [] }: Project): 
 
 export interface Member {
   readonly name: ProjectName;
-  readonly isDeleted: boolean;
+  /** A member that was deleted, or removed from the list, keeps its names but does not answer. */
+  readonly state: "live" | "deleted" | "removed";
   /** Null for a local project. */
   readonly upstream: RemoteRegistry | null;
   readonly hasFilter: boolean;
 }
 
-export function readMembers(reader: Reader, { virtualOf = [] }: Project): Promise<Member[]> {
-  return Promise.all(
-    virtualOf.map(async ({ id, name }) => {
+export async function readMembers(
+  reader: Reader,
+  { name: virtual, virtualOf = [] }: Project,
+): Promise<Member[]> {
+  const members = await Promise.all(
+    virtualOf.map(async ({ id, name }): Promise<Member> => {
       const project = await findProjectById(reader, id);
       return {
         name: project?.name ?? name,
-        isDeleted: project === null,
+        state: project === null ? "deleted" : "live",
         upstream: await findRemoteRegistry(reader, project?.registryId ?? 0),
         hasFilter: Boolean(project?.metadata["proxy_cache_filter_pattern"]),
       };
     }),
   );
+  for await (const reserved of reservedNames(reader, `${virtual}/`)) {
+    const name = parseProjectName(reserved.slice(virtual.length + 1));
+    if (name === null || members.some((member) => member.name === name)) continue;
+    members.push({ name, state: "removed", upstream: null, hasFilter: false });
+  }
+  return members;
 }
 
 export interface Candidate {
@@ -132,15 +156,17 @@ export async function findCandidates(
   const named = locals.find(({ name }) => name !== sharedProject && path.startsWith(`${name}/`));
   const candidates: Candidate[] = [];
   let isLocal = false;
-  for (const { name, isDeleted } of named ? [named] : locals) {
+  for (const { name, state } of named ? [named] : locals) {
     for (const repository of localNames(name, path)) {
       // A deleted member keeps its names, but a new project of the same name must not answer for them.
-      const isSource = await (isDeleted ? isReserved : isOwned)(reader, repository);
-      if (!isDeleted) candidates.push({ repository, isSource });
+      const isSource = await (state === "deleted" ? isReserved : isOwned)(reader, repository);
+      if (state === "live") candidates.push({ repository, isSource });
       isLocal ||= isSource;
     }
   }
-  for (const { name, upstream } of members) {
+  for (const { name, upstream, state } of members) {
+    // Any name may have been a deleted cache's, so no later upstream takes its place.
+    if (state === "deleted" && (await isDeletedCache(reader, name))) break;
     const names = upstream && proxyNamesOf(`${name}/${path}`, upstream);
     if (names === null) continue;
     candidates.push({
@@ -149,6 +175,12 @@ export async function findCandidates(
     });
   }
   return candidates;
+}
+
+/** Returns false once the name is released. Only the deletion of a local project reserves its name. */
+async function isDeletedCache(reader: Reader, name: ProjectName): Promise<boolean> {
+  const local = await findLocalName(reader, name);
+  return local === "routed" || (local !== null && !(await isReserved(reader, name)));
 }
 
 export async function findSources(

@@ -11,6 +11,7 @@ import type { CommitFailure } from "../../meta/outcome.ts";
 import { runTransaction } from "../../meta/outcome.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { addProject } from "../projects/projects.store.ts";
+import { requireDeclaredHosts } from "../routing/names.store.ts";
 import { overridesMigratedKey } from "../routing/overrides.store.ts";
 import { installTrashSettings, type TrashSettings } from "../trash/period/period.store.ts";
 import { addUser, findUser } from "../users/users.store.ts";
@@ -81,6 +82,7 @@ export function install(
     const outbox = createOutbox(transaction, { actor: adminName, occurredMs: options.nowMs });
     transaction.put(formatKey(), Uint8Array.of(formatVersion));
     transaction.put(overridesMigratedKey(), Buffer.alloc(0));
+    requireDeclaredHosts(transaction);
     const person = { name: adminName, email: "", realName: "", comment: "", admin: true };
     const passwordHash = options.adminPasswordHash;
     const { id } = await addUser(transaction, { ...person, passwordHash, ...by });

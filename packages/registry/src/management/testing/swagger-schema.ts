@@ -18,6 +18,7 @@ const ownFields: Readonly<Record<string, readonly string[]>> = {
   ConfigurationsResponse: [
     "trash_retention",
     "trash_min_age",
+    "host_aliases",
     "ldap_start_tls",
     "ldap_nested_groups",
     "ldap_primary_group",

@@ -38,6 +38,8 @@ export class Tiers {
   readonly swarm: Swarm;
   /** The image of each repository of the upstreams, by `HOST/NAME`. */
   readonly published = new Map<string, Image>();
+  /** The repositories that the upstreams have received requests for. */
+  readonly requested = new Set<string>();
   readonly #env: Env;
   readonly #faults: Faults;
   readonly #network: Network;
@@ -90,6 +92,7 @@ export class Tiers {
       return responseOf({ status, header: (key) => all[key] ?? null, body });
     };
     assert(!url.searchParams.has("ns"), "a request to the host itself needs no namespace");
+    if (name !== undefined) this.requested.add(name);
     const image = this.published.get(`${url.host}/${name}`);
     if (image === undefined) return respond(name === undefined ? 200 : 404, Buffer.from("{}"));
     if (kind === "tags") return respond(200, Buffer.from(JSON.stringify({ tags: [tag] })));

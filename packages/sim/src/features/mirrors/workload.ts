@@ -1,6 +1,7 @@
 // Users create projects under the upstreams' names, push to them and delete them, before and after the
 // mirrors are turned on. A pull through any tier must get the image of the host that it asked for,
-// unless an administrator has overridden the name.
+// unless an administrator has overridden the name. No private name may reach an upstream, and no user's
+// image may answer for a mirror that is turned off.
 
 import type { Env } from "@sampan/env";
 import type { Count } from "../../count.ts";
@@ -56,6 +57,28 @@ export class MirrorWorkload {
     tiers.planFaults(workMs);
     await Promise.all([...tierNames.map((tier) => this.#use(tier)), this.#pullSome()]);
     for (const name of names) await this.#pull(name);
+    const tier = pick(random, tierNames) ?? "edge";
+    await this.#usePrivateProject(tier);
+    await this.#removeMirror(tier, pick(random, hosts) ?? hosts[0]);
+  }
+
+  async #usePrivateProject(tier: TierName): Promise<void> {
+    const { tiers, images, problem } = this.#parts;
+    await this.#admin(tier).send("POST", "projects", { project_name: "private" }, [409]);
+    await this.#client(tier, null, "private/app").push(images.image("own"), tag);
+    await this.#client(tier, null, "private/typo").send("GET", `manifests/${tag}`);
+    for (const name of tiers.requested) {
+      if (name.startsWith("private/")) problem(`${tier} has sent ${name} to an upstream`);
+    }
+  }
+
+  async #removeMirror(tier: TierName, host: Host): Promise<void> {
+    await this.#admin(tier).send("PUT", `projects/of-${host}`, { mirror: false });
+    for (const name of [...names, "private/app"]) {
+      if (this.#overrides.has(`${tier}/${name}`)) continue;
+      const { status } = await this.#client(tier, host, name).send("GET", `manifests/${tag}`);
+      if (status !== 404) this.#parts.problem(`${tier} serves ${host}/${name} without its mirror`);
+    }
   }
 
   /** The mirror of Docker Hub must be refused until the names that both sides have are overridden. */
@@ -99,7 +122,9 @@ export class MirrorWorkload {
 
   async #push(tier: TierName, name: string, isAllowed: boolean): Promise<void> {
     const { images, operations, problem } = this.#parts;
-    await this.#admin(tier).send("POST", "projects", { project_name: name.split("/")[0] }, [409]);
+    // This is replication's request, so the project shares its name like a user's.
+    const project = { project_name: name.split("/")[0], public: true, use_defaults: "settings" };
+    await this.#admin(tier).send("POST", "projects", project, [409]);
     const client = this.#client(tier, null, name);
     const image = images.image("own");
     if (!isAllowed) {

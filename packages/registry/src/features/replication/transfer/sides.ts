@@ -18,6 +18,7 @@ import { findProject } from "../../projects/projects.store.ts";
 import { proxyNamesOf } from "../../proxy-cache/names.core.ts";
 import type { RegistryConnection } from "../../registries/client.ts";
 import type { Connect } from "../../registries/connection.ts";
+import { isCachedNamespace } from "../../routing/sources.store.ts";
 import { createProjectWithDefaults } from "../../system-policy/defaults.ts";
 import { whyStopped } from "../policies/filter-problems.store.ts";
 import { compileFilters, type Filters, subjectOfTag } from "../policies/filters.core.ts";
@@ -144,7 +145,17 @@ export class Sides {
       return err({ code: "denied", message });
     }
     const nowMs = this.#env.clock.now();
-    const creation = { name: project, public: false, actor: this.policy.creator, nowMs };
+    // Without a destination namespace, any user of the source may have chosen the name.
+    const hasLocalName =
+      this.policy.destNamespace !== "" &&
+      !(await withSnapshot(store, (reader) => isCachedNamespace(reader, project)));
+    const creation = {
+      name: project,
+      public: false,
+      hasLocalName,
+      actor: this.policy.creator,
+      nowMs,
+    };
     // Default rules would delete replicas, or keep their tags from moving.
     const created = await createProjectWithDefaults(store, creation, "settings");
     if (created.ok || created.error.code === "project-exists") return ok(null);

@@ -1,0 +1,158 @@
+import { deepEqual, equal, match } from "node:assert/strict";
+import { test } from "node:test";
+import { adminLogin } from "../proxy-cache/testing/proxy-world.ts";
+import { declaredHostsKey, heldHostKey } from "./names.store.ts";
+import { inside, insideDigest, open, outside, outsideDigest } from "./testing/routing-world.ts";
+
+const hub = { mirror_host: "docker.io" };
+
+test("an administrator's project never involves Docker Hub, even with a later mirror", async (context) => {
+  const { api, create, upstream, publish, push, resolve } = await open(context);
+  await api(200, "PUT", "/projects/hub", { mirror: false });
+  await create("early", { public: false });
+  await push("early/first", inside);
+  await api(200, "PUT", "/projects/hub", hub);
+  for (const project of ["early", "corp"]) {
+    for (const method of ["PUT", "DELETE"]) await api(200, method, `/overrides?name=${project}`);
+    publish(`${project}/typo`, outside);
+    await push(`${project}/app`, inside);
+    await api(201, "POST", `/projects/${project}/repositories/copy/artifacts?from=early/first:v1`);
+    equal(await resolve(`${project}/typo`, "v1", adminLogin), 404);
+  }
+  deepEqual(upstream.requests, []);
+  equal(await resolve("corp/typo", "v1?ns=docker.io"), outsideDigest);
+});
+
+test("a name stays shared if replication chose it, or the mirror has images under it", async (context) => {
+  const { create, publish, push, resolve, stored } = await open(context);
+  for (const name of ["team/app", "vendor/db"]) publish(name, outside);
+  await resolve("team/app");
+  await stored("v1");
+  await create("team");
+  await create("vendor", { use_defaults: "settings" });
+  for (const name of ["team/app", "vendor/db"]) {
+    await push(name, inside, "v1", { status: 403 });
+    equal(await resolve(name), outsideDigest);
+  }
+});
+
+test("a user's private project needs an override, except under a mirror from 0.4.0", async (context) => {
+  const { api, store, upstream, addUser, createAs, push } = await open(context);
+  const login = await addUser({});
+  for (const name of ["mine", "old"]) {
+    await createAs(login, name);
+    await api(200, "PUT", `/projects/${name}`, { public: false });
+  }
+  match(await push("mine/app", inside, "v1", { login, status: 403 }), /override add/);
+  await api(200, "PUT", "/overrides?name=mine");
+  await push("mine/app", inside, "v1", { login });
+  await api(409, "DELETE", "/overrides?name=mine");
+  deepEqual(upstream.requests, []);
+
+  await store.transact(async (transaction) => transaction.delete(heldHostKey("docker.io")));
+  await push("old/app", inside, "v1", { login });
+  const sent = upstream.requests.length;
+  await api(200, "PUT", "/projects/hub", { mirror: false });
+  match(String((await api(409, "PUT", "/projects/hub", hub)).body), /repositories of old /);
+  equal(upstream.requests.length, sent);
+});
+
+test("no project answers for a mirror that was turned off, moved or deleted", async (context) => {
+  const { api, create, addUser, createAs, push, resolve } = await open(context);
+  await push("corp/app", inside);
+  await create("cache", { registry_id: 1, mirror_host: "quay.io" });
+  await api(200, "PUT", "/projects/cache", { mirror_host: "r.example:8443" });
+  await api(200, "DELETE", "/projects/cache");
+  await api(404, "DELETE", "/reserved-names?name=docker.io");
+  await api(200, "PUT", "/projects/hub", { mirror: false });
+  const login = await addUser({});
+  await createAs(login, "vendor");
+  match(await push("vendor/db", inside, "v1", { login, status: 403 }), /release docker.io/);
+  for (const host of ["docker.io", "quay.io", "r.example:8443"]) {
+    equal(await resolve("corp/app", `v1?ns=${host}`, adminLogin), 404);
+    await api(200, "DELETE", `/reserved-names?name=${host}`);
+    equal(await resolve("corp/app", `v1?ns=${host}`, adminLogin), insideDigest);
+  }
+  await push("vendor/db", inside, "v1", { login });
+  await createAs(login, "cache", 403);
+  await api(200, "DELETE", "/reserved-names?name=cache");
+  await createAs(login, "cache");
+});
+
+test("a user's project answers only for declared hosts, unless 0.4.0 was installed", async (context) => {
+  const { api, store, origin, addUser, createAs, push, resolve } = await open(context);
+  const login = await addUser({});
+  await createAs(login, "vendor");
+  await push("vendor/db", inside, "v1", { login });
+  const from = (host: string) => resolve("vendor/db", `v1?ns=${host}`);
+  deepEqual([await from(new URL(origin).host), await from("ghcr.io")], [insideDigest, 404]);
+  await store.transact(async (transaction) => transaction.delete(declaredHostsKey()));
+  equal(await from("ghcr.io"), insideDigest);
+  await api(400, "PUT", "/configurations", { host_aliases: "a.example/path" });
+  await api(200, "PUT", "/configurations", { host_aliases: "a.example, B.example:443" });
+  deepEqual([await from("b.example"), await from("ghcr.io")], [insideDigest, 404]);
+  await api(200, "PUT", "/configurations", { host_aliases: "" });
+  equal(await from("b.example"), 404);
+});
+
+test("a user inherits no mirrored name from a deleted project", async (context) => {
+  const { api, addUser, createAs, publish, push, resolve } = await open(context);
+  for (const name of ["corp/db", "corp/typo"]) publish(name, outside);
+  await push("corp/db", inside);
+  await api(404, "DELETE", "/reserved-names?name=corp");
+  await api(200, "DELETE", "/projects/corp/repositories/db");
+  await api(200, "DELETE", "/projects/corp");
+  equal(await resolve("corp/typo", "v1", adminLogin), 404);
+  const login = await addUser({});
+  await createAs(login, "corp", 403);
+  await api(200, "DELETE", "/reserved-names?name=corp");
+  await createAs(login, "corp");
+  await push("corp/db", inside, "v1", { login, status: 403 });
+});
+
+test("a mirror's filter stays while a local repository has a name that it excludes", async (context) => {
+  const { api, publish, push } = await open(context);
+  const key = "proxy_cache_filter_pattern";
+  const filter = (status: number, text: string) =>
+    api(status, "PUT", "/projects/hub", { metadata: { [key]: text } });
+  await filter(200, "team/**");
+  publish("library/db", outside);
+  await push("library/db", inside);
+  await filter(200, "{team,vendor}/**");
+  for (const text of ["", "library/**"]) await filter(409, text);
+  await api(409, "DELETE", `/projects/hub/metadatas/${key}`);
+  await api(200, "PUT", "/overrides?name=library/db");
+  await filter(200, "");
+});
+
+test("the names of a removed member go to no upstream until they are released", async (context) => {
+  const { api, create, upstream, publish, push, resolve } = await open(context);
+  await create("gone");
+  await create("all", { virtual_members: ["corp", "gone", "hub"] });
+  for (const name of ["corp/app", "gone/tool"]) await push(name, inside);
+  await api(200, "DELETE", "/projects/gone/repositories/tool");
+  await api(200, "DELETE", "/projects/gone");
+  const list = (...virtual_members: string[]) =>
+    api(200, "PUT", "/projects/all", { virtual_members });
+  await list("hub");
+  for (const name of ["app", "corp/new", "tool"]) {
+    publish(name, outside);
+    equal(await resolve(`all/${name}`, "v1", adminLogin), 404);
+  }
+  deepEqual(upstream.requests, []);
+  await list("hub", "corp");
+  equal(await resolve("all/app", "v1", adminLogin), insideDigest);
+  await api(200, "DELETE", "/reserved-names?name=all/gone");
+  equal(await resolve("all/tool"), outsideDigest);
+});
+
+test("a later upstream does not take the place of a deleted cache", async (context) => {
+  const { api, create, publish, resolve } = await open(context);
+  await create("internal", { registry_id: 1 });
+  await create("all", { virtual_members: ["internal", "hub"] });
+  publish("team/app", outside);
+  await api(200, "DELETE", "/projects/internal");
+  equal(await resolve("all/team/app"), 404);
+  await api(200, "DELETE", "/reserved-names?name=internal");
+  equal(await resolve("all/team/app"), outsideDigest);
+});
