@@ -9981,6 +9981,9 @@ paths:
                     expiry_time:
                       format: date-time
                       type: string
+                    guaranteed_time:
+                      format: date-time
+                      type: string
                     id:
                       type: string
                     kind:
@@ -10181,6 +10184,9 @@ paths:
                   expiry_time:
                     format: date-time
                     type: string
+                  guaranteed_time:
+                    format: date-time
+                    type: string
                   id:
                     type: string
                   kind:
@@ -10265,6 +10271,8 @@ paths:
             application/json:
               schema:
                 properties:
+                  guaranteed_seconds:
+                    type: number
                   retention:
                     type: string
                   retention_seconds:
@@ -10395,6 +10403,8 @@ paths:
                     type: boolean
                   entries:
                     type: integer
+                  guaranteed_seconds:
+                    type: number
                   reclaimable_size:
                     type: integer
                   retention:
@@ -11470,6 +11480,85 @@ paths:
           required: true
           schema:
             type: integer
+      responses:
+        2XX:
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+  /api/v2.0/projects/{project}/withdrawn-trust:
+    get:
+      description: Requires project permission `member:list`.
+      operationId: sampanGetProjectWithdrawnTrust
+      parameters:
+        - in: path
+          name: project
+          required: true
+          schema:
+            maxLength: 255
+            type: string
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                properties:
+                  accepts_any_signature:
+                    type: boolean
+                  formats:
+                    items:
+                      enum:
+                        - cosign
+                        - notation
+                      type: string
+                    maxItems: 2
+                    type: array
+                required:
+                  - formats
+                type: object
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+    put:
+      description: Requires project permission `project:update`.
+      operationId: sampanSetProjectWithdrawnTrust
+      parameters:
+        - in: path
+          name: project
+          required: true
+          schema:
+            maxLength: 255
+            type: string
+      requestBody:
+        content:
+          application/json:
+            schema:
+              properties:
+                accepts_any_signature:
+                  type: boolean
+                formats:
+                  items:
+                    enum:
+                      - cosign
+                      - notation
+                    type: string
+                  maxItems: 2
+                  type: array
+              required:
+                - formats
+              type: object
+        required: true
       responses:
         2XX:
           description: Success.
@@ -19778,6 +19867,8 @@ paths:
                 from:
                   maxLength: 2048
                   type: string
+                groups_only:
+                  type: boolean
               required:
                 - from
               type: object
@@ -19802,6 +19893,8 @@ paths:
                     type: array
                   from:
                     type: string
+                  groups:
+                    type: integer
                   moved:
                     type: integer
                   skipped:
@@ -21872,6 +21965,8 @@ paths:
             application/json:
               schema:
                 properties:
+                  guaranteed_seconds:
+                    type: number
                   retention:
                     type: string
                   retention_seconds:
@@ -21917,6 +22012,8 @@ paths:
                     type: boolean
                   entries:
                     type: integer
+                  guaranteed_seconds:
+                    type: number
                   reclaimable_size:
                     type: integer
                   retention:
@@ -22496,6 +22593,71 @@ paths:
           required: true
           schema:
             type: integer
+      responses:
+        2XX:
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+  /api/v2.0/system/withdrawn-trust:
+    get:
+      description: Requires system permission `configuration:read`.
+      operationId: sampanGetSystemWithdrawnTrust
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                properties:
+                  accepts_any_signature:
+                    type: boolean
+                  formats:
+                    items:
+                      enum:
+                        - cosign
+                        - notation
+                      type: string
+                    maxItems: 2
+                    type: array
+                required:
+                  - formats
+                type: object
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+    put:
+      description: Requires system permission `configuration:update`.
+      operationId: sampanSetSystemWithdrawnTrust
+      requestBody:
+        content:
+          application/json:
+            schema:
+              properties:
+                accepts_any_signature:
+                  type: boolean
+                formats:
+                  items:
+                    enum:
+                      - cosign
+                      - notation
+                    type: string
+                  maxItems: 2
+                  type: array
+              required:
+                - formats
+              type: object
+        required: true
       responses:
         2XX:
           description: Success.
