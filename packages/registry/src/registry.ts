@@ -12,6 +12,7 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { BackupSource } from "@sampan/backup/source";
 import type { Env } from "@sampan/env";
+import type { HealthCheck } from "@sampan/env/health";
 import type { LongSnapshots, Store } from "@sampan/kv/txn";
 import { createManagement, type Management } from "./api-server.ts";
 import { createAuth } from "./auth/auth.ts";
@@ -39,6 +40,7 @@ import { createConfigurationFeature } from "./features/configuration/index.ts";
 import { createGcFeature } from "./features/gc/index.ts";
 import { createGroupsFeature } from "./features/groups/index.ts";
 import { createHarborMetrics } from "./features/harbor-metrics/index.ts";
+import { createHealthFeature, type HealthOptions } from "./features/health/index.ts";
 import { createImmutabilityFeature } from "./features/immutability/index.ts";
 import { createImportLedgerFeature } from "./features/import-ledger/index.ts";
 import { createImportedContentFeature } from "./features/imported-content/index.ts";
@@ -92,7 +94,11 @@ import {
 } from "./features/trash/index.ts";
 import { createUsersFeature } from "./features/users/index.ts";
 import { createVulnerabilityPolicyFeature } from "./features/vulnerability-policy/index.ts";
-import { createWebhooksFeature, type WebhookOptions } from "./features/webhooks/index.ts";
+import {
+  createWebhooksFeature,
+  hasHealthWebhook,
+  type WebhookOptions,
+} from "./features/webhooks/index.ts";
 import {
   createLazyRuleMatcher,
   createWorkloadIdentityFeature,
@@ -139,9 +145,15 @@ export interface RegistryDeps
   readonly backupHost?: BackupHost | undefined;
   /** The built-in provider of preheat policies. */
   readonly swarm?: PreheatSwarm | undefined;
+  /** Health checks beside those of the features. */
+  readonly healthChecks?: readonly HealthCheck[] | undefined;
 }
 
-export interface RegistryOptions extends AdvisoryOptions, ProxyCacheOptions, WebhookOptions {
+export interface RegistryOptions
+  extends HealthOptions,
+    AdvisoryOptions,
+    ProxyCacheOptions,
+    WebhookOptions {
   /** Product version, for systeminfo. */
   readonly version: string;
   /** The directory of the built web portal. Without it, there is no portal. */
@@ -192,7 +204,10 @@ export interface Registry extends HttpHandler {
 /** What the features need, including the two that other parts of the registry also use. */
 export interface FeatureDeps
   extends StoreCheckDeps,
-    Pick<RegistryDeps, "rootCertificate" | "infrastructure" | "swarm" | "convertLayer"> {
+    Pick<
+      RegistryDeps,
+      "rootCertificate" | "infrastructure" | "swarm" | "convertLayer" | "healthChecks"
+    > {
   readonly localRepository: OpenLocalRepository;
   readonly pullFor?: PullFor;
   readonly hashPieces?: DistributionServices["hashPieces"];
@@ -205,6 +220,7 @@ export interface FeatureDeps
 }
 
 export type FeatureOptions = AdvisoryOptions &
+  HealthOptions &
   WebhookOptions &
   Pick<RegistryOptions, "version" | "graceMs" | "sparseIndexes" | "externalUrl" | "instance">;
 
@@ -263,7 +279,10 @@ export function createApiFeatures(env: Env, deps: FeatureDeps, options: FeatureO
     createAuditFeature(env, deps),
   ];
   const preheat = createPreheatFeature(env, { ...deps, features }, options);
-  return [...features, preheat, createPolicyViolationsFeature(deps, features)];
+  const checks = [deps, ...features, preheat].flatMap((each) => each.healthChecks ?? []);
+  const healthDeps = { store: deps.store, checks, hasSubscribers: hasHealthWebhook };
+  const health = createHealthFeature(env, healthDeps, options);
+  return [...features, preheat, health, createPolicyViolationsFeature(deps, features)];
 }
 
 /** Creates the loops that run the features' jobs and event consumers. */
@@ -338,12 +357,13 @@ export function createRegistry(env: Env, deps: RegistryDeps, options: RegistryOp
   const pullFor: PullFor = (...pull) => services.pullFor(...pull);
   const hashPieces: FeatureDeps["hashPieces"] = (digest) => services.hashPieces(digest);
   const pullDeps = { pullFor, hashPieces, flushPulls, awaitReports: pulls.counter.awaitReports };
+  const healthChecks = [deps, pulls, diskGuard].flatMap((each) => each.healthChecks ?? []);
   const features = [
     pulls,
     diskGuard,
     ...createApiFeatures(
       env,
-      { ...featureDeps, ...pullDeps, rootCertificate, convertLayer, backup },
+      { ...featureDeps, ...pullDeps, rootCertificate, convertLayer, backup, healthChecks },
       options,
     ),
   ];

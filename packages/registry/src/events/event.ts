@@ -1,6 +1,7 @@
 // The events that the audit log, jobs and webhooks read. An unauthenticated client must not be able to
 // fill the log, so anonymous pulls are not events and failed logins are rate-limited.
 
+import type { Finding } from "@sampan/env/health";
 import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
 import type { ProjectName } from "../core/project-name.ts";
 import type { AuditResourceType } from "../schema/event.ts";
@@ -123,6 +124,8 @@ export type EventBody =
       readonly expiry?: { readonly robotId: number; readonly expiresS: number };
       /** The backup to `name` failed. A schedule counts its `failures` since the last success. */
       readonly failure?: { readonly failures: number; readonly error: string };
+      /** A finding has appeared (`warn`) or cleared (`delete`). Emitted only if a webhook wants it. */
+      readonly finding?: Finding & { readonly registry?: string | undefined };
       /** Null for a system-level resource. */
       readonly project: ProjectName | null;
     };

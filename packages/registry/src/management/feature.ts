@@ -1,5 +1,6 @@
 // What a folder in features/ gives to the registry. Its index.ts returns this, and registry.ts runs it.
 
+import type { HealthCheck } from "@sampan/env/health";
 import type { LoginProvider } from "../auth/external/login-provider.ts";
 import type { PullCheck } from "../auth/permissions/pull-check.ts";
 import type { EventConsumer, EventConsumerGroup } from "../events/consumer.ts";
@@ -16,6 +17,8 @@ export interface Feature {
   readonly jobKinds?: readonly JobKind[];
   /** Handlers of the event log, each with a durable cursor. */
   readonly consumers?: readonly (EventConsumer | EventConsumerGroup)[];
+  /** Checks of what the feature should have achieved, for `sampan doctor`. */
+  readonly healthChecks?: readonly HealthCheck[];
   /** Background loops. Every registry process runs each of them until the signal is aborted. */
   readonly loops?: readonly { run(signal: AbortSignal): Promise<void> }[];
   /** Ends the responses that never finish by themselves, so that a shutdown need not wait for them. */

@@ -188,6 +188,7 @@ export const featureBytes = {
   routing: 29,
   pieceHashes: 50,
   repositories: 60,
+  health: 61,
   lists: 41,
   lazyPull: 45,
 } as const;

@@ -11,6 +11,8 @@ export const auditResourceTypes = [
   "backup",
   "configuration",
   "cve-allowlist",
+  "health-finding",
+  "health-mute",
   "immutable-tag",
   "job",
   "label",

@@ -14,6 +14,7 @@ export * from "./backup.ts";
 export * from "./configuration.ts";
 export * from "./event.ts";
 export * from "./group.ts";
+export * from "./health.ts";
 export * from "./immutable.ts";
 export * from "./import-ids.ts";
 export * from "./import-ledger.ts";

@@ -25,7 +25,11 @@ export const webhookEventTypes = [
   "ROBOT_EXPIRING",
 ] as const;
 /** A webhook of the system gets the events of every project, and those that belong to none. */
-export const systemWebhookEventTypes = [...webhookEventTypes, "BACKUP_FAILED"] as const;
+export const systemWebhookEventTypes = [
+  ...webhookEventTypes,
+  "BACKUP_FAILED",
+  "HEALTH_CHANGED",
+] as const;
 export type WebhookEventType = (typeof systemWebhookEventTypes)[number];
 
 export const webhookNotifyTypes = ["http", "slack", "teams"] as const;

@@ -1,5 +1,6 @@
 // Translates the settings into the options of `createRegistry`.
 
+import { hostname } from "node:os";
 import { join } from "node:path";
 import { portalDirectory } from "@sampan/portal/files";
 import type { RegistryOptions } from "@sampan/registry";
@@ -9,7 +10,11 @@ import type { Records } from "../storage/records.ts";
 
 export function registryOptions(
   { config, version }: { readonly config: Config; readonly version: string },
-  { instance, directory }: Pick<Records, "instance" | "directory">,
+  {
+    instance,
+    directory,
+    sharedBy = null,
+  }: Pick<Records, "instance" | "directory"> & Partial<Records>,
   worker = 1,
 ): RegistryOptions {
   return {
@@ -28,6 +33,7 @@ export function registryOptions(
     advisoryOptIn: config.advisoryOptIn,
     spoolDirectory: join(directory.path, "tmp"),
     instance,
+    instanceName: sharedBy === null ? undefined : `${hostname()}:${config.listen.port}`,
     blobCache: blobCacheOptions(config, directory.path, worker),
   };
 }

@@ -27,6 +27,7 @@ const eventNames: Readonly<Record<WebhookEventType, string>> = {
   TAG_RETENTION: "retention",
   ROBOT_EXPIRING: "robot-expiring",
   BACKUP_FAILED: "backup-failed",
+  HEALTH_CHANGED: "health-changed",
 };
 
 export function eventName(type: string): string {
@@ -41,8 +42,8 @@ export function eventSummary(types: readonly string[]): string {
 
 export const eventNotes = `Events: push, pull, delete, scan-completed, scan-failed, scan-stopped,
 quota-exceeded, quota-warning, replication, retention, robot-expiring,
-backup-failed (for the system only), or all. Harbor's names, such as
-PUSH_ARTIFACT, work too.
+backup-failed and health-changed (both for the system only), or all. Harbor's
+names, such as PUSH_ARTIFACT, work too.
 
 The formats slack-message and teams send a sentence and a link. The format slack
 sends the event's JSON, as Harbor does.`;
@@ -53,9 +54,9 @@ export function eventOption(means: string): VerbOption {
 
 /** For a project, `all` leaves out the events of the system. */
 export function eventsFor(project: string, types: readonly string[]): readonly string[] {
-  const isAll = types.length === Object.keys(eventNames).length;
+  const isAll = webhookEventTypes.every((type) => types.includes(type));
   return isAll && project !== systemOwner
-    ? types.filter((type) => type !== "BACKUP_FAILED")
+    ? types.filter((type) => webhookEventTypes.some((each) => each === type))
     : types;
 }
 

@@ -57,6 +57,8 @@ const englishTypes: Record<AuditResourceType, string> = {
   user: "User",
   "user-group": "User group",
   "vex-document": "VEX document",
+  "health-finding": "Health finding",
+  "health-mute": "Muted finding",
   "webhook-policy": "Webhook",
   "workload-identity": "Workload identity",
 };
@@ -110,6 +112,8 @@ const typeText = defineMessages("audit-types", englishTypes, {
   user: "用户",
   "user-group": "用户组",
   "vex-document": "VEX 文档",
+  "health-finding": "健康问题",
+  "health-mute": "问题静默",
   "webhook-policy": "Webhook",
   "workload-identity": "工作负载身份",
 }).text;

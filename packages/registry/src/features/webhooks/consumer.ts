@@ -43,6 +43,7 @@ function eventTypeOf(event: LogEvent): WebhookEventType | null {
     case "retention.finished":
       return "TAG_RETENTION";
     case "managed":
+      if (event.finding) return "HEALTH_CHANGED";
       if (event.expiry) return "ROBOT_EXPIRING";
       return event.failure ? "BACKUP_FAILED" : null;
     default:
@@ -106,6 +107,13 @@ type Subscribers = Awaited<ReturnType<typeof findSubscribers>>;
 
 async function listEnabled(reader: Reader, scope: number): Promise<Policy[]> {
   return (await listPolicies(reader, scope)).filter(({ enabled }) => enabled);
+}
+
+/** Returns true if a webhook would receive the findings of the health checks. */
+export async function hasHealthWebhook(reader: Reader): Promise<boolean> {
+  const policies = await listEnabled(reader, systemScope);
+  if (!policies.some(({ eventTypes }) => eventTypes.includes("HEALTH_CHANGED"))) return false;
+  return (await readConfiguration(reader)).notification_enable;
 }
 
 async function findSubscribers(reader: Reader, name: ProjectName | null) {

@@ -39,6 +39,7 @@ const cloudEventTypes: Readonly<Record<WebhookEventType, string>> = {
   TAG_RETENTION: "tag_retention.finished",
   ROBOT_EXPIRING: "robot.expiring",
   BACKUP_FAILED: "backup.failed",
+  HEALTH_CHANGED: "health.changed",
 };
 
 export function contentTypeOf(format: Format): string {

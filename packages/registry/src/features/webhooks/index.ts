@@ -13,6 +13,8 @@ import { watchRobotExpiries } from "./robot-expiry.job.ts";
 import { Sender } from "./sender.job.ts";
 import { systemRoutesOf } from "./system.api.ts";
 
+export { hasHealthWebhook } from "./consumer.ts";
+
 export interface WebhookOptions {
   /** The networks that webhooks may reach in addition to public addresses. */
   readonly webhookAllow?: readonly Network[];

@@ -61,7 +61,15 @@ function describe(event: LogEvent, tags: readonly string[]): [text: string, path
 }
 
 function describeWarning(event: LogEvent & { readonly type: "managed" }): [string, string] {
-  const { name, project, expiry, failure } = event;
+  const { name, project, expiry, failure, finding } = event;
+  if (finding !== undefined) {
+    const what = finding.registry === undefined ? name : `${name} on ${finding.registry}`;
+    const text =
+      event.operation === "warn"
+        ? `Health ${finding.severity} ${what}: ${finding.message} ${finding.remedy}`
+        : `The health ${finding.severity} ${what} has cleared`;
+    return [text, "/admin/health"];
+  }
   if (expiry === undefined) {
     const times = failure?.failures === 1 ? "" : ` ${failure?.failures} times in a row`;
     return [`The backup to ${name} failed${times}: ${failure?.error}`, "/admin/backups"];

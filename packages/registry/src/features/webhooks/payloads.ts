@@ -90,7 +90,13 @@ async function dataOf(reader: Reader, event: LogEvent, context: PayloadContext):
     case "retention.finished":
       return { retention: retentionOf(event, context) };
     case "managed": {
-      const { name, project, expiry, failure } = event;
+      const { name, project, expiry, failure, finding } = event;
+      if (finding !== undefined) {
+        const { check, severity, object, message, remedy, registry } = finding;
+        const state = event.operation === "warn" ? "raised" : "cleared";
+        const since = new Date(finding.sinceMs).toISOString();
+        return { finding: { state, check, severity, object, message, remedy, registry, since } };
+      }
       if (expiry === undefined) return { backup: { destination: name, ...failure } };
       const { robotId: id, expiresS: expires_at } = expiry;
       return { robot: { id, name, project_name: project ?? undefined, expires_at } };

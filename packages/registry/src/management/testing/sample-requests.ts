@@ -58,6 +58,8 @@ const samples: Readonly<Record<string, (targets: Targets) => Sample>> = {
   }),
   sampanDeleteImportedContent: () => ({ body: { repository: "library/none" } }),
   sampanUpdateImportLedger: () => ({ body: { entries: [] } }),
+  sampanMuteFinding: () => ({ body: { check: "check-failed", seconds: 60, reason: "a test" } }),
+  sampanUnmuteFinding: () => ({ query: "check=check-failed" }),
   sampanGetBackupBlob: () => ({ query: "location=none&bytes=0" }),
   sampanReadBackupBlobs: () => ({ body: { blobs: [] } }),
   ListWebhookJobs: () => ({ query: "policy_id=1" }),

@@ -1,0 +1,10 @@
+// The finding that the monitor itself raises.
+
+import type { CheckInfo } from "./check.ts";
+
+export const checkFailed: CheckInfo = {
+  name: "check-failed",
+  severity: "warning",
+  description: "A check failed or took over 5 s. Its earlier findings stay until it succeeds.",
+  remedy: "Fix the cause in the message, or report it with `sampan doctor --bundle FILE`.",
+};

@@ -1,0 +1,85 @@
+import assert from "node:assert/strict";
+import test from "node:test";
+import type { Clock } from "../env.ts";
+import { createSimulatedWorld } from "../simulated/index.ts";
+import type { Finding, HealthCheck } from "./check.ts";
+import { findingsPerCheckMax } from "./findings.ts";
+import { checkTimeoutMs, createHealthMonitor, runChecks } from "./monitor.ts";
+import { roughDuration, shellWord } from "./text.ts";
+
+const problem = (object: string) => ({ object, message: "Broken.", remedy: "Fix it." });
+const names = (findings: Finding[]) => findings.map(({ check, object }) => `${check} ${object}`);
+
+function checkOf(name: string, run: HealthCheck["run"], more = {}): HealthCheck {
+  return { name, severity: "error", description: "", remedy: "", run, ...more };
+}
+
+function simulate(name: string, body: (clock: Clock) => Promise<void>) {
+  test(name, () => {
+    const world = createSimulatedWorld(1);
+    return world.drive(body(world.env.clock));
+  });
+}
+
+simulate("a check that hangs or throws is a finding, and delays no other", async (clock) => {
+  let hangs = 0;
+  const monitor = createHealthMonitor(clock, [
+    checkOf("hangs", () => new Promise(() => void hangs++)),
+    checkOf("throws", () => assert.fail("a bug")),
+    checkOf("disk", () => [problem("a")]),
+  ]);
+  const startMs = clock.monotonic();
+  const refreshed = monitor.refresh("all");
+  await clock.sleep(1);
+  assert.deepEqual(names(monitor.findings()), ["disk a", "check-failed throws"]);
+  await refreshed;
+  await monitor.refresh("all");
+  assert.equal(clock.monotonic() - startMs, checkTimeoutMs);
+  assert.equal(names(monitor.findings())[1], "check-failed hangs");
+  assert.equal(hangs, 1);
+  await clock.sleep(300_000);
+  await monitor.refresh("due");
+  assert.equal(hangs, 2);
+});
+
+simulate("a finding keeps its start, outlasts a failed run, and clears", async (clock) => {
+  let run = () => [problem("a")];
+  const monitor = createHealthMonitor(clock, [checkOf("disk", () => run(), { forMs: 60_000 })]);
+  const next = async () => {
+    await monitor.refresh("due");
+    await clock.sleep(60_000);
+    return names(monitor.findings());
+  };
+  const startMs = clock.now();
+  assert.deepEqual(await next(), []);
+  assert.deepEqual(await next(), ["disk a"]);
+  assert.equal(monitor.findings()[0]?.sinceMs, startMs);
+  run = () => assert.fail("no response");
+  assert.deepEqual(await next(), ["disk a", "check-failed disk"]);
+  run = () => [];
+  assert.deepEqual(await next(), []);
+});
+
+simulate("an unreachable dependency replaces the failures that it causes", async (clock) => {
+  const findings = await runChecks(clock, [
+    checkOf("database", () => [problem("db")], { explainsFailures: true }),
+    checkOf("jobs", () => assert.fail("connection refused")),
+  ]);
+  assert.deepEqual(names(findings), ["database db"]);
+});
+
+simulate("findings are limited, errors first, and have no control characters", async (clock) => {
+  const warning = (n: number) => ({ ...problem(`${n}`), severity: "warning" as const });
+  const problems = [...Array.from({ length: 99 }, (_, n) => warning(n)), problem("z\u001b[2J\n")];
+  const findings = await runChecks(clock, [checkOf("nodes", () => problems)]);
+  assert.equal(findings.length, findingsPerCheckMax + 1);
+  assert.equal(findings[0]?.object, "z [2J");
+  assert.ok(findings.some(({ message }) => message.includes("100 findings")));
+});
+
+test("durations are rounded down, and names stay one word in a shell", () => {
+  const durations = [-5, 1_000, 129_600_000, 300_000_000].map(roughDuration);
+  assert.deepEqual(durations, ["0 seconds", "1 second", "36 hours", "3 days"]);
+  const words = ["team/app:1", "robot$ci", "it's"].map(shellWord);
+  assert.deepEqual(words, ["team/app:1", "'robot$ci'", "'it'\\''s'"]);
+});

@@ -1,0 +1,55 @@
+// The mutes of findings. They share one record, and each change drops those that have expired.
+//
+//   featurePrefix("health", 2)   `{ mutes }` as JSON
+
+import { err, ok, type Result } from "@sampan/env";
+import type { Mute, MuteTarget } from "@sampan/env/health";
+import type { Reader, Store } from "@sampan/kv/txn";
+import { createOutbox } from "../../events/outbox.ts";
+import { bytes, featurePrefix } from "../../meta/keys.ts";
+import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
+import { decodeJson, encodeJson, readable } from "../../meta/record-bytes.ts";
+
+export const mutesMax = 200;
+const recordVersion = 1;
+const key = bytes(featurePrefix("health", 2));
+
+export async function readMutes(reader: Reader, nowMs: number): Promise<Mute[]> {
+  const decode = (value: Uint8Array): Mute[] =>
+    decodeJson<{ mutes: Mute[] }>(value, recordVersion).mutes;
+  return (readable(await reader.get(key), decode) ?? []).filter(({ untilMs }) => untilMs > nowMs);
+}
+
+export interface MuteChange extends MuteTarget {
+  /** Null unmutes. Without an object, that removes all mutes of the check. */
+  readonly mute: Pick<Mute, "severity" | "untilMs" | "reason"> | null;
+  readonly actor: string;
+  readonly nowMs: number;
+}
+
+type MuteFailure = { readonly code: "not-muted" } | { readonly code: "too-many" };
+
+export function changeMute(
+  store: Store,
+  { check, object, mute, actor, nowMs }: MuteChange,
+): Promise<Result<null, MuteFailure | CommitFailure>> {
+  const isReplaced = (each: Mute): boolean =>
+    each.check === check && (each.object === object || (mute === null && object === null));
+  return runTransaction<null, MuteFailure>(store, async (transaction, { mayBeDone }) => {
+    const before = await readMutes(transaction, nowMs);
+    const mutes = before.filter((each) => !isReplaced(each));
+    if (mute !== null) mutes.push({ check, object, actor, ...mute });
+    else if (!before.some(isReplaced)) return mayBeDone ? ok(null) : err({ code: "not-muted" });
+    if (mutes.length > mutesMax) return err({ code: "too-many" });
+    transaction.put(key, encodeJson(recordVersion, { mutes }));
+    createOutbox(transaction, { actor, occurredMs: nowMs }).add({
+      type: "managed",
+      resource: "health-mute",
+      operation: mute === null ? "delete" : "create",
+      name: object === null ? check : `${check} ${object}`,
+      ...(mute && { details: `until ${new Date(mute.untilMs).toISOString()}: ${mute.reason}` }),
+      project: null,
+    });
+    return ok(null);
+  });
+}
