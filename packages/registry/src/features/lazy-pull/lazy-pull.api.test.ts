@@ -79,7 +79,9 @@ test("a pushed TAG-esgz gives way to the copy once TAG has moved", async (t) => 
   const pushed = await site.push(`${app}:latest-esgz`, "converted in CI");
   const copy = await attachCopy(site.store, app, await site.push(`${app}:v2`, "new"));
   const current = await site.push(`${app}:v2-esgz`, "also converted in CI");
-  await site.api("PUT", "/projects/library", { metadata: { lazy_pull: "estargz" } });
+  await site.api("PUT", "/projects/library", {
+    metadata: { lazy_pull: "estargz", trash_retention: "7d" },
+  });
   await site.push(`${app}:latest`, "new");
   await until(async () => (await served("latest-esgz")) === copy.digest);
   assert.equal(await served(pushed.digest), pushed.digest);

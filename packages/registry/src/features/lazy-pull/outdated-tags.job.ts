@@ -1,5 +1,7 @@
 // Deletes a pushed tag `TAG-esgz` that belongs to an earlier image of `TAG`. It would hide the copy of the
 // current image, and go on serving the old one. The tag goes to the recycle bin, and its image stays.
+// Only a tag from before `lazy_pull` was turned on is a leftover. A later one comes from a pipeline that
+// still converts, and may sign, its own images.
 
 import { type Env, IoError } from "@sampan/env";
 import type { Reader, Store } from "@sampan/kv/txn";
@@ -10,7 +12,9 @@ import { lazyNamesOf } from "../../content/tags/lazy-tags.ts";
 import { FinalJobError, type JobKind, JobPostponed } from "../../jobs/job-kind.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { isReadOnly } from "../configuration/configuration.store.ts";
+import { findProjectById } from "../projects/projects.store.ts";
 import { recentStates } from "../tag-history/timeline.store.ts";
+import { readTrashPeriod } from "../trash/period/period.store.ts";
 import { tagCleanupJobName } from "./lazy-pull.core.ts";
 import { isOutdated } from "./outdated-tags.core.ts";
 import { readOnlyWaitMs } from "./run.ts";
@@ -20,16 +24,30 @@ type Original = Pick<ManifestOf, "repository" | "digest"> & { readonly projectId
 /** A pushed tag that is older than this many states of `TAG` counts as made for the oldest of them. */
 const statesMax = 64;
 
-export async function findOutdatedTags(reader: Reader, original: Original): Promise<Tag[]> {
+/** Returns the outdated names of the original that were pushed no later than `untilMs`. */
+export async function findOutdatedTags(
+  reader: Reader,
+  original: Original,
+  untilMs: number = Number.POSITIVE_INFINITY,
+): Promise<Tag[]> {
   const stored = (await lazyNamesOf(reader, original)).filter(({ isStored }) => isStored);
   const outdated = stored.map(async ({ name, base }) => {
     const states = await Promise.all([
       recentStates(reader, { ...original, tag: name }, 2),
       recentStates(reader, { ...original, tag: base }, statesMax),
     ]);
-    return isOutdated(...states) ? [name] : [];
+    const [[own]] = states;
+    return own && own.pushedMs <= untilMs && isOutdated(...states) ? [name] : [];
   });
   return (await Promise.all(outdated)).flat();
+}
+
+/** Returns the outdated tags that may be deleted: none if the deletion could not be undone. */
+export async function findLeftoverTags(reader: Reader, original: Original): Promise<Tag[]> {
+  const project = await findProjectById(reader, original.projectId);
+  if (project?.lazyPullSinceMs === undefined) return [];
+  const tags = await findOutdatedTags(reader, original, project.lazyPullSinceMs);
+  return tags.length > 0 && (await readTrashPeriod(reader, project)).periodMs > 0 ? tags : [];
 }
 
 export function createTagCleanupJob(env: Env, store: Store): JobKind {
@@ -42,7 +60,7 @@ export function createTagCleanupJob(env: Env, store: Store): JobKind {
       if (await isReadOnly(store)) throw new JobPostponed(readOnlyWaitMs, parameters);
       const { actor, ...original } = parameters as Original & { readonly actor: string };
       const { repository } = original;
-      const find = (reader: Reader) => findOutdatedTags(reader, original);
+      const find = (reader: Reader) => findLeftoverTags(reader, original);
       const immutable: Tag[] = [];
       for (const tag of await withSnapshot(store, find)) {
         log.info(`deleting the tag ${repository}:${tag}, which was pushed for an earlier image`);

@@ -24,7 +24,7 @@ import {
   tagCleanupJobName,
   whyNoCopiesIn,
 } from "./lazy-pull.core.ts";
-import { findOutdatedTags } from "./outdated-tags.job.ts";
+import { findLeftoverTags } from "./outdated-tags.job.ts";
 
 export interface ConversionRequest extends ManifestOf, Actor {
   readonly trigger: Trigger;
@@ -99,7 +99,7 @@ async function requestTagCleanup(
   projectId: number,
 ): Promise<void> {
   const parameters = { projectId, repository, digest, actor };
-  const outdated = await findOutdatedTags(transaction, parameters).catch(ignoreUnreadable);
+  const outdated = await findLeftoverTags(transaction, parameters).catch(ignoreUnreadable);
   if (!outdated?.length) return;
   await addExecution(transaction, {
     vendor: { type: tagCleanupJobName, id: 0 },

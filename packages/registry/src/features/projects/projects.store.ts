@@ -12,6 +12,7 @@ import type { CommitFailure } from "../../meta/outcome.ts";
 import { runTransaction } from "../../meta/outcome.ts";
 import { decodeJson, encodeJson, readable } from "../../meta/record-bytes.ts";
 import { isSequenceNumber, lineUpForNumber } from "../../meta/settings.ts";
+import { projectSetting } from "../../schema/project-settings.ts";
 import { idSequences, takeId } from "../imported-ids/ids.store.ts";
 import { newMemberId, putMember } from "../members/members.store.ts";
 import { linkUpstream } from "../proxy-cache/upstream-links.store.ts";
@@ -60,6 +61,8 @@ export interface Project extends Routing {
   readonly minimum?: Project;
   /** The upstream registry of a proxy cache project. It never changes. */
   readonly registryId?: number;
+  /** When `lazy_pull` was turned on. Absent if it is off, was always on, or release 0.4.0 set it. */
+  readonly lazyPullSinceMs?: number;
   /** Wall clock, milliseconds since the epoch. */
   readonly createdMs: number;
   readonly updatedMs: number;
@@ -346,6 +349,8 @@ export function changeProject(
     const taken = await moveMirror(transaction, changed, record.mirrorHost);
     if (taken !== null) return err(taken);
     await reserveRemovedMembers(transaction, record, changed);
+    if (!convertsPushes(changed)) delete changed.lazyPullSinceMs;
+    else if (!convertsPushes(record)) changed.lazyPullSinceMs = nowMs;
     putProject(transaction, { ...changed, updatedMs: nowMs });
     if (changed.public !== record.public) putIsPublic(transaction, changed);
     const outbox = createOutbox(transaction, { actor, occurredMs: nowMs });
@@ -355,6 +360,9 @@ export function changeProject(
     return ok({ ...projectIn(changed), updatedMs: nowMs });
   });
 }
+
+const convertsPushes = ({ metadata }: Project): boolean =>
+  projectSetting(metadata, "lazy_pull") === "estargz";
 
 /** Keeps the names of a local member from going to an upstream when it leaves a virtual project. */
 async function reserveRemovedMembers(
