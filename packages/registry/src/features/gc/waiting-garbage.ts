@@ -2,8 +2,11 @@
 
 import { type Env, ok } from "@sampan/env";
 import type { Key, Reader, Store } from "@sampan/kv/txn";
+import type { RepositoryName } from "@sampan/oci/model";
+import type { BlobStore } from "../../blobs/blobs.ts";
 import { isBlobNeeded } from "../../content/blobs/blob-uses.ts";
 import { addWork, listWork, type WorkItem, type WorkRow } from "../../content/gc/work-queue.ts";
+import { listUploadsOlder, type UploadPage } from "../../content/uploads/uploads.ts";
 import { runTransaction } from "../../meta/outcome.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import type { Reclaimable } from "../storage/reclaimable.ts";
@@ -11,27 +14,73 @@ import { findItems, linkName } from "./collection-items.store.ts";
 
 /** A blob that was uploaded within this time may belong to a push whose manifest is still to come. */
 const pushMsMax = 60 * 60_000;
+/** A longer push keeps its first blobs, as long as its repository receives data this often. */
+const pauseMsMax = 15 * 60_000;
 const rowsPage = 64;
+
+interface GarbageDeps {
+  readonly store: Store;
+  readonly blobs: BlobStore;
+}
 
 export async function* listWaitingGarbage(
   env: Env,
-  store: Store,
+  deps: GarbageDeps,
   signal: AbortSignal,
 ): AsyncGenerator<Reclaimable> {
+  const { store } = deps;
   for (const stage of ["freed", "condemned", "linked"] as const) {
-    for (let after: Key | null | undefined = null; after !== undefined && !signal.aborted; ) {
-      const page: { after: Key | null; limit: number } = { after, limit: rowsPage };
-      const rows = await withSnapshot(store, (reader) => listWork(reader, stage, page));
-      for (const row of rows) {
-        if (row.isUrgent || (stage === "linked" && env.clock.now() - row.atMs < pushMsMax))
-          continue;
-        const { items, bytes } = await withSnapshot(store, (reader) => findGarbage(reader, row));
-        if (bytes > 0) yield { bytes, remove: () => hasten(store, row.atMs, items) };
-      }
-      after = rows[rowsPage - 1]?.key;
-      await env.clock.sleep(0);
+    const busy = stage === "linked" ? await findRunningPushes(env, deps, signal) : null;
+    for await (const row of listRows(env, store, stage, signal)) {
+      if (row.isUrgent || (stage === "linked" && env.clock.now() - row.atMs < pushMsMax)) continue;
+      const idle = row.items.filter((item) => item.kind !== "link" || !busy?.has(item.repository));
+      const { items, bytes } = await withSnapshot(store, (reader) =>
+        findGarbage(reader, { ...row, items: idle }),
+      );
+      if (bytes > 0) yield { bytes, remove: () => hasten(store, row.atMs, items) };
     }
   }
+}
+
+async function* listRows(
+  env: Env,
+  store: Store,
+  stage: WorkRow["stage"],
+  signal: AbortSignal,
+): AsyncGenerator<WorkRow> {
+  for (let after: Key | null | undefined = null; after !== undefined && !signal.aborted; ) {
+    const page: { after: Key | null; limit: number } = { after, limit: rowsPage };
+    const rows = await withSnapshot(store, (reader) => listWork(reader, stage, page));
+    yield* rows;
+    after = rows[rowsPage - 1]?.key;
+    await env.clock.sleep(0);
+  }
+}
+
+/** Reads uploads before links, so that an upload that finishes meanwhile is seen as one or the other. */
+async function findRunningPushes(
+  env: Env,
+  { store, blobs }: GarbageDeps,
+  signal: AbortSignal,
+): Promise<Set<RepositoryName>> {
+  const sinceMs = env.clock.now() - pauseMsMax;
+  const busy = new Set<RepositoryName>();
+  let after: string | null = null;
+  do {
+    const range = { beforeMs: Number.POSITIVE_INFINITY, limit: rowsPage };
+    const page: UploadPage = await withSnapshot(store, (at) =>
+      listUploadsOlder(at, { ...range, after }),
+    );
+    for (const { repository, staged, location, startedMs } of page.uploads) {
+      const modifiedMs = (staged ?? (await blobs.stat(location)))?.modifiedMs ?? startedMs;
+      if (modifiedMs > sinceMs) busy.add(repository);
+    }
+    after = page.next;
+  } while (after !== null && !signal.aborted);
+  for await (const { atMs, items } of listRows(env, store, "linked", signal)) {
+    for (const item of items) if (item.kind === "link" && atMs > sinceMs) busy.add(item.repository);
+  }
+  return busy;
 }
 
 async function findGarbage(

@@ -63,7 +63,7 @@ export function createEviction(env: Env, deps: SpaceDeps, signal: AbortSignal): 
   let collectedTs = 0n;
   let stuckUntilMs = 0;
   const sources: readonly ListReclaimable[] = [
-    () => listWaitingGarbage(env, store, signal),
+    () => listWaitingGarbage(env, deps, signal),
     ...(deps.replaceable ?? []),
   ];
 

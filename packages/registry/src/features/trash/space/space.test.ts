@@ -363,3 +363,26 @@ check("garbage and abandoned pushes go first, then cached content, then entries"
     assert.equal((await world.guard.blobs.space())?.freeBytes, totalBytes / 10);
   }
 });
+
+for (const activity of ["is uploading", "has just finished"]) {
+  check(`a long push keeps its first blobs if it ${activity} another`, async (world) => {
+    const { env, store, fill } = world;
+    const of = { repository: repository("library/model"), ...world.by() };
+    async function commit(name: string, nowMs: number) {
+      const stored = { location: await fill(2), bytes: 2 * blob.length, uploadId: null, isStored };
+      value(await commitBlob(store, { ...of, ...stored, nowMs, digest: testImage(name).digest }));
+      return stored.location;
+    }
+    const startedMs = of.nowMs - 0.75 * graceMs;
+    const first = await commit("first", startedMs);
+    if (activity === "is uploading") {
+      const upload = { id: env.random.uuid(), location: await fill(2), startedMs };
+      value(await createUpload(store, { ...of, ...upload }));
+    } else await commit("second", of.nowMs);
+    world.cached.add(await fill(2));
+    await fill(32);
+    await world.guard.keepReserve();
+    assert.notEqual(await world.guard.blobs.stat(first), null);
+    assert.equal(world.cached.size, 0);
+  });
+}
