@@ -40,5 +40,5 @@ test("copy reads the CA and the client certificate from --src-cert-dir", async (
   equal(userAgent, "");
   await writeFile(join(directory, "client.cert"), client.certificate);
   await rejects(run(), /returned 404/);
-  match(userAgent, /^sampan\/\d/);
+  match(userAgent, /^sampan\/\d\S+ \(cli\)$/);
 });

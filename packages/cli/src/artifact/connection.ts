@@ -97,9 +97,8 @@ export async function connect(env: Env, connection: Connection): Promise<Remote>
       insecure: insecure === true,
       ...(ca === null ? {} : { ca }),
       ...(certDir === null ? { certsDirs: standardCertsDirs() } : { certDir }),
-      ...(userAgentComment === undefined
-        ? {}
-        : { userAgent: `${defaultUserAgent()} (${userAgentComment})` }),
+      // Without a comment, a registry would take this client for a cache.
+      userAgent: `${defaultUserAgent()} (${userAgentComment ?? "cli"})`,
     },
   );
 }

@@ -88,6 +88,9 @@ export async function getManifest(context: DistributionContext, call: Call): Pro
   return manifestReply(call, found, body);
 }
 
+/** The CLI, which caches nothing, adds a comment to this. */
+const serverUserAgent = /^sampan\/\S+$/;
+
 /** The pull of an eStargz copy is that of its original. */
 function notePull(
   { pulls }: DistributionContext,
@@ -97,7 +100,7 @@ function notePull(
 ): void {
   const isCache =
     headerOf(request, pulledAgoHeader) !== null ||
-    headerOf(request, "user-agent")?.startsWith("sampan/");
+    serverUserAgent.test(headerOf(request, "user-agent") ?? "");
   const by = {
     ...puller,
     pushedMs,

@@ -7,7 +7,7 @@ import type { RepositoryName } from "@sampan/oci/model";
 import { decodeRepository } from "../../content/repositories/repositories.ts";
 import { repositoryKey } from "../../meta/keys.ts";
 import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
-import { decodeJson, encodeJson } from "../../meta/record-bytes.ts";
+import { decodeJson, encodeJson, readable } from "../../meta/record-bytes.ts";
 import { cacheTimeStepMs, type KnownCache } from "../retention/silent-caches.core.ts";
 import { allCachesKey, repositoryCachesKey } from "./pull-keys.store.ts";
 
@@ -21,9 +21,10 @@ export const cachePullsTogetherMax = 40;
 type CacheTime = readonly [address: string, pulledMs: number];
 export type CachePulls = readonly [RepositoryName, ReadonlyMap<string, number>];
 
+/** An unreadable record is replaced. Otherwise it would stop retention and the logging of pulls. */
 async function readTimes(reader: Reader, key: Key): Promise<Map<string, number>> {
-  const value = await reader.get(key);
-  return new Map(value === null ? [] : decodeJson<{ caches: CacheTime[] }>(value, version).caches);
+  const decode = (value: Uint8Array) => decodeJson<{ caches: CacheTime[] }>(value, version).caches;
+  return new Map(readable(await reader.get(key), decode));
 }
 
 async function putTimes(
@@ -54,7 +55,7 @@ export function addCachePulls(
   return runTransaction<null, never>(store, async (transaction) => {
     const ofRepositories = pulls.map(async ([repository, times]) => {
       const record = await transaction.get(repositoryKey(repository));
-      if (record === null || decodeRepository(record).state.type !== "live") return;
+      if (readable(record, decodeRepository)?.state.type !== "live") return;
       await putTimes(transaction, repositoryCachesKey(repository), { times, nowMs });
     });
     const times = pulls.flatMap(([, each]) => [...each]);

@@ -18,6 +18,8 @@ import {
   undeterminedOnce,
   withMeta,
 } from "../../meta/testing/meta-world.ts";
+import { listKnownCaches } from "./caches.store.ts";
+import { allCachesKey } from "./pull-keys.store.ts";
 import { createPullLog, gatheredMax, toldAgainMs } from "./pull-log.ts";
 import { createPullCounter } from "./pulls.job.ts";
 import { readPullCounts } from "./pulls.store.ts";
@@ -97,4 +99,15 @@ test("an undetermined commit loses no entry, and the buffer has a limit", () =>
     assert.equal((await pulled(meta)).length, 1);
     for (let n = 0; n <= gatheredMax; n += 1) log.note({ ...pull, actor: `${n}` });
     assert.equal(log.size(), gatheredMax);
+  }));
+
+test("an unreadable list of caches is replaced, and pulls are still logged", () =>
+  withMeta({}, async (meta) => {
+    await pushImage(meta.store, app, image);
+    await meta.store.transact(async (at) => at.put(allCachesKey(), Buffer.from("{")));
+    const counter = createPullCounter(meta.env, meta);
+    counter.note(app, digest, { actor: "ci", tag: null, cache: "192.0.2.1" });
+    await counter.flush();
+    assert.equal((await pulled(meta)).length, 1);
+    assert.equal((await meta.read((at) => listKnownCaches(at, null))).length, 1);
   }));
