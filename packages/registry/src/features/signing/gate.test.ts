@@ -13,6 +13,7 @@ import { runTransaction } from "../../meta/outcome.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { waitFor } from "../scanning/testing/scan-world.ts";
 import { type GateWorld, gateTest } from "../vulnerability-policy/testing/gate-world.ts";
+import { readSignersRevision } from "./signers.store.ts";
 import { findVerdict, putVerdict } from "./verdicts.store.ts";
 
 const repository = "team/app" as RepositoryName;
@@ -157,6 +158,22 @@ for (const scope of ["/projects/team", "/system"]) {
     }
   });
 }
+
+signingTest("a verdict of 0.4.0, which ignores a withdrawal, admits nothing", async (world) => {
+  const { store, api, pull } = world;
+  const signed = { repository, digest: image.manifest.digest };
+  const stored = () => withSnapshot(store, (reader) => findVerdict(reader, signed));
+  await world.sign(image.manifest, stranger);
+  const accepting = await waitFor(world.env, async () => (await stored()) ?? false);
+  await api("PUT /projects/team/withdrawn-trust", { formats: ["cosign"] });
+  await waitFor(world.env, async () => (await stored())?.revision !== accepting.revision);
+  const { project_id } = (await api("GET /projects/team")).json;
+  await store.transact(async (transaction) => {
+    const revision = await readSignersRevision(transaction, project_id);
+    await putVerdict(transaction, signed, { ...accepting, revision });
+  });
+  assert.match(await pull("v1"), /blocked by the signature policy/);
+});
 
 signingTest("a signed index covers its children, and no image can pose", async (world) => {
   const { push, pull, sign, trust, remove } = world;

@@ -105,8 +105,10 @@ export async function readEffectiveSigners(
   const isOverruled = own.length === 0 ? () => false : await readOverruled(reader);
   const overruled = own.flatMap(({ signer }, index) => (isOverruled(signer) ? [index] : []));
   const records = [...own.filter(({ signer }) => !isOverruled(signer)), ...system.signers];
+  // Release 0.4 ignores withdrawn formats, so the verdicts that it stores must not count as current.
+  const withdrawn = [ownList, system].flatMap((list) => list.withdrawn ?? []);
   return {
-    revision: [revision, ...overruled].join("-"),
+    revision: [revision, ...overruled, ...withdrawn].join("-"),
     signers: records.map(({ signer }) => signer),
     acceptsAny: [ownList, system].flatMap(verifiedFormats).length === 0,
   };
