@@ -10,6 +10,7 @@ import { withSnapshot } from "../../meta/snapshot.ts";
 import type { Configuration } from "../configuration/configuration.core.ts";
 import { listGroupMemberships } from "../members/members.store.ts";
 import { issuerName } from "../oidc/issuer-url.core.ts";
+import { keptGroupIds } from "../trash/projects/deleted.store.ts";
 import { scanExternalUsers } from "../users/external-users.store.ts";
 import { findGroup, findGroupsById, type Group, listGroups } from "./group-records.store.ts";
 import { ensureGroups, type GroupActor, groupEvent, putGroup } from "./groups.store.ts";
@@ -56,10 +57,11 @@ export async function tieGroups(
   // The group filter may have kept the administrators' group from getting a record.
   const admins = await ensureGroups(store, [{ type: "oidc", name: before.oidc_admin_group }], by);
   if (!admins.ok) return admins;
+  const kept = await withSnapshot(store, keptGroupIds);
   const ids: number[] = [];
   for (const id of await listIds(store, undefined)) {
     const roles = await withSnapshot(store, (reader) => listGroupMemberships(reader, [id], 1));
-    if (roles.length > 0 || admins.value.includes(id)) ids.push(id);
+    if (roles.length > 0 || kept.has(id) || admins.value.includes(id)) ids.push(id);
   }
   return setIssuer(store, ids, issuer, by);
 }

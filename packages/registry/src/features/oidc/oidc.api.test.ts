@@ -374,6 +374,20 @@ checkOidc("another provider's groups inherit no role until they are moved", asyn
   }
 });
 
+checkOidc("a group whose only role is in the recycle bin stays with its issuer", async (world) => {
+  const { call } = world;
+  const body = { role_id: 2, member_group: { group_name: "dev" } };
+  await world.configure({ trash_retention: "7d" });
+  await world.signedIn();
+  equal((await call("POST /api/v2.0/projects/team/members", { body })).status, 201);
+  equal((await call("DELETE /api/v2.0/projects/team")).status, 200);
+  await world.configure({
+    oidc_endpoint: `${world.origin}/next`,
+    oidc_client_secret: clientSecret,
+  });
+  match((await call("POST /api/v2.0/projects/library/members", { body })).text, /earlier issuer/);
+});
+
 checkOidc("a moved account does not go to another person with its serial number", async (world) => {
   const { call, provider: old } = world;
   old.accounts.set("17", { name: "bob", email: "bob@example.com" }).set("18", { name: "dora" });

@@ -112,6 +112,18 @@ export async function* deletedProjects(reader: Reader): AsyncGenerator<DeletedPr
   }
 }
 
+/** Returns the IDs of the groups that would get a role back if a deleted project were restored. */
+export async function keptGroupIds(reader: Reader): Promise<Set<number>> {
+  const ids = new Set<number>();
+  for await (const { project } of deletedProjects(reader)) {
+    const value = await reader.get(settingKey(project.id, "members", 0));
+    const setting = readable(value, decodeRecord<Setting>);
+    if (setting?.part !== "members") continue;
+    for (const member of setting.value) if ("groupId" in member) ids.add(member.groupId);
+  }
+  return ids;
+}
+
 export async function expiryMsOf(reader: Reader, deleted: DeletedProject): Promise<number> {
   return (
     deleted.deletedMs + keptMsOf(await readTrashPeriod(reader, deleted.project), deleted.deletedMs)
