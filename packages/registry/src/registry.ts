@@ -160,6 +160,8 @@ export interface RegistryOptions
   readonly portalDirectory?: string;
   /** The URL at which clients reach the registry. If null, it is read from each request. */
   readonly externalUrl: string | null;
+  /** Additional host names of this registry, for which all its projects answer. */
+  readonly registryNames?: readonly string[];
   /** `none` disables authentication and authorization. Use it only on a loopback address. */
   readonly auth: "password" | "none";
   /** How often the login provider must confirm an active user. Default: 5 minutes. */
@@ -383,7 +385,7 @@ export function createRegistry(env: Env, deps: RegistryDeps, options: RegistryOp
       mayStage: () => older?.mayBeRunning() === false,
       pullPolicy: createPullPolicy(env, { store, blobs, auth, checks }),
       findMissHandler: proxyCache.findMissHandler,
-      ...createNameRouting(env, { store, auth }),
+      ...createNameRouting(env, { store, auth }, options.registryNames),
     },
     {
       uploadExpiryMs,

@@ -21,6 +21,7 @@ export function registryOptions(
     version,
     portalDirectory,
     externalUrl: config.externalUrl,
+    registryNames: config.registryNames,
     auth: config.auth,
     loginRecheckMs: config.loginRecheck,
     uploadExpiryMs: config.uploadExpiry,

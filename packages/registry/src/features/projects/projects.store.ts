@@ -19,7 +19,12 @@ import { linkUpstream } from "../proxy-cache/upstream-links.store.ts";
 import { unlimitedBytes } from "../quotas/quota.core.ts";
 import { addQuota } from "../quotas/quotas.store.ts";
 import { setLocalName } from "../routing/local-names.store.ts";
-import { isReserved, type MirrorExists, moveMirror, reserveName } from "../routing/names.store.ts";
+import {
+  isReserved,
+  type MirrorExists,
+  moveMirror,
+  reserveMember,
+} from "../routing/names.store.ts";
 import { userIdKey } from "../users/user-keys.store.ts";
 import { type CveAllowlist, emptyAllowlist, replacedAllowlist } from "./allowlist.core.ts";
 import { auditPolicyChange } from "./policy-audit.store.ts";
@@ -375,7 +380,7 @@ async function reserveRemovedMembers(
     const member = await findProjectById(transaction, id);
     // The deletion of a proxy cache does not reserve its name.
     const isLocal = member ? member.registryId === undefined : await isReserved(transaction, name);
-    if (isLocal) reserveName(transaction, `${after.name}/${member?.name ?? name}`);
+    if (isLocal) reserveMember(transaction, after.name, member?.name ?? name);
   }
 }
 

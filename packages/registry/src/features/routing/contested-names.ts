@@ -67,8 +67,12 @@ export async function checkNewRepository(
     );
   }
   const names = [name].filter(filterOf(mirror));
-  const undecided = await refusePrivate(deps, names, `cannot create ${name}`);
-  if (undecided !== null) return undecided;
+  if ((await privateNames(deps, names)).length > 0) {
+    return conflict(
+      `cannot create ${name}: it could replace a mirrored image of ${dockerHub}, where private names ` +
+        `are not looked up; an administrator can allow the project with: ${declare} ${projectOf(name)}`,
+    );
+  }
   const found = await findServed(deps, mirror, names);
   if (found.length === 0) return null;
   const remedy = `an administrator can allow it with: ${declare} ${name}`;
@@ -131,8 +135,15 @@ async function checkLocalNames(
   check: { readonly names: RepositoryName[]; readonly action: string; readonly remedy: string },
 ): Promise<NameRefusal | null> {
   const { names, action, remedy } = check;
-  const undecided = await refusePrivate(deps, names, action);
-  if (undecided !== null) return undecided;
+  const remedies = `${remedy}; or delete each repository and run: sampan project release NAME`;
+  const unchecked = await privateNames(deps, names);
+  if (unchecked.length > 0) {
+    const projects = [...new Set(unchecked.flatMap((name) => projectOf(name) ?? []))];
+    return conflict(
+      `${action}: private or deleted repositories of ${listed(projects)} could replace mirrored ` +
+        `images of ${dockerHub}: ${listed(unchecked)}; ${remedies}`,
+    );
+  }
   if (names.length > namesMax) {
     return conflict(`${action}: over ${namesMax} local repositories have no override; ${remedy}`);
   }
@@ -140,9 +151,7 @@ async function checkLocalNames(
   if (typeof found === "string") return unavailable(action, found, remedy);
   if (found.length === 0) return null;
   return conflict(
-    `${action}: local or deleted repositories would replace its images: ` +
-      `${listed(found)}; ${remedy}; ` +
-      "or delete each repository and run: sampan project release NAME",
+    `${action}: local or deleted repositories would replace its images: ${listed(found)}; ${remedies}`,
   );
 }
 
@@ -151,23 +160,16 @@ export async function sendsPrivateNames(reader: Snapshot): Promise<boolean> {
   return (await findMirror(reader, dockerHub)) !== null && !(await isHeldHost(reader, dockerHub));
 }
 
-/** A deleted project counts as private. */
-async function refusePrivate(
+/** Returns the names that must not be sent to the upstream. A deleted project counts as private. */
+async function privateNames(
   { store }: Deps,
   names: readonly RepositoryName[],
-  action: string,
-): Promise<NameRefusal | null> {
-  if (await withSnapshot(store, sendsPrivateNames)) return null;
-  const undecided = new Set(names.flatMap((name) => projectOf(name) ?? []));
-  for (const project of await withSnapshot(store, (at) => findProjects(at, [...undecided]))) {
-    if (project.public) undecided.delete(project.name);
-  }
-  if (undecided.size === 0) return null;
-  return conflict(
-    `${action}: private or deleted repositories of ${listed([...undecided])} could replace mirrored ` +
-      `images of ${dockerHub}; an administrator can allow that with: ` +
-      `${declare} NAME, where NAME is a project or a repository`,
-  );
+): Promise<RepositoryName[]> {
+  if (await withSnapshot(store, sendsPrivateNames)) return [];
+  const owners = new Set(names.flatMap((name) => projectOf(name) ?? []));
+  const projects = await withSnapshot(store, (reader) => findProjects(reader, [...owners]));
+  const open = new Set<string | null>(projects.flatMap((each) => (each.public ? each.name : [])));
+  return names.filter((name) => !open.has(projectOf(name)));
 }
 
 function listed(names: readonly string[]): string {

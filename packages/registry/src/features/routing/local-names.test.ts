@@ -46,7 +46,7 @@ test("a user's private project needs an override, except under a mirror from 0.4
   match(await push("mine/app", inside, "v1", { login, status: 403 }), /override add/);
   await api(200, "PUT", "/overrides?name=mine");
   await push("mine/app", inside, "v1", { login });
-  await api(409, "DELETE", "/overrides?name=mine");
+  match(String((await api(409, "DELETE", "/overrides?name=mine")).body), /mine\/app.* release /);
   deepEqual(upstream.requests, []);
 
   await store.transact(async (transaction) => transaction.delete(heldHostKey("docker.io")));
@@ -86,6 +86,7 @@ test("a user's project answers only for declared hosts, unless 0.4.0 was install
   await push("vendor/db", inside, "v1", { login });
   const from = (host: string) => resolve("vendor/db", `v1?ns=${host}`);
   deepEqual([await from(new URL(origin).host), await from("ghcr.io")], [insideDigest, 404]);
+  deepEqual([await from("own.example"), await from("own.example:8443")], [insideDigest, 404]);
   await store.transact(async (transaction) => transaction.delete(declaredHostsKey()));
   equal(await from("ghcr.io"), insideDigest);
   await api(400, "PUT", "/configurations", { host_aliases: "a.example/path" });
@@ -144,6 +145,16 @@ test("the names of a removed member go to no upstream until they are released", 
   equal(await resolve("all/app", "v1", adminLogin), insideDigest);
   await api(200, "DELETE", "/reserved-names?name=all/gone");
   equal(await resolve("all/tool"), outsideDigest);
+});
+
+test("a repository of an earlier project is no former member of a virtual one", async (context) => {
+  const { api, create, publish, push, resolve } = await open(context);
+  await push("corp/team", inside);
+  await api(200, "DELETE", "/projects/corp/repositories/team");
+  await api(200, "DELETE", "/projects/corp");
+  await create("corp", { virtual_members: ["hub"] });
+  publish("team/app", outside);
+  equal(await resolve("corp/team/app"), outsideDigest);
 });
 
 test("a later upstream does not take the place of a deleted cache", async (context) => {

@@ -3,7 +3,7 @@
 // counts only for 0.3.0, which may share the store.
 //
 //   routing 1  host:text   the project's name
-//   routing 2  name:text   (empty) VIRTUAL/PROJECT stands for a former member of a virtual project
+//   routing 2  name:text   (empty), or 1 if the name is VIRTUAL/PROJECT and stands for a former member
 //   routing 5  host:text   (empty) the host is held
 //   routing 6              (empty) hosts must be declared
 //
@@ -85,6 +85,28 @@ export async function moveMirror(
 
 export function reserveName(transaction: Transaction, name: string): void {
   transaction.put(reservedNameKey(name), Buffer.alloc(0));
+}
+
+/** The value tells the member from a deleted repository of an earlier project named like `virtual`. */
+export function reserveMember(
+  transaction: Transaction,
+  virtual: ProjectName,
+  member: ProjectName,
+): void {
+  transaction.put(reservedNameKey(`${virtual}/${member}`), Uint8Array.of(1));
+}
+
+export async function* formerMembers(
+  reader: Reader,
+  virtual: ProjectName,
+): AsyncGenerator<ProjectName> {
+  const range = under(`${reservedPrefix}${virtual}/`);
+  for await (const page of scanPages(oneSnapshot(reader), range, { limit: reservedPageMax })) {
+    for (const { key, value } of page) {
+      const name = readFeatureKey(key).text();
+      if (value.length > 0) yield name.slice(virtual.length + 1) as ProjectName;
+    }
+  }
 }
 
 export async function isReserved(reader: Reader, name: string): Promise<boolean> {

@@ -37,8 +37,10 @@ const localNamesMax = 10_000;
 export function createNameRouting(
   env: Env,
   deps: ProjectCacheDeps,
+  registryNames: readonly string[] = [],
 ): { readonly resolveName: ResolveName; readonly checkPush: CheckPush } {
   const { store } = deps;
+  const ownHosts = new Set(registryNames.map(parseMirrorHost));
   let loaded: Promise<typeof import("./pulls.api.ts")> | undefined;
   const routingOf = createProjectCache<ProjectRouting>(env, deps, async (project) => {
     const { isShared, members } = await withSnapshot(store, async (reader) => ({
@@ -65,7 +67,7 @@ export function createNameRouting(
     if (named === null && routing?.isShared === false) return own;
     const host = named === null ? null : parseMirrorHost(named);
     if (named !== null && host === null) return own;
-    const isOwnHost = host === null || isAddressedTo(request, host);
+    const isOwnHost = host === null || ownHosts.has(host) || isAddressedTo(request, host);
     const key = `${host ?? ""} ${isOwnHost} ${name}`;
     if (routing?.localNames.has(key)) return own;
     return withSnapshot(store, async (reader) => {

@@ -8,7 +8,7 @@ import {
   findRepository,
   listRepositoryNames,
 } from "../../content/repositories/repositories.ts";
-import { type ProjectName, parseProjectName, projectOf } from "../../core/project-name.ts";
+import { type ProjectName, projectOf } from "../../core/project-name.ts";
 import { allRepositories } from "../../core/repository-limit.ts";
 import { findProjectById, listProjects, type Project } from "../projects/projects.store.ts";
 import { proxyNamesOf } from "../proxy-cache/names.core.ts";
@@ -16,7 +16,7 @@ import { addressOf } from "../registries/registry-type.core.ts";
 import { findRemoteRegistry, type RemoteRegistry } from "../registries/remote-registries.store.ts";
 import { dockerHub, parseMirrorHost } from "./hosts.core.ts";
 import { findLocalName, sharedProject } from "./local-names.store.ts";
-import { findMirror, hasMirrorClients, isReserved, reservedNames } from "./names.store.ts";
+import { findMirror, formerMembers, hasMirrorClients, isReserved } from "./names.store.ts";
 import { isOverridden } from "./overrides.store.ts";
 
 const listedTogether = 1_000;
@@ -127,9 +127,8 @@ export async function readMembers(
       };
     }),
   );
-  for await (const reserved of reservedNames(reader, `${virtual}/`)) {
-    const name = parseProjectName(reserved.slice(virtual.length + 1));
-    if (name === null || members.some((member) => member.name === name)) continue;
+  for await (const name of formerMembers(reader, virtual)) {
+    if (members.some((member) => member.name === name)) continue;
     members.push({ name, state: "removed", upstream: null, hasFilter: false });
   }
   return members;

@@ -121,6 +121,7 @@ export async function openProxyWorld(context: TestContext, options: ProxyWorldOp
     {
       version: "1.2.3",
       externalUrl: null,
+      registryNames: ["own.example"],
       auth: options.hasLogins === true ? "password" : "none",
       uploadExpiryMs: 60_000,
       graceMs: 60_000,
