@@ -91,3 +91,13 @@ groups:
           severity: warning
         annotations:
           summary: "The scheduled backups of {{ $labels.job }} fail or do not finish."
+      # Each registry reports the findings of all, so they are not added up.
+      - alert: SampanHealthFinding
+        expr: |
+          label_replace(
+            max by (namespace, job, check, severity) (sampan_health_findings) > 0,
+            "severity", "critical", "severity", "error"
+          )
+        for: 5m
+        annotations:
+          summary: "The check {{ $labels.check }} of {{ $labels.job }} has a finding."

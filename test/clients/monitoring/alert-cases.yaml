@@ -158,3 +158,22 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, job: copied }
             exp_annotations: { summary: "copied deletes no blobs, so its storage only grows." }
+  - name: a lasting finding is reported once for all registries, and an error is critical
+    interval: 1m
+    input_series:
+      - series: 'sampan_health_findings{job="r",instance="a",check="disk-space",severity="error"}'
+        values: 1x10
+      - series: 'sampan_health_findings{job="r",instance="b",check="disk-space",severity="error"}'
+        values: 1x10
+      - series: 'sampan_health_findings{job="r",check="backup-age",severity="warning"}'
+        values: 1x10
+      - series: 'sampan_health_findings{job="r",check="check-failed",severity="warning"}'
+        values: 1 1 stale
+    alert_rule_test:
+      - eval_time: 10m
+        alertname: SampanHealthFinding
+        exp_alerts:
+          - exp_labels: { severity: critical, job: r, check: disk-space }
+            exp_annotations: { summary: "The check disk-space of r has a finding." }
+          - exp_labels: { severity: warning, job: r, check: backup-age }
+            exp_annotations: { summary: "The check backup-age of r has a finding." }

@@ -35,7 +35,7 @@ async function prepare(bench: Bench): Promise<readonly Check[]> {
   const workload = await startWorkload(bench, addresses);
   /** The disk of the machine that runs the test may really be almost full. */
   const activeAlerts = async (): Promise<string> => {
-    const series = await query('ALERTS{alertname!="SampanDiskAlmostFull"}');
+    const series = await query('ALERTS{alertname!~"SampanDiskAlmostFull|SampanHealthFinding"}');
     return series
       .map((labels) => `${labels["alertname"]} ${labels["job"]}`)
       .sort()
