@@ -47,6 +47,7 @@ import { addSignAndVerify } from "./artifact/signing-options.ts";
 import { addBackup } from "./backup/backup.ts";
 import { addCompletion } from "./completion.ts";
 import { addDocs } from "./docs.ts";
+import { addDoctor } from "./doctor/doctor.ts";
 import { addFlagAliases } from "./flag-aliases.ts";
 import { addGet } from "./get/get.ts";
 import { addKv } from "./host/kv.ts";
@@ -110,6 +111,7 @@ function addCommands(program: Command, terminal: Terminal): void {
   program.commandsGroup("Connect to a server:");
   addSession(program, terminal);
   addVerb(program, terminal, statusVerb);
+  addDoctor(program, terminal);
   program.commandsGroup("Images:");
   addVerb(program, terminal, searchVerb);
   for (const noun of [projectNoun, repositoryNoun]) addNoun(program, terminal, noun);
