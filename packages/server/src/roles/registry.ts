@@ -48,6 +48,7 @@ import type { RunningSupernode } from "../supernode/running-supernode.ts";
 import type { Workers } from "../workers/workers.ts";
 import { createBackground, type Life, untilAborted } from "./life.ts";
 import { describeRegistry } from "./registry-debug.ts";
+import { listServerChecks } from "./registry-health.ts";
 import { createRegistryLife } from "./registry-life.ts";
 import { registryOptions } from "./registry-options.ts";
 import { prepareRecords } from "./registry-preparation.ts";
@@ -129,7 +130,13 @@ export async function runRegistry(
       blobLocation: role.config.blobs && formatBucketLocation(role.config.blobs),
     };
     const rootCertificate = () => readRootCertificate(role.config.tlsCertificate);
-    const deps = { store, blobs, infrastructure, swarm, backupHost, rootCertificate };
+    const healthChecks = listServerChecks(env, {
+      config: role.config,
+      version: role.version,
+      records: local.value,
+      supernode: () => parts.supernode,
+    });
+    const deps = { store, blobs, infrastructure, swarm, backupHost, rootCertificate, healthChecks };
     const registry = createRegistry(
       withoutRepeatedWarnings(env),
       deps,
