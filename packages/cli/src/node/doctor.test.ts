@@ -26,12 +26,14 @@ interface AgentScript {
   readonly isOld?: boolean;
   /** The agent counts no received bytes. */
   readonly isIdle?: boolean;
+  /** Replaces the responses at these paths. */
+  readonly pages?: Readonly<Record<string, object>>;
 }
 
 /** An agent that has the image, and whose count of bytes grows with each look at it. */
 async function startAgent(
   context: TestContext,
-  { isIdle = false, isOld = false, isPrivate = false, ...supernode }: AgentScript,
+  { isIdle = false, isOld = false, isPrivate = false, pages = {}, ...supernode }: AgentScript,
 ): Promise<string> {
   let looks = 0;
   const probes = { prefix: `sha256:${"7".repeat(32)}`, seen: [] as string[] };
@@ -40,6 +42,7 @@ async function startAgent(
     if (isPrivate && path.includes("/team/app/") && sent.authorization === undefined) {
       return { status: 401, body: "", headers: { "www-authenticate": 'Basic realm="r"' } };
     }
+    if (path in pages) return { status: 200, body: JSON.stringify(pages[path]) };
     if (path === "/v2/") return { status: 200, body: "{}" };
     if (path === "/status") {
       if (!isIdle) looks += 1;
@@ -232,4 +235,32 @@ test("the remedy has --user if the user's registries.conf hides the system's", a
   await writeFile(join(folder, "registries.conf"), "");
   const { out } = await sampan("doctor", "podman", "--admin", host);
   match(out, /\n {17}sampan agent setup podman --mirror \S+ --user\n$/);
+});
+
+test("the agent's own findings are shown, and only an error fails", async (context) => {
+  const finding = {
+    check: "swarm-ca-expiry",
+    severity: "warning",
+    message: "Soon.",
+    remedy: "Renew.",
+  };
+  const pages = { "/findings": { findings: [finding] } };
+  const { doctor } = await setUpPodman(context, { reachable: true, pages });
+  const warned = await doctor();
+  equal(warned.code, 0);
+  match(warned.out, /\n- {4}swarm {7}warning: Soon\.\n {17}Renew\.\n/);
+  finding.severity = "error";
+  const { code, out } = await doctor("--json");
+  equal(code, 1);
+  deepEqual(
+    JSON.parse(out).findings.map(({ name }: { name: string }) => name),
+    ["agent-mirror", "agent-cluster", "agent-cluster", "swarm-ca-expiry", "agent-runtime"],
+  );
+});
+
+test("a check that throws fails, and the others still report", async (context) => {
+  const { doctor } = await setUpPodman(context, { reachable: true, pages: { "/status": {} } });
+  const { code, out } = await doctor();
+  equal(code, 1);
+  match(out, /^ok {3}agent .*\nFAIL doctor {6}The check agent-cluster failed: .*\n- {4}podman /);
 });

@@ -42,13 +42,15 @@ export interface CheckInfo {
 export interface HealthCheck<Deps = void> extends CheckInfo {
   /** The time between runs, unless an administrator asks. The default is one minute. */
   readonly intervalMs?: number;
+  /** Replaces `checkTimeoutMs`. Only for the checks of a command, since a report waits for all. */
+  readonly timeoutMs?: number;
   /** A problem becomes a finding only after it has lasted this long. */
   readonly forMs?: number;
   /** The result depends on this process: on its memory, settings, disk or network. */
   readonly isLocal?: boolean;
   /** The other checks need what this one tests, so its finding replaces their failures. */
   readonly explainsFailures?: boolean;
-  /** Returns what is wrong now. The signal is aborted after `checkTimeoutMs`. */
+  /** Returns what is wrong now. The signal is aborted at the timeout. */
   run(deps: Deps, signal: AbortSignal): Promise<readonly Problem[]> | readonly Problem[];
 }
 

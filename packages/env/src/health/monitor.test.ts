@@ -42,6 +42,15 @@ simulate("a check that hangs or throws is a finding, and delays no other", async
   assert.equal(hangs, 2);
 });
 
+simulate("a check can have its own timeout", async (clock) => {
+  const slow = () => clock.sleep(20_000).then(() => [problem("a")]);
+  const findings = await runChecks(clock, [
+    checkOf("patient", slow, { timeoutMs: 30_000 }),
+    checkOf("hasty", slow, { timeoutMs: 10_000 }),
+  ]);
+  assert.deepEqual(names(findings), ["patient a", "check-failed hasty"]);
+});
+
 simulate("a finding keeps its start, outlasts a failed run, and clears", async (clock) => {
   let run = () => [problem("a")];
   const monitor = createHealthMonitor(clock, [checkOf("disk", () => run(), { forMs: 60_000 })]);

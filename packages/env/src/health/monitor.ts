@@ -20,7 +20,7 @@ export interface CheckResult {
 }
 
 export interface HealthMonitor {
-  /** Runs all checks, or those that are due. Resolves within `checkTimeoutMs`, and never rejects. */
+  /** Runs all checks, or those that are due. Resolves within their timeout, and never rejects. */
   refresh(which: "all" | "due"): Promise<void>;
   /** The latest result of each check that has one, and that of `check-failed`. */
   results(): CheckResult[];
@@ -98,8 +98,9 @@ class CheckRunner {
 
   async #run(startedMs: number, end: () => void): Promise<void> {
     const timeout = new AbortController();
-    const timer = this.#clock.timer(checkTimeoutMs, () => {
-      timeout.abort(new Error(`no result within ${checkTimeoutMs / 1_000} s`));
+    const { timeoutMs = checkTimeoutMs } = this.check;
+    const timer = this.#clock.timer(timeoutMs, () => {
+      timeout.abort(new Error(`no result within ${timeoutMs / 1_000} s`));
       this.#fail(timeout.signal.reason);
       end();
     });
