@@ -22,9 +22,11 @@ import { PublicContent } from "../source/public-content.ts";
 import type { UnsentPulls } from "../source/pull-reports.ts";
 import type { Upstream } from "../source/registry-location.ts";
 import type { Source } from "../source/source.ts";
+import type { NodeCondition } from "../wire/condition-messages.ts";
 import type { Dialer, Link } from "../wire/link.ts";
 import { createAccess } from "./access.ts";
 import { assemble } from "./assembly.ts";
+import { ConditionReporter } from "./condition.ts";
 import type { Download } from "./download.ts";
 import { Downloads } from "./downloads.ts";
 import { createFileAccess } from "./file-access.ts";
@@ -66,6 +68,7 @@ export interface Agent {
   release(digest: Digest): boolean;
   /** Returns the piece bytes received since startup, by origin. */
   received(): Readonly<Record<PieceOrigin, number>>;
+  condition(): NodeCondition;
 }
 
 /** The callbacks that the agent provides to its exchange. */
@@ -98,6 +101,8 @@ export interface AgentDeps {
 }
 
 export interface AgentOptions {
+  /** The version of Sampan, which the agent reports to its supernodes. */
+  readonly version?: string;
   /** Known supernodes as `host:port`. If empty, every blob comes from its registry. */
   readonly supernodes: readonly string[];
   /** The registry for requests that do not name one. */
@@ -113,6 +118,7 @@ const supernodeGraceMs = 1_000;
 
 export function createAgent(env: Env, deps: AgentDeps, options: AgentOptions): Agent {
   const { dialer, store } = deps;
+  const { version = "" } = options;
   const supernodes = createSupernodes(
     env,
     {
@@ -156,7 +162,10 @@ export function createAgent(env: Env, deps: AgentDeps, options: AgentOptions): A
   const routes = logins.around(
     guardTokens(env, { supernodes, source: direct }, options.upstreams ?? []),
   );
-  const source = withProofs(routes.source, records);
+  const links = (): Link[] => supernodes.connections.flatMap(({ link }) => link ?? []);
+  const swarmBytes = (): number => downloads.received().peer + downloads.received().supernode;
+  const condition = new ConditionReporter(env.clock, { store, links, swarmBytes }, version);
+  const source = condition.counting(withProofs(routes.source, records));
   const downloads: Downloads = new Downloads(env, {
     exchange,
     store,
@@ -204,13 +213,14 @@ export function createAgent(env: Env, deps: AgentDeps, options: AgentOptions): A
     deps.runtimeStore &&
     new Sharing(env, {
       store: deps.runtimeStore,
-      links: () => supernodes.connections.flatMap(({ link }) => link ?? []),
+      links,
       release: (digest) => downloads.release(digest),
     });
 
   let grace: Timer | null = null;
   const follow = (): void => {
     sharing?.announce();
+    condition.announce();
     grace?.cancel();
     if (hasSupernode()) downloads.setHasSupernode(true);
     else grace = env.clock.timer(supernodeGraceMs, () => downloads.setHasSupernode(false));
@@ -226,6 +236,7 @@ export function createAgent(env: Env, deps: AgentDeps, options: AgentOptions): A
         exchange.run(signal),
         supernodes.run(signal),
         sharing?.run(signal),
+        condition.run(signal),
         runUpkeep(env, { downloads, store, access, segments, supernodes }, signal),
       ]);
       grace?.cancel();
@@ -238,6 +249,7 @@ export function createAgent(env: Env, deps: AgentDeps, options: AgentOptions): A
     downloads: () => downloads,
     release: (digest) => downloads.release(digest),
     received: () => downloads.received(),
+    condition: () => condition.current(),
   };
 }
 

@@ -1,7 +1,7 @@
 // Reads a node's role and ID from its certificate subject. The CA builds the subject from fixed
 // strings and the key's hash (certificate-writer.ts), so a node cannot choose its content.
 
-import { createHash, type KeyObject, type X509Certificate } from "node:crypto";
+import { createHash, type KeyObject, X509Certificate } from "node:crypto";
 import type { NodeRole } from "../wire/link.ts";
 import type { NodeId } from "../wire/messages.ts";
 
@@ -52,4 +52,9 @@ export function fingerprintOf(authority: X509Certificate): Buffer {
 /** Formats a subject as Node prints it. */
 function subjectText(role: NodeRole, node: NodeId): string {
   return `O=${organisation}\nOU=${role}\nCN=${node}`;
+}
+
+/** Returns when the cluster's CA certificate expires, on the wall clock. */
+export function authorityExpiresMs(identity: { readonly authority: string }): number {
+  return Date.parse(new X509Certificate(identity.authority).validTo);
 }

@@ -2,6 +2,7 @@
 
 import { type Clock, errorMessage, type Log } from "@sampan/env";
 import type { Backend, Disk } from "./backend.ts";
+import type { CacheUsage } from "./piece-store.ts";
 
 /** The free space to leave is the smaller of a share of the disk and a size. */
 export interface DiskReserve {
@@ -17,6 +18,14 @@ const inodeShareMax = 0.07;
 const inodesPerBlob = 2;
 /** After this long without an answer from the file system, the last reading stands. */
 const measureMs = 1_000;
+
+/** A smaller cache cannot keep an ordinary layer. */
+const usefulBytesMin = 64 * 1024 * 1024;
+
+/** A cache at its configured size is not full, because it evicts old content to take more. */
+export function isCacheFull({ bytesMax, disk }: CacheUsage): boolean {
+  return disk !== null && bytesMax < usefulBytesMin;
+}
 
 export interface Room {
   /** What the cache could hold if it filled the disk. */

@@ -2,6 +2,7 @@
 
 import type { Clock } from "@sampan/env";
 import { BoundedCache } from "@sampan/env/cache";
+import type { ConditionMessage, NodeCondition } from "../wire/condition-messages.ts";
 import type { Link } from "../wire/link.ts";
 import type { NodeId } from "../wire/messages.ts";
 import { addBytes, type ByteCounts, noBytes } from "./statistics.ts";
@@ -11,7 +12,12 @@ import type { NodeActivity, ReceivedBytes, SupernodeActivity } from "./status.ts
 const disconnectedMax = 1_000;
 const disconnectedMsMax = 24 * 3_600_000;
 
+/** Every release closes its links with one of these reasons when it stops. */
+const stopReasons = ["the agent is shutting down", "the node is shutting down"];
+const beforeFirstReport: NodeCondition = { version: "", isCacheFull: false, isBypassing: false };
+
 interface ConnectedNode {
+  condition?: NodeCondition;
   /** A node that reconnects may have two links for a moment. */
   links: readonly Link[];
   readonly receivedBytes: ByteCounts;
@@ -32,18 +38,26 @@ export class Activity {
   connected(link: Link): void {
     const earlier = this.#disconnected.get(link.node)?.receivedBytes ?? noBytes();
     this.#disconnected.delete(link.node);
-    const node = this.#connected.get(link.node) ?? { links: [], receivedBytes: { ...earlier } };
+    const node: ConnectedNode = this.#connected.get(link.node) ?? {
+      links: [],
+      receivedBytes: { ...earlier },
+    };
     node.links = [link, ...node.links];
     this.#connected.set(link.node, node);
   }
 
-  disconnected(link: Link): void {
+  disconnected(link: Link, reason: string): void {
     const node = this.#connected.get(link.node);
     if (node === undefined) return;
     node.links = node.links.filter((other) => other !== link);
     if (node.links.length > 0) return;
     this.#connected.delete(link.node);
-    this.#disconnected.set(link.node, describe(link, node, false));
+    this.#disconnected.set(link.node, describe(link, node, reason));
+  }
+
+  reported(link: Link, { type: _type, ...condition }: ConditionMessage): void {
+    const node = this.#connected.get(link.node);
+    if (node !== undefined) node.condition = condition;
   }
 
   received(link: Link, added: ReceivedBytes): void {
@@ -55,7 +69,7 @@ export class Activity {
   status(): SupernodeActivity {
     const oldestMs = this.#clock.now() - disconnectedMsMax;
     const connected = [...this.#connected.values()].flatMap((node) =>
-      node.links.slice(0, 1).map((link) => describe(link, node, true)),
+      node.links.slice(0, 1).map((link) => describe(link, node, null)),
     );
     const recent = this.#disconnected
       .entries()
@@ -69,14 +83,18 @@ export class Activity {
   }
 }
 
-function describe(link: Link, node: ConnectedNode, isConnected: boolean): NodeActivity {
+function describe(link: Link, node: ConnectedNode, closeReason: string | null): NodeActivity {
   const { address, name, zone } = link.hello;
   return {
     node: link.node,
     name,
     address,
     zone,
-    isConnected,
+    isConnected: closeReason === null,
+    hasStopped: closeReason !== null && stopReasons.includes(closeReason),
+    // Of the nodes that can download files, only a temporary peer declines preheats.
+    isTemporary: link.supports("files") && !link.supports("preheat"),
+    condition: link.supports("condition") ? (node.condition ?? beforeFirstReport) : null,
     lastSeenMs: link.lastReceivedMs,
     receivedBytes: { ...node.receivedBytes },
   };

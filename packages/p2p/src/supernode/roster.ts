@@ -57,6 +57,11 @@ export class Roster {
     return [...this.#reached.keys()];
   }
 
+  /** The configured or discovered supernodes whose last dial failed. */
+  get unreachable(): readonly string[] {
+    return this.#toVisit().filter((address) => this.#missing.has(address));
+  }
+
   /**
    * Handles an inbound link from another supernode: the two exchange their lists. If `take` accepts
    * a message instead, the link stays open until the other side closes it.
@@ -74,13 +79,16 @@ export class Roster {
 
   async run(): Promise<void> {
     while (!this.#signal.aborted) {
-      const searched = this.#given.filter((address) => !this.#isFound(address));
-      await Promise.all([...searched, ...this.addresses].map((address) => this.#visit(address)));
+      await Promise.all(this.#toVisit().map((address) => this.#visit(address)));
       this.#forget();
       const isSearching = this.#given.some((address) => !this.#isFound(address));
       const pauseMs = isSearching ? searchEveryMs : visitEveryMs;
       await this.#env.clock.sleep(pauseMs, this.#signal).catch(() => undefined);
     }
+  }
+
+  #toVisit(): string[] {
+    return [...this.#given.filter((address) => !this.#isFound(address)), ...this.addresses];
   }
 
   #isFound(given: string): boolean {

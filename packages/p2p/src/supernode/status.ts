@@ -1,12 +1,16 @@
 // The supernode's status, as JSON on the admin port and for `sampan swarm status`.
 
 import type { Digest } from "@sampan/oci/model";
+import type { NodeCondition } from "../wire/condition-messages.ts";
 
 export interface SupernodeStatus {
   readonly node: string;
   readonly links: number;
   /** `host:port` of the other supernodes in the cluster. */
   readonly supernodes: readonly string[];
+  /** The configured or discovered supernodes whose last dial failed. */
+  readonly unreachableSupernodes: readonly string[];
+  readonly isCacheFull: boolean;
   readonly cache: { readonly bytes: number; readonly bytesMax: number; readonly blobs: number };
   /** Sorted by member count and then by size, largest first. */
   readonly swarms: readonly SwarmStatus[];
@@ -30,6 +34,12 @@ export interface ReceivedBytes {
 export interface NodeActivity extends LinkedNode {
   readonly zone: string;
   readonly isConnected: boolean;
+  /** True if the node closed its last link because it was shutting down. */
+  readonly hasStopped: boolean;
+  /** True for a peer that lasts only as long as one `dfget`. */
+  readonly isTemporary: boolean;
+  /** Null for a release before 0.5.0, which reports none. */
+  readonly condition: NodeCondition | null;
   /** Wall-clock time at which data last arrived from the node. */
   readonly lastSeenMs: number;
   readonly receivedBytes: ReceivedBytes;

@@ -19,6 +19,7 @@ import type { Exchange } from "../exchange/exchange.ts";
 import { createExchange } from "../exchange/mesh-exchange.ts";
 import type { FileSource } from "../files/file-source.ts";
 import { type Signer, type Trust, ticketLifeMs, type Verifier } from "../identity/identity.ts";
+import { isCacheFull } from "../pieces/disk-room.ts";
 import type { PieceStore } from "../pieces/piece-store.ts";
 import { runShrinking } from "../pieces/shrinking.ts";
 import { PreheatWorker } from "../preheat/worker.ts";
@@ -124,6 +125,7 @@ export function createSupernode(
       others: (link, message) => {
         if (holders.take(link, message) || starts.take(link, message)) return;
         if (message.type === "image-blocked") relayBlock(message);
+        else if (message.type === "condition") activity.reported(link, message);
         else if (!preheat.take(link, message)) requests.handleMessage(link, message);
       },
       word: (membership, link, word) => swarms.handleMessage(membership, link, word),
@@ -186,7 +188,7 @@ export function createSupernode(
       activity.connected(link);
       void link.closed.then((reason) => {
         links.delete(link);
-        activity.disconnected(link);
+        activity.disconnected(link, reason);
         swarms.gone(link);
         holders.gone(link);
         preheat.gone(link, reason);
@@ -207,8 +209,15 @@ export function createSupernode(
     status() {
       const { bytes, bytesMax } = deps.pieces.usage;
       const cache = { bytes, bytesMax, blobs: deps.pieces.list().length };
-      const supernodes = roster.addresses;
-      return { node: deps.node, links: links.size, supernodes, cache, swarms: swarms.status() };
+      return {
+        node: deps.node,
+        links: links.size,
+        supernodes: roster.addresses,
+        unreachableSupernodes: roster.unreachable,
+        cache,
+        isCacheFull: isCacheFull(deps.pieces.usage),
+        swarms: swarms.status(),
+      };
     },
     activity: () => activity.status(),
     release: (digest) => swarms.release(digest),

@@ -2,6 +2,7 @@
 // protocol: never change or reuse one.
 
 import { assert } from "@sampan/env";
+import { conditionForms } from "./condition-messages.ts";
 import { featureNameBytesMax, featuresMax } from "./features.ts";
 import {
   bytes,
@@ -96,6 +97,7 @@ const manifestFields = {
 };
 
 const forms: Forms<ControlMessage> = {
+  ...conditionForms,
   ...fileForms,
   ...loginForms,
   ...referrersForms,

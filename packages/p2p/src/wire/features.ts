@@ -56,6 +56,8 @@ export const allFeatures = [
   "source-waits",
   /** An agent lists the layers of its container runtime, and a supernode reads them. */
   "runtime-store",
+  /** An agent reports its version and its problems to a supernode. */
+  "condition",
 ] as const;
 
 export type Feature = (typeof allFeatures)[number];

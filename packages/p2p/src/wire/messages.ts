@@ -8,6 +8,7 @@
 
 import type { Digest } from "@sampan/oci/model";
 import type { PieceIndex } from "../core/index.ts";
+import type { ConditionMessage } from "./condition-messages.ts";
 import type { NodeId } from "./fields.ts";
 import type { FileMessage } from "./file-messages.ts";
 import type { RequestNumber } from "./forms.ts";
@@ -79,6 +80,7 @@ export interface PeerAddress {
 }
 
 export type Message =
+  | ConditionMessage
   | FileMessage
   | LoginMessage
   | ReferrersMessage

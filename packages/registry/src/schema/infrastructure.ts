@@ -49,6 +49,12 @@ const supernodeSchema = {
     active_downloads: integer,
     cache_bytes: integer,
     cache_limit_bytes: integer,
+    /** This and the next three are absent before release 0.5.0. */
+    version: text,
+    /** True if the disk leaves the cache no room for layers. */
+    cache_full: boolean,
+    ca_expiry_time: time,
+    unreachable_supernodes: { type: "array", items: text },
     /** Since `start_time`. */
     received_bytes: trafficSchema,
   },
@@ -101,6 +107,19 @@ export const p2pStatusSchema = {
 } as const;
 export type ApiP2pStatus = XStatic<typeof p2pStatusSchema>;
 
+/** An agent before release 0.5.0 has only `departure`. */
+const nodeConditionSchema = {
+  type: "object",
+  properties: {
+    version: text,
+    cache_full: boolean,
+    /** True if the node has recently read most layers from their registries. */
+    bypassing: boolean,
+    /** Absent while the node is connected. */
+    departure: { type: "string", enum: ["stopped", "lost", "evicted"] },
+  },
+} as const;
+
 export const p2pNodeSchema = {
   type: "object",
   required: ["id", "name", "zone", "address", "connected", "last_seen", "received_bytes"],
@@ -111,6 +130,8 @@ export const p2pNodeSchema = {
     address: text,
     connected: boolean,
     last_seen: time,
+    /** Absent for a temporary peer, and if the supernode is older than 0.5.0. */
+    condition: nodeConditionSchema,
     received_bytes: trafficSchema,
   },
 } as const;

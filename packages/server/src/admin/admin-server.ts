@@ -16,7 +16,7 @@ export interface AdminServerDependencies {
   /**
    * JSON endpoints by path. A handler returns null if its component does not run in this process.
    */
-  readonly pages: Readonly<Record<string, () => object | null>>;
+  readonly pages: Readonly<Record<string, () => Promise<object> | object | null>>;
   /** Updates the on-demand gauges before metrics are rendered. */
   readonly refresh: () => Promise<void>;
 }
@@ -65,7 +65,7 @@ function answer(
   const path = pathOf(request);
   if (path === "/metrics") void sendMetrics(env, deps, response);
   else if (path === "/debug" || path === "/") void sendDebugPage(deps, response);
-  else sendPage(deps, path, response);
+  else void sendPage(deps, path, response);
 }
 
 async function sendDebugPage(
@@ -77,12 +77,12 @@ async function sendDebugPage(
   send(response, { text: html, type: "text/html; charset=utf-8" });
 }
 
-function sendPage(
+async function sendPage(
   { pages }: AdminServerDependencies,
   path: string,
   response: ServerResponse,
-): void {
-  const page = Object.hasOwn(pages, path) ? pages[path]?.() : undefined;
+): Promise<void> {
+  const page = Object.hasOwn(pages, path) ? await pages[path]?.() : undefined;
   if (page === undefined) {
     const known = ["/metrics", "/healthz", "/readyz", "/debug", ...Object.keys(pages)];
     send(response, { status: 404, text: `not found; the paths are ${known.join(" ")}\n` });

@@ -37,6 +37,7 @@ export interface RunningAgent {
 
 export interface AgentDeps {
   readonly config: AgentConfig;
+  readonly version: string;
   readonly member: ClusterMember;
   /** The `host:port` of each supernode. */
   readonly supernodes: readonly string[];
@@ -138,6 +139,7 @@ export async function openAgent(
       },
     },
     {
+      version: parts.version,
       supernodes: parts.supernodes,
       registryDefault: config.defaultRegistry,
       uploadRate: config.uploadLimit,

@@ -14,6 +14,8 @@ import { parseDigest, parseRepositoryName } from "@sampan/oci/model";
 import { bytesSource, createRemote } from "@sampan/oci/remote";
 import { buildImage, buildIndex, buildLayer } from "@sampan/oci/testing";
 import { createAgentFileSource, servesFiles } from "@sampan/p2p/files";
+import { createClusterKeys } from "@sampan/p2p/identity";
+import type { ApiHealthReport } from "@sampan/registry/schema";
 import type { AgentStatus } from "../agent/agent-status.ts";
 import { resolveAgentConfig } from "../config/agent-config.ts";
 import { agentSettings } from "../config/agent-settings.ts";
@@ -447,5 +449,74 @@ test("a file stays cached across restarts, and the allowlist applies to it", asy
     match(await (await fetch(`http://${address}/sampan/v1/files/stat`, request)).text(), expected);
   }
   await agent.stop();
+  await world.stop();
+});
+
+/** Waits until the swarm's findings are those of these checks. */
+async function untilFindings(url: string, checks: readonly string[]): Promise<void> {
+  for (let tries = 0; ; tries++) {
+    const report = (await (
+      await fetch(url, { headers: { authorization } })
+    ).json()) as ApiHealthReport;
+    const found = report.findings.map(({ check }) => check).filter((it) => it.startsWith("swarm-"));
+    if (found.join() === checks.join() || tries === 300) return deepEqual(found, checks);
+    await env.clock.sleep(50);
+  }
+}
+
+const healthOf = ({ registry }: World) => `${registry}api/v2.0/system/health?refresh=true`;
+const findingsOf = ({ ready }: Started<AgentReady>) =>
+  `http://127.0.0.1:${ready.adminListen?.port}/findings`;
+
+test("an old CA and an old agent are reported until they are replaced", async (context) => {
+  const directory = await mkdtemp(join(tmpdir(), "sampan-agent-"));
+  context.after(() => rm(directory, { recursive: true }));
+  const clock = { ...env.clock, now: () => Date.now() - 3_645 * 86_400_000 };
+  await createClusterKeys({ ...env, clock }, join(directory, "old"));
+  await createClusterKeys(env, join(directory, "new"));
+  const startWith = (keys: string) =>
+    startWorld(context, directory, { listen: free, clusterKeys: join(directory, keys) });
+  const before = await startWith("old");
+  const oldRole = { ...role(before, "a", before.supernode.createToken(60_000)), version: "1.1.10" };
+  const old = await start<AgentReady>(context, (showReady, signal) =>
+    runAgent(env, { ...oldRole, showReady }, signal),
+  );
+  await untilFindings(healthOf(before), ["swarm-ca-expiry", "swarm-old-version"]);
+  await before.stop();
+  await untilFindings(findingsOf(old), ["swarm-ca-expiry", "swarm-supernode-unreachable"]);
+  match(await env.renderMetrics(), /findings\{check="swarm-ca-expiry",severity="error"\} 1/);
+  await old.stop();
+
+  const after = await startWith("new");
+  const upgraded = await startAgent(context, after, "a");
+  await untilFindings(findingsOf(upgraded), []);
+  await untilFindings(healthOf(after), []);
+  await upgraded.stop();
+  await after.stop();
+});
+
+test("a registry reports a remote supernode that hangs or has a full cache", async (context) => {
+  const directory = await mkdtemp(join(tmpdir(), "sampan-agent-"));
+  context.after(() => rm(directory, { recursive: true }));
+  const hung = createServer().listen(0, "127.0.0.1");
+  await once(hung, "listening");
+  context.after(() => hung.close());
+  const preheatListen = `127.0.0.1:${(hung.address() as AddressInfo).port}`;
+  const preheatToken = "a-token-that-is-long-enough";
+  const supernodeUrls = `http://${preheatListen}`;
+  const world = await startWorld(context, directory, { listen: free, supernodeUrls, preheatToken });
+  await untilFindings(healthOf(world), ["swarm-supernode-unreachable"]);
+  hung.close().closeAllConnections();
+  for (const [diskReserve, ...checks] of [["1000TiB", "swarm-cache-full"], ["1MiB"]] as const) {
+    const ports = { supernodeListen: free, adminListen: "off", preheatListen };
+    const resolved = resolveConfig([readFlags({ ...ports, preheatToken, diskReserve })]);
+    if (!resolved.ok) throw new Error(resolved.error.join());
+    const data = { path: join(directory, "supernode"), create: "directory" } as const;
+    const stopping = new AbortController();
+    const { config } = resolved.value;
+    const running = runSupernode(env, { config, data, version: "1.2.3" }, stopping.signal);
+    await untilFindings(healthOf(world), checks).finally(() => stopping.abort());
+    await running;
+  }
   await world.stop();
 });

@@ -30,6 +30,7 @@ import {
 } from "../agent/restart/handover.ts";
 import { readSupernodeList, saveSupernodeList } from "../agent/supernode-list.ts";
 import { openUpstreamLists } from "../agent/supernode-upstreams.ts";
+import { viewOfAgent } from "../agent/swarm-view.ts";
 import { runWatchdog, watchdogDefaults } from "../agent/watchdog.ts";
 import { Closers } from "../closers.ts";
 import type { AgentConfig } from "../config/agent-config.ts";
@@ -44,6 +45,7 @@ import { listen } from "../http/listener.ts";
 import { traceRequests } from "../tracing/requests.ts";
 import { createBackground, createLife, type Life, untilAborted } from "./life.ts";
 import { describeProcess } from "./registry-debug.ts";
+import { createSwarmMonitor, type SwarmMonitor } from "./swarm-monitor.ts";
 
 export { type CacheLocation, listCache, removeFromCache } from "./cache.ts";
 
@@ -108,14 +110,20 @@ export async function runAgent(
       config.supernodes === null ? supernodeListSaver(env, directory.path) : null;
     const parts = { config, member, supernodes, keepSupernodes, directory: directory.pieces };
     const upstreamLists = await openUpstreamLists(env, directory.path, closers);
-    const running = await openAgent(env, { ...parts, upstreamLists, acceptsPreheat }, closers);
+    const running = await openAgent(
+      env,
+      { ...parts, upstreamLists, acceptsPreheat, version },
+      closers,
+    );
 
     const life = createLife({ stats: () => ({ hasFailed: false }) });
     const background = createBackground(env, life);
     closers.add("background tasks", () => background.stop());
-    const ports = await openPorts(env, { life, role, running, clientPorts }, closers);
+    const monitor = createSwarmMonitor(env, () => viewOfAgent(env.clock, running), version);
+    const ports = await openPorts(env, { life, role, monitor, running, clientPorts }, closers);
     if (!ports.ok) return ports;
     background.start("agent", (until) => running.agent.run(until));
+    background.start("health checks", monitor.run);
     background.start("cache removals", (until) =>
       running.cache.followRemovals(running.agent, until),
     );
@@ -230,6 +238,7 @@ async function rehearse(
     const parts = {
       config,
       member,
+      version: role.version,
       supernodes: [],
       keepSupernodes: null,
       directory: directory.pieces,
@@ -378,6 +387,8 @@ function supernodeListSaver(
 
 interface PortDeps {
   readonly life: Life;
+  /** A rehearsal has none. */
+  readonly monitor?: SwarmMonitor;
   readonly role: AgentRole;
   readonly running: RunningAgent;
   readonly clientPorts: ClientPorts;
@@ -418,7 +429,7 @@ async function openPorts(
   return ok({ listen: mirror.value, adminListen });
 }
 
-function adminServer(env: NodeEnv, { life, role, running }: PortDeps, address: Address) {
+function adminServer(env: NodeEnv, { life, monitor, role, running }: PortDeps, address: Address) {
   const gauges = createAgentGauges(env.metrics, { running, version: role.version });
   return createAdminServer(
     env,
@@ -428,7 +439,7 @@ function adminServer(env: NodeEnv, { life, role, running }: PortDeps, address: A
         describeProcess({ clock: env.clock, health: life, role }),
         ...describeAgent(running),
       ],
-      pages: { "/status": () => statusOf(running) },
+      pages: { "/status": () => statusOf(running), "/findings": () => monitor?.report() ?? null },
       refresh: async () => gauges.refresh(),
     },
     { title: "sampan agent", loopbackOnly: isLoopback(address.host) },

@@ -118,6 +118,7 @@ export async function runRegistry(
     if (!token.ok) return token;
     const infrastructure = {
       ...(token.value && { remoteSupernodes: { urls, readToken: token.value } }),
+      version: role.version,
       p2p: createP2pSource(() => parts.supernode),
       kv: createKvSource(local.value),
     };
@@ -190,7 +191,7 @@ export async function runRegistry(
     const beside = role.withSupernode
       ? await startSupernode(
           env,
-          { config: role.config, local: local.value, blobs, listen },
+          { config: role.config, version: role.version, local: local.value, blobs, listen },
           closers,
         )
       : ok(null);

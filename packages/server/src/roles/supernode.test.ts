@@ -34,6 +34,7 @@ test("it answers on its admin port, lets nodes join, and ends in order", async (
   equal((await fetch(`${admin}/readyz`)).status, 200);
   match(await (await fetch(`${admin}/swarms`)).text(), /"links":0/);
   match(await (await fetch(`${admin}/debug`)).text(), /sampan supernode/);
+  equal(await (await fetch(`${admin}/findings`)).text(), '{"status":"ok","findings":[]}\n');
   const wish = { config: role.config, dataDirectory: role.data.path, lifeMs: 60_000 };
   const invited = await createJoinToken(env, wish);
   ok(invited.ok && invited.value.token.startsWith("join_"));

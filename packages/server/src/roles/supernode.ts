@@ -14,9 +14,11 @@ import { listen } from "../http/listener.ts";
 import { listenAddress } from "../supernode/addresses.ts";
 import { describeSupernode } from "../supernode/describe-supernode.ts";
 import { openSupernode } from "../supernode/open-supernode.ts";
+import { viewOfSupernode } from "../supernode/p2p-source.ts";
 import type { RunningSupernode } from "../supernode/running-supernode.ts";
 import { createBackground, createLife, type Life, untilAborted } from "./life.ts";
 import { describeConfig, describeProcess } from "./registry-debug.ts";
+import { createSwarmMonitor, type SwarmMonitor } from "./swarm-monitor.ts";
 
 export interface SupernodeRole {
   readonly config: Config;
@@ -47,13 +49,15 @@ export async function runSupernode(
     const background = createBackground(env, life);
     const supernode = await openSupernode(
       env,
-      { config, directory: directory.value, listen: listenAddress(config), compose: null },
+      { config, version, directory: directory.value, listen: listenAddress(config), compose: null },
       closers,
     );
     closers.add("background tasks", () => background.stop());
-    const admin = await openAdminPort(env, { role, life, supernode }, closers);
+    const monitor = createSwarmMonitor(env, () => viewOfSupernode(supernode), version);
+    const admin = await openAdminPort(env, { role, life, monitor, supernode }, closers);
     if (!admin.ok) return admin;
     background.start("supernode", (until) => supernode.run(until));
+    background.start("health checks", monitor.run);
     life.state = "ready";
     const { address, listen: listens } = supernode;
     env.log.info("ready", { version, supernode: listens, address, data: directory.value.path });
@@ -71,12 +75,13 @@ export async function runSupernode(
 interface AdminPortDeps {
   readonly role: SupernodeRole;
   readonly life: Life;
+  readonly monitor: SwarmMonitor;
   readonly supernode: RunningSupernode;
 }
 
 async function openAdminPort(
   env: NodeEnv,
-  { life, role, supernode }: AdminPortDeps,
+  { life, monitor, role, supernode }: AdminPortDeps,
   closers: Closers,
 ): Promise<Result<null, string>> {
   const { adminListen } = role.config;
@@ -90,7 +95,11 @@ async function openAdminPort(
         ...describeSupernode(supernode),
         describeConfig(role.config),
       ],
-      pages: { "/swarms": () => supernode.status(), "/nodes": () => supernode.nodes() },
+      pages: {
+        "/swarms": () => supernode.status(),
+        "/nodes": () => supernode.nodes(),
+        "/findings": monitor.report,
+      },
       refresh: async () => undefined,
     },
     { title: "sampan supernode", loopbackOnly: isLoopback(adminListen.host) },

@@ -17,6 +17,7 @@ import type { RunningSupernode } from "./running-supernode.ts";
 
 export interface ColocatedDeps {
   readonly config: Config;
+  readonly version: string;
   readonly local: Records;
   readonly blobs: BlobStore;
   /** The registry's bound address. */
@@ -44,6 +45,7 @@ export async function openColocatedSupernode(
       {
         config,
         directory,
+        version: parts.version,
         listen: listenAddress(config, listen),
         compose: (outside, grants) => withOwnBlobs(env, { parts, outside, grants }, own),
       },

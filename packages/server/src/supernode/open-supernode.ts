@@ -4,7 +4,12 @@ import { hostname } from "node:os";
 import { assert, type Env, errorMessage, IoError } from "@sampan/env";
 import { createChunkRelease } from "@sampan/env/chunk-release";
 import { parseAddress } from "@sampan/env/parse";
-import { openCluster, openExistingCluster } from "@sampan/p2p/identity";
+import {
+  authorityExpiresMs,
+  isNodeId,
+  openCluster,
+  openExistingCluster,
+} from "@sampan/p2p/identity";
 import type { PieceStore } from "@sampan/p2p/pieces";
 import {
   createOriginLimit,
@@ -37,6 +42,7 @@ import type { RunningSupernode } from "./running-supernode.ts";
 export interface SupernodeDeps {
   readonly directory: Pick<DataDirectory, "path" | "cluster" | "pieces">;
   readonly config: Config;
+  readonly version: string;
   readonly listen: Address;
   /** Wraps the source and the cache to serve the local registry's blobs. Null if standalone. */
   readonly compose: ((outside: SupernodeStores, grants: LoginGrants) => SupernodeStores) | null;
@@ -140,6 +146,9 @@ export async function openSupernode(
   const running: RunningSupernode = {
     address,
     listen: server.address,
+    version: parts.version,
+    caExpiresMs: authorityExpiresMs(identity()),
+    isEvicted: (node) => isNodeId(node) && cluster.refusal(node) !== null,
     createToken: (lifeMs) => cluster.createToken(lifeMs),
     status: () => supernode.status(),
     nodes: () => supernode.nodes(),

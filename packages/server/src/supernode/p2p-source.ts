@@ -1,8 +1,14 @@
 // Reports a supernode's nodes and swarms to the management API.
 
-import type { ReceivedBytes } from "@sampan/p2p/supernode";
+import type { NodeActivity, ReceivedBytes } from "@sampan/p2p/supernode";
 import type { P2pSource } from "@sampan/registry";
-import type { ApiP2pTraffic, ApiSupernode, ApiSupernodeReport } from "@sampan/registry/schema";
+import type {
+  ApiP2pNode,
+  ApiP2pTraffic,
+  ApiSupernode,
+  ApiSupernodeReport,
+} from "@sampan/registry/schema";
+import { type SwarmView, viewOfSupernodes } from "@sampan/registry/swarm-health";
 import type { RunningSupernode } from "./running-supernode.ts";
 
 /** `current` returns null while no supernode runs. It starts after the registry. */
@@ -21,6 +27,7 @@ export function createP2pSource(current: () => RunningSupernode | null): P2pSour
         connected: node.isConnected,
         last_seen: new Date(node.lastSeenMs).toISOString(),
         received_bytes: trafficOf(node.receivedBytes),
+        ...conditionOf(node, current()?.isEvicted(node.node) === true),
       })),
     downloads: () =>
       (current()?.status().swarms ?? []).map((swarm) => ({
@@ -48,8 +55,27 @@ export function reportOf(supernode: RunningSupernode): ApiSupernodeReport {
   };
 }
 
+/** Returns a standalone supernode's input to the health checks. */
+export function viewOfSupernode(supernode: RunningSupernode): SwarmView {
+  const nodes = createP2pSource(() => supernode).nodes();
+  return viewOfSupernodes([{ state: "up", status: summarize(supernode) }], nodes);
+}
+
+function conditionOf(node: NodeActivity, isEvicted: boolean): Pick<ApiP2pNode, "condition"> {
+  if (node.isTemporary) return {};
+  const reported = node.condition && {
+    version: node.condition.version,
+    cache_full: node.condition.isCacheFull,
+    bypassing: node.condition.isBypassing,
+  };
+  if (node.isConnected) return { condition: { ...reported } };
+  const departure = node.hasStopped ? "stopped" : "lost";
+  return { condition: { ...reported, departure: isEvicted ? "evicted" : departure } };
+}
+
 function summarize(supernode: RunningSupernode): ApiSupernode {
-  const { cache, node, supernodes, swarms } = supernode.status();
+  const { cache, isCacheFull, node, supernodes, swarms, unreachableSupernodes } =
+    supernode.status();
   const { nodes, receivedBytes, startedMs } = supernode.activity();
   const connected = nodes.filter(({ isConnected }) => isConnected).length;
   return {
@@ -63,6 +89,10 @@ function summarize(supernode: RunningSupernode): ApiSupernode {
     active_downloads: swarms.reduce((sum, swarm) => sum + swarm.downloading, 0),
     cache_bytes: cache.bytes,
     cache_limit_bytes: cache.bytesMax,
+    version: supernode.version,
+    cache_full: isCacheFull,
+    ca_expiry_time: new Date(supernode.caExpiresMs).toISOString(),
+    unreachable_supernodes: [...unreachableSupernodes],
     received_bytes: trafficOf(receivedBytes),
   };
 }

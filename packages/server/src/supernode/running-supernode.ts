@@ -11,6 +11,9 @@ export interface RunningSupernode {
   /** The advertised address. */
   readonly address: string;
   readonly listen: string;
+  readonly version: string;
+  readonly caExpiresMs: number;
+  isEvicted(node: string): boolean;
   /** Creates a join token that expires after `lifeMs`. */
   createToken(lifeMs: number): string;
   status(): SupernodeStatus;

@@ -97,7 +97,7 @@ export function runAgent(
         return createExchange(env, deps, { zone: "", uploadRate: null, downloadRate: null });
       },
     },
-    { supernodes: settings.supernodes, registryDefault: "docker.io" },
+    { supernodes: settings.supernodes, registryDefault: "docker.io", version: "1.2.3" },
   );
   return { agent, ...run(network, self, agent) };
 }

@@ -3,4 +3,4 @@
 export { createKeys } from "../../exchange/testing/keys.ts";
 export { type Got, get } from "./node.ts";
 export { MiB, type Running, runAgent, runSupernode } from "./parts.ts";
-export { connectTo } from "./virtual-cluster.ts";
+export { connectTo, play, type VirtualSupernode } from "./virtual-cluster.ts";

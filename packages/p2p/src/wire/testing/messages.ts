@@ -18,6 +18,7 @@ const image = { registry: "registry.example:5000", repository: "library/sampan" 
 
 export const sampleMessages: { readonly [Type in MessageType]: MessageOf<Type> } = {
   ...preheatSamples,
+  condition: { type: "condition", version: "1.2.3", isCacheFull: true, isBypassing: false },
   holds: { type: "holds", added: [digest], removed: [] },
   "read-held": { type: "read-held", request, digest, bytes: 9, start: 1, end: 4 },
   "held-part": { type: "held-part", request, content: bytes },

@@ -1,12 +1,15 @@
 // The status of the P2P network and of the key-value store, for administrators.
 
 import type { Env } from "@sampan/env";
+import { bindChecks } from "@sampan/env/health";
 import type { Feature } from "../../management/feature.ts";
 import { withDeps } from "../../management/route.ts";
 import { infrastructureRoutes } from "./infrastructure.api.ts";
 import { createP2pReader } from "./p2p-network.ts";
 import { cacheReports } from "./report-cache.ts";
 import type { Infrastructure } from "./sources.ts";
+import { swarmChecks } from "./swarm.health.ts";
+import { type SwarmView, viewOfSupernodes } from "./swarm-view.core.ts";
 
 export type { Infrastructure, KvReport, KvSource, P2pSource } from "./sources.ts";
 
@@ -16,10 +19,21 @@ const absent: Infrastructure = {
   kv: { read: async () => ({ status: {}, stores: [] }) },
 };
 
+/** A supernode that hangs must become a finding before the checks time out. */
+const probeMs = 3_000;
+
 export function createInfrastructureFeature(env: Env, sources: Infrastructure = absent): Feature {
   const deps = {
     readP2p: createP2pReader(env, sources),
     readKv: cacheReports(env.clock, sources.kv),
   };
-  return { routes: withDeps(deps, infrastructureRoutes) };
+  const view = async (): Promise<SwarmView> => {
+    const { status, nodes } = await deps.readP2p(probeMs);
+    return viewOfSupernodes(status.supernodes ?? [], nodes);
+  };
+  const swarm = { clock: env.clock, version: sources.version ?? "", view };
+  return {
+    routes: withDeps(deps, infrastructureRoutes),
+    healthChecks: bindChecks(swarm, swarmChecks),
+  };
 }

@@ -62,7 +62,7 @@ export function mergeReadings(all: readonly Reading[]): P2pNetwork {
   return { status, nodes, downloads };
 }
 
-/** Keeps the preferred item of each key, with the traffic of all. */
+/** Keeps the preferred item of each key, with the traffic of all and any field that it lacks. */
 function merged<Item extends Counted>(
   items: readonly Item[],
   keyOf: (item: Item) => string,
@@ -72,7 +72,10 @@ function merged<Item extends Counted>(
   for (const item of items) {
     const other = byKey.get(keyOf(item));
     const kept = other === undefined || isPreferred(item, other) ? item : other;
-    byKey.set(keyOf(item), other ? { ...kept, received_bytes: trafficOf([item, other]) } : item);
+    byKey.set(
+      keyOf(item),
+      other ? { ...other, ...item, ...kept, received_bytes: trafficOf([item, other]) } : item,
+    );
   }
   return [...byKey.values()];
 }

@@ -2,12 +2,12 @@
 
 import { type Clock, err, errorMessage, ok, type Result } from "@sampan/env";
 
-const timeoutMs = 5_000;
+const defaultTimeoutMs = 5_000;
 /** A result is reused for this long, or for `freshTimes` the time it took if that is longer. */
 const freshMsMin = 1_000;
 const freshTimes = 2;
 
-export type ReadReport<Report> = () => Promise<Result<Report, string>>;
+export type ReadReport<Report> = (timeoutMs?: number) => Promise<Result<Report, string>>;
 
 /** At most one read runs at a time. It continues after a timeout, so a later request can use it. */
 export function cacheReports<Report>(
@@ -26,7 +26,7 @@ export function cacheReports<Report>(
     return result;
   };
 
-  return () =>
+  return (timeoutMs = defaultTimeoutMs) =>
     new Promise((resolve) => {
       if (latest === null || clock.monotonic() >= expiresMs) latest = read();
       const timer = clock.timer(timeoutMs, () =>

@@ -35,6 +35,8 @@ export interface KvSource {
 }
 
 export interface Infrastructure {
+  /** The version of this registry, with which those of the nodes are compared. */
+  readonly version?: string;
   readonly p2p: P2pSource;
   readonly remoteSupernodes?: RemoteSupernodes;
   readonly kv: KvSource;

@@ -1,0 +1,197 @@
+// The health checks of the swarm. Registries, supernodes and agents run them on their own view of it,
+// so this file must load nothing else of the registry.
+
+import type { Clock } from "@sampan/env";
+import { countOf, type HealthCheck, roughDuration, shellWord } from "@sampan/env/health";
+import type { SwarmView, ViewedNode } from "./swarm-view.core.ts";
+
+export { type SwarmView, viewOfSupernodes } from "./swarm-view.core.ts";
+
+export interface SwarmHealthDeps {
+  readonly clock: Pick<Clock, "now">;
+  /** The version of this process, or empty if it is not known. */
+  readonly version: string;
+  readonly view: () => SwarmView | Promise<SwarmView>;
+}
+
+type SwarmCheck = HealthCheck<SwarmHealthDeps>;
+
+const page = "/admin/p2p";
+const hourMs = 3_600_000;
+const dayMs = 24 * hourMs;
+/** A restart or a reboot takes less. */
+const goneMs = 300_000;
+/** An autoscaler removes nodes for good, so the finding expires. */
+const goneMsMax = { stopped: hourMs, lost: dayMs };
+const caMs = { warning: 180 * dayMs, error: 14 * dayMs };
+const namesMax = 5;
+/** These releases do not report their version. */
+const unreportedVersion = "0.4 or older";
+
+const nodeGone: SwarmCheck = {
+  name: "swarm-node-gone",
+  severity: "warning",
+  description:
+    "An agent has been disconnected for 5 minutes. It is listed for a day, or an hour if it shut down.",
+  remedy: "Start the agent, or run `sampan swarm evict NODE`.",
+  isLocal: true,
+  async run({ clock, view }) {
+    const { nodes } = await view();
+    // A machine that has lost its data directory joins again under a new ID.
+    const machineOf = ({ name, address }: ViewedNode): string => `${name} ${address}`;
+    const present = new Set(nodes.filter(({ connected }) => connected).map(machineOf));
+    return nodes.flatMap((node) => {
+      const departure = node.condition?.departure;
+      if (departure !== "stopped" && departure !== "lost") return [];
+      const sinceMs = Date.parse(node.last_seen);
+      const awayMs = clock.now() - sinceMs;
+      const isListed = awayMs >= goneMs && awayMs < goneMsMax[departure];
+      if (!isListed || present.has(machineOf(node))) return [];
+      const what = departure === "stopped" ? "shut down" : "lost its connection";
+      const message = `The agent on ${node.name} ${what} and has not returned.`;
+      const remedy =
+        "Start the agent, and check it with `sampan agent doctor`. If the node was removed, wait, " +
+        `or run \`sampan swarm evict ${shellWord(node.id)}\` on each supernode.`;
+      return { object: nameOf(node), message, remedy, page, sinceMs };
+    });
+  },
+};
+
+const nodeBypassing: SwarmCheck = {
+  name: "swarm-node-bypassing",
+  severity: "warning",
+  description:
+    "In the last hour, an agent read at least 32 MiB, and 80% of its bytes, directly from registries.",
+  remedy: "Let the supernodes read those registries.",
+  isLocal: true,
+  run: async ({ view }) =>
+    (await view()).nodes
+      .filter(({ connected, condition }) => connected && condition?.bypassing)
+      .map((node) => ({
+        object: nameOf(node),
+        message: `In the last hour, ${node.name} read most layers from registries, not from the swarm.`,
+        remedy:
+          "Check that the supernodes can reach those registries and that `--sources` allows them. " +
+          "Then run `sampan agent doctor --image IMAGE` on the node, and read the agent's log.",
+        page,
+      })),
+};
+
+const oldVersion: SwarmCheck = {
+  name: "swarm-old-version",
+  severity: "warning",
+  description: "An agent or supernode runs an older release than the registry or a supernode.",
+  remedy: "Upgrade and restart it.",
+  isLocal: true,
+  async run({ version: own, view }) {
+    const { nodes, supernodes } = await view();
+    const newest = supernodes.reduce(
+      (best, { version = "" }) => (best === "" || isOlder(best, version) ? version : best),
+      own,
+    );
+    const members = [
+      ...supernodes.map(({ address, version }) => ({ name: `supernode ${address}`, version })),
+      ...nodes.flatMap(({ connected, condition, name }) =>
+        connected && condition ? { name, version: condition.version } : [],
+      ),
+    ];
+    // There is one finding for each version, so that a rollout does not send a webhook for each node.
+    const namesByVersion = new Map<string, string[]>();
+    for (const { name, version = unreportedVersion } of members) {
+      if (!isOlder(version, newest)) continue;
+      const names = namesByVersion.get(version) ?? [];
+      names.push(name);
+      namesByVersion.set(version, names);
+    }
+    return [...namesByVersion].map(([version, names]) => {
+      const more = names.length > namesMax ? " and others" : "";
+      const listed = names.sort().slice(0, namesMax).join(", ") + more;
+      return {
+        object: `version ${version}`,
+        message: `Sampan ${version} still runs on ${countOf(names.length, "node")}: ${listed}.`,
+        remedy: `Install Sampan ${newest} there, and restart the agent or supernode.`,
+        page,
+      };
+    });
+  },
+};
+
+const cacheFull: SwarmCheck = {
+  name: "swarm-cache-full",
+  severity: "warning",
+  description: "The disk of an agent or supernode leaves less than 64 MiB for its whole cache.",
+  remedy: "Free disk space, or lower `--disk-reserve`.",
+  isLocal: true,
+  async run({ view }) {
+    const { nodes, supernodes } = await view();
+    return [
+      ...supernodes.filter((each) => each.cache_full).map(({ address }) => `supernode ${address}`),
+      ...nodes.filter(({ connected, condition }) => connected && condition?.cache_full).map(nameOf),
+    ].map((object) => ({
+      object,
+      message: `The P2P cache of ${object} cannot keep layers: its disk is short of space or inodes.`,
+      remedy: "Free space on that disk, or restart with a lower `--disk-reserve`.",
+      page,
+    }));
+  },
+};
+
+const caExpiry: SwarmCheck = {
+  name: "swarm-ca-expiry",
+  severity: "error",
+  description: "The P2P cluster's CA expires within 180 days (warning) or 14 days (error).",
+  remedy: "Create keys with `sampan supernode keys DIR`, and join the agents again.",
+  isLocal: true,
+  async run({ clock, view }) {
+    const leftMs = (await view()).caExpiresMs - clock.now();
+    if (leftMs > caMs.warning) return [];
+    const when = leftMs > 0 ? `expires in ${roughDuration(leftMs)}` : "has expired";
+    const message = `The P2P cluster's CA ${when}. Nodes cannot connect without a valid one.`;
+    const remedy =
+      "Run `sampan supernode keys DIR`, restart each supernode with `--cluster-keys DIR`, and join " +
+      "each agent again with the command that `sampan supernode token --cluster-keys DIR` prints.";
+    const severity = leftMs > caMs.error ? "warning" : "error";
+    return [{ object: "authority.crt", message, remedy, severity }];
+  },
+};
+
+const supernodeUnreachable: SwarmCheck = {
+  name: "swarm-supernode-unreachable",
+  severity: "warning",
+  description: "A supernode does not respond to a registry, an agent or another supernode.",
+  remedy: "Start it, or correct its address or token.",
+  isLocal: true,
+  run: async ({ view }) =>
+    (await view()).unreachable.map(({ address, reason, remedy }) => ({
+      object: address,
+      message: `Cannot use the supernode ${address}: ${reason}.`,
+      remedy:
+        remedy ??
+        "Start it with `sampan serve supernode`, and check the firewalls. If it was removed, " +
+          "take it out of `--supernodes` and `--supernode-urls`.",
+      page,
+    })),
+};
+
+export const swarmChecks: readonly SwarmCheck[] = [
+  nodeGone,
+  nodeBypassing,
+  oldVersion,
+  cacheFull,
+  caExpiry,
+  supernodeUnreachable,
+];
+
+/** Host names need not be unique. */
+function nameOf({ id, name }: ViewedNode): string {
+  return `${name} (${id.slice(0, 12)})`;
+}
+
+/** Compares the leading numbers. Returns false if either version has none. */
+function isOlder(version: string, than: string): boolean {
+  const rankOf = (text: string): number => {
+    const [, major, minor, patch = 0] = /^(\d+)\.(\d+)(?:\.(\d+))?/.exec(text) ?? [];
+    return Number(major) * 1e8 + Number(minor) * 1e4 + Number(patch);
+  };
+  return rankOf(version) < rankOf(than);
+}
