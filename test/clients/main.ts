@@ -19,6 +19,7 @@ import { crane } from "./registry/crane.ts";
 import { cri } from "./registry/cri.ts";
 import { ctr } from "./registry/ctr.ts";
 import { docker } from "./registry/docker.ts";
+import { doctor } from "./registry/doctor.ts";
 import { goClient } from "./registry/go-client.ts";
 import { harborCli } from "./registry/harbor-cli.ts";
 import { helm } from "./registry/helm.ts";
@@ -52,7 +53,7 @@ const parts: Readonly<Record<string, readonly Client[]>> = {
   registry: [
     ...[skopeo, podman, buildah, ctr, cri, docker],
     ...[crane, oras, orasPy, helm, helmRepository, regctl, ollama],
-    ...[goClient, harborCli],
+    ...[goClient, harborCli, doctor],
     chart,
     ...[minio, traefik],
   ],
@@ -78,6 +79,7 @@ Clients: ${clients.map((client) => client.name).join(", ")}.
 By default all of them run. The name kv selects all clients of the key-value store.
 The name chart lints the Helm chart and checks the manifests that it renders.
 The names minio and traefik put those servers behind and before a registry; --short omits them.
+The name doctor runs sampan doctor and sampan login behind a misconfigured nginx.
 The name dfget downloads files from HTTP, FTP and S3 servers, directly and through the swarm.
 The name scan compares the findings for a Debian image with Trivy's, and tests the pull gate.
 It includes scan-peers, which compares images of real packages with Syft, Trivy and osv-scanner.

@@ -35,7 +35,10 @@ The exit code is 0 on success, 1 on failure and 2 for invalid usage. \`up\` and 
 function nounSection(noun: Command): string[] {
   const verbs = visible(noun);
   if (verbs.length === 0) return verbSection(noun, "##");
-  const title = ["", `## ${noun.name()}`, "", noun.description()];
+  const isRunnable = noun.options.length > 0;
+  const title = isRunnable
+    ? verbSection(noun, "##")
+    : ["", `## ${noun.name()}`, "", noun.description()];
   return [...title, ...verbs.flatMap((verb) => branch(verb))];
 }
 

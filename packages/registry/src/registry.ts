@@ -40,7 +40,11 @@ import { createConfigurationFeature } from "./features/configuration/index.ts";
 import { createGcFeature } from "./features/gc/index.ts";
 import { createGroupsFeature } from "./features/groups/index.ts";
 import { createHarborMetrics } from "./features/harbor-metrics/index.ts";
-import { createHealthFeature, type HealthOptions } from "./features/health/index.ts";
+import {
+  createHealthFeature,
+  type DiagnosisDeps,
+  type HealthOptions,
+} from "./features/health/index.ts";
 import { createImmutabilityFeature } from "./features/immutability/index.ts";
 import { createImportLedgerFeature } from "./features/import-ledger/index.ts";
 import { createImportedContentFeature } from "./features/imported-content/index.ts";
@@ -145,6 +149,7 @@ export interface RegistryDeps
   readonly backupHost?: BackupHost | undefined;
   /** The built-in provider of preheat policies. */
   readonly swarm?: PreheatSwarm | undefined;
+  readonly describeServer?: DiagnosisDeps["describeServer"];
   /** Health checks beside those of the features. */
   readonly healthChecks?: readonly HealthCheck[] | undefined;
 }
@@ -206,6 +211,7 @@ export interface Registry extends HttpHandler {
 /** What the features need, including the two that other parts of the registry also use. */
 export interface FeatureDeps
   extends StoreCheckDeps,
+    DiagnosisDeps,
     Pick<
       RegistryDeps,
       "rootCertificate" | "infrastructure" | "swarm" | "convertLayer" | "healthChecks"
@@ -282,7 +288,7 @@ export function createApiFeatures(env: Env, deps: FeatureDeps, options: FeatureO
   ];
   const preheat = createPreheatFeature(env, { ...deps, features }, options);
   const checks = [deps, ...features, preheat].flatMap((each) => each.healthChecks ?? []);
-  const healthDeps = { store: deps.store, checks, hasSubscribers: hasHealthWebhook };
+  const healthDeps = { ...deps, checks, hasSubscribers: hasHealthWebhook };
   const health = createHealthFeature(env, healthDeps, options);
   return [...features, preheat, health, createPolicyViolationsFeature(deps, features)];
 }
@@ -354,8 +360,7 @@ export function createRegistry(env: Env, deps: RegistryDeps, options: RegistryOp
     { store, localRepository, connect: deps.connect ?? pool },
     options,
   );
-  const { infrastructure, swarm, rootCertificate, convertLayer } = deps;
-  const featureDeps = { store, blobs, hash, localRepository, replication, infrastructure, swarm };
+  const featureDeps = { ...deps, blobs, hash, localRepository, replication };
   const pullFor: PullFor = (...pull) => services.pullFor(...pull);
   const hashPieces: FeatureDeps["hashPieces"] = (digest) => services.hashPieces(digest);
   const pullDeps = { pullFor, hashPieces, flushPulls, awaitReports: pulls.counter.awaitReports };
@@ -363,11 +368,7 @@ export function createRegistry(env: Env, deps: RegistryDeps, options: RegistryOp
   const features = [
     pulls,
     diskGuard,
-    ...createApiFeatures(
-      env,
-      { ...featureDeps, ...pullDeps, rootCertificate, convertLayer, backup, healthChecks },
-      options,
-    ),
+    ...createApiFeatures(env, { ...featureDeps, ...pullDeps, backup, healthChecks }, options),
   ];
   auth.external.register(features.flatMap((feature) => feature.loginProvider ?? []));
   const checks = features.flatMap((feature) => feature.pullChecks ?? []);

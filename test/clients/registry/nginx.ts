@@ -27,12 +27,17 @@ export async function startNginx(folder: string, guide: string, issued: Issued):
   await mkdir("/etc/ssl", { recursive: true });
   await copyFile(issued.certificate, certificate);
   await copyFile(issued.key, key);
+  return await runNginx(folder, await guideConfiguration(guide), `127.0.0.1:${port}`);
+}
+
+/** `servers` goes into the `http` block. Resolves when nginx listens on `address`. */
+export async function runNginx(folder: string, servers: string, address: string): Promise<Nginx> {
   const configuration = join(folder, "nginx.conf");
-  await writeFile(join(folder, "guide.conf"), await guideConfiguration(guide));
+  await writeFile(join(folder, "servers.conf"), servers);
   await writeFile(configuration, around(folder));
   const logFile = join(folder, "nginx.log");
   const daemon = startDaemon("nginx", ["-c", configuration, "-p", folder], { logFile });
-  await daemon.ready(() => isListening(`127.0.0.1:${port}`));
+  await daemon.ready(() => isListening(address));
   return { stop: daemon.stop, logTail: async () => daemon.output().slice(-2000) };
 }
 
@@ -50,7 +55,7 @@ async function guideConfiguration(guide: string): Promise<string> {
   return block;
 }
 
-/** Returns a minimal nginx.conf that includes the guide's block and writes only to `folder`. */
+/** Returns a minimal nginx.conf that includes servers.conf and writes only to `folder`. */
 function around(folder: string): string {
   const temporary = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"];
   return `daemon off;
@@ -63,7 +68,7 @@ events {
 http {
     access_log off;
 ${temporary.map((name) => `    ${name}_temp_path ${join(folder, `nginx-${name}`)};`).join("\n")}
-    include ${join(folder, "guide.conf")};
+    include ${join(folder, "servers.conf")};
 }
 `;
 }

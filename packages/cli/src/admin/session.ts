@@ -76,12 +76,26 @@ async function logIn(
   const { user } = credentials;
   const server = createServerClient(url, credentials, createWarningPrinter(terminal));
   // Every registry serves this path, and it accepts robot accounts and tokens too.
-  await server.demand("GET", "/v2/");
+  const answer = await server.ask("GET", "/v2/");
+  const isAccepted = answer.status >= 200 && answer.status < 300;
+  if (isAccepted || answer.status === 401) await diagnose(terminal, url, isAccepted);
+  if (!isAccepted) throw server.refused(answer);
   const login = { username: user, password: server.password() };
   const location = await saveLogin(terminal, new URL(url).host, login);
   await rememberServer(terminal.environment, url);
   if (options.json === true) printJson(terminal, { url, user, kept: location });
   else terminal.out(`logged in to ${url} as ${user}\ncredentials saved in ${location}\n`);
+}
+
+/** Warns of what would stop container clients. Throws if a proxy caused the login to fail. */
+async function diagnose(terminal: Terminal, url: string, isAccepted: boolean): Promise<void> {
+  const { checkTokenFlow } = await import("../doctor/client-checks.ts");
+  const findings = await checkTokenFlow(url);
+  const cause = findings.find(({ check }) => !isAccepted && check === "proxy-authorization");
+  for (const { message, remedy } of findings.filter((finding) => finding !== cause)) {
+    terminal.err(`sampan: warning: ${message} ${remedy}\n`);
+  }
+  if (cause !== undefined) throw new CommandFailure(`${cause.message} ${cause.remedy}`);
 }
 
 async function askCredentials(

@@ -32,6 +32,7 @@ export function addDoctor(program: Command, terminal: Terminal): void {
       "Run the health checks of a server, and show each finding with its remedy. Only " +
         "administrators see the server's own findings.",
     )
+    .option("--bundle <FILE>", "also write a JSON file for a bug report, without secrets")
     .action(() => examine(terminal, doctor.opts()));
   addSourceOptions(doctor, doctorHelp);
 
@@ -60,6 +61,7 @@ The exit code is 1 if there is an error that is not muted, and otherwise 0.
 
 Examples:
   sampan doctor
+  sampan doctor --bundle report.json
   sampan doctor --url https://registry.example.com --json`;
 
 const muteHelp = `
@@ -70,12 +72,19 @@ const unmuteHelp = `
 Examples:
   sampan doctor unmute disk-space`;
 
-async function examine(terminal: Terminal, options: SourceOptions): Promise<void> {
+async function examine(
+  terminal: Terminal,
+  options: SourceOptions & { readonly bundle?: string },
+): Promise<void> {
   const source = await openSource(terminal, options);
   const { countFindings, reportText } = await import("./report-text.ts");
   const report = await source.report();
   if (options.json === true) printJson(terminal, report);
   else terminal.out(asCalledHere(reportText(source.name, report), terminal));
+  if (options.bundle !== undefined) {
+    const { writeBundle } = await import("./bundle.ts");
+    await writeBundle(terminal, options.bundle, source, report);
+  }
   if (report.status !== "error") return;
   throw new CommandFailure(`${source.name} has ${countFindings(report.findings)}`);
 }
@@ -83,6 +92,7 @@ async function examine(terminal: Terminal, options: SourceOptions): Promise<void
 async function changeMute(terminal: Terminal, command: Command): Promise<void> {
   // Commander gives the parent command the flags that both have.
   const options = command.optsWithGlobals<SourceOptions & { for?: number; reason?: string }>();
+  if ("bundle" in options) throw new CommandFailure(`${command.name()} does not take --bundle`, 2);
   const { for: seconds, reason = "" } = options;
   const [check = "", object] = command.args;
   const target: ApiMuteTarget = { check, ...(object !== undefined && { object }) };

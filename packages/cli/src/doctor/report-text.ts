@@ -1,9 +1,11 @@
 // Formats a health report for the terminal.
 
+import type { Result } from "@sampan/env";
 import { countOf } from "@sampan/env/health";
 import type { ApiHealthFinding, ApiHealthMute } from "@sampan/registry/schema";
 import { wholeSeconds } from "../admin/client/times.ts";
 import { printable } from "../output.ts";
+import type { NoReport } from "./server-report.ts";
 import type { DoctorReport } from "./source.ts";
 
 export function reportText(name: string, report: DoctorReport): string {
@@ -18,6 +20,16 @@ export function reportText(name: string, report: DoctorReport): string {
     .filter((lines) => lines.length > 0)
     .map((lines) => `${lines.map(printable).join("\n")}\n`)
     .join("\n");
+}
+
+/** Returns one line that names the checks with findings, or "" if the user cannot see them. */
+export function summaryText(report: Result<DoctorReport, NoReport>): string {
+  const advice = "run `sampan doctor`";
+  if (!report.ok) return report.error.code === "failed" ? `unknown; ${advice}` : "";
+  const { findings } = report.value;
+  const names = new Set(findings.filter(({ mute }) => !mute).map(({ check }) => check));
+  const counts = countFindings(findings);
+  return names.size === 0 ? counts : `${counts} (${[...names].join(", ")}); ${advice}`;
 }
 
 /** "1 error, 2 warnings, 1 muted finding", or "no findings". */

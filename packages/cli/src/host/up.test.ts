@@ -71,7 +71,10 @@ test("status reports a ready server and an unreachable one", async (context) => 
   );
   const environment = { SAMPAN_PASSWORD: password };
   const known = await run(["status", "--url", url], { environment });
-  match(known.out, / {2}version {3}\d\S*\n {2}auth {6}password\n {2}user {6}admin\n$/);
+  match(
+    known.out,
+    / {2}version {3}\d\S*\n {2}auth {6}password\n {2}user {6}admin\n {2}health .+\n$/,
+  );
   const wrong = { environment: { SAMPAN_PASSWORD: "not-the-password" } };
   const refused = await run(["status", "--url", url], wrong);
   deepEqual([refused.code, refused.out], [1, ""]);

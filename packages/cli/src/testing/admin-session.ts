@@ -20,7 +20,9 @@ export async function startAdminSession(
   settings: Readonly<Record<string, string>> = {},
 ): Promise<{ sampan: Sampan; url: string }> {
   const data = join(await createDirectory(context), "data");
-  const { url } = await up(context, data, { SAMPAN_ADMIN_PASSWORD: password, ...settings });
+  const running = await up(context, data, { SAMPAN_ADMIN_PASSWORD: password, ...settings });
+  // With an external URL, the server prints that in place of its address.
+  const url = "SAMPAN_LISTEN" in settings ? `http://${settings["SAMPAN_LISTEN"]}` : running.url;
   const sampan: Sampan = async (line, expected = /^/, { code = 0, ...options } = {}) => {
     const environment = { SAMPAN_URL: url, SAMPAN_PASSWORD: password, ...options.environment };
     const ran = await run(line.split(" "), { ...options, environment });

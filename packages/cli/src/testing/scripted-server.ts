@@ -29,7 +29,12 @@ export async function startScriptedServer(
   const asked: Asked[] = [];
   const server = createServer(async (request, response) => {
     const chunks: Buffer[] = [];
-    for await (const chunk of request) chunks.push(chunk);
+    try {
+      for await (const chunk of request) chunks.push(chunk);
+    } catch {
+      // The client gave up before the end of its body.
+      return;
+    }
     const { headers, method = "", url: path = "" } = request;
     const seen = { method, path, headers, body: Buffer.concat(chunks).toString() };
     asked.push(seen);

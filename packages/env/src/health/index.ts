@@ -25,5 +25,6 @@ export {
   type HealthMonitor,
   runChecks,
 } from "./monitor.ts";
+export { redact } from "./redact.ts";
 export { createHealthReporter, runHealthRounds } from "./reporter.ts";
 export { countOf, roughDuration, shellWord } from "./text.ts";

@@ -27,10 +27,12 @@ export interface NodeEnv extends Env {
    * Writes buffered log output. Output is buffered only if the destination was temporarily full.
    */
   flush(): void;
+  /** Returns the latest warnings and errors of the log, oldest first, as in its JSON format. */
+  recentWarnings(): unknown[];
 }
 
 export function createNodeEnv(options: NodeEnvOptions): NodeEnv {
-  const { log, flush } = createNodeLog(options.service, options.log);
+  const { log, flush, recentWarnings } = createNodeLog(options.service, options.log);
   const metrics = createNodeMetrics(options.processMetrics ?? null);
   return {
     clock: createNodeClock(),
@@ -41,6 +43,7 @@ export function createNodeEnv(options: NodeEnvOptions): NodeEnv {
     renderMetrics: metrics.render,
     metricsContentType: metrics.contentType,
     flush,
+    recentWarnings,
   };
 }
 
@@ -66,5 +69,6 @@ export function createLazyNodeEnv(options: NodeEnvOptions): NodeEnv {
       return load().metricsContentType;
     },
     flush: () => env?.flush(),
+    recentWarnings: () => env?.recentWarnings() ?? [],
   };
 }

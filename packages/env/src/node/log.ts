@@ -27,12 +27,16 @@ export interface NodeLogOptions {
 /** Secrets must not be logged at all. These fields are redacted as a second line of defence. */
 const redactedFields = ["authorization", "password", "secret", "token"];
 
+/** The oldest warning is dropped for a new one, and a longer one is not recorded. */
+const recentWarningsMax = 200;
+const warningCharsMax = 8_192;
+
 const require = createRequire(import.meta.url);
 
 export function createNodeLog(
   service: string,
   options: NodeLogOptions,
-): { readonly log: Log; flush(): void } {
+): { readonly log: Log; flush(): void; recentWarnings(): unknown[] } {
   const pino = require("pino") as typeof Pino;
   const standardError = createStandardError((dropped) =>
     logger.error(
@@ -41,6 +45,15 @@ export function createNodeLog(
     ),
   );
   const lines = options.stream ?? standardError;
+  const output = options.format === "json" ? lines : prettyLines(lines, options.color ?? false);
+  const warnings: string[] = [];
+  function write(line: string): void {
+    if (/^\{"level":"(?:warn|error)"/.test(line) && line.length <= warningCharsMax) {
+      warnings.push(line);
+      if (warnings.length > recentWarningsMax) warnings.shift();
+    }
+    output.write(line);
+  }
   const logger: Pino.Logger = pino(
     {
       level: options.level,
@@ -50,9 +63,10 @@ export function createNodeLog(
       serializers: { error: pino.stdSerializers.errWithCause },
       redact: { paths: redactedFields, censor: "[redacted]" },
     },
-    options.format === "json" ? lines : prettyLines(lines, options.color ?? false),
+    { write },
   );
-  return { log: wrap(logger), flush: standardError.flush };
+  const recentWarnings = (): unknown[] => warnings.map((line) => JSON.parse(line));
+  return { log: wrap(logger), flush: standardError.flush, recentWarnings };
 }
 
 /** The pretty format is always one line per event: `12:03:04.123 INFO: message key="two words"`. */

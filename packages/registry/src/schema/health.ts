@@ -77,3 +77,25 @@ export const muteRequestSchema = {
   },
 } as const;
 export type ApiMuteRequest = XStatic<typeof muteRequestSchema>;
+
+/** `sampan doctor` runs these checks itself. The registry only stores their mutes. */
+export const clientCheckNames = [
+  "external-url",
+  "proxy-authorization",
+  "proxy-body-limit",
+  "proxy-forwarded-proto",
+  "proxy-host",
+  "token-realm",
+] as const;
+export type ClientCheckName = (typeof clientCheckNames)[number];
+
+/** Lets a client tell the mistakes of a proxy from those in the server's settings. */
+export const connectionSchema = {
+  type: "object",
+  required: ["has_external_url", "has_authorization"],
+  properties: {
+    has_external_url: { type: "boolean" },
+    /** The request arrived with an `Authorization` header, valid or not. */
+    has_authorization: { type: "boolean" },
+  },
+} as const;

@@ -47,6 +47,7 @@ import { type ColocatedPreheater, createPreheatSwarm } from "../supernode/prehea
 import type { RunningSupernode } from "../supernode/running-supernode.ts";
 import type { Workers } from "../workers/workers.ts";
 import { createBackground, type Life, untilAborted } from "./life.ts";
+import { describeForBundle } from "./registry-bundle.ts";
 import { describeRegistry } from "./registry-debug.ts";
 import { listServerChecks } from "./registry-health.ts";
 import { createRegistryLife } from "./registry-life.ts";
@@ -140,7 +141,7 @@ export async function runRegistry(
     const deps = { store, blobs, infrastructure, swarm, backupHost, rootCertificate, healthChecks };
     const registry = createRegistry(
       withoutRepeatedWarnings(env),
-      deps,
+      { ...deps, describeServer: () => describeForBundle(env, parts) },
       registryOptions(role, local.value),
     );
     closers.add("registry", () => registry.close());

@@ -1,7 +1,7 @@
 // Sends the admin verbs' requests with the shared HTTP client, for its proxy and CA settings.
 
 import type { Clock } from "@sampan/env";
-import type { HttpClient, HttpResponse } from "@sampan/oci/remote";
+import type { HttpClient, HttpRequest, HttpResponse } from "@sampan/oci/remote";
 
 export type Method = "DELETE" | "GET" | "HEAD" | "PATCH" | "POST" | "PUT";
 
@@ -10,6 +10,8 @@ export interface ApiRequest {
   readonly headers: Readonly<Record<string, string>>;
   /** Sent as JSON. */
   readonly body?: unknown;
+  /** Sent as it is, in place of `body`. */
+  readonly rawBody?: HttpRequest["body"];
   readonly signal: AbortSignal;
 }
 
@@ -38,13 +40,14 @@ const clock: Pick<Clock, "monotonic" | "timer"> = {
 /** A request fails after `stallMs` without progress. Idle connections do not delay the exit. */
 export function createTransport(stallMs: number): Transport {
   let client: HttpClient | null = null;
-  return async (url, { method, headers, body, signal }) => {
+  return async (url, { method, headers, body, rawBody, signal }) => {
     const { createHttpClient, standardCertsDirs } = await import("@sampan/oci/remote");
     client ??= createHttpClient(
       { clock },
       { stallMs, connectionsMax, certsDirs: standardCertsDirs() },
     );
     const request = { method, url: new URL(url), headers, signal, repeatable: method === "GET" };
+    if (rawBody !== undefined) return client.send({ ...request, body: rawBody });
     if (body === undefined) return client.send(request);
     const json = Buffer.from(JSON.stringify(body));
     return client.send({

@@ -17,6 +17,7 @@ import {
   type ApiHealthReport,
   type ApiMuteRequest,
   type ApiMuteTarget,
+  clientCheckNames,
   healthPath,
   healthReportSchema,
   muteRequestSchema,
@@ -85,8 +86,9 @@ async function mute(
   const reason = request.body.reason.replace(/\p{Cc}+/gu, " ").trim();
   if (reason === "") return failed("bad-request", "a mute needs a reason");
   const { findings } = await health.report("due");
-  if (!health.checkNames.includes(check) && !findings.some((each) => each.check === check)) {
-    const names = health.checkNames.join(", ");
+  const known = [...health.checkNames, ...clientCheckNames].sort();
+  if (!known.includes(check) && !findings.some((each) => each.check === check)) {
+    const names = known.join(", ");
     return failed("not-found", `unknown check ${JSON.stringify(check)}; the checks are ${names}`);
   }
   const severity = severityToMute({ check, object }, findings);

@@ -1,0 +1,47 @@
+// The routes that `sampan doctor` needs besides the findings.
+
+import { redact } from "@sampan/env/health";
+import { type Route, read, reply } from "../../management/route.ts";
+import { connectionSchema, healthPath } from "../../schema/index.ts";
+import { readFullConfiguration } from "../configuration/configuration.store.ts";
+
+export interface DiagnosisDeps {
+  /** Returns the settings, metrics and recent warnings of this process, for a bug report. */
+  readonly describeServer?: (() => Promise<object>) | undefined;
+}
+
+export const diagnosisRoutes: readonly Route<DiagnosisDeps>[] = [
+  {
+    operation: "sampanGetConnection",
+    method: "GET",
+    path: "/api/v2.0/system/connection",
+    access: "open",
+    schema: { reply: connectionSchema },
+    async handle({ originOf }, { headers }) {
+      const body = {
+        // Without headers, only a configured URL gives an origin.
+        has_external_url: originOf({}) !== "",
+        has_authorization: Boolean(headers.authorization),
+      };
+      return { status: 200, headers: { "Cache-Control": "no-store" }, body };
+    },
+  },
+  {
+    operation: "sampanGetSupportBundle",
+    method: "GET",
+    path: `${healthPath}/bundle`,
+    access: { system: "configuration:read" },
+    schema: { reply: { type: "object" } },
+    async handle(context, _request, { describeServer }) {
+      // The secret items are stored apart from the configuration.
+      const [settings, server] = await Promise.all([
+        read(context, readFullConfiguration),
+        describeServer?.(),
+      ]);
+      return reply(
+        200,
+        redact({ version: context.version, system_settings: settings, ...server }) as object,
+      );
+    },
+  },
+];
