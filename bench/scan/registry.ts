@@ -22,7 +22,10 @@ export async function withRegistry<T>(
   feed: string,
   work: (registry: ScanRegistry) => Promise<T>,
 ): Promise<T> {
-  const server = await createSampan("none", { SAMPAN_ADVISORY_FEED: feed }).start(directory);
+  const server = await createSampan("none", {
+    SAMPAN_ADVISORY_FEED: feed,
+    SAMPAN_ADVISORY_MAX_AGE: "36500d",
+  }).start(directory);
   const client = createClient(server.url, connections);
   try {
     return await work({ server, client });

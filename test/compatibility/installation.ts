@@ -74,6 +74,8 @@ export async function startInstallation(
   const settings = {
     supernodeListen: "off",
     advisoryFeed: `http://${address}/feed`,
+    // The recorded advisories keep their dates.
+    advisoryMaxAge: "36500d",
     webhookAllow: "127.0.0.1/32",
     ...flags,
   };

@@ -79,7 +79,12 @@ export async function checkRegistry(
   };
   const remote = await start("remote", { supernodeListen: "off" });
   const requests = await startPeers(sandbox, "127.0.0.1:27706", remote);
-  const settings = { advisoryFeed: join(path, "feed"), webhookAllow: "127.0.0.1/32", ...flags };
+  const settings = {
+    advisoryFeed: join(path, "feed"),
+    advisoryMaxAge: "36500d",
+    webhookAllow: "127.0.0.1/32",
+    ...flags,
+  };
   const send = createClient(await start(data, settings));
   const sendToRemote = createClient(remote, "admin:Remote-pass-12345");
   const installation = { expected, send, sendToRemote, requests };

@@ -17,7 +17,7 @@ export async function startScanningRegistry(given: Bench): Promise<{ bench: Benc
     listen: host,
     host,
     authority: null,
-    environment: { SAMPAN_ADVISORY_FEED: advisoryFolder },
+    environment: { SAMPAN_ADVISORY_FEED: advisoryFolder, SAMPAN_ADVISORY_MAX_AGE: "36500d" },
   });
   given.atEnd(registry.stop);
   return { bench: { ...given, registry }, api: createApi(host, registry.password) };

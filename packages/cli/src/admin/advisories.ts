@@ -104,8 +104,8 @@ async function waitFor(
   }
 }
 
-function stateOf({ state, progress }: ApiAdvisoryEcosystem): string {
-  if (progress === undefined) return state;
+function stateOf({ state, stale, progress }: ApiAdvisoryEcosystem): string {
+  if (progress === undefined) return state === "ok" && stale ? "out of date" : state;
   const { phase, unit, done, total } = progress;
   const amount = unit === "bytes" ? binarySize : String;
   const of = total === null ? "" : ` of ${amount(total)}`;
@@ -126,7 +126,14 @@ function printStatus(terminal: Terminal, { feed, ecosystems }: ApiAdvisoryStatus
     stateOf(ecosystem),
   ]);
   printTable(terminal, ["ECOSYSTEM", "ADVISORIES", "UPDATED", "NEWEST RECORD", "STATE"], rows);
-  for (const { name, message, skipped, skipped_examples: examples = [] } of ecosystems) {
+  for (const ecosystem of ecosystems) {
+    const { name, message, skipped, skipped_examples: examples = [] } = ecosystem;
+    if (ecosystem.stale) {
+      terminal.out(
+        `${name}: the data is from ${wholeSeconds(ecosystem.data_time)} and out of date, so its images ` +
+          "are not covered; refresh the feed, or raise advisoryMaxAge\n",
+      );
+    }
     if (message !== undefined) terminal.out(`${name}: ${printable(message)}\n`);
     if (skipped > 0) terminal.out(`${name}: records skipped: ${skipped}\n`);
     for (const example of examples) terminal.out(`  ${printable(example)}\n`);

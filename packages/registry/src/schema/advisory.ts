@@ -24,6 +24,10 @@ const advisoryEcosystemSchema = {
     update_time: time,
     /** The modification time of the newest record. */
     newest_record_time: time,
+    /** The time up to which the data is known to be complete. */
+    data_time: time,
+    /** True if the data is older than `advisoryMaxAge`, which is a gap in reports. */
+    stale: { type: "boolean" },
     /** The cause of the states `failed`, `missing` and `off`. */
     message: { type: "string" },
     progress: {

@@ -59,9 +59,12 @@ export function assessCoverage(inventory: Inventory, feed: FeedFacts): Coverage 
   const matched = products.filter(({ id }) => feed.releases.has(redHatRelease(id)));
   const conda = unmatchedConda(packages);
   const isEmpty = distribution === null && packages.length === 0;
+  const releases = [...counts.keys()].sort();
+  const ecosystems = [...new Set(releases.map(ecosystemOfRelease))];
   const notCovered: Gap[] = [
     ...[...missing.keys()].sort().map((reason) => (missing.get(reason) ? reason : { reason })),
     ...[
+      ...ecosystems.flatMap((ecosystem) => feed.whyStale?.(ecosystem) ?? []),
       ...(isEmpty ? ["no operating system and no package was recognised in the image"] : []),
       ...(hasDatabase ? unmatchedProducts(products, feed) : []),
       ...about(conda, "no advisories exist for conda packages"),
@@ -71,8 +74,7 @@ export function assessCoverage(inventory: Inventory, feed: FeedFacts): Coverage 
     ].map((reason) => ({ reason: reason.slice(0, reasonCharsMax) })),
     ...(distribution === null ? [] : endOfLife(distribution, system)),
   ];
-  const releases = [...counts.keys()].sort();
-  const limits = [...new Set(releases.map(ecosystemOfRelease))].flatMap((ecosystem) => {
+  const limits = ecosystems.flatMap((ecosystem) => {
     const limit = sourceLimits.get(ecosystem);
     return limit === undefined ? [] : [`the advisories of ${ecosystem} ${limit}`];
   });

@@ -32,6 +32,8 @@ export interface FeedFacts {
   readonly releases: ReadonlySet<string>;
   /** Returns undefined if the ecosystem is loaded. */
   whyNotLoaded(ecosystem: string): string | undefined;
+  /** Returns undefined unless the advisories of the ecosystem are too old to call an image clean. */
+  whyStale?(ecosystem: string): string | undefined;
   /** Answers for one of the `keysInQuestion`. Returns undefined if that key was not looked up. */
   hasAdvisories(lookupKey: string): boolean | undefined;
 }

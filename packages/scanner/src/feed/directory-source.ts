@@ -19,9 +19,9 @@ export function createDirectorySource(directory: string): Source {
       if (!root.isDirectory()) throw new ScanError("it is not a directory");
       const folder = join(directory, ecosystem);
       const archive = await unlessMissing(stat(join(folder, archiveName)));
-      if (archive !== null) return { version: versionOf(archive) };
-      const { count, version } = await surveyFiles(folder, signal);
-      return count === 0 ? null : { version };
+      if (archive !== null) return { version: versionOf(archive), fileMs: archive.mtimeMs };
+      const { count, version, fileMs } = await surveyFiles(folder, signal);
+      return count === 0 ? null : { version, fileMs };
     },
     async all(ecosystem, { spool, signal }) {
       const folder = join(directory, ecosystem);
@@ -49,9 +49,10 @@ function versionOf({ size, mtimeMs, ctimeMs }: Stats): string {
 async function surveyFiles(
   folder: string,
   signal: AbortSignal,
-): Promise<{ count: number; bytes: number; version: string }> {
+): Promise<{ count: number; bytes: number; version: string; fileMs: number }> {
   let count = 0;
   let bytes = 0;
+  let fileMs = 0;
   let sum = 0n;
   for await (const entry of (await unlessMissing(opendir(folder))) ?? []) {
     signal.throwIfAborted();
@@ -60,10 +61,11 @@ async function surveyFiles(
     const stats = await stat(join(folder, entry.name)).catch(() => null);
     const line = `${entry.name} ${stats && versionOf(stats)}`;
     sum ^= createHash("sha256").update(line).digest().readBigUInt64BE();
+    fileMs = Math.max(fileMs, stats?.mtimeMs ?? 0);
     count += 1;
     bytes += stats?.size ?? 0;
   }
-  return { count, bytes, version: `${count} ${sum}` };
+  return { count, bytes, fileMs, version: `${count} ${sum}` };
 }
 
 async function unlessMissing<T>(operation: Promise<T>): Promise<T | null> {

@@ -56,6 +56,8 @@ export interface FeedUpdate {
   readonly isFull: boolean;
   /** To be stored after the last record. */
   readonly position: FeedPosition;
+  /** When the feed was last exported, going by its files and its list of all changes, or else 0. */
+  readonly exportedMs: number;
   /** The number of records in `pages`, which may leave out those that are stored unchanged. */
   readonly count: number;
   /** The ids of the first records that could not be used. */

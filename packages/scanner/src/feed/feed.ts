@@ -7,6 +7,7 @@ import { ScanError } from "../model.ts";
 import { type Changes, downloadRecords, listChanges } from "./changes.ts";
 import { type Converted, convertInput } from "./converter.ts";
 import { createDirectorySource } from "./directory-source.ts";
+import { findExportTime } from "./export-time.ts";
 import {
   type FeedPosition,
   type FeedProgress,
@@ -93,16 +94,21 @@ interface Run extends Transfer {
   readonly nowMs: number;
 }
 
-interface Prepared extends FeedUpdate {
+interface Prepared extends Omit<FeedUpdate, "exportedMs"> {
   readonly bytes: number;
 }
 
-async function prepare(run: Run): Promise<Prepared | null> {
+async function prepare(run: Run): Promise<(Prepared & FeedUpdate) | null> {
+  const { source, request, nowMs, signal } = run;
+  const found = await source.stat(request.ecosystem, signal);
+  if (found === null) return null;
+  const prepared = await prepareRecords(run, found.version);
+  return { ...prepared, exportedMs: await findExportTime(source, { ...found, nowMs }, signal) };
+}
+
+async function prepareRecords(run: Run, version: string | null): Promise<Prepared> {
   const { source, request, nowMs } = run;
   const { ecosystem, since } = request;
-  const found = await source.stat(ecosystem, run.signal);
-  if (found === null) return null;
-  const { version } = found;
   if (
     since === null ||
     since.source !== source.name ||

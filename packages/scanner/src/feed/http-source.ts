@@ -37,10 +37,11 @@ export function createHttpSource(env: Env, location: string): Source {
       const response = await send("HEAD", path, signal);
       response.discard();
       if (response.status === 404) return null;
-      if (response.status === 405 || response.status === 501) return { version: null };
+      if (response.status === 405 || response.status === 501) return { version: null, fileMs: 0 };
       if (response.status !== 200) throw new StatusError(path, response.status);
       const validator = response.header("etag") ?? response.header("last-modified");
-      return { version: validator && `${validator} ${response.header("content-length")}` };
+      const fileMs = Date.parse(response.header("last-modified") ?? "") || 0;
+      return { fileMs, version: validator && `${validator} ${response.header("content-length")}` };
     },
     async all(ecosystem, { spool, signal, onProgress }) {
       const file = await spool.create();

@@ -14,19 +14,23 @@ export interface Transfer {
   onProgress(progress: FeedProgress): void;
 }
 
+export interface SourceStat {
+  /** Changes whenever the result of `all` does. Null if the source cannot tell. */
+  readonly version: string | null;
+  /** The modification time of the archive or of the newest file, or 0 if it is unknown. */
+  readonly fileMs: number;
+}
+
 export interface Source {
   /** The URL or the directory. */
   readonly name: string;
   /** True if reading everything costs no download. */
   readonly isLocal: boolean;
-  /**
-   * Returns a text that changes whenever the result of `all` does, or a null version if the source
-   * cannot tell. Returns null if the source does not have the ecosystem.
-   */
-  stat(ecosystem: string, signal: AbortSignal): Promise<{ version: string | null } | null>;
+  /** Returns null if the source does not have the ecosystem. */
+  stat(ecosystem: string, signal: AbortSignal): Promise<SourceStat | null>;
   /** Makes all records of the ecosystem available to the converter. */
   all(ecosystem: string, transfer: Transfer): Promise<Input>;
-  /** Returns the bytes of a file in the ecosystem's folder, or null if there is no such file. */
+  /** Returns the bytes of a file in the ecosystem's folder, or at the top for `.`, or else null. */
   open(
     ecosystem: string,
     file: string,

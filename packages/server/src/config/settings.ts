@@ -183,6 +183,12 @@ export const settings = {
     default: "1h",
     description: "Time between updates of the loaded advisories.",
   }),
+  advisoryMaxAge: setting(duration({ min: "1d", max: "36500d" }), {
+    default: "30d",
+    description:
+      "Age of the advisories' data at which images count as not covered. That denies pulls only " +
+      "under a policy with strict coverage.",
+  }),
   advisoryOptIn: setting(optInEcosystems, {
     default: "none",
     description:

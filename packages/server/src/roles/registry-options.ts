@@ -31,6 +31,7 @@ export function registryOptions(
     webhookAllow: config.webhookAllow,
     advisoryFeed: config.advisoryFeed,
     advisoryUpdateIntervalMs: config.advisoryUpdateInterval,
+    advisoryMaxAgeMs: config.advisoryMaxAge,
     advisoryOptIn: config.advisoryOptIn,
     spoolDirectory: join(directory.path, "tmp"),
     instance,

@@ -76,6 +76,8 @@ export const { useText: useAdminText } = defineMessages(
     downloading: "Downloading",
     reading: "Reading",
     storing: "Storing",
+    stale: "Out of date",
+    staleHint: "The data is from {date}, so its images are not covered. Refresh the feed.",
     skippedRecords: "Records skipped: {number}",
     scannersHint:
       "Add any scanner that has an adapter for Harbor's pluggable scanner API, such as Trivy or Clair.",
@@ -169,6 +171,8 @@ export const { useText: useAdminText } = defineMessages(
     downloading: "下载中",
     reading: "读取中",
     storing: "保存中",
+    stale: "已过时",
+    staleHint: "数据截至 {date}，相关镜像因此未被覆盖。请更新数据源。",
     skippedRecords: "已跳过的记录：{number}",
     scannersHint: "可以添加任何具有 Harbor 可插拔扫描器 API 适配器的扫描器，如 Trivy 或 Clair。",
     addScanner: "添加扫描器",

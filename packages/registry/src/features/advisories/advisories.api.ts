@@ -15,8 +15,9 @@ import {
   advisoryUpdateSchema,
 } from "../../schema/advisory.ts";
 import { type Advisories, feedOffReason } from "./advisories.job.ts";
-import { listContents, readFeedRevision } from "./advisories.store.ts";
+import { listContents, readFeedRevision, readStaleDates } from "./advisories.store.ts";
 import type { Contents } from "./advisory-keys.store.ts";
+import { dataTimesOf } from "./age.core.ts";
 import { isRunning, requestUpdate, type UpdateState } from "./schedule.core.ts";
 import { changeUpdateState, listUpdateStates } from "./update-state.store.ts";
 
@@ -46,7 +47,8 @@ async function getStatus(
 ): Promise<ApiReply> {
   const body = await read(context, async (reader): Promise<ApiAdvisoryStatus> => {
     const states = await listUpdateStates(reader);
-    const contents = await listContents(reader);
+    const [contents, stale] = await Promise.all([listContents(reader), readStaleDates(reader)]);
+    const dataTimes = dataTimesOf(contents);
     return {
       feed: advisories.feed ?? "off",
       update_interval_seconds: advisories.updateIntervalMs / 1000,
@@ -54,7 +56,8 @@ async function getStatus(
       ecosystems: [...states].map(([name, state]) => ({
         name,
         ...apiState(state, advisories.whyNotUpdated(name), context.env.clock.now()),
-        ...apiContents(contents.get(name)),
+        ...apiContents(contents.get(name), dataTimes.get(name)),
+        ...(name in stale ? { stale: true } : {}),
         skipped: state.skipped,
         ...(state.skippedExamples?.length ? { skipped_examples: [...state.skippedExamples] } : {}),
         ...(state.updatedMs === null ? {} : { update_time: isoTime(state.updatedMs) }),
@@ -81,13 +84,18 @@ function apiState(
 
 function apiContents(
   contents: Contents | undefined,
-): Pick<ApiAdvisoryEcosystem, "loaded" | "advisories" | "releases" | "newest_record_time"> {
+  dataMs = 0,
+): Pick<
+  ApiAdvisoryEcosystem,
+  "loaded" | "advisories" | "releases" | "newest_record_time" | "data_time"
+> {
   if (!contents?.position) return { loaded: false, advisories: 0, releases: [] };
   return {
     loaded: true,
     advisories: contents.advisories,
     releases: Object.keys(contents.releases).sort(),
     newest_record_time: isoTime(contents.position.newestMs),
+    data_time: isoTime(dataMs),
   };
 }
 

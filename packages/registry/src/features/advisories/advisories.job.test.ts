@@ -116,7 +116,12 @@ check("two processes download once, and an update gets only changed records", as
     const late = flaw("GHSA-3", "a", { modified: "2023-12-31T23:00:00Z" });
     await writeFeed(world.directory, { npm: [old, withdrawn, late] });
     await world.update(options);
-    deepEqual(requests.sort(), ["/npm/GHSA-2.json", "/npm/GHSA-3.json", "/npm/modified_id.csv"]);
+    deepEqual(requests.sort(), [
+      "/modified_id.csv",
+      "/npm/GHSA-2.json",
+      "/npm/GHSA-3.json",
+      "/npm/modified_id.csv",
+    ]);
     deepEqual(await readdir(spoolDirectory), []);
   } finally {
     server.closeAllConnections();

@@ -7,8 +7,10 @@ import type { FeedProgress } from "@sampan/scanner/feed";
 import { optInEcosystems, ScanError } from "@sampan/scanner/model";
 import { isStoreFailure } from "../../meta/outcome.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
-import { listContents, readCoverage } from "./advisories.store.ts";
-import { createFeedMetrics } from "./metrics.ts";
+import { listContents, readCoverage, readStaleDates } from "./advisories.store.ts";
+import { markStale } from "./advisory-writes.store.ts";
+import { defaultMaxAgeMs, nextStaleDates } from "./age.core.ts";
+import { createFeedMetrics, type FeedMetrics } from "./metrics.ts";
 import {
   isDue,
   isRunning,
@@ -16,6 +18,7 @@ import {
   requestUpdate,
   reusableFailure,
   startUpdate,
+  type UpdateState,
   wasSlow,
 } from "./schedule.core.ts";
 import { runUpdate } from "./update.ts";
@@ -26,6 +29,8 @@ export interface AdvisoryOptions {
   readonly advisoryFeed?: string | null;
   /** The time between updates of a loaded ecosystem. Default: one hour. */
   readonly advisoryUpdateIntervalMs?: number;
+  /** Older data is a gap in the coverage. Default: 30 days. */
+  readonly advisoryMaxAgeMs?: number;
   /** The ecosystems that need an opt-in and may be loaded: `Wolfi`, `Chainguard`. */
   readonly advisoryOptIn?: readonly string[];
   /** Where a feed's downloads wait. Default: the system's temporary directory. */
@@ -44,6 +49,7 @@ export interface Advisories {
   /** The feed's URL or directory. Null if the feed is off. */
   readonly feed: string | null;
   readonly updateIntervalMs: number;
+  readonly maxAgeMs: number;
   /** The second argument of `ecosystemsOf`. */
   readonly optIn: readonly string[];
   /**
@@ -82,8 +88,9 @@ export function createAdvisories(
 ): Advisories {
   const { advisoryFeed: location = null, advisoryOptIn: optIn = [], spoolDirectory } = options;
   const updateIntervalMs = options.advisoryUpdateIntervalMs ?? 3_600_000;
+  const maxAgeMs = options.advisoryMaxAgeMs ?? defaultMaxAgeMs;
   const metrics = createFeedMetrics(env);
-  const feed = location === null ? null : { location, spoolDirectory };
+  const feed = location === null ? null : { location, spoolDirectory, maxAgeMs };
   /** When this process last requested the first load of each ecosystem, in monotonic time. */
   const requestedMs = new Map<string, number>();
   const listeners: (() => void)[] = [];
@@ -159,12 +166,6 @@ export function createAdvisories(
     return loading;
   }
 
-  function retryLater(error: unknown, signal: AbortSignal): void {
-    if (signal.aborted) return;
-    if (!isStoreFailure(error)) throw error;
-    env.log.warn("advisory update failed; retrying later", { error: errorMessage(error) });
-  }
-
   async function run(signal: AbortSignal): Promise<void> {
     const started = new Map<string, Promise<void>>();
     const wake = () => woken.abort();
@@ -173,17 +174,17 @@ export function createAdvisories(
       woken = new AbortController();
       try {
         const states = await withSnapshot(store, listUpdateStates);
-        if (states.size > 0) metrics.publish(states, await withSnapshot(store, listContents));
+        if (states.size > 0) await reviewAges(env, { store, metrics, advisories }, states);
         for (const [ecosystem, state] of states) {
           const isOurs = whyNotUpdated(ecosystem) === null && !started.has(ecosystem);
           if (!isOurs || !isDue(state, env.clock.now(), updateIntervalMs)) continue;
           const task = update(ecosystem, signal)
             .finally(() => started.delete(ecosystem))
-            .then(wake, (error: unknown) => retryLater(error, signal));
+            .then(wake, (error: unknown) => retryLater(env, error, signal));
           started.set(ecosystem, task);
         }
       } catch (error) {
-        retryLater(error, signal);
+        retryLater(env, error, signal);
       }
       await sleepUnlessAborted(
         onTicks(env.clock),
@@ -194,8 +195,9 @@ export function createAdvisories(
     await Promise.all(started.values());
   }
 
-  return {
+  const advisories: Advisories = {
     feed: location,
+    maxAgeMs,
     updateIntervalMs,
     optIn,
     requestLoads,
@@ -205,4 +207,40 @@ export function createAdvisories(
     wake: () => woken.abort(),
     run,
   };
+  return advisories;
+}
+
+function retryLater({ log }: Env, error: unknown, signal: AbortSignal): void {
+  if (signal.aborted) return;
+  if (!isStoreFailure(error)) throw error;
+  log.warn("advisory update failed; retrying later", { error: errorMessage(error) });
+}
+
+/**
+ * Publishes the metrics, and marks the ecosystems that have become stale. One that can be updated gets
+ * an attempt first, so that a start after a long stop or an upgrade denies no pull.
+ */
+async function reviewAges(
+  { clock }: Env,
+  deps: { readonly store: Store; readonly metrics: FeedMetrics; readonly advisories: Advisories },
+  states: ReadonlyMap<string, UpdateState>,
+): Promise<void> {
+  const { store, metrics, advisories } = deps;
+  const [contents, stale] = await withSnapshot(store, (reader) =>
+    Promise.all([listContents(reader), readStaleDates(reader)]),
+  );
+  metrics.publish(states, contents);
+  const all = { nowMs: clock.now(), maxAgeMs: advisories.maxAgeMs, settled: [...states.keys()] };
+  const next = nextStaleDates(contents, stale, all);
+  if (next === null) return;
+  const settled: string[] = [];
+  for (const [name, { failure, requested, running }] of states) {
+    if (name in stale || !(name in next)) continue;
+    if (failure !== null || advisories.whyNotUpdated(name) !== null) settled.push(name);
+    else if (requested === null && running === null) {
+      await changeUpdateState(store, name, (state) => requestUpdate(state, false));
+      advisories.wake();
+    }
+  }
+  await markStale(store, { ...all, settled });
 }

@@ -20,7 +20,9 @@ import {
   type Outline,
   outlineKey,
   revisionKey,
+  staleKey,
 } from "./advisory-keys.store.ts";
+import type { StaleDates } from "./age.core.ts";
 
 type Head = Omit<Advisory, "affected">;
 type Affected = Pick<Advisory, "affected">;
@@ -47,19 +49,27 @@ export async function listContents(reader: Reader): Promise<Map<string, Contents
   return new Map(entries.map(({ key, value }) => [readFeatureKey(key).text(), decode(value)]));
 }
 
+export async function readStaleDates(reader: Reader): Promise<StaleDates> {
+  const value = await reader.get(staleKey());
+  return value === null ? {} : decode<{ dates: StaleDates }>(value).dates;
+}
+
 export interface FeedCoverage {
   /** The loaded ecosystems, by their folder names in the feed, such as `Debian`. */
   readonly ecosystems: ReadonlySet<string>;
   /** The releases that have at least one advisory, such as `Debian:12` or `npm`. */
   readonly releases: ReadonlySet<string>;
+  readonly stale: StaleDates;
 }
 
 /** Returns what the stored advisories cover. It changes only together with the revision. */
 export async function readCoverage(reader: Reader): Promise<FeedCoverage> {
-  const loaded = [...(await listContents(reader))].filter(([, { position }]) => position !== null);
+  const [contents, stale] = await Promise.all([listContents(reader), readStaleDates(reader)]);
+  const loaded = [...contents].filter(([, { position }]) => position !== null);
   return {
     ecosystems: new Set(loaded.map(([ecosystem]) => ecosystem)),
     releases: new Set(loaded.flatMap(([, { releases }]) => Object.keys(releases))),
+    stale,
   };
 }
 

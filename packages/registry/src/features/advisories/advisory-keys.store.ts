@@ -9,6 +9,7 @@
 //   7  lookup:text ecosystem:text id:text  the affected entries of the advisory for one lookup key,
 //                                          or its rating of one vulnerability; see ratings.store.ts
 //   8  name:text ecosystem:text id:text    (empty) an id or alias of the advisory, in upper case
+//   9                                      `StaleDates`: the ecosystems whose data is too old
 //
 // A kernel advisory names hundreds of packages, and the package `linux` has thousands of
 // advisories. With one key per pair, no value grows with either number, and matching a package
@@ -19,6 +20,7 @@ import type { FeedPosition } from "@sampan/scanner/feed";
 import { textSegment, u64Segment } from "../../meta/key-segments.ts";
 import { bytes, featurePrefix, under } from "../../meta/keys.ts";
 import { decodeJson, encodeJson } from "../../meta/record-bytes.ts";
+import type { LastRead } from "./age.core.ts";
 
 export interface Contents {
   /** Null until the first load has finished. Readers ignore the ecosystem until then. */
@@ -26,6 +28,8 @@ export interface Contents {
   readonly advisories: number;
   /** The number of advisories of each release that has any. */
   readonly releases: Readonly<Record<string, number>>;
+  /** Absent if release 0.4.0 or an earlier one stored the last update. */
+  readonly lastRead?: LastRead | undefined;
 }
 
 export interface Outline {
@@ -70,6 +74,7 @@ function prefix(kind: number, ...texts: readonly string[]): string {
 }
 
 export const revisionKey = (): Key => bytes(prefix(1));
+export const staleKey = (): Key => bytes(prefix(9));
 export const changeKey = (revision: number): Key => bytes(prefix(2) + u64Segment(BigInt(revision)));
 export const contentsKey = (ecosystem: string): Key => bytes(prefix(3, ecosystem));
 export const contentsRange = (): Range => under(prefix(3));

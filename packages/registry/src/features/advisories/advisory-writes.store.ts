@@ -6,11 +6,11 @@
 // written. The next update therefore repeats the same work and skips what is done.
 
 import type { Key, Store, Transaction } from "@sampan/kv/txn";
-import type { FeedPosition, FeedRecord, FeedUpdate, StoredRecord } from "@sampan/scanner/feed";
+import type { FeedRecord, FeedUpdate, StoredRecord } from "@sampan/scanner/feed";
 import { readFeatureKey } from "../../meta/keys.ts";
 import { scanPages } from "../../meta/scan-pages.ts";
 import { snapshotPerRead, withSnapshot } from "../../meta/snapshot.ts";
-import { readFeedRevision } from "./advisories.store.ts";
+import { listContents, readFeedRevision, readStaleDates } from "./advisories.store.ts";
 import {
   affectedKey,
   type Change,
@@ -27,8 +27,10 @@ import {
   outlineKey,
   outlinesRange,
   revisionKey,
+  staleKey,
 } from "./advisory-keys.store.ts";
-import { type Lease, writeWithLease } from "./update-state.store.ts";
+import { type AgeLimit, nextStaleDates } from "./age.core.ts";
+import { commit, type Lease, writeWithLease } from "./update-state.store.ts";
 
 /** A transaction commits once it has this much. Small ones keep other commits from waiting. */
 const batchWrites = 1_000;
@@ -80,11 +82,16 @@ async function readOutlines(
   return values.map((value) => (value === null ? noOutline : decode<Outline>(value)));
 }
 
+interface StoreOptions extends Omit<AgeLimit, "settled"> {
+  readonly signal: AbortSignal;
+  onProgress(done: number): void;
+}
+
 export async function storeUpdate(
   store: Store,
   lease: Lease,
   update: FeedUpdate,
-  { signal, onProgress }: { readonly signal: AbortSignal; onProgress(done: number): void },
+  { signal, onProgress, nowMs, maxAgeMs }: StoreOptions,
 ): Promise<Stored> {
   const { ecosystem } = lease;
   const batch = new Batch(store, lease, await readContents(store, ecosystem), signal);
@@ -112,7 +119,11 @@ export async function storeUpdate(
       removed += 1;
     }
   }
-  await batch.finish(update.position);
+  const lastRead = { atMs: nowMs, exportedMs: update.exportedMs };
+  await batch.commit(
+    { position: update.position, lastRead },
+    { nowMs, maxAgeMs, settled: [ecosystem] },
+  );
   return { written, removed };
 }
 
@@ -233,18 +244,17 @@ class Batch {
 
   async commitIfFull(): Promise<void> {
     if (this.#writes.length < batchWrites && this.#bytes < batchBytes) return;
-    await this.#commit(this.#committed.position);
+    await this.commit(this.#committed, null);
   }
 
-  async finish(position: FeedPosition): Promise<void> {
-    const isSame = JSON.stringify(position) === JSON.stringify(this.#committed.position);
-    if (this.#writes.length > 0 || !isSame) await this.#commit(position);
-  }
-
-  async #commit(position: FeedPosition | null): Promise<void> {
+  /** The last commit has a `limit`, so that no scan sees old data before it is marked as stale. */
+  async commit(
+    { position, lastRead }: Pick<Contents, "position" | "lastRead">,
+    limit: AgeLimit | null,
+  ): Promise<void> {
     this.#signal.throwIfAborted();
     const releases = Object.fromEntries(this.#releases);
-    const contents: Contents = { position, advisories: this.#advisories, releases };
+    const contents: Contents = { position, advisories: this.#advisories, releases, lastRead };
     // Readers cannot see a first load, so only its last transaction makes a revision.
     const change = position === null ? null : this.#change();
     await writeWithLease(this.#store, this.#lease, async (transaction) => {
@@ -253,7 +263,8 @@ class Batch {
         else transaction.put(key, value);
       }
       transaction.put(contentsKey(this.#lease.ecosystem), encode(contents));
-      if (change !== null) await addRevision(transaction, change);
+      const hasRevision = limit !== null && (await putStaleDates(transaction, limit));
+      if (change !== null && !hasRevision) await addRevision(transaction, change);
     });
     this.#committed = contents;
     this.#writes = [];
@@ -272,6 +283,21 @@ class Batch {
     if (keys.length === 0) return null;
     return { keys: keys.join("").length > changeCharsMax ? null : keys };
   }
+}
+
+/** Records which ecosystems are stale. The re-match then opens or closes the gaps of their images. */
+export async function markStale(store: Store, limit: AgeLimit): Promise<void> {
+  await commit(store, (transaction) => putStaleDates(transaction, limit));
+}
+
+/** Returns true if they changed, in which case it adds a revision that changes every report. */
+async function putStaleDates(transaction: Transaction, limit: AgeLimit): Promise<boolean> {
+  const [all, before] = await Promise.all([listContents(transaction), readStaleDates(transaction)]);
+  const dates = nextStaleDates(all, before, limit);
+  if (dates === null) return false;
+  transaction.put(staleKey(), encode({ dates }));
+  await addRevision(transaction, { keys: null });
+  return true;
 }
 
 async function addRevision(transaction: Transaction, change: Change): Promise<void> {

@@ -65,7 +65,10 @@ export function writeWithLease(
   return turns.run(() => commit(store, body));
 }
 
-async function commit<T>(store: Store, body: (transaction: Transaction) => Promise<T>): Promise<T> {
+export async function commit<T>(
+  store: Store,
+  body: (transaction: Transaction) => Promise<T>,
+): Promise<T> {
   const result = await runTransaction<T, never>(store, async (transaction) =>
     ok(await body(transaction)),
   );

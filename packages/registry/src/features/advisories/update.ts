@@ -7,6 +7,7 @@ import type { Feed, FeedProgress } from "@sampan/scanner/feed";
 import { ScanError } from "@sampan/scanner/model";
 import { isStoreFailure } from "../../meta/outcome.ts";
 import { readContents, readStoredRecords, storeUpdate } from "./advisory-writes.store.ts";
+import { defaultMaxAgeMs } from "./age.core.ts";
 import { type RunningUpdate, requestUpdate, type UpdateState } from "./schedule.core.ts";
 import { changeUpdateState, type Lease } from "./update-state.store.ts";
 
@@ -14,6 +15,7 @@ export interface FeedSettings {
   /** A URL or a directory. */
   readonly location: string;
   readonly spoolDirectory: string | undefined;
+  readonly maxAgeMs?: number;
   /** Set by the first update. Updates share the feed, which limits their memory together. */
   opened?: Feed;
 }
@@ -89,7 +91,12 @@ export async function runUpdate(
         const onProgress = (done: number) => {
           progress = { phase: "storing", unit: "records", done, total: records.count };
         };
-        const stored = await storeUpdate(store, lease, records, { signal: stopped, onProgress });
+        const stored = await storeUpdate(store, lease, records, {
+          signal: stopped,
+          onProgress,
+          nowMs: startMs,
+          maxAgeMs: feed.maxAgeMs ?? defaultMaxAgeMs,
+        });
         const skipped = records.skippedCount;
         const examples = records.skipped.map((id, index) => `${id}: ${records.skipReasons[index]}`);
         if (skipped > 0) {

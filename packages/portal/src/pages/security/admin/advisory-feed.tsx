@@ -111,7 +111,16 @@ function State({ ecosystem }: { ecosystem: ApiAdvisoryEcosystem }): ReactNode {
   const total = progress?.total ? ` / ${amount(progress.total)}` : "";
   return (
     <>
-      <Badge color={stateColors[state]}>{t(`state_${state}`)}</Badge>
+      {state === "ok" && ecosystem.stale ? (
+        <Badge color="red">{t("stale")}</Badge>
+      ) : (
+        <Badge color={stateColors[state]}>{t(`state_${state}`)}</Badge>
+      )}
+      {ecosystem.stale && (
+        <Text size="xs" maw={360}>
+          {t("staleHint", { date: ecosystem.data_time?.slice(0, 10) ?? "" })}
+        </Text>
+      )}
       <Text size="xs" c="dimmed" maw={360} className="wrap-anywhere">
         {progress ? `${t(progress.phase)} ${amount(progress.done)}${total}` : message}
       </Text>

@@ -6,6 +6,7 @@ import type { Coverage } from "@sampan/scanner/coverage";
 import type { Inventory } from "@sampan/scanner/model";
 import type { Advisories } from "../../advisories/advisories.job.ts";
 import { type FeedCoverage, readAdvisories } from "../../advisories/advisories.store.ts";
+import { explainStale } from "../../advisories/age.core.ts";
 
 export type { Coverage };
 
@@ -32,6 +33,7 @@ export async function findCoverage(feed: Feed, inventory: Inventory): Promise<Co
     releases: coverage.releases,
     whyNotLoaded: (name) =>
       coverage.ecosystems.has(name) ? undefined : advisories?.whyNotLoaded(name),
+    whyStale: (name) => coverage.stale[name] && explainStale(name, coverage.stale[name]),
     hasAdvisories: (key) => answers.get(key),
   });
 }
