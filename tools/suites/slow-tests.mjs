@@ -68,6 +68,7 @@ export const slowTests = [
   "packages/registry/src/features/backup/source.test.ts",
   "packages/registry/src/features/gc/collect.job.test.ts",
   "packages/registry/src/features/gc/garbage-collection.job.test.ts",
+  "packages/registry/src/features/health/policy-checks.test.ts",
   "packages/registry/src/features/projects/repository-deletions.job.test.ts",
   "packages/registry/src/features/proxy-cache/eviction.job.test.ts",
   "packages/registry/src/features/proxy-cache/moved-tags.test.ts",

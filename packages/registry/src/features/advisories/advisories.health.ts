@@ -25,7 +25,8 @@ export const advisoriesAge: HealthCheck<Deps> = {
   name: "advisories-age",
   severity: "error",
   description:
-    "The advisories' data is older than a quarter of `advisoryMaxAge`. Past all of it, this is an error unless updates are off.",
+    "The advisories' data is older than a quarter of `advisoryMaxAge`. Past all of it, " +
+    "this is an error unless updates are off.",
   remedy: "Refresh the feed, and run `sampan advisories update`.",
   intervalMs,
   async run({ clock, store, advisories }) {
@@ -45,7 +46,9 @@ export const advisoriesAge: HealthCheck<Deps> = {
         message:
           `The advisory data of ${name} is ${roughDuration(ageMs)} old. ${when} images count as ` +
           "not covered, and policies with strict coverage deny their pulls.",
-        remedy: `${fix}, and run ${updateCommand(name)}. To accept older data, raise the setting advisoryMaxAge.`,
+        remedy:
+          `${fix}, and run ${updateCommand(name)}. ` +
+          "To accept older data, raise the setting advisoryMaxAge.",
         page,
       };
     });

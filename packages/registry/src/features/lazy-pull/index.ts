@@ -1,10 +1,12 @@
 // eStargz copies of images, for lazy pulls (ADR 0047).
 
 import type { Env } from "@sampan/env";
+import { bindChecks } from "@sampan/env/health";
 import type { Feature } from "../../management/feature.ts";
 import { createConversionJobs } from "./conversion.job.ts";
 import { lazyPullRoutes } from "./lazy-pull.api.ts";
 import { convertOnPush } from "./on-push.ts";
+import { lazyTagOutdated, withOutdatedTagNotes } from "./outdated-tags.health.ts";
 import { createTagCleanupJob } from "./outdated-tags.job.ts";
 import type { ConversionDeps } from "./run.ts";
 
@@ -15,6 +17,7 @@ export function createLazyPullFeature(env: Env, deps: ConversionDeps): Feature {
   return {
     routes: lazyPullRoutes,
     jobKinds: [...createConversionJobs(env, deps), createTagCleanupJob(env, deps.store)],
-    consumers: [convertOnPush(env)],
+    consumers: [withOutdatedTagNotes(convertOnPush(env))],
+    healthChecks: bindChecks({ clock: env.clock, store: deps.store }, [lazyTagOutdated]),
   };
 }

@@ -1,10 +1,12 @@
 // Image signatures: the trusted signers, the stored verdicts and the gate for pulls.
 
 import type { Env } from "@sampan/env";
+import { bindChecks } from "@sampan/env/health";
 import type { Feature } from "../../management/feature.ts";
 import { withMinimum } from "../system-policy/pull-checks.ts";
 import { createSignatureCheck, type SignatureCheckDeps } from "./pull-check.ts";
 import { signerRoutes } from "./signers.api.ts";
+import { signerChecks } from "./signers.health.ts";
 import { createVerdictConsumer, createVerdictRefresher } from "./verdict-updates.job.ts";
 
 export { createVerdicts } from "./verdicts.ts";
@@ -14,6 +16,7 @@ export function createSigningFeature(env: Env, deps: SignatureCheckDeps): Featur
     routes: signerRoutes,
     pullChecks: withMinimum(createSignatureCheck(env, deps)),
     consumers: [createVerdictConsumer(deps.verdicts)],
+    healthChecks: bindChecks(deps.store, signerChecks),
     loops: [createVerdictRefresher(env, deps)],
   };
 }

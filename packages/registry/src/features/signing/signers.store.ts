@@ -16,9 +16,11 @@ import type { SignatureFormat, Signer } from "@sampan/trust/model";
 import type { ProjectName } from "../../core/project-name.ts";
 import { createOutbox } from "../../events/outbox.ts";
 import { u32Segment } from "../../meta/key-segments.ts";
-import { bytes, featurePrefix } from "../../meta/keys.ts";
+import { bytes, featurePrefix, readFeatureKey, under } from "../../meta/keys.ts";
 import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
 import { decodeJson, encodeJson } from "../../meta/record-bytes.ts";
+import { scanPages } from "../../meta/scan-pages.ts";
+import { oneSnapshot } from "../../meta/snapshot.ts";
 import { isEnforced } from "../../schema/system-policy.ts";
 import { projectIdKey } from "../projects/project-keys.store.ts";
 import { readMinimums } from "../system-policy/policy.store.ts";
@@ -142,13 +144,27 @@ export async function listWithdrawn(
   return (await readList(reader, projectId)).withdrawn ?? [];
 }
 
-/** Returns true if release 0.4 or an earlier one removed the last signer, which withdrew no format. */
-export async function wasEmptiedWithoutWithdrawal(
+interface TrustedFormats {
+  /** The formats that have a signer. */
+  readonly signed: readonly SignatureFormat[];
+  /** Those, and the withdrawn ones. */
+  readonly verified: readonly SignatureFormat[];
+}
+
+/** Reads the formats of all scopes that have ever had a signer. The projects are keyed by ID. */
+export async function readTrustedFormats(
   reader: Reader,
-  projectId: number | null,
-): Promise<boolean> {
-  const { signers, withdrawn } = await readList(reader, projectId);
-  return signers.length === 0 && withdrawn === undefined;
+): Promise<{ system: TrustedFormats | undefined; projects: Map<number, TrustedFormats> }> {
+  const scopes = new Map<number, TrustedFormats>();
+  const range = under(featurePrefix("signing", 9));
+  for await (const page of scanPages(oneSnapshot(reader), range, { limit: 100 })) {
+    for (const { key, value } of page) {
+      const list = decodeJson<SignerList>(value, recordVersion);
+      const signed = verifiedFormats({ signers: list.signers });
+      scopes.set(readFeatureKey(key).u32(), { signed, verified: verifiedFormats(list) });
+    }
+  }
+  return { system: scopes.get(systemScope), projects: scopes };
 }
 
 export interface SignerChange {
