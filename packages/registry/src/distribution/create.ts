@@ -16,6 +16,7 @@ import { ConcurrencyLimit, PerClientLimit } from "./concurrency-limit.ts";
 import type { CheckPush, DistributionContext, FindMissHandler, ResolveName } from "./context.ts";
 import { createDeletionGate } from "./deletion-gate.ts";
 import { createDistribution, type Distribution } from "./distribution.ts";
+import { noteFailedPull } from "./failed-pulls.ts";
 import { createHttpEdge, type HttpEdge } from "./http/edge.ts";
 import { createPullFor, type PullFor } from "./local/pulls.ts";
 import { createLocalRepositories } from "./local/repository.ts";
@@ -133,7 +134,12 @@ export function createDistributionServices(
     localRepository: createLocalRepositories(env, context),
     pullFor: createPullFor(context),
     hash: (body, algorithm) => hashStored({ pool, hashes }, body, algorithm),
-    edge: createHttpEdge(env, { distribution, pool, originOf: deps.originOf }),
+    edge: createHttpEdge(env, {
+      distribution,
+      pool,
+      originOf: deps.originOf,
+      onFailure: (match, error) => noteFailedPull(context, match, error),
+    }),
     sweep: createSweep(env, { store: deps.store, blobs: deps.blobs, sessions }, options),
   };
 }

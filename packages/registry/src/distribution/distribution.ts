@@ -14,6 +14,7 @@ import type {
   Resolution,
 } from "./context.ts";
 import { getBlob } from "./endpoints/blobs.ts";
+import { noteFailedPull } from "./failed-pulls.ts";
 import { createMatcher, type Match } from "./matcher.ts";
 import { dispatch } from "./miss-handler.ts";
 import {
@@ -52,6 +53,7 @@ export function createDistribution(context: DistributionContext): Distribution {
         const isRefusal = reply.status === 401 || reply.status === 403;
         return isRefusal ? adaptRefusal(reply, match, request) : reply;
       } catch (error) {
+        await noteFailedPull(context, match, error);
         return replyToFailure(context.env, request, error);
       }
     },

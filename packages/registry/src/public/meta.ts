@@ -119,6 +119,7 @@ export {
   listProjects,
 } from "../features/projects/projects.store.ts";
 export { deleteRepository } from "../features/projects/repository-deletion.store.ts";
+export { formatBytes } from "../features/quotas/quota.core.ts";
 export type { QuotaSetting, ShownQuota } from "../features/quotas/quotas.store.ts";
 export { noteRefusal, readQuota, readQuotas, setQuota } from "../features/quotas/quotas.store.ts";
 export { noteChangedUsages } from "../features/quotas/usage-changes.store.ts";
@@ -180,3 +181,4 @@ export type {
   /** @deprecated Use `CommitFailure`. */
   CommitFailure as Unsettled,
 } from "../meta/outcome.ts";
+export { probeWrite } from "../meta/write-probe.ts";

@@ -120,7 +120,8 @@ export function createBackupSchedule(
     try {
       const fields = await withAnySignal([stopping, ended.signal], deps.backUp);
       log.info("scheduled backup finished", { ...fields, durationMs: clock.now() - beganMs });
-      return (state: State) => ({ ...state, succeededMs: beganMs, failures: 0, failedMs: null });
+      const times = { succeededMs: beganMs, nextMs: cron.next(beganMs) };
+      return (state: State) => ({ ...state, ...times, failures: 0, failedMs: null });
     } catch (error) {
       if (stopping.aborted) return (state: State) => state;
       metrics.failures.add();

@@ -12,6 +12,7 @@
 //     kv-node/      the key-value data directory that kv/ was moved to (roles/kv-adoption.ts)
 //     blobs/        blob contents
 //     BLOBS         the S3 location, if the blobs are not in blobs/ (storage/blob-store.ts)
+//     USAGE         the daily disk usage (storage/disk-usage.ts); may be deleted
 //     blob-cache/   the disk cache of blobs in S3; may be deleted
 //     checkpoints/  copies of kv/ from before each migration; may be deleted
 //     STORE         the metadata cluster, if the metadata is not in kv/ (storage/cluster-note.ts)

@@ -10,6 +10,8 @@ import { type KeyPairFiles, readKeyPair, urlForCertificate, warningOf } from "./
 export interface CertificateReload {
   /** Returns the origin `url` with a host that the current certificate is valid for. */
   urlFor(url: string): string;
+  /** Returns the certificate that is in use, and the file that it came from. */
+  served(): { readonly pem: string; readonly path: string };
   /** Reads the files now. */
   reload(): Promise<void>;
   /** Reads the files whenever they change, until the signal is aborted. */
@@ -30,6 +32,7 @@ export function createCertificateReload(env: Env, deps: CertificateReloadDeps): 
   const paths = [files.certificate, files.key];
   return {
     urlFor: (url) => urlForCertificate(credential.current, url),
+    served: () => ({ pem: credential.current.certificate, path: files.certificate }),
     reload: async () => void (await credential.latest()),
     run: (signal) => watchFiles(env, { paths, credential }, signal),
   };

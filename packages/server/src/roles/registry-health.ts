@@ -1,21 +1,44 @@
 // Lists the health checks that need the server's settings, files or ports. The registry's features
 // declare the others.
 
-import type { HealthCheck } from "@sampan/env/health";
+import { bindChecks, type HealthCheck } from "@sampan/env/health";
 import type { NodeEnv } from "@sampan/env/node";
 import type { Config } from "../config/config.ts";
+import { certificateExpiry } from "../http/certificate.health.ts";
+import type { CertificateReload } from "../http/certificate-reload.ts";
+import type { BlobStoreState } from "../storage/blob-store.ts";
+import { type DiskDeps, diskChecks } from "../storage/disk.health.ts";
+import { measureDisks } from "../storage/disk-usage.ts";
 import type { Records } from "../storage/records.ts";
+import { storesChecks } from "../storage/stores.health.ts";
 import type { RunningSupernode } from "../supernode/running-supernode.ts";
 
 export interface RegistryHealthDeps {
   readonly config: Config;
   readonly version: string;
   readonly records: Records;
+  readonly blobState: BlobStoreState;
+  /** Returns null if TLS is off. */
+  readonly certificate: () => CertificateReload | null;
   /** Returns null if no supernode is running. */
   readonly supernode: () => RunningSupernode | null;
 }
 
 export function listServerChecks(env: NodeEnv, deps: RegistryHealthDeps): HealthCheck[] {
   const checks: HealthCheck[] = [];
+  checks.push(
+    ...bindChecks({ ...deps, clock: env.clock }, storesChecks),
+    ...bindChecks({ ...deps, clock: env.clock }, [certificateExpiry]),
+    ...bindChecks(diskDeps(env, deps), diskChecks),
+  );
   return checks;
+}
+
+function diskDeps(env: NodeEnv, { config, records }: RegistryHealthDeps): DiskDeps {
+  const { directory, sharedBy } = records;
+  const paths = [
+    ...(config.blobs === null ? [directory.blobs] : []),
+    ...(sharedBy === null ? [directory.kv] : []),
+  ];
+  return { env, dataDirectory: directory.path, measure: () => measureDisks(paths) };
 }

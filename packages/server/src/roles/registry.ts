@@ -136,6 +136,8 @@ export async function runRegistry(
       config: role.config,
       version: role.version,
       records: local.value,
+      blobState: opened.value.state,
+      certificate: () => parts.certificate ?? null,
       supernode: () => parts.supernode,
     });
     const deps = { store, blobs, infrastructure, swarm, backupHost, rootCertificate, healthChecks };
@@ -262,6 +264,8 @@ interface PortDeps {
   supernode: RunningSupernode | null;
   /** Set after the records are prepared, if there is more than one worker. */
   workers: Workers | null;
+  /** Set with the ports. Null if TLS is off. */
+  certificate?: CertificateReload | null;
 }
 
 interface Ports extends Pick<RegistryReady, "listen" | "adminListen"> {
@@ -288,6 +292,7 @@ async function openPorts(
   const front = await createRegistryServer(env, withHealth(env, parts), config);
   if (!front.ok) return front;
   const { server, certificate } = front.value;
+  parts.certificate = certificate;
   const main = await listen(env, server, { address: config.listen, flag: "--listen" });
   if (!main.ok) return main;
   closers.add("registry port", async () => {

@@ -59,6 +59,8 @@ export interface ClaimOptions extends Claimant {
 export interface HeldClaim {
   /** Lists the claims. Throws `IoError` if that fails. */
   mayDelete(): Promise<boolean>;
+  /** Returns null unless the last listing had a foreign claim. */
+  takeOverCode(): string | null;
   /** Checks periodically until the signal is aborted. */
   run(signal: AbortSignal): Promise<void>;
 }
@@ -167,8 +169,10 @@ function holdClaim(env: Env, deps: ClaimDeps, name: string, first: string): Held
   let isReclaiming = false;
   /** The last reason for not deleting that was logged. */
   let reported: string | null = null;
+  let lastCode: string | null = null;
 
-  function report(reason: string | null): boolean {
+  function report(reason: string | null, code: string | null = null): boolean {
+    lastCode = code;
     if (reason !== reported) {
       if (reason === null) env.log.info("blobs are deleted again", { place: name });
       else env.log.warn(`no blobs are deleted: ${reason}`);
@@ -201,10 +205,12 @@ function holdClaim(env: Env, deps: ClaimDeps, name: string, first: string): Held
     const foreign = listed.filter((id) => !ownership.claims.includes(id));
     if (foreign.length === 0) return report(null);
     if (foreign.length === listed.length) await reclaim(ownership, foreign);
+    const code = takeOverCode(name, ownership, foreign);
     return report(
       `${name} is also claimed by a copy of this installation, or by this one before a move or failover. ` +
         "When no other copy needs these blobs, stop the others and restart this registry once with " +
-        `--blobs-take-over ${takeOverCode(name, ownership, foreign)}`,
+        `--blobs-take-over ${code}`,
+      code,
     );
   }
 
@@ -219,7 +225,11 @@ function holdClaim(env: Env, deps: ClaimDeps, name: string, first: string): Held
   }
 
   const task = { intervalMs: checkIntervalMs, delayMs: checkIntervalMs, run: check };
-  return { mayDelete, run: (signal) => runPeriodically(env.clock, task, signal) };
+  return {
+    mayDelete,
+    takeOverCode: () => lastCode,
+    run: (signal) => runPeriodically(env.clock, task, signal),
+  };
 }
 
 /** Returns a store that skips deletions while another installation may need the bytes. */

@@ -1,16 +1,18 @@
 // Which blobs a data directory starts with, and which it refuses.
 
 import { deepEqual, equal, match, ok } from "node:assert/strict";
-import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
+import { mkdir, mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { test } from "node:test";
+import { mock, test } from "node:test";
+import { bindChecks, runChecks } from "@sampan/env/health";
 import { createNodeEnv } from "@sampan/env/node";
 import { startTestS3, type TestS3Server } from "@sampan/registry/blobs/s3/testing";
 import { type Config, type Environment, readEnvironment, resolveConfig } from "../config/config.ts";
-import { openBlobStore } from "./blob-store.ts";
+import { type OpenBlobs, openBlobStore } from "./blob-store.ts";
 import { openLocalStore } from "./local-store.ts";
 import type { Records } from "./records.ts";
+import { type StoresDeps, storesChecks } from "./stores.health.ts";
 
 const quiet = { level: "error", format: "json", stream: { write: () => undefined } } as const;
 const env = createNodeEnv({ service: "test", log: quiet });
@@ -204,3 +206,52 @@ test("every request that creates an object asks for the encryption, and no other
     }
   });
 });
+
+async function findingsOf(records: StoresDeps["records"], { state }: OpenBlobs): Promise<string> {
+  const checks = bindChecks({ clock: env.clock, records, blobState: state }, storesChecks);
+  const findings = await runChecks(env.clock, checks);
+  return findings.map(({ check, message, remedy }) => `${check}: ${message} ${remedy}`).join("\n");
+}
+
+test("a lost bucket, a foreign claim and unlisted uploads are findings until they are fixed", (t) =>
+  inWorld(async ({ s3, records }) => {
+    async function start(more: Partial<Config> = {}): Promise<OpenBlobs> {
+      const config = { ...configOf(s3, "s3://images"), ...more };
+      const opened = await openBlobStore(env, { records, config });
+      ok(opened.ok);
+      t.after(opened.value.close);
+      return opened.value;
+    }
+    const lacking = { type: "refuse", status: 501, code: "NotImplemented" } as const;
+    s3.fault = ({ operation }) => (operation === "ListMultipartUploads" ? lacking : null);
+    const first = await start();
+    match(await findingsOf(records, first), /^bucket-uploads-unlisted/);
+    s3.fault = () => ({ type: "refuse", status: 404, code: "NoSuchBucket" });
+    match(await findingsOf(records, first), /^blob-store-unreachable/);
+    s3.fault = () => null;
+    const [object] = s3.bucket.objects.values();
+    ok(object);
+    s3.bucket.objects.set(`sampan.claims/${env.random.uuid()}`, object);
+    await first.blobs.mayDelete?.();
+    const code = /^blob-store-claimed.*take-over (\w+)/.exec(await findingsOf(records, first))?.[1];
+    ok(code);
+    equal(await findingsOf(records, await start({ blobsTakeOver: code })), "");
+  }));
+
+test("a missing blob directory and a store that refuses writes or reads are findings", () =>
+  inWorld(async ({ s3, records }) => {
+    const opened = await openBlobStore(env, { records, config: configOf(s3, "filesystem") });
+    ok(opened.ok);
+    const shown = () => findingsOf({ ...records, sharedBy: "cluster" }, opened.value);
+    await rm(records.directory.blobs, { recursive: true });
+    match(await shown(), /^blob-store-unreachable.*ENOENT/);
+    await mkdir(records.directory.blobs);
+    const refusal = mock.method(records.store, "transact", () =>
+      Promise.reject(new Error("read-only")),
+    );
+    match(await shown(), /^database-unreachable.*cannot write.*read-only/);
+    refusal.mock.restore();
+    equal(await shown(), "");
+    await records.close();
+    match(await shown(), /^database-unreachable.*cannot read/);
+  }));

@@ -8,10 +8,10 @@
 // The file is written before and after the bucket is claimed. After a crash in between, or an
 // attempt with the wrong bucket, the location can still be changed.
 
-import { lstat, readFile, stat } from "node:fs/promises";
+import { access, constants, lstat, readFile, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { type Env, err, errorCode, errorMessage, IoError, ok, type Result } from "@sampan/env";
-import type { BlobStore } from "@sampan/registry/blobs";
+import type { BlobStore, ClaimList } from "@sampan/registry/blobs";
 import { createFilesystemBlobs } from "@sampan/registry/blobs/filesystem";
 import type { OpenS3Options, S3Blobs } from "@sampan/registry/blobs/s3";
 import { readBlobOwnership } from "@sampan/registry/meta";
@@ -34,7 +34,19 @@ export interface OpenBlobs {
   readonly blobs: BlobStore;
   /** Watches for copies of this installation until the signal is aborted. Null if not needed. */
   readonly watch: ((signal: AbortSignal) => Promise<void>) | null;
+  readonly state: BlobStoreState;
   close(): void;
+}
+
+/** What the health checks need. */
+export interface BlobStoreState {
+  /** The directory, or `s3://BUCKET/PREFIX`. */
+  readonly name: string;
+  /** Throws if the blob store cannot be used. */
+  probe(): Promise<void>;
+  /** Returns null unless another installation's claim stops deletions. */
+  takeOverCode(): string | null;
+  listsUploads(): boolean;
 }
 
 export interface BlobStoreOptions {
@@ -84,15 +96,36 @@ async function openFilesystem(
   const deps = { store, blobs, claims };
   const where = { place: "filesystem", name: directory.blobs, owner: null };
   const claimant = await describeClaimant(options, where);
+  const state: BlobStoreState = {
+    name: directory.blobs,
+    probe: () => access(directory.blobs, constants.R_OK | constants.W_OK | constants.X_OK),
+    takeOverCode: () => null,
+    listsUploads: () => true,
+  };
   if (sharedBy === null && !(await hasExternalBlobs(directory))) {
     // A copy of the directory has its own blobs, so the embedded store needs no claim.
     const refused = await previewClaim(deps, { ...claimant, takeOverCode: null });
-    if (refused === null) return ok({ blobs, watch: null, close: () => undefined });
+    if (refused === null) return ok({ blobs, watch: null, state, close: () => undefined });
   }
   const claim = await claimBlobs(env, deps, claimant);
   if (!claim.ok) return claim;
-  const watch = claim.value.run;
-  return ok({ blobs: guardDeletions(blobs, claim.value), watch, close: () => undefined });
+  const { run: watch, takeOverCode } = claim.value;
+  const probe = () => state.probe().then(() => probeClaims(claims));
+  return ok({
+    blobs: guardDeletions(blobs, claim.value),
+    watch,
+    state: { ...state, probe, takeOverCode },
+    close: () => undefined,
+  });
+}
+
+/** Unlike the lookup of a blob, this notices a deleted bucket and the empty directory under a mount. */
+async function probeClaims(claims: ClaimList): Promise<void> {
+  if ((await claims.list()).length > 0) return;
+  throw new IoError(
+    "not-found",
+    "this installation's claim is missing, so it was unmounted or emptied",
+  );
 }
 
 /** A symbolic link or a mount point can lead a copy of the directory to the original's blobs. */
@@ -141,7 +174,7 @@ async function openS3(env: Env, start: S3Start): Promise<Result<OpenBlobs, strin
     },
   });
   if (!opened.ok) return opened;
-  const { blobs, claims, close } = opened.value;
+  const { blobs, claims, listsUploads, close } = opened.value;
   let isOpen = false;
   try {
     const claim = await claimBlobs(env, { store, blobs, claims }, claimant);
@@ -149,7 +182,9 @@ async function openS3(env: Env, start: S3Start): Promise<Result<OpenBlobs, strin
     if (!isClaimed) await remember(directory, { place, owner, claimed: true });
     env.log.info("storing blobs in S3", { place });
     isOpen = true;
-    return ok({ blobs: guardDeletions(blobs, claim.value), watch: claim.value.run, close });
+    const { run: watch, takeOverCode } = claim.value;
+    const state = { name: place, probe: () => probeClaims(claims), takeOverCode, listsUploads };
+    return ok({ blobs: guardDeletions(blobs, claim.value), watch, state, close });
   } finally {
     if (!isOpen) close();
   }

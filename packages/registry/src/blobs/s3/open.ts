@@ -33,12 +33,14 @@ export interface OpenS3Options extends S3BlobsOptions, S3RequestOptions {
   /** A unique id of this installation. */
   readonly owner: string;
   /** Runs before anything is written. Returns a message to refuse the bucket, or null. */
-  readonly inspect?: (opened: Omit<S3Blobs, "close">) => Promise<string | null>;
+  readonly inspect?: (opened: Pick<S3Blobs, "blobs" | "claims">) => Promise<string | null>;
 }
 
 export interface S3Blobs {
   readonly blobs: BlobStore;
   readonly claims: ClaimList;
+  /** Returns false if the service lacks `ListMultipartUploads`. */
+  listsUploads(): boolean;
   close(): void;
 }
 
@@ -69,7 +71,7 @@ export async function openS3Blobs(
       (await explained(options, () => writeMarker(objects, options)));
     if (refused !== null) return err(refused);
     isOpen = true;
-    return ok({ blobs, claims, close });
+    return ok({ blobs, claims, close, listsUploads: () => objects.listsMultiparts });
   } finally {
     if (!isOpen) close();
   }

@@ -10,6 +10,7 @@ import type { OriginOf } from "../../http/origin.ts";
 import { overloadMessage, WriteAdmission } from "../../http/write-admission.ts";
 import type { BufferPool } from "../buffer-pool.ts";
 import type { Distribution } from "../distribution.ts";
+import type { Match } from "../matcher.ts";
 import type { Reply } from "../reply.ts";
 import { failureReply, storageUnavailableReply, tryAgainReply } from "../reply.ts";
 import { openBodyFile, sendFile, sendStream } from "./body-sender.ts";
@@ -42,6 +43,8 @@ export interface HttpEdgeDeps {
   readonly distribution: Distribution;
   readonly pool: BufferPool;
   readonly originOf: OriginOf;
+  /** Called if a body cannot be transferred. It must not reject. */
+  readonly onFailure?: (match: Match, error: unknown) => Promise<void>;
 }
 
 export function createHttpEdge(env: Env, deps: HttpEdgeDeps): HttpEdge {
@@ -74,6 +77,7 @@ export function createHttpEdge(env: Env, deps: HttpEdgeDeps): HttpEdge {
     } catch (error) {
       if (error instanceof AssertionError) throw error;
       if (!isGone(error)) status = transferFailureReply(error).status;
+      await deps.onFailure?.(match, error);
       giveUp(response, exchange, error);
     } finally {
       exchange.done = true;

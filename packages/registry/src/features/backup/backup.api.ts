@@ -210,7 +210,7 @@ async function* encode(env: Env, reading: Reading): AsyncGenerator<Uint8Array> {
 }
 
 async function getBlob(
-  _context: Context,
+  context: Context,
   request: ApiRequest<
     { readonly backup: string; readonly digest: string },
     { readonly location: string; readonly bytes: number }
@@ -221,7 +221,7 @@ async function getBlob(
   const { location, bytes } = request.query;
   const { backup: id, digest } = request.params;
   try {
-    const chunks = await readHeldBlob(deps, id, { digest, location, bytes });
+    const chunks = await readHeldBlob(context.env, deps, id, { digest, location, bytes });
     const headers = { ...binary, "Content-Length": String(bytes) };
     return { status: 200, headers, body: Readable.from(chunks, { objectMode: false }) };
   } catch (error) {

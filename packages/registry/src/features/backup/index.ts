@@ -3,10 +3,12 @@
 import type { Readable } from "node:stream";
 import type { BackupSource } from "@sampan/backup/source";
 import type { Env } from "@sampan/env";
+import { bindChecks } from "@sampan/env/health";
 import type { BlobStore } from "../../blobs/blobs.ts";
 import type { Feature } from "../../management/feature.ts";
 import { withDeps } from "../../management/route.ts";
 import { backupRoutes } from "./backup.api.ts";
+import { backupChecks } from "./backup.health.ts";
 import { deferringBlobs, runDeferredDeletions } from "./deferred-deletions.job.ts";
 import type { BackupDeps } from "./reading.ts";
 import type { ReadSmallBlobs } from "./small-blobs.ts";
@@ -33,6 +35,7 @@ export function createBackupFeature(env: Env, deps: BackupDeps): BackupFeature {
       ...withDeps(deps, backupStatusRoutes),
     ],
     loops: [{ run: (signal) => runDeferredDeletions(env, deps, signal) }],
+    healthChecks: bindChecks({ ...deps, clock: env.clock }, backupChecks),
     endStreams() {
       for (const stream of streams) stream.destroy();
     },

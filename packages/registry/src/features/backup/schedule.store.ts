@@ -3,11 +3,11 @@
 //   SV backup 48 destination:text   the results of the backups to that destination, and the lease
 
 import { ok, type Result } from "@sampan/env";
-import type { Store } from "@sampan/kv/txn";
+import type { Reader, Store } from "@sampan/kv/txn";
 import type { EventBody } from "../../events/event.ts";
 import { createOutbox } from "../../events/outbox.ts";
 import { textSegment } from "../../meta/key-segments.ts";
-import { bytes, featurePrefix } from "../../meta/keys.ts";
+import { bytes, featurePrefix, under } from "../../meta/keys.ts";
 import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
 import { decodeJson, encodeJson } from "../../meta/record-bytes.ts";
 
@@ -17,6 +17,8 @@ export interface BackupScheduleState {
   readonly createdMs: number;
   /** When the last successful backup started. */
   readonly succeededMs: number | null;
+  /** When the one after it was due, for registries without this schedule. */
+  readonly nextMs?: number | null;
   /** The number of failed attempts since then. */
   readonly failures: number;
   readonly failedMs: number | null;
@@ -30,6 +32,14 @@ export interface BackupScheduleState {
 const recordVersion = 1;
 /** Retries slow down to one an hour, so a lasting failure is announced about once a day. */
 const failuresPerEvent = 24;
+const prefix = featurePrefix("backup", 48);
+const listedMax = 1_000;
+
+/** Includes destinations that are no longer in use. */
+export async function listBackupSchedules(reader: Reader): Promise<BackupScheduleState[]> {
+  const entries = await reader.scan(under(prefix), { limit: listedMax });
+  return entries.map(({ value }) => decodeJson<BackupScheduleState>(value, recordVersion));
+}
 
 /**
  * Stores and returns the result of `change`, which must be idempotent. Nothing is written if it
@@ -40,7 +50,7 @@ export async function changeBackupSchedule(
   destination: string,
   change: (state: BackupScheduleState | null) => BackupScheduleState,
 ): Promise<Result<BackupScheduleState, CommitFailure>> {
-  const key = bytes(featurePrefix("backup", 48) + textSegment(destination));
+  const key = bytes(prefix + textSegment(destination));
   return await runTransaction<BackupScheduleState, never>(store, async (transaction) => {
     const stored = await transaction.get(key);
     const before = stored === null ? null : decodeJson<BackupScheduleState>(stored, recordVersion);

@@ -41,7 +41,7 @@ export async function openSession(
     return {
       origin: reading.origin,
       items: () => reading.items(),
-      readBlob: (blob) => readHeldBlob(deps, id, blob),
+      readBlob: (blob) => readHeldBlob(env, deps, id, blob),
       close() {
         reading.close();
         closed.abort();

@@ -1,12 +1,14 @@
 // Garbage collection: a loop that frees unreferenced content, and Harbor's GC job and schedule.
 
 import type { Env } from "@sampan/env";
+import { bindChecks } from "@sampan/env/health";
 import type { Store } from "@sampan/kv/txn";
 import type { BlobStore } from "../../blobs/blobs.ts";
 import type { Feature } from "../../management/feature.ts";
 import { type CollectorOptions, createCollector } from "./collect.job.ts";
 import { createGarbageCollection } from "./garbage-collection.job.ts";
 import { gcRoutes } from "./gc.api.ts";
+import { gcChecks } from "./gc.health.ts";
 
 export function createGcFeature(
   env: Env,
@@ -18,5 +20,6 @@ export function createGcFeature(
     routes: gcRoutes,
     jobKinds: [createGarbageCollection({ store: deps.store, collector }, options)],
     loops: [collector],
+    healthChecks: bindChecks({ store: deps.store, graceMs: options.graceMs }, gcChecks),
   };
 }

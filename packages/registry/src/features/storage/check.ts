@@ -15,6 +15,7 @@ import { findSoleHolder } from "../trash/space/usage.store.ts";
 import { markDamage } from "./damage.store.ts";
 import { findIncompleteIndexes } from "./missing-children.store.ts";
 import { listStored, type StoredRecord } from "./stored.store.ts";
+import { changeSuspects, type Suspect, suspectAt } from "./suspects.store.ts";
 import { findUnreadable } from "./unreadable-records.store.ts";
 
 export type Damage =
@@ -74,44 +75,63 @@ export function createStoreCheck(
   deps: StoreCheckDeps,
   { sparseIndexes = false }: StoreCheckOptions = {},
 ): StoreCheck {
-  return {
-    async page(after: string | null): Promise<CheckPage> {
-      const until = env.clock.monotonic() + checkMsMax;
-      const findings: Finding[] = [];
-      let checked = 0;
-      let bytes = 0;
-      let at = after;
-      while (!at?.startsWith(recordsPhase)) {
-        const records = await readRecords(deps.store, at);
-        for (const record of records) {
-          const finding = await checkRecord(deps, record);
-          if (finding !== null) findings.push(finding);
-          if (record.kind === "manifest" && !sparseIndexes) {
-            findings.push(...(await missingChildren(deps.store, record.digest)));
-          }
-          checked += 1;
-          bytes += record.bytes;
-          at = record.position;
-          if (env.clock.monotonic() >= until) return { checked, bytes, findings, next: at };
+  async function checkPage(
+    after: string | null,
+    suspects: { add: Suspect[]; remove: string[] },
+  ): Promise<CheckPage> {
+    const until = env.clock.monotonic() + checkMsMax;
+    const findings: Finding[] = [];
+    let checked = 0;
+    let bytes = 0;
+    let at = after;
+    while (!at?.startsWith(recordsPhase)) {
+      const records = await readRecords(deps.store, at);
+      for (const record of records) {
+        const finding = await checkRecord(deps, record);
+        const { position } = record;
+        if (finding === null) suspects.remove.push(position);
+        else {
+          findings.push(finding);
+          suspects.add.push({ position });
         }
-        if (records.length < recordsPage) at = recordsPhase;
+        if (record.kind === "manifest" && !sparseIndexes) {
+          const missing = await missingChildren(deps.store, record.digest);
+          findings.push(...missing);
+          if (missing.length > 0) suspects.add.push({ position, isIncomplete: true });
+        }
+        checked += 1;
+        bytes += record.bytes;
+        at = position;
+        if (env.clock.monotonic() >= until) return { checked, bytes, findings, next: at };
       }
-      let from: Key | null = Buffer.from(at.slice(recordsPhase.length), "base64url");
-      do {
-        const start: Key = from;
-        const { found, next } = await withSnapshot(deps.store, (reader) =>
-          findUnreadable(reader, start),
-        );
-        for (const { digest, detail } of found)
-          findings.push({ kind: "record", digest: digest ?? "", damage: "unreadable", detail });
-        from = next;
-      } while (from !== null && env.clock.monotonic() < until);
-      return {
-        checked,
-        bytes,
-        findings,
-        next: from && recordsPhase + Buffer.from(from).toString("base64url"),
-      };
+      if (records.length < recordsPage) at = recordsPhase;
+    }
+    let from: Key | null = Buffer.from(at.slice(recordsPhase.length), "base64url");
+    do {
+      const start: Key = from;
+      const { found, next } = await withSnapshot(deps.store, (reader) =>
+        findUnreadable(reader, start),
+      );
+      for (const { key, digest, detail } of found) {
+        if (key !== undefined) suspects.add.push(suspectAt(key));
+        findings.push({ kind: "record", digest: digest ?? "", damage: "unreadable", detail });
+      }
+      from = next;
+    } while (from !== null && env.clock.monotonic() < until);
+    return {
+      checked,
+      bytes,
+      findings,
+      next: from && recordsPhase + Buffer.from(from).toString("base64url"),
+    };
+  }
+
+  return {
+    async page(after) {
+      const suspects = { add: [], remove: [] };
+      const page = await checkPage(after, suspects);
+      await changeSuspects(env, deps.store, suspects);
+      return page;
     },
   };
 }

@@ -21,6 +21,8 @@ import { scanPrefix } from "../scanning/records/scan-keys.store.ts";
 import { holderOf } from "../trash/entries/keys.store.ts";
 
 export interface UnreadableRecord {
+  /** Absent for a missing row of an index. */
+  readonly key?: Key;
   /** Null if the record does not belong to a blob or manifest. */
   readonly digest: Digest | null;
   /** A sentence for the operator. */
@@ -206,14 +208,15 @@ const skipped: readonly string[] = [
 export async function findUnreadable(
   reader: Reader,
   from: Key | null,
+  limit = recordsPage,
 ): Promise<{ readonly found: UnreadableRecord[]; readonly next: Key | null }> {
   const all = under("S");
   const start = from !== null && Buffer.compare(from, all.start) > 0 ? from : all.start;
   if (all.end !== null && Buffer.compare(start, all.end) >= 0) return { found: [], next: null };
-  const entries = await reader.scan({ ...all, start }, { limit: recordsPage });
+  const entries = await reader.scan({ ...all, start }, { limit });
   const found: UnreadableRecord[] = [];
   const pushTimes: Key[] = [];
-  let next = entries.length === recordsPage ? keyAfter((entries.at(-1) as Entry).key) : null;
+  let next = entries.length === limit ? keyAfter((entries.at(-1) as Entry).key) : null;
   for (const entry of entries) {
     const text = Buffer.from(entry.key).toString("latin1");
     const passed = skipped.find((prefix) => text.startsWith(prefix));
@@ -232,7 +235,7 @@ export async function findUnreadable(
       if (owner === null) continue;
       const remedy = kind.remedy === undefined ? "" : `; ${kind.remedy}`;
       const detail = `cannot read the record of ${owner.name} (${errorMessage(error)})${remedy}`;
-      found.push({ digest: owner.digest ?? null, detail });
+      found.push({ key: entry.key, digest: owner.digest ?? null, detail });
     }
   }
   for (const { repository, digest } of await findLostRows(reader, pushTimes)) {

@@ -1,6 +1,7 @@
 // The recycle bin.
 
 import type { Env } from "@sampan/env";
+import { bindChecks } from "@sampan/env/health";
 import type { Store } from "@sampan/kv/txn";
 import type { BlobStore } from "../../blobs/blobs.ts";
 import type { JobKind } from "../../jobs/job-kind.ts";
@@ -15,6 +16,7 @@ import type { Restorer } from "./restore/restoration.store.ts";
 import { restoreRoutes } from "./restore/restore.api.ts";
 import { createDiskGuard } from "./space/disk-guard.ts";
 import type { SpaceDeps } from "./space/eviction.ts";
+import { trashUnprotected } from "./space/min-age.health.ts";
 import { statusRoutes } from "./space/status.api.ts";
 import { expiryLoop, metricsLoop, reserveLoop } from "./space/upkeep.job.ts";
 import { createUsageCache } from "./space/usage-cache.ts";
@@ -67,7 +69,12 @@ export function createTrashSpaceFeature(
 export function createDiskGuardFeature(env: Env, deps: SpaceDeps): Feature & { blobs: BlobStore } {
   const { stopped, watch } = createStop();
   const guard = createDiskGuard(env, deps, stopped);
-  return { blobs: guard.blobs, routes: [], loops: [watch, reserveLoop(env, guard)] };
+  return {
+    blobs: guard.blobs,
+    routes: [],
+    loops: [watch, reserveLoop(env, guard)],
+    healthChecks: bindChecks(deps, [trashUnprotected]),
+  };
 }
 
 /** Work that requests and loops share ends with the loops. */

@@ -1,0 +1,34 @@
+// Records where a pull has run into damage, for the health check.
+
+import { errorCode } from "@sampan/env";
+import { parseDigest, parseRepositoryName, parseTag } from "@sampan/oci/model";
+import { decodeTag } from "../content/manifests/manifest-records.ts";
+import { changeSuspects, suspectAt } from "../features/storage/suspects.store.ts";
+import { blobKey, blobLinkKey, contentKey, manifestKey, tagKey } from "../meta/keys.ts";
+import { isUnreadable, readable } from "../meta/record-bytes.ts";
+import { withSnapshot } from "../meta/snapshot.ts";
+import type { DistributionContext } from "./context.ts";
+import type { Match } from "./matcher.ts";
+
+/** Notes all records that the request may have read; the check finds the damaged one. Never rejects. */
+export async function noteFailedPull(
+  { env, store }: DistributionContext,
+  match: Match,
+  error: unknown,
+): Promise<void> {
+  if (match.type !== "route" || match.route.needs !== "pull") return;
+  if (!isUnreadable(error) && errorCode(error) !== "not-found") return;
+  const repository = parseRepositoryName(match.name);
+  if (!repository.ok) return;
+  const [named, tag] = [parseDigest(match.argument), parseTag(match.argument)];
+  const keys = tag.ok ? [tagKey(repository.value, tag.value)] : [];
+  const [tagged = null] = await withSnapshot(store, (reader) => reader.getMany(keys)).catch(
+    () => [],
+  );
+  const digest = named.ok ? named.value : readable(tagged, decodeTag)?.digest;
+  if (digest !== undefined) {
+    keys.push(blobKey(digest), contentKey(digest));
+    keys.push(blobLinkKey(repository.value, digest), manifestKey(repository.value, digest));
+  }
+  await changeSuspects(env, store, { add: keys.map(suspectAt) });
+}
