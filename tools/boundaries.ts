@@ -239,7 +239,7 @@ export const areas: readonly Area[] = [
       "packages/raft",
       "packages/env",
     ],
-    types: ["packages/kv/src/recovery"],
+    types: ["packages/kv/src/health", "packages/kv/src/recovery"],
     why: "PD and the stores communicate only by RPC",
   },
   {
@@ -279,6 +279,17 @@ export const areas: readonly Area[] = [
       "packages/env",
     ],
     why: "the client must reach a cluster only over the network",
+  },
+  {
+    path: "packages/kv/src/health",
+    values: [
+      "packages/kv/src/client",
+      "packages/kv/src/core",
+      "packages/kv/src/proto",
+      "packages/kv/src/rpc",
+      "packages/env",
+    ],
+    why: "the checks also run in clients, so they must not load PD or a store",
   },
   {
     path: "packages/kv/src/backup",
@@ -417,7 +428,13 @@ export const areas: readonly Area[] = [
   },
   {
     path: "packages/cli/src/kv",
-    values: ["packages/cli", "packages/env", "packages/kv/src/client", "packages/kv/src/core"],
+    values: [
+      "packages/cli",
+      "packages/env",
+      "packages/kv/src/client",
+      "packages/kv/src/core",
+      "packages/kv/src/health",
+    ],
     types: ["packages/kv/src/pd"],
     why: "these commands must reach a cluster only over the network",
   },

@@ -6,21 +6,39 @@ import type { Command } from "commander";
 import { connect, type ServerOptions } from "../admin/client/server-client.ts";
 import { addServerOptions, loginHelp } from "../admin/client/server-options.ts";
 import { CommandFailure } from "../failure.ts";
-import { expectParsed, invalidValue } from "../input.ts";
+import { expectParsed, invalidValue, rejectUnused } from "../input.ts";
+import { addTlsOptions, type ClusterOptions } from "../kv/cluster.ts";
 import { printJson } from "../output.ts";
 import { asCalledHere } from "../program-name.ts";
 import type { Terminal } from "../terminal.ts";
 import type { HealthSource } from "./source.ts";
 
-type SourceOptions = ServerOptions;
+type SourceOptions = ServerOptions & ClusterOptions;
 
 async function openSource(terminal: Terminal, options: SourceOptions): Promise<HealthSource> {
+  if (options.pd !== undefined) {
+    const { passwordStdin, url, user } = options;
+    rejectUnused({ "--url": url, "--user": user, "--password-stdin": passwordStdin }, "with --pd");
+    const { createClusterSource } = await import("../kv/health-source.ts");
+    return createClusterSource(terminal, options);
+  }
+  const { caFile, clientCertificate, clientKey } = options;
+  rejectUnused(
+    { "--ca-file": caFile, "--client-certificate": clientCertificate, "--client-key": clientKey },
+    "without --pd",
+  );
   const { createRegistrySource } = await import("./registry-source.ts");
   return createRegistrySource(await connect(terminal, options));
 }
 
 function addSourceOptions(command: Command, help: string): void {
   addServerOptions(command);
+  command.optionsGroup("Key-value store:");
+  command.option(
+    "--pd <HOST:PORT,…>",
+    "use the cluster with these placement driver (PD) addresses",
+  );
+  addTlsOptions(command);
   command.addHelpText("after", `${loginHelp}${help}`);
 }
 
@@ -62,6 +80,7 @@ The exit code is 1 if there is an error that is not muted, and otherwise 0.
 Examples:
   sampan doctor
   sampan doctor --bundle report.json
+  sampan doctor --pd 10.0.0.5:2379
   sampan doctor --url https://registry.example.com --json`;
 
 const muteHelp = `

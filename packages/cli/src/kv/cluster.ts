@@ -1,7 +1,8 @@
 // The options and client setup shared by the `sampan kv` verbs.
 
 import { errorCode, errorMessage } from "@sampan/env";
-import type { Entry, KeyRange, KvClient } from "@sampan/kv/client";
+import type { NodeEnv } from "@sampan/env/node";
+import type { Entry, KeyRange, KvClient, TlsIdentity } from "@sampan/kv/client";
 import type { Command } from "commander";
 import { CommandFailure } from "../failure.ts";
 import { parseHostPort, readPem } from "../input.ts";
@@ -43,11 +44,14 @@ export function addClusterOptions(command: Command, { withKeyspace = true } = {}
   if (withKeyspace) {
     command.option("--keyspace <NAME>", "keyspace in an API V2 cluster, such as DEFAULT");
   }
+  return addTlsOptions(command).option("--json", "print JSON");
+}
+
+export function addTlsOptions(command: Command): Command {
   return command
     .option("--ca-file <FILE>", "use TLS and trust the CAs in this PEM file")
     .option("--client-certificate <FILE>", "client certificate for mutual TLS (PEM)")
-    .option("--client-key <FILE>", "private key of that certificate (PEM)")
-    .option("--json", "print JSON");
+    .option("--client-key <FILE>", "private key of that certificate (PEM)");
 }
 
 export function addKeyOptions(command: Command): Command {
@@ -64,19 +68,23 @@ export function pdAddresses(terminal: Terminal, { pd }: ClusterOptions): readonl
   return addresses.map((address) => parseHostPort(address, defaultPd, ["http", "https"]));
 }
 
+export async function createClientEnv(terminal: Terminal): Promise<NodeEnv> {
+  const { createNodeEnv } = await import("@sampan/env/node");
+  const stream = terminal.logStream === null ? {} : { stream: terminal.logStream };
+  return createNodeEnv({
+    service: "kv",
+    log: { level: "error", format: "pretty", ...stream },
+  });
+}
+
 /** Runs `body` with a connected client, and turns client errors into one-line failures. */
 export async function withClient<Value>(
   terminal: Terminal,
   options: ClusterOptions,
   body: (client: KvClient) => Promise<Value>,
 ): Promise<Value> {
-  const { createNodeEnv } = await import("@sampan/env/node");
   const { openClient } = await import("@sampan/kv/client");
-  const stream = terminal.logStream === null ? {} : { stream: terminal.logStream };
-  const env = createNodeEnv({
-    service: "kv",
-    log: { level: "error", format: "pretty", ...stream },
-  });
+  const env = await createClientEnv(terminal);
   const { keyspace } = options;
   const endpoints = pdAddresses(terminal, options);
   const transport = await transportOf(options);
@@ -140,11 +148,17 @@ export async function readTls(options: ClusterOptions): Promise<Tls> {
 
 export async function transportOf(options: ClusterOptions) {
   const { createGrpcTransport } = await import("@sampan/kv/client");
+  const tls = await identityOf(options);
+  return createGrpcTransport(tls === null ? {} : { tls });
+}
+
+/** Returns null if TLS is not used. */
+export async function identityOf(options: ClusterOptions): Promise<TlsIdentity | null> {
   const { ca, cert, key } = await readTls(options);
-  if (ca === undefined && cert === undefined) return createGrpcTransport();
+  if (ca === undefined && cert === undefined) return null;
   const own = cert === undefined || key === undefined ? {} : { own: { certificate: cert, key } };
   const authorities = ca === undefined ? {} : { authorities: ca };
-  return createGrpcTransport({ tls: { ...authorities, ...own } });
+  return { ...authorities, ...own };
 }
 
 /** Runs `body` with the raw API or in a transaction, as the options or the cluster require. */

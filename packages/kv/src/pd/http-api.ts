@@ -14,7 +14,7 @@ import { type OperatorsApiDeps, operatorRoutes } from "./operators/operators-api
 import type { PdMembers } from "./pd-members.ts";
 import type { Regions } from "./regions.ts";
 import { type RegionsApiDeps, regionRoutes } from "./regions-api.ts";
-import { callRoute } from "./route-table.ts";
+import { callRoute, type RouteTable } from "./route-table.ts";
 import { groupRoutes } from "./rules/groups-api.ts";
 import { type RulesApiDeps, ruleRoutes } from "./rules/rules-api.ts";
 import type { Scheduler } from "./scheduler.ts";
@@ -43,6 +43,7 @@ export interface HttpApiDeps
   readonly scheduler: Scheduler;
   readonly replicas: number;
   readonly settings: Settings;
+  readonly healthRoutes: RouteTable<unknown>;
 }
 
 /** A JSON value. Integers may be bigint, so that 64-bit IDs are rendered exactly. */
@@ -130,7 +131,7 @@ export async function handleHttpApi(
   deps: HttpApiDeps,
   question: HttpApiRequest,
 ): Promise<HttpApiResponse> {
-  const reply = await callRoute(routes, deps, question);
+  const reply = await callRoute({ ...routes, ...deps.healthRoutes }, deps, question);
   if (reply !== null) {
     const [status, value] = reply;
     return status === 200

@@ -29,6 +29,7 @@ import { externalTimestampHandlers } from "./external-timestamp.ts";
 import { Features, readEnabledFeatures } from "./features.ts";
 import { gcHandlers } from "./gc-handlers.ts";
 import { Headers } from "./header.ts";
+import { createHealthRoutes } from "./health/health-api.ts";
 import { type HttpApiRequest, type HttpApiResponse, handleHttpApi } from "./http-api.ts";
 import { openIds } from "./ids.ts";
 import { handleKeyspaceApi } from "./keyspace-api.ts";
@@ -201,6 +202,7 @@ export async function createPlacementDriver(
   const recovering = { clusterId, etcd, headers, oracle, replaceRecords, scheduler };
   const recovery = new RecoveryCoordinator(env, { ...parts, ...recovering });
   const pages = { ...parts, ...scheduling, clusterId, members, recovery, resolved, safePoints };
+  const healthRoutes = createHealthRoutes(env.clock, pages);
   return {
     clusterId,
     timestamp: async () => {
@@ -264,7 +266,7 @@ export async function createPlacementDriver(
     page: async (question) =>
       (await handleKeyspaceApi({ keyspaces, nowMs }, question)) ??
       (await handleResetTimestamp(oracle, question)) ??
-      handleHttpApi(pages, question),
+      handleHttpApi({ ...pages, healthRoutes }, question),
     close: () => oracle.close(),
   };
 }

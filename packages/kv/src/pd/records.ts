@@ -3,6 +3,7 @@
 //
 //   01 70 45             the keys and leases of the etcd API; see etcd/records.ts
 //   01 70 4c store id    metapb.Store with only the ID and the labels that were set through the API
+//   01 70 4d             the mutes of health findings, as a JSON list
 //   01 70 53             the scheduling settings, as JSON; see settings/settings.ts
 //   01 70 52             how often PD has been rebuilt from the stores
 //   01 70 62 barrier id  timestamp, then expiry in Unix milliseconds (all ones: never)
@@ -32,6 +33,7 @@ const numberBytes = 8;
 
 export const etcdPrefix = localKey(0x45);
 export const storeLabelsPrefix = localKey(0x4c);
+export const mutesKey = localKey(0x4d);
 export const settingsKey = localKey(0x53);
 export const rebuildsKey = localKey(0x52);
 export const barrierPrefix = localKey(0x62);

@@ -8,6 +8,7 @@ import {
   type PlacementDriverOptions,
 } from "@sampan/kv/pd";
 import {
+  driverpb,
   etcdserverpb,
   health,
   keyspacepb,
@@ -61,6 +62,12 @@ export async function openPlacement(
     ...routes(metaStoragepb.MetaStorage, MetaStorage),
     ...routes(resourceManager.ResourceManager, pd.handlers.ResourceManager),
     ...routes(health.Health, Health),
+    ...routes(driverpb.Driver, {
+      async Page(request) {
+        const { body, status } = await pd.page(request);
+        return { status, body: Buffer.from(body) };
+      },
+    }),
   ];
   return {
     pd,

@@ -45,6 +45,7 @@ import { type KvIdentity, readIdentity } from "../kv/identity.ts";
 import { openMember } from "../kv/open-member.ts";
 import { openPlacement, type PdDeps } from "../kv/open-placement.ts";
 import { openStore, type ReplicationDeps } from "../kv/open-store.ts";
+import { runPdHealth } from "../kv/pd-health.ts";
 import { openPdStatusPort } from "../kv/pd-status.ts";
 import { agentDepsOf, connectStore, lockCleanerOf, openRemotePd } from "../kv/remote-pd.ts";
 import { type Background, createBackground, createLife, type Life, untilAborted } from "./life.ts";
@@ -371,6 +372,8 @@ async function openPd(
         await pd.register({ id: store.id, address, statusAddress, labels });
         pd.attach(store.id, store);
         background.start(placing, (until) => pd.run(until));
+        const health = { identity, leader: async () => pd };
+        background.start("health checks", (until) => runPdHealth(env, health, until));
         if (store.applyOperator === null) {
           // A standalone store sends no heartbeats of its own.
           const run = () => pd.beat(store.id, parts.diskSpace.usage());
@@ -481,6 +484,10 @@ async function serveMember(
     fenceOlderReleases(env, { path, version, hasFeatures }, until),
   );
   const certificates = identity.value;
+  const leader = async () => (member.isLeading ? (await member.driver()).driver : null);
+  background.start("health checks", (until) =>
+    runPdHealth(env, { identity: certificates, leader }, until),
+  );
   if (certificates !== null) {
     background.start("TLS certificate reload", (until) => certificates.run(until));
   }

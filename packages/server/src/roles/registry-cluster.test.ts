@@ -9,7 +9,7 @@ import { test } from "node:test";
 import { createNodeEnv } from "@sampan/env/node";
 import { freePort } from "@sampan/env/testing/ports";
 import { startTestS3 } from "@sampan/registry/blobs/s3/testing";
-import type { ApiKvStatus, ApiKvStore } from "@sampan/registry/schema";
+import type { ApiHealthReport, ApiKvStatus, ApiKvStore } from "@sampan/registry/schema";
 import { readEnvironment, readFlags, resolveConfig } from "../config/config.ts";
 import { kvSettings, resolveKvConfig } from "../config/kv-config.ts";
 import { type KvReady, runKv } from "./kv.ts";
@@ -130,6 +130,12 @@ test("registries share a cluster, go on after its new start, and know which one 
       await env.clock.sleep(200);
     }
     deepEqual(await api("p2p"), { supernodes: [] });
+    const { checks, findings } = (await api("health?refresh=true")) as ApiHealthReport;
+    ok(checks.includes("kv-region-no-leader"));
+    deepEqual(
+      findings.filter(({ check }) => /^kv-(region|safe|store-down)/.test(check)),
+      [],
+    );
 
     await kv.stop();
     const asked = projects(first);

@@ -31,6 +31,7 @@ export function listServerChecks(env: NodeEnv, deps: RegistryHealthDeps): Health
     ...bindChecks({ ...deps, clock: env.clock }, [certificateExpiry]),
     ...bindChecks(diskDeps(env, deps), diskChecks),
   );
+  checks.push(...(deps.records.clusterChecks ?? []));
   return checks;
 }
 

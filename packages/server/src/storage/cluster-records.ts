@@ -3,6 +3,7 @@
 
 import { type Env, err, errorMessage, IoError, ok, type Result } from "@sampan/env";
 import { Reloadable } from "@sampan/env/async";
+import { bindChecks } from "@sampan/env/health";
 import {
   type ClusterStore,
   createGrpcTransport,
@@ -11,6 +12,12 @@ import {
   type TlsIdentity,
   type Transport,
 } from "@sampan/kv/client";
+import {
+  type ClusterCheckDeps,
+  clusterChecks,
+  createStateReader,
+  readPeerCertificate,
+} from "@sampan/kv/health";
 import { Closers } from "../closers.ts";
 import {
   type ClusterLocation,
@@ -50,7 +57,8 @@ export async function openClusterRecords(
   closers.add("data directory", () => directory.value.release());
   try {
     const wait = { kind: "cluster", waitMs: config.storeWait, signal } as const;
-    const transport = await followTls(env, config, closers);
+    const tls = await followTls(env, config, closers);
+    const transport = createGrpcTransport(tls === null ? {} : { tls });
     const client = await openWhenUp(env, wait, () => connectAndProbe(env, transport, place));
     closers.add("connections to the cluster", () => client.close());
     const store = client.store();
@@ -60,6 +68,14 @@ export async function openClusterRecords(
       place: formatClusterLocation(place),
       cluster: nameOfCluster(client.clusterId, place.keyspace),
     });
+    const reader = createStateReader(env, transport, place.endpoints.map(formatAddress));
+    closers.add("connections of the health checks", async () => reader.close());
+    const checkDeps: ClusterCheckDeps = {
+      clock: env.clock,
+      state: reader.read,
+      page: "/admin/store",
+      certificateOf: (address) => readPeerCertificate(env.clock, address, tls?.() ?? null),
+    };
     return ok({
       directory: directory.value,
       store: asRecordStore(store, config.storeGcLifeTime),
@@ -67,6 +83,7 @@ export async function openClusterRecords(
       sharedBy: `tikv ${cluster}`,
       checkpoint: null,
       clusterHealth: () => client.health(),
+      clusterChecks: bindChecks(checkDeps, clusterChecks),
       describe: () => [
         ["cluster", `${formatClusterLocation(place)} (${client.clusterId})`],
         ["instance ID", instance],
@@ -111,9 +128,13 @@ function connect(env: Env, transport: Transport, place: ClusterLocation): Promis
 }
 
 /** Throws if the files are unusable at the start. Later, it follows them until the closers run. */
-async function followTls(env: Env, config: Config, closers: Closers): Promise<Transport> {
+async function followTls(
+  env: Env,
+  config: Config,
+  closers: Closers,
+): Promise<(() => TlsIdentity) | null> {
   const { storeCa, storeCertificate, storeKey } = config;
-  if (storeCa === null) return createGrpcTransport();
+  if (storeCa === null) return null;
   const read = async (): Promise<Result<TlsIdentity, string>> => {
     const cas = await readAuthorities(storeCa);
     if (!cas.ok) return cas;
@@ -132,7 +153,7 @@ async function followTls(env: Env, config: Config, closers: Closers): Promise<Tr
   const noun = "TLS configuration of the store";
   const credential = new Reloadable(env, { noun, first: first.value, read });
   watchFilesUntilClosed(env, { paths: [storeCa, storeCertificate, storeKey], credential }, closers);
-  return createGrpcTransport({ tls: () => credential.current });
+  return () => credential.current;
 }
 
 function asRecordStore(store: ClusterStore, gcLifeTimeMs: number | null): RecordStore {

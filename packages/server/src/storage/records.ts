@@ -1,5 +1,6 @@
 // A registry's metadata store, embedded or shared, together with its local data directory.
 
+import type { HealthCheck } from "@sampan/env/health";
 import type { ClusterHealth } from "@sampan/kv/client";
 import type { PostgresStore } from "@sampan/kv/postgres";
 import type { LongSnapshots, Store } from "@sampan/kv/txn";
@@ -18,6 +19,8 @@ export interface Records {
   readonly checkpoint: ((directory: string) => Promise<void>) | null;
   /** Queries PD. Null unless the store is a cluster. */
   readonly clusterHealth: (() => Promise<ClusterHealth>) | null;
+  /** Set only for a cluster. */
+  readonly clusterChecks?: readonly HealthCheck[];
   /** Set only for PostgreSQL. */
   readonly database?: Pick<PostgresStore, "address" | "stats" | "timeline">;
   /** Returns rows for the debug page. */

@@ -36,6 +36,8 @@ const checkMs = 500;
 const membersMsMax = 60_000;
 /** gRPC's FAILED_PRECONDITION: the request was meant for another cluster. */
 const failedPrecondition = 9;
+/** gRPC's CANCELLED, which the timeout causes. */
+const cancelled = 1;
 
 export class Placement {
   readonly #env: Env;
@@ -258,6 +260,7 @@ export class Placement {
 function describeFailure(error: unknown): string {
   const message = errorMessage(error);
   if (statusOf(error) === unimplemented) return "this is not a placement driver; it may be a store";
+  if (statusOf(error) === cancelled) return `no response within ${callMsMax / 1_000} s`;
   // The HTTP/2 client's error for an HTTP/1 response.
   if (message.startsWith("Protocol error")) return "the server at this address does not speak gRPC";
   return message;

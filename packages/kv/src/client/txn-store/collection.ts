@@ -9,6 +9,7 @@
 
 import { type Env, errorMessage } from "@sampan/env";
 import { sleepUnlessAborted } from "@sampan/env/async";
+import { collectorServiceId } from "../../core/collector-service.ts";
 import { composeTimestamp, latest, physicalMs, type Timestamp } from "../../core/index.ts";
 import { snapshotAgeMsMax } from "../../txn/txn.ts";
 import { keyAfter } from "../keys.ts";
@@ -80,7 +81,7 @@ async function retain(
   { placement, retryTimeoutMs }: CollectionDeps,
   { lifeTimeMs, safePoint }: { readonly lifeTimeMs: number; readonly safePoint: Timestamp },
 ): Promise<void> {
-  const serviceId = Buffer.from(`sampan-gc-${Math.ceil(lifeTimeMs / 1000)}s`);
+  const serviceId = Buffer.from(collectorServiceId(lifeTimeMs));
   const service = { serviceId, ttl: serviceTimeToLiveS, safePoint };
   await placement.ask(new Backoffer(env, { forMs: retryTimeoutMs }), ({ pd, header }, signal) =>
     pd.UpdateServiceGCSafePoint({ header, ...service }, { signal }),

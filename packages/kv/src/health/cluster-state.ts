@@ -1,0 +1,61 @@
+// What the health checks read: the JSON response of PD's `GET /pd/api/v1/health/state`. Clients of
+// other releases read it, so fields may only be added. Durations are measured by PD.
+
+import type { Mute } from "@sampan/env/health";
+
+export interface ClusterState {
+  /** PD's time, in Unix milliseconds. */
+  readonly nowMs: number;
+  readonly members: readonly MemberState[];
+  /** All stores except tombstones. */
+  readonly stores: readonly StoreState[];
+  readonly regions: {
+    readonly count: number;
+    readonly withoutLeader: RegionSample;
+    /** Only regions that have a leader are counted. */
+    readonly shortOfReplicas: RegionSample;
+  };
+  /** Null if no client has ever asked for garbage collection. */
+  readonly gc: GcState | null;
+  readonly mutes: readonly Mute[];
+  /** Set if PD lacks the endpoint. Replicas, slow disks, safe points and mutes are then unknown. */
+  readonly isPartial?: true;
+}
+
+export interface MemberState {
+  readonly name: string;
+  readonly url: string;
+  readonly isLeader: boolean;
+  readonly isDown: boolean;
+  readonly isSlow: boolean;
+}
+
+export interface StoreState {
+  readonly id: number;
+  readonly address: string;
+  /** The time since its last heartbeat. Null if the store is up. */
+  readonly downMs: number | null;
+  readonly isLeaving: boolean;
+  readonly isSlow: boolean;
+  /** The sizes are in bytes. Null if the store has not reported them. */
+  readonly disk: {
+    readonly capacity: number;
+    readonly available: number;
+    readonly isFull: boolean;
+  } | null;
+}
+
+export interface RegionSample {
+  readonly count: number;
+  /** The IDs of the first few regions. */
+  readonly ids: readonly number[];
+}
+
+export interface GcState {
+  /** The txn safe point, in Unix milliseconds. */
+  readonly safePointMs: number;
+  /** How long this PD leader has seen the same GC safe point. */
+  readonly unchangedMs: number;
+  /** The services whose safe points the txn safe point has reached. */
+  readonly holders: readonly string[];
+}

@@ -1,0 +1,318 @@
+// The health checks of a cluster. PD's leader, a registry and `sampan doctor --pd` all run these.
+
+import { type Clock, errorCode, errorMessage } from "@sampan/env";
+import {
+  type CheckInfo,
+  countOf,
+  type HealthCheck,
+  type Problem,
+  roughDuration,
+  shellWord,
+} from "@sampan/env/health";
+import { addressOf } from "../client/routing/placement.ts";
+import { collectorLifeTimeMs } from "../core/collector-service.ts";
+import { restoreMarksOf } from "../core/index.ts";
+import type { Validity } from "../rpc/peer-certificate.ts";
+import type { ClusterState, RegionSample, StoreState } from "./cluster-state.ts";
+
+export interface ClusterCheckDeps {
+  readonly clock: Pick<Clock, "now">;
+  /** Fails with the `IoError` `unavailable` if no PD leader responds. */
+  readonly state: () => Promise<ClusterState>;
+  /** Returns null if TLS is off or the node does not respond. */
+  readonly certificateOf: (address: string) => Promise<Validity | null>;
+  /** The path of the cluster's page, if there is a portal. */
+  readonly page?: string;
+}
+
+type ClusterCheck = HealthCheck<ClusterCheckDeps>;
+
+const recovery = "If nodes have lost their data, see `sampan kv recover --help`.";
+const dayMs = 86_400_000;
+const stallMs = dayMs;
+const freeShareMin = 0.15;
+/** A large disk with this much free space is not low, whatever its share. */
+const ampleBytes = 100 * 1024 ** 3;
+
+function stateCheck(
+  info: CheckInfo & Pick<ClusterCheck, "forMs">,
+  find: (state: ClusterState) => Problem[],
+): ClusterCheck {
+  return {
+    ...info,
+    run: async ({ page, state }) => find(await state()).map((problem) => ({ ...problem, page })),
+  };
+}
+
+const pdUnreachable: ClusterCheck = {
+  name: "kv-pd-unreachable",
+  severity: "error",
+  description: "No leader of the placement driver (PD) responds within 4 s.",
+  remedy: "Start a majority of PD's members, or correct the addresses and TLS flags.",
+  isLocal: true,
+  explainsFailures: true,
+  async run({ state }) {
+    try {
+      await state();
+      return [];
+    } catch (error) {
+      if (errorCode(error) !== "unavailable") throw error;
+      const remedy = `${pdUnreachable.remedy} ${recovery}`;
+      return [{ object: "pd", message: `No PD leader responds: ${errorMessage(error)}.`, remedy }];
+    }
+  },
+};
+
+const memberDown = stateCheck(
+  {
+    name: "kv-pd-member-down",
+    severity: "warning",
+    description: "A PD member does not respond.",
+    remedy: "Start the member, or remove it.",
+    forMs: 30_000,
+  },
+  (state) =>
+    state.members
+      .filter(({ isDown }) => isDown)
+      .map(({ name, url }) => ({
+        object: name,
+        message: `The PD member ${name} (${addressOf(url)}) does not respond.`,
+        remedy: startOrRemove(state, name),
+      })),
+);
+
+const storeDown = stateCheck(
+  {
+    name: "kv-store-down",
+    severity: "warning",
+    description: "A store that is not being removed has sent no heartbeat for 20 s.",
+    remedy: "Start the store, or remove it.",
+  },
+  (state) =>
+    state.stores.flatMap((store) => {
+      if (store.downMs === null || store.isLeaving) return [];
+      return {
+        object: objectOf(store),
+        message: `${titleOf(store)} sends no heartbeats.`,
+        remedy: startOrRemove(state, `${store.id}`),
+        sinceMs: state.nowMs - store.downMs,
+      };
+    }),
+);
+
+const diskSlow = stateCheck(
+  {
+    name: "kv-disk-slow",
+    severity: "warning",
+    description: "The disk of a store or PD member has a slow score of 80 or more.",
+    remedy: "Take other load off the disk, or replace the node.",
+    forMs: 30_000,
+  },
+  (state) =>
+    runningNodes(state)
+      .filter(({ isSlow }) => isSlow)
+      .map(({ name, object, title }) => ({
+        object,
+        message: `${title} has a slow or hung disk.`,
+        remedy: `Take other load off the disk. If it is failing, add a node and run ${removal(state, name)}.`,
+      })),
+);
+
+const storeSpace = stateCheck(
+  {
+    name: "kv-store-space",
+    severity: "error",
+    description:
+      "A store has under 15% and under 100 GiB of its disk free. It is an error once it rejects writes.",
+    remedy: "Free or add disk space, or add a store.",
+  },
+  (state) =>
+    state.stores.flatMap((store): Problem[] => {
+      if (store.disk === null || store.downMs !== null) return [];
+      const { available, capacity, isFull } = store.disk;
+      if (!isFull && available >= Math.min(capacity * freeShareMin, ampleBytes)) return [];
+      const free = `${Math.floor((100 * available) / capacity)}% of its disk free`;
+      const more = state.stores.length > 1 ? `, or ${addStore(state)}` : "";
+      return [
+        {
+          object: objectOf(store),
+          severity: isFull ? "error" : "warning",
+          message: `${titleOf(store)} has ${free}${isFull ? ", and rejects writes" : ""}.`,
+          remedy: `Free or add space on that disk${more}.`,
+        },
+      ];
+    }),
+);
+
+const noLeader = stateCheck(
+  {
+    name: "kv-region-no-leader",
+    severity: "error",
+    description:
+      "A region's last leader or half of its voters have been down for 20 s, or no store has joined.",
+    remedy: "Start the stores that are down.",
+  },
+  (state) => {
+    const { count, withoutLeader } = state.regions;
+    if (count === 0) {
+      const message = "The cluster has no regions, because no store has joined it.";
+      const remedy = `If it is new, ${addStore(state)}. ${recovery}`;
+      return [{ object: "regions", severity: "warning", message, remedy }];
+    }
+    if (withoutLeader.count === 0) return [];
+    const message = `Reads and writes fail in ${regionsOf(withoutLeader)} without a leader.`;
+    const status = command(state, "kv cluster status");
+    const remedy = `Start the stores that ${status} does not show as up. ${recovery}`;
+    return [{ object: "regions", message, remedy }];
+  },
+);
+
+const shortOfReplicas = stateCheck(
+  {
+    name: "kv-region-replicas",
+    severity: "warning",
+    description: "A region has fewer replicas on running stores than its placement rules require.",
+    remedy: "Start or add stores, or correct the rules.",
+    forMs: 30_000,
+  },
+  (state) => {
+    const short = state.regions.shortOfReplicas;
+    if (short.count === 0) return [];
+    const remedy =
+      `Start any store that is down, or ${addStore(state)}. ` +
+      `${command(state, "kv rule list")} shows the progress, and rules that cannot be satisfied.`;
+    return [{ object: "regions", message: `Replicas are missing in ${regionsOf(short)}.`, remedy }];
+  },
+);
+
+const safePointStuck = stateCheck(
+  {
+    name: "kv-safe-point-stuck",
+    severity: "warning",
+    description: "A service holds the GC safe point over a day back, or it has stopped for a day.",
+    remedy: "Resume or remove that service, or start the client that collects garbage.",
+  },
+  (state) => {
+    if (state.gc === null) return [];
+    const { holders, safePointMs, unchangedMs } = state.gc;
+    const ageMs = state.nowMs - safePointMs;
+    const others = holders.filter((id) => collectorLifeTimeMs(id) === null);
+    if (others.length > 0 && ageMs >= stallMs) {
+      const time = new Date(safePointMs).toISOString();
+      return others.map((id) => ({
+        object: id,
+        message: `The service ${id} holds the GC safe point at ${time}, so old versions accumulate.`,
+        remedy: releaseRemedy(state, id),
+      }));
+    }
+    // After a GC life time is raised, the safe point waits until it is that old.
+    const isWaiting = holders.some((id) => ageMs < (collectorLifeTimeMs(id) ?? 0) + stallMs);
+    if (isWaiting || unchangedMs < stallMs) return [];
+    const duration = roughDuration(unchangedMs);
+    const message = `The GC safe point has not moved for ${duration}, so old versions accumulate.`;
+    const remedy =
+      "Start the client that collects garbage, and read its log: TiDB (check tidb_gc_enable and " +
+      "long transactions), JuiceFS, or a registry whose --store-gc-life-time is not off.";
+    return [{ object: "safe-point", message, remedy, sinceMs: state.nowMs - unchangedMs }];
+  },
+);
+
+const certificateExpiry: ClusterCheck = {
+  name: "kv-certificate-expiry",
+  severity: "error",
+  description:
+    "A node's certificate has under 14 days and a fifth of its life left. It is an error once it expires.",
+  remedy: "Replace the node's certificate and key files; it reloads them without a restart.",
+  intervalMs: 3_600_000,
+  async run({ certificateOf, clock, state }) {
+    const probes = runningNodes(await state()).map(async (node): Promise<Problem[]> => {
+      const validity = await certificateOf(node.address);
+      if (validity === null) return [];
+      const { fromMs, toMs } = validity;
+      const leftMs = toMs - clock.now();
+      if (leftMs >= Math.min(14 * dayMs, (toMs - fromMs) / 5)) return [];
+      const expiry = `${leftMs > 0 ? "expires" : "expired"} at ${new Date(toMs).toISOString()}`;
+      const message = `${node.title} has a TLS certificate that ${expiry}.`;
+      const severity = leftMs > 0 ? "warning" : "error";
+      return [{ object: node.object, severity, message, remedy: certificateExpiry.remedy }];
+    });
+    return (await Promise.all(probes)).flat();
+  },
+};
+
+export const clusterChecks: readonly ClusterCheck[] = [
+  pdUnreachable,
+  memberDown,
+  storeDown,
+  diskSlow,
+  storeSpace,
+  noLeader,
+  shortOfReplicas,
+  safePointStuck,
+  certificateExpiry,
+];
+
+interface ClusterNode {
+  /** The argument of `sampan kv cluster remove`. */
+  readonly name: string;
+  readonly object: string;
+  readonly title: string;
+  readonly address: string;
+  readonly isSlow: boolean;
+}
+
+function runningNodes({ members, stores }: ClusterState): ClusterNode[] {
+  const nodes: ClusterNode[] = [];
+  for (const { isDown, isSlow, name, url } of members) {
+    const title = `The PD member ${name}`;
+    if (!isDown) nodes.push({ name, object: name, title, address: addressOf(url), isSlow });
+  }
+  for (const store of stores.filter(({ downMs }) => downMs === null)) {
+    nodes.push({ ...store, name: `${store.id}`, object: objectOf(store), title: titleOf(store) });
+  }
+  return nodes;
+}
+
+function objectOf({ id }: StoreState): string {
+  return `store-${id}`;
+}
+
+function titleOf({ address, id }: StoreState): string {
+  return `Store ${id} (${address})`;
+}
+
+function regionsOf({ count, ids }: RegionSample): string {
+  const listed =
+    ids.length === 0 ? "" : ` (ID ${ids.join(", ")}${count > ids.length ? ", …" : ""})`;
+  return `${countOf(count, "region")}${listed}`;
+}
+
+function command({ members }: ClusterState, words: string): string {
+  const pd = shellWord(members.map(({ url }) => addressOf(url)).join(","));
+  return `\`sampan ${words} --pd ${pd}\`${tlsNote(members[0]?.url ?? "")}`;
+}
+
+function tlsNote(url: string): string {
+  return url.startsWith("https:") ? " (with your TLS flags)" : "";
+}
+
+function removal(state: ClusterState, name: string): string {
+  return command(state, `kv cluster remove ${shellWord(name)}`);
+}
+
+function startOrRemove(state: ClusterState, name: string): string {
+  return `Start it, or check its log and network. If it is gone for good, run ${removal(state, name)}.`;
+}
+
+function addStore(state: ClusterState): string {
+  return `add a store with ${command(state, "serve kv --data DIR")}`;
+}
+
+function releaseRemedy(state: ClusterState, service: string): string {
+  if (restoreMarksOf([service]).length > 0) {
+    return `Run the unfinished restore again, or end it with ${command(state, "kv restore --abandon")}.`;
+  }
+  const pd = state.members.find(({ isLeader }) => isLeader)?.url ?? "";
+  const url = shellWord(`${pd}/pd/api/v1/gc/safepoint/${encodeURIComponent(service)}`);
+  return `Resume that service. If it is gone for good, run \`curl -X DELETE ${url}\`${tlsNote(pd)}.`;
+}

@@ -1,0 +1,6 @@
+// The health checks of a cluster, and what they read.
+
+export { readPeerCertificate } from "../rpc/peer-certificate.ts";
+export { type ClusterCheckDeps, clusterChecks } from "./cluster.health.ts";
+export type { ClusterState } from "./cluster-state.ts";
+export { createStateReader, stateRequest } from "./state-reader.ts";

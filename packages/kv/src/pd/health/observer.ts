@@ -1,0 +1,131 @@
+// Summarizes what PD has in memory for the health checks.
+
+import type { Clock } from "@sampan/env";
+import { collectorLifeTimeMs } from "../../core/collector-service.ts";
+import {
+  isVoterRule,
+  type Peer,
+  peerCount,
+  physicalMs,
+  type Region,
+  type StoreId,
+  type Timestamp,
+} from "../../core/index.ts";
+import type {
+  ClusterState,
+  GcState,
+  MemberState,
+  RegionSample,
+  StoreState,
+} from "../../health/cluster-state.ts";
+import { isSlowScore } from "../../multiraft/slow-score.ts";
+import type { GcApiDeps } from "../gc-api.ts";
+import type { PdMembers } from "../pd-members.ts";
+import type { RegionsApiDeps } from "../regions-api.ts";
+import type { StoreMessage } from "../stores.ts";
+
+export interface ObserverDeps extends GcApiDeps, RegionsApiDeps {
+  readonly members: () => PdMembers;
+}
+
+/** This is longer than a restart or an election takes. */
+const downMsMin = 20_000;
+const sampleRegionsMax = 5;
+
+export function createObserver(
+  clock: Clock,
+  deps: ObserverDeps,
+): () => Omit<ClusterState, "mutes"> {
+  const { nowMs, safePoints } = deps;
+  let seen: { readonly safePoint: Timestamp; readonly atMs: number } | null = null;
+
+  function gcState(): GcState | null {
+    const { gc, txn } = safePoints;
+    const barriers = safePoints.barriers(nowMs());
+    if (txn === 0n && barriers.every(({ id }) => collectorLifeTimeMs(id) === null)) return null;
+    if (seen?.safePoint !== gc) seen = { safePoint: gc, atMs: clock.monotonic() };
+    return {
+      safePointMs: physicalMs(txn),
+      unchangedMs: Math.round(clock.monotonic() - seen.atMs),
+      holders: barriers.filter(({ timestamp }) => timestamp <= txn).map(({ id }) => id),
+    };
+  }
+
+  return () => {
+    const present = deps.stores.all().filter(({ id }) => !deps.stores.hasLeft(id));
+    const stores = present.map((store) => storeState(deps, store));
+    const up = new Set(stores.filter(({ downMs }) => downMs === null).map(({ id }) => id));
+    const members = memberStates(deps.members());
+    return { nowMs: nowMs(), members, stores, regions: regionStates(deps, up), gc: gcState() };
+  };
+}
+
+function memberStates({ absent, all, leader, slowScoreOf }: PdMembers): MemberState[] {
+  return all.map(({ clientUrls, memberId, name }) => ({
+    name,
+    url: clientUrls?.[0] ?? "",
+    isLeader: memberId === leader?.memberId,
+    isDown: absent.has(name),
+    isSlow: isSlowScore(slowScoreOf?.(memberId) ?? 0),
+  }));
+}
+
+function storeState(
+  { isStandalone, scheduler, stores }: ObserverDeps,
+  store: StoreMessage,
+): StoreState {
+  const id = Number(store.id);
+  const silenceMs = isStandalone() ? 0 : Math.round(scheduler.silenceMs(id));
+  const disk = stores.diskOf(store.id);
+  return {
+    id,
+    address: store.address ?? "",
+    downMs: silenceMs < downMsMin ? null : silenceMs,
+    isLeaving: stores.isLeaving(id),
+    isSlow: isSlowScore(stores.slowScoreOf(store.id)),
+    disk: disk && {
+      capacity: Number(disk.capacity),
+      available: Number(disk.available),
+      isFull: disk.isFull === true,
+    },
+  };
+}
+
+function regionStates(
+  { regions, rules }: ObserverDeps,
+  up: ReadonlySet<StoreId>,
+): ClusterState["regions"] {
+  const all = regions.isBootstrapped ? regions.scan(Buffer.alloc(0), null, null) : [];
+  const withoutLeader: Region[] = [];
+  const short: Region[] = [];
+  for (const region of all) {
+    const live = region.peers.filter(({ storeId }) => up.has(storeId));
+    const leader = regions.reportedRegion(region)?.leader;
+    if (!isQuorum(live, region.peers) || (leader !== undefined && !up.has(leader))) {
+      withoutLeader.push(region);
+      continue;
+    }
+    const wanted = rules.current.rulesAt(region.startKey);
+    const voters = live.filter(({ role }) => role !== "learner");
+    if (live.length < peerCount(wanted) || voters.length < peerCount(wanted.filter(isVoterRule))) {
+      short.push(region);
+    }
+  }
+  return {
+    count: all.length,
+    withoutLeader: sample(withoutLeader),
+    shortOfReplicas: sample(short),
+  };
+}
+
+/** In the joint state, both the old and the new voters need a majority. */
+function isQuorum(some: readonly Peer[], all: readonly Peer[]): boolean {
+  return ["incoming-voter", "demoting-voter"].every((jointRole) => {
+    const votes = ({ role }: Peer): boolean => role === "voter" || role === jointRole;
+    return 2 * some.filter(votes).length > all.filter(votes).length;
+  });
+}
+
+function sample(regions: readonly Region[]): RegionSample {
+  return { count: regions.length, ids: regions.slice(0, sampleRegionsMax).map(({ id }) => id) };
+}

@@ -1,0 +1,63 @@
+// Reports the cluster's findings in the metrics and the log of PD's leader.
+
+import { type Env, errorMessage } from "@sampan/env";
+import {
+  bindChecks,
+  createHealthMonitor,
+  createHealthReporter,
+  findMute,
+  type HealthMonitor,
+  runHealthRounds,
+} from "@sampan/env/health";
+import {
+  type ClusterCheckDeps,
+  type ClusterState,
+  clusterChecks,
+  readPeerCertificate,
+  stateRequest,
+} from "@sampan/kv/health";
+import type { LocalPlacementDriver } from "@sampan/kv/pd";
+import type { KvIdentity } from "./identity.ts";
+
+export interface PdHealthDeps {
+  /** Returns null unless this process is the leader. */
+  readonly leader: () => Promise<Pick<LocalPlacementDriver, "page"> | null>;
+  readonly identity: KvIdentity | null;
+}
+
+export function runPdHealth(
+  env: Env,
+  { identity, leader }: PdHealthDeps,
+  signal: AbortSignal,
+): Promise<void> {
+  const { clock, log } = env;
+  const publish = createHealthReporter(env);
+  let latest: ClusterState;
+  let monitor: HealthMonitor | null = null;
+  const deps: ClusterCheckDeps = {
+    clock,
+    state: async () => latest,
+    certificateOf: (address) => readPeerCertificate(clock, address, identity?.asClient() ?? null),
+  };
+
+  async function runRound(): Promise<void> {
+    const response = await leader()
+      .then((pd) => pd?.page(stateRequest))
+      .catch((error: unknown) => {
+        log.debug("cannot read the cluster's state", { error: errorMessage(error) });
+        return undefined;
+      });
+    if (response?.status !== 200) {
+      // The next leader reports the findings. They would be outdated if this member led again.
+      monitor = null;
+      return publish([]);
+    }
+    latest = JSON.parse(response.body) as ClusterState;
+    monitor ??= createHealthMonitor(clock, bindChecks(deps, clusterChecks));
+    await monitor.refresh("due");
+    const { mutes, nowMs } = latest;
+    publish(monitor.findings().filter((finding) => findMute(finding, mutes, nowMs) === null));
+  }
+
+  return runHealthRounds(env, runRound, signal);
+}
