@@ -7,6 +7,7 @@ import { browseRoutes, repositoriesTab } from "./pages/browse/routes.ts";
 import { clusterRoutes } from "./pages/cluster/routes.ts";
 import { explorerRoutes } from "./pages/explorer/routes.ts";
 import { harborRoutes } from "./pages/harbor/routes.ts";
+import { healthRoutes } from "./pages/health/routes.ts";
 import { peopleRoutes, peopleTabs } from "./pages/people/routes.ts";
 import { policyRoutes } from "./pages/policies/routes.ts";
 import { preheatRoutes, preheatTabs } from "./pages/preheat/routes.ts";
@@ -50,6 +51,7 @@ const adminRoute: RouteObject = {
   Component: RequireAdmin,
   children: [
     { index: true, element: <Navigate to="users" replace /> },
+    ...healthRoutes,
     ...peopleRoutes,
     ...replicationRoutes,
     ...securityRoutes,

@@ -7,6 +7,7 @@ import { browserNeeds, launchBrowser } from "./browser.ts";
 import { startDemo } from "./demo/demo.ts";
 import { inNewTab } from "./fixture.ts";
 import { flows } from "./flows.ts";
+import { healthFlow } from "./health-flow.ts";
 import { limitFlow } from "./limit-flow.ts";
 import { modelFlow } from "./model-flow.ts";
 import { operationFlows } from "./operation-flows.ts";
@@ -52,6 +53,7 @@ async function prepare({ folder, atEnd }: Bench): Promise<readonly Check[]> {
     reportFlow,
     modelFlow,
     ...operationFlows,
+    healthFlow,
   ];
   return checks.map((check) => inNewTab({ ...demo, browser }, check));
 }

@@ -93,6 +93,7 @@ async function administrationStops({ api }: DemoSite): Promise<Stop[]> {
   const [execution] = await api.read<ApiReplicationExecution[]>("/replication/executions");
   const policy = `/admin/replication/${execution?.policy_id}`;
   return [
+    ["/admin/health", "Check now", both],
     ["/admin/security", "SAMPLE-1001", both],
     ["/admin/security/vulnerabilities", "sample-router"],
     ["/admin/security/scanning", "PyPI"],

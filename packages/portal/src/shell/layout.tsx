@@ -6,6 +6,7 @@ import type { ReactNode } from "react";
 import { Link, Outlet } from "react-router";
 import { useSession } from "../api/session.ts";
 import { SearchBox } from "../pages/browse/search-box.tsx";
+import { HealthBanner, useBannerReport } from "../pages/health/health-banner.tsx";
 import { Banner } from "../pages/system/banner.tsx";
 import { AccountMenu, Preferences } from "./header-menus.tsx";
 import logo from "./logo.svg";
@@ -17,8 +18,10 @@ export function Layout(): ReactNode {
   const { isAdmin, info } = useSession();
   const [isOpen, { toggle, close }] = useDisclosure();
   const navbar = { width: 224, breakpoint: "md", collapsed: { mobile: !isOpen } };
+  const report = useBannerReport();
+  const footer = { height: report ? 44 : 0 };
   return (
-    <AppShell header={{ height: 56 }} navbar={isAdmin ? navbar : undefined}>
+    <AppShell header={{ height: 56 }} navbar={isAdmin ? navbar : undefined} footer={footer}>
       <Anchor href="#content" className="skip-link">
         {t("skipToContent")}
       </Anchor>
@@ -72,6 +75,7 @@ export function Layout(): ReactNode {
           <Outlet />
         </Container>
       </AppShell.Main>
+      {report && <HealthBanner report={report} />}
     </AppShell>
   );
 }

@@ -11,6 +11,7 @@ import {
   Flame,
   FolderOpen,
   Gauge,
+  HeartPulse,
   KeyRound,
   ListChecks,
   Network,
@@ -35,6 +36,7 @@ const groups = [
   {
     title: "administration",
     links: [
+      ["health", "/admin/health", HeartPulse],
       ["security", "/admin/security", ShieldCheck],
       ["policies", "/admin/policies", Scale],
       ["users", "/admin/users", Users],

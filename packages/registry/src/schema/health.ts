@@ -92,10 +92,13 @@ export type ClientCheckName = (typeof clientCheckNames)[number];
 /** Lets a client tell the mistakes of a proxy from those in the server's settings. */
 export const connectionSchema = {
   type: "object",
-  required: ["has_external_url", "has_authorization"],
+  required: ["origin", "has_external_url", "has_authorization"],
   properties: {
+    /** The origin of the token realm for this request. It is empty if `Host` is invalid. */
+    origin: text,
     has_external_url: { type: "boolean" },
     /** The request arrived with an `Authorization` header, valid or not. */
     has_authorization: { type: "boolean" },
   },
 } as const;
+export type ApiConnection = XStatic<typeof connectionSchema>;

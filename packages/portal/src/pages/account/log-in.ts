@@ -24,6 +24,7 @@ function explain(error: ApiError): Error {
     const seconds = /(\d+) s$/.exec(error.message)?.[1];
     return seconds === undefined ? error : new Error(text("lockedOut", { count: Number(seconds) }));
   }
+  if (error.message.startsWith("cross-site ")) return new Error(text("unknownAddress"));
   if (error.status !== 401) return error;
   if (error.message.startsWith("wrong ")) return new Error(text("wrongPassword"));
   return /^the user .* is disabled/.test(error.message) ? new Error(text("userDisabled")) : error;

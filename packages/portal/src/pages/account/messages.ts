@@ -18,6 +18,8 @@ export const { useText, text } = defineMessages(
     wrongPassword: "Wrong username or password.",
     lockedOut_one: "Too many sign-in attempts. Try again in {{count}} second.",
     lockedOut_other: "Too many sign-in attempts. Try again in {{count}} seconds.",
+    unknownAddress:
+      "The registry rejects sign-ins from this address. Check its external URL and the proxy's Host header.",
     userDisabled: "This account is disabled. Ask an administrator to enable it.",
     noCookie:
       "The browser rejected the session cookie. Allow cookies for this site, or open it over HTTPS.",
@@ -91,6 +93,7 @@ export const { useText, text } = defineMessages(
     sessionExpired: "会话已过期。请重新登录以返回之前的页面。",
     wrongPassword: "用户名或密码错误。",
     lockedOut: "登录尝试次数过多，请在 {{count}} 秒后重试。",
+    unknownAddress: "仓库服务拒绝来自此地址的登录。请检查其外部 URL 和代理的 Host 请求头。",
     userDisabled: "此账户已被禁用，请联系管理员启用。",
     noCookie: "浏览器拒绝了会话 Cookie。请允许此站点使用 Cookie，或通过 HTTPS 访问。",
     externalProfileHint: "你的个人资料和密码由身份提供方管理。",

@@ -23,6 +23,7 @@ import { useSession } from "../../api/session.ts";
 import { ErrorAlert } from "../../components/states.tsx";
 import { Preferences } from "../../shell/header-menus.tsx";
 import logo from "../../shell/logo.svg";
+import { ConnectionNotes } from "../health/connection-notes.tsx";
 import { required } from "./fields.ts";
 import { logIn } from "./log-in.ts";
 import { useText } from "./messages.ts";
@@ -66,6 +67,7 @@ export function SignInPage(): ReactNode {
         </Anchor>
       )}
       {isRegistering ? <RegisterForm /> : !hidesForm && <SignInForm />}
+      <ConnectionNotes />
       {info.self_registration && (
         <Text size="sm" ta="center">
           <Anchor component={Link} to={`?${otherForm}`}>

@@ -50,7 +50,7 @@ export function SaveSettingsForm({
           withBorder
           p="sm"
           pos={changeCount > 0 ? "sticky" : undefined}
-          bottom={12}
+          bottom="calc(var(--app-shell-footer-offset) + 12px)"
           shadow={changeCount > 0 ? "md" : undefined}
           style={{ zIndex: 10 }}
         >

@@ -95,6 +95,13 @@ export function SettingsForm({ items }: { items: ApiConfiguration }): ReactNode 
               value={values.storage_per_project}
               onChange={(bytes) => edit({ storage_per_project: bytes })}
             />
+            <TextInput
+              {...described("host_aliases")}
+              placeholder="old.example.com, eu.example.com:8443"
+              maxLength={2_048}
+              value={values.host_aliases}
+              onChange={(event) => edit({ host_aliases: event.currentTarget.value })}
+            />
           </Stack>
         </Section>
         <Section title={t("robots")}>

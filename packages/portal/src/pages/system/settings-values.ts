@@ -10,6 +10,7 @@ export interface Settings {
   readonly token_expiration: number | string;
   readonly project_creation_restriction: string;
   readonly storage_per_project: number;
+  readonly host_aliases: string;
   readonly robot_token_duration: number | string;
   readonly robot_name_prefix: string;
   readonly read_only: boolean;
@@ -26,6 +27,7 @@ export function settingsOf(items: ApiConfiguration): Settings {
     token_expiration: Number(value("token_expiration")),
     project_creation_restriction: String(value("project_creation_restriction")),
     storage_per_project: Number(value("storage_per_project")),
+    host_aliases: String(value("host_aliases") ?? ""),
     robot_token_duration: Number(value("robot_token_duration")),
     robot_name_prefix: String(value("robot_name_prefix")),
     read_only: value("read_only") === true,

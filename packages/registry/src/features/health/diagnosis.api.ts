@@ -19,6 +19,7 @@ export const diagnosisRoutes: readonly Route<DiagnosisDeps>[] = [
     schema: { reply: connectionSchema },
     async handle({ originOf }, { headers }) {
       const body = {
+        origin: originOf(headers),
         // Without headers, only a configured URL gives an origin.
         has_external_url: originOf({}) !== "",
         has_authorization: Boolean(headers.authorization),

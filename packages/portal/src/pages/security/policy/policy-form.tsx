@@ -189,7 +189,7 @@ export function PolicyForm({ system }: PolicyFormProps): ReactNode {
           px="lg"
           py="sm"
           pos="sticky"
-          bottom={16}
+          bottom="calc(var(--app-shell-footer-offset) + 16px)"
           style={{ zIndex: 10 }}
         >
           <Group justify="space-between">

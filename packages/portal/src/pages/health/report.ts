@@ -1,0 +1,33 @@
+// Reads the health report, which the banner and the pages share.
+
+import type { ApiHealthFinding, ApiHealthReport } from "@sampan/registry/schema";
+import { type UseQueryResult, useQuery } from "@tanstack/react-query";
+import { getJson, isRejected, noSessionRenewal } from "../../api/client.ts";
+import { useSession } from "../../api/session.ts";
+
+export const healthLink = "/admin/health";
+export const reportPath = "/system/health";
+export const mutesPath = "/system/health/mutes";
+
+/** Most checks run once a minute. */
+const pollMs = 60_000;
+
+/** Sends no request unless the user is an administrator. */
+export function useHealthReport(): UseQueryResult<ApiHealthReport> {
+  const { isAdmin } = useSession();
+  return useQuery({
+    // With this key, a user who loses the role also loses the cached report.
+    queryKey: [reportPath, isAdmin],
+    enabled: isAdmin,
+    refetchInterval: ({ state }) => !isRejected(state.error) && pollMs,
+    queryFn: ({ signal }) =>
+      getJson<ApiHealthReport>(reportPath, { headers: noSessionRenewal, signal }),
+  });
+}
+
+export function unmutedFindings(
+  report: ApiHealthReport,
+  severity: ApiHealthReport["status"],
+): ApiHealthFinding[] {
+  return report.findings.filter((each) => each.mute === undefined && each.severity === severity);
+}
