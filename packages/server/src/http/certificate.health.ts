@@ -19,7 +19,8 @@ export const certificateExpiry: HealthCheck<CertificateDeps> = {
   name: "tls-certificate-expiry",
   severity: "error",
   description:
-    "The server's certificate has under 14 days and a fifth of its lifetime left. An error if it is not valid now.",
+    "The server's certificate has under 14 days and a fifth of its lifetime left. " +
+    "An error if it is not valid now.",
   remedy: "Replace the files of the certificate and its key.",
   isLocal: true,
   run({ clock, certificate }) {
@@ -28,7 +29,8 @@ export const certificateExpiry: HealthCheck<CertificateDeps> = {
     const { validFrom, validTo } = new X509Certificate(served.pem);
     const [fromMs, toMs, nowMs] = [Date.parse(validFrom), Date.parse(validTo), clock.now()];
     const remedy =
-      "Replace this file and its key with a valid pair. The registry loads them without a restart, or logs why it cannot.";
+      "Replace this file and its key with a valid pair. " +
+      "The registry loads them without a restart, or logs why it cannot.";
     const about = { object: served.path, remedy };
     if (nowMs < fromMs) {
       return [{ ...about, message: `The TLS certificate is not valid before ${validFrom}.` }];

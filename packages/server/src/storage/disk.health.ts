@@ -24,7 +24,8 @@ export const diskChecks: readonly HealthCheck<DiskDeps>[] = [
     name: "disk-space",
     severity: "error",
     description:
-      "A disk with blobs or metadata is 95% full, or 90% with under 100 GiB free. An error at 95% with under 1 GiB free.",
+      "A disk with blobs or metadata is 95% full, or 90% with under 100 GiB free. " +
+      "An error at 95% with under 1 GiB free.",
     remedy: "Enlarge the disk, or delete images and purge the recycle bin.",
     isLocal: true,
     intervalMs: 0,
@@ -52,7 +53,9 @@ export const diskChecks: readonly HealthCheck<DiskDeps>[] = [
         const growth = await trackGrowth(env, dataDirectory, disk);
         if (disk.freeBytes >= growth * daysLeftMin) continue;
         const left = roughDuration((disk.freeBytes / growth) * dayMs);
-        const message = `The disk's usage grows by ${formatBytes(Math.round(growth))} a day, so it will be full in about ${left}.`;
+        const message =
+          `The disk's usage grows by ${formatBytes(Math.round(growth))} a day, ` +
+          `so it will be full in about ${left}.`;
         problems.push({ object: disk.path, message, remedy, page });
       }
       return problems;

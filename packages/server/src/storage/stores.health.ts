@@ -64,7 +64,9 @@ export const storesChecks: readonly HealthCheck<StoresDeps>[] = [
       const message =
         "Garbage collection frees no space: the blobs are also claimed by a copy of this " +
         "installation, or by this one before a move or failover.";
-      const remedy = `If no other copy needs these blobs, stop the others and restart this registry once with \`--blobs-take-over ${code}\`.`;
+      const remedy =
+        "If no other copy needs these blobs, " +
+        `stop the others and restart this registry once with \`--blobs-take-over ${code}\`.`;
       return [{ object: name, message, remedy }];
     },
   },
@@ -77,7 +79,8 @@ export const storesChecks: readonly HealthCheck<StoresDeps>[] = [
     run({ blobState: { name, listsUploads } }) {
       if (listsUploads()) return [];
       const message =
-        "The S3 service lacks ListMultipartUploads, so the registry cannot delete the parts that a crash leaves.";
+        "The S3 service lacks ListMultipartUploads, " +
+        "so the registry cannot delete the parts that a crash leaves.";
       const remedy =
         "Add a lifecycle rule that aborts incomplete multipart uploads, then run " +
         "`sampan doctor mute bucket-uploads-unlisted --for 365d --reason 'has a lifecycle rule'`.";

@@ -115,7 +115,9 @@ function scheduleProblems(schedule: ApiBackupSchedule | undefined): Problem[] {
   if (schedule === undefined || schedule.failures === 0) return [];
   const { destination, failures, last_failure: last } = schedule;
   const severity = failures < failuresForError ? "warning" : "error";
-  const message = `The scheduled backup has failed ${countOf(failures, "time")}: ${last?.error ?? "the cause is unknown"}.`;
+  const message =
+    `The scheduled backup has failed ${countOf(failures, "time")}: ` +
+    `${last?.error ?? "the cause is unknown"}.`;
   const remedy =
     "Fix the cause. The registry retries within an hour; `sampan backup status` shows when.";
   return [{ object: destination, severity, message, remedy, page }];
@@ -131,7 +133,9 @@ function manualProblems(
     const sinceMs = Date.parse(time);
     const isLatest = sinceMs >= (lastMs ?? 0) && isPlausible(sinceMs, nowMs);
     if (!isLatest || (error ?? warning) === undefined) return [];
-    const message = `The last manual backup ${error === undefined ? "had a warning" : "failed"}: ${error ?? warning}.`;
+    const message =
+      `The last manual backup ${error === undefined ? "had a warning" : "failed"}: ` +
+      `${error ?? warning}.`;
     const remedy = `Fix the cause, and run \`sampan backup create ${shellWord(destination)}\`.`;
     return [{ object: destination, severity: "warning", message, remedy, page, sinceMs }];
   });

@@ -18,7 +18,8 @@ export const gcChecks: readonly HealthCheck<{ store: Store; graceMs: number }>[]
     name: "gc-paused",
     severity: "warning",
     description:
-      "Garbage collection is stopped by its paused queue, read-only mode, or a backup that has run for a day.",
+      "Garbage collection is stopped by its paused queue, read-only mode, " +
+      "or a backup that has run for a day.",
     remedy: "Resume the queue, end read-only mode, or stop the backup.",
     run: ({ store }) => withSnapshot(store, findPauses),
   },
@@ -65,9 +66,12 @@ async function findPauses(reader: Reader): Promise<Problem[]> {
   if (nowMs - sinceMs > holdMsMax) {
     problems.push({
       object: "backup",
-      message: `A backup has run for ${roughDuration(nowMs - sinceMs)}, and no blob is deleted until it ends.`,
+      message:
+        `A backup has run for ${roughDuration(nowMs - sinceMs)}, ` +
+        "and no blob is deleted until it ends.",
       remedy:
-        "If it hangs, stop its command, or restart the registry if `sampan backup status` shows it as scheduled.",
+        "If it hangs, stop its command, " +
+        "or restart the registry if `sampan backup status` shows it as scheduled.",
       page: "/admin/backups",
       sinceMs,
     });
@@ -89,6 +93,7 @@ async function findStall(reader: Reader, graceMs: number): Promise<Problem[]> {
   if (pauses.length > 0 || overdueMs < overdueMsMax) return [];
   const message = `Garbage collection is ${roughDuration(overdueMs)} behind.`;
   const remedy =
-    'If `sampan gc status` shows no progress, search the log for "garbage collection failed" and fix the cause.';
+    "If `sampan gc status` shows no progress, " +
+    'search the log for "garbage collection failed" and fix the cause.';
   return [{ object: "queue", message, remedy, page: "/admin/gc", sinceMs }];
 }
