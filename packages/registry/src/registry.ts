@@ -52,6 +52,7 @@ import {
   createInfrastructureFeature,
   type Infrastructure,
 } from "./features/infrastructure/index.ts";
+import { createJobChecks } from "./features/job-health/index.ts";
 import { createLabelsFeature } from "./features/labels/index.ts";
 import {
   type ConversionDeps,
@@ -253,7 +254,7 @@ export function createApiFeatures(env: Env, deps: FeatureDeps, options: FeatureO
     createMembersFeature(),
     createRolesFeature(),
     createGroupsFeature(deps),
-    createRobotsFeature(),
+    createRobotsFeature(env, deps),
     createAccountImportFeature(),
     createWorkloadIdentityFeature(),
     artifacts,
@@ -261,7 +262,7 @@ export function createApiFeatures(env: Env, deps: FeatureDeps, options: FeatureO
     createSbomFeature(env, sbomDeps, options),
     createLazyPullFeature(env, deps),
     feed,
-    createScannersFeature(),
+    createScannersFeature(env, deps),
     createSecurityHubFeature(env, { store: deps.store, reports: scanning.reports }),
     createLabelsFeature(),
     createChartsFeature(env, { ...deps, listIndex: artifacts.listIndex }),
@@ -288,6 +289,7 @@ export function createApiFeatures(env: Env, deps: FeatureDeps, options: FeatureO
   ];
   const preheat = createPreheatFeature(env, { ...deps, features }, options);
   const checks = [deps, ...features, preheat].flatMap((each) => each.healthChecks ?? []);
+  checks.push(...createJobChecks(env, deps.store, [...features, preheat]));
   const healthDeps = { ...deps, checks, hasSubscribers: hasHealthWebhook };
   const health = createHealthFeature(env, healthDeps, options);
   return [...features, preheat, health, createPolicyViolationsFeature(deps, features)];

@@ -168,12 +168,16 @@ class ConsumerLoop implements EventConsumers {
       const mayBeIdle = this.env.clock.monotonic() < untilMs;
       const [{ seq: head }, cursors] = await Promise.all([
         readHead(snapshot),
-        mayBeIdle ? null : this.readCursors(snapshot),
+        mayBeIdle ? null : readCursors(snapshot, this.deps.consumers),
       ]);
       if (mayBeIdle && head === seq) return null;
       return {
         head,
-        work: await this.readWork(snapshot, head, cursors ?? (await this.readCursors(snapshot))),
+        work: await this.readWork(
+          snapshot,
+          head,
+          cursors ?? (await readCursors(snapshot, this.deps.consumers)),
+        ),
       };
     });
     if (found === null) return pollMs;
@@ -192,21 +196,6 @@ class ConsumerLoop implements EventConsumers {
     });
     if (dueTimes.length === 0) this.settled = { seq: found.head, untilMs: nowMs + recheckMs };
     return Math.min(pollMs, ...dueTimes.map((dueMs) => dueMs - nowMs));
-  }
-
-  private async readCursors(reader: Reader): Promise<Cursor[]> {
-    const groups = await Promise.all(
-      this.deps.consumers.map(async (each) => {
-        const members = "name" in each ? [each] : await each.list(reader);
-        return Promise.all(
-          members.map(async (consumer) => ({
-            consumer,
-            stored: await findCursor(reader, consumer.name),
-          })),
-        );
-      }),
-    );
-    return groups.flat();
   }
 
   /** Reads the next events of each consumer. Consumers at the same position share one read. */
@@ -309,6 +298,24 @@ class ConsumerLoop implements EventConsumers {
       error: errorMessage(error),
     });
   }
+}
+
+export async function readCursors(
+  reader: Reader,
+  consumers: EventConsumersDeps["consumers"],
+): Promise<Cursor[]> {
+  const groups = await Promise.all(
+    consumers.map(async (each) => {
+      const members = "name" in each ? [each] : await each.list(reader);
+      return Promise.all(
+        members.map(async (consumer) => ({
+          consumer,
+          stored: await findCursor(reader, consumer.name),
+        })),
+      );
+    }),
+  );
+  return groups.flat();
 }
 
 function progressAt(seq: number): Progress {

@@ -184,9 +184,10 @@ const listedMax = 5_000;
 export async function listExecutions(
   reader: Reader,
   of: Vendor | { readonly type: string },
+  limit = listedMax,
 ): Promise<Execution[]> {
   const entries = await reader.scan(vendorExecutionsRange(of), {
-    limit: listedMax,
+    limit,
     reverse: true,
     keysOnly: true,
   });

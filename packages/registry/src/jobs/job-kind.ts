@@ -18,6 +18,11 @@ export interface JobKind {
   /** The number of executions retained in a vendor's history. */
   readonly kept: number;
   /**
+   * A job shows progress by logging or by calling `signal.throwIfAborted()`. It is reported as hung
+   * after five minutes without either, or with this flag, after an hour.
+   */
+  readonly hasLongSteps?: boolean;
+  /**
    * Runs a task. An earlier run may have been interrupted at any point. The task succeeds if the
    * promise resolves and fails if it rejects. The signal is aborted if the task is stopped or
    * another process is to take over; the job then has a few seconds to reject

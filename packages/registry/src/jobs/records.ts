@@ -81,6 +81,8 @@ export interface Lease extends LeaseSeen {
   /** The owner's wall clock, for display only. */
   readonly startMs: number;
   readonly beatMs: number;
+  /** How long the job had shown no progress at the last renewal. */
+  readonly quietMs?: number;
   /** The transaction that made it. */
   readonly birthTs: string;
 }

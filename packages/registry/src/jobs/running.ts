@@ -52,12 +52,20 @@ class Running {
   #why: Why | null = null;
   #attributes: Attributes = {};
   #renewedMs: number;
+  #progressMs: number;
 
   constructor(env: Env, deps: RunDeps) {
     this.#env = env;
     this.#deps = deps;
     this.#log = new JobLog(env.clock, deps.run.firstPiece);
     this.#renewedMs = deps.sinceMs;
+    this.#progressMs = deps.sinceMs;
+    // Jobs check their signal between steps, also deep in shared code, so that serves as a heartbeat.
+    const { signal } = this.#work;
+    signal.throwIfAborted = () => {
+      this.#progressMs = env.clock.monotonic();
+      if (signal.aborted) throw signal.reason;
+    };
   }
 
   abort(why: Why): void {
@@ -144,7 +152,10 @@ class Running {
   /** Returns null if the lease is lost, or undefined if the commit failed. */
   async #renew(pieces: readonly LogPiece[]): Promise<Lease | null | undefined> {
     const { store, run } = this.#deps;
-    const report = { pieces, nowMs: this.#env.clock.now() };
+    const { clock } = this.#env;
+    if (pieces.length > 0) this.#progressMs = clock.monotonic();
+    const quietMs = Math.round(clock.monotonic() - this.#progressMs);
+    const report = { pieces, nowMs: clock.now(), quietMs };
     const renewed = await renewRun(store, run.lease, report);
     if (!renewed.ok) return undefined;
     if (renewed.value !== null) this.#log.saved(pieces);

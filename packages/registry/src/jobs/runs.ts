@@ -127,12 +127,12 @@ export interface Report {
 export function renewRun(
   store: Store,
   lease: Lease,
-  { pieces, nowMs }: Omit<Report, "attributes">,
+  { pieces, nowMs, quietMs = 0 }: Omit<Report, "attributes"> & Pick<Lease, "quietMs">,
 ): Promise<Result<Lease | null, CommitFailure>> {
   return runTransaction<Lease | null, never>(store, async (transaction) => {
     const found = await readLease(transaction, lease);
     if (found === null) return ok(null);
-    const renewed = { ...found, beat: found.beat + 1, beatMs: nowMs };
+    const renewed = { ...found, beat: found.beat + 1, beatMs: nowMs, quietMs };
     putLease(transaction, renewed);
     putPieces(transaction, lease.task, pieces);
     return ok(renewed);

@@ -6,6 +6,7 @@ import { addEvents } from "../../events/outbox.ts";
 import { createSequencer } from "../../events/sequencer.ts";
 import { type Api, check } from "../../management/testing/api-world.ts";
 import { auditEntries } from "../../management/testing/audit-entries.ts";
+import { findingsOf } from "../../management/testing/findings.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { apiEvent } from "./event.api.ts";
 import { createAuditForwarder, leaseMs } from "./forwarding.job.ts";
@@ -106,4 +107,22 @@ test("an endpoint is a host and a port", () => {
   deepEqual(parseSyslogEndpoint("tcp://[::1]:514"), { host: "::1", port: 514 });
   for (const text of ["logs", "logs:0", "logs:65536", ":514"])
     equal(parseSyslogEndpoint(text), null);
+});
+
+check("entries that are not forwarded for five minutes are a finding", async (api) => {
+  await using syslog = await startSyslog();
+  const body = { audit_log_forward_endpoint: syslog.endpoint };
+  await api.call("PUT /api/v2.0/configurations", { body });
+  const forwarder = createAuditForwarder(api.env, { store: api.store, entryOf: apiEvent });
+  const found = async () => {
+    await forwarder.step(new AbortController().signal);
+    return findingsOf(api, "audit-forwarding-stuck");
+  };
+  syslog.state.isDown = true;
+  await logLogin(api, "ann");
+  equal(await found(), "");
+  api.pass(300_000);
+  match(await found(), /not reached the syslog server/);
+  syslog.state.isDown = false;
+  equal(await found(), "");
 });

@@ -1,13 +1,16 @@
 // The audit log: searching, following, verifying, forwarding and purging it.
 
 import type { Env } from "@sampan/env";
+import { bindChecks } from "@sampan/env/health";
 import type { Store } from "@sampan/kv/txn";
 import type { Feature } from "../../management/feature.ts";
 import { withDeps } from "../../management/route.ts";
+import { createStallWatch } from "../../meta/health.ts";
 import { auditRoutes } from "./audit.api.ts";
 import { apiEvent } from "./event.api.ts";
 import { createEventStreams } from "./event-stream.api.ts";
 import { runExcludedSweeps } from "./excluded-events.job.ts";
+import { auditForwardingStuck } from "./forwarding.health.ts";
 import { createAuditForwarder } from "./forwarding.job.ts";
 import { purgeAuditRoutes } from "./purge-audit.api.ts";
 import { createPurgeAuditLog } from "./purge-audit-log.job.ts";
@@ -17,6 +20,9 @@ export function createAuditFeature(env: Env, deps: { readonly store: Store }): F
   return {
     routes: [...withDeps({ streams }, auditRoutes), ...purgeAuditRoutes],
     jobKinds: [createPurgeAuditLog(deps)],
+    healthChecks: bindChecks({ env, store: deps.store, findStalls: createStallWatch(env) }, [
+      auditForwardingStuck,
+    ]),
     loops: [
       createAuditForwarder(env, { store: deps.store, entryOf: apiEvent }),
       { run: (signal) => runExcludedSweeps(env, deps.store, signal) },

@@ -33,6 +33,7 @@ export function createGarbageCollection(
   return {
     name: garbageCollection,
     runsMax: 1,
+    hasLongSteps: true,
     triesMax: 1,
     kept: 50,
     async run(context, parameters, signal) {

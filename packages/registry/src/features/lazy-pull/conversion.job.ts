@@ -43,8 +43,8 @@ export function createConversionJobs(env: Env, deps: ConversionDeps): JobKind[] 
   });
   return [
     // A large image does not hold up all others, and most of a process's job slots stay free.
-    { ...job, name: conversionJobName, runsMax: 2, run: runUrgently },
-    { ...bulk, name: bulkJobName, runsMax: 1 },
+    { ...job, name: conversionJobName, runsMax: 2, hasLongSteps: true, run: runUrgently },
+    { ...bulk, name: bulkJobName, runsMax: 1, hasLongSteps: true },
   ];
 }
 

@@ -10,6 +10,7 @@ import { freeAddress } from "@sampan/env/testing/ports";
 import { BerWriter } from "ldapts";
 import { basic } from "../../auth/testing/auth-world.ts";
 import { type Api, check, codeOf } from "../../management/testing/api-world.ts";
+import { findingsOf } from "../../management/testing/findings.ts";
 import { findSetting } from "../../meta/settings.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { findUser } from "../users/users.store.ts";
@@ -332,3 +333,30 @@ check("a server that hangs in StartTLS or in a search is left at its deadline", 
     }),
   );
 });
+
+check("a directory in use is a finding while it is down or refuses the search account", (api) => {
+  const onBind: Respond = (socket, id, text) =>
+    bindResult(text.includes(secret) ? 0 : 49)(socket, id, text);
+  return withServer({ onSearch: nothing, onBind }, async (server) => {
+    const found = () => findingsOf(api, "ldap-unreachable");
+    const down = `ldap://${await freeAddress()}`;
+    await configure(api, down);
+    equal(await found(), "");
+    await configure(api, down, { auth_mode: "ldap_auth" });
+    match(await found(), /config set ldap_url/);
+    await configure(api, server.url, { ldap_search_password: "expired" });
+    match(await found(), /set-secret ldap_search_password/);
+    match(await found(), /refused/);
+    equal(server.connections(), 1, "the check must not lock the account");
+    await configure(api, server.url);
+    equal(await found(), "");
+  });
+});
+
+check("the health check sends no password if StartTLS fails", (api) =>
+  withServer({ onSearch: nothing, onStartTls: (socket) => socket.destroy() }, async (server) => {
+    await configure(api, server.url, { auth_mode: "ldap_auth", ldap_start_tls: true });
+    match(await findingsOf(api, "ldap-unreachable"), /not available/);
+    ok(!server.received().includes(secret));
+  }),
+);

@@ -2,6 +2,7 @@
 
 import { type Env, errorMessage } from "@sampan/env";
 import { runPeriodically } from "@sampan/env/async";
+import { bindChecks } from "@sampan/env/health";
 import type { Store } from "@sampan/kv/txn";
 import type { Feature } from "../../management/feature.ts";
 import { withDeps } from "../../management/route.ts";
@@ -9,6 +10,7 @@ import { isStoreFailure } from "../../meta/outcome.ts";
 import { issuerName } from "./issuer-url.core.ts";
 import { keepGrantsAlive } from "./keep-alive.job.ts";
 import { oidcRoutes } from "./oidc.api.ts";
+import { oidcUnreachable } from "./oidc.health.ts";
 import type { OidcProvider } from "./provider.ts";
 
 const keepAlive = { delayMs: 10 * 60_000, intervalMs: 60 * 60_000 };
@@ -34,6 +36,7 @@ export function createOidcFeature(env: Env, { store }: { readonly store: Store }
       checkBearer: async (configuration, token) =>
         (await provider()).checkBearer(configuration, token),
     },
+    healthChecks: bindChecks({ env, store, provider }, [oidcUnreachable]),
     loops: [
       {
         run: (signal) =>

@@ -74,6 +74,7 @@ export function createPreheatJob(deps: PreheatDeps): JobKind {
     name: preheatJob,
     runsMax: 4,
     // The retries span 5 to 10 minutes, in which a new image may get its scan or its signature.
+    hasLongSteps: true,
     triesMax: 7,
     kept: executionsKept,
     run: (context, parameters, signal) => preheat(context, parameters as TaskParameters, signal),

@@ -53,14 +53,23 @@ export async function askAll(env: Env, store: Store, signal: AbortSignal): Promi
   if (failures.length > 0) throw failures[0];
 }
 
+/** Returns why the registry cannot be used, or null. */
+export async function findFault(
+  env: Env,
+  { store, registry }: { readonly store: Store; readonly registry: RemoteRegistry },
+  signal: AbortSignal,
+): Promise<string | null> {
+  const target = await withSnapshot(store, (snapshot) => targetOf(snapshot, registry));
+  const unreadable = "its stored password or client key cannot be decrypted; set it again";
+  return target === null ? unreadable : await pingRemote(env, target, signal);
+}
+
 async function askOne(
   env: Env,
   { store, registry }: { readonly store: Store; readonly registry: RemoteRegistry },
   signal: AbortSignal,
 ): Promise<void> {
-  const target = await withSnapshot(store, (snapshot) => targetOf(snapshot, registry));
-  const unreadable = "its stored password or client key cannot be decrypted; set it again";
-  const fault = target === null ? unreadable : await pingRemote(env, target, signal);
+  const fault = await findFault(env, { store, registry }, signal);
   const isHealthy = fault === null;
   if (isHealthy === registry.isHealthy) return;
   env.log.info("the health of a remote registry changed", { registry: registry.name, fault });

@@ -1,10 +1,12 @@
 // Replication to and from remote registries (docs/adr/0018-replication.md).
 
 import type { Env } from "@sampan/env";
+import { bindChecks } from "@sampan/env/health";
 import type { Feature } from "../../management/feature.ts";
 import { createReplication, createScheduledReplication } from "./operations.job.ts";
 import { createLagMetrics } from "./policies/status.job.ts";
 import { replicationRoutes } from "./replication.api.ts";
+import { replicationFailed, replicationStuck } from "./replication.health.ts";
 import type { Replication } from "./replication.ts";
 import type { ReplicationDeps } from "./transfer/sides.ts";
 import { createPolicyConsumers } from "./workers/consumer.ts";
@@ -26,6 +28,7 @@ export function createReplicationFeature(
     routes: replicationRoutes(replication),
     jobKinds: [createScheduledReplication({ ...deps, wake })],
     consumers: [createPolicyConsumers(env, wake)],
+    healthChecks: bindChecks({ env, store: deps.store }, [replicationStuck, replicationFailed]),
     loops: [supervisor, createLagMetrics(env, deps.store)],
   };
 }

@@ -8,7 +8,7 @@ import type { JobKind } from "../../jobs/job-kind.ts";
 import { runTransaction } from "../../meta/outcome.ts";
 import { lineUpForNumber } from "../../meta/settings.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
-import { hasEnded, type ReplicationExecution } from "./executions/execution.core.ts";
+import { hasEnded, type ReplicationExecution, skippedText } from "./executions/execution.core.ts";
 import {
   addExecution,
   endExecution,
@@ -152,8 +152,8 @@ function start(
       const fields = { policyId, trigger, operator: actor, startMs: nowMs };
       const execution = await addExecution(transaction, fields);
       if (policy.singleActiveReplication && open.length > 0) {
-        const text = "Execution skipped: active replication still in progress.";
-        await endExecution(transaction, execution.id, { nowMs, cause: { status: "Failed", text } });
+        const cause = { status: "Failed", text: skippedText } as const;
+        await endExecution(transaction, execution.id, { nowMs, cause });
       }
       signalWork(transaction, policyId);
       if (trigger === "manual") {

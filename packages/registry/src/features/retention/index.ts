@@ -28,6 +28,7 @@ export function createRetentionFeature(
   const run: JobKind = {
     name: retentionJob,
     runsMax: 2,
+    hasLongSteps: true,
     triesMax: 3,
     kept: 20,
     async run(context, parameters, signal) {

@@ -1,9 +1,16 @@
 // Robot accounts and the permissions that they can be given.
 
+import type { Env } from "@sampan/env";
+import { bindChecks } from "@sampan/env/health";
+import type { Store } from "@sampan/kv/txn";
 import type { Feature } from "../../management/feature.ts";
 import { permissionRoutes } from "./permissions.api.ts";
 import { robotRoutes } from "./robots.api.ts";
+import { robotExpiry } from "./robots.health.ts";
 
-export function createRobotsFeature(): Feature {
-  return { routes: [...robotRoutes, ...permissionRoutes] };
+export function createRobotsFeature(env: Env, { store }: { readonly store: Store }): Feature {
+  return {
+    healthChecks: bindChecks({ env, store }, [robotExpiry]),
+    routes: [...robotRoutes, ...permissionRoutes],
+  };
 }

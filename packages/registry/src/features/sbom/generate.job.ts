@@ -123,6 +123,7 @@ export function createSbomJob(
   return {
     name: sbomJobName,
     runsMax: 4,
+    hasLongSteps: true,
     triesMax: 1,
     kept: 200,
     async run(context, parameters, signal) {

@@ -17,6 +17,7 @@ import { decodeJson, encodeJson } from "../../meta/record-bytes.ts";
 import { isEnforced } from "../../schema/system-policy.ts";
 import { takeReservedId } from "../imported-ids/ids.store.ts";
 import { projectKey } from "../projects/project-keys.store.ts";
+import { scanRecords } from "../replication/records.store.ts";
 import { readMinimums } from "../system-policy/policy.store.ts";
 import { builtIn, type Registration, type RegistrationFields } from "./registration.core.ts";
 
@@ -65,6 +66,18 @@ export async function findProjectScanner(
 ): Promise<Registration> {
   if (isEnforced(await readMinimums(reader), "prevent_vul")) return findDefaultScanner(reader);
   return findChosen(reader, [choiceKey(project), defaultKey()]);
+}
+
+/** Lists the enabled external scanners that are the default or a project's scanner. */
+export async function listExternalInUse(reader: Reader): Promise<Registration[]> {
+  const enabled = (await listRegistrations(reader)).slice(1).filter(({ disabled }) => !disabled);
+  if (enabled.length === 0) return [];
+  const used = new Set([(await findDefaultScanner(reader)).uuid]);
+  if (!isEnforced(await readMinimums(reader), "prevent_vul")) {
+    const choices = under(featurePrefix("scanners", 3));
+    for await (const { uuid } of scanRecords<{ uuid: string }>(reader, choices)) used.add(uuid);
+  }
+  return enabled.filter(({ uuid }) => used.has(uuid));
 }
 
 export function removeProjectScanner(transaction: Transaction, project: ProjectName): void {

@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 import { type Api, check, codeOf } from "../../management/testing/api-world.ts";
+import { findingsOf } from "../../management/testing/findings.ts";
 import { keyPrefixes, under } from "../../meta/keys.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { builtIn } from "./registration.core.ts";
@@ -137,4 +138,16 @@ checkWithAdapter("a project uses its own scanner, or else the default", async (a
   assert.match((await choose(uuid)).text, /scanner example is disabled/);
   await api.call(`DELETE ${path}`);
   assert.equal(await used(), "Sampan");
+});
+
+checkWithAdapter("a failing scanner is a finding only while it is in use", async (api, adapter) => {
+  const found = () => findingsOf(api, "scanner-unreachable");
+  const { path, uuid } = await register(api, { url: adapter.url });
+  adapter.override = () => ({ status: 500, body: { error: { message: "t0ken" } } });
+  const requests = adapter.requests.length;
+  assert.deepEqual([await found(), adapter.requests.length], ["", requests]);
+  await api.call(`PUT ${ofTeam}`, { body: { uuid } });
+  assert.match(await found(), /returned 500\. .*scanner update example --address/);
+  await api.call(`PUT ${path}`, { body: { name: "example", url: (await startAdapter(test)).url } });
+  assert.equal(await found(), "");
 });

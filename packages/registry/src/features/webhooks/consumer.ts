@@ -13,6 +13,7 @@ import { findProject } from "../projects/projects.store.ts";
 import { cursorName, listPolicies } from "./policies.store.ts";
 import { type Policy, systemScope } from "./policy.core.ts";
 import { enqueue } from "./queues.store.ts";
+import { couldLoop } from "./webhooks.health.ts";
 
 /** With three keys for each target of a project and of the system, a batch has few enough keys. */
 const batchEventsMax = 20;
@@ -70,6 +71,7 @@ export function createWebhookConsumer(env: Env, deps: ConsumerDeps): EventConsum
       const origin = deps.externalUrl ?? policy.origin;
       const content = await messageOf(transaction, event, { type, project, origin });
       for (const target of policy.targets) {
+        if (await couldLoop(transaction, event, { policy, targetId: target.id })) continue;
         const message = { uuid: env.random.uuid(), ...content };
         const how = { trigger: "EVENT", nowMs: env.clock.now() } as const;
         const id = await enqueue(transaction, { policy, target }, message, how);

@@ -1,6 +1,7 @@
 // Webhooks, which send events to HTTP endpoints, Slack and Teams.
 
 import type { Env } from "@sampan/env";
+import { bindChecks } from "@sampan/env/health";
 import type { Store } from "@sampan/kv/txn";
 import type { Network } from "../../http/networks.ts";
 import type { Feature } from "../../management/feature.ts";
@@ -12,6 +13,7 @@ import { policyRoutes } from "./policies.api.ts";
 import { watchRobotExpiries } from "./robot-expiry.job.ts";
 import { Sender } from "./sender.job.ts";
 import { systemRoutesOf } from "./system.api.ts";
+import { webhookDropped, webhookStuck } from "./webhooks.health.ts";
 
 export { hasHealthWebhook } from "./consumer.ts";
 
@@ -33,6 +35,7 @@ export function createWebhooksFeature(
   return {
     routes: withDeps({ mayReach, wake }, [...routes, ...systemRoutesOf(routes)]),
     consumers: [createWebhookConsumer(env, { externalUrl, dropped, wake })],
+    healthChecks: bindChecks({ env, store }, [webhookStuck, webhookDropped]),
     loops: [sender, { run: (signal) => watchRobotExpiries(env, store, signal) }],
   };
 }

@@ -26,6 +26,8 @@ export interface Tail {
   readonly last: number;
   /** The events that found the backlog full. */
   readonly dropped: number;
+  /** When the last of them was dropped. */
+  readonly droppedMs?: number | undefined;
   /** When each type of event last occurred. */
   readonly triggeredMs: Readonly<Partial<Record<WebhookEventType, number>>>;
 }
@@ -35,9 +37,11 @@ export async function readProgress(reader: Reader, targetId: number): Promise<Pr
 }
 
 export async function readQueue(reader: Reader, targetId: number) {
-  const stored = await findRecord<Tail>(reader, tailKey(targetId));
-  const tail = stored ?? { last: 0, dropped: 0, triggeredMs: {} };
-  const progress = await readProgress(reader, targetId);
+  const [stored, progress] = await Promise.all([
+    findRecord<Tail>(reader, tailKey(targetId)),
+    readProgress(reader, targetId),
+  ]);
+  const tail: Tail = stored ?? { last: 0, dropped: 0, triggeredMs: {} };
   return { tail, progress, backlog: tail.last - progress.done };
 }
 
@@ -74,6 +78,7 @@ export async function enqueue(
   putRecord(transaction, tailKey(targetId), {
     last: isFull ? tail.last : position,
     dropped: tail.dropped + (isFull ? 1 : 0),
+    droppedMs: isFull ? nowMs : tail.droppedMs,
     triggeredMs: { ...tail.triggeredMs, ...(trigger === "EVENT" && { [eventType]: nowMs }) },
   } satisfies Tail);
   activate(transaction, { policy, targetId });
@@ -111,6 +116,16 @@ export async function findDelivery(
 ): Promise<Delivery | null> {
   if (!Number.isSafeInteger(id) || id < 1) return null;
   return await findRecord<Delivery>(reader, deliveryKey(policy.id, id));
+}
+
+export async function findAt(
+  reader: Reader,
+  queue: QueueRef,
+  position: number,
+): Promise<Delivery | null> {
+  const key = positionKey(queue.targetId, position);
+  const entry = await findRecord<{ readonly id: number }>(reader, key);
+  return entry === null ? null : await findDelivery(reader, queue.policy, entry.id);
 }
 
 export function findMessage(reader: Reader, policy: PolicyRef, id: number) {

@@ -5,7 +5,7 @@ import { assert } from "@sampan/env";
 import type { Transaction } from "@sampan/kv/txn";
 import { decodeJson } from "../../meta/record-bytes.ts";
 import { readConfiguration } from "../configuration/configuration.store.ts";
-import { findRecord, putRecord } from "../replication/records.store.ts";
+import { putRecord } from "../replication/records.store.ts";
 import {
   type Attempt,
   afterAttempt,
@@ -27,13 +27,7 @@ import {
 import { askForTurn, readPace, recordResponse } from "./pace.store.ts";
 import { findPolicy } from "./policies.store.ts";
 import type { Target } from "./policy.core.ts";
-import {
-  findDelivery,
-  findMessage,
-  putDelivery,
-  type QueueRef,
-  readProgress,
-} from "./queues.store.ts";
+import { findAt, findMessage, putDelivery, type QueueRef, readProgress } from "./queues.store.ts";
 
 /** Deliveries that one transaction deletes, with three keys each. */
 const purgedTogether = 500;
@@ -101,12 +95,6 @@ export async function takeTurn(transaction: Transaction, request: TurnRequest): 
   const message = await findMessage(transaction, ref, delivery.id);
   assert(message !== null, "a webhook delivery has no message");
   return end({ type: "send", target, message });
-}
-
-async function findAt(transaction: Transaction, queue: QueueRef, position: number) {
-  const key = positionKey(queue.targetId, position);
-  const entry = await findRecord<{ readonly id: number }>(transaction, key);
-  return entry === null ? null : await findDelivery(transaction, queue.policy, entry.id);
 }
 
 /** A finished delivery displaces the oldest one of the history. */

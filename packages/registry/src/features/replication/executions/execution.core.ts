@@ -51,6 +51,9 @@ export interface ReplicationTask {
 
 export const referencesShownMax = 100;
 
+/** As in Harbor, an execution that `singleActiveReplication` skips fails with this text. */
+export const skippedText = "Execution skipped: active replication still in progress.";
+
 export function hasEnded(status: ReplicationStatus): boolean {
   return status !== "Pending" && status !== "InProgress";
 }

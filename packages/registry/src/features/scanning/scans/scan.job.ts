@@ -32,6 +32,7 @@ export function createScanJob(deps: ScanJobDeps): JobKind {
     name: imageScan,
     runsMax: 4,
     // A failed scan is not retried: its usual cause is the image, and the user is waiting for it.
+    hasLongSteps: true,
     triesMax: 1,
     kept: 1,
     async run(context, parameters, signal) {

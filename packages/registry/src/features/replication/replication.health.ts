@@ -1,0 +1,139 @@
+// Checks that event-based and scheduled policies replicate.
+
+import { forEachConcurrently } from "@sampan/env/async";
+import { type HealthCheck, type Problem, shellWord } from "@sampan/env/health";
+import type { Snapshot, Store } from "@sampan/kv/txn";
+import { type CheckDeps, checkedTogetherMax, stuckMs, withoutSecrets } from "../../meta/health.ts";
+import { withSnapshot } from "../../meta/snapshot.ts";
+import { skippedText } from "./executions/execution.core.ts";
+import { listExecutions, listTasks } from "./executions/executions.store.ts";
+import { changesRange, type Queue } from "./keys.store.ts";
+import { whyStopped } from "./policies/filter-problems.store.ts";
+import { listPolicies } from "./policies/policies.store.ts";
+import { hasEvents, type Policy } from "./policies/policy.core.ts";
+import { scanRecords } from "./records.store.ts";
+import { nameOf } from "./transfer/item.core.ts";
+import { type Change, findComparison } from "./workers/changes.store.ts";
+import { findLease } from "./workers/lease.ts";
+import { isQueuePaused } from "./workers/queue.ts";
+
+/** A longer queue is judged by this many of its changes. */
+const changesMax = 1_000;
+const recent = { index: "all", limit: 10 } as const;
+
+type Fault = Omit<Problem, "object" | "page">;
+
+export const replicationStuck: HealthCheck<CheckDeps> = {
+  name: "replication-stuck",
+  severity: "error",
+  description:
+    "The backlog of an event-based policy has not moved for 5 minutes. " +
+    "Single artifacts that fail for that long are a warning.",
+  remedy: "Fix the cause in `sampan replication status POLICY`.",
+  run: ({ env, store }) =>
+    checkPolicies(store, async (reader, policy) => {
+      if (!hasEvents(policy)) return null;
+      const oldMs = env.clock.now() - stuckMs;
+      const [blocked, failing] = await Promise.all([
+        findBlockage(reader, policy, oldMs),
+        findOldest(reader, policy, "failing"),
+      ]);
+      if (blocked !== null || !failing?.failure || failing.sinceMs > oldMs) return blocked;
+      const name = shellWord(policy.name);
+      return {
+        severity: "warning",
+        message: `${nameOf(failing)} is not replicated: ${failing.failure.message}.`,
+        remedy:
+          `Fix the causes in \`sampan replication status ${name}\`, ` +
+          `and run \`sampan replication run ${name}\`.`,
+        sinceMs: failing.sinceMs,
+      };
+    }),
+};
+
+export const replicationFailed: HealthCheck<CheckDeps> = {
+  name: "replication-failed",
+  severity: "warning",
+  description: "The last run of a scheduled replication policy failed.",
+  remedy: "Fix the cause, then `sampan replication run POLICY`.",
+  run: ({ store }) =>
+    checkPolicies(store, async (reader, policy) => {
+      if (policy.trigger.type !== "scheduled") return null;
+      const executions = await listExecutions(reader, policy.id, recent);
+      const last = executions.find(
+        ({ status, statusText }) =>
+          status === "Succeed" || (status === "Failed" && statusText !== skippedText),
+      );
+      if (last?.status !== "Failed") return null;
+      const name = shellWord(policy.name);
+      return {
+        message: `The last run failed: ${last.statusText}.`,
+        remedy:
+          `Fix the cause in \`sampan replication logs ${name} ${last.id} --failed\`, ` +
+          `and run \`sampan replication run ${name}\`.`,
+        sinceMs: last.endMs ?? last.startMs,
+      };
+    }),
+};
+
+function checkPolicies(
+  store: Store,
+  check: (reader: Snapshot, policy: Policy) => Promise<Fault | null>,
+): Promise<Problem[]> {
+  return withSnapshot(store, async (reader) => {
+    const problems: Problem[] = [];
+    await forEachConcurrently(await listPolicies(reader), checkedTogetherMax, async (policy) => {
+      const fault = policy.enabled ? await check(reader, policy) : null;
+      if (fault === null) return;
+      const message = withoutSecrets(fault.message);
+      problems.push({ ...fault, message, object: policy.name, page: "/admin/replication" });
+    });
+    return problems;
+  });
+}
+
+/** A transfer that stalls becomes an error, so a worker without one is copying, however slowly. */
+async function findBlockage(
+  reader: Snapshot,
+  policy: Policy,
+  oldMs: number,
+): Promise<Fault | null> {
+  const [oldest, comparison] = await Promise.all([
+    findOldest(reader, policy, "pending"),
+    findComparison(reader, policy.id),
+  ]);
+  const sinceMs = Math.min(...[oldest, comparison].flatMap((each) => each?.sinceMs ?? []));
+  if (sinceMs > oldMs || (await isQueuePaused(reader))) return null;
+  const [lease, stopped] = await Promise.all([
+    findLease(reader, policy.id),
+    whyStopped(reader, policy),
+  ]);
+  const cause = stopped ?? lease?.error ?? "no registry is working on the policy";
+  if (cause === "" || (await hasCopiedSince(reader, policy, oldMs))) return null;
+  return {
+    message: `Changes are waiting, and none is being replicated: ${cause}.`,
+    remedy:
+      "Fix that cause, and the policy continues by itself. " +
+      `\`sampan replication status ${shellWord(policy.name)}\` shows the backlog.`,
+    sinceMs,
+  };
+}
+
+async function hasCopiedSince(reader: Snapshot, policy: Policy, ms: number): Promise<boolean> {
+  for (const { id, succeed, endMs } of await listExecutions(reader, policy.id, recent)) {
+    if (succeed === 0 || (endMs !== null && endMs <= ms)) continue;
+    const tasks = await listTasks(reader, id);
+    if (tasks.some((task) => task.status === "Succeed" && (task.endMs ?? 0) > ms)) return true;
+  }
+  return false;
+}
+
+async function findOldest(reader: Snapshot, policy: Policy, queue: Queue): Promise<Change | null> {
+  let oldest: Change | null = null;
+  let count = 0;
+  for await (const change of scanRecords<Change>(reader, changesRange(policy.id, queue))) {
+    if (oldest === null || change.sinceMs < oldest.sinceMs) oldest = change;
+    if (++count === changesMax) break;
+  }
+  return oldest;
+}

@@ -1,0 +1,81 @@
+import { deepEqual, doesNotMatch, equal, match } from "node:assert/strict";
+import test from "node:test";
+import { problemsOf } from "../../management/testing/findings.ts";
+import { stuckMs } from "../../meta/health.ts";
+import { withSnapshot } from "../../meta/snapshot.ts";
+import { healthPath } from "../../schema/index.ts";
+import { putRecord } from "../replication/records.store.ts";
+import { openSite, until } from "../replication/testing/sites.ts";
+import { backlogMax } from "./delivery.core.ts";
+import { tailKey } from "./keys.store.ts";
+import { readQueue } from "./queues.store.ts";
+import { startReceiver } from "./testing/receiver.ts";
+import { webhookDropped, webhookStuck } from "./webhooks.health.ts";
+
+const system = "/system/webhook/policies";
+const library = "/projects/library/webhook/policies";
+
+function policyOf(name: string, address: string, ...event_types: string[]) {
+  return { name, enabled: true, event_types, targets: [{ type: "http", address }] };
+}
+
+test("a dead target and a full queue are findings until the policy is corrected", async (t) => {
+  const site = await openSite(t);
+  const down = await startReceiver(t, (response) => response.writeHead(503).end());
+  const stuck = () => problemsOf(site, webhookStuck, stuckMs);
+  await site.api("POST", library, policyOf("ci", `${down.url}/t0ken`, "PUSH_ARTIFACT"));
+  await site.push("library/app:v1", "one");
+  await until(async () => (await stuck()).includes("status 503"));
+  match(await stuck(), /webhook update library ci --target 1 --address/);
+  doesNotMatch(await stuck(), /t0ken|127\.0/);
+  equal(await problemsOf(site, webhookStuck), "");
+  const fixed = policyOf("ci", (await startReceiver(t)).url, "PUSH_ARTIFACT");
+  await site.api("PUT", `${library}/1`, fixed);
+  await until(async () => (await stuck()) === "");
+
+  const full = { last: backlogMax + 1, dropped: 0, triggeredMs: {} };
+  await site.store.transact(async (transaction) => putRecord(transaction, tailKey(1), full));
+  await site.push("library/app:v2", "two");
+  match(await until(() => problemsOf(site, webhookDropped)), /was full/);
+  equal(await problemsOf(site, webhookDropped, 86_400_000), "");
+  await site.api("PUT", `${library}/1`, fixed);
+  equal(await problemsOf(site, webhookDropped), "");
+});
+
+test("a system webhook gets a finding when it appears and clears, but none about itself", async (t) => {
+  const site = await openSite(t);
+  let status = 404;
+  const broken = await startReceiver(t, (response) => response.writeHead(status).end());
+  const pager = await startReceiver(t);
+  const chat = policyOf("chat", broken.url, "HEALTH_CHANGED", "PUSH_ARTIFACT");
+  await site.api("POST", system, chat);
+  await site.api("POST", system, policyOf("pager", pager.url, "HEALTH_CHANGED"));
+  const sentTo = ({ payloads }: typeof pager) =>
+    payloads().filter(({ event_data }) => event_data.finding?.check === "webhook-dropped");
+  const untilSent = (count: number) =>
+    until(async () => {
+      await (await fetch(`${site.url}${healthPath}?refresh=true`)).text();
+      return sentTo(pager)[count - 1];
+    });
+  await site.push("library/app:v1", "one");
+  // Saving the policy ends the backoff between the attempts.
+  await until(
+    async () =>
+      (await problemsOf(site, webhookDropped)) || void (await site.api("PUT", `${system}/1`, chat)),
+  );
+  const {
+    type,
+    event_data: { finding },
+  } = await untilSent(1);
+  deepEqual(
+    [type, finding.state, finding.severity, finding.object],
+    ["HEALTH_CHANGED", "raised", "warning", "system webhook chat"],
+  );
+  status = 200;
+  const delivery = /`sampan webhook system redeliver chat (\d+)`/.exec(finding.remedy)?.[1];
+  await site.api("POST", `${system}/1/executions/${delivery}/redeliver`);
+  const cleared = (await untilSent(2)).event_data.finding;
+  deepEqual([cleared.state, cleared.since], ["cleared", finding.since]);
+  await until(async () => (await withSnapshot(site.store, (at) => readQueue(at, 1))).backlog === 0);
+  deepEqual([sentTo(pager).length, sentTo(broken)], [2, []]);
+});
