@@ -39,6 +39,8 @@ export function runPdHealth(
     state: async () => latest,
     certificateOf: (address) => readPeerCertificate(clock, address, identity?.asClient() ?? null),
   };
+  // Each round reads the state anyway, so the checks that need nothing else run in every round.
+  const checks = bindChecks(deps, clusterChecks).map((check) => ({ intervalMs: 0, ...check }));
 
   async function runRound(): Promise<void> {
     const response = await leader()
@@ -53,7 +55,7 @@ export function runPdHealth(
       return publish([]);
     }
     latest = JSON.parse(response.body) as ClusterState;
-    monitor ??= createHealthMonitor(clock, bindChecks(deps, clusterChecks));
+    monitor ??= createHealthMonitor(clock, checks);
     await monitor.refresh("due");
     const { mutes, nowMs } = latest;
     publish(monitor.findings().filter((finding) => findMute(finding, mutes, nowMs) === null));
