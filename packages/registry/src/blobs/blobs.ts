@@ -114,8 +114,11 @@ export interface BlobUpload {
   readonly isComplete?: boolean;
   /** True after an `unavailable` that no later writer can recover from. */
   readonly isStranded?: boolean;
-  /** Announces that this many more bytes follow. Throws `disk-full` if they cannot fit. */
-  expect?(bytes: number): Promise<void>;
+  /**
+   * Announces that this many more bytes follow, as the `rest` of the blob or as a `chunk` that may not
+   * be the last. Throws `disk-full` if they cannot fit.
+   */
+  expect?(bytes: number, part: "rest" | "chunk"): Promise<void>;
   /** Appends the chunk. The caller may reuse the buffer once the promise resolves. */
   append(chunk: Uint8Array): Promise<void>;
   /** Makes the appended bytes and the directory entry durable, then closes the upload. */

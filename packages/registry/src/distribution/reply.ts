@@ -148,7 +148,7 @@ export function diskFullReply(): Reply {
   const headers = ["Retry-After", String(diskFullRetryAfterS)];
   const message =
     "no space is left in the registry's storage; an administrator can enlarge the disk, " +
-    "or delete artifacts and purge the recycle bin with `sampan trash purge`";
+    "or delete artifacts and purge a recycle bin with `sampan trash purge PROJECT`";
   return failureReply("unavailable", { message, headers });
 }
 

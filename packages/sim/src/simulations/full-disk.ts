@@ -1,5 +1,6 @@
 // Clients push and delete images on a small disk that another program also fills. A live image, and one
-// that was deleted less than a day ago, must keep its bytes. Older deletions must make room for pushes.
+// that was deleted less than a day ago, must keep its bytes. Older deletions must make room for pushes,
+// but not for an upload in chunks that can never fit.
 
 import type { SimulatedWorld } from "@sampan/env/simulated";
 import type { MemoryEngine } from "@sampan/kv/engine/memory";
@@ -28,6 +29,8 @@ const dayMs = 86_400_000;
 const totalBytes = 600_000;
 const rounds = 8;
 const clients = 3;
+/** Longer than any pause between two checks of the disk. */
+const settleMs = 70_000;
 const filesMax = 10_000;
 
 async function runFullDisk(
@@ -79,6 +82,19 @@ async function runFullDisk(
     skippedMs += random.int(dayMs / 2);
   }
   skippedMs += dayMs;
+  disk.setForeignBytes(0);
+  await clock.sleep(settleMs);
+  const before = await disk.digests();
+  const refusal = await uploadTooMuch(client);
+  if (refusal !== 503) problems.push(`an oversized upload returned status ${refusal}`);
+  await clock.sleep(settleMs);
+  const after = await disk.digests();
+  for (const { manifest, config, layers } of keptUntilMs.keys()) {
+    const isIn = (stored: Set<string>) =>
+      [config, ...layers].every(({ digest }) => stored.has(digest));
+    if (isIn(before) && !isIn(after))
+      problems.push(`an oversized upload purged ${manifest.digest}`);
+  }
   disk.setForeignBytes(totalBytes / 4);
   const status = await pushAndDelete(new ImageMaker(random).make(random));
   if (status !== 201)
@@ -132,4 +148,17 @@ async function pushImage(client: RegistryClient, image: Image): Promise<number> 
   }
   const manifest = { headers: { "content-type": manifestType }, body: image.manifest.bytes };
   return (await send(client, { method: "PUT", pathAndQuery: pathOf(image) }, manifest)).status;
+}
+
+/** Sends more chunks than the disk can hold. Returns the status of the last request. */
+async function uploadTooMuch(client: RegistryClient): Promise<number> {
+  const uploads = `/v2/${repository}/blobs/uploads/`;
+  let answer = await send(client, { method: "POST", pathAndQuery: uploads });
+  const pathAndQuery = answer.header("location") ?? uploads;
+  const body = new Uint8Array(totalBytes / 20);
+  for (let sent = 0; sent <= totalBytes && answer.status === 202; sent += body.length) {
+    answer = await send(client, { method: "PATCH", pathAndQuery }, { body });
+    await client.env.clock.sleep(client.env.random.int(3_000));
+  }
+  return answer.status;
 }

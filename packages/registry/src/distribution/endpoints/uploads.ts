@@ -390,7 +390,8 @@ async function receive(
     if (!(await allowance.grant(request)))
       return await refuseGrant(context, call, target, allowance);
   }
-  if (bytesExpected !== null) await file.expect?.(bytesExpected);
+  if (bytesExpected !== null)
+    await file.expect?.(bytesExpected, digest === null ? "chunk" : "rest");
   const metered = allowance !== null && bytesExpected === null;
   const source = metered ? allowance.meter(body, storedBytes) : body;
   try {

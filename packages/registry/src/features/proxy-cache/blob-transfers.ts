@@ -123,7 +123,7 @@ export function createBlobTransfers(env: Env, { store, blobs }: CacheDeps): Blob
       const startedMs = env.clock.now();
       const created = await createUpload(store, { ...record, startedMs, actor: proxyCacheActor });
       if (!created.ok) return storeFailed(created.error);
-      await upload.expect?.(blob.bytes);
+      await upload.expect?.(blob.bytes, "rest");
       await spoolBlob(transfer, blob, upload);
       if (await isReadOnly(store)) return err({ code: "read-only" });
       await upload.commit();

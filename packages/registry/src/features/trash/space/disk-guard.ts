@@ -55,12 +55,14 @@ export function createDiskGuard(env: Env, deps: SpaceDeps, closed: AbortSignal):
   const isInBudget = (bytes: number) => bytes <= budget.bytes && clock.monotonic() < budget.untilMs;
 
   /** A stated length evicts nothing, because the client may never send the bytes. */
-  async function mayFit(bytes: number): Promise<boolean> {
+  async function mayFit(bytes: number, isRest: boolean): Promise<boolean> {
     const space = await blobs.space();
     if (space === null) return true;
     const neededBytes = marginOf(space) + bytes;
     if (neededBytes <= space.freeBytes) return true;
-    return neededBytes <= space.totalBytes && eviction.mayReach(neededBytes);
+    // The reserve is restored with or without this upload.
+    const mayPurge = isRest || neededBytes <= reserveOf(space);
+    return neededBytes <= space.totalBytes && eviction.mayReach(neededBytes, mayPurge);
   }
 
   /** Returns false if `bytes` do not fit. `laterBytes` is the rest of the upload, if that is known. */
@@ -86,10 +88,11 @@ export function createDiskGuard(env: Env, deps: SpaceDeps, closed: AbortSignal):
         return true;
       }
       if (isExhausted) return false;
-      const restBytes = laterBytes ?? aheadBytes;
-      const targetBytes = reserveOf(space) + pendingBytes + Math.min(aheadBytes, restBytes);
-      const neededBytes = marginOf(space) + pendingBytes + restBytes;
-      if (!(await evictOnce({ targetBytes, neededBytes }))) fruitless += 1;
+      const reserveBytes = reserveOf(space);
+      const targetBytes =
+        reserveBytes + pendingBytes + Math.min(aheadBytes, laterBytes ?? aheadBytes);
+      const neededBytes = laterBytes === null ? 0 : marginOf(space) + pendingBytes + laterBytes;
+      if (!(await evictOnce({ targetBytes, reserveBytes, neededBytes }))) fruitless += 1;
     }
   }
 
@@ -126,9 +129,9 @@ export function createDiskGuard(env: Env, deps: SpaceDeps, closed: AbortSignal):
     let endBytes: number | null = null;
     return overriding(upload, {
       append: (chunk) => append(upload, chunk, endBytes),
-      async expect(bytes) {
-        endBytes = upload.bytes + bytes;
-        if (!isInBudget(bytes)) await demandRoom(bytes, mayFit(bytes));
+      async expect(bytes, part) {
+        endBytes = part === "rest" ? upload.bytes + bytes : null;
+        if (!isInBudget(bytes)) await demandRoom(bytes, mayFit(bytes, part === "rest"));
       },
     });
   }
@@ -146,7 +149,7 @@ export function createDiskGuard(env: Env, deps: SpaceDeps, closed: AbortSignal):
       if (space === null) return false;
       const targetBytes = reserveOf(space);
       if (space.freeBytes < targetBytes && clock.monotonic() >= restUntilMs)
-        await evictOnce({ targetBytes, neededBytes: targetBytes });
+        await evictOnce({ targetBytes, reserveBytes: targetBytes, neededBytes: 0 });
       return true;
     },
   };

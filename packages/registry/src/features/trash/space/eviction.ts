@@ -21,6 +21,7 @@ import { removeEntry } from "../entries/removal.store.ts";
 import { listUrgentWork, putLastEvicted, readLastEvicted } from "./eviction.store.ts";
 import { skipUnreadable } from "./expiry.ts";
 import { entriesToFree, planPurge } from "./purge-plan.ts";
+import { unfinishedBytes } from "./unfinished-uploads.ts";
 
 export interface SpaceDeps {
   readonly store: Store;
@@ -33,7 +34,12 @@ export interface SpaceDeps {
 export interface SpaceGoal {
   /** Eviction stops here. */
   readonly targetBytes: number;
-  /** What the upload needs to finish. No entry is purged unless this is within reach. */
+  /** Entries are purged to reach this. Unfinished uploads count as free, because they may yet fail. */
+  readonly reserveBytes: number;
+  /**
+   * What an upload needs to finish. Entries are purged for it only if this is within reach. It is 0 if
+   * the upload's total length is unknown.
+   */
   readonly neededBytes: number;
 }
 
@@ -41,12 +47,14 @@ export interface Eviction {
   /** Returns true if it removed anything, once the bytes are deleted. Calls must not overlap. */
   evict(goal: SpaceGoal): Promise<boolean>;
   /** Returns false if no eviction could make this much space free. It removes nothing. */
-  mayReach(neededBytes: number): Promise<boolean>;
+  mayReach(neededBytes: number, mayPurge: boolean): Promise<boolean>;
 }
 
 /** A row commits at most this long after its timestamp, whose low 18 bits are a counter. */
 const commitLagTs = BigInt(transactionGoneMs) << 18n;
 const pollMs = 250;
+/** A shortage must last this long before entries are purged for the reserve. */
+const shortageMs = 1_000;
 const collectorWaitMsMax = 60_000;
 /** The pause after a collector that did not finish. */
 const retryMs = 60_000;
@@ -83,12 +91,17 @@ export function createEviction(env: Env, deps: SpaceDeps, signal: AbortSignal): 
       }
     }
     if (startTs > commitLagTs) collectedTs = startTs - commitLagTs;
-    // The files are deleted after their records.
-    for (let isGrowing = hasWaited; isGrowing && clock.monotonic() < deadlineMs; ) {
-      const before = await freeBytes();
-      isGrowing = (await sleepUnlessAborted(clock, pollMs, signal)) && (await freeBytes()) > before;
-    }
+    if (hasWaited) await awaitFiles(pollMs, deadlineMs);
     return !signal.aborted;
+  }
+
+  /** Files are deleted after their records. Waits until the free space has not grown for `quietMs`. */
+  async function awaitFiles(quietMs: number, deadlineMs: number): Promise<void> {
+    for (let isGrowing = true; isGrowing && clock.monotonic() < deadlineMs; ) {
+      const before = await freeBytes();
+      isGrowing =
+        (await sleepUnlessAborted(clock, quietMs, signal)) && (await freeBytes()) > before;
+    }
   }
 
   /** Returns false if the entry stays. */
@@ -143,18 +156,30 @@ export function createEviction(env: Env, deps: SpaceDeps, signal: AbortSignal): 
     return items > 0;
   }
 
-  async function chooseEntries({ targetBytes, neededBytes }: SpaceGoal): Promise<EntryOf[]> {
+  async function missingReserve({ reserveBytes }: SpaceGoal): Promise<number> {
+    const missingBytes = reserveBytes - (await freeBytes());
+    return missingBytes <= 0 ? 0 : missingBytes - (await unfinishedBytes(store, blobs));
+  }
+
+  async function chooseEntries(goal: SpaceGoal): Promise<EntryOf[]> {
+    const { targetBytes, neededBytes } = goal;
+    const missingBytes = await missingReserve(goal);
     const plan = await planPurge(
       env,
       store,
-      Math.max(targetBytes, neededBytes) - (await freeBytes()),
+      Math.max(missingBytes, neededBytes - (await freeBytes())),
     );
+    let forReserve = 0;
+    if (missingBytes > 0 && missingBytes <= plan.bytes) {
+      // While an upload is being discarded, its bytes are neither unfinished nor free.
+      await awaitFiles(shortageMs, clock.monotonic() + collectorWaitMsMax);
+      forReserve = Math.min(missingBytes, await missingReserve(goal));
+    }
     // The pressure may have ended while the plan was made.
     const nowFreeBytes = await freeBytes();
-    const reachableBytes = nowFreeBytes + plan.bytes;
-    if (reachableBytes < neededBytes) return [];
-    const goalBytes = reachableBytes >= targetBytes ? targetBytes : neededBytes;
-    return entriesToFree(plan.steps, goalBytes - nowFreeBytes);
+    const canFinish = nowFreeBytes + plan.bytes >= neededBytes;
+    const forUpload = canFinish ? Math.min(targetBytes, neededBytes) - nowFreeBytes : 0;
+    return entriesToFree(plan.steps, Math.max(forReserve, forUpload));
   }
 
   async function evict(goal: SpaceGoal): Promise<boolean> {
@@ -178,7 +203,7 @@ export function createEviction(env: Env, deps: SpaceDeps, signal: AbortSignal): 
     return awaitCollector();
   }
 
-  async function mayReach(neededBytes: number): Promise<boolean> {
+  async function mayReach(neededBytes: number, mayPurge: boolean): Promise<boolean> {
     const canEvict = await isReady();
     let missingBytes = neededBytes - (await freeBytes());
     if (missingBytes <= 0 || !canEvict) return missingBytes <= 0;
@@ -186,7 +211,7 @@ export function createEviction(env: Env, deps: SpaceDeps, signal: AbortSignal): 
       missingBytes -= bytes;
       if (missingBytes <= 0) return true;
     }
-    return (await planPurge(env, store, missingBytes)).bytes >= missingBytes;
+    return mayPurge && (await planPurge(env, store, missingBytes)).bytes >= missingBytes;
   }
 
   return { evict, mayReach };

@@ -9,7 +9,7 @@ import { overriding } from "../../../blobs/overriding.ts";
 import { commitBlob } from "../../../content/blobs/blob-links.ts";
 import { addWork } from "../../../content/gc/work-queue.ts";
 import { advanceDeletion } from "../../../content/repositories/repository-removal.ts";
-import { createUpload } from "../../../content/uploads/uploads.ts";
+import { createUpload, deleteUpload } from "../../../content/uploads/uploads.ts";
 import type { ProjectName } from "../../../core/project-name.ts";
 import { normalizeTrashSetting } from "../../../core/trash-period.ts";
 import { listIdleUploads } from "../../../distribution/uploads/sweep.ts";
@@ -83,6 +83,13 @@ function createWorld({ env, store, read }: MetaWorld, signal: AbortSignal) {
     value(await pushManifest(store, of.repository, image, ["v1"]));
     return of;
   }
+  async function begin() {
+    const file = await guard.blobs.create();
+    const record = { id: env.random.uuid(), repository: repository("brief/new") };
+    const started = { location: file.location, startedMs: env.clock.now(), ...by() };
+    value(await createUpload(store, { ...record, ...started }));
+    return { file, record };
+  }
   return {
     by,
     push,
@@ -107,12 +114,14 @@ function createWorld({ env, store, read }: MetaWorld, signal: AbortSignal) {
       await env.clock.sleep(2);
     },
     async upload(chunks: number) {
-      const file = await guard.blobs.create();
+      const { file } = await begin();
+      await file.expect?.(chunks * blob.length, "rest");
       for (let chunk = 0; chunk < chunks; chunk += 1) {
         await file.append(blob);
         if ((await space()).freeBytes < 0) throw new IoError("disk-full", "no space left");
       }
     },
+    begin,
     listed: async () =>
       (await read((reader) => listOldestEntries(reader, { limit: 100 }))).map(({ path }) => path),
   };
@@ -301,7 +310,8 @@ check(
     for (const name of "abcdefghijkl") await world.discard(`library/${name}`);
     await world.env.clock.sleep(30_000);
     await world.discard("library/young", testImage("library/a"));
-    await assert.rejects(world.upload(41), { code: "disk-full" });
+    await assert.rejects(world.upload(38), { code: "disk-full" });
+    await world.upload(37);
     const left = await world.listed();
     assert.deepEqual(
       ["a", "b", "young"].filter((name) => left.includes(name)),
@@ -315,11 +325,52 @@ check("a stated length removes nothing, and is refused if it cannot fit", async 
   world.cached.add(await world.fill(10));
   await world.fill(20);
   const file = await world.guard.blobs.create();
-  await file.expect?.(19 * blob.length);
+  await file.expect?.(19 * blob.length, "rest");
+  await world.guard.keepReserve();
   for (const chunks of [20, 41])
-    await assert.rejects(async () => file.expect?.(chunks * blob.length), { code: "disk-full" });
+    await assert.rejects(async () => file.expect?.(chunks * blob.length, "rest"), {
+      code: "disk-full",
+    });
   assert.deepEqual([await world.listed(), world.cached.size], [["a"], 1]);
 });
+
+for (const kind of ["streamed", "chunked"]) {
+  check(`a ${kind} upload that does not fit evicts cached content, but no entry`, async (world) => {
+    const names = [..."abcdefghij"];
+    for (const name of names) await world.discard(`library/${name}`);
+    world.cached.add(await world.fill(4));
+    const { file, record } = await world.begin();
+    async function send() {
+      for (let chunk = 0; chunk < 41; chunk += 1) {
+        if (kind === "chunked") await file.expect?.(blob.length, "chunk");
+        await file.append(blob);
+        await world.guardIn(world.env).keepReserve();
+      }
+    }
+    await assert.rejects(send, { code: "disk-full" });
+    await file.close();
+    value(await deleteUpload(world.store, record));
+    const deleting = world.env.clock.sleep(500).then(() => world.guard.blobs.delete(file.location));
+    await Promise.all([world.otherGuard.keepReserve(), deleting]);
+    assert.deepEqual([await world.listed(), world.cached.size], [names, 0]);
+  });
+}
+
+check(
+  "streamed uploads within the reserve succeed on a disk full of old entries",
+  async (world) => {
+    for (const name of "abcdefghijklmnopqr") await world.discard(`library/${name}`);
+    for (const name of "stuvw") {
+      const { file, record } = await world.begin();
+      for (let chunk = 0; chunk < 3; chunk += 1) await file.append(blob);
+      await file.commit();
+      const stored = { location: file.location, bytes: file.bytes, uploadId: record.id, isStored };
+      const { digest } = testImage(name);
+      value(await commitBlob(world.store, { ...record, ...stored, digest, ...world.by() }));
+    }
+    assert.deepEqual(await world.listed(), [..."ghijklmnopqr"]);
+  },
+);
 
 check("entries stay if purging them would not restore the reserve", async (world) => {
   await world.discard("library/a");
