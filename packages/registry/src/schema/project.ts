@@ -81,6 +81,8 @@ export const projectSchema = {
     mirror_host: { type: "string" },
     /** The projects that a virtual project serves, in order. Absent for other projects. */
     virtual_members: { type: "array", items: { type: "string" } },
+    /** Present if an ordinary project other than `library` shares its name with Docker Hub. */
+    shared_name: { type: "boolean" },
     /** The caller's role. Absent if the caller is not a member. */
     current_user_role_id: { type: "integer" },
     current_user_role_ids: { type: "array", items: { type: "integer" } },
@@ -125,6 +127,8 @@ export const projectRequestSchema = {
   properties: {
     project_name: { type: "string", maxLength: 255 },
     ...settings,
+    /** Sampan only: the project gets no local name, even if an administrator creates it. */
+    shared_name: { type: "boolean" },
     /** Sampan only: which of the system's defaults the project gets. Absent means all. */
     use_defaults: { type: "string", enum: ["all", "settings", "none"] },
   },

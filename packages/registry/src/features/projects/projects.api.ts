@@ -247,7 +247,7 @@ async function create(
   const denied = await denyWeakening(context, null, settings.value);
   if (denied !== null) return denied;
   // Replication asks for the settings only, and any user of its source may have chosen the name.
-  const isChosen = isAdministrator && body.use_defaults !== "settings";
+  const isChosen = isAdministrator && !body.shared_name && body.use_defaults !== "settings";
   const creation = {
     name,
     hasLocalName: isChosen && !(await read(context, (reader) => isCachedNamespace(reader, name))),

@@ -25,8 +25,9 @@ export async function answersForHost(
     findLocalName(reader, name),
     answersAnyHost(reader),
   ]);
-  if (hasOverride || parseHostAliases(host_aliases).includes(host)) return true;
+  if (hasOverride) return true;
   if (isHeld) return (await findServedHosts(reader, project)).has(host);
+  if (parseHostAliases(host_aliases).includes(host)) return true;
   // The host may be another name of this registry, so the names that administrators chose answer.
   const isBuiltIn = project.name === sharedProject && project.ownerId === firstUserId;
   return isOpen || isBuiltIn || localName !== null || !isOrdinary(project);

@@ -1,4 +1,4 @@
-import { deepEqual, equal, match } from "node:assert/strict";
+import { deepEqual, doesNotMatch, equal, match } from "node:assert/strict";
 import { test } from "node:test";
 import { adminLogin } from "../proxy-cache/testing/proxy-world.ts";
 import { declaredHostsKey, heldHostKey } from "./names.store.ts";
@@ -100,7 +100,7 @@ test("a user inherits no mirrored name from a deleted project", async (context) 
   const { api, addUser, createAs, publish, push, resolve } = await open(context);
   for (const name of ["corp/db", "corp/typo"]) publish(name, outside);
   await push("corp/db", inside);
-  await api(404, "DELETE", "/reserved-names?name=corp");
+  match(String((await api(404, "DELETE", "/reserved-names?name=corp")).body), /must be empty/);
   await api(200, "DELETE", "/projects/corp/repositories/db");
   await api(200, "DELETE", "/projects/corp");
   equal(await resolve("corp/typo", "v1", adminLogin), 404);
@@ -166,4 +166,35 @@ test("a later upstream does not take the place of a deleted cache", async (conte
   equal(await resolve("all/team/app"), 404);
   await api(200, "DELETE", "/reserved-names?name=internal");
   equal(await resolve("all/team/app"), outsideDigest);
+});
+
+test("an alias does not release the host of a former mirror", async (context) => {
+  const { api, create, get, push, resolve } = await open(context);
+  await create("vendor", { shared_name: true });
+  await push("vendor/db", inside);
+  await create("quay", { registry_id: 1, mirror_host: "quay.io" });
+  await api(200, "PUT", "/projects/quay", { mirror: false });
+  await api(200, "PUT", "/configurations", { host_aliases: "quay.io" });
+  match(
+    String((await get("vendor/db", "manifests/v1?ns=quay.io")).body),
+    /project release quay.io/,
+  );
+  await api(200, "DELETE", "/reserved-names?name=quay.io");
+  equal(await resolve("vendor/db", "v1?ns=quay.io"), insideDigest);
+});
+
+test("a miss under a local name tells those who may pull how to reach Docker Hub", async (context) => {
+  const { api, create, get, push } = await open(context);
+  const miss = async (name: string, login?: string) =>
+    String((await get(name, "manifests/v2", login)).body);
+  await push("corp/app", inside);
+  await create("gone");
+  await api(200, "DELETE", "/projects/gone");
+  for (const name of ["corp", "gone"]) {
+    match(await miss(`${name}/db`, adminLogin), new RegExp(`project release ${name}`));
+    doesNotMatch(await miss(`${name}/db`), /release/);
+  }
+  doesNotMatch(await miss("corp/app", adminLogin), /release/);
+  await api(200, "PUT", "/projects/hub", { mirror: false });
+  doesNotMatch(await miss("corp/db", adminLogin), /release/);
 });

@@ -52,10 +52,12 @@ export function throughMirror(source: RepositoryName, mayBeLocal: boolean): Reso
 }
 
 /** Answers with a miss, after which a runtime may try the host itself. */
-export function notForHost(host: string): Resolution {
-  const why =
-    `this registry is not a mirror of ${host}; if its projects stand in for that host, ` +
-    "an administrator can add it to the setting host_aliases";
+export function notForHost(host: string, isHeld: boolean): Resolution {
+  const why = isHeld
+    ? `this registry is no longer a mirror of ${host}; an administrator can turn the mirror on ` +
+      `again or, once no client uses it, run: sampan project release ${host}`
+    : `this registry is not a mirror of ${host}; if its projects stand in for that host, ` +
+      "an administrator can add it to the setting host_aliases";
   return {
     isAlias: false,
     serve(context, route, call) {
@@ -63,6 +65,22 @@ export function notForHost(host: string): Resolution {
     },
   };
 }
+
+/** Serves a local name, and explains why the mirror of Docker Hub does not answer for a miss. */
+export const insteadOfDockerHub: Resolution = {
+  isAlias: false,
+  async serve(context, route, call) {
+    const reply = await dispatch(context, route, call);
+    if (reply.status !== 404 || call.request.method === "HEAD" || isAboutBlob(route)) return reply;
+    if (await exists(context, call.repository)) return reply;
+    const project = projectOf(call.repository);
+    const message =
+      `${call.repository} not found; ${project} is a local name, so the mirror of Docker Hub does ` +
+      "not answer for it; if the project is empty or deleted, an administrator can change that " +
+      `with: sampan project release ${project}`;
+    return failureReply("name-unknown", { message, detail: { name: call.repository } });
+  },
+};
 
 export function throughVirtual(members: readonly Member[]): Resolution {
   return {

@@ -7,7 +7,7 @@ import { actorOf } from "../../auth/auth.ts";
 import { findRepository } from "../../content/repositories/repositories.ts";
 import { parseProjectName } from "../../core/project-name.ts";
 import { commitFailed, failed } from "../../management/failure.ts";
-import { type ApiReply, type Context, type Route, reply } from "../../management/route.ts";
+import { type ApiReply, type Context, type Route, read, reply } from "../../management/route.ts";
 import { repositoriesRange } from "../../meta/keys.ts";
 import { runTransaction } from "../../meta/outcome.ts";
 import { findProject } from "../projects/projects.store.ts";
@@ -45,6 +45,13 @@ async function release(context: Context, request: NameRequest): Promise<ApiReply
   );
   if (released.ok) return reply(200, null);
   if (released.error.code !== "not-deleted") return commitFailed(released.error);
+  const project = parseProjectName(name);
+  if (project !== null && (await read(context, (reader) => findProject(reader, project)))) {
+    const reason = (await read(context, (reader) => findLocalName(reader, project)))
+      ? "the project must be empty and have no override"
+      : "the project has no local name";
+    return failed("not-found", `cannot release ${name}: ${reason}`);
+  }
   return failed(
     "not-found",
     `${name} is not the reserved name of a deleted project or repository, or of a former member or mirror`,

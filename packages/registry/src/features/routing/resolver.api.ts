@@ -13,9 +13,11 @@ import { withSnapshot } from "../../meta/snapshot.ts";
 import type { Project } from "../projects/projects.store.ts";
 import { parseMirrorHost } from "./hosts.core.ts";
 import { answersForHost } from "./hosts.store.ts";
+import { isHeldHost } from "./names.store.ts";
 import {
   findMirrored,
   findServedHosts,
+  hidesDockerHub,
   isOrdinary,
   isSharedWithDockerHub,
   readMembers,
@@ -26,8 +28,8 @@ interface ProjectRouting {
   readonly project: Project;
   /** True if a request that names no host may be for Docker Hub. */
   readonly isShared: boolean;
-  /** Answers if no mirror does. Null unless the project is virtual. */
-  readonly virtual: Resolution | null;
+  /** Answers if no mirror does. Null if the names need no special handling. */
+  readonly own: Resolution | null;
   /** The keys of the pulls that the project answers. They are forgotten with the cached project. */
   readonly localNames: Set<string>;
 }
@@ -43,12 +45,14 @@ export function createNameRouting(
   const ownHosts = new Set(registryNames.map(parseMirrorHost));
   let loaded: Promise<typeof import("./pulls.api.ts")> | undefined;
   const routingOf = createProjectCache<ProjectRouting>(env, deps, async (project) => {
-    const { isShared, members } = await withSnapshot(store, async (reader) => ({
+    const { isShared, isHiding, members } = await withSnapshot(store, async (reader) => ({
       isShared: isOrdinary(project) && (await isSharedWithDockerHub(reader, project.name)),
+      isHiding: isOrdinary(project) && (await hidesDockerHub(reader, project.name)),
       members: project.virtualOf && (await readMembers(reader, project)),
     }));
     const virtual = members ? (await load()).throughVirtual(members) : null;
-    return { project, isShared, virtual, localNames: new Set() };
+    const own = isHiding ? (await load()).insteadOfDockerHub : virtual;
+    return { project, isShared, own, localNames: new Set() };
   });
 
   function load() {
@@ -62,7 +66,7 @@ export function createNameRouting(
     request: DistributionRequest,
     routing: ProjectRouting | null,
   ): ReturnType<ResolveName> {
-    const own = routing?.virtual ?? null;
+    const own = routing?.own ?? null;
     const named = request.query === "" ? null : queryOf(request).get("ns");
     if (named === null && routing?.isShared === false) return own;
     const host = named === null ? null : parseMirrorHost(named);
@@ -80,8 +84,10 @@ export function createNameRouting(
         !isOwnHost &&
         !(await answersForHost(reader, routing.project, { host, name }))
       ) {
-        return (await load()).notForHost(host);
+        return (await load()).notForHost(host, await isHeldHost(reader, host));
       }
+      if (routing === null && host === null && (await hidesDockerHub(reader, name)))
+        return (await load()).insteadOfDockerHub;
       if (routing && routing.localNames.size < localNamesMax) routing.localNames.add(key);
       return own;
     });

@@ -16,11 +16,12 @@ import { addressOf } from "../registries/registry-type.core.ts";
 import { findRemoteRegistry } from "../registries/remote-registries.store.ts";
 import { parseMirrorHost } from "./hosts.core.ts";
 import type { MirrorExists } from "./names.store.ts";
-import { findMembers } from "./sources.store.ts";
+import { findMembers, hasSharedName } from "./sources.store.ts";
 
 /** Omits the members that the caller cannot pull from. */
 export async function apiRouting(reader: Reader, project: Project, identity: Identity) {
   if (project.mirrorHost !== undefined) return { mirror: true, mirror_host: project.mirrorHost };
+  if (await hasSharedName(reader, project)) return { shared_name: true };
   if (project.virtualOf === undefined) return {};
   const names: string[] = [];
   for (const member of await findMembers(reader, project)) {

@@ -48,6 +48,18 @@ export async function isSharedWithDockerHub(reader: Reader, name: string): Promi
   return (await hasMirrorClients(reader, dockerHub)) && !(await isDecidedLocal(reader, name));
 }
 
+/** Returns true if a local name, and no override, keeps this name from the mirror of Docker Hub. */
+export async function hidesDockerHub(reader: Reader, name: string): Promise<boolean> {
+  if ((await findMirror(reader, dockerHub)) === null) return false;
+  return (await findLocalName(reader, name)) !== null && !(await isOverridden(reader, name));
+}
+
+/** Returns true if the project could have a local name, but does not. */
+export async function hasSharedName(reader: Reader, project: Project): Promise<boolean> {
+  if (!isOrdinary(project) || project.name === sharedProject) return false;
+  return (await findLocalName(reader, project.name)) === null;
+}
+
 export async function isDecidedLocal(reader: Reader, name: string): Promise<boolean> {
   const found = await Promise.all([findLocalName(reader, name), isOverridden(reader, name)]);
   return found.some(Boolean);

@@ -23,7 +23,7 @@ const ownFields: Readonly<Record<string, readonly string[]>> = {
     "ldap_nested_groups",
     "ldap_primary_group",
   ],
-  Project: ["minimums", "mirror", "mirror_host", "virtual_members"],
+  Project: ["minimums", "mirror", "mirror_host", "shared_name", "virtual_members"],
   ProjectMetadata: ["trash_retention", "lazy_pull"],
   CVEAllowlist: ["expiring_items", "reasons"],
   GeneralInfo: ["sampan_auth", "sampan_robot_prefix", "sampan_version"],
