@@ -5,6 +5,7 @@ import type { Change } from "./change.ts";
 import { createInventory, type Inventory } from "./inventory.ts";
 import { kinds } from "./kinds/index.ts";
 import { type Kind, Refusal } from "./kinds/kind.ts";
+import { setsFilter, startsMirror } from "./mirror-order.ts";
 
 export interface Outcome {
   readonly change: Change;
@@ -46,10 +47,11 @@ export async function applyChanges(
 
 /**
  * If a parent's creation failed, another object may have its name. If a rule was refused, the rule
- * that it replaces must stay.
+ * that it replaces must stay. A mirror stays off without its filter.
  */
 function blocks(failed: Change, change: Change, kind: Kind): boolean {
   if (failed.project !== change.project) return false;
+  if (setsFilter(failed) && startsMirror(change)) return true;
   if (failed.kind === kind.parent?.name)
     return failed.action === "create" && failed.keys.every((key, at) => key === change.keys[at]);
   return (

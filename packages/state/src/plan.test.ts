@@ -260,3 +260,23 @@ test("the check of a document ends after a thousand errors", async () => {
   equal(errors.length, 1000);
   match(errors.at(-1) ?? "", /^1000: key999: is not a known field/);
 });
+
+test("a mirror is turned on after its filter is set", async () => {
+  const hub = "registries: [{name: hub, url: 'https://hub.example'}]\n";
+  const filter = "metadata: {proxy_cache_filter_pattern: 'team/**'}";
+  const wanted = hub + shop("proxy_cache: hub", "mirror: true", filter);
+  const steps = async (current: string) =>
+    (await plan(current, wanted)).changes.map(({ kind, after }) =>
+      Object.hasOwn(after as object, "mirror") ? "mirror" : kind,
+    );
+  deepEqual(await steps(hub), ["project", "project metadata", "mirror"]);
+  deepEqual(await steps(hub + shop("proxy_cache: hub")), ["project metadata", "mirror"]);
+});
+
+test("a shared name stays shared, and a project with images cannot get one", async () => {
+  const shared = shop("shared_name: true");
+  deepEqual((await plan(shared, shop(), { prune: true })).titles, []);
+  deepEqual((await plan(shop(), shared)).titles, ["update project shop"]);
+  const facts = { caller: null, projectsWithImages: ["shop"] };
+  match((await plan(shop(), shared, { facts })).problems[0]?.message ?? "", /is empty/);
+});

@@ -15,6 +15,7 @@ import { defaultScanner } from "./kinds/scanners.ts";
 import { readOnlyMode, settings } from "./kinds/settings.ts";
 import { minimums } from "./kinds/system-policies.ts";
 import { user } from "./kinds/users.ts";
+import { startMirrorsAfterFilters } from "./mirror-order.ts";
 import { unseenBy } from "./partial.ts";
 import { isUnread, setMembersLast, whyDenied, whyPartlyRead } from "./rights.ts";
 
@@ -96,6 +97,7 @@ export function planChanges(server: Document, desired: Document, options: PlanOp
     planEntry(draft, entry, faults.get(entry) ?? []);
   if (library) deleteBeforeCreation(draft, library);
   createUsersBeforePrefix(draft);
+  startMirrorsAfterFilters(draft.changes);
   planRemovals(draft, stored, isManaged);
   checkUniqueFields(draft, slots);
   if (current.project_minimums?.metadata === undefined) setMinimumsLast(draft);

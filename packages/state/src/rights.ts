@@ -100,6 +100,7 @@ function needsOfProject(
     (name) =>
       (name !== "name" &&
         name !== "public" &&
+        (name !== "shared_name" || action === "update") &&
         (after as Project)[name as "mirror"] !== undefined) ||
       (action === "update" && name === "mirror"),
   );

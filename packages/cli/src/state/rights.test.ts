@@ -149,3 +149,18 @@ test("pruning with a partial export leaves what its author could not see", async
     });
   }
 });
+
+test("a user's project keeps its shared name when an export is applied", async (context) => {
+  const { sampan, as } = await start(context);
+  await sampan("config set storage_per_project unlimited");
+  await as("alice")("project create vendor");
+  const input = await as("alice")("export", /name: vendor\s+shared_name: true/);
+  for (const caller of [as("alice"), sampan]) {
+    await sampan("project delete vendor --yes");
+    await caller("apply -f -", /applied/, { input });
+    await sampan("export", /name: vendor\s+shared_name: true/);
+  }
+  const secretProject = { input: "projects: [{name: secret, shared_name: true}]" };
+  for (const expected of [/applied/, unchanged])
+    await sampan("apply -f -", expected, secretProject);
+});

@@ -460,6 +460,7 @@ const project = object(
       "The projects that a virtual project serves, in order",
       withoutDefault(listOf(projectName, virtualMembersMax)),
     ),
+    shared_name: flag("The name is shared with Docker Hub, as a user's is; a shared name stays so"),
     quota: about("Storage limit; the default is storage_per_project", size),
     scanner: about("The name of a scanner; the default is default_scanner", name()),
     metadata: about("Scanning, pull policies and proxy cache settings", metadata, {}),

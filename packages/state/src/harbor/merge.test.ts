@@ -3,6 +3,7 @@ import test from "node:test";
 import { confine } from "./confine.ts";
 import { Findings } from "./finding.ts";
 import { planMerge } from "./merge.ts";
+import { unitsOf } from "./units.ts";
 
 test("a project's scanner is a conflict only if it was chosen in Sampan", async () => {
   const ledger = {
@@ -76,4 +77,9 @@ test("--overwrite keeps a mirror, platforms and StartTLS, which Harbor does not 
     changes.map(({ fields }) => fields),
     [["ldap_url"], ["public"], ["description"]],
   );
+});
+
+test("a shared name does not count as a change made in Sampan", () => {
+  const units = (shared_name: boolean) => unitsOf({ projects: [{ name: "shop", shared_name }] });
+  deepEqual(units(true), units(false));
 });

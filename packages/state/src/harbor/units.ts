@@ -7,7 +7,7 @@ import type { Change } from "../change.ts";
 import { type Document, documentField } from "../document/document.ts";
 import { isMapping } from "../document/field.ts";
 import { maskedText, Secret, secretsIn } from "../document/secret.ts";
-import { entriesOf } from "../entries.ts";
+import { entriesOf, omit } from "../entries.ts";
 import { isInProject } from "../inventory.ts";
 import { kinds } from "../kinds/index.ts";
 
@@ -73,9 +73,10 @@ export function hashOf(text: string): string {
   return createHash("sha256").update(text).digest("base64url").slice(0, 22);
 }
 
-/** Ignores secrets, because Sampan does not return them. */
+/** Ignores secrets, because Sampan does not return them, and `shared_name`, which Harbor lacks. */
 export function fingerprintOf(value: unknown): string {
-  const text = maskedText(withoutSecrets(value)) ?? "{}";
+  const compared = isMapping(value) ? omit(value, ["shared_name"]) : value;
+  const text = maskedText(withoutSecrets(compared)) ?? "{}";
   return text === "{}" ? absent : hashOf(text);
 }
 

@@ -48,9 +48,12 @@ export const project: Kind<Project> = {
   key: byName,
   // Members precede their virtual project, and a host's old mirror precedes its new one.
   rank: (value) => (value.virtual_members ? 2 : (value.mirror ?? value.mirror_host) ? 1 : 0),
-  merge({ mirror, mirror_host, ...wanted }, { before, prune }) {
+  merge({ mirror, mirror_host, shared_name, ...wanted }, { before, prune }) {
     const isMirror = mirror ?? (mirror_host !== undefined || (!prune && before?.mirror));
+    // The name `library` is always shared, so the server does not report that.
+    const isShared = (shared_name || before?.shared_name) && wanted.name !== "library";
     return {
+      ...(isShared && { shared_name: true }),
       proxy_cache: before?.proxy_cache,
       ...(isMirror && { mirror: true, mirror_host: mirror_host ?? before?.mirror_host }),
       ...(before?.virtual_members && { virtual_members: before.virtual_members }),
@@ -61,11 +64,18 @@ export const project: Kind<Project> = {
     ...(key === undefined ? [] : [{ kind: registry, key, at: ["proxy_cache"] }]),
     ...virtual_members.map((key) => ({ kind: project, key, at: ["virtual_members"] })),
   ],
-  check({ name, proxy_cache, mirror, virtual_members: members }, { before }) {
+  check(
+    { name, proxy_cache, mirror, shared_name, virtual_members: members },
+    { before, hasImages },
+  ) {
     if (before && before.proxy_cache !== proxy_cache)
       return "proxy_cache can be set only when a project is created";
     if (mirror && proxy_cache === undefined)
       return "mirror applies only to a project with proxy_cache";
+    if (shared_name && (proxy_cache ?? members) !== undefined)
+      return "shared_name does not apply to a project with proxy_cache or virtual_members";
+    if (shared_name && before && !before.shared_name && hasImages(name))
+      return "shared_name can be set only while a project is empty";
     if (members === undefined) return null;
     if (before && !before.virtual_members)
       return "a project can be made virtual only when it is created";
@@ -79,21 +89,21 @@ export const project: Kind<Project> = {
   async read(scope) {
     const projects = await list<ApiProject>(scope.api, "/projects");
     const registries = await registryNames(scope, projects);
-    return projects.map(
-      ({ project_id: id, name, metadata, registry_id, mirror, mirror_host, virtual_members }) => {
-        const proxy_cache = registry_id
-          ? (registries.get(registry_id) ?? `#${registry_id}`)
-          : undefined;
-        const routing = {
-          ...(mirror && { mirror, mirror_host }),
-          ...(virtual_members && { virtual_members }),
-        };
-        return {
-          id,
-          value: { name, public: /^(true|1)$/i.test(metadata?.public), proxy_cache, ...routing },
-        };
-      },
-    );
+    return projects.map(({ project_id: id, name, metadata, registry_id, ...rest }) => {
+      const { mirror, mirror_host, shared_name, virtual_members } = rest;
+      const proxy_cache = registry_id
+        ? (registries.get(registry_id) ?? `#${registry_id}`)
+        : undefined;
+      const routing = {
+        ...(mirror && { mirror, mirror_host }),
+        ...(shared_name && { shared_name }),
+        ...(virtual_members && { virtual_members }),
+      };
+      return {
+        id,
+        value: { name, public: /^(true|1)$/i.test(metadata?.public), proxy_cache, ...routing },
+      };
+    });
   },
   async create({ api, idOf, isRestricted }, { name, proxy_cache, ...value }) {
     const registry_id = proxy_cache === undefined ? null : await idOf(registry, proxy_cache);
@@ -102,6 +112,7 @@ export const project: Kind<Project> = {
       public: value.public,
       registry_id,
       ...routingOf(value),
+      shared_name: value.shared_name,
       // The plan has the defaults that apply (project-defaults.ts).
       use_defaults: "none",
     });
@@ -111,12 +122,15 @@ export const project: Kind<Project> = {
     for (const { id } of await list<ApiMember>(api, members))
       await call(api, "DELETE", `${members}/${id}`);
   },
-  update: ({ api }, { after, fields }) =>
-    call(api, "PUT", `/projects/${after.name}`, {
+  async update({ api }, { after, fields }) {
+    if (fields.includes("shared_name"))
+      await call(api, "DELETE", `/reserved-names?name=${after.name}`);
+    await call(api, "PUT", `/projects/${after.name}`, {
       public: after.public === true,
       ...routingOf(after),
       ...(fields.includes("mirror") && { mirror: after.mirror === true }),
-    }),
+    });
+  },
   // The server refuses if the project has received an image since the plan.
   remove: ({ api }, _id, name) => call(api, "DELETE", `/projects/${name}`),
 };
