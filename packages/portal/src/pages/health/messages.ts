@@ -23,7 +23,8 @@ export const { useText } = defineMessages(
     seeChecks: "See the health checks",
     noFindings: "No problems found",
     noFindingsHint:
-      "All {{count}} checks pass. They run in the background, and administrators see a banner if one finds a problem.",
+      "All {{count}} checks pass. They run in the background, and administrators see a banner " +
+      "if one finds a problem.",
     allMuted: "All findings are muted",
     allMutedHint: "A finding that is not fixed returns when its mute ends.",
     since: "since {{time}}",

@@ -31,7 +31,8 @@ export const { useText } = defineMessages(
     "storage_per_project-hint": "The storage limit of new projects. Leave it empty for no limit.",
     host_aliases: "Host aliases",
     "host_aliases-hint":
-      "Other hosts in image names for which all projects answer, such as a replica's source. Separate them with commas.",
+      "Other hosts in image names for which all projects answer, such as a replica's source. " +
+      "Separate them with commas.",
     robot_token_duration: "Default robot lifetime",
     "robot_token_duration-hint": "Applies to new robots that have no expiry of their own.",
     robot_name_prefix: "Robot name prefix",
