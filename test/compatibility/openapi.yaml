@@ -2534,6 +2534,8 @@ paths:
                       type: integer
                     repo_count:
                       type: integer
+                    shared_name:
+                      type: boolean
                     update_time:
                       format: date-time
                       type: string
@@ -2681,6 +2683,8 @@ paths:
                   type:
                     - integer
                     - "null"
+                shared_name:
+                  type: boolean
                 storage_limit:
                   type:
                     - integer
@@ -3101,6 +3105,8 @@ paths:
                     type: integer
                   repo_count:
                     type: integer
+                  shared_name:
+                    type: boolean
                   update_time:
                     format: date-time
                     type: string
@@ -17484,6 +17490,8 @@ paths:
                           type: integer
                         repo_count:
                           type: integer
+                        shared_name:
+                          type: boolean
                         update_time:
                           format: date-time
                           type: string
@@ -18310,6 +18318,9 @@ paths:
                       properties:
                         advisories:
                           type: integer
+                        data_time:
+                          format: date-time
+                          type: string
                         loaded:
                           type: boolean
                         message:
@@ -18354,6 +18365,8 @@ paths:
                           items:
                             type: string
                           type: array
+                        stale:
+                          type: boolean
                         state:
                           enum:
                             - queued
@@ -18790,6 +18803,35 @@ paths:
           description: Error.
       security:
         - password: []
+  /api/v2.0/system/connection:
+    get:
+      description: Requires no login.
+      operationId: sampanGetConnection
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                properties:
+                  has_authorization:
+                    type: boolean
+                  has_external_url:
+                    type: boolean
+                  origin:
+                    type: string
+                required:
+                  - origin
+                  - has_external_url
+                  - has_authorization
+                type: object
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security: []
   /api/v2.0/system/gc:
     get:
       description: Requires system permission `garbage-collection:list`.
@@ -19243,6 +19285,208 @@ paths:
             maximum: 9007199254740991
             minimum: 0
             type: integer
+      responses:
+        2XX:
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+  /api/v2.0/system/health:
+    get:
+      description: Requires system permission `configuration:read`.
+      operationId: sampanGetHealthReport
+      parameters:
+        - in: query
+          name: refresh
+          required: false
+          schema:
+            type: boolean
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                properties:
+                  checks:
+                    items:
+                      type: string
+                    type: array
+                  findings:
+                    items:
+                      properties:
+                        check:
+                          type: string
+                        message:
+                          type: string
+                        mute:
+                          properties:
+                            check:
+                              type: string
+                            object:
+                              type: string
+                            reason:
+                              type: string
+                            until:
+                              format: date-time
+                              type: string
+                            username:
+                              type: string
+                          required:
+                            - check
+                            - until
+                            - reason
+                            - username
+                          type: object
+                        object:
+                          type: string
+                        page:
+                          type: string
+                        registry:
+                          type: string
+                        remedy:
+                          type: string
+                        severity:
+                          enum:
+                            - warning
+                            - error
+                          type: string
+                        since:
+                          format: date-time
+                          type: string
+                      required:
+                        - check
+                        - severity
+                        - object
+                        - message
+                        - remedy
+                        - since
+                      type: object
+                    type: array
+                  mutes:
+                    items:
+                      properties:
+                        check:
+                          type: string
+                        object:
+                          type: string
+                        reason:
+                          type: string
+                        until:
+                          format: date-time
+                          type: string
+                        username:
+                          type: string
+                      required:
+                        - check
+                        - until
+                        - reason
+                        - username
+                      type: object
+                    type: array
+                  status:
+                    enum:
+                      - ok
+                      - warning
+                      - error
+                    type: string
+                required:
+                  - status
+                  - findings
+                  - mutes
+                  - checks
+                type: object
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+  /api/v2.0/system/health/bundle:
+    get:
+      description: Requires system permission `configuration:read`.
+      operationId: sampanGetSupportBundle
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                type: object
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+  /api/v2.0/system/health/mutes:
+    delete:
+      description: Requires system permission `configuration:update`.
+      operationId: sampanUnmuteFinding
+      parameters:
+        - in: query
+          name: check
+          required: true
+          schema:
+            maxLength: 64
+            minLength: 1
+            type: string
+        - in: query
+          name: object
+          required: false
+          schema:
+            maxLength: 400
+            minLength: 1
+            type: string
+      responses:
+        2XX:
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+    post:
+      description: Requires system permission `configuration:update`.
+      operationId: sampanMuteFinding
+      requestBody:
+        content:
+          application/json:
+            schema:
+              properties:
+                check:
+                  maxLength: 64
+                  minLength: 1
+                  type: string
+                object:
+                  maxLength: 400
+                  minLength: 1
+                  type: string
+                reason:
+                  maxLength: 500
+                  type: string
+                seconds:
+                  maximum: 31622400
+                  minimum: 1
+                  type: integer
+              required:
+                - check
+                - seconds
+                - reason
+              type: object
+        required: true
       responses:
         2XX:
           description: Success.
@@ -19962,8 +20206,13 @@ paths:
                         type: string
                       blobs:
                         type: integer
+                      ca_expiry_time:
+                        format: date-time
+                        type: string
                       cache_bytes:
                         type: integer
+                      cache_full:
+                        type: boolean
                       cache_limit_bytes:
                         type: integer
                       connected_nodes:
@@ -19991,6 +20240,12 @@ paths:
                         type: object
                       start_time:
                         format: date-time
+                        type: string
+                      unreachable_supernodes:
+                        items:
+                          type: string
+                        type: array
+                      version:
                         type: string
                     required:
                       - id
@@ -20025,8 +20280,13 @@ paths:
                               type: string
                             blobs:
                               type: integer
+                            ca_expiry_time:
+                              format: date-time
+                              type: string
                             cache_bytes:
                               type: integer
+                            cache_full:
+                              type: boolean
                             cache_limit_bytes:
                               type: integer
                             connected_nodes:
@@ -20054,6 +20314,12 @@ paths:
                               type: object
                             start_time:
                               format: date-time
+                              type: string
+                            unreachable_supernodes:
+                              items:
+                                type: string
+                              type: array
+                            version:
                               type: string
                           required:
                             - id
@@ -20243,6 +20509,21 @@ paths:
                   properties:
                     address:
                       type: string
+                    condition:
+                      properties:
+                        bypassing:
+                          type: boolean
+                        cache_full:
+                          type: boolean
+                        departure:
+                          enum:
+                            - stopped
+                            - lost
+                            - evicted
+                          type: string
+                        version:
+                          type: string
+                      type: object
                     connected:
                       type: boolean
                     id:

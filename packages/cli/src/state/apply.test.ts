@@ -79,7 +79,9 @@ test("every kind is created, exported to another server, updated and pruned", as
   await sampan("apply -f - --prune", unchanged, { input: "projects: [{name: shop}]" });
   for (const each of [sampan, other.sampan]) {
     await each("apply -f - --prune --yes", /delete project shop/, { input: empty });
-    equal(await each("export"), empty);
+    // Pruning the last signer must not admit every key, so its withdrawal stays.
+    const withdrawn = empty.replace(/^signers: \[\]\n/m, "$&withdrawn_trust: [cosign]\n");
+    equal(await each("export"), withdrawn);
   }
 });
 

@@ -5,6 +5,6 @@ import type { CheckInfo } from "./check.ts";
 export const checkFailed: CheckInfo = {
   name: "check-failed",
   severity: "warning",
-  description: "A check failed or took over 5 s. Its earlier findings stay until it succeeds.",
+  description: "A check failed or timed out. Its earlier findings stay until it succeeds.",
   remedy: "Fix the cause in the message, or report it with `sampan doctor --bundle FILE`.",
 };
