@@ -9,7 +9,7 @@ import { repositoryKey } from "../../meta/keys.ts";
 import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
 import { decodeJson, encodeJson, readable } from "../../meta/record-bytes.ts";
 import { cacheTimeStepMs, type KnownCache } from "../retention/silent-caches.core.ts";
-import { allCachesKey, repositoryCachesKey } from "./pull-keys.store.ts";
+import { allCachesKey, lostAgentsKey, repositoryCachesKey } from "./pull-keys.store.ts";
 
 const version = 1;
 /** A record lists this many caches, and drops those that have been silent for longest. */
@@ -27,13 +27,20 @@ async function readTimes(reader: Reader, key: Key): Promise<Map<string, number>>
   return new Map(readable(await reader.get(key), decode));
 }
 
+interface TimesChange {
+  readonly times: Iterable<CacheTime>;
+  readonly removed?: readonly string[];
+  readonly nowMs: number;
+}
+
 async function putTimes(
   transaction: Transaction,
   key: Key,
-  { times, nowMs }: { readonly times: Iterable<CacheTime>; readonly nowMs: number },
+  { times, removed = [], nowMs }: TimesChange,
 ): Promise<void> {
   const stored = await readTimes(transaction, key);
   let isChanged = false;
+  for (const address of removed) if (stored.delete(address)) isChanged = true;
   for (const [address, pulledMs] of times) {
     const beforeMs = stored.get(address) ?? Number.NEGATIVE_INFINITY;
     // A stored time in the future came from a wrong clock, so it is replaced.
@@ -64,18 +71,40 @@ export function addCachePulls(
   });
 }
 
+/** Takes agents by ID. A lost one stays recorded after its supernodes have forgotten it. */
+export function changeLostAgents(
+  store: Store,
+  change: { readonly lost: CacheTime[]; readonly returned: string[]; readonly nowMs: number },
+): Promise<Result<null, CommitFailure>> {
+  const { lost: times, returned: removed, nowMs } = change;
+  return runTransaction<null, never>(store, async (transaction) => {
+    await putTimes(transaction, lostAgentsKey(), { times, removed, nowMs });
+    return ok(null);
+  });
+}
+
 /** Lists the caches that have pulled from the repository, or from any if it is null. */
 export async function listKnownCaches(
   reader: Reader,
   repository: RepositoryName | null,
 ): Promise<KnownCache[]> {
-  const [all, own] = await Promise.all([
+  const [lost, all, own] = await Promise.all([
+    readTimes(reader, lostAgentsKey()),
     readTimes(reader, allCachesKey()),
     repository === null ? null : readTimes(reader, repositoryCachesKey(repository)),
   ]);
-  return [...(own ?? all)].map(([address, pulledMs]) => ({
+  const caches = [...(own ?? all)].map(([address, pulledMs]) => ({
     address,
     pulledMs,
     lastSeenMs: Math.max(all.get(address) ?? 0, pulledMs),
   }));
+  if (caches.length === 0) return [];
+  // Any of those pulls may have been a supernode's, for an agent that is now cut off.
+  const latestMs = Math.max(...caches.map(({ pulledMs }) => pulledMs));
+  const agents = [...lost].map(([id, lastSeenMs]) => ({
+    address: `node ${id}`,
+    pulledMs: Math.min(latestMs, lastSeenMs),
+    lastSeenMs,
+  }));
+  return [...caches, ...agents];
 }

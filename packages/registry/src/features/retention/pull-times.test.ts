@@ -12,6 +12,7 @@ import {
   withMeta,
 } from "../../meta/testing/meta-world.ts";
 import { isBackedUp } from "../backup/backup-keys.store.ts";
+import { watchLostAgents } from "../infrastructure/lost-agents.job.ts";
 import { readPullLoss } from "../pulls/counters.store.ts";
 import { counterKey, earlierLossesKey } from "../pulls/pull-keys.store.ts";
 import { createPullCounter, type PullCounter } from "../pulls/pulls.job.ts";
@@ -275,3 +276,25 @@ for (const rule of [ruleOf("nDaysSinceLastPull", 7), pulledLast]) {
       }));
   }
 }
+
+test("retention keeps what an agent may serve while it is cut off from a live supernode", () =>
+  withMeta({}, async (meta) => {
+    const { env, store } = meta;
+    await setPolicy(meta, [ruleOf("nDaysSinceLastPull", 7)]);
+    const counter = counterOf(meta);
+    await pullBoth(meta, counter);
+    const bySupernode = { actor: null, tag: null, agoMs: 0, cache: "192.0.2.1" };
+    counter.note(app, testImage("live").digest, bySupernode);
+    const retainAfter = async (connected: boolean, days: number) => {
+      const last_seen = new Date(env.clock.now()).toISOString();
+      const nodes = [{ id: "a", connected, last_seen, condition: { departure: "lost" } }];
+      const stop = new AbortController();
+      env.clock.timer(11 * 60_000, () => stop.abort());
+      await watchLostAgents(env, { store, readP2p: async () => ({ nodes }) }, stop.signal);
+      await env.clock.sleep(days * dayMs);
+      counter.note(app, testImage("once").digest, bySupernode);
+      return retain(meta, counter);
+    };
+    assert.deepEqual(await retainAfter(false, 20), ["live", "once"]);
+    assert.deepEqual(await retainAfter(true, 0), ["once"]);
+  }));
