@@ -1,6 +1,7 @@
 // Lists the health checks that need the server's settings, files or ports. The registry's features
 // declare the others.
 
+import { SingleFlight } from "@sampan/env/async";
 import { bindChecks, type HealthCheck } from "@sampan/env/health";
 import type { NodeEnv } from "@sampan/env/node";
 import type { Config } from "../config/config.ts";
@@ -25,14 +26,19 @@ export interface RegistryHealthDeps {
 }
 
 export function listServerChecks(env: NodeEnv, deps: RegistryHealthDeps): HealthCheck[] {
-  const checks: HealthCheck[] = [];
-  checks.push(
-    ...bindChecks({ ...deps, clock: env.clock }, storesChecks),
+  const blobState = { ...deps.blobState, probe: oneAtATime(deps.blobState.probe) };
+  return [
+    ...bindChecks({ ...deps, blobState, clock: env.clock }, storesChecks),
     ...bindChecks({ ...deps, clock: env.clock }, [certificateExpiry]),
     ...bindChecks(diskDeps(env, deps), diskChecks),
-  );
-  checks.push(...(deps.records.clusterChecks ?? []));
-  return checks;
+    ...(deps.records.clusterChecks ?? []),
+  ];
+}
+
+/** A call on a mount that hangs holds a thread of the pool, so later runs wait for the same call. */
+function oneAtATime<Value>(call: () => Promise<Value>): () => Promise<Value> {
+  const flights = new SingleFlight<null, Value>();
+  return () => flights.run(null, call);
 }
 
 function diskDeps(env: NodeEnv, { config, records }: RegistryHealthDeps): DiskDeps {
@@ -41,5 +47,5 @@ function diskDeps(env: NodeEnv, { config, records }: RegistryHealthDeps): DiskDe
     ...(config.blobs === null ? [directory.blobs] : []),
     ...(sharedBy === null ? [directory.kv] : []),
   ];
-  return { env, dataDirectory: directory.path, measure: () => measureDisks(paths) };
+  return { env, dataDirectory: directory.path, measure: oneAtATime(() => measureDisks(paths)) };
 }

@@ -42,6 +42,7 @@ export const storesChecks: readonly HealthCheck<StoresDeps>[] = [
     description:
       "The bucket cannot be listed within 3 s, or the blob directory is missing, unmounted or read-only.",
     remedy: "Restore access to the bucket, or mount the directory.",
+    explainsFailures: true,
     isLocal: true,
     async run({ clock, blobState: { name, probe } }) {
       const failure = await failureOf(clock, probe);

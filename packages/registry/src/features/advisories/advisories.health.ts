@@ -26,7 +26,7 @@ export const advisoriesAge: HealthCheck<Deps> = {
   severity: "error",
   description:
     "The advisories' data is older than a quarter of `advisoryMaxAge`. Past all of it, " +
-    "this is an error unless updates are off.",
+    "this is an error.",
   remedy: "Refresh the feed, and run `sampan advisories update`.",
   intervalMs,
   async run({ clock, store, advisories }) {
@@ -41,7 +41,7 @@ export const advisoriesAge: HealthCheck<Deps> = {
       const fix = whyOff === null ? "Refresh or repair the feed" : `Turn updates on (${whyOff})`;
       return {
         object: name,
-        severity: isStale && whyOff === null ? "error" : "warning",
+        severity: isStale ? "error" : "warning",
         sinceMs: Math.round(dataMs + maxAgeMs / 4),
         message:
           `The advisory data of ${name} is ${roughDuration(ageMs)} old. ${when} images count as ` +

@@ -66,8 +66,9 @@ export function saveCheckRecord(
         type: "managed",
         resource: "health-finding",
         operation: state === "raised" ? "warn" : "delete",
-        name: `${finding.check} ${finding.object}`,
-        details: state === "raised" ? finding.message : "cleared",
+        // Robots may read the audit log, so it gets neither the object nor the message.
+        name: finding.check,
+        details: state,
         finding: { ...finding, registry: record.registry },
         project: null,
       });

@@ -56,7 +56,7 @@ check("any registry reports all findings, and each change is announced once", as
   scene.faults.clear();
   assert.deepEqual(await shown(a), []);
   assert.deepEqual(await shown(b, "due"), [], "a cached result brings nothing back");
-  const events = ["delete backup x", "delete disk x", "warn backup x", "warn disk x"];
+  const events = ["delete backup", "delete disk", "warn backup", "warn disk"];
   assert.deepEqual((await scene.announced()).sort(), events);
   assert.deepEqual(await scene.read(listCheckRecords), []);
 });
@@ -72,7 +72,7 @@ check("a registry's findings survive its restart, and end after it is gone", asy
   }
   await scene.clock.sleep(301_000);
   assert.deepEqual(await shown(b), []);
-  assert.deepEqual(await scene.announced(), ["warn disk x", "delete disk x"]);
+  assert.deepEqual(await scene.announced(), ["warn disk", "delete disk"]);
 });
 
 check("a mute ends at its time, or when the warning becomes an error", async (scene) => {
@@ -87,7 +87,7 @@ check("a mute ends at its time, or when the warning becomes an error", async (sc
   assert.deepEqual(await shown(a), ["disk@a"]);
   await scene.clock.sleep(60_000);
   assert.deepEqual(await shown(a), ["disk@a", "backup@all"]);
-  assert.deepEqual(await scene.announced(), ["warn disk x", "warn backup x"]);
+  assert.deepEqual(await scene.announced(), ["warn disk", "warn backup"]);
 });
 
 check("a new webhook gets the findings that already exist", async (scene) => {
@@ -97,7 +97,7 @@ check("a new webhook gets the findings that already exist", async (scene) => {
   assert.deepEqual([await shown(a), await scene.announced()], [["backup@all"], []]);
   scene.webhook.exists = true;
   await shown(a, "due");
-  assert.deepEqual(await scene.announced(), ["warn backup x"]);
+  assert.deepEqual(await scene.announced(), ["warn backup"]);
 });
 
 check("findings are reported from memory while the store hangs", async (scene) => {

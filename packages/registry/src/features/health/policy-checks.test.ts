@@ -85,7 +85,7 @@ gateTest(
     const round = createAdvisories(env, { store }, {}).run(stop.signal);
     stop.abort();
     await round;
-    deepEqual(await found(world.api, "advisories"), ["warning advisories-age npm"]);
+    deepEqual(await found(world.api, "advisories"), ["error advisories-age npm"]);
     await world.setPolicy({ prevent_vul_strict_coverage: "false" });
     equal(await pull("v1"), "allowed");
     await world.setPolicy({ prevent_vul_strict_coverage: "true" });

@@ -1,6 +1,7 @@
 // Reports the damage that pulls, backups and the store check have found, until it is repaired or deleted.
 
 import type { Env } from "@sampan/env";
+import { Semaphore } from "@sampan/env/async";
 import type { HealthCheck, Problem } from "@sampan/env/health";
 import { listBlobRepositories } from "../../content/blobs/blob-links.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
@@ -13,6 +14,8 @@ import { findUnreadable } from "./unreadable-records.store.ts";
 type Deps = Pick<StoreCheckDeps, "store" | "blobs"> & { readonly env: Env };
 
 const namedRepositoriesMax = 3;
+/** On a mount that hangs, each holds a thread of the pool. */
+const examinedTogetherMax = 4;
 
 export const contentDamaged: HealthCheck<Deps> = {
   name: "content-damaged",
@@ -22,7 +25,10 @@ export const contentDamaged: HealthCheck<Deps> = {
   remedy: "Run `sampan store check`, then push the affected images again.",
   async run(deps) {
     const suspects = await withSnapshot(deps.store, listSuspects);
-    const problems = await Promise.all(suspects.map((suspect) => examine(deps, suspect)));
+    const limit = new Semaphore(examinedTogetherMax);
+    const problems = await Promise.all(
+      suspects.map((suspect) => limit.run(1, () => examine(deps, suspect))),
+    );
     const remove = suspects.filter((_, at) => problems[at] === null).map((it) => it.position);
     await changeSuspects(deps.env, deps.store, { remove });
     return problems.filter((problem) => problem !== null);

@@ -63,7 +63,8 @@ function describe(event: LogEvent, tags: readonly string[]): [text: string, path
 function describeWarning(event: LogEvent & { readonly type: "managed" }): [string, string] {
   const { name, project, expiry, failure, finding } = event;
   if (finding !== undefined) {
-    const what = finding.registry === undefined ? name : `${name} on ${finding.registry}`;
+    const where = finding.registry === undefined ? "" : ` on ${finding.registry}`;
+    const what = `${finding.check} ${finding.object}${where}`;
     const text =
       event.operation === "warn"
         ? `Health ${finding.severity} ${what}: ${finding.message} ${finding.remedy}`
