@@ -6,10 +6,13 @@ import { createDirectory, password, run } from "../testing/running-server.ts";
 import { type Scripted, startScriptedServer } from "../testing/scripted-server.ts";
 
 test("doctor finds no error in a new registry, and lists mutes until they end", async (context) => {
-  const { sampan } = await startAdminSession(context);
+  const { sampan, url } = await startAdminSession(context);
   await sampan("doctor", / in \d+ checks?\n/);
   await sampan("doctor mute check-failed x --for 2h --reason planned --json", /"seconds": 7200/);
   await sampan("doctor", /Muted by admin until \S+: check-failed x \(planned\)/);
+  const environment = { SAMPAN_URL: url, SAMPAN_PASSWORD: password };
+  const mistyped = "doctor mute check-failed y --for 1h --reason x".split(" ");
+  match((await run(mistyped, { environment })).err, /check-failed has no finding for "y" now/);
   await sampan("doctor unmute check-failed", /^unmuted check-failed\n$/);
   deepEqual(JSON.parse(await sampan("doctor --json")).mutes, []);
   await sampan("doctor unmute check-failed", /no such mute/, { code: 1 });

@@ -120,6 +120,11 @@ async function changeMute(terminal: Terminal, command: Command): Promise<void> {
   await (muted ? source.mute({ ...target, seconds, reason }) : source.unmute(target));
   if (options.json === true) printJson(terminal, { ...target, muted, seconds });
   else terminal.out(`${muted ? "muted" : "unmuted"} ${command.args.join(" ")}\n`);
+  if (!muted || object === undefined) return;
+  // A mute may come before its finding, as for planned maintenance, but the name may be mistyped.
+  const { findings } = await source.report();
+  if (findings.some((each) => each.check === check && each.object === object)) return;
+  terminal.err(`sampan: warning: ${check} has no finding for ${JSON.stringify(object)} now\n`);
 }
 
 const muteMsMax = 366 * 86_400_000;
