@@ -17,7 +17,6 @@ test("the default TLS files admit and refuse servers as they do in psql", { skip
   const data = dirname(server.caFile ?? "");
   const rules = ["hostssl test_2 all all trust clientcert=verify-ca", "host test_1 all all trust"];
   writeFileSync(join(data, "pg_hba.conf"), rules.join("\n"));
-  await server.restart();
 
   const openssl = (line: string) =>
     execFileSync("openssl", line.split(" "), { cwd: data, stdio: "pipe" });
@@ -29,7 +28,12 @@ test("the default TLS files admit and refuse servers as they do in psql", { skip
   openssl("req -x509 -newkey ed25519 -nodes -subj /CN=other -keyout other.key -out other.crt");
   authority("other", "-gencrl -out both.crl");
   appendFileSync(join(data, "both.crl"), authority("server", "-gencrl"));
-  authority("server", "-revoke server.crt");
+  // Recent versions of OpenSSL do not check a self-signed certificate for revocation.
+  const issued = "-CA server.crt -CAkey server.key -addext subjectAltName=IP:127.0.0.1";
+  openssl(`req -x509 -key server.key -subj /CN=database ${issued} -out issued.crt`);
+  appendFileSync(join(data, "postgresql.auto.conf"), "ssl_cert_file = 'issued.crt'\n");
+  await server.restart();
+  authority("server", "-revoke issued.crt");
   authority("server", "-gencrl -out lists/revoked.crl");
   openssl("rehash lists");
 
