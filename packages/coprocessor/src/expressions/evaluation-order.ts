@@ -1,5 +1,13 @@
 // TiDB has two evaluators. The usual one computes each argument for a whole chunk of rows. The other goes
 // row by row and skips the arguments that it does not need, so it does not meet their errors.
+//
+// A request does not name the evaluator, so these results can differ from TiDB's:
+// - TiDB also skips a failing argument if another condition of the WHERE goes row by row.
+// - TiDB can evaluate an argument of ELT that a row does not select, and fail. The store skips it.
+// - WEEK of a date such as 2020-00-00 is 0 here. Row by row, TiDB returns NULL.
+// - A cast of "95:95:838-" to a date is NULL here. Row by row, TiDB fails with error 1105.
+// - A cast from TIME to DATETIME inside IF hides the fraction here. TiDB rounds it after a warning in
+//   the same chunk.
 
 import type { EvalType } from "../types/field-type.ts";
 import type { Value, Values } from "../types/value.ts";
