@@ -1,4 +1,4 @@
-// The size limits of a feed. docs/reference/scanning.md lists them for operators.
+// The size limits of a feed.
 
 const mebibyte = 1024 * 1024;
 
