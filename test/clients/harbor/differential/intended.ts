@@ -1,5 +1,5 @@
 // The intended differences, as patterns for `REQUEST .FIELD: Harbor VALUE, Sampan VALUE`. Those that
-// users can notice are also in docs/reference/differences.md.
+// users must act on are also in docs/reference/differences.md.
 
 const released = "scripts for earlier releases rely on it";
 
