@@ -12,7 +12,7 @@ const expectedCounts = {
   // The answers differ for a reason that no store can remove.
   "TiDB fails by its own fault": 9,
   "a DATE has a clock without chunks": 5,
-  // The counts above are measured with seed 1. These are estimates.
+  // The counts above were measured with seed 1 on release 0.3.0. These are estimates.
   "TiDB meets another error first": 20,
   "TiDB's MAX cannot round a decimal": 9,
   "a request has no constant -0": 1,
