@@ -13,7 +13,7 @@ async function docs(...words: string[]) {
 }
 
 test("a page is found by its name, its path or a link to it", async () => {
-  for (const page of ["backup", "docs/guides/backup.md", "../guides/Backup.md#restore"]) {
+  for (const page of ["backup", "docs/guides/backup.md", "../guides/Backup.md#no-such-section"]) {
     const { code, output } = await docs(page);
     equal(code, 0, page);
     match(output, /^# .*sampan backup create/s, page);
@@ -22,7 +22,7 @@ test("a page is found by its name, its path or a link to it", async () => {
 
 test("a guide and a reference page with one name are selected by their folder", async () => {
   match((await docs("scanning")).output, /^# Scan images/);
-  for (const page of ["reference/scanning", "../reference/scanning.md#coverage"]) {
+  for (const page of ["reference/scanning", "../reference/scanning.md"]) {
     match((await docs(page)).output, /^# Scanning\n/, page);
   }
 });
@@ -42,10 +42,37 @@ test("the list follows the index, which has every page but the pointers", async 
   match((await docs("kv-backup")).output, /sampan docs backup/);
 });
 
-test("an unknown page is a usage error, and no other file is read", async () => {
-  match((await docs("replica")).errors, /no page "replica"; did you mean replication\?/);
+test("a link to a section prints only that section", async () => {
+  const { output } = await docs("../guides/backup.md#schedule-backups");
+  deepEqual(output.match(/^## .*/gm), ["## Schedule backups"]);
+});
+
+test("a search shows the answer, and the command that prints its section", async () => {
+  for (const [query, answer] of [
+    ["I forgot the admin password", "sampan user reset-password admin"],
+    [
+      'Get "https://10.1.2.3/v2/": http: server gave HTTP response to HTTPS client',
+      "--tls-verify=false",
+    ],
+    ["--reserve-space", "--reserve-space"],
+  ] as const) {
+    const { output } = await docs(...query.split(" "));
+    ok(output.includes(answer), output);
+    const [, target = ""] = /\(sampan docs (\S+)\)/.exec(output) ?? [];
+    ok((await docs(target)).output.includes(answer), target);
+  }
+});
+
+test("a message that ends in the name of a page is searched for", async () => {
+  match(
+    (await docs("the data directory is in use: /srv/registry")).output,
+    /docs troubleshooting#/,
+  );
+});
+
+test("a search without a result is a usage error, and no other file is read", async () => {
   match((await docs("replicaiton")).errors, /did you mean replication\?/);
-  for (const page of ["../../README.md", "/etc/passwd", ""]) {
+  for (const page of ["../../README.md", "/etc/motd.md", "", "(*", "the"]) {
     const { code, output } = await docs(page);
     deepEqual([code, output], [2, ""], page);
   }
