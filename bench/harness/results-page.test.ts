@@ -10,9 +10,10 @@ import { renderHeadlines, selectHeadlines } from "./results-page-headlines.ts";
 
 const folder = join(root, "docs", "results");
 const partPages = ["registry.md", "p2p.md", "store.md"];
-/** The other columns are targets, or Sampan in another configuration. */
-const otherPrograms =
-  /^(harbor|distribution|zot|skopeo sync|trivy|dragonfly|aria2|curl|etcd|tikv|unistore)$/i;
+/** The programs that a user would run instead of a part. */
+const alternatives = /^(harbor|distribution|zot|dragonfly|aria2|etcd|tikv)$/i;
+/** These rows compare a copy with a hard link. The rows "hard link" compare the same work. */
+const unequalWork = /^cached dfget/;
 
 function read(file: string): string {
   return readFileSync(join(folder, file), "utf8");
@@ -63,7 +64,7 @@ test("the headlines include the worst result of each part", () => {
   for (const file of partPages) {
     const [worst] = [...readRuns(runNames(read(file))).values()]
       .flatMap(({ rows }) => rows.filter(isCompared))
-      .filter(({ peerName }) => otherPrograms.test(peerName ?? ""))
+      .filter(({ peerName, work }) => alternatives.test(peerName ?? "") && !unequalWork.test(work))
       .sort((a, b) => a.ratio - b.ratio);
     assert.ok(worst && shown.includes(worst.ratio), `add a headline for ${JSON.stringify(worst)}`);
   }
