@@ -245,7 +245,7 @@ export function createApiFeatures(env: Env, deps: FeatureDeps, options: FeatureO
   const features = [
     createSystemFeature(env, deps),
     createStorageFeature(env, deps, options),
-    createInfrastructureFeature(env, deps.store, deps.infrastructure),
+    createInfrastructureFeature(env, deps.infrastructure),
     createLoginsFeature(),
     createOidcFeature(env, deps),
     createProjectsFeature(env, deps),

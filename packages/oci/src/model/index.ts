@@ -1,6 +1,13 @@
 // The OCI data model: names, digests, descriptors, manifests, ranges, pieces and errors. It is pure
 // and imports no other Sampan package.
 
+export {
+  type CacheIdentity,
+  cacheHeader,
+  formatCacheIdentity,
+  parseCacheIdentity,
+  summarizeSilences,
+} from "./cache-identity.ts";
 export type { Annotations, Descriptor, Platform } from "./descriptor.ts";
 export type { Digest, DigestAlgorithm, Digester, DigestFailure } from "./digest.ts";
 export {

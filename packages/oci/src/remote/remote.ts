@@ -65,8 +65,11 @@ export interface Remote {
    * Fetches all pages of the catalog. A registry may deny access or list only some repositories.
    */
   listRepositories(options?: ListOptions): Promise<Result<RepositoryName[], RemoteFailure>>;
-  /** If the registry mirrors several hosts, `namespace` names one of them, as containerd's `ns` does. */
-  repository(name: RepositoryName, namespace?: string): RemoteRepository;
+  /**
+   * If the registry mirrors several hosts, `namespace` names one of them, as containerd's `ns` does.
+   * `cache` is sent as `cacheHeader` when a manifest is read.
+   */
+  repository(name: RepositoryName, namespace?: string, cache?: string): RemoteRepository;
   /** Closes the pooled connections. */
   close(): void;
 }
@@ -147,8 +150,13 @@ export function createRemote(env: Env, deps: RemoteDeps, options: RemoteOptions)
     ping: (signal) => ping({ exchange, registry }, signal),
     listRepositories: (list = {}) => listRepositories(env, { exchange, registry }, list),
     close: () => http.close(),
-    repository: (name, namespace) => {
-      const endpoint = { exchange: inNamespace(exchange, registry, namespace), registry, name };
+    repository: (name, namespace, cache) => {
+      const endpoint = {
+        exchange: inNamespace(exchange, registry, namespace),
+        registry,
+        name,
+        cache,
+      };
       return {
         getManifest: (reference, signal) => getManifest(endpoint, reference, signal),
         headManifest: (reference, signal, report) =>

@@ -3,6 +3,7 @@
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { test } from "node:test";
 import { type Clock, IoError } from "@sampan/env";
+import { parseCacheIdentity } from "@sampan/oci/model";
 import {
   pullReportIntervalMsMax as intervalMsMax,
   pullReportRetryMs as retryMs,
@@ -163,6 +164,31 @@ test("a preheat is not a pull, but the first pull of the preheated image is", ()
     await agent.manifest("live");
     await clock.sleep(1_500);
     equal(lastPulled(seen), "live");
+  }));
+
+test("a supernode reports the last pull of a lost agent until that is back", () =>
+  play(async (cluster, clock) => {
+    registry(cluster, clock, "sampan");
+    const { manifest } = cluster.source;
+    let header: string | undefined;
+    cluster.source.manifest = (wanted, signal) => {
+      header = wanted.cache;
+      return manifest(wanted, signal);
+    };
+    cluster.supernode();
+    const [lost, live] = [cluster.agent("a"), cluster.agent("b")];
+    const minutesLost = async () => {
+      await clock.sleep(120_000);
+      await live.manifest("once");
+      const identity = parseCacheIdentity(header ?? null, clock.now());
+      return identity?.lostMs.map((ms) => Math.round((clock.now() - ms) / 60_000));
+    };
+    await lost.manifest("live");
+    deepEqual(await minutesLost(), []);
+    await lost.stop();
+    deepEqual(await minutesLost(), [4]);
+    cluster.agent("a");
+    deepEqual(await minutesLost(), []);
   }));
 
 const down = (): never => {

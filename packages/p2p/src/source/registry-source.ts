@@ -4,6 +4,7 @@
 import { type Env, err, IoError, ok, type Result } from "@sampan/env";
 import { BoundedCache } from "@sampan/env/cache";
 import {
+  cacheHeader,
   computeDigest,
   createDigester,
   digestAlgorithm,
@@ -81,6 +82,8 @@ export interface RegistrySourceOptions extends LocationOptions {
   readonly connectionsMax: number;
   /** Sends all requests to this URL, with the registry name in the `Host` header. */
   readonly at?: URL;
+  /** Names this node in the manifest requests that have no `cache`. */
+  readonly node?: string;
   /** Skips certificate verification. Meant for an `at` on the same machine. */
   readonly insecure?: boolean;
   /**
@@ -209,7 +212,8 @@ export function createRegistrySource(env: Env, options: RegistrySourceOptions): 
       return tokens.keepAfter({ ...tokenScopeOf(location), login }, afterMs);
     },
     manifest: async (wanted, signal) => {
-      const found = await readManifest(ask, wanted, signal);
+      const named = options.node === undefined ? wanted : { cache: options.node, ...wanted };
+      const found = await readManifest(ask, named, signal);
       // Any other mirror of Docker Hub may pass a GET on.
       const isLimited = isDockerHub(wanted.registry) && !isHubInHarbor;
       if (!found.ok || found.value.pull !== undefined || !isLimited) return found;
@@ -470,7 +474,7 @@ async function readManifest(
   wanted: ManifestRequest,
   signal: AbortSignal,
 ): Promise<Result<FoundManifest, Refusal>> {
-  const { reference, head, accept, isPreheat, pulledAgoMs } = wanted;
+  const { reference, head, accept, isPreheat, pulledAgoMs, cache } = wanted;
   if (!parseReference(reference).ok) return err(refusal(400, "invalid manifest tag or digest"));
   const asked = await ask({
     method: head ? "HEAD" : "GET",
@@ -478,6 +482,7 @@ async function readManifest(
     path: `manifests/${reference}`,
     headers: {
       ...(accept === "" ? {} : { accept }),
+      ...(cache === undefined ? {} : { [cacheHeader]: cache }),
       ...(isPreheat === true ? uncountedHeaders : {}),
       ...(head && pulledAgoMs !== undefined ? { [pulledAgoHeader]: String(pulledAgoMs) } : {}),
     },

@@ -59,6 +59,8 @@ export interface ManifestRequest extends Omit<BlobRequest, "digest"> {
   readonly accept: string;
   /** Asks the registry to count a HEAD as a pull that happened this long ago. */
   readonly pulledAgoMs?: number;
+  /** The value of `cacheHeader`, which names this node. */
+  readonly cache?: string;
   /** Asks the registry not to count the request as a pull. */
   readonly isPreheat?: boolean;
 }

@@ -12,7 +12,7 @@ import {
   type Result,
   type Span,
 } from "@sampan/env";
-import { type Digest, parseDigest, verifyDigest } from "@sampan/oci/model";
+import { type Digest, formatCacheIdentity, parseDigest, verifyDigest } from "@sampan/oci/model";
 import { redactUrl, refusal } from "../files/file-request.ts";
 import type { Trust } from "../identity/identity.ts";
 import type { PrivateContent } from "../source/private-content.ts";
@@ -33,6 +33,7 @@ import {
 import { relayedReferrersBytesMax } from "../wire/referrers-messages.ts";
 import { FileRequests, type FileRequestsDeps } from "./file-requests.ts";
 import { Leases } from "./leases.ts";
+import type { LostAgents } from "./lost-agents.ts";
 import { Manifests } from "./manifests.ts";
 import { answerLogin } from "./offline-logins.ts";
 import { Permissions } from "./permissions.ts";
@@ -58,6 +59,7 @@ const messageCharsMax = 1_000;
 export interface AgentRequestsDeps extends FileRequestsDeps, SegmentedFileDeps {
   readonly pieces: FileRequestsDeps["pieces"] & SegmentedFileDeps["pieces"];
   readonly source: Source;
+  readonly lostAgents: LostAgents;
   readonly unsentPulls?: UnsentPulls | undefined;
   readonly privateContent?: PrivateContent | undefined;
   readonly createTicket: (digest: Digest, link: Link, trust: Trust) => Uint8Array;
@@ -112,7 +114,16 @@ export class AgentRequests {
     this.#permissions = new Permissions(env);
     const lifeMs = (answer: Result<FoundBlob, Refusal>) => (answer.ok ? yesMs : noMs);
     this.#blobs = new ResponseCache(env, { entriesMax: blobsMax, lifeMs });
-    this.#manifests = new Manifests(env, { ...deps, permissions: this.#permissions }, signal);
+    const manifest: Source["manifest"] = (wanted, until) => {
+      const identity = { id: deps.lostAgents.id, lostMs: deps.lostAgents.lostMs() };
+      const cache = formatCacheIdentity(identity, env.clock.now());
+      return deps.source.manifest({ ...wanted, cache }, until);
+    };
+    this.#manifests = new Manifests(
+      env,
+      { ...deps, source: { manifest }, permissions: this.#permissions },
+      signal,
+    );
     this.#small = new SharedContents({ bytesMax: smallBytesMax });
     this.#answered = env.metrics.counter("sampan_supernode_questions_total", {
       help: "Requests from agents, by request type and result (yes, or an HTTP error status).",
@@ -209,6 +220,7 @@ export class AgentRequests {
     }
     if (query.type === "referrers") return await this.#fromSource(query, this.#referrers(query));
     if (query.type === "manifest" || query.type === "preheat-manifest") {
+      this.#deps.lostAgents.pulled(link);
       return await this.#fromSource(query, this.#manifest(query));
     }
     const { source } = this.#deps;

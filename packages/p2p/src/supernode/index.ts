@@ -1,5 +1,6 @@
 // Public API of the supernode.
 
+export { openAgentPulls } from "./lost-agents.ts";
 export type {
   Preheater,
   PreheatFile,

@@ -22,7 +22,7 @@ const headsMax = 100_000;
 const contentBytesMax = 32 * 1024 * 1024;
 
 export class Manifests {
-  readonly #source: Source;
+  readonly #source: Pick<Source, "manifest">;
   readonly #signal: AbortSignal;
   readonly #permissions: Permissions;
   readonly #heads: ResponseCache<Result<FoundManifest, Refusal>>;
@@ -33,7 +33,7 @@ export class Manifests {
   /** `signal` aborts when the supernode stops. */
   constructor(
     env: Env,
-    deps: PullReportsDeps & { readonly source: Source; readonly permissions: Permissions },
+    deps: PullReportsDeps & { readonly permissions: Permissions },
     signal: AbortSignal,
   ) {
     this.#source = deps.source;

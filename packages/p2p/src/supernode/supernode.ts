@@ -33,6 +33,7 @@ import { Activity } from "./activity.ts";
 import { AgentRequests } from "./agent-requests.ts";
 import { HeldLayers } from "./held-layers.ts";
 import { Holders } from "./holders.ts";
+import { type AgentPullStore, LostAgents } from "./lost-agents.ts";
 import { createBlockRelay } from "./offline-logins.ts";
 import type { Preheater } from "./preheat.ts";
 import { PreheatJobs } from "./preheat-jobs.ts";
@@ -72,6 +73,8 @@ export interface SupernodeDeps {
   readonly privateContent?: PrivateContent | undefined;
   /** Keeps the unsent reports of pulls for the next start. */
   readonly unsentPulls?: UnsentPulls | undefined;
+  /** Keeps the time of each agent's last pull across a restart. */
+  readonly agentPulls?: AgentPullStore | undefined;
   /** Keeps the recorded starts of containers across a restart. */
   readonly startFiles?: StartRecordsDeps["startFiles"];
 }
@@ -106,6 +109,7 @@ export function createSupernode(
   const holders = new Holders(env, (digest) => exchange.claimants(digest));
   const heldLayers = new HeldLayers(env, holders);
   const activity = new Activity(env.clock);
+  const lostAgents = new LostAgents(env.clock, deps.node, deps.agentPulls);
   const starts = new StartRecords(env, deps);
 
   const createTicket = (digest: Digest, node: NodeId, trust: Trust): Uint8Array => {
@@ -148,6 +152,7 @@ export function createSupernode(
       ...deps,
       swarms,
       heldLayers,
+      lostAgents,
       createTicket: (digest, link, trust) => createTicket(digest, link.node, trust),
     },
     ending.signal,
@@ -186,6 +191,7 @@ export function createSupernode(
       }
       links.add(link);
       activity.connected(link);
+      lostAgents.connected(link);
       void link.closed.then((reason) => {
         links.delete(link);
         activity.disconnected(link, reason);

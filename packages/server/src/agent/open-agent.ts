@@ -84,6 +84,7 @@ export async function openAgent(
   const store = runtimeStore ?? pieces;
   const originLimit = createOriginLimit(env.clock, config.originLimit);
   const source = createRegistrySource(env, {
+    node: member.identity().node,
     registries: null,
     upstreams: config.upstreams,
     plainHttp: config.plainHttp,

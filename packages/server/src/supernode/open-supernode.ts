@@ -19,7 +19,7 @@ import {
   withLoginVerdicts,
   withPublicContent,
 } from "@sampan/p2p/source";
-import { createSupernode, openStartFiles } from "@sampan/p2p/supernode";
+import { createSupernode, openAgentPulls, openStartFiles } from "@sampan/p2p/supernode";
 import {
   createDialer,
   createLinkServer,
@@ -77,6 +77,8 @@ export async function openSupernode(
   const { followRemovals, pieces, privateContent, publicContent, unsentPulls } = cache;
   const startFiles = await openStartFiles(env.log, directory.pieces);
   closers.add("recorded starts", () => startFiles.flush());
+  const agentPulls = await openAgentPulls(env.log, directory.pieces);
+  closers.add("last pulls of agents", () => agentPulls.flush());
   const originLimit = createOriginLimit(env.clock, config.originLimit);
   const registries = createRegistrySource(env, {
     registries: config.sources,
@@ -116,6 +118,7 @@ export async function openSupernode(
       verifier,
       unsentPulls,
       startFiles,
+      agentPulls,
       privateContent,
       origin: { ...createChunkRelease(), isThrottled: originLimit.isThrottled },
       files: originLimit.files(files),

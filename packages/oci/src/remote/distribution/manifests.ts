@@ -4,6 +4,7 @@ import type { Result } from "@sampan/env";
 import { IoError, ok } from "@sampan/env";
 import {
   bareMediaType,
+  cacheHeader,
   causeHeader,
   computeDigest,
   copyOfHeader,
@@ -150,11 +151,12 @@ function readManifest(
   read: ManifestRead,
 ): Promise<Result<HttpResponse, RemoteFailure>> {
   const report = read.pulledAgoMs === undefined ? {} : { [pulledAgoHeader]: `${read.pulledAgoMs}` };
+  const cache = endpoint.cache === undefined ? {} : { [cacheHeader]: endpoint.cache };
   return endpoint.exchange({
     method: read.method,
     url: manifestUrl(endpoint, read.reference),
     scope: repositoryScope(endpoint, "pull"),
-    headers: { accept, [tagVersionHeader]: "?", ...report },
+    headers: { accept, [tagVersionHeader]: "?", ...report, ...cache },
     signal: read.signal,
     expect: [200],
   });

@@ -10,6 +10,8 @@ export interface RegistryEndpoint {
 
 export interface RepositoryEndpoint extends RegistryEndpoint {
   readonly name: RepositoryName;
+  /** The value of `cacheHeader`, if the reader is a cache. */
+  readonly cache?: string | undefined;
 }
 
 /** `path` follows the name: `manifests/latest`. A parsed name needs no escaping. */

@@ -27,7 +27,7 @@ const persistentMs = 60_000;
 /** An evicted entry costs one early request. */
 const entriesMax = 10_000;
 /** Headers that vary among the requests of one client. Any other may be a credential. */
-const varyingHeaders = /^(accept.*|content-.*|if-.*|range|trace(parent|state))$/;
+const varyingHeaders = /^(accept.*|content-.*|if-.*|range|sampan-cache|trace(parent|state))$/;
 
 export interface LimitedRequest {
   readonly method: string;

@@ -4,6 +4,8 @@
 
 import type { Result } from "@sampan/env";
 import {
+  cacheHeader,
+  parseCacheIdentity,
   parsePulledAgo,
   parseReference,
   pulledAgoHeader,
@@ -91,21 +93,32 @@ export async function getManifest(context: DistributionContext, call: Call): Pro
 /** The CLI, which caches nothing, adds a comment to this. */
 const serverUserAgent = /^sampan\/\S+$/;
 
-/** The pull of an eStargz copy is that of its original. */
-function notePull(
-  { pulls }: DistributionContext,
-  { repository, request }: Call,
-  { digest, origin, lazyTag, pushedMs }: ManifestStat,
-  puller: PulledBy,
-): void {
+/** A cache's name includes its address, so that a caller elsewhere cannot end its silence. */
+export function cacheOf(
+  { env }: DistributionContext,
+  { request }: Call,
+): Pick<PulledBy, "cache" | "lostMs"> {
+  const identity = parseCacheIdentity(headerOf(request, cacheHeader), env.clock.now());
+  if (identity !== null) {
+    const cache = `${shownAddress(request.clientAddress)} (${identity.id.slice(0, 12)})`;
+    return { cache, lostMs: identity.lostMs };
+  }
   const isCache =
     headerOf(request, pulledAgoHeader) !== null ||
     serverUserAgent.test(headerOf(request, "user-agent") ?? "");
-  const by = {
-    ...puller,
-    pushedMs,
-    cache: isCache ? shownAddress(request.clientAddress) : undefined,
-  };
+  return isCache ? { cache: shownAddress(request.clientAddress) } : {};
+}
+
+/** The pull of an eStargz copy is that of its original. */
+function notePull(
+  context: DistributionContext,
+  call: Call,
+  { digest, origin, lazyTag, pushedMs }: ManifestStat,
+  puller: PulledBy,
+): void {
+  const { pulls } = context;
+  const { repository } = call;
+  const by = { ...puller, pushedMs, ...cacheOf(context, call) };
   if (lazyTag !== undefined) pulls.note(repository, lazyTag.original, { ...by, tag: lazyTag.base });
   else if (origin?.isPushed === false) pulls.note(repository, origin.original, by);
   else {

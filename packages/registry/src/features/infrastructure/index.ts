@@ -2,11 +2,9 @@
 
 import type { Env } from "@sampan/env";
 import { bindChecks } from "@sampan/env/health";
-import type { Store } from "@sampan/kv/txn";
 import type { Feature } from "../../management/feature.ts";
 import { withDeps } from "../../management/route.ts";
 import { infrastructureRoutes } from "./infrastructure.api.ts";
-import { watchLostAgents } from "./lost-agents.job.ts";
 import { createP2pReader } from "./p2p-network.ts";
 import { cacheReports } from "./report-cache.ts";
 import type { Infrastructure } from "./sources.ts";
@@ -24,11 +22,7 @@ const absent: Infrastructure = {
 /** A supernode that hangs must become a finding before the checks time out. */
 const probeMs = 3_000;
 
-export function createInfrastructureFeature(
-  env: Env,
-  store: Store,
-  sources: Infrastructure = absent,
-): Feature {
+export function createInfrastructureFeature(env: Env, sources: Infrastructure = absent): Feature {
   const deps = {
     readP2p: createP2pReader(env, sources),
     readKv: cacheReports(env.clock, sources.kv),
@@ -40,7 +34,6 @@ export function createInfrastructureFeature(
   const swarm = { clock: env.clock, version: sources.version ?? "", view };
   return {
     routes: withDeps(deps, infrastructureRoutes),
-    loops: [{ run: (signal) => watchLostAgents(env, { ...deps, store }, signal) }],
     healthChecks: bindChecks(swarm, swarmChecks),
   };
 }

@@ -8,6 +8,7 @@ import { createProjectCache, type ProjectCacheDeps } from "../../distribution/pr
 import { createConnect } from "../registries/connection.ts";
 import type { ListReclaimable } from "../storage/reclaimable.ts";
 import { createEviction, type Eviction, type EvictionDeps } from "./eviction.job.ts";
+import type { IdentityOptions } from "./identity.ts";
 import type { ManifestOptions } from "./manifests.api.ts";
 import type { ProxyCache, ProxyCacheDeps } from "./proxy-cache.api.ts";
 import { createUnsentPulls, readUnsentPulls } from "./unsent-pulls.store.ts";
@@ -31,7 +32,7 @@ const loadRetryMs = 2_000;
 export function createProxyCacheFeature(
   env: Env,
   deps: Omit<ProxyCacheDeps, "connect" | "unsentPulls"> & ProjectCacheDeps & EvictionDeps,
-  options: ProxyCacheOptions,
+  options: ProxyCacheOptions & IdentityOptions,
 ): ProxyCacheFeature {
   // A client is waiting, and either the cached copy or its own retry serves it better than a backoff.
   const connect = createConnect(env, deps, { retriesMax: 0, remembersWaits: true });

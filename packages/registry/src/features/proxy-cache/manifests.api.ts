@@ -14,7 +14,12 @@ import {
 import { scannedRepositoryOf } from "../../auth/identity.ts";
 import type { PullCheck } from "../../auth/permissions/pull-check.ts";
 import type { DistributionContext, RepositoryRoute } from "../../distribution/context.ts";
-import { manifestReply, pulledAgoMs, pullerOf } from "../../distribution/endpoints/manifests.ts";
+import {
+  cacheOf,
+  manifestReply,
+  pulledAgoMs,
+  pullerOf,
+} from "../../distribution/endpoints/manifests.ts";
 import { type Reply, tryAgainReply } from "../../distribution/reply.ts";
 import { type Call, headerOf } from "../../distribution/request.ts";
 import { lacksScan } from "../vulnerability-policy/pull-check.ts";
@@ -172,7 +177,8 @@ export function createServeManifest(
       const isCounted = headerOf(call.request, uncountedHeader) === null;
       const { actor, tag } = pullerOf(call, reference.value);
       const puller = agoMs === null ? { actor, tag, isCounted } : { actor: null, tag, agoMs };
-      void fill.stored.then(({ ok }) => ok && context.pulls.note(call.repository, digest, puller));
+      const by = { ...puller, ...cacheOf(context, call) };
+      void fill.stored.then(({ ok }) => ok && context.pulls.note(call.repository, digest, by));
     }
     return manifestReply(
       call,

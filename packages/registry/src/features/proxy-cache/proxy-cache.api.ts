@@ -20,6 +20,7 @@ import { namespaceFor } from "../routing/hosts.core.ts";
 import { createBlobDownloads } from "./blob-downloads.ts";
 import { serveBlob } from "./blobs.api.ts";
 import type { IsUpstream } from "./eviction.job.ts";
+import { createIdentify, type IdentityOptions } from "./identity.ts";
 import { getMergedReferrers, getMergedTags } from "./lists.api.ts";
 import { createServeManifest, type ManifestOptions, type ProxyRequest } from "./manifests.api.ts";
 import { isDockerHub, type ProxyNames, proxyNamesOf } from "./names.core.ts";
@@ -48,9 +49,10 @@ export interface ProxyCache {
 export function createProxyCache(
   env: Env,
   deps: ProxyCacheDeps,
-  options: ManifestOptions,
+  options: ManifestOptions & IdentityOptions,
 ): ProxyCache {
   const tasks = createTasks(env);
+  const identify = createIdentify(env.clock, deps.store, options);
   const downloads = createBlobDownloads(env, { ...deps, tasks });
   const upstreamPulls = createUpstreamPulls(env, { ...deps, tasks });
   const requests = env.metrics.counter("sampan_registry_proxy_cache_requests_total", {
@@ -102,7 +104,7 @@ export function createProxyCache(
           of.project.mirrorHost ?? of.project.formerMirrorHost,
           connection.value.registry,
         );
-        return connection.value.repository(remote, namespace);
+        return connection.value.repository(remote, namespace, await identify(of.project));
       },
     };
   }

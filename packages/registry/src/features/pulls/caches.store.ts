@@ -1,56 +1,63 @@
-// The agents, supernodes and proxy caches that pull from this registry, by address. One that falls
+// The agents, supernodes and proxy caches that pull from this registry. One that falls
 // silent may be cut off and still serving images, which retention allows for.
 
 import { ok, type Result } from "@sampan/env";
 import type { Key, Reader, Store, Transaction } from "@sampan/kv/txn";
-import type { RepositoryName } from "@sampan/oci/model";
+import { type RepositoryName, summarizeSilences } from "@sampan/oci/model";
 import { decodeRepository } from "../../content/repositories/repositories.ts";
 import { repositoryKey } from "../../meta/keys.ts";
 import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
 import { decodeJson, encodeJson, readable } from "../../meta/record-bytes.ts";
 import { cacheTimeStepMs, type KnownCache } from "../retention/silent-caches.core.ts";
-import { allCachesKey, lostAgentsKey, repositoryCachesKey } from "./pull-keys.store.ts";
+import { allCachesKey, lostCachesKey, repositoryCachesKey } from "./pull-keys.store.ts";
 
 const version = 1;
-/** A record lists this many caches, and drops those that have been silent for longest. */
+/** A record lists this many caches, and a summary of those that have been silent for longer. */
 const cachesMax = 1_000;
+/** The name of the entries of that summary. */
+export const unnamed = "";
 /** The most repositories in one `addCachePulls`, so that full records fit in a transaction. */
-export const cachePullsTogetherMax = 40;
+export const cachePullsTogetherMax = 30;
 
-/** The address of a cache, and the wall-clock time of its last pull. */
-type CacheTime = readonly [address: string, pulledMs: number];
+/** The name of a cache, and the wall-clock time of its last pull. */
+type CacheTime = readonly [name: string, pulledMs: number];
 export type CachePulls = readonly [RepositoryName, ReadonlyMap<string, number>];
+/** The last pulls of lost caches, by the name of the cache that they used. */
+export type LostCaches = ReadonlyMap<string, readonly number[]>;
 
 /** An unreadable record is replaced. Otherwise it would stop retention and the logging of pulls. */
-async function readTimes(reader: Reader, key: Key): Promise<Map<string, number>> {
+async function readTimes(reader: Reader, key: Key): Promise<CacheTime[]> {
   const decode = (value: Uint8Array) => decodeJson<{ caches: CacheTime[] }>(value, version).caches;
-  return new Map(readable(await reader.get(key), decode));
+  return readable(await reader.get(key), decode) ?? [];
 }
 
-interface TimesChange {
-  readonly times: Iterable<CacheTime>;
-  readonly removed?: readonly string[];
-  readonly nowMs: number;
+const isNamed = ([name]: CacheTime): boolean => name !== unnamed;
+
+/** Callers choose their own IDs, so a crowd of new names must not erase the silence of an old one. */
+function encodeTimes(times: readonly CacheTime[]): Uint8Array {
+  const named = times.filter(isNamed).sort((a, b) => b[1] - a[1]);
+  const others = [...named.splice(cachesMax), ...times.filter((time) => !isNamed(time))];
+  const summary = summarizeSilences(others.map(([, ms]) => ms)).map((ms) => [unnamed, ms]);
+  return encodeJson(version, { caches: [...named, ...summary] });
 }
 
 async function putTimes(
   transaction: Transaction,
   key: Key,
-  { times, removed = [], nowMs }: TimesChange,
+  { times, nowMs }: { readonly times: Iterable<CacheTime>; readonly nowMs: number },
 ): Promise<void> {
   const stored = await readTimes(transaction, key);
+  const named = new Map(stored.filter(isNamed));
   let isChanged = false;
-  for (const address of removed) if (stored.delete(address)) isChanged = true;
-  for (const [address, pulledMs] of times) {
-    const beforeMs = stored.get(address) ?? Number.NEGATIVE_INFINITY;
+  for (const [name, pulledMs] of times) {
+    const beforeMs = named.get(name) ?? Number.NEGATIVE_INFINITY;
     // A stored time in the future came from a wrong clock, so it is replaced.
     if (pulledMs < beforeMs + cacheTimeStepMs && beforeMs < nowMs + cacheTimeStepMs) continue;
-    stored.set(address, pulledMs);
+    named.set(name, pulledMs);
     isChanged = true;
   }
   if (!isChanged) return;
-  const caches = [...stored].sort((a, b) => b[1] - a[1]).slice(0, cachesMax);
-  transaction.put(key, encodeJson(version, { caches }));
+  transaction.put(key, encodeTimes([...named, ...stored.filter((time) => !isNamed(time))]));
 }
 
 /** Skips deleted repositories. It is safe to repeat. */
@@ -71,14 +78,17 @@ export function addCachePulls(
   });
 }
 
-/** Takes agents by ID. A lost one stays recorded after its supernodes have forgotten it. */
-export function changeLostAgents(
+/** Replaces what these caches have reported before. */
+export function putLostCaches(
   store: Store,
-  change: { readonly lost: CacheTime[]; readonly returned: string[]; readonly nowMs: number },
+  lost: LostCaches,
 ): Promise<Result<null, CommitFailure>> {
-  const { lost: times, returned: removed, nowMs } = change;
   return runTransaction<null, never>(store, async (transaction) => {
-    await putTimes(transaction, lostAgentsKey(), { times, removed, nowMs });
+    const stored = await readTimes(transaction, lostCachesKey());
+    const kept = stored.filter(([name]) => name === unnamed || !lost.has(name));
+    const added = [...lost].flatMap(([name, times]) => times.map((ms) => [name, ms] as const));
+    if (added.length > 0 || kept.length < stored.length)
+      transaction.put(lostCachesKey(), encodeTimes([...kept, ...added]));
     return ok(null);
   });
 }
@@ -89,22 +99,24 @@ export async function listKnownCaches(
   repository: RepositoryName | null,
 ): Promise<KnownCache[]> {
   const [lost, all, own] = await Promise.all([
-    readTimes(reader, lostAgentsKey()),
+    readTimes(reader, lostCachesKey()),
     readTimes(reader, allCachesKey()),
     repository === null ? null : readTimes(reader, repositoryCachesKey(repository)),
   ]);
-  const caches = [...(own ?? all)].map(([address, pulledMs]) => ({
-    address,
+  const users = own ?? all;
+  const seenMs = new Map(all.filter(isNamed));
+  const caches = users.map(([name, pulledMs]) => ({
+    description: name === unnamed ? "a cache" : `the cache at ${name}`,
     pulledMs,
-    lastSeenMs: Math.max(all.get(address) ?? 0, pulledMs),
+    lastSeenMs: Math.max(seenMs.get(name) ?? 0, pulledMs),
   }));
-  if (caches.length === 0) return [];
-  // Any of those pulls may have been a supernode's, for an agent that is now cut off.
-  const latestMs = Math.max(...caches.map(({ pulledMs }) => pulledMs));
-  const agents = [...lost].map(([id, lastSeenMs]) => ({
-    address: `node ${id}`,
-    pulledMs: Math.min(latestMs, lastSeenMs),
-    lastSeenMs,
-  }));
-  return [...caches, ...agents];
+  // Records list the newest first. An unnamed entry may stand for any cache.
+  const usedMs = new Map(users.toReversed());
+  const behind = lost.flatMap(([name, lastSeenMs]) => {
+    const viaMs = name === unnamed ? users[0]?.[1] : (usedMs.get(name) ?? usedMs.get(unnamed));
+    if (viaMs === undefined) return [];
+    const description = name === unnamed ? "a cache" : `a cache behind ${name}`;
+    return [{ description, pulledMs: Math.min(viaMs, lastSeenMs), lastSeenMs }];
+  });
+  return [...caches, ...behind];
 }

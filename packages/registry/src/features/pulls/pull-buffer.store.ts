@@ -1,8 +1,13 @@
 // The pulls that a process has served and not yet written.
 
-import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
+import { type Digest, type RepositoryName, summarizeSilences, type Tag } from "@sampan/oci/model";
 import type { TagPull } from "../../content/tags/tag-times.ts";
-import { type CachePulls, cachePullsTogetherMax } from "./caches.store.ts";
+import {
+  type CachePulls,
+  cachePullsTogetherMax,
+  type LostCaches,
+  unnamed,
+} from "./caches.store.ts";
 import { pullsTogetherMax, type RepositoryPulls } from "./pulls.store.ts";
 
 interface Gathered {
@@ -18,6 +23,8 @@ export class PullBuffer {
   #times = 0;
   #caches = new Map<RepositoryName, Map<string, number>>();
   #cacheTimes = 0;
+  #lost = new Map<string, readonly number[]>();
+  #lostTimes = 0;
   /** The number of pull times that did not fit. */
   dropped = 0;
 
@@ -28,7 +35,7 @@ export class PullBuffer {
 
   /** Returns true if the buffer should be written now, while there is room for further pulls. */
   isHalfFull(): boolean {
-    return 2 * Math.max(this.#times, this.#cacheTimes) > this.#timesMax;
+    return 2 * Math.max(this.#times, this.#cacheTimes, this.#lostTimes) > this.#timesMax;
   }
 
   /** Hot path. */
@@ -41,6 +48,33 @@ export class PullBuffer {
     }
     if (known === undefined) this.#cacheTimes += 1;
     this.#caches.set(repository, own.set(address, Math.max(known ?? 0, pulledMs)));
+  }
+
+  /** What does not fit is summarized, because a recorded loss would postpone all retention. Hot path. */
+  setLost(cache: string, lostMs: readonly number[]): void {
+    const known = this.#lost.get(cache);
+    const added = known === undefined ? 1 + lostMs.length : lostMs.length - known.length;
+    if (cache === unnamed || this.#lostTimes + added > this.#timesMax) {
+      this.#lost.set(unnamed, summarizeSilences([...(this.#lost.get(unnamed) ?? []), ...lostMs]));
+      return;
+    }
+    this.#lostTimes += added;
+    this.#lost.set(cache, lostMs);
+  }
+
+  /** If `write` throws, the reports stay, unless newer ones have arrived. */
+  async drainLost(write: (lost: LostCaches) => Promise<unknown>): Promise<void> {
+    const lost = this.#lost;
+    if (lost.size === 0) return;
+    this.#lost = new Map();
+    this.#lostTimes = 0;
+    try {
+      await write(lost);
+    } catch (error) {
+      for (const [cache, lostMs] of lost)
+        if (cache === unnamed || !this.#lost.has(cache)) this.setLost(cache, lostMs);
+      throw error;
+    }
   }
 
   /** Passes the pulls of caches to `write` in pages. If it throws, the unwritten ones stay. */

@@ -7,7 +7,7 @@
 //   4                  the times of the losses before the last crash
 //   5                  the last pull of each cache
 //   6  repository:text the last pull of each cache from that repository
-//   7                  when each agent that is cut off from its supernodes was last seen
+//   7                  the last pulls of the caches that each cache has lost
 
 import type { Key, Range } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
@@ -23,7 +23,7 @@ export const flushRequestKey = (): Key => bytes(featurePrefix("pulls", 2));
 export const pullLossKey = (): Key => bytes(featurePrefix("pulls", 3));
 export const earlierLossesKey = (): Key => bytes(earlierLossesPrefix);
 export const allCachesKey = (): Key => bytes(featurePrefix("pulls", 5));
-export const lostAgentsKey = (): Key => bytes(featurePrefix("pulls", 7));
+export const lostCachesKey = (): Key => bytes(featurePrefix("pulls", 7));
 
 export function repositoryCachesKey(repository: RepositoryName): Key {
   return bytes(featurePrefix("pulls", 6) + textSegment(repository));

@@ -9,7 +9,7 @@ import { StoreError } from "@sampan/kv/txn";
 import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
 import type { CommitFailure } from "../../meta/outcome.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
-import { addCachePulls } from "./caches.store.ts";
+import { addCachePulls, putLostCaches } from "./caches.store.ts";
 import {
   type CounterRecord,
   checkIn,
@@ -33,8 +33,10 @@ export interface PulledBy {
   readonly isCounted?: boolean;
   /** The age of a pull that a cache has served. Such a pull sets the pull time, but is not counted. */
   readonly agoMs?: number;
-  /** The client's address, if it is an agent, a supernode or a proxy cache. */
+  /** The client's address and any ID, if it is an agent, a supernode or a proxy cache. */
   readonly cache?: string | undefined;
+  /** The last pulls of the caches that `cache` has lost. They replace those that it reported before. */
+  readonly lostMs?: readonly number[];
   /** The push time of the tag or digest. */
   readonly pushedMs?: number | undefined;
 }
@@ -135,9 +137,7 @@ export function createPullCounter(
       if (pages.length > 0) record = { ...record, writes: record.writes + 1 };
       try {
         await writePages(store, buffer, pages);
-        await buffer.drainCaches((page) =>
-          addCachePulls(store, page, env.clock.now()).then(committed),
-        );
+        await writeCaches(store, buffer, env.clock.now());
         if (request !== 0 && request !== record.request) record = { ...record, request };
         await writeRecord(isLast);
         await log.write();
@@ -195,6 +195,7 @@ export function createPullCounter(
       const pulledMs = Math.max(env.clock.now() - (by?.agoMs ?? 0), 0);
       buffer.add(repository, { digest, pulledMs }, tag, by?.agoMs === undefined ? 1 : 0);
       if (by?.cache !== undefined) buffer.addCache(repository, by.cache, pulledMs);
+      if (by?.cache !== undefined && by.lostMs) buffer.setLost(by.cache, by.lostMs);
       if (early.activate(repository, digest, by?.pushedMs) || buffer.isHalfFull())
         early.request({ isAwaited: true });
     },
@@ -243,6 +244,11 @@ export function createPullCounter(
       await orLog(write({ isLast: true }));
     },
   };
+}
+
+async function writeCaches(store: Store, buffer: PullBuffer, nowMs: number): Promise<void> {
+  await buffer.drainLost((lost) => putLostCaches(store, lost).then(committed));
+  await buffer.drainCaches((page) => addCachePulls(store, page, nowMs).then(committed));
 }
 
 /** After a failure, the unwritten pages go back to the buffer. */

@@ -61,7 +61,7 @@ export interface RegistryConnection {
     readonly url: string;
   };
   /** On Docker Hub, `alpine` means `library/alpine`. `namespace` is as in `Remote`. */
-  repository(name: RepositoryName, namespace?: string): RemoteRepository;
+  repository(name: RepositoryName, namespace?: string, cache?: string): RemoteRepository;
   /**
    * Returns the sorted names that match a doublestar pattern; an empty pattern matches all. A
    * pattern without wildcards needs no request, so its repositories may not exist.
@@ -148,9 +148,9 @@ export function openClient(env: Env, target: RemoteTarget, options: ClientOption
     { registry: origin, stallMs, connectionsMax, retriesMax, hasDeleteAction, ...identity },
   );
 
-  function repository(given: RepositoryName, namespace?: string): RemoteRepository {
+  function repository(given: RepositoryName, namespace?: string, cache?: string): RemoteRepository {
     const name = type === "docker-hub" ? withLibrary(given) : given;
-    const plain = remote.repository(name, namespace);
+    const plain = remote.repository(name, namespace, cache);
     return {
       ...plain,
       async deleteManifest(reference, signal, ...rest) {

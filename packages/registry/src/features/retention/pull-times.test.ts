@@ -12,7 +12,6 @@ import {
   withMeta,
 } from "../../meta/testing/meta-world.ts";
 import { isBackedUp } from "../backup/backup-keys.store.ts";
-import { watchLostAgents } from "../infrastructure/lost-agents.job.ts";
 import { readPullLoss } from "../pulls/counters.store.ts";
 import { counterKey, earlierLossesKey } from "../pulls/pull-keys.store.ts";
 import { createPullCounter, type PullCounter } from "../pulls/pulls.job.ts";
@@ -277,24 +276,26 @@ for (const rule of [ruleOf("nDaysSinceLastPull", 7), pulledLast]) {
   }
 }
 
-test("retention keeps what an agent may serve while it is cut off from a live supernode", () =>
-  withMeta({}, async (meta) => {
-    const { env, store } = meta;
-    await setPolicy(meta, [ruleOf("nDaysSinceLastPull", 7)]);
-    const counter = counterOf(meta);
-    await pullBoth(meta, counter);
-    const bySupernode = { actor: null, tag: null, agoMs: 0, cache: "192.0.2.1" };
-    counter.note(app, testImage("live").digest, bySupernode);
-    const retainAfter = async (connected: boolean, days: number) => {
-      const last_seen = new Date(env.clock.now()).toISOString();
-      const nodes = [{ id: "a", connected, last_seen, condition: { departure: "lost" } }];
-      const stop = new AbortController();
-      env.clock.timer(11 * 60_000, () => stop.abort());
-      await watchLostAgents(env, { store, readP2p: async () => ({ nodes }) }, stop.signal);
-      await env.clock.sleep(days * dayMs);
-      counter.note(app, testImage("once").digest, bySupernode);
-      return retain(meta, counter);
-    };
-    assert.deepEqual(await retainAfter(false, 20), ["live", "once"]);
-    assert.deepEqual(await retainAfter(true, 0), ["once"]);
-  }));
+for (const ending of ["is back", "is gone for good", "is gone among 1,100 others"]) {
+  test(`retention keeps what a live supernode's lost agent may serve until it ${ending}`, () =>
+    withMeta({}, async (meta) => {
+      const { clock } = meta.env;
+      await setPolicy(meta, [ruleOf("nDaysSinceLastPull", 7)]);
+      const counter = createPullCounter(meta.env, meta);
+      await pullBoth(meta, counter);
+      const by = { actor: null, tag: null, agoMs: 0, cache: "192.0.2.1" };
+      counter.note(app, testImage("live").digest, by);
+      const lost = [clock.now()];
+      const retainAfter = async (days: number, lostMs: number[]) => {
+        await clock.sleep(days * dayMs);
+        const { digest } = testImage("once");
+        counter.note(app, digest, { ...by, lostMs });
+        for (let other = 0; ending.endsWith("others") && other < 1_100; other += 1)
+          counter.note(app, digest, { ...by, cache: `${other}`, lostMs: [clock.now() - other] });
+        return retain(meta, counter);
+      };
+      assert.deepEqual(await retainAfter(20, lost), ["live", "once"]);
+      const left = ending === "is back" ? retainAfter(0, []) : retainAfter(18, lost);
+      assert.deepEqual(await left, ["once"]);
+    }));
+}

@@ -5,7 +5,7 @@
 import type { Rule } from "./policy.core.ts";
 
 export interface KnownCache {
-  readonly address: string;
+  readonly description: string;
   /** Its last known pull from the repository. */
   readonly pulledMs: number;
   /** Its last known pull from any repository. */
@@ -25,6 +25,10 @@ function windowMsOf({ template, amount }: Rule): number {
   return template === "nDaysSinceLastPull" ? amount * dayMs : dayMs;
 }
 
+export function isSilent({ lastSeenMs }: Pick<KnownCache, "lastSeenMs">, nowMs: number): boolean {
+  return nowMs - lastSeenMs > silentAfterMs;
+}
+
 /** Returns the silent caches that were using the repository, and do not yet count as gone. */
 export function silentCachesFor(
   rule: Rule,
@@ -34,7 +38,7 @@ export function silentCachesFor(
   const windowMs = windowMsOf(rule);
   return caches.filter(
     ({ pulledMs, lastSeenMs }) =>
-      nowMs - lastSeenMs > silentAfterMs &&
+      isSilent({ lastSeenMs }, nowMs) &&
       nowMs - lastSeenMs <= windowMs + goneAfterMs &&
       pulledMs >= lastSeenMs - windowMs,
   );
@@ -50,7 +54,7 @@ export function mayStillServe(
   return wasInUse && createdMs <= cache.pulledMs + cacheTimeStepMs;
 }
 
-export function explainSilence({ address, lastSeenMs }: KnownCache): string {
+export function explainSilence({ description, lastSeenMs }: KnownCache): string {
   const since = new Date(lastSeenMs).toISOString().slice(0, 19);
-  return `the cache at ${address} has reported no pull since ${since}Z`;
+  return `${description} has reported no pull since ${since}Z`;
 }
