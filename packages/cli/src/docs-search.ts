@@ -40,9 +40,7 @@ const minShareOfBest = 0.3;
 const stopWords = new Set(
   `a an and are as at be but by can could did do does for from has have how i if in into is it its me my
   of on or our s sampan should so t that the there this to was we what
-  when where which why will with you your`.split(
-    /\s+/,
-  ),
+  when where which why will with you your`.split(/\s+/),
 );
 
 /** Maps words that operators type to the manual's words. Both the query and the pages are mapped. */
@@ -55,6 +53,7 @@ const synonyms: readonly (readonly [RegExp, string])[] = [
   [/\bforgot(ten)?\b/g, "lost"],
   [/\b(enospc|no space left on device)\b/g, "disk full"],
   [/\b(eaddrinuse|address already in use|in use by another program)\b/g, "port in use"],
+  [/\b(air.?gap(ped)?|closed network|(without|no) internet( access)?)\b/g, "offline"],
   [/\bssl\b/g, "tls"],
   [/\bcerts?\b/g, "certificate"],
   [/\bk8s\b/g, "kubernetes"],
