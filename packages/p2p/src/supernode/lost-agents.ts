@@ -36,6 +36,7 @@ export class LostAgents {
   readonly #pulls: BoundedCache<string, AgentPull>;
   /** The monotonic time from which each link's agent counts as present. */
   readonly #links = new Map<Link, number>();
+  #isIdSaved: boolean;
   #summary = { lostMs: [] as number[], untilMs: Number.NEGATIVE_INFINITY };
 
   constructor(clock: Clock, self: string, store?: AgentPullStore) {
@@ -48,7 +49,7 @@ export class LostAgents {
     const loaded = [...(store?.loaded ?? [])].sort((a, b) => a.pulledMs - b.pulledMs);
     for (const pull of loaded) if (!pull.isSelf) this.#pulls.set(pull.node, pull);
     this.id = loaded.find(({ isSelf }) => isSelf)?.node ?? self;
-    if (this.id === self) store?.save(self, { node: self, pulledMs: 0, isSelf: true });
+    this.#isIdSaved = this.id !== self;
   }
 
   connected(link: Link): void {
@@ -63,6 +64,8 @@ export class LostAgents {
     if (last !== undefined && Math.abs(pulledMs - last.pulledMs) < stepMs) return;
     this.#pulls.set(node, { node, pulledMs });
     this.#store?.save(node, { node, pulledMs });
+    if (!this.#isIdSaved) this.#store?.save(this.id, { node: this.id, pulledMs, isSelf: true });
+    this.#isIdSaved = true;
   }
 
   /** Returns the times of the lost agents' last pulls. */
