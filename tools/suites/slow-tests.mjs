@@ -156,8 +156,10 @@ export const slowTests = [
 /** Only a soak run has time for these. */
 export const soakTests = [
   "test/e2e/agent-restart.test.ts",
+  "test/e2e/kv-health.test.ts",
   "test/e2e/kv-hosts.test.ts",
   "test/e2e/kv-recovery.test.ts",
+  "packages/cli/src/doctor/remedies.test.ts",
   "packages/registry/src/features/replication/transfer/lazy-tags.test.ts",
   "packages/sim/src/kept-seeds.test.ts",
   "packages/sim/src/kv-cluster/without.test.ts",

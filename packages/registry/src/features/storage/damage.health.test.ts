@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { rm, truncate, writeFile } from "node:fs/promises";
 import { computeDigest } from "@sampan/oci/model";
+import { deleteManifest } from "../../content/manifests/manifest-removal.ts";
 import {
   manifestOf,
   ociManifest,
@@ -17,7 +18,8 @@ import { contentDamaged } from "./damage.health.ts";
 import { readBlobRecord } from "./damage.store.ts";
 import { listSuspects } from "./suspects.store.ts";
 
-const layer = Buffer.alloc(5_000, "layer");
+/** It is large enough to have piece hashes. */
+const layer = Buffer.alloc(1_500_000, "layer");
 const digest = computeDigest(layer);
 const blobPath = `/v2/library/app/blobs/${digest}`;
 const tagPath = "/v2/library/app/manifests/v1";
@@ -43,6 +45,7 @@ async function backUp({ env, store, blobs }: RegistryWorld): Promise<void> {
 }
 
 type Step = (world: RegistryWorld, path: string) => Promise<unknown>;
+const overwrite: Step = (_, path) => writeFile(path, Buffer.alloc(layer.length));
 const cases: readonly [name: string, damage: Step, find: Step, message: RegExp][] = [
   [
     "a lost file in a GET",
@@ -54,14 +57,15 @@ const cases: readonly [name: string, damage: Step, find: Step, message: RegExp][
     "a short file in a HEAD",
     (_, path) => truncate(path, 9),
     (world) => world.expect(404, "HEAD", blobPath),
-    /9 bytes instead of 5000/,
+    /9 bytes instead of 1500000/,
   ],
   ["a lost file in a backup", (_, path) => rm(path), backUp, /is missing/],
+  ["a changed file in a store check", overwrite, storeCheck, /is damaged/],
   [
-    "a changed file in a store check",
-    (_, path) => writeFile(path, Buffer.alloc(5_000)),
-    storeCheck,
-    /is damaged/,
+    "a changed file in a request for piece hashes",
+    overwrite,
+    (world) => world.expect(404, "GET", `/v2/library/app/_sampan/pieces/${digest}`),
+    /does not match its digest/,
   ],
   [
     "an unreadable record in a store check",
@@ -81,6 +85,8 @@ for (const [name, damage, find, message] of cases) {
     await find(world, body.path);
     await world.restart();
     assert.match(await shown(world), message);
+    await storeCheck(world);
+    assert.notEqual(await shown(world), "");
     await push(world);
     assert.equal(await shown(world), "");
     assert.deepEqual(await withSnapshot(world.store, listSuspects), []);
@@ -100,3 +106,33 @@ worldTest(
     assert.equal(await shown(world), "");
   },
 );
+
+const child = Buffer.from(manifestOf(layer, []));
+const ociIndex = "application/vnd.oci.image.index.v1+json";
+const manifests = [{ mediaType: ociManifest, digest: computeDigest(child), size: child.length }];
+const index = Buffer.from(JSON.stringify({ schemaVersion: 2, mediaType: ociIndex, manifests }));
+const indexPath = `/v2/library/app/manifests/${computeDigest(index)}`;
+const indexRemedies: Record<string, (world: RegistryWorld) => Promise<unknown>> = {
+  "its child is pushed again": push,
+  "it is deleted": (world) => world.expect(202, "DELETE", indexPath),
+};
+
+for (const [name, remedy] of Object.entries(indexRemedies)) {
+  worldTest(`an incomplete index is a finding until ${name}`, {}, async (world) => {
+    await push(world);
+    await world.expect(201, "PUT", indexPath, {
+      body: index,
+      headers: { "content-type": ociIndex },
+    });
+    // This skips the rule that protects children, as the first release did.
+    const target = { repository: repository("library/app"), digest: computeDigest(child) };
+    const by = { actor: "admin", nowMs: world.env.clock.now() };
+    value(await deleteManifest(world.store, { ...target, ...by }));
+    await storeCheck(world);
+    assert.match(await shown(world), /references sha256:\w+, which is missing from library\/app/);
+    await remedy(world);
+    assert.equal(await shown(world), "");
+    await storeCheck(world);
+    assert.equal(await shown(world), "");
+  });
+}

@@ -9,9 +9,11 @@ export interface CertificateOptions {
   readonly name: string;
   /** Four-digit years. The certificate is valid from 1 January of one to 1 January of the other. */
   readonly years?: readonly [from: number, to: number];
+  /** An exact end, in place of the second year. */
+  readonly untilMs?: number;
 }
 
-export function makeKeyPair({ name, years = [2020, 2120] }: CertificateOptions): KeyPair {
+export function makeKeyPair({ name, years = [2020, 2120], untilMs }: CertificateOptions): KeyPair {
   const { publicKey, privateKey } = generateKeyPairSync("ec", {
     namedCurve: "P-256",
     publicKeyEncoding: { type: "spki", format: "der" },
@@ -24,7 +26,7 @@ export function makeKeyPair({ name, years = [2020, 2120] }: CertificateOptions):
     integer(1),
     ecdsaWithSha256,
     issuer,
-    sequence(...years.map((year) => tlv(0x18, Buffer.from(`${year}0101000000Z`)))),
+    sequence(time(Date.UTC(years[0])), time(untilMs ?? Date.UTC(years[1]))),
     issuer,
     publicKey,
     tlv(0xa3, sequence(sequence(subjectAltName, tlv(0x04, names)))),
@@ -46,6 +48,10 @@ function sequence(...parts: Buffer[]): Buffer {
 
 function integer(value: number): Buffer {
   return tlv(0x02, Buffer.from([value]));
+}
+
+function time(ms: number): Buffer {
+  return tlv(0x18, Buffer.from(new Date(ms).toISOString().replace(/[-T:]|\.\d+/g, "")));
 }
 
 function identifier(hex: string): Buffer {
