@@ -21,10 +21,8 @@ import {
   webhookTaskSchema,
 } from "../../schema/webhook.ts";
 import { listQuery, listReply, replyTo } from "../preheat/replies.api.ts";
-import { scanRecords } from "../replication/records.store.ts";
 import type { Delivery } from "./delivery.core.ts";
 import { bodyOf } from "./formats.core.ts";
-import { deliveriesRange } from "./keys.store.ts";
 import { deliveryUnknown, redeliver, stopDelivery } from "./manual.store.ts";
 import {
   locationOf,
@@ -36,7 +34,7 @@ import {
   withPolicy,
 } from "./policies.api.ts";
 import type { Policy } from "./policy.core.ts";
-import { findDelivery, findMessage } from "./queues.store.ts";
+import { findDelivery, findMessage, scanDeliveries } from "./queues.store.ts";
 
 const executionPath = `${policyPath}/executions/:execution`;
 const id = { type: "integer" } as const;
@@ -175,13 +173,14 @@ function list(
 ): Promise<ApiReply> {
   return withPolicy(context, request, async (reader, policy) => {
     const summaries: ReturnType<typeof summaryOf>[] = [];
-    for await (const delivery of scanRecords<Delivery>(reader, deliveriesRange(policy.id))) {
+    for await (const delivery of scanDeliveries(reader, policy)) {
       const summary = summaryOf(delivery);
       const isWanted = statuses.length === 0 || statuses.includes(summary.status.toLowerCase());
       if (isWanted) summaries.push(summary);
     }
     const fields = ["id", "status", "event_type", "trigger", "start_time", "end_time"] as const;
-    const page = listReply(request, summaries.reverse(), fields);
+    summaries.sort((a, b) => b.id - a.id);
+    const page = listReply(request, summaries, fields);
     if (!Array.isArray(page.body)) return page;
     const body: object[] = [];
     let bytes = 0;

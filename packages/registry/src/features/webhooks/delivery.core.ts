@@ -4,8 +4,10 @@ import { backoffMs } from "@sampan/env/backoff";
 import type { WebhookEventType } from "../../schema/webhook.ts";
 import type { Format } from "./policy.core.ts";
 
-/** The waiting deliveries of one target. Further events are dropped and counted. */
+/** The waiting deliveries of a target that is down. Further events are dropped and counted. */
 export const backlogMax = 10_000;
+/** The same for a target that works, so that one that is always too slow cannot fill the disk. */
+export const burstMax = 250_000;
 /** The finished deliveries that are retained for each target. */
 export const historyMax = 1_000;
 /** A delivery that has waited this long fails without another attempt. */

@@ -31,7 +31,6 @@ export const positionKey = (targetId: number, position: number): Key =>
   numbered(5, targetId, position);
 export const positionsRange = (targetId: number): Range => under(prefix(5, targetId));
 export const deliveryKey = (policyId: number, id: number): Key => numbered(6, policyId, id);
-export const deliveriesRange = (policyId: number): Range => under(prefix(6, policyId));
 export const messageKey = (policyId: number, id: number): Key => numbered(7, policyId, id);
 export const pacesRange = (): Range => under(prefix(8, null));
 

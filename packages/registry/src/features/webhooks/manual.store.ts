@@ -4,7 +4,6 @@ import { err, ok } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
 import { runTransaction } from "../../meta/outcome.ts";
 import { readConfiguration } from "../configuration/configuration.store.ts";
-import { backlogMax } from "./delivery.core.ts";
 import { audit, type By, findPolicy, type Outcome, type WebhookFailure } from "./policies.store.ts";
 import type { PolicyRef } from "./policy.core.ts";
 import { enqueue, findDelivery, findMessage, putDelivery, retryNow } from "./queues.store.ts";
@@ -43,7 +42,7 @@ export function redeliver(
     const copy = { ...message, uuid: by.uuid };
     const how = { trigger: "MANUAL", nowMs: by.nowMs } as const;
     const id = await enqueue(transaction, { policy, target }, copy, how);
-    if (id === null) return refuse(`${backlogMax} deliveries are waiting for the target`);
+    if (id === null) return refuse("too many deliveries are waiting for the target");
     queued = id;
     await retryNow(transaction, { policy, targetId: target.id });
     audit(transaction, policy, "update", by);

@@ -1,20 +1,32 @@
 // The queue of each target: adding deliveries, and reading them and the queue's state.
 
 import type { Reader, Transaction } from "@sampan/kv/txn";
+import { stuckMs } from "../../meta/health.ts";
+import { decodeJson } from "../../meta/record-bytes.ts";
+import { scanPages } from "../../meta/scan-pages.ts";
 import { nextNumber } from "../../meta/settings.ts";
+import { oneSnapshot } from "../../meta/snapshot.ts";
 import type { WebhookEventType } from "../../schema/webhook.ts";
 import { findRecord, putRecord } from "../replication/records.store.ts";
-import { backlogMax, type Delivery, noProgress, type Progress } from "./delivery.core.ts";
+import {
+  backlogMax,
+  burstMax,
+  type Delivery,
+  historyMax,
+  noProgress,
+  type Progress,
+} from "./delivery.core.ts";
 import type { Message } from "./formats.core.ts";
 import {
   activeKey,
   deliveryKey,
   messageKey,
   positionKey,
+  positionsRange,
   progressKey,
   tailKey,
 } from "./keys.store.ts";
-import type { PolicyRef, Target } from "./policy.core.ts";
+import type { Policy, PolicyRef, Target } from "./policy.core.ts";
 
 export interface QueueRef {
   readonly policy: PolicyRef;
@@ -62,6 +74,24 @@ export async function retryNow(transaction: Transaction, queue: QueueRef): Promi
   activate(transaction, queue);
 }
 
+/** Returns true if the target has been failing for longer than a restart would take. */
+async function isDown(
+  reader: Reader,
+  queue: QueueRef,
+  progress: Progress,
+  nowMs: number,
+): Promise<boolean> {
+  if (progress.failures === 0) return false;
+  const [previous, first] = await Promise.all([
+    findAt(reader, queue, progress.done),
+    findAt(reader, queue, progress.done + 1),
+  ]);
+  // A delivery that expired or was stopped is no sign of life.
+  const wasAnswered =
+    previous !== null && (previous.status === "Success" || previous.rejections > 0);
+  return nowMs - Math.max(first?.createdMs ?? 0, wasAnswered ? previous.updatedMs : 0) >= stuckMs;
+}
+
 /** Returns the new delivery's id, or null if the backlog is full. */
 export async function enqueue(
   transaction: Transaction,
@@ -71,8 +101,10 @@ export async function enqueue(
 ): Promise<number | null> {
   const { id: targetId, address, format } = target;
   const eventType = message.payload.type;
-  const { tail, backlog } = await readQueue(transaction, targetId);
-  const isFull = backlog >= backlogMax;
+  const { tail, backlog, progress } = await readQueue(transaction, targetId);
+  const isFull =
+    backlog >= burstMax ||
+    (backlog >= backlogMax && (await isDown(transaction, { policy, targetId }, progress, nowMs)));
   if (isFull && trigger === "MANUAL") return null;
   const position = tail.last + 1;
   putRecord(transaction, tailKey(targetId), {
@@ -126,6 +158,22 @@ export async function findAt(
   const key = positionKey(queue.targetId, position);
   const entry = await findRecord<{ readonly id: number }>(reader, key);
   return entry === null ? null : await findDelivery(reader, queue.policy, entry.id);
+}
+
+/** Yields each target's history and the front of its queue, because a burst is too long to list. */
+export async function* scanDeliveries(reader: Reader, policy: Policy): AsyncGenerator<Delivery> {
+  for (const { id } of policy.targets) {
+    let left = historyMax + backlogMax;
+    for await (const page of scanPages(oneSnapshot(reader), positionsRange(id), { limit: 1_000 })) {
+      const keys = page.map(({ value }) =>
+        deliveryKey(policy.id, decodeJson<{ readonly id: number }>(value, 1).id),
+      );
+      for (const value of await reader.getMany(keys))
+        if (value !== null) yield decodeJson<Delivery>(value, 1);
+      left -= page.length;
+      if (left <= 0) break;
+    }
+  }
 }
 
 export function findMessage(reader: Reader, policy: PolicyRef, id: number) {

@@ -12,7 +12,7 @@ import { disablePolicies, listEnabledPolicies } from "../backup/restore-policies
 import { changeConfiguration } from "../configuration/configuration.store.ts";
 import { createProject } from "../projects/projects.store.ts";
 import { putRecord } from "../replication/records.store.ts";
-import { type Attempt, backlogMax, historyMax, noProgress, waitMsMax } from "./delivery.core.ts";
+import { type Attempt, burstMax, historyMax, noProgress, waitMsMax } from "./delivery.core.ts";
 import { progressKey, tailKey } from "./keys.store.ts";
 import { deletePolicy, findPolicy, savePolicy } from "./policies.store.ts";
 import { parsePolicy } from "./policy-request.api.ts";
@@ -117,10 +117,10 @@ check("the backlog and the history are bounded", async (queue) => {
   equal(await queue.answer("success"), "c");
   deepEqual(await Promise.all([1, 2, 3].map(queue.statusOf)), [undefined, "Pending", "Success"]);
 
-  await skipTo(backlogMax - 1, 0);
+  await skipTo(burstMax - 1, 0);
   deepEqual([await queue.add("d"), await queue.add("e")], [4, null]);
   const { backlog, tail } = await queue.state();
-  deepEqual([backlog, tail.dropped], [backlogMax, 1]);
+  deepEqual([backlog, tail.dropped], [burstMax, 1]);
 });
 
 check("the global switch and a restore's --disable-policies hold the backlog", async (queue) => {

@@ -1,14 +1,13 @@
-import { deepEqual, doesNotMatch, equal, match } from "node:assert/strict";
+import { deepEqual, doesNotMatch, equal, match, ok } from "node:assert/strict";
 import test from "node:test";
 import { problemsOf } from "../../management/testing/findings.ts";
 import { stuckMs } from "../../meta/health.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { healthPath } from "../../schema/index.ts";
-import { putRecord } from "../replication/records.store.ts";
 import { openSite, until } from "../replication/testing/sites.ts";
 import { backlogMax } from "./delivery.core.ts";
-import { tailKey } from "./keys.store.ts";
-import { readQueue } from "./queues.store.ts";
+import { listPolicies } from "./policies.store.ts";
+import { enqueue, readQueue } from "./queues.store.ts";
 import { startReceiver } from "./testing/receiver.ts";
 import { webhookDropped, webhookStuck } from "./webhooks.health.ts";
 
@@ -19,7 +18,7 @@ function policyOf(name: string, address: string, ...event_types: string[]) {
   return { name, enabled: true, event_types, targets: [{ type: "http", address }] };
 }
 
-test("a dead target and a full queue are findings until the policy is corrected", async (t) => {
+test("a dead target is a finding until the policy is corrected", async (t) => {
   const site = await openSite(t);
   const down = await startReceiver(t, (response) => response.writeHead(503).end());
   const stuck = () => problemsOf(site, webhookStuck, stuckMs);
@@ -32,13 +31,41 @@ test("a dead target and a full queue are findings until the policy is corrected"
   const fixed = policyOf("ci", (await startReceiver(t)).url, "PUSH_ARTIFACT");
   await site.api("PUT", `${library}/1`, fixed);
   await until(async () => (await stuck()) === "");
+});
 
-  const full = { last: backlogMax + 1, dropped: 0, triggeredMs: {} };
-  await site.store.transact(async (transaction) => putRecord(transaction, tailKey(1), full));
-  await site.push("library/app:v2", "two");
+test("a long queue drops events only while its target is down, which is a finding", async (t) => {
+  const site = await openSite(t);
+  const down = await startReceiver(t, (response) => response.writeHead(503).end());
+  const other = await startReceiver(t);
+  await site.api("POST", library, policyOf("ci", down.url, "PUSH_ARTIFACT"));
+  await site.api("POST", library, policyOf("other", other.url, "PUSH_ARTIFACT"));
+  const [policy] = await withSnapshot(site.store, (at) => listPolicies(at, null));
+  const target = policy?.targets[0];
+  ok(policy && target);
+  const state = () => withSnapshot(site.store, (at) => readQueue(at, target.id));
+  const payload = { type: "PUSH_ARTIFACT", occur_at: 0, operator: "", event_data: {} } as const;
+  const how = { trigger: "EVENT", nowMs: site.env.clock.now() - stuckMs } as const;
+  const burst = backlogMax + 500;
+  while ((await state()).tail.last < burst) {
+    await site.store.transact(async (transaction) => {
+      for (let n = 0; n < 500; n += 1)
+        await enqueue(transaction, { policy, target }, { uuid: `${n}`, payload }, how);
+    });
+    equal((await state()).tail.dropped, 0);
+  }
+  await until(async () => (await state()).progress.failures > 0);
+  await site.push("library/app:v1", "one");
   match(await until(() => problemsOf(site, webhookDropped)), /was full/);
+  await until(() => other.received.length === 1);
   equal(await problemsOf(site, webhookDropped, 86_400_000), "");
-  await site.api("PUT", `${library}/1`, fixed);
+
+  const fixed = await startReceiver(t);
+  await site.api("PUT", `${library}/1`, policyOf("ci", fixed.url, "PUSH_ARTIFACT"));
+  await until(async () => (await state()).progress.done > 0);
+  await site.push("library/app:v2", "two");
+  await until(() => other.received.length === 2);
+  const { tail } = await state();
+  deepEqual([tail.last, tail.dropped], [burst + 1, 1]);
   equal(await problemsOf(site, webhookDropped), "");
 });
 
