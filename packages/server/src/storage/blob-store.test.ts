@@ -1,6 +1,6 @@
 // Which blobs a data directory starts with, and which it refuses.
 
-import { deepEqual, equal, match, ok } from "node:assert/strict";
+import { deepEqual, equal, match, ok, rejects } from "node:assert/strict";
 import { mkdir, mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -236,6 +236,23 @@ test("a lost bucket, a foreign claim and unlisted uploads are findings until the
     const code = /^blob-store-claimed.*take-over (\w+)/.exec(await findingsOf(records, first))?.[1];
     ok(code);
     equal(await findingsOf(records, await start({ blobsTakeOver: code })), "");
+  }));
+
+test("a bucket that lists but refuses writes is a finding until it stores a blob", (t) =>
+  inWorld(async ({ s3, records }) => {
+    const opened = await openBlobStore(env, { records, config: configOf(s3, "s3://images") });
+    ok(opened.ok);
+    t.after(opened.value.close);
+    const { blobs } = opened.value;
+    const denied = { type: "refuse", status: 403, code: "AccessDenied" } as const;
+    for (const end of ["close", "commit"] as const) {
+      s3.fault = ({ operation }) => (operation === "PutObject" ? denied : null);
+      await rejects((await blobs.create())[end]());
+      match(await findingsOf(records, opened.value), /^bucket-writes-failing.*status 403/);
+      s3.fault = () => null;
+      await (await blobs.create()).commit();
+      equal(await findingsOf(records, opened.value), "");
+    }
   }));
 
 test("a missing blob directory and a store that refuses writes or reads are findings", () =>

@@ -39,14 +39,13 @@ export interface OpenBlobs {
 }
 
 /** What the health checks need. */
-export interface BlobStoreState {
+export interface BlobStoreState extends Pick<S3Blobs, "listsUploads" | "writeFailures"> {
   /** The directory, or `s3://BUCKET/PREFIX`. */
   readonly name: string;
   /** Throws if the blob store cannot be used. */
   probe(): Promise<void>;
   /** Returns null unless another installation's claim stops deletions. */
   takeOverCode(): string | null;
-  listsUploads(): boolean;
 }
 
 export interface BlobStoreOptions {
@@ -101,6 +100,7 @@ async function openFilesystem(
     probe: () => access(directory.blobs, constants.R_OK | constants.W_OK | constants.X_OK),
     takeOverCode: () => null,
     listsUploads: () => true,
+    writeFailures: () => null,
   };
   if (sharedBy === null && !(await hasExternalBlobs(directory))) {
     // A copy of the directory has its own blobs, so the embedded store needs no claim.
@@ -174,7 +174,7 @@ async function openS3(env: Env, start: S3Start): Promise<Result<OpenBlobs, strin
     },
   });
   if (!opened.ok) return opened;
-  const { blobs, claims, listsUploads, close } = opened.value;
+  const { blobs, claims, listsUploads, writeFailures, close } = opened.value;
   let isOpen = false;
   try {
     const claim = await claimBlobs(env, { store, blobs, claims }, claimant);
@@ -183,7 +183,8 @@ async function openS3(env: Env, start: S3Start): Promise<Result<OpenBlobs, strin
     env.log.info("storing blobs in S3", { place });
     isOpen = true;
     const { run: watch, takeOverCode } = claim.value;
-    const state = { name: place, probe: () => probeClaims(claims), takeOverCode, listsUploads };
+    const probe = () => probeClaims(claims);
+    const state = { name: place, probe, takeOverCode, listsUploads, writeFailures };
     return ok({ blobs: guardDeletions(blobs, claim.value), watch, state, close });
   } finally {
     if (!isOpen) close();

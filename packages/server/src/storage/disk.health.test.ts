@@ -1,5 +1,7 @@
 import assert from "node:assert/strict";
-import { mkdtemp, rm, writeFile } from "node:fs/promises";
+import { spawn, spawnSync } from "node:child_process";
+import { once } from "node:events";
+import { mkdir, mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import test, { type TestContext } from "node:test";
@@ -48,6 +50,53 @@ test("steady growth is found across restarts, until the disk is enlarged or clea
   assert.equal(await shown(50, 50), "warning disk-filling");
   assert.equal(await shown(50, 500), "");
   assert.equal(await shown(20, 80), "");
+});
+
+/** The arguments of `unshare` that keep a small disk at `directory` until standard input ends. */
+function smallDiskAt(directory: string): string[] {
+  const script = 'mount -t tmpfs -o size=10m,nr_inodes=50 tmpfs "$0" && echo && exec cat';
+  return ["--map-root-user", "--mount", "sh", "-c", script, directory];
+}
+
+test("the findings of a real filesystem clear when files are removed from it", async (t) => {
+  const { world, dataDirectory } = await setUp(t);
+  if (spawnSync("unshare", smallDiskAt(dataDirectory)).status !== 0)
+    return t.skip("cannot mount a tmpfs in a namespace");
+  const holder = spawn("unshare", smallDiskAt(dataDirectory));
+  t.after(() => holder.stdin.end());
+  await once(holder.stdout, "data");
+  const disk = `/proc/${holder.pid}/root${dataDirectory}`;
+  const { env } = world;
+  const checks = bindChecks(
+    { env, dataDirectory, measure: () => measureDisks([disk]) },
+    diskChecks,
+  );
+  const shown = async () =>
+    (await runChecks(env.clock, checks)).map((it) => `${it.severity} ${it.check}`).join();
+  const other = join(disk, "other");
+  const fill = (percent: number) => writeFile(other, Buffer.alloc(percent * 104_858));
+  async function clean() {
+    await rm(other, { recursive: true });
+    assert.equal(await shown(), "");
+  }
+
+  assert.equal(await shown(), "");
+  await fill(92);
+  assert.equal(await shown(), "warning disk-space");
+  await assert.rejects(fill(101), { code: "ENOSPC" });
+  assert.equal(await shown(), "error disk-space");
+  await clean();
+
+  for (let n = 0; n < 46; n += 1) await mkdir(join(other, `${n}`), { recursive: true });
+  assert.equal(await shown(), "error disk-inodes");
+  await clean();
+
+  for (const day of [1, 2, 3, 4]) {
+    await world.drive(env.clock.sleep(dayMs));
+    await fill(10 * day);
+    assert.equal(await shown(), day < 4 ? "" : "warning disk-filling");
+  }
+  await clean();
 });
 
 test("a burst is no trend, and samples from a wrong clock are dropped", () => {

@@ -8,6 +8,8 @@ import type { BlobStoreState } from "./blob-store.ts";
 import type { Records } from "./records.ts";
 import { probeStore } from "./store-probe.ts";
 
+const failureShownMs = 3_600_000;
+
 export interface StoresDeps {
   readonly clock: Clock;
   readonly records: Pick<Records, "store" | "sharedBy" | "database">;
@@ -69,6 +71,24 @@ export const storesChecks: readonly HealthCheck<StoresDeps>[] = [
         "If no other copy needs these blobs, " +
         `stop the others and restart this registry once with \`--blobs-take-over ${code}\`.`;
       return [{ object: name, message, remedy }];
+    },
+  },
+  {
+    name: "bucket-writes-failing",
+    severity: "error",
+    description:
+      "The last upload to the bucket failed, within the last hour. An error after 3 in a row.",
+    remedy: "Allow the keys to write to the bucket, or raise its quota. Then push again.",
+    isLocal: true,
+    run({ clock, blobState: { name, writeFailures } }) {
+      const failures = writeFailures();
+      if (failures === null || clock.now() - failures.lastMs >= failureShownMs) return [];
+      const severity = failures.uploads < 3 ? "warning" : "error";
+      const message = `The last upload to the bucket failed: ${failures.lastError}.`;
+      const remedy =
+        "Check that the keys have `s3:PutObject` and may use the encryption key, " +
+        "and that the bucket has space. Then push again.";
+      return [{ object: name, severity, message, remedy, sinceMs: failures.firstMs }];
     },
   },
   {

@@ -18,6 +18,7 @@ import {
 import { type BlobStore, type ClaimList, claimsName, isClaimId } from "../blobs.ts";
 import { HangWatch } from "./hang-watch.ts";
 import { createS3Blobs, type S3BlobsOptions } from "./s3.ts";
+import { type WriteFailures, watchWrites } from "./write-failures.ts";
 
 const format = "sampan-blobs";
 const formatVersion = 1;
@@ -41,6 +42,8 @@ export interface S3Blobs {
   readonly claims: ClaimList;
   /** Returns false if the service lacks `ListMultipartUploads`. */
   listsUploads(): boolean;
+  /** Returns null unless an upload has failed since a blob was last stored. */
+  writeFailures(): WriteFailures | null;
   close(): void;
 }
 
@@ -71,7 +74,8 @@ export async function openS3Blobs(
       (await explained(options, () => writeMarker(objects, options)));
     if (refused !== null) return err(refused);
     isOpen = true;
-    return ok({ blobs, claims, close, listsUploads: () => objects.listsMultiparts });
+    const watched = watchWrites(env.clock, blobs);
+    return ok({ ...watched, claims, close, listsUploads: () => objects.listsMultiparts });
   } finally {
     if (!isOpen) close();
   }
