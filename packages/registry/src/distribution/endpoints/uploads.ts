@@ -37,9 +37,10 @@ import {
   tooBusyReply,
   tryAgainReply,
 } from "../reply.ts";
-import { type Call, headerOf, queryOf } from "../request.ts";
+import { type Call, headerOf, queryOf, type RequestBody } from "../request.ts";
 import { UploadAllowance } from "../uploads/allowance.ts";
 import { verifyExistingBlob } from "../uploads/repair.ts";
+import { withRoomForRetry } from "../uploads/room-for-retry.ts";
 import type { UploadSession } from "../uploads/sessions.ts";
 import { UnrecordedError } from "../uploads/staged-upload.ts";
 import {
@@ -390,12 +391,19 @@ async function receive(
     if (!(await allowance.grant(request)))
       return await refuseGrant(context, call, target, allowance);
   }
+  // A client that splits a blob gives each chunk a range.
+  const isWhole = storedBytes === 0 && !headerOf(call.request, "content-range");
   if (bytesExpected !== null)
-    await file.expect?.(bytesExpected, digest === null ? "chunk" : "rest");
+    await file.expect?.(bytesExpected, isWhole || digest !== null ? "rest" : "chunk");
   const metered = allowance !== null && bytesExpected === null;
   const source = metered ? allowance.meter(body, storedBytes) : body;
+  const store = (from: RequestBody) =>
+    context.intake.receive(from, { file, hash: session.hash, bytesMax });
   try {
-    const received = await context.intake.receive(source, { file, hash: session.hash, bytesMax });
+    const received =
+      isWhole && bytesExpected === null
+        ? await withRoomForRetry(context.blobs, { body: source, file }, store)
+        : await store(source);
     const refusal = decideReceived(bytesExpected, received);
     return refusal === null ? null : refuse(call, target, refusal);
   } catch (error) {

@@ -39,9 +39,10 @@ export function createUploadIntake(env: Env, deps: { readonly pool: BufferPool }
       try {
         await body.drain(intake.take);
       } finally {
-        await intake.drain();
-        deps.pool.leave();
-        received.add(intake.bytes);
+        await intake.drain().finally(() => {
+          deps.pool.leave();
+          received.add(intake.bytes);
+        });
       }
       return intake.bytes;
     },

@@ -17,6 +17,7 @@ import { restoreRoutes } from "./restore/restore.api.ts";
 import { createDiskGuard } from "./space/disk-guard.ts";
 import type { SpaceDeps } from "./space/eviction.ts";
 import { trashUnprotected } from "./space/min-age.health.ts";
+import { uploadRefused } from "./space/refusals.health.ts";
 import { statusRoutes } from "./space/status.api.ts";
 import { expiryLoop, metricsLoop, reserveLoop } from "./space/upkeep.job.ts";
 import { createUsageCache } from "./space/usage-cache.ts";
@@ -73,7 +74,10 @@ export function createDiskGuardFeature(env: Env, deps: SpaceDeps): Feature & { b
     blobs: guard.blobs,
     routes: [],
     loops: [watch, reserveLoop(env, guard)],
-    healthChecks: bindChecks(deps, [trashUnprotected]),
+    healthChecks: [
+      ...bindChecks(deps, [trashUnprotected]),
+      ...bindChecks({ env, guard }, [uploadRefused]),
+    ],
   };
 }
 

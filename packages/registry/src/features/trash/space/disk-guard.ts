@@ -19,11 +19,19 @@ const measuredMsMax = 100;
 /** An upload of unknown length asks for this share of what it has written, so it rarely waits. */
 const aheadShare = 0.25;
 
+export interface Refusal {
+  readonly atMs: number;
+  /** The upload had at least this size. */
+  readonly bytes: number;
+}
+
 export interface DiskGuard {
   /** The blob store whose uploads wait for space. */
   readonly blobs: BlobStore;
   /** Evicts if the free space is below the reserve. Returns false if the store has no limit. */
   keepReserve(): Promise<boolean>;
+  /** Returns the last refused upload, until there is room for it or one as large is stored. */
+  lastRefusal(): Promise<Refusal | null>;
 }
 
 export function createDiskGuard(env: Env, deps: SpaceDeps, closed: AbortSignal): DiskGuard {
@@ -36,6 +44,7 @@ export function createDiskGuard(env: Env, deps: SpaceDeps, closed: AbortSignal):
   let budget = { bytes: 0, untilMs: 0 };
   /** Bytes of appends that were admitted, but may not be on the disk yet. */
   let writingBytes = 0;
+  let refusal: Refusal | null = null;
 
   function evictOnce(goal: SpaceGoal): Promise<boolean> {
     evicting ??= evict(goal).finally(() => {
@@ -96,14 +105,33 @@ export function createDiskGuard(env: Env, deps: SpaceDeps, closed: AbortSignal):
     }
   }
 
+  /** Aims for the floor, so that the retry need not wait, and failing that for the margin. */
+  async function makeRoom(bytes: number): Promise<void> {
+    for (const spareOf of [floorOf, marginOf]) {
+      // An eviction that is running has another goal.
+      while (evicting !== null) await evicting;
+      const space = await blobs.space();
+      if (space === null) return;
+      const neededBytes = spareOf(space) + bytes;
+      if (space.freeBytes >= neededBytes) return;
+      await evictOnce({ targetBytes: neededBytes, reserveBytes: 0, neededBytes });
+    }
+  }
+
   /** If the check itself fails, the write takes what space is left. */
-  async function demandRoom(bytes: number, check: Promise<boolean>): Promise<void> {
+  async function demandRoom(
+    upload: BlobUpload,
+    bytes: number,
+    check: Promise<boolean>,
+  ): Promise<void> {
     const fits = await check.catch((error: unknown) => {
       if (!isStoreFailure(error)) throw error;
       env.log.warn("cannot check the disk space for an upload", { error: errorMessage(error) });
       return true;
     });
-    if (!fits) throw new IoError("disk-full", `the disk has no room for ${bytes} more bytes`);
+    if (fits) return;
+    refusal = { atMs: clock.now(), bytes: upload.bytes + bytes };
+    throw new IoError("disk-full", `the disk has no room for ${bytes} more bytes`);
   }
 
   async function append(
@@ -114,7 +142,11 @@ export function createDiskGuard(env: Env, deps: SpaceDeps, closed: AbortSignal):
     const bytes = chunk.byteLength;
     if (!isInBudget(bytes)) {
       const laterBytes = endBytes === null ? null : Math.max(0, endBytes - upload.bytes - bytes);
-      await demandRoom(bytes, awaitRoom(bytes, upload.bytes * aheadShare, laterBytes));
+      await demandRoom(
+        upload,
+        bytes + (laterBytes ?? 0),
+        awaitRoom(bytes, upload.bytes * aheadShare, laterBytes),
+      );
     }
     budget.bytes -= bytes;
     writingBytes += bytes;
@@ -129,21 +161,36 @@ export function createDiskGuard(env: Env, deps: SpaceDeps, closed: AbortSignal):
     let endBytes: number | null = null;
     return overriding(upload, {
       append: (chunk) => append(upload, chunk, endBytes),
+      async commit() {
+        await upload.commit();
+        if (refusal !== null && upload.bytes >= refusal.bytes) refusal = null;
+      },
       async expect(bytes, part) {
         endBytes = part === "rest" ? upload.bytes + bytes : null;
-        if (!isInBudget(bytes)) await demandRoom(bytes, mayFit(bytes, part === "rest"));
+        if (!isInBudget(bytes)) await demandRoom(upload, bytes, mayFit(bytes, part === "rest"));
       },
     });
   }
 
   return {
     blobs: overriding(blobs, {
+      makeRoom: (bytes) =>
+        makeRoom(bytes).catch((error: unknown) => {
+          if (!isStoreFailure(error)) throw error;
+          env.log.warn("cannot make room for an upload", { error: errorMessage(error) });
+        }),
       create: async () => guard(await blobs.create()),
       async open(location) {
         const upload = await blobs.open(location);
         return upload && guard(upload);
       },
     }),
+    async lastRefusal() {
+      const space = refusal && (await blobs.space());
+      // Discarding a stream frees nearly its known size, so the margin would be too little.
+      if (refusal && space && space.freeBytes >= refusal.bytes + floorOf(space)) refusal = null;
+      return refusal;
+    },
     async keepReserve() {
       const space = await blobs.space();
       if (space === null) return false;

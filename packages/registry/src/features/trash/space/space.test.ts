@@ -12,7 +12,10 @@ import { advanceDeletion } from "../../../content/repositories/repository-remova
 import { createUpload, deleteUpload } from "../../../content/uploads/uploads.ts";
 import type { ProjectName } from "../../../core/project-name.ts";
 import { normalizeTrashSetting } from "../../../core/trash-period.ts";
+import type { TakeChunk } from "../../../distribution/request.ts";
+import { withRoomForRetry } from "../../../distribution/uploads/room-for-retry.ts";
 import { listIdleUploads } from "../../../distribution/uploads/sweep.ts";
+import { problemsOf } from "../../../management/testing/findings.ts";
 import {
   isStored,
   type MetaWorld,
@@ -35,6 +38,7 @@ import { keptMsOf, readTrashPeriod, saveTrashSettings } from "../period/period.s
 import { createDiskGuard } from "./disk-guard.ts";
 import { listUrgentWork } from "./eviction.store.ts";
 import { expireTrash } from "./expiry.ts";
+import { uploadRefused } from "./refusals.health.ts";
 import { createUsageCache } from "./usage-cache.ts";
 
 const graceMs = 7_200_000;
@@ -371,6 +375,42 @@ check(
     assert.deepEqual(await world.listed(), [..."ghijklmnopqr"]);
   },
 );
+
+check("a refused stream purges old entries only if its retry will then fit", async (world) => {
+  const { blobs } = world.guard;
+  async function stream(chunks: number, end = async () => {}) {
+    const { file, record } = await world.begin();
+    async function drain(take: TakeChunk) {
+      for (let chunk = 0; chunk < chunks; chunk += 1) await take(blob);
+      await end();
+    }
+    try {
+      await withRoomForRetry(blobs, { body: { bytes: null, drain }, file }, (body) =>
+        body.drain((chunk) => file.append(chunk)).then(() => file.bytes),
+      );
+    } finally {
+      await file.close();
+      value(await deleteUpload(world.store, record));
+      await blobs.delete(file.location);
+    }
+  }
+  await world.configure({ trash_min_age: "30s" });
+  await world.fill(10);
+  const names = [..."abcdefghijkl"];
+  for (const name of names) await world.discard(`library/${name}`);
+  await assert.rejects(stream(12), { code: "disk-full" });
+  await world.env.clock.sleep(30_000);
+  for (const chunks of [30, Number.POSITIVE_INFINITY])
+    await assert.rejects(stream(chunks), { code: "disk-full" });
+  await assert.rejects(stream(12, () => Promise.reject(new IoError("aborted", "gone"))));
+  assert.deepEqual(await world.listed(), names);
+  assert.match(await problemsOf<typeof world>(world, uploadRefused), /did not fit/);
+
+  await assert.rejects(stream(12), { code: "disk-full" });
+  assert.equal(await problemsOf<typeof world>(world, uploadRefused), "");
+  await stream(12);
+  assert.deepEqual(await world.listed(), names.slice(4));
+});
 
 check("entries stay if purging them would not restore the reserve", async (world) => {
   await world.discard("library/a");
