@@ -65,7 +65,9 @@ export const webhookDropped: HealthCheck<CheckDeps> = {
       if ((tail.droppedMs ?? 0) > Math.max(policy.updatedMs, env.clock.now() - droppedShownMs)) {
         return {
           message: `Events were lost because the queue of target ${number} was full.`,
-          remedy: `Repair the receiver, or send it fewer events if it is too slow. Then run ${command("update", policy, "--enable")} to retry now.`,
+          remedy:
+            "Repair the receiver, or send it fewer events if it is too slow. " +
+            `Then run ${command("update", policy, "--enable")} to retry now.`,
           sinceMs: tail.droppedMs,
         };
       }
