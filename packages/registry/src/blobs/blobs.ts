@@ -60,8 +60,8 @@ export interface BlobStore {
   list(after: BlobLocation | null, limit: number): Promise<BlobLocation[]>;
   /** Returns the capacity of the storage, or null if it has no known limit. */
   space(): Promise<BlobSpace | null>;
-  /** Frees space for this many more bytes, if that is within reach. They must really have been sent. */
-  makeRoom?(bytes: number): Promise<void>;
+  /** Frees space for the rest of a refused upload that was sent in full, if that is within reach. */
+  makeRoom?(sentBytes: number, storedBytes: number): Promise<void>;
 }
 
 /** The folder of a blob store that has one empty entry for each installation that uses the store. */

@@ -43,8 +43,7 @@ export async function withRoomForRetry(
     return await receive({ bytes: body.bytes, drain });
   } catch (error) {
     // The stored part is freed when the upload is discarded.
-    if (hasEnded && errorCode(error) === "disk-full")
-      await blobs.makeRoom?.(sentBytes - file.bytes);
+    if (hasEnded && errorCode(error) === "disk-full") await blobs.makeRoom?.(sentBytes, file.bytes);
     throw error;
   }
 }

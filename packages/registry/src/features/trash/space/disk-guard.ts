@@ -106,13 +106,14 @@ export function createDiskGuard(env: Env, deps: SpaceDeps, closed: AbortSignal):
   }
 
   /** Aims for the floor, so that the retry need not wait, and failing that for the margin. */
-  async function makeRoom(bytes: number): Promise<void> {
+  async function makeRoom(sentBytes: number, storedBytes: number): Promise<void> {
+    refusal = { atMs: clock.now(), bytes: sentBytes };
     for (const spareOf of [floorOf, marginOf]) {
       // An eviction that is running has another goal.
       while (evicting !== null) await evicting;
       const space = await blobs.space();
       if (space === null) return;
-      const neededBytes = spareOf(space) + bytes;
+      const neededBytes = spareOf(space) + sentBytes - storedBytes;
       if (space.freeBytes >= neededBytes) return;
       await evictOnce({ targetBytes: neededBytes, reserveBytes: 0, neededBytes });
     }
@@ -174,8 +175,8 @@ export function createDiskGuard(env: Env, deps: SpaceDeps, closed: AbortSignal):
 
   return {
     blobs: overriding(blobs, {
-      makeRoom: (bytes) =>
-        makeRoom(bytes).catch((error: unknown) => {
+      makeRoom: (sentBytes, storedBytes) =>
+        makeRoom(sentBytes, storedBytes).catch((error: unknown) => {
           if (!isStoreFailure(error)) throw error;
           env.log.warn("cannot make room for an upload", { error: errorMessage(error) });
         }),
