@@ -5,6 +5,8 @@
 // metadata record that references its location, not by a rename. Bytes are durable before a blob
 // record references them. Bytes without a blob, manifest or upload record are swept.
 
+import type { SideFiles } from "./side-files.ts";
+
 export type BlobLocation = string & { readonly brand: "BlobLocation" };
 
 export const deletedTogetherMax = 128;
@@ -21,6 +23,7 @@ export interface BlobStore {
   readonly provider?: string;
   /** Each call costs requests over a network, so the registry stages small uploads elsewhere. */
   readonly isRemote?: boolean;
+  readonly sideFiles: SideFiles;
   /** Starts an empty upload at a new location. Creates the file but does not sync it. */
   create(): Promise<BlobUpload>;
   /**

@@ -31,9 +31,35 @@ export function blobStoreConformance(name: string, create: () => Promise<BlobSto
   checkLargeUploads(check);
   checkTwoWriters(check);
   checkGivenLocations(check);
+  checkSideFiles(check);
 }
 
 type Check = (sentence: string, body: (world: BlobStoreWorld) => Promise<void>) => void;
+
+function checkSideFiles(check: Check): void {
+  check(
+    "side files are replaced, listed by folder and deleted, and are no blobs",
+    async (world) => {
+      const files = world.blobs.sideFiles;
+      assert.deepEqual(await files.list("journal"), []);
+      assert.equal(await files.read("journal", "a"), null);
+      for (const name of ["b", "a", "c"]) await files.write("journal", name, pattern(9, 1));
+      await files.write("journal", "a", pattern(3, 2));
+      await files.write("epochs", "d", pattern(1, 3));
+      await files.delete("journal", "c");
+      await files.delete("journal", "c");
+      await assert.rejects(files.write("journal", "../a", pattern(1, 3)));
+
+      const blobs = world.reopen();
+      assert.deepEqual(await blobs.sideFiles.list("journal"), ["a", "b"]);
+      assert.deepEqual(
+        [...((await blobs.sideFiles.read("journal", "a")) ?? [])],
+        [...pattern(3, 2)],
+      );
+      assert.deepEqual(await blobs.list(null, 10), []);
+    },
+  );
+}
 
 function checkUploads(check: Check): void {
   check("a committed blob reads back byte for byte", async ({ blobs }) => {

@@ -1,5 +1,6 @@
 // Maps filesystem errors to the blob store's error codes.
 
+import { mkdir } from "node:fs/promises";
 import { errorCode, errorMessage, IoError } from "@sampan/env";
 
 export async function absentAsNull<T>(promise: Promise<T>): Promise<T | null> {
@@ -8,6 +9,15 @@ export async function absentAsNull<T>(promise: Promise<T>): Promise<T | null> {
   } catch (error) {
     if (errorCode(error) === "ENOENT") return null;
     throw error;
+  }
+}
+
+/** An existing directory is no error. A missing parent is. */
+export async function makeDirectory(path: string): Promise<void> {
+  try {
+    await mkdir(path, { mode: 0o750 });
+  } catch (error) {
+    if (errorCode(error) !== "EEXIST") throw error;
   }
 }
 

@@ -7,9 +7,9 @@
 // a file, and writers check the seal and the length before each append (file-upload.ts).
 
 import { constants } from "node:fs";
-import { type FileHandle, mkdir, open, readdir, stat, statfs, unlink } from "node:fs/promises";
+import { type FileHandle, open, readdir, stat, statfs, unlink } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import { type Env, errorCode } from "@sampan/env";
+import type { Env } from "@sampan/env";
 import type {
   BlobBody,
   BlobLocation,
@@ -19,7 +19,8 @@ import type {
   BlobUpload,
 } from "./blobs.ts";
 import { type DescriptorCalls, descriptorCallsFor, syncDirectory } from "./descriptors.ts";
-import { absentAsNull, explained } from "./file-errors.ts";
+import { createDirectorySideFiles } from "./directory-side-files.ts";
+import { absentAsNull, explained, makeDirectory } from "./file-errors.ts";
 import { FileRemoval } from "./file-removal.ts";
 import { FileUpload } from "./file-upload.ts";
 import { blobShard, checkBlobLocation, newBlobLocation, parseBlobLocation } from "./location.ts";
@@ -99,6 +100,7 @@ export function createFilesystemBlobs(env: Env, options: FilesystemBlobsOptions)
   }
 
   return {
+    sideFiles: createDirectorySideFiles(env, directory),
     create: () => createAt(newBlobLocation(env.random)),
     createAt,
 
@@ -176,14 +178,6 @@ async function removeAll(
   const paths = sound.map((location) => join(directory, location));
   await explained(`delete ${paths.length} blobs`, () => removal.remove(paths));
   damaged.forEach(checkBlobLocation);
-}
-
-async function makeDirectory(path: string): Promise<void> {
-  try {
-    await mkdir(path, { mode: 0o750 });
-  } catch (error) {
-    if (errorCode(error) !== "EEXIST") throw error;
-  }
 }
 
 async function listFiles(

@@ -12,6 +12,7 @@ import {
   uploadConflict,
 } from "./blobs.ts";
 import { checkBlobLocation, newBlobLocation } from "./location.ts";
+import { createMemorySideFiles } from "./side-files.ts";
 
 export interface MemoryBlobs extends BlobStore {
   /** Simulates a power failure: uncommitted bytes may be lost, and open uploads become unusable. */
@@ -47,6 +48,7 @@ export function createMemoryBlobs(env: Env): MemoryBlobs {
   }
 
   return {
+    sideFiles: createMemorySideFiles(),
     create: () => createAt(newBlobLocation(env.random)),
     createAt,
 

@@ -189,6 +189,8 @@ export const featureBytes = {
   pieceHashes: 50,
   repositories: 60,
   health: 61,
+  epoch: 62,
+  journal: 63,
   lists: 41,
   lazyPull: 45,
 } as const;

@@ -238,6 +238,7 @@ export function guardDeletions(blobs: BlobStore, claim: HeldClaim): BlobStore {
     ...(blobs.provider === undefined ? {} : { provider: blobs.provider }),
     ...(blobs.isRemote === undefined ? {} : { isRemote: blobs.isRemote }),
     ...(blobs.createAt === undefined ? {} : { createAt: blobs.createAt.bind(blobs) }),
+    sideFiles: blobs.sideFiles,
     create: () => blobs.create(),
     open: (location) => blobs.open(location),
     stat: (location) => blobs.stat(location),

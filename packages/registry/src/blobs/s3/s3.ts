@@ -10,11 +10,13 @@ import { type Env, errorCode, errorMessage, IoError } from "@sampan/env";
 import type { ObjectStat, S3Objects } from "@sampan/oci/s3";
 import type { BlobBody, BlobLocation, BlobStat, BlobStore, BlobUpload } from "../blobs.ts";
 import { checkBlobLocation, newBlobLocation, parseBlobLocation } from "../location.ts";
+import type { SideFiles } from "../side-files.ts";
 import { claimInfix } from "./claims.ts";
 import { parseNote } from "./note.ts";
 import { PartMemory } from "./part-buffer.ts";
 import { PartSlots } from "./part-slots.ts";
 import { openObject } from "./reading.ts";
+import { createS3SideFiles } from "./side-files.ts";
 import { S3Upload, type StoredUpload, uploadedBytesField } from "./upload.ts";
 
 /**
@@ -50,6 +52,7 @@ export function createS3Blobs(
 class S3BlobStore implements BlobStore {
   readonly provider = "s3";
   readonly isRemote = true;
+  readonly sideFiles: SideFiles;
   readonly #env: Env;
   readonly #objects: S3Objects;
   readonly #root: string;
@@ -61,6 +64,7 @@ class S3BlobStore implements BlobStore {
   readonly #uploads = new Map<BlobLocation, S3Upload>();
 
   constructor(env: Env, objects: S3Objects, options: S3BlobsOptions) {
+    this.sideFiles = createS3SideFiles(objects, options.prefix);
     this.#env = env;
     this.#objects = objects;
     this.#root = `${options.prefix}blobs/`;
