@@ -38,6 +38,7 @@ import {
   isShared,
   type ProjectSides,
 } from "./projects.ts";
+import { withExistingNames } from "./shared-names.ts";
 import { checkSides, readSource, restsOnGap, type Source } from "./source.ts";
 import { absent, fingerprintOf, type UnitChange, unitsOf } from "./units.ts";
 
@@ -251,7 +252,7 @@ async function followIdentities(run: Run, reservations: readonly Reservation[]):
 function desiredOf(run: Run, report: Report): Document {
   const { source, claims, users, ledger } = run;
   return confine(
-    source.document,
+    withExistingNames(source.document, run.current.document),
     {
       ...claims,
       users,

@@ -26,6 +26,7 @@ import { readConfiguration } from "./configuration.ts";
 import type { Report } from "./finding.ts";
 import { createGaps, type Gaps } from "./gaps.ts";
 import { ledgerPath } from "./ledger.ts";
+import { withSharedNames } from "./shared-names.ts";
 import { translate } from "./translate.ts";
 
 export interface Source {
@@ -112,7 +113,7 @@ export async function readSource(
   for (const { type, subject, message } of [...accounts.findings, ...findings])
     report(type, subject, message);
   return {
-    document,
+    document: withSharedNames(document, projects, accounts),
     accounts,
     gaps,
     objects,

@@ -73,7 +73,7 @@ export function hashOf(text: string): string {
   return createHash("sha256").update(text).digest("base64url").slice(0, 22);
 }
 
-/** Ignores secrets, because Sampan does not return them, and `shared_name`, which Harbor lacks. */
+/** Ignores secrets, because Sampan does not return them, and `shared_name`, which is set only once. */
 export function fingerprintOf(value: unknown): string {
   const compared = isMapping(value) ? omit(value, ["shared_name"]) : value;
   const text = maskedText(withoutSecrets(compared)) ?? "{}";

@@ -246,8 +246,8 @@ async function create(
   if (!routing.ok) return routing.error;
   const denied = await denyWeakening(context, null, settings.value);
   if (denied !== null) return denied;
-  // Replication asks for the settings only, and any user of its source may have chosen the name.
-  const isChosen = isAdministrator && !body.shared_name && body.use_defaults !== "settings";
+  // Any user of a replication's source may have chosen the name.
+  const isChosen = isAdministrator && !body.shared_name && !isFromReplication(request);
   const creation = {
     name,
     hasLocalName: isChosen && !(await read(context, (reader) => isCachedNamespace(reader, name))),
@@ -275,6 +275,21 @@ async function create(
   if (created.error.code === "mirror-exists") return mirrorExists(created.error);
   if (created.error.code !== "project-exists") return commitFailed(created.error);
   return failed("conflict", `The project named ${name} already exists`);
+}
+
+/**
+ * Sampan's replication asks for the settings only. Harbor's does not name itself: it sends just a name
+ * and metadata with Go's default user agent. A client that is mistaken for it gets a shared name.
+ */
+function isFromReplication({
+  body,
+  headers,
+}: ApiRequest<unknown, unknown, ApiProjectRequest>): boolean {
+  if (body.use_defaults === "settings") return true;
+  const isBare = Object.keys(body).every((key) => key === "project_name" || key === "metadata");
+  return (
+    isBare && /^(?:Go-http-client\/|harbor-registry-client)/.test(String(headers["user-agent"]))
+  );
 }
 
 /** Terraform always sends a limit, -1 by default, so that of another caller cannot be refused. */

@@ -2,7 +2,14 @@ import { deepEqual, doesNotMatch, equal, match } from "node:assert/strict";
 import { test } from "node:test";
 import { adminLogin } from "../proxy-cache/testing/proxy-world.ts";
 import { declaredHostsKey, heldHostKey } from "./names.store.ts";
-import { inside, insideDigest, open, outside, outsideDigest } from "./testing/routing-world.ts";
+import {
+  inside,
+  insideDigest,
+  json,
+  open,
+  outside,
+  outsideDigest,
+} from "./testing/routing-world.ts";
 
 const hub = { mirror_host: "docker.io" };
 
@@ -197,4 +204,23 @@ test("a miss under a local name tells those who may pull how to reach Docker Hub
   doesNotMatch(await miss("corp/app", adminLogin), /release/);
   await api(200, "PUT", "/projects/hub", { mirror: false });
   doesNotMatch(await miss("corp/db", adminLogin), /release/);
+});
+
+test("a project that Harbor's replication creates has a shared name", async (context) => {
+  const { api, send } = await open(context);
+  const cases = [
+    ["replica", "Go-http-client/1.1", {}, true],
+    ["terraform", "Go-http-client/1.1", { storage_limit: -1 }, undefined],
+    ["script", "curl/8.5.0", {}, undefined],
+  ] as const;
+  for (const [project_name, agent, fields, isShared] of cases) {
+    const headers = {
+      authorization: adminLogin,
+      "content-type": "application/json",
+      "user-agent": agent,
+    };
+    const body = JSON.stringify({ project_name, metadata: { public: "true" }, ...fields });
+    await send("POST", "/api/v2.0/projects", { headers, body });
+    equal(json(await api(200, "GET", `/projects/${project_name}`)).shared_name, isShared);
+  }
 });
