@@ -55,9 +55,22 @@ const rename = verb({
     "new name.",
   examples: ["sampan group rename platform platform-team"],
   async run(call, group, name) {
-    const id = await groupId(call.server, group);
+    const { id } = await findGroup(call.server, group);
     await call.server.demand("PUT", api`/usergroups/${id}`, { group_name: name });
     printDone(call, { text: `renamed group ${group} to ${name}`, json: { name } });
+  },
+});
+
+const adopt = verb({
+  name: "adopt",
+  words: groupWord,
+  description:
+    "Give a group of an earlier LDAP directory or OIDC issuer, with its roles, to the one in use.",
+  examples: ["sampan group adopt cn=qa,dc=example,dc=com"],
+  async run(call, name) {
+    const { id, group_name } = await findGroup(call.server, name);
+    await call.server.demand("PUT", api`/usergroups/${id}`, { group_name, sampan_issuer: "" });
+    printDone(call, { text: `adopted group ${name}`, json: { name } });
   },
 });
 
@@ -68,7 +81,7 @@ const remove = verb<{ yes?: boolean }>({
   options: [yesOption],
   examples: ["sampan group delete platform --yes"],
   async run(call, name) {
-    const id = await groupId(call.server, name);
+    const { id } = await findGroup(call.server, name);
     await confirm(call, `The group ${name} will lose its roles in all projects.`);
     await call.server.demand("DELETE", api`/usergroups/${id}`);
     printDone(call, { text: `deleted group ${name}`, json: { name } });
@@ -78,12 +91,15 @@ const remove = verb<{ yes?: boolean }>({
 export const groupNoun: Noun = {
   name: "group",
   description: "Manage LDAP and OIDC user groups.",
-  verbs: [create, list, rename, remove],
+  verbs: [create, list, rename, adopt, remove],
 };
 
 const nameCharsMax = 255;
 
-async function groupId(server: ServerClient, text: string): Promise<number> {
+async function findGroup(
+  server: ServerClient,
+  text: string,
+): Promise<Partial<ApiGroup> & { id: number }> {
   const search = (query: Record<string, string>) =>
     readAll<ApiGroup>(server, withQuery(api`/usergroups`, query));
   const byDn = text.includes("=") ? await search({ ldap_group_dn: text }) : [];
@@ -97,6 +113,6 @@ async function groupId(server: ServerClient, text: string): Promise<number> {
       `several groups are named ${text}; give the DN from sampan group list`,
     );
   }
-  if (found[0]?.id !== undefined) return found[0].id;
+  if (found[0]?.id !== undefined) return { ...found[0], id: found[0].id };
   throw new CommandFailure(`group ${text} not found; see sampan group list`);
 }

@@ -12,6 +12,8 @@ export const groupSchema = {
     group_type: { type: "integer" },
     /** Only an LDAP group has it. */
     ldap_group_dn: { type: "string" },
+    /** The earlier issuer or directory that the group belongs to. "" gives it to the one in use. */
+    sampan_issuer: { type: "string", maxLength: 2048 },
   },
 } as const;
 export type ApiGroup = XStatic<typeof groupSchema>;
@@ -23,7 +25,7 @@ export const groupRequestSchema = {
 } as const;
 export type ApiGroupRequest = XStatic<typeof groupRequestSchema>;
 
-const { ldap_group_dn: _, ...foundProperties } = groupSchema.properties;
+const { ldap_group_dn: _, sampan_issuer: _issuer, ...foundProperties } = groupSchema.properties;
 
 export const foundGroupSchema = { ...groupSchema, properties: foundProperties } as const;
 export type ApiFoundGroup = XStatic<typeof foundGroupSchema>;

@@ -4,7 +4,7 @@
 import { type Env, err, ok, type Result } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
 import type { Configuration } from "../../features/configuration/configuration.core.ts";
-import { withoutOtherIssuers } from "../../features/groups/group-issuers.store.ts";
+import { noteDirectory, withoutOtherIssuers } from "../../features/groups/group-issuers.store.ts";
 import { ensureGroups } from "../../features/groups/groups.store.ts";
 import {
   type Confirmation,
@@ -194,10 +194,15 @@ export async function confirmationOf(
   if (!groupIds.ok) return groupIds;
   const { admin, entry } = profile;
   const reported = { groupIds: groupIds.value, admin };
-  const granted =
-    provider.name === "oidc"
-      ? await withSnapshot(store, (reader) => withoutOtherIssuers(reader, reported, configuration))
-      : reported;
+  const directory = await noteDirectory(store, profile.directory ?? [], configuration, {
+    actor,
+    nowMs,
+  });
+  if (!directory.ok) return directory;
+  const source = { type: provider.name, directory: directory.value };
+  const granted = await withSnapshot(store, (reader) =>
+    withoutOtherIssuers(reader, reported, configuration, source),
+  );
   return ok({
     ...usableProfile(profile),
     ...granted,

@@ -16,6 +16,8 @@ export interface ExternalProfile {
   readonly subject: string;
   /** A directory's subjects change with the search account's rights, so there this decides. */
   readonly entry?: EntryIdentity;
+  /** The top entries of the directory that answered, which identify it. */
+  readonly directory?: readonly EntryIdentity[];
   /** The user name of a new account. An existing account keeps its name. */
   readonly name: string;
   /** Empty if unknown. */

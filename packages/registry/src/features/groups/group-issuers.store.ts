@@ -1,27 +1,50 @@
 // An OIDC group is known only by its name, which another provider may give to other people. Before
 // `oidc_endpoint` changes, the groups that grant anything are therefore tied to the old issuer. They
-// count for no user of another issuer until an administrator moves them.
+// count for no user of another issuer until an administrator moves them. The same holds for the DNs of
+// LDAP groups, but a URL does not identify a directory, so they are tied when another directory answers.
 
+import { isDeepStrictEqual } from "node:util";
 import { ok, type Result } from "@sampan/env";
 import type { Reader, Store } from "@sampan/kv/txn";
 import { createOutbox } from "../../events/outbox.ts";
 import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
+import { findSetting, putSetting } from "../../meta/settings.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import type { Configuration } from "../configuration/configuration.core.ts";
 import { listGroupMemberships } from "../members/members.store.ts";
 import { issuerName } from "../oidc/issuer-url.core.ts";
 import { keptGroupIds } from "../trash/projects/deleted.store.ts";
 import { scanExternalUsers } from "../users/external-users.store.ts";
+import { compareDirectories, type DirectoryIdentity, namesOf } from "./directory-identity.core.ts";
+import type { GroupFields, GroupType } from "./group.core.ts";
 import { findGroup, findGroupsById, type Group, listGroups } from "./group-records.store.ts";
 import { ensureGroups, type GroupActor, groupEvent, putGroup } from "./groups.store.ts";
 
 /** Groups changed per transaction. Each costs three keys. */
 const changedTogetherMax = 250;
+const directorySetting = "ldap-directory";
 
-type Settings = Pick<Configuration, "oidc_endpoint" | "oidc_admin_group">;
+type Settings = Pick<Configuration, "oidc_endpoint" | "oidc_admin_group" | "ldap_group_admin_dn">;
 
-export function isOfOtherIssuer(group: Group | null, { oidc_endpoint }: Settings): boolean {
-  return group?.issuer !== undefined && group.issuer !== issuerName(oidc_endpoint);
+/** Returns the names of the issuer in use. A directory has one for each identifier of its top entries. */
+export async function issuersInUse(
+  reader: Reader,
+  type: GroupType,
+  settings: Settings,
+): Promise<string[]> {
+  return type === "oidc"
+    ? [issuerName(settings.oidc_endpoint)]
+    : namesOf(await findDirectory(reader));
+}
+
+export function isOfOtherIssuer(group: Group | null, inUse: readonly string[]): boolean {
+  return group?.issuer !== undefined && !inUse.includes(group.issuer);
+}
+
+function adminGroupOf(type: GroupType, settings: Settings): GroupFields {
+  return type === "oidc"
+    ? { type, name: settings.oidc_admin_group, dn: "" }
+    : { type, name: "", dn: settings.ldap_group_admin_dn };
 }
 
 /** Takes the groups of other issuers out of what the current issuer reports for a user. */
@@ -29,16 +52,17 @@ export async function withoutOtherIssuers(
   reader: Reader,
   reported: { readonly groupIds: readonly number[]; readonly admin: boolean },
   settings: Settings,
+  { type, directory }: { readonly type: GroupType; readonly directory: DirectoryIdentity },
 ): Promise<typeof reported> {
+  const inUse =
+    directory.length > 0 ? namesOf(directory) : await issuersInUse(reader, type, settings);
   const [groups, adminGroup] = await Promise.all([
     findGroupsById(reader, reported.groupIds),
-    reported.admin
-      ? findGroup(reader, { type: "oidc", name: settings.oidc_admin_group, dn: "" })
-      : null,
+    reported.admin ? findGroup(reader, adminGroupOf(type, settings)) : null,
   ]);
   return {
-    groupIds: groups.filter((group) => !isOfOtherIssuer(group, settings)).map(({ id }) => id),
-    admin: reported.admin && !isOfOtherIssuer(adminGroup, settings),
+    groupIds: groups.filter((group) => !isOfOtherIssuer(group, inUse)).map(({ id }) => id),
+    admin: reported.admin && !isOfOtherIssuer(adminGroup, inUse),
   };
 }
 
@@ -54,12 +78,50 @@ export async function tieGroups(
   const issuer = issuerName(before.oidc_endpoint);
   if (issuer === issuerName(after.oidc_endpoint) || !(await hasAccounts(store, issuer)))
     return ok(null);
+  return tieTo(store, issuer, adminGroupOf("oidc", before), by);
+}
+
+async function findDirectory(reader: Reader): Promise<DirectoryIdentity> {
+  const stored = await findSetting<{ entries: DirectoryIdentity }>(reader, directorySetting);
+  return stored?.entries ?? [];
+}
+
+/**
+ * Records the directory that has answered, and returns all that is known of it. If it replaces another,
+ * the groups are tied first, so that the next login completes an interrupted change.
+ */
+export async function noteDirectory(
+  store: Store,
+  seen: DirectoryIdentity,
+  settings: Settings,
+  by: GroupActor,
+): Promise<Result<DirectoryIdentity, CommitFailure>> {
+  if (seen.length === 0) return ok(seen);
+  const known = await withSnapshot(store, findDirectory);
+  const { entries, replaced } = compareDirectories(known, seen);
+  if (isDeepStrictEqual(entries, known)) return ok(known);
+  if (replaced !== undefined) {
+    const tied = await tieTo(store, replaced, adminGroupOf("ldap", settings), by);
+    if (!tied.ok) return tied;
+  }
+  return runTransaction<DirectoryIdentity, never>(store, async (transaction) => {
+    putSetting(transaction, directorySetting, { entries });
+    return ok(entries);
+  });
+}
+
+async function tieTo(
+  store: Store,
+  issuer: string,
+  adminGroup: GroupFields,
+  by: GroupActor,
+): Promise<Result<null, CommitFailure>> {
   // The group filter may have kept the administrators' group from getting a record.
-  const admins = await ensureGroups(store, [{ type: "oidc", name: before.oidc_admin_group }], by);
+  const admins = await ensureGroups(store, [adminGroup], by);
   if (!admins.ok) return admins;
   const kept = await withSnapshot(store, keptGroupIds);
   const ids: number[] = [];
-  for (const id of await listIds(store, undefined)) {
+  for (const id of await listIds(store, adminGroup.type, undefined)) {
     const roles = await withSnapshot(store, (reader) => listGroupMemberships(reader, [id], 1));
     if (roles.length > 0 || kept.has(id) || admins.value.includes(id)) ids.push(id);
   }
@@ -72,7 +134,7 @@ export async function moveGroups(
   { from, isDryRun }: { readonly from: string; readonly isDryRun: boolean },
   by: GroupActor,
 ): Promise<Result<number, CommitFailure>> {
-  const ids = await listIds(store, from);
+  const ids = await listIds(store, "oidc", from);
   const moved = isDryRun ? ok(null) : await setIssuer(store, ids, undefined, by);
   return moved.ok ? ok(ids.length) : moved;
 }
@@ -84,14 +146,14 @@ async function hasAccounts(store: Store, issuer: string): Promise<boolean> {
   return false;
 }
 
-async function listIds(store: Store, issuer: Group["issuer"]): Promise<number[]> {
+async function listIds(store: Store, type: GroupType, issuer: Group["issuer"]): Promise<number[]> {
   const groups = await withSnapshot(store, (reader) =>
-    listGroups(reader, (group) => group.type === "oidc" && group.issuer === issuer),
+    listGroups(reader, (group) => group.type === type && group.issuer === issuer),
   );
   return groups.map(({ id }) => id);
 }
 
-async function setIssuer(
+export async function setIssuer(
   store: Store,
   ids: readonly number[],
   issuer: Group["issuer"],

@@ -13,7 +13,7 @@ const pageSize = 5_000;
 
 export interface Group extends GroupFields {
   readonly id: number;
-  /** The only OIDC issuer for whose users the group counts. If absent, it is the issuer in use. */
+  /** The only issuer or directory for whose users the group counts. If absent, it is the one in use. */
   readonly issuer?: string | undefined;
 }
 

@@ -13,7 +13,7 @@ import {
   groupTypeIds,
   parseGroup,
 } from "./group.core.ts";
-import { isOfOtherIssuer } from "./group-issuers.store.ts";
+import { isOfOtherIssuer, issuersInUse } from "./group-issuers.store.ts";
 import { findGroup, findGroupById, type Group, listGroups } from "./group-records.store.ts";
 import { createGroup, type GroupActor, type GroupFailure, groupsMax } from "./groups.store.ts";
 
@@ -85,7 +85,9 @@ export async function resolveGroup(
   const { id = 0, group_name: name = "", ldap_group_dn: dn = "" } = request;
   if (id > 0) {
     const group = await read(context, (reader) => findGroupById(reader, id));
-    return group === null ? badRequest(`group ${id} not found`) : usableId(context, group);
+    return group === null
+      ? badRequest(`group ${id} not found`)
+      : usableId(context, group, request.sampan_issuer);
   }
   const type = await typeOf(context, request);
   if (!type.ok) return type;
@@ -97,7 +99,7 @@ export async function resolveGroup(
   const fields = await readGroup(context, request);
   if (!fields.ok) return fields;
   const known = await read(context, (reader) => findGroup(reader, fields.value));
-  if (known !== null) return usableId(context, known);
+  if (known !== null) return usableId(context, known, request.sampan_issuer);
   if ((await typeInUse(context)) !== type.value) {
     return badRequest(`group ${dn || name} not found, and auth_mode is not ${type.value}_auth`);
   }
@@ -110,12 +112,23 @@ export async function resolveGroup(
     : err(groupFailed(created.error));
 }
 
-/** A role for a group of an earlier issuer would silently reach no user. */
-async function usableId(context: Context, group: Group): Promise<Result<number, ApiReply>> {
-  if (!isOfOtherIssuer(group, await context.auth.configuration())) return ok(group.id);
+/** A role for a group of an earlier issuer would silently reach no user, so the request must name it. */
+async function usableId(
+  context: Context,
+  group: Group,
+  named?: string,
+): Promise<Result<number, ApiReply>> {
+  if (group.issuer === undefined || group.issuer === named) return ok(group.id);
+  const settings = await context.auth.configuration();
+  const issuers = await read(context, (reader) => issuersInUse(reader, group.type, settings));
+  if (!isOfOtherIssuer(group, issuers)) return ok(group.id);
+  const command =
+    group.type === "ldap"
+      ? "group adopt GROUP"
+      : `oidc move-accounts --groups-only ${group.issuer}`;
   return badRequest(
     `group ${group.name} belongs to the earlier issuer ${group.issuer}; an administrator can delete ` +
-      `the group, or keep its roles with: sampan oidc move-accounts --groups-only ${group.issuer}`,
+      `the group, or keep its roles with: sampan ${command}`,
   );
 }
 
@@ -127,7 +140,7 @@ async function findByLdapName(context: Context, name: string): Promise<Result<nu
   );
   if (group === undefined) return badRequest(`no known LDAP group is named ${name}; give its DN`);
   return other === undefined
-    ? ok(group.id)
+    ? usableId(context, group)
     : badRequest(`several LDAP groups are named ${name}; give the DN`);
 }
 

@@ -13,7 +13,9 @@ import type { ApiFoundGroup, ApiGroup, ApiGroupRequest } from "../../schema/inde
 import { arrayOf, foundGroupSchema, groupRequestSchema, groupSchema } from "../../schema/index.ts";
 import { listGroupMemberships } from "../members/members.store.ts";
 import { withPermissions } from "../members/roles.store.ts";
+import { issuerName } from "../oidc/issuer-url.core.ts";
 import { groupNameCharsMax, groupNameFault, groupTypeIds, parseGroup } from "./group.core.ts";
+import { setIssuer } from "./group-issuers.store.ts";
 import { findGroup, findGroupById, type Group, listGroups } from "./group-records.store.ts";
 import { checkInDirectory, groupFailed, readGroup } from "./group-request.api.ts";
 import { createGroup, deleteGroup, renameGroup } from "./groups.store.ts";
@@ -150,7 +152,11 @@ function foundGroup({ id, name, type }: Group): ApiFoundGroup {
 }
 
 function apiGroup(group: Group): ApiGroup {
-  return { ...foundGroup(group), ...(group.type === "ldap" ? { ldap_group_dn: group.dn } : {}) };
+  return {
+    ...foundGroup(group),
+    ...(group.type === "ldap" ? { ldap_group_dn: group.dn } : {}),
+    ...(group.issuer && { sampan_issuer: group.issuer }),
+  };
 }
 
 async function create(
@@ -159,9 +165,16 @@ async function create(
 ): Promise<ApiReply> {
   const fields = await readGroup(context, request.body);
   if (!fields.ok) return fields.error;
-  const refused = await checkInDirectory(context, fields.value);
+  const issuer = issuerName(request.body.sampan_issuer ?? "") || undefined;
+  const refused = issuer
+    ? denyIssuerChange(request)
+    : await checkInDirectory(context, fields.value);
   if (refused !== null) return refused;
-  const created = await createGroup(context.store, fields.value, changeBy(context, request));
+  const created = await createGroup(
+    context.store,
+    { ...fields.value, issuer },
+    changeBy(context, request),
+  );
   if (!created.ok) return groupFailed(created.error);
   return { status: 201, headers: { Location: `${all}/${created.value}` }, body: null };
 }
@@ -188,6 +201,9 @@ async function update(
       `cannot change the type or DN of group ${group.name}; create another group`,
     );
   }
+  const issuer = issuerName(request.body.sampan_issuer ?? group.issuer ?? "") || undefined;
+  const refused = issuer === group.issuer ? null : denyIssuerChange(request);
+  if (refused !== null) return refused;
   const denied =
     group.type === "oidc" && name !== group.name
       ? await denyHandover(context, request, group)
@@ -198,11 +214,21 @@ async function update(
     name,
     ...changeBy(context, request),
   });
-  if (renamed.ok) return reply(200, null);
+  if (renamed.ok) {
+    if (issuer === group.issuer) return reply(200, null);
+    const moved = await setIssuer(context.store, [group.id], issuer, changeBy(context, request));
+    return moved.ok ? reply(200, null) : groupFailed(moved.error);
+  }
   // Harbor's clients do not expect a 409 from this operation.
   return renamed.error.code === "group-exists"
     ? failed("bad-request", `cannot rename group ${group.name}: the group ${name} already exists`)
     : groupFailed(renamed.error);
+}
+
+function denyIssuerChange({ identity }: ApiRequest): ApiReply | null {
+  return isAdmin(identity)
+    ? denyIfExpiring(identity, "change the issuer of a group")
+    : failed("forbidden", "only system administrators can change the issuer of a group");
 }
 
 /** Renaming an OIDC group hands its roles to other people, so it is restricted like granting them. */

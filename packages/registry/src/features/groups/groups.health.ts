@@ -1,10 +1,10 @@
-// Finds OIDC groups whose roles reach no user, because the issuer has changed.
+// Finds groups whose roles reach no user, because the issuer or directory has changed.
 
 import { countOf, type HealthCheck, shellWord } from "@sampan/env/health";
 import type { Store } from "@sampan/kv/txn";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { readFullConfiguration } from "../configuration/configuration.store.ts";
-import { isOfOtherIssuer } from "./group-issuers.store.ts";
+import { isOfOtherIssuer, issuersInUse } from "./group-issuers.store.ts";
 import { listGroups } from "./group-records.store.ts";
 
 const namedMax = 5;
@@ -12,14 +12,23 @@ const namedMax = 5;
 export const groupsOfOtherIssuer: HealthCheck<Store> = {
   name: "groups-of-other-issuer",
   severity: "warning",
-  description: "OIDC groups belong to an earlier issuer, so their roles reach no user.",
-  remedy: "Move them with `sampan oidc move-accounts --groups-only`, or delete them.",
+  description:
+    "Groups belong to an earlier OIDC issuer or LDAP directory, so their roles reach no user.",
+  remedy:
+    "Move them with `sampan oidc move-accounts --groups-only` or `sampan group adopt`, or delete them.",
   intervalMs: 10 * 60_000,
   run: (store) =>
     withSnapshot(store, async (reader) => {
       const settings = await readFullConfiguration(reader);
-      if (settings.auth_mode !== "oidc_auth") return [];
-      const all = await listGroups(reader, (group) => isOfOtherIssuer(group, settings));
+      const type = (["ldap", "oidc"] as const).find(
+        (each) => settings.auth_mode === `${each}_auth`,
+      );
+      if (type === undefined) return [];
+      const issuers = await issuersInUse(reader, type, settings);
+      const all = await listGroups(
+        reader,
+        (group) => group.type === type && isOfOtherIssuer(group, issuers),
+      );
       return [...new Set(all.flatMap(({ issuer }) => issuer ?? []))].map((issuer) => {
         const names = all.filter((group) => group.issuer === issuer).map(({ name }) => name);
         return {
@@ -29,7 +38,9 @@ export const groupsOfOtherIssuer: HealthCheck<Store> = {
             `user: ${names.slice(0, namedMax).join(", ")}${names.length > namedMax ? " and others" : ""}.`,
           remedy:
             "If the names stand for the same people at the current issuer, run " +
-            `\`sampan oidc move-accounts --groups-only ${shellWord(issuer)}\`. ` +
+            (type === "ldap"
+              ? "`sampan group adopt GROUP` for each. "
+              : `\`sampan oidc move-accounts --groups-only ${shellWord(issuer)}\`. `) +
             "Otherwise delete each with `sampan group delete GROUP`.",
           page: "/admin/groups",
         };

@@ -109,7 +109,7 @@ export type GroupFailure =
 /** Returns the new group's id. */
 export function createGroup(
   store: Store,
-  group: GroupFields,
+  group: Omit<Group, "id">,
   by: GroupActor,
 ): Promise<Result<number, GroupFailure | CommitFailure>> {
   return runTransaction<number, GroupFailure>(store, async (transaction, attempt) => {

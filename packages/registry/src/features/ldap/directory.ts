@@ -8,12 +8,20 @@ import { isSameDn, normalizeDn } from "../../core/distinguished-name.ts";
 import { reportedGroupsMax } from "../groups/group.core.ts";
 import {
   type Account,
+  type EntryIdentity,
   idAttributes,
   isEntryOf,
   knownIdentity,
 } from "../users/entry-identity.core.ts";
 import { type Connection, resultCodes, type Search } from "./connection.ts";
-import { type DirectoryUser, type Entry, textsOf, userAttributes, userOf } from "./entry.core.ts";
+import {
+  type DirectoryUser,
+  type Entry,
+  identityOf,
+  textsOf,
+  userAttributes,
+  userOf,
+} from "./entry.core.ts";
 import { both, either, equals, hasMember, hasMemberDn, parseFilter, present } from "./filters.ts";
 import {
   domainOf,
@@ -39,6 +47,7 @@ export interface DirectoryGroup {
 export interface Member extends DirectoryUser {
   readonly groups: readonly DirectoryGroup[];
   readonly isAdmin: boolean;
+  readonly directory: readonly EntryIdentity[];
 }
 
 /** The most users or groups that a search returns. */
@@ -236,7 +245,23 @@ export class Directory {
       isListed ? dns : dns.filter((dn) => !known.has(normalizeDn(dn))),
     );
     const isAdmin = dns.some((dn) => isSameDn(dn, adminDn));
-    return { ...user, groups: [...searched, ...read], isAdmin };
+    return { ...user, groups: [...searched, ...read], isAdmin, directory: await this.#identify() };
+  }
+
+  /** Reads the identifiers of the domain and of the users' base. A server may refuse to show either. */
+  async #identify(): Promise<EntryIdentity[]> {
+    const { baseDn } = this.#settings;
+    const found: EntryIdentity[] = [];
+    for (const dn of new Set([domainOf(baseDn) ?? baseDn, baseDn])) {
+      try {
+        const entry = await this.#read(dn, present("objectClass"), idAttributes);
+        if (entry !== null) found.push(identityOf(entry));
+      } catch (error) {
+        const code = error instanceof DirectoryError ? error.resultCode : null;
+        if (code === null || postponements.includes(code)) throw error;
+      }
+    }
+    return found.filter(({ ids }) => Object.keys(ids).length > 0);
   }
 
   /**

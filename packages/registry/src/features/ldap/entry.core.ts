@@ -67,7 +67,7 @@ export function userOf(entry: Entry, nameAttribute: string, nowMs: number): Dire
   };
 }
 
-function identityOf(entry: Entry): EntryIdentity {
+export function identityOf(entry: Entry): EntryIdentity {
   const ids = idAttributes.flatMap((attribute) => {
     const value = entry.attributes.get(attribute.toLowerCase())?.[0];
     const isUsable = value !== undefined && value.length > 0 && value.length <= idBytesMax;

@@ -360,3 +360,45 @@ check("the health check sends no password if StartTLS fails", (api) =>
     ok(!server.received().includes(secret));
   }),
 );
+
+check("groups keep their roles on a replica, but not in another directory", (api) => {
+  const ops = "cn=ops,dc=x";
+  const shown = { directory: "", user: "" };
+  const respond: Respond = (socket, id, request) => {
+    const { directory, user: cn } = shown;
+    if (request.includes("displayName"))
+      socket.write(entry(id, `cn=${cn},dc=x`, { cn, memberOf: ops }));
+    else if (request.includes(ops)) socket.write(entry(id, ops, { cn: "ops" }));
+    else if (directory === "hidden") return void socket.write(result(id, 0x65, 50));
+    else socket.write(entry(id, "dc=x", { entryUUID: directory }));
+    nothing(socket, id, request);
+  };
+  async function expectRoles(directory: string, user: string, hasRoles: boolean) {
+    Object.assign(shown, { directory, user });
+    await api.call(`POST ${base}/users/import`, { body: { ldap_uid_list: [user] } });
+    const found = await withSnapshot(api.store, (snapshot) => findUser(snapshot, user));
+    deepEqual(
+      [found?.external?.admin, found?.groupIds ?? []],
+      [hasRoles, hasRoles ? [1] : []],
+      user,
+    );
+  }
+  return withServer(respond, (first) =>
+    withServer(respond, async (second) => {
+      await configure(api, first.url, { auth_mode: "ldap_auth", ldap_group_admin_dn: ops });
+      await expectRoles("old", "ann", true);
+      await configure(api, second.url);
+      await expectRoles("old", "ben", true);
+      await expectRoles("hidden", "cleo", true);
+      await expectRoles("new", "dora", false);
+      await expectRoles("hidden", "emma", false);
+      await expectRoles("old", "finn", true);
+      await expectRoles("new", "gus", false);
+      match(await findingsOf(api, "groups-of-other-issuer"), /sampan group adopt/);
+      await api.call("PUT /api/v2.0/usergroups/1", {
+        body: { group_name: "ops", sampan_issuer: "" },
+      });
+      await expectRoles("new", "gus", true);
+    }),
+  );
+});

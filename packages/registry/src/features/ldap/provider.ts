@@ -16,9 +16,9 @@ import type { DirectoryError } from "./settings.core.ts";
 export const ldapSource = { provider: "ldap", issuer: "directory" } as const;
 
 export function profileOf(member: Member): ExternalProfile {
-  const { subject, identity: entry, name, email, realName, isAdmin } = member;
+  const { subject, identity: entry, directory, name, email, realName, isAdmin } = member;
   const groups = member.groups.map((group) => ({ type: "ldap" as const, ...group }));
-  return { subject, entry, name, email, realName, groups, admin: isAdmin };
+  return { subject, entry, directory, name, email, realName, groups, admin: isAdmin };
 }
 
 export function createLdapProvider(useDirectory: UseDirectory): LoginProvider {

@@ -40,6 +40,7 @@ const ownFields: Readonly<Record<string, readonly string[]>> = {
   ],
   RetentionExecutionTask: retentionCounts,
   ProjectMemberEntity: ["sampan_ldap_group_dn", "repositories"],
+  UserGroup: ["sampan_issuer"],
   ProjectSummary: ["custom_role_count"],
   Permission: ["repositories"],
   RobotPermission: ["repositories"],
