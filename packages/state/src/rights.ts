@@ -23,6 +23,7 @@ import { preheatInstance, preheatPolicy } from "./kinds/preheat.ts";
 import { project, projectMetadata, quota } from "./kinds/projects.ts";
 import { registry } from "./kinds/registries.ts";
 import { replicationPolicy } from "./kinds/replication.ts";
+import { reservedHosts } from "./kinds/reserved-hosts.ts";
 import { retentionPolicy } from "./kinds/retention.ts";
 import { projectRobot, projectWorkloadIdentity, robot } from "./kinds/robots.ts";
 import { customRole } from "./kinds/roles.ts";
@@ -60,13 +61,20 @@ const needs = new Map<Kind, Needs>([
       ["admin", "enabled", "imported"].some((name) => fields.includes(name)) && administrator,
     ],
   ],
-  [group, byAction("/user-group")],
+  [
+    group,
+    ({ action, fields }) => [
+      `/user-group:${action}`,
+      action !== "delete" && fields.includes("issuer") && administrator,
+    ],
+  ],
   [label, byAction("/label")],
   [registry, byAction("/registry")],
   [scanner, byAction("/scanner")],
   [defaultScanner, always("/scanner:update")],
   [preheatInstance, byAction("/preheat-instance")],
   [override, always("/project:create")],
+  [reservedHosts, always("/project:create")],
   [project, needsOfProject],
   [quota, always("/quota:list", "/quota:update")],
   [projectScanner, always("scanner:create")],

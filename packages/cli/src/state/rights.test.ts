@@ -164,3 +164,32 @@ test("a user's project keeps its shared name when an export is applied", async (
   for (const expected of [/applied/, unchanged])
     await sampan("apply -f -", expected, secretProject);
 });
+
+test("a rebuilt registry keeps reserved hosts and the issuers of groups", async (context) => {
+  const old = await startAdminSession(context);
+  const { sampan } = await startAdminSession(context);
+  await old.sampan("apply -f -", /applied/, {
+    input: `groups: [{name: qa, issuer: "https://old.example"}]
+registries: [{name: up, url: "http://${await startEndpoint(context)}"}]
+projects:
+  - {name: live, proxy_cache: up, mirror_host: live.example}
+  - {name: former, proxy_cache: up, mirror_host: former.example}
+  - {name: shop, members: [{group: qa, role: admin}]}`,
+  });
+  await old.sampan("project delete former --yes");
+  const input = await old.sampan("export", /old\.example.*reserved_hosts: \[former\.example\]/s);
+  for (const expected of [/applied/, unchanged]) await sampan("apply -f -", expected, { input });
+  equal(await sampan("export"), input);
+  await sampan("apply -f - --prune", unchanged, {
+    input: "groups: [{name: qa}]\nreserved_hosts: []",
+  });
+  await old.sampan("apply -f -", /applied 2/, {
+    input: "projects: [{name: live, mirror_host: former.example}]\nreserved_hosts: [live.example]",
+  });
+
+  await sampan("group adopt qa");
+  await sampan("project release former.example");
+  doesNotMatch(await sampan("export"), /old\.example|former\.example/);
+  await sampan("apply -f -", /applied 2/, { input });
+  equal(await sampan("export"), input);
+});

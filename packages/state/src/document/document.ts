@@ -97,6 +97,11 @@ const group = object(
   {
     name: text(255),
     dn: about("The DN of an LDAP group; an OIDC group has none", trimmed(1024), ""),
+    issuer: about(
+      "The earlier OIDC issuer or LDAP directory that the group belongs to",
+      trimmed(2048),
+      "",
+    ),
   },
   ["name"],
 );
@@ -506,6 +511,10 @@ export const documentField = object({
   groups: section(group),
   roles: section(customRole, customRolesMax),
   overrides: section(override, overridesMax),
+  reserved_hosts: about(
+    "The hosts of former mirrors; only sampan project release frees them",
+    setOf(mirrorHost, 10_000),
+  ),
   labels: section(label),
   registries: section(registry),
   scanners: section(scanner),

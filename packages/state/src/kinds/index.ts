@@ -10,6 +10,7 @@ import { preheatInstance, preheatPolicy } from "./preheat.ts";
 import { project, projectMetadata, quota } from "./projects.ts";
 import { registry } from "./registries.ts";
 import { replicationPolicy } from "./replication.ts";
+import { reservedHosts } from "./reserved-hosts.ts";
 import { retentionPolicy } from "./retention.ts";
 import { projectRobot, projectWorkloadIdentity, robot, workloadIdentity } from "./robots.ts";
 import { customRole } from "./roles.ts";
@@ -54,6 +55,7 @@ export const kinds: readonly Kind[] = [
   retentionPolicy,
   webhook,
   preheatPolicy,
+  reservedHosts,
   robot,
   workloadIdentity,
   replicationPolicy,

@@ -125,7 +125,11 @@ export const member: Kind<Member> = {
 
 /** The server finds the group for a caller who cannot list the groups. */
 async function groupOf(scope: Scope, name: string, key: string): Promise<object> {
-  if ((await allIfAllowed(scope, group)) !== null) return { id: await scope.idOf(group, key) };
+  if ((await allIfAllowed(scope, group)) !== null) {
+    const id = await scope.idOf(group, key);
+    const issuer = (await scope.all(group)).find((each) => each.id === id)?.value.issuer;
+    return { id, ...(issuer && { sampan_issuer: issuer }) };
+  }
   return normalizeDn(name) === null
     ? { group_name: name, group_type: groupTypes.oidc }
     : { ldap_group_dn: name };

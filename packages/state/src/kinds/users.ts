@@ -159,16 +159,18 @@ export const group: Kind<Group> = {
   at: ["groups"],
   key: ({ name, dn }) => groupKey(dn || name),
   cascades: true,
-  // The server keeps a DN as it was first spelled.
+  // The server keeps a DN as it was first spelled. A document never takes a group from its issuer.
   merge: (wanted, { before }) => ({ ...wanted, ...before, name: wanted.name }),
   check: ({ name, dn }) =>
     errorOf(parseGroup({ type: "oidc", name })) ??
     (dn ? errorOf(parseGroup({ type: "ldap", dn })) : null),
   async read(scope) {
     return (await list<ApiGroup>(scope.api, "/usergroups")).flatMap(
-      ({ id, group_name: name, group_type, ldap_group_dn: dn }) => {
-        if (group_type === groupTypes.ldap) return { id, value: { name: name || (dn ?? ""), dn } };
-        if (group_type === groupTypes.oidc) return { id, value: { name } };
+      ({ id, group_name: name, group_type, ldap_group_dn: dn, sampan_issuer: issuer }) => {
+        const tie = issuer ? { issuer } : {};
+        if (group_type === groupTypes.ldap)
+          return { id, value: { name: name || (dn ?? ""), dn, ...tie } };
+        if (group_type === groupTypes.oidc) return { id, value: { name, ...tie } };
         scope.note(name, "left out: it is neither an LDAP group nor an OIDC group");
         return [];
       },
@@ -176,10 +178,11 @@ export const group: Kind<Group> = {
   },
   ...collection<Group>(
     () => "/usergroups",
-    ({ name, dn }) => ({
+    ({ name, dn, issuer }) => ({
       group_name: name,
       group_type: dn ? groupTypes.ldap : groupTypes.oidc,
       ldap_group_dn: dn,
+      ...(issuer && { sampan_issuer: issuer }),
     }),
   ),
 };

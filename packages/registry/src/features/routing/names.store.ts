@@ -21,18 +21,34 @@ import { oneSnapshot } from "../../meta/snapshot.ts";
 const reservedPageMax = 1_000;
 const reservedPrefix = featurePrefix("routing", 2);
 const mirrorsPrefix = featurePrefix("routing", 1);
+const heldPrefix = featurePrefix("routing", 5);
 
 const mirrorKey = (host: string): Key => bytes(mirrorsPrefix + textSegment(host));
 
 export const reservedNameKey = (name: string): Key => bytes(reservedPrefix + textSegment(name));
 
-export const heldHostKey = (host: string): Key =>
-  bytes(featurePrefix("routing", 5) + textSegment(host));
+export const heldHostKey = (host: string): Key => bytes(heldPrefix + textSegment(host));
 
 export const declaredHostsKey = (): Key => bytes(featurePrefix("routing", 6));
 
 export async function isHeldHost(reader: Reader, host: string): Promise<boolean> {
   return (await reader.get(heldHostKey(host))) !== null;
+}
+
+export function holdHost(transaction: Transaction, host: string): void {
+  transaction.put(heldHostKey(host), Buffer.alloc(0));
+}
+
+/** Returns the held hosts that have no mirror, in lexical order. */
+export async function listReservedHosts(reader: Reader): Promise<string[]> {
+  const hosts: string[] = [];
+  const options = { limit: reservedPageMax, keysOnly: true };
+  for await (const page of scanPages(oneSnapshot(reader), under(heldPrefix), options)) {
+    const held = page.map(({ key }) => readFeatureKey(key).text());
+    const mirrors = await reader.getMany(held.map(mirrorKey));
+    hosts.push(...held.filter((_, at) => mirrors[at] === null));
+  }
+  return hosts;
 }
 
 /** Returns true if clients may use this registry as the host's mirror, even if that is now off. */
@@ -78,7 +94,7 @@ export async function moveMirror(
   }
   if (formerHost !== undefined) transaction.delete(mirrorKey(formerHost));
   for (const each of [host, formerHost]) {
-    if (each !== undefined) transaction.put(heldHostKey(each), Buffer.alloc(0));
+    if (each !== undefined) holdHost(transaction, each);
   }
   return null;
 }

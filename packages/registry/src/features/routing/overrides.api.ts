@@ -26,7 +26,7 @@ export const nameQuery = {
 } as const;
 export type NameRequest = ApiRequest<unknown, XStatic<typeof nameQuery>>;
 
-const listQuery = {
+export const listQuery = {
   type: "object",
   required: ["page", "page_size"],
   properties: { page: pageQuery.page, page_size: pageQuery.page_size },

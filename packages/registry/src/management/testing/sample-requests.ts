@@ -50,6 +50,7 @@ const samples: Readonly<Record<string, (targets: Targets) => Sample>> = {
   sampanMoveOidcAccounts: () => ({ body: { from: "https://old.example.com" } }),
   sampanAddOverride: () => ({ query: "name=overridden" }),
   sampanRemoveOverride: () => ({ query: "name=unknown" }),
+  sampanReserveHost: () => ({ query: "name=former.example" }),
   sampanReleaseName: () => ({ query: "name=unknown" }),
   sampanRollbackTag: () => ({ body: { expected_digest: "" } }),
   pingOIDC: () => ({ body: {} }),

@@ -1,0 +1,67 @@
+// The hosts of former mirrors: /api/v2.0/reserved-hosts. release.api.ts releases them.
+
+import { err, ok } from "@sampan/env";
+import { actorOf } from "../../auth/auth.ts";
+import { commitFailed, failed } from "../../management/failure.ts";
+import { type PageQuery, pagedReply, pageOf } from "../../management/paging.ts";
+import type { ApiReply, ApiRequest, Context, Route } from "../../management/route.ts";
+import { read, reply } from "../../management/route.ts";
+import { runTransaction } from "../../meta/outcome.ts";
+import { arrayOf } from "../../schema/index.ts";
+import { parseMirrorHost } from "./hosts.core.ts";
+import {
+  findMirror,
+  holdHost,
+  isHeldHost,
+  listReservedHosts,
+  type MirrorExists,
+} from "./names.store.ts";
+import { auditName, listQuery, type NameRequest, nameQuery } from "./overrides.api.ts";
+import { mirrorExists } from "./settings.api.ts";
+
+const common = { path: "/api/v2.0/reserved-hosts", access: { system: "project:create" } } as const;
+
+export const reservedHostRoutes: readonly Route[] = [
+  {
+    ...common,
+    operation: "sampanListReservedHosts",
+    method: "GET",
+    schema: { query: listQuery, reply: arrayOf(nameQuery) },
+    handle: list,
+  },
+  {
+    ...common,
+    operation: "sampanReserveHost",
+    method: "PUT",
+    schema: { query: nameQuery },
+    handle: reserve,
+  },
+];
+
+async function list(
+  context: Context,
+  { url, query }: ApiRequest<unknown, PageQuery>,
+): Promise<ApiReply> {
+  const hosts = await read(context, listReservedHosts);
+  return pagedReply(url, query, {
+    total: hosts.length,
+    body: pageOf(hosts, query).map((name) => ({ name })),
+  });
+}
+
+async function reserve(context: Context, { query, identity }: NameRequest): Promise<ApiReply> {
+  const host = parseMirrorHost(query.name);
+  if (host === null)
+    return failed("bad-request", "name must be HOST or HOST:PORT, such as quay.io");
+  const by = { actor: actorOf(identity), occurredMs: context.env.clock.now() };
+  const held = await runTransaction<null, MirrorExists>(context.store, async (transaction) => {
+    const project = await findMirror(transaction, host);
+    if (project !== null) return err({ code: "mirror-exists", host, project });
+    if (await isHeldHost(transaction, host)) return ok(null);
+    holdHost(transaction, host);
+    auditName(transaction, by, `${host}: host reserved`);
+    return ok(null);
+  });
+  if (held.ok) return reply(200, null);
+  return held.error.code === "mirror-exists" ? mirrorExists(held.error) : commitFailed(held.error);
+}
