@@ -4650,6 +4650,9 @@ paths:
                       type: integer
                     ldap_group_dn:
                       type: string
+                    sampan_issuer:
+                      maxLength: 2048
+                      type: string
                   type:
                     - object
                     - "null"
@@ -13844,6 +13847,68 @@ paths:
           description: Error.
       security:
         - {}
+        - password: []
+  /api/v2.0/reserved-hosts:
+    get:
+      description: Requires system permission `project:create`.
+      operationId: sampanListReservedHosts
+      parameters:
+        - in: query
+          name: page
+          required: false
+          schema:
+            default: 1
+            type: integer
+        - in: query
+          name: page_size
+          required: false
+          schema:
+            default: 10
+            maximum: 100
+            type: integer
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                items:
+                  properties:
+                    name:
+                      maxLength: 255
+                      type: string
+                  required:
+                    - name
+                  type: object
+                type: array
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+    put:
+      description: Requires system permission `project:create`.
+      operationId: sampanReserveHost
+      parameters:
+        - in: query
+          name: name
+          required: true
+          schema:
+            maxLength: 255
+            type: string
+      responses:
+        2XX:
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
         - password: []
   /api/v2.0/reserved-names:
     delete:
@@ -23403,6 +23468,9 @@ paths:
                       type: integer
                     ldap_group_dn:
                       type: string
+                    sampan_issuer:
+                      maxLength: 2048
+                      type: string
                   required:
                     - id
                     - group_name
@@ -23433,6 +23501,9 @@ paths:
                 id:
                   type: integer
                 ldap_group_dn:
+                  type: string
+                sampan_issuer:
+                  maxLength: 2048
                   type: string
               type: object
         required: true
@@ -23546,6 +23617,9 @@ paths:
                     type: integer
                   ldap_group_dn:
                     type: string
+                  sampan_issuer:
+                    maxLength: 2048
+                    type: string
                 required:
                   - id
                   - group_name
@@ -23582,6 +23656,9 @@ paths:
                 id:
                   type: integer
                 ldap_group_dn:
+                  type: string
+                sampan_issuer:
+                  maxLength: 2048
                   type: string
               type: object
         required: true
