@@ -4,6 +4,7 @@ import type { HealthCheck } from "@sampan/env/health";
 import type { LoginProvider } from "../auth/external/login-provider.ts";
 import type { PullCheck } from "../auth/permissions/pull-check.ts";
 import type { EventConsumer, EventConsumerGroup } from "../events/consumer.ts";
+import type { RepairSource } from "../features/storage/repair-source.ts";
 import type { JobKind } from "../jobs/job-kind.ts";
 import type { Route } from "./route.ts";
 
@@ -19,6 +20,8 @@ export interface Feature {
   readonly consumers?: readonly (EventConsumer | EventConsumerGroup)[];
   /** Checks of what the feature should have achieved, for `sampan doctor`. */
   readonly healthChecks?: readonly HealthCheck[];
+  /** Places that may have another copy of damaged content. */
+  readonly repairSources?: readonly RepairSource[];
   /** Background loops. Every registry process runs each of them until the signal is aborted. */
   readonly loops?: readonly { run(signal: AbortSignal): Promise<void> }[];
   /** Ends the responses that never finish by themselves, so that a shutdown need not wait for them. */
