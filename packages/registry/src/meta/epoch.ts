@@ -1,0 +1,57 @@
+// The store's epoch, which changes whenever the store has lost commits or may have lost some.
+// features/lost-commits notices that. Code that remembers anything about the store subscribes here.
+//
+//   SV epoch 1   JSON: Epoch
+
+import type { Reader, Store, Transaction } from "@sampan/kv/txn";
+import { bytes, featurePrefix } from "./keys.ts";
+import { decodeJson, encodeJson } from "./record-bytes.ts";
+
+const version = 1;
+export const epochKey = () => bytes(featurePrefix("epoch", 1));
+
+export interface Epoch {
+  /** Random, except in `firstEpoch`. */
+  readonly id: string;
+  /** Null unless commits were certainly lost, and no administrator has decided yet. */
+  readonly loss: Loss | null;
+}
+
+export interface Loss {
+  readonly noticedMs: number;
+  readonly evidence: string;
+}
+
+export const firstEpoch: Epoch = { id: "first", loss: null };
+
+export interface Epochs {
+  /** Returns the ID of the epoch that this process is in, or null before its first use of the store. */
+  current(): string | null;
+  /** Adds writes to the one transaction, among all registries, that begins a new epoch. */
+  onBegin(step: (transaction: Transaction, epoch: Epoch) => Promise<void>): void;
+  /**
+   * Runs `step` in each running process that enters a new epoch, and again if a step throws. Requests
+   * and all other uses of the store wait for it, so it may use only the store that it is given.
+   */
+  onChange(step: (epoch: Epoch, store: Store) => void | Promise<void>): void;
+}
+
+const unwatched: Epochs = {
+  current: () => firstEpoch.id,
+  onBegin: () => undefined,
+  onChange: () => undefined,
+};
+
+/** The store that a registry gives to its parts is watched. The epoch of any other never changes. */
+export function epochsOf(store: Store & { readonly epochs?: Epochs }): Epochs {
+  return store.epochs ?? unwatched;
+}
+
+export async function readEpoch(reader: Reader): Promise<Epoch> {
+  const value = await reader.get(epochKey());
+  return value === null ? firstEpoch : decodeJson<Epoch>(value, version);
+}
+
+export function putEpoch(transaction: Transaction, epoch: Epoch): void {
+  transaction.put(epochKey(), encodeJson(version, epoch));
+}
