@@ -1,0 +1,83 @@
+// The names and bytes of the journal's files (docs/reference/journal-format.md).
+
+import { gunzipSync, gzipSync } from "node:zlib";
+import { IoError } from "@sampan/env";
+import type { Fill } from "./entries.core.ts";
+
+const formatVersion = 1;
+/** A part ends with the row that brings it to this size, before compression. */
+export const partChars = 256 * 1024;
+const fileBytesMax = 16 * 1024 * 1024;
+
+/** A sequence of rows in key order, stored in parts. */
+export interface Run {
+  /** `TIMELINE.NUMBER-RANDOM` */
+  readonly name: string;
+  readonly parts: number;
+  readonly rows: number;
+}
+
+export interface TimelineIndex {
+  readonly runs: readonly Run[];
+  /** Null until the first fill has finished. */
+  readonly fill: Fill | null;
+}
+
+const filePattern = /^\d{10}-[0-9a-f]{8}-[0-9a-f]{8}\.(?:index|\d{10}-[0-9a-f]{8}\.\d{10})\.gz$/;
+
+const padded = (number: number) => String(number).padStart(10, "0");
+
+export const isJournalFile = (name: string): boolean => filePattern.test(name);
+export const indexName = (timeline: string): string => `${timeline}.index.gz`;
+export const partName = (run: string, part: number): string => `${run}.${padded(part)}.gz`;
+export const timelineOf = (name: string): string => name.slice(0, name.indexOf("."));
+export const runOf = (part: string): string => part.split(".", 2).join(".");
+export const installationOf = (timeline: string): string => timeline.slice(11, 19);
+
+/** Returns the name of a timeline that sorts after `last`. */
+export function timelineName(last: string | undefined, installation: string, uuid: string): string {
+  return `${padded(Number.parseInt(last ?? "0", 10) + 1)}-${installation}-${uuid.slice(0, 8)}`;
+}
+
+export function runName(timeline: string, number: number, uuid: string): string {
+  return `${timeline}.${padded(number)}-${uuid.slice(0, 8)}`;
+}
+
+export function runNumberOf(name: string): number {
+  return Number.parseInt(name.slice(name.indexOf(".") + 1), 10);
+}
+
+export function partsOf({ name, parts }: Run): string[] {
+  return Array.from({ length: parts }, (_, part) => partName(name, part));
+}
+
+export function partsIn(files: readonly string[], timeline: string): string[] {
+  return files.filter((name) => timelineOf(name) === timeline && name !== indexName(timeline));
+}
+
+/** Each line is a JSON value. */
+export function encodeFile(name: string, lines: readonly string[]): Uint8Array {
+  const header = JSON.stringify({ version: formatVersion, name });
+  return gzipSync(`${[header, ...lines].join("\n")}\n`, { level: 1 });
+}
+
+/** Returns null if the file is torn or altered. Throws if a later release wrote it. */
+export function decodeFile<Line>(name: string, bytes: Uint8Array): Line[] | null {
+  const [first, ...lines] = parseLines(bytes);
+  const header = first as { readonly version?: unknown; readonly name?: unknown } | undefined;
+  if (header?.name !== name) return null;
+  if (header.version === formatVersion) return lines as Line[];
+  throw new IoError("io", `journal file ${name} has format ${header.version}; upgrade Sampan`);
+}
+
+function parseLines(bytes: Uint8Array): unknown[] {
+  try {
+    const text = gunzipSync(bytes, { maxOutputLength: fileBytesMax }).toString();
+    return text
+      .trimEnd()
+      .split("\n")
+      .map((line) => JSON.parse(line));
+  } catch {
+    return [];
+  }
+}
