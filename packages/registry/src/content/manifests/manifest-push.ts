@@ -92,6 +92,12 @@ import {
 import { putChartRow } from "./list-rows.ts";
 import { decodeManifest, encodeManifest } from "./manifest-records.ts";
 import { manifestInlineBytesMax } from "./manifests.ts";
+import {
+  convertedFromOf,
+  originalPushMsOf,
+  overdraftBytesOf,
+  type PushOrigin,
+} from "./push-origin.ts";
 import { lowerPushTime, putPushTime } from "./push-times.ts";
 import type { SizeMismatch } from "./reference-checks.ts";
 import { missingDigests, rescueNamed, sizeMismatch } from "./reference-checks.ts";
@@ -110,13 +116,8 @@ export interface ManifestPush {
   readonly bytes: number;
   /** Inline up to `manifestInlineBytesMax`; otherwise a committed (durable) blob store location. */
   readonly content: ManifestContent;
-  /** The content belongs to a manifest of another repository. The push fails if it is gone. */
-  readonly isCopy?: boolean;
-  /**
-   * Attaches the manifest as the eStargz copy of this original (lazy-copies.ts), without tags. Only a
-   * conversion and a restore may set it.
-   */
-  readonly convertedFrom?: Digest | undefined;
+  /** Absent for the push of an ordinary client. */
+  readonly origin?: PushOrigin | undefined;
   /** If true, the children of an index need not be in the repository (a sparse index). */
   readonly sparse?: boolean;
   /** The user name for the audit log, or `anonymous`. */
@@ -125,20 +126,6 @@ export interface ManifestPush {
   readonly cause?: Cause | undefined;
   /** Wall clock, milliseconds since the epoch. */
   readonly nowMs: number;
-  /** The version of a replicated write. The caller checks it against `tagVersionAheadMsMax`. */
-  readonly tagVersion?: number | undefined;
-  /** The push time that a replicated write has at its source. The caller checks it likewise. */
-  readonly pushedMs?: number | undefined;
-  /** If true, `pushedMs` may move a stored time back, which can make retention delete the artifact. */
-  readonly mayBackdate?: boolean;
-  /** The push times that restored tags had, in the order of `tags`. */
-  readonly tagPushedMs?: readonly number[];
-  /** Marks the event as that of a restore. */
-  readonly restored?: { readonly wasScanned: boolean };
-  /** When the repository had a restored manifest. The default is from now on. */
-  readonly presence?: readonly number[] | undefined;
-  /** By how much a restore may exceed the quota, because it deletes as much afterwards. */
-  readonly overdraftBytes?: number | undefined;
 }
 
 /** The maximum number of tags in one push (the `tag` parameters of a PUT by digest). */
@@ -188,12 +175,12 @@ export async function putManifest(
   return pushed;
 }
 
-/** Pushes content that is already stored, in the caller's transaction, which may push several. */
+/** Pushes in the caller's transaction, which may push several. */
 export async function putManifestIn(
   transaction: Transaction,
   push: ManifestPush,
 ): Promise<Result<PushedManifest, ManifestPushFailure | AttemptFailure>> {
-  const plan = planPush({ ...push, isCopy: true });
+  const plan = planPush(push);
   return plan.ok ? runPush(transaction, plan.value, { mayBeDone: false }) : plan;
 }
 
@@ -308,8 +295,12 @@ async function runPush(
   const mismatch = sizeMismatch(named);
   if (mismatch !== null) return err({ code: "size-mismatch", ...mismatch });
 
-  if (push.isCopy === true && seen.content[0] === null) return err({ code: "content-unknown" });
-  if (!(await mayAttach(transaction, push))) return err({ code: "content-unknown" });
+  const { origin } = push;
+  const convertedFrom = convertedFromOf(push);
+  const isStored = origin?.type === "copy" || origin?.type === "restore";
+  if (isStored && seen.content[0] === null) return err({ code: "content-unknown" });
+  if (!(await mayAttach(transaction, { ...push, convertedFrom })))
+    return err({ code: "content-unknown" });
   // An earlier attempt may have committed, and the manifest and its bytes may since have been
   // deleted.
   const mayBeFreed = attempt.mayBeDone && push.content.type === "location";
@@ -331,7 +322,7 @@ async function runPush(
     linkManifest(transaction, plan, children);
   }
   const isClaimed = await recordOrigin(transaction, push, seen);
-  if (push.convertedFrom !== undefined) {
+  if (convertedFrom !== undefined) {
     if (!linked)
       await unlistChildren(transaction, { repository: push.repository, digests: outline.children });
     addCopyEvents(transaction, plan, charged.value);
@@ -349,9 +340,10 @@ async function runPush(
   }
   const isChanged = !linked || isClaimed || moved.length > 0;
   if (isChanged) await listManifest(transaction, plan, seen);
-  const pushedMs = push.pushedMs;
+  const pushedMs = originalPushMsOf(push);
   if (pushedMs !== undefined && (isChanged || raised.length > 0 || push.tags.length === 0)) {
-    if (push.mayBackdate === true) await lowerPushTime(transaction, { ...push, pushedMs });
+    if (origin?.type === "replication" && origin.mayBackdate)
+      await lowerPushTime(transaction, { ...push, pushedMs });
     // The grace periods of garbage collection and retention count from the arrival.
     putRepush(transaction, push, push.nowMs);
   }
@@ -366,7 +358,8 @@ async function recordOrigin(
   push: ManifestPush,
   seen: Seen,
 ): Promise<boolean> {
-  const { repository, digest, convertedFrom: original } = push;
+  const { repository, digest } = push;
+  const original = convertedFromOf(push);
   const origin = originIn(seen.origin[0]);
   if (original === undefined) {
     if (origin === null || origin.isPushed) return false;
@@ -440,8 +433,12 @@ async function chargePush(
     const blob = seen.blobs[index] ?? null;
     if (blob !== null) named.push({ kind: "blob", digest, bytes: decodeBlob(blob).bytes });
   }
-  const { repository, nowMs, overdraftBytes } = push;
-  return chargeQuota(transaction, { project, repository, value, named, nowMs }, overdraftBytes);
+  const { repository, nowMs } = push;
+  return chargeQuota(
+    transaction,
+    { project, repository, value, named, nowMs },
+    overdraftBytesOf(push),
+  );
 }
 
 /**
@@ -499,10 +496,10 @@ function linkManifest(transaction: Transaction, plan: Plan, children: Values): v
   const record = encodeManifest({
     mediaType: manifest.mediaType,
     bytes: push.bytes,
-    pushedMs: push.pushedMs ?? push.nowMs,
+    pushedMs: originalPushMsOf(push) ?? push.nowMs,
     totalBytes: push.bytes + namedBytes(manifest, outline, children),
     artifactType: referrerArtifactType(manifest),
-    presence: push.presence ?? [push.nowMs],
+    presence: push.origin?.type === "restore" ? push.origin.presence : [push.nowMs],
   });
   transaction.put(manifestKey(repository, digest), record);
   const refer = (to: Digest, kind: "blob" | "child") =>
@@ -562,24 +559,27 @@ function addEvents(
   { isNew, moved, raised }: TagChanges & { readonly isNew: boolean },
 ): void {
   const outbox = createOutbox(transaction, { actor: push.actor, occurredMs: push.nowMs });
-  const { repository, digest, manifest } = push;
+  const { repository, digest, manifest, origin } = push;
+  if (origin?.type === "rebuild" && origin.isSilent) return;
   const { mediaType } = manifest;
   for (const tag of raised) outbox.add({ type: "tag.version-raised", repository, tag });
   if (!isNew && moved.length === 0) return;
-  const restored = push.restored && { restored: push.restored };
+  const wasScanned = origin?.type === "restore" && origin.wasScanned;
+  const isRestored = origin?.type === "restore" || origin?.type === "rebuild";
+  const restored = isRestored && { restored: { wasScanned } };
   outbox.add({ type: "artifact.pushed", repository, digest, mediaType, tags: moved, ...restored });
 }
 
-/** A copy is no artifact, so its event is a change of the original. A restore has events of its own. */
+/** A copy is no artifact, so its event is a change of the original. */
 function addCopyEvents(transaction: Transaction, plan: Plan, charged: QuotaCharged | null): void {
   const { push, project } = plan;
   addQuotaWarning(transaction, plan, { tag: undefined, charged });
-  if (push.restored !== undefined) return;
+  if (push.origin?.type === "rebuild" && push.origin.isSilent) return;
   createOutbox(transaction, { actor: push.actor, occurredMs: push.nowMs }).add({
     type: "managed",
     resource: "artifact",
     operation: "update",
-    name: `${push.repository}@${push.convertedFrom}`,
+    name: `${push.repository}@${convertedFromOf(push)}`,
     details: `${copyAddedDetails} ${push.digest}`,
     project,
   });

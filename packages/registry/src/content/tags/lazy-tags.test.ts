@@ -29,7 +29,10 @@ const by = { repository: app, actor: "tester", nowMs };
 function attach(store: Store, { digest, manifest, bytes }: TestManifest) {
   const content = { type: "inline", bytes } as const;
   const push = { ...by, tags: [], digest, manifest, bytes: bytes.length, content };
-  return putManifest(store, { ...push, convertedFrom: original.digest });
+  return putManifest(store, {
+    ...push,
+    origin: { type: "conversion", convertedFrom: original.digest },
+  });
 }
 
 async function pushWithCopy(store: Store, tags: readonly string[]): Promise<void> {

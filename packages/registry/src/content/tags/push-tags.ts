@@ -16,6 +16,7 @@ import { readable } from "../../meta/record-bytes.ts";
 import { noteTagRemoval } from "../manifests/artifact-visibility.ts";
 import type { CopyOrigin } from "../manifests/lazy-copies.ts";
 import { decodeTag, type TagRecord } from "../manifests/manifest-records.ts";
+import { type CarriedTag, carriedTagOf, type WithOrigin } from "../manifests/push-origin.ts";
 import { recordTagLoss } from "./accessory-tags.ts";
 import { baseTagOf, resolveLazyTag } from "./lazy-tags.ts";
 import { deleteTagRow } from "./tag-rows.ts";
@@ -29,7 +30,7 @@ import {
 } from "./tag-versions.ts";
 import { putTag } from "./tags.ts";
 
-export interface TagsPush {
+export interface TagsPush extends WithOrigin {
   readonly repository: RepositoryName;
   readonly tags: readonly Tag[];
   readonly digest: Digest;
@@ -39,10 +40,6 @@ export interface TagsPush {
   readonly actor: string;
   readonly cause?: Cause | undefined;
   readonly nowMs: number;
-  readonly tagVersion?: number | undefined;
-  readonly pushedMs?: number | undefined;
-  readonly mayBackdate?: boolean;
-  readonly tagPushedMs?: readonly number[];
 }
 
 /** The stored values of the push's tags, in the order of `tags`. */
@@ -57,7 +54,8 @@ function stateAt(stored: StoredTags, index: number): TagState | null {
 
 /** Returns true if the push carries a version and would replace a newer state of one of its tags. */
 export function isPushSuperseded(push: TagsPush, stored: StoredTags): boolean {
-  const { digest, tagVersion: version } = push;
+  const { digest, origin } = push;
+  const version = origin?.type === "replication" ? origin.tagVersion : undefined;
   if (version === undefined) return false;
   return push.tags.some((_, index) => {
     const state = stateAt(stored, index);
@@ -131,19 +129,17 @@ export async function moveTags(
 ): Promise<TagChanges> {
   const { repository, digest, actor, cause = byPush, nowMs: atMs } = push;
   const { mediaType } = push.manifest;
-  const isReplicated =
-    push.tagPushedMs === undefined && (push.tagVersion ?? push.pushedMs) !== undefined;
   const moved: Tag[] = [];
   const raised: Tag[] = [];
   for (const [index, tag] of push.tags.entries()) {
     const value = stored.tags[index] ?? null;
     const before = value === null ? null : decodeTag(value);
-    const tagVersion = push.tagVersion ?? nextTagVersion(stateAt(stored, index), push.nowMs);
-    const carriedMs = push.tagPushedMs?.[index] ?? carriedTimeOf(push, before);
-    const pushedMs = carriedMs ?? push.nowMs;
+    const carried = carriedTagOf(push, index, before);
+    const tagVersion = carried.tagVersion ?? nextTagVersion(stateAt(stored, index), push.nowMs);
+    const { pushedMs = push.nowMs, isReplicated = false } = carried;
     const record = { digest, mediaType, bytes: push.bytes, pushedMs, isReplicated };
     if (before?.digest === digest) {
-      if (!updatesTag({ ...push, pushedMs: carriedMs }, before)) continue;
+      if (!updatesTag(carried, before)) continue;
       await deleteTagRow(transaction, { repository, tag }, before);
       await rewriteTag(transaction, { repository, tag }, { ...record, tagVersion }, isAccessory);
       raised.push(tag);
@@ -165,17 +161,8 @@ export async function moveTags(
   return { moved, raised };
 }
 
-/** The limit also holds for a tag that moves, which could otherwise be moved away and back. */
-function carriedTimeOf(
-  { pushedMs, mayBackdate }: TagsPush,
-  stored: TagRecord | null,
-): number | undefined {
-  if (pushedMs === undefined || stored === null || mayBackdate === true) return pushedMs;
-  return Math.max(pushedMs, stored.pushedMs);
-}
-
 /** Returns true if a push of the digest that the tag already has corrects its version or push time. */
-function updatesTag({ tagVersion, pushedMs }: TagsPush, stored: TagRecord): boolean {
+function updatesTag({ tagVersion, pushedMs }: CarriedTag, stored: TagRecord): boolean {
   if (tagVersion === undefined) return pushedMs !== undefined && pushedMs !== stored.pushedMs;
   if (tagVersion !== stored.tagVersion) return tagVersion > stored.tagVersion;
   return pushedMs !== undefined && pushedMs < stored.pushedMs;

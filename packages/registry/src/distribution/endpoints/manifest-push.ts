@@ -145,7 +145,16 @@ async function push(
   if (typeof tagVersion === "object") return tagVersion;
   const pushedMs = carriedPushTimeOf(call, context.env.clock.now());
   if (typeof pushedMs === "object") return pushedMs;
-  const mayBackdate = (pushedMs ?? tagVersion) !== undefined && (await mayDelete(context, call));
+  const carriedMs = pushedMs ?? tagVersion;
+  const origin: ManifestPush["origin"] =
+    carriedMs === undefined
+      ? undefined
+      : {
+          type: "replication",
+          tagVersion,
+          pushedMs: carriedMs,
+          mayBackdate: await mayDelete(context, call),
+        };
   const content = await storeContent(context, bytes);
   const record: ManifestPush = {
     repository: call.repository,
@@ -158,9 +167,7 @@ async function push(
     actor: actorOf(call.identity),
     cause: carriedCauseOf(context, call),
     nowMs: context.env.clock.now(),
-    tagVersion,
-    pushedMs: pushedMs ?? tagVersion,
-    mayBackdate,
+    origin,
   };
   const result = await putManifestRecord(context.store, record);
   if (result.ok) {

@@ -140,7 +140,7 @@ async function attach(run: Run, { original, digest, bytes, manifest, isSparse }:
     manifest,
     bytes: bytes.length,
     content: { type: "inline", bytes },
-    convertedFrom: original,
+    origin: { type: "conversion", convertedFrom: original },
     sparse: isSparse,
     actor: run.actor,
     nowMs: run.env.clock.now(),

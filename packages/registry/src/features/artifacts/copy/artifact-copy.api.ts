@@ -200,7 +200,7 @@ async function pushCopy(
       ...push,
       tags: some,
       cause: { type: "copy" },
-      isCopy: true,
+      origin: { type: "copy" },
       sparse: isSparse,
     });
     if (!pushed.ok) return pushed;

@@ -240,7 +240,8 @@ check("a resumed deletion leaves a signature that was replicated after the crash
   const content = { type: "inline", bytes } as const;
   const tags = [tag(tagFor(child, ".sig"))];
   const push = { repository: app, tags, digest, manifest, bytes: bytes.length, content, ...by };
-  value(await putManifest(meta.store, { ...push, nowMs: nowMs + 5_000, pushedMs: nowMs - 5_000 }));
+  const origin = { type: "replication", pushedMs: nowMs - 5_000, mayBackdate: false } as const;
+  value(await putManifest(meta.store, { ...push, nowMs: nowMs + 5_000, origin }));
   await runCollector(meta);
   const reference = { type: "tag", tag: tag(tagFor(child, ".sig")) } as const;
   assert.notEqual(await meta.read((reader) => statManifest(reader, app, reference)), null);

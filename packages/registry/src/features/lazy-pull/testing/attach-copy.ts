@@ -48,7 +48,7 @@ export async function attachCopy(
     manifest: manifest.value,
     bytes: bytes.length,
     content: { type: "inline", bytes },
-    convertedFrom: original,
+    origin: { type: "conversion", convertedFrom: original },
     actor: "system",
     nowMs: found.pushedMs ?? 0,
   });

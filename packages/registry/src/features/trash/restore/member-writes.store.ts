@@ -9,11 +9,7 @@ import { addWork } from "../../../content/gc/work-queue.ts";
 import { readContents } from "../../../content/manifests/batch-lookups.ts";
 import { decodeOutline, outlineOf } from "../../../content/manifests/content-records.ts";
 import { type CopyOrigin, findOrigin, mayAttach } from "../../../content/manifests/lazy-copies.ts";
-import {
-  type ManifestPush,
-  pushTagsMax,
-  putManifestIn,
-} from "../../../content/manifests/manifest-push.ts";
+import { pushTagsMax, putManifestIn } from "../../../content/manifests/manifest-push.ts";
 import { decodeTag, type ManifestOf } from "../../../content/manifests/manifest-records.ts";
 import { presenceAfterRestore } from "../../../content/manifests/presence.ts";
 import { recordFormerAccessory, subjectOfTag } from "../../../content/tags/accessory-tags.ts";
@@ -74,7 +70,7 @@ export async function* memberWrites(
   const [content = null] = await readContents(reader, [digest]);
   if (manifest === null || content === null) throw new RestoreError({ code: "content-unknown" });
   // The index may have been sparse. The restore itself checks that all members are present.
-  const push = { ...of, manifest, content, bytes, pushedMs, actor, cause, sparse: true };
+  const push = { ...of, manifest, content, bytes, actor, cause, sparse: true };
   const isLarge = blobs.length > linksTogetherMax;
   if (isLarge && !isLive) yield* linkWrites(job, blobs);
 
@@ -96,29 +92,28 @@ export async function* memberWrites(
       else if (!isLarge) await relink(transaction, { repository, blobs }, null);
       const moved = await tagsToMove(transaction, job, { digest, page }, result);
       const nowMs = env.clock.now();
-      const common = {
-        ...push,
-        presence: presenceAfterRestore(member, {
-          deletedMs: deletedMs ?? nowMs,
-          restoredMs: nowMs,
-        }),
-        overdraftBytes: job.overdraftBytes,
-        nowMs,
-      };
-      const put = async (
-        fields: Pick<ManifestPush, "tags" | "tagPushedMs" | "restored" | "convertedFrom">,
-      ) => {
-        const pushed = await putManifestIn(transaction, { ...common, ...fields });
+      const absence = { deletedMs: deletedMs ?? nowMs, restoredMs: nowMs };
+      const put = async (some: readonly TagRestore[], convertedFrom?: Digest) => {
+        const pushed = await putManifestIn(transaction, {
+          ...push,
+          tags: some.map(({ tag }) => tag),
+          nowMs,
+          origin: {
+            type: "restore",
+            pushedMs,
+            tagPushedMs: some.map((tag) => tag.pushedMs ?? nowMs),
+            wasScanned: member.wasScanned === true,
+            presence: presenceAfterRestore(member, absence),
+            overdraftBytes: job.overdraftBytes,
+            convertedFrom,
+          },
+        });
         if (!pushed.ok) throw new RestoreError(pushed.error);
       };
       const isGenerated = isTied && !origin.isPushed;
-      if (moved.length > 0 || (isMissing && !isGenerated)) {
-        const tagPushedMs = moved.map((tag) => tag.pushedMs ?? nowMs);
-        const restored = { wasScanned: member.wasScanned === true };
-        await put({ tags: moved.map(({ tag }) => tag), tagPushedMs, restored });
-      }
+      if (moved.length > 0 || (isMissing && !isGenerated)) await put(moved);
       if (isTied && (isMissing || !(await findOrigin(transaction, of)))) {
-        await put({ tags: [], convertedFrom: origin.original });
+        await put([], origin.original);
       }
       const pulls = moved.flatMap(({ tag, pulledMs }) =>
         pulledMs ? [[tag, { digest, pulledMs }] as const] : [],
