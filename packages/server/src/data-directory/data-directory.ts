@@ -65,6 +65,8 @@ export interface DataDirectoryOptions {
   readonly holds?: keyof typeof subdirectories;
   /** Set if the metadata is in a cluster, so kv/ may be missing. */
   readonly store?: "elsewhere";
+  /** Set by a recovery, which accepts blobs whose metadata is gone. */
+  readonly isRecovering?: boolean;
   /** Set in a worker, whose main process has validated and locked the directory. */
   readonly isHeldByParent?: boolean;
 }
@@ -91,9 +93,16 @@ export async function openDataDirectory(
     else await makeDirectory(path, options.create === "parents");
     const lock = await lockDirectory(log, path);
     if (!lock.ok) return err(`${path} is in use by ${lock.error}; stop it first, ${another}`);
-    const { holds = "data", store, version } = options;
+    const { holds = "data", store, version, isRecovering = false } = options;
     const needed = subdirectories[holds].filter((room) => store === undefined || room !== "kv");
-    return await openOrRelease(log, { path, version, holds, needed, lock: lock.value });
+    return await openOrRelease(log, {
+      path,
+      version,
+      holds,
+      needed,
+      isRecovering,
+      lock: lock.value,
+    });
   } catch (error) {
     const absent = options.create === "nothing" && errorCode(error) === "ENOENT";
     if (absent) return err(`${path} is not a Sampan data directory; specify one with --data`);
@@ -131,6 +140,7 @@ interface Held {
   readonly holds: keyof typeof subdirectories;
   /** The subdirectories that must exist. */
   readonly needed: readonly string[];
+  readonly isRecovering: boolean;
   readonly lock: Lock;
 }
 
@@ -146,14 +156,18 @@ async function openOrRelease(log: Log, held: Held): Promise<Result<DataDirectory
 }
 
 async function openHeld(log: Log, held: Held): Promise<Result<DataDirectory, string>> {
-  const { holds, lock, needed, path } = held;
+  const { holds, lock, path } = held;
   const format = await readFormat(path, holds);
   if (!format.ok) return format;
 
   const created = format.value === "none";
-  const obstacle = created ? await foreignEntry(path) : await missingEntry(path, needed);
+  const obstacle = created ? await foreignEntry(held) : await missingEntry(held);
   if (obstacle !== null) return err(obstacle);
   if (created) await create(held);
+  else if (held.isRecovering && held.needed.includes("kv")) {
+    await makeDirectory(join(path, "kv"), false);
+    await syncDirectory(path);
+  }
 
   const { mode } = await stat(path);
   if ((mode & 0o007) !== 0) {
@@ -270,16 +284,24 @@ function isExpected(entry: string): boolean {
 }
 
 /** Returns an error for a directory with unrelated files, such as a home directory. */
-async function foreignEntry(path: string): Promise<string | null> {
+async function foreignEntry({ path, isRecovering }: Held): Promise<string | null> {
   const foreign = (await readdir(path)).find((entry) => !isExpected(entry));
   if (foreign !== undefined) return occupied(path, foreign);
   // The blob directory of other registries may be mounted; storage/blob-store.ts checks whose it is.
   const isMounted = (await readdirOrEmpty(join(path, "blobs", claimsName))).length > 0;
-  for (const directory of isMounted ? ["kv"] : ["kv", "blobs"]) {
+  for (const directory of isMounted || isRecovering ? ["kv"] : ["kv", "blobs"]) {
     const [inside] = await readdirOrEmpty(join(path, directory));
-    if (inside !== undefined) return occupied(path, `${directory}/${inside}`);
+    if (inside === undefined) continue;
+    return (
+      occupied(path, `${directory}/${inside}`) + (directory === "blobs" ? rebuildAdvice(path) : "")
+    );
   }
   return null;
+}
+
+/** Ends an error about blobs without their metadata. */
+export function rebuildAdvice(path: string): string {
+  return `; if the metadata is lost, run sampan store rebuild --data ${path}`;
 }
 
 function occupied(path: string, entry: string): string {
@@ -289,9 +311,9 @@ function occupied(path: string, entry: string): string {
   );
 }
 
-async function missingEntry(path: string, needed: Held["needed"]): Promise<string | null> {
+async function missingEntry({ path, needed, isRecovering }: Held): Promise<string | null> {
   const entries = await readdir(path);
-  const missing = needed.find((directory) => !entries.includes(directory));
+  const missing = needed.findLast((directory) => !entries.includes(directory));
   if (missing === undefined) return null;
   const location = join(path, missing);
   if (missing === "kv" && entries.includes(nodeDirectory)) {
@@ -300,7 +322,9 @@ async function missingEntry(path: string, needed: Held["needed"]): Promise<strin
       `${join(path, nodeDirectory)}, then start the registry with --store tikv://HOST:PORT`
     );
   }
-  return `${location} is missing; mount its disk or restore it from a backup`;
+  const text = `${location} is missing; mount its disk or restore it from a backup`;
+  if (missing !== "kv" || !entries.includes("blobs")) return text;
+  return isRecovering ? null : text + rebuildAdvice(path);
 }
 
 function explain(path: string, error: unknown): string {

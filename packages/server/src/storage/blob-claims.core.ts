@@ -63,7 +63,10 @@ export function takeOverCode(
  * A store with a new fingerprint may be a copy, so the claims that it knows may be the original's.
  * `kv adopt` changes the fingerprint too, and the adopted directory proves that it was not a copy.
  */
-function ownClaims(claimant: Claimant, { claims, current }: BlobOwnership): readonly string[] {
+export function ownClaims(
+  claimant: Claimant,
+  { claims, current }: BlobOwnership,
+): readonly string[] {
   if (current === null) return claims;
   const { fingerprint, directoryFingerprint } = claimant;
   if (![fingerprint, directoryFingerprint].includes(current.fingerprint)) {

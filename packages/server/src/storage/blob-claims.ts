@@ -37,13 +37,13 @@ import {
 } from "./blob-claims.core.ts";
 
 /** How soon a running registry notices that a copy has replaced its claim. */
-const checkIntervalMs = 10_000;
+export const checkIntervalMs = 10_000;
 /** An attempt fails only if another registry of the same store starts at the same time. */
 const attemptsMax = 50;
 const retryPauseMsMax = 200;
 /** Older IDs are forgotten, except the current one. A leftover with such an ID counts as foreign. */
 const knownClaimsMax = 128;
-const sampleSize = 32;
+export const sampleSize = 32;
 
 export interface ClaimDeps {
   readonly store: Store;

@@ -29,6 +29,7 @@ import {
 } from "./blob-claims.ts";
 import { directoryClaims } from "./directory-claims.ts";
 import type { Records } from "./records.ts";
+import { checkLinkedBlobs, prepareTakeOver } from "./take-over.ts";
 
 export interface OpenBlobs {
   readonly blobs: BlobStore;
@@ -53,6 +54,19 @@ export interface BlobStoreOptions {
   readonly config: Config;
   /** Refuses a blob store that holds any blob, before anything is written. */
   readonly mustBeEmpty?: boolean;
+  /** For a recovery: takes the blob store from its former owner, unless that is running. */
+  readonly takeOver?: boolean;
+}
+
+/** Opens the blob store for reading. It checks no owner and writes nothing. */
+export async function peekBlobStore(
+  env: Env,
+  { path, config }: { readonly path: string; readonly config: Config },
+): Promise<Result<Pick<OpenBlobs, "blobs" | "close">, string>> {
+  if (config.blobs !== null)
+    return openBucket(env, { config, place: config.blobs }, { owner: null });
+  const blobs = createFilesystemBlobs(env, { directory: join(path, "blobs") });
+  return ok({ blobs, close: () => undefined });
 }
 
 /** The error is one line for the operator. */
@@ -94,7 +108,13 @@ async function openFilesystem(
   if (occupied !== null) return err(occupied);
   const deps = { store, blobs, claims };
   const where = { place: "filesystem", name: directory.blobs, owner: null };
-  const claimant = await describeClaimant(options, where);
+  let claimant = await describeClaimant(options, where);
+  if (options.takeOver === true) {
+    const inUse = await checkLinkedBlobs(directory);
+    const prepared = inUse === null ? await prepareTakeOver(env, deps, claimant) : err(inUse);
+    if (!prepared.ok) return prepared;
+    claimant = prepared.value;
+  }
   const state: BlobStoreState = {
     name: directory.blobs,
     probe: () => access(directory.blobs, constants.R_OK | constants.W_OK | constants.X_OK),
@@ -159,11 +179,18 @@ async function openS3(env: Env, start: S3Start): Promise<Result<OpenBlobs, strin
   // After `kv adopt`, the bucket still names the first directory, which only the store tells the others.
   const { current } = await readBlobOwnership(store);
   const known = isClaimed ? remembered.owner : (current?.owner ?? remembered?.owner);
-  const owner = known ?? sharedBy ?? env.random.uuid();
-  const claimant = await describeClaimant(start, { place, name: place, owner });
+  const former = start.takeOver === true ? await readBucketOwner(env, start) : ok(null);
+  if (!former.ok) return former;
+  const owner = former.value ?? known ?? sharedBy ?? env.random.uuid();
+  let claimant = await describeClaimant(start, { place, name: place, owner });
   const opened = await openBucket(env, start, {
     owner,
     async inspect(bucket) {
+      if (start.takeOver === true) {
+        const prepared = await prepareTakeOver(env, { store, ...bucket }, claimant);
+        if (!prepared.ok) return prepared.error;
+        claimant = prepared.value;
+      }
       const refused =
         (await checkEmpty(bucket.blobs, place, start)) ??
         (await previewClaim({ store, ...bucket }, claimant));
@@ -189,6 +216,12 @@ async function openS3(env: Env, start: S3Start): Promise<Result<OpenBlobs, strin
   } finally {
     if (!isOpen) close();
   }
+}
+
+async function readBucketOwner(env: Env, start: S3Start): Promise<Result<string | null, string>> {
+  const opened = await openBucket(env, start, { owner: null });
+  if (!opened.ok) return opened;
+  return ok(await opened.value.readOwner().finally(opened.value.close));
 }
 
 function filesystemBlobs(env: Env, { records, config }: BlobStoreOptions): BlobStore {
@@ -225,7 +258,7 @@ async function describeClaimant(
 
 async function openBucket(
   env: Env,
-  start: S3Start,
+  start: Pick<S3Start, "config" | "place">,
   claim: Pick<OpenS3Options, "owner" | "inspect">,
 ): Promise<Result<S3Blobs, string>> {
   const { config } = start;

@@ -63,10 +63,14 @@ export async function openClusterRecords(
     closers.add("connections to the cluster", () => client.close());
     const store = client.store();
     closers.add("store", () => store.close());
-    const { instance, cluster } = await recordSharedStore(env, directory.value, {
+    const identity = {
       kind: "cluster",
       place: formatClusterLocation(place),
       cluster: nameOfCluster(client.clusterId, place.keyspace),
+    } as const;
+    const { instance, cluster } = await recordSharedStore(env, directory.value, identity, {
+      data,
+      store,
     });
     const reader = createStateReader(env, transport, place.endpoints.map(formatAddress));
     closers.add("connections of the health checks", async () => reader.close());

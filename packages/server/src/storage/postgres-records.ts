@@ -50,7 +50,7 @@ export async function openPostgresRecords(
     // Commands that take the location from the directory must verify the server too.
     const recorded = withTlsSettings(place, location, config);
     const identity = { kind: "database", place: recorded, cluster: sharedBy } as const;
-    const { instance } = await recordSharedStore(env, directory.value, identity);
+    const { instance } = await recordSharedStore(env, directory.value, identity, { data, store });
     return ok({
       directory: directory.value,
       store: asRecordStore(store),

@@ -4,7 +4,13 @@
 import { join } from "node:path";
 import { type Env, errorCode, errorMessage, IoError } from "@sampan/env";
 import { claimsName } from "@sampan/registry/blobs";
-import type { DataDirectory } from "../data-directory/data-directory.ts";
+import type { Store } from "@sampan/kv/txn";
+import { isInstalled } from "@sampan/registry/meta";
+import {
+  type DataDirectory,
+  type DataDirectoryOptions,
+  rebuildAdvice,
+} from "../data-directory/data-directory.ts";
 import {
   type ClusterNote,
   holdsAnything,
@@ -45,7 +51,10 @@ export async function recordSharedStore(
   env: Env,
   directory: DataDirectory,
   { kind, place, cluster }: Omit<ClusterNote, "instance"> & { readonly kind: SharedStoreKind },
+  { data, store }: { readonly data: DataDirectoryOptions; readonly store: Store },
 ): Promise<ClusterNote> {
+  const installed = data.isRecovering === true ? await isInstalled(store) : null;
+  const replacesLostStore = installed?.ok === true && !installed.value;
   const known = await readClusterNote(directory);
   if (known === null && (await holdsAnything(directory.kv))) {
     const move =
@@ -59,7 +68,12 @@ export async function recordSharedStore(
   }
   // `openBlobStore` checks who owns a claimed directory.
   const isClaimed = await holdsAnything(join(directory.blobs, claimsName));
-  if (known === null && !isClaimed && (await holdsAnything(directory.blobs))) {
+  if (
+    known === null &&
+    !isClaimed &&
+    !replacesLostStore &&
+    (await holdsAnything(directory.blobs))
+  ) {
     // Metadata that does not reference these blobs would get them deleted.
     const otherwise =
       kind === "cluster"
@@ -68,18 +82,18 @@ export async function recordSharedStore(
     throw new IoError(
       "refused",
       `${directory.blobs} contains blobs, but their metadata is missing; mount its disk, ` +
-        `or ${otherwise}`,
+        `or ${otherwise}${rebuildAdvice(directory.path)}`,
     );
   }
-  if (known !== null && known.cluster !== cluster) {
+  if (known !== null && known.cluster !== cluster && !replacesLostStore) {
     const other = known.place.startsWith("tikv:") ? "cluster" : "database";
     throw new IoError(
       "refused",
       `the metadata of ${directory.path} is in another ${other}, last seen at ${known.place}; ` +
-        "correct --store, or choose another directory with --data",
+        `correct --store, or choose another directory with --data${rebuildAdvice(directory.path)}`,
     );
   }
   const note = { place, cluster, instance: known?.instance ?? env.random.uuid() };
-  if (known?.place !== place) await writeClusterNote(directory, note);
+  if (known?.place !== place || known.cluster !== cluster) await writeClusterNote(directory, note);
   return note;
 }

@@ -31,8 +31,8 @@ const suspectShare = 1 / 6;
 
 export interface OpenS3Options extends S3BlobsOptions, S3RequestOptions {
   readonly place: S3Target;
-  /** A unique id of this installation. */
-  readonly owner: string;
+  /** A unique id of this installation. If null, any owner is accepted and nothing is written. */
+  readonly owner: string | null;
   /** Runs before anything is written. Returns a message to refuse the bucket, or null. */
   readonly inspect?: (opened: Pick<S3Blobs, "blobs" | "claims">) => Promise<string | null>;
 }
@@ -44,6 +44,8 @@ export interface S3Blobs {
   listsUploads(): boolean;
   /** Returns null unless an upload has failed since a blob was last stored. */
   writeFailures(): WriteFailures | null;
+  /** Returns null if the prefix is unused. */
+  readOwner(): Promise<string | null>;
   close(): void;
 }
 
@@ -75,7 +77,18 @@ export async function openS3Blobs(
     if (refused !== null) return err(refused);
     isOpen = true;
     const watched = watchWrites(env.clock, blobs);
-    return ok({ ...watched, claims, close, listsUploads: () => objects.listsMultiparts });
+    const readOwner = async () => {
+      const marker = await objects.read(`${prefix}sampan.json`);
+      const owner = marker && tryParseJsonObject(marker.toString())?.["owner"];
+      return typeof owner === "string" ? owner : null;
+    };
+    return ok({
+      ...watched,
+      claims,
+      readOwner,
+      close,
+      listsUploads: () => objects.listsMultiparts,
+    });
   } finally {
     if (!isOpen) close();
   }
@@ -108,6 +121,7 @@ async function checkMarker(
 /** Rewrites the marker at every start to check write access. */
 async function writeMarker(objects: S3Objects, options: OpenS3Options): Promise<null> {
   const { place, prefix, owner } = options;
+  if (owner === null) return null;
   const key = `${prefix}sampan.json`;
   const marker = { format, version: formatVersion, owner };
   await objects.put(key, Buffer.from(`${JSON.stringify(marker)}\n`));
@@ -145,7 +159,7 @@ async function probeWrite(objects: S3Objects, key: string): Promise<void> {
 
 function judge(
   text: string,
-  us: { readonly where: string; readonly owner: string },
+  us: { readonly where: string; readonly owner: string | null },
 ): string | null {
   const other = `${us.where}sampan.json was not written by Sampan; choose another prefix`;
   const marker = tryParseJsonObject(text);
@@ -155,10 +169,11 @@ function judge(
     const found = JSON.stringify(version);
     return `${us.where} has format ${found}, but this version supports ${formatVersion}; upgrade Sampan`;
   }
-  if ("owner" in marker && marker["owner"] === us.owner) return null;
+  if (us.owner === null || marker["owner"] === us.owner) return null;
   return (
     `${us.where} holds the blobs of another data directory; choose another prefix, or start with ` +
-    "the data directory that they belong to (after sampan kv adopt, start that one first)"
+    "the data directory that they belong to (after sampan kv adopt, start that one first); " +
+    "if its metadata is lost, run sampan store rebuild"
   );
 }
 
