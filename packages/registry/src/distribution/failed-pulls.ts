@@ -3,7 +3,7 @@
 import { errorCode } from "@sampan/env";
 import { parseDigest, parseRepositoryName, parseTag } from "@sampan/oci/model";
 import { decodeTag } from "../content/manifests/manifest-records.ts";
-import { changeSuspects, suspectAt } from "../features/storage/suspects.store.ts";
+import { addSuspects, suspectAt } from "../features/storage/suspects.store.ts";
 import { blobKey, blobLinkKey, contentKey, manifestKey, tagKey } from "../meta/keys.ts";
 import { isUnreadable, readable } from "../meta/record-bytes.ts";
 import { withSnapshot } from "../meta/snapshot.ts";
@@ -30,5 +30,5 @@ export async function noteFailedPull(
     keys.push(blobKey(digest), contentKey(digest));
     keys.push(blobLinkKey(repository.value, digest), manifestKey(repository.value, digest));
   }
-  await changeSuspects(env, store, { add: keys.map(suspectAt) });
+  await addSuspects(env, store, keys.map(suspectAt));
 }

@@ -23,8 +23,7 @@ import {
   storePieceHashes,
 } from "../content/blobs/piece-hashes.ts";
 import { isReadOnly } from "../features/configuration/configuration.store.ts";
-import { changeSuspects, suspectAt } from "../features/storage/suspects.store.ts";
-import { blobKey } from "../meta/keys.ts";
+import { reportSuspect } from "../features/storage/verification.ts";
 import { withSnapshot } from "../meta/snapshot.ts";
 import { copyInto, newBuffer } from "./buffer-pool.ts";
 import type { HashPool, StreamHash } from "./uploads/hash-pool.ts";
@@ -125,8 +124,7 @@ export class PieceHashing {
     if (hashes === null) {
       this.#damaged.set(blob.location, true);
       this.#env.log.error("a blob in the blob store does not match its digest", { digest });
-      const suspect = { ...suspectAt(blobKey(digest)), wrongAt: blob.location };
-      await changeSuspects(this.#env, store, { add: [suspect] });
+      await reportSuspect(this.#env, this.#deps, digest);
       return null;
     }
     this.#unstored.set(digest, hashes);

@@ -21,8 +21,7 @@ import {
   type FoundBlob,
   findBlob,
 } from "../../content/blobs/blob-links.ts";
-import { changeSuspects, suspectAt } from "../../features/storage/suspects.store.ts";
-import { blobKey } from "../../meta/keys.ts";
+import { reportSuspect } from "../../features/storage/verification.ts";
 import { openSnapshot } from "../../meta/snapshot.ts";
 import type { DistributionContext } from "../context.ts";
 import {
@@ -61,7 +60,7 @@ export async function getBlob(context: DistributionContext, call: Call): Promise
     context.env.log.error("a blob is missing, truncated or damaged in the blob store", {
       digest: digest.value,
     });
-    await changeSuspects(context.env, context.store, { add: [suspectAt(blobKey(digest.value))] });
+    await reportSuspect(context.env, context, digest.value, "size");
     return unknownBlob(digest.value);
   }
   const stored = { digest: digest.value, location: blob.location, bytes: blob.bytes };

@@ -12,13 +12,13 @@ import { parseBlobLocation } from "../../blobs/location.ts";
 import { decodeBlob } from "../../content/blobs/blob-records.ts";
 import { locateBlobs, readContents } from "../../content/manifests/batch-lookups.ts";
 import { decodeContent } from "../../content/manifests/content-records.ts";
-import { blobKey, contentKey, keyAfter, keyPrefixes, readKey, under } from "../../meta/keys.ts";
+import { keyAfter, keyPrefixes, readKey, under } from "../../meta/keys.ts";
 import { isStoreFailure } from "../../meta/outcome.ts";
 import { readable } from "../../meta/record-bytes.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import type { ApiBackupOrigin, ApiBackupSchedule } from "../../schema/index.ts";
 import { readConfiguration } from "../configuration/configuration.store.ts";
-import { changeSuspects, suspectAt } from "../storage/suspects.store.ts";
+import { reportSuspect } from "../storage/verification.ts";
 import { formatVersion } from "../system/installation.store.ts";
 import { hasPrefix, isBackedUp } from "./backup-keys.store.ts";
 import { hasHold, holdRenewMs, lapsedMessage } from "./holds.store.ts";
@@ -196,8 +196,7 @@ export async function readHeldBlob(
   // A hold that lapsed just now must not be reported as lost data.
   await withSnapshot(store, (reader) => checkHold(reader, id));
   if (digest.ok) {
-    const add = [blobKey(digest.value), contentKey(digest.value)].map(suspectAt);
-    await changeSuspects(env, store, { add });
+    await reportSuspect(env, { store, blobs }, digest.value, "size");
   }
   throw new IoError(
     "not-found",

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { rm, truncate, writeFile } from "node:fs/promises";
+import { SingleFlight } from "@sampan/env/async";
 import { computeDigest } from "@sampan/oci/model";
 import { deleteManifest } from "../../content/manifests/manifest-removal.ts";
 import {
@@ -30,8 +31,12 @@ async function push(world: RegistryWorld): Promise<void> {
   await world.expect(201, "PUT", tagPath, { body: manifestOf(layer, []), headers });
 }
 
-async function shown(world: RegistryWorld): Promise<string> {
-  const problems = await contentDamaged.run(world, new AbortController().signal);
+async function shown(world: RegistryWorld, check = contentDamaged): Promise<string> {
+  const { env, store, blobs } = world;
+  const problems = await check.run(
+    { env, store, blobs, verifying: new SingleFlight() },
+    new AbortController().signal,
+  );
   return problems.map(({ message }) => message).join("\n");
 }
 
@@ -51,16 +56,16 @@ const cases: readonly [name: string, damage: Step, find: Step, message: RegExp][
     "a lost file in a GET",
     (_, path) => rm(path),
     (world) => world.expect(500, "GET", blobPath),
-    /^A blob of library\/app is missing from the blob store.$/,
+    /^A blob is missing from the blob store. It is used by library\/app:v1.$/,
   ],
   [
     "a short file in a HEAD",
     (_, path) => truncate(path, 9),
     (world) => world.expect(404, "HEAD", blobPath),
-    /9 bytes instead of 1500000/,
+    /has the wrong size/,
   ],
   ["a lost file in a backup", (_, path) => rm(path), backUp, /is missing/],
-  ["a changed file in a store check", overwrite, storeCheck, /is damaged/],
+  ["a changed file in a store check", overwrite, storeCheck, /does not match its digest/],
   [
     "a changed file in a request for piece hashes",
     overwrite,
@@ -89,7 +94,10 @@ for (const [name, damage, find, message] of cases) {
     assert.notEqual(await shown(world), "");
     await push(world);
     assert.equal(await shown(world), "");
-    assert.deepEqual(await withSnapshot(world.store, listSuspects), []);
+    assert.deepEqual(
+      await withSnapshot(world.store, (it) => listSuspects(it, { after: null, limit: 9 })),
+      [],
+    );
   });
 }
 

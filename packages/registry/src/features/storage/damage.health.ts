@@ -1,45 +1,100 @@
-// Reports the damage that pulls, backups and the store check have found, until it is repaired or deleted.
+// Reports the damage that readers have found, until it is repaired or deleted.
 
 import type { Env } from "@sampan/env";
-import { Semaphore } from "@sampan/env/async";
+import { Semaphore, type SingleFlight, waitAtMost } from "@sampan/env/async";
 import type { HealthCheck, Problem } from "@sampan/env/health";
-import { listBlobRepositories } from "../../content/blobs/blob-links.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
-import type { StoreCheckDeps } from "./check.ts";
+import { describeUses } from "./affected-images.store.ts";
 import { findIncompleteIndexes } from "./missing-children.store.ts";
-import { listStored, type StoredRecord } from "./stored.store.ts";
-import { changeSuspects, listSuspects, type Suspect } from "./suspects.store.ts";
+import { dismissSuspects, readStored, type StoredRecord } from "./stored.store.ts";
+import {
+  indexListedSuspects,
+  listSuspects,
+  type Suspect,
+  type SuspectsPage,
+} from "./suspects.store.ts";
 import { findUnreadable } from "./unreadable-records.store.ts";
+import { type Damage, type Fault, type VerificationDeps, verifyStored } from "./verification.ts";
 
-type Deps = Pick<StoreCheckDeps, "store" | "blobs"> & { readonly env: Env };
+interface Deps extends VerificationDeps {
+  readonly env: Env;
+  /** By position. Reading a large blob that was put back can outlast a run of the check. */
+  readonly verifying: SingleFlight<string, Fault | null>;
+}
 
-const namedRepositoriesMax = 3;
+const namedImagesMax = 5;
+/** The check stops after the page in which it has this many findings. The store check lists all. */
+const suspectsPage = 64;
+const searchMsMax = 2_000;
 /** On a mount that hangs, each holds a thread of the pool. */
 const examinedTogetherMax = 4;
+
+const phrases: Readonly<Record<Damage, string>> = {
+  missing: "is missing from the blob store",
+  "wrong-size": "has the wrong size",
+  "wrong-digest": "does not match its digest",
+  unreadable: "is damaged",
+};
 
 export const contentDamaged: HealthCheck<Deps> = {
   name: "content-damaged",
   severity: "error",
-  description:
-    "A pull, a backup or `sampan store check` found damaged content or an unreadable record.",
+  description: "Stored content is missing or damaged, or a record is unreadable.",
   remedy: "Run `sampan store check`, then push the affected images again.",
   async run(deps) {
-    const suspects = await withSnapshot(deps.store, listSuspects);
+    const { env, store } = deps;
+    await indexListedSuspects(store);
+    const untilMs = env.clock.monotonic() + searchMsMax;
     const limit = new Semaphore(examinedTogetherMax);
-    const problems = await Promise.all(
-      suspects.map((suspect) => limit.run(1, () => examine(deps, suspect))),
-    );
-    const remove = suspects.filter((_, at) => problems[at] === null).map((it) => it.position);
-    await changeSuspects(deps.env, deps.store, { remove });
-    return problems.filter((problem) => problem !== null);
+    const problems: Problem[] = [];
+    let after: string | null = null;
+    do {
+      const page: SuspectsPage = { after, limit: suspectsPage };
+      const suspects = await withSnapshot(store, (reader) => listSuspects(reader, page));
+      const results = await Promise.all(
+        suspects.map((suspect) => limit.run(1, () => examine(deps, suspect, untilMs))),
+      );
+      const sound = suspects.filter((_, at) => results[at] === "sound");
+      await dismissSuspects(store, sound);
+      problems.push(...results.filter((result) => typeof result !== "string"));
+      after = suspects[suspectsPage - 1]?.position ?? null;
+    } while (after !== null && problems.length < suspectsPage && env.clock.monotonic() < untilMs);
+    return problems;
   },
 };
 
-async function examine(deps: Deps, suspect: Suspect): Promise<Problem | null> {
-  const { position } = suspect;
+export const blobStoreEmpty: HealthCheck<Deps> = {
+  name: "blob-store-empty",
+  severity: "error",
+  description: "A reader missed a blob, and the blob store also lacks a sample of the others.",
+  remedy:
+    "Mount the volume, or correct the `blobs` setting. If the blobs are lost, restore a backup, or " +
+    "push the images that `sampan store check` lists again.",
+  async run(deps) {
+    const records = await withSnapshot(deps.store, async (reader) => {
+      const suspects = await listSuspects(reader, { after: null, limit: suspectsPage });
+      return readStored(
+        reader,
+        suspects.map(({ position }) => position),
+      );
+    });
+    const record = records.find(({ isDamaged }) => !isDamaged);
+    const fault = record && (await verifyStored(deps, record, "size"));
+    if (fault?.damage !== "missing" || fault.isTransient !== true) return [];
+    const message = "The blob store has none of the blobs that the registry looked for.";
+    return [{ object: "blob store", message }];
+  },
+};
+
+async function examine(
+  deps: Deps,
+  { position, isIncomplete }: Suspect,
+  untilMs: number,
+): Promise<Problem | "sound" | "unknown"> {
+  const { env, store } = deps;
   const key = Buffer.from(position, "base64url");
-  const [{ found }, [record]] = await withSnapshot(deps.store, (reader) =>
-    Promise.all([findUnreadable(reader, key, 1), listStored(reader, { at: position, limit: 1 })]),
+  const [{ found }, [record]] = await withSnapshot(store, (reader) =>
+    Promise.all([findUnreadable(reader, key, 1), readStored(reader, [position])]),
   );
   const unreadable = found.find((each) => each.key !== undefined && key.equals(each.key));
   if (unreadable !== undefined) {
@@ -49,33 +104,27 @@ async function examine(deps: Deps, suspect: Suspect): Promise<Problem | null> {
       remedy: "Run `sampan store check` and apply its remedies, or restore a backup.",
     };
   }
-  if (record?.position !== position) return null;
-  const damage = await describeDamage(deps, record, suspect);
-  if (damage === null) return null;
-  const { kind, digest } = record;
-  const repositories = await withSnapshot(deps.store, (reader) =>
-    listBlobRepositories(reader, digest, namedRepositoriesMax),
-  );
-  const where = repositories.length === 0 ? "" : ` of ${repositories.join(", ")}`;
+  if (record === undefined) return "sound";
+  const verify = async () => ({
+    fault: await deps.verifying.run(position, () => verifyStored(deps, record, "size")),
+  });
+  const leftMs = untilMs - env.clock.monotonic();
+  const result = leftMs > 0 ? await waitAtMost(env, leftMs, verify()) : null;
+  if (result?.fault && !result.fault.isTransient) {
+    return problemOf(deps, record, phrases[result.fault.damage]);
+  }
+  const isIntact = result?.fault === null;
+  if (!isIntact && record.isDamaged) return problemOf(deps, record, "is damaged");
+  const [index] = isIncomplete ? await findIncompleteIndexes(store, record.digest) : [];
+  if (index === undefined) return isIntact ? "sound" : "unknown";
+  const damage = `references ${index.child}, which is missing from ${index.repository}`;
+  return problemOf(deps, record, damage);
+}
+
+async function problemOf({ store }: Deps, record: StoredRecord, damage: string): Promise<Problem> {
+  const uses = await withSnapshot(store, (reader) => describeUses(reader, record, namedImagesMax));
   const remedy =
     "Run `sampan store check` to find all damage. Then push the affected images again, or " +
     "delete them, also from the recycle bin.";
-  return { object: digest, message: `A ${kind}${where} ${damage}.`, remedy };
-}
-
-async function describeDamage(
-  { store, blobs }: Deps,
-  { kind, digest, content, bytes, isDamaged }: StoredRecord,
-  { wrongAt, isIncomplete }: Suspect,
-): Promise<string | null> {
-  if (isDamaged) return "is damaged";
-  if (content.type === "location") {
-    if (content.location === wrongAt) return "does not match its digest";
-    const stat = await blobs.stat(content.location);
-    if (stat === null) return "is missing from the blob store";
-    if (kind === "blob" && stat.bytes !== bytes)
-      return `has ${stat.bytes} bytes instead of ${bytes}`;
-  }
-  const [index] = isIncomplete ? await findIncompleteIndexes(store, digest) : [];
-  return index ? `references ${index.child}, which is missing from ${index.repository}` : null;
+  return { object: record.digest, message: `A ${record.kind} ${damage}. It is ${uses}.`, remedy };
 }

@@ -1,5 +1,5 @@
-// Records of damaged content. The store check sets them and a push that repairs the content clears them.
-// While content is marked, HEAD returns 404 and mounts fail, so that clients send it again.
+// The marks of damaged content. verification.ts sets and clears them, and a new copy has none. Marked
+// content is not served and counts as absent, so that clients and upstreams send it again.
 //
 // A blob's mark is part of its record, which every request for the blob reads anyway. HEAD of a manifest
 // reads no record that all repositories share, so damaged manifests are listed under one key:
@@ -7,7 +7,7 @@
 //   storage 1   the digests of damaged manifests
 
 import type { Result } from "@sampan/env";
-import { ok } from "@sampan/env";
+import { assert, ok } from "@sampan/env";
 import type { Key, Reader, Store, Transaction } from "@sampan/kv/txn";
 import type { Digest, Reference, RepositoryName } from "@sampan/oci/model";
 import type { BlobLocation } from "../../blobs/blobs.ts";
@@ -29,6 +29,8 @@ import {
 } from "../../meta/keys.ts";
 import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
 import { decodeJson, encodeJson, readable } from "../../meta/record-bytes.ts";
+import { noteForJournal } from "../journal/notes.store.ts";
+import { putSuspect, suspectAt } from "./suspects.store.ts";
 
 const damagedManifestsVersion = 1;
 /** Further damaged manifests are reported, and a push repairs them, but HEAD still returns 200. */
@@ -95,6 +97,7 @@ export function markDamage(
   store: Store,
   copy: StoredCopy,
   isDamaged: boolean,
+  modifiedMs?: number,
 ): Promise<Result<null, CommitFailure>> {
   const { digest, content } = copy;
   return runTransaction<null, never>(store, async (transaction) => {
@@ -102,6 +105,7 @@ export function markDamage(
       const blob = await readBlobRecord(transaction, digest);
       if (blob === null || blob.location !== locationOf(content)) return ok(null);
       transaction.put(blobKey(digest), encodeBlob({ ...blob, isDamaged }));
+      if (isDamaged) await putSuspect(transaction, { ...suspectAt(blobKey(digest)), modifiedMs });
       return ok(null);
     }
     const stored = await readStoredManifest(transaction, digest);
@@ -109,6 +113,7 @@ export function markDamage(
     // Conflicts with a repair, which must not be followed by a mark for the copy that it replaced.
     await transaction.lock([contentKey(digest)]);
     await markManifest(transaction, digest, isDamaged);
+    if (isDamaged) await putSuspect(transaction, { ...suspectAt(contentKey(digest)), modifiedMs });
     return ok(null);
   });
 }
@@ -135,7 +140,7 @@ async function stillStored(reader: Reader, digests: readonly Digest[]): Promise<
   return digests.filter((_, index) => outlines[index] !== null);
 }
 
-export interface ManifestReplacement {
+export interface Replacement {
   readonly digest: Digest;
   /** The copy that was found damaged. */
   readonly damaged: ManifestContent;
@@ -149,7 +154,7 @@ export interface ManifestReplacement {
  */
 export function replaceManifestContent(
   store: Store,
-  { digest, damaged, content }: ManifestReplacement,
+  { digest, damaged, content }: Replacement,
 ): Promise<Result<BlobLocation | null, CommitFailure>> {
   const before = locationOf(damaged);
   const after = locationOf(content);
@@ -166,6 +171,26 @@ export function replaceManifestContent(
       transaction.put(locationKey(after), encodeLocation({ type: "manifest", digest }));
     }
     await markManifest(transaction, digest, false);
+    noteForJournal(transaction, { type: "blob", digest });
+    return ok(before);
+  });
+}
+
+/** As `replaceManifestContent`, for a blob. */
+export function replaceBlobContent(
+  store: Store,
+  { digest, damaged, content }: Replacement,
+): Promise<Result<BlobLocation | null, CommitFailure>> {
+  const before = locationOf(damaged);
+  const location = locationOf(content);
+  assert(before !== null && location !== null, "a blob is never inline");
+  return runTransaction<BlobLocation | null, never>(store, async (transaction) => {
+    const blob = await readBlobRecord(transaction, digest);
+    if (blob?.location !== before) return ok(blob?.location === location ? before : location);
+    transaction.put(blobKey(digest), encodeBlob({ ...blob, location, isDamaged: false }));
+    transaction.delete(locationKey(before));
+    transaction.put(locationKey(location), encodeLocation({ type: "blob", digest }));
+    noteForJournal(transaction, { type: "blob", digest });
     return ok(before);
   });
 }

@@ -1,18 +1,30 @@
-// Lists all stored content for the store check: first the blobs, then the manifests.
+// Lists all stored content (first the blobs, then the manifests), or only the damaged part.
 
-import type { Entry, Key, Range, Reader } from "@sampan/kv/txn";
+import { ok } from "@sampan/env";
+import type { Entry, Key, Range, Reader, Store } from "@sampan/kv/txn";
 import type { Digest } from "@sampan/oci/model";
+import type { BlobLocation } from "../../blobs/blobs.ts";
 import { decodeBlob } from "../../content/blobs/blob-records.ts";
 import { decodeContent, type ManifestContent } from "../../content/manifests/content-records.ts";
 import {
+  blobKey,
+  contentKey,
   contentsRange,
   keyAfter,
   keyPrefixes,
   readKey,
   storedBlobsRange,
 } from "../../meta/keys.ts";
-import { unlessUnreadable } from "../../meta/record-bytes.ts";
+import { runTransaction } from "../../meta/outcome.ts";
+import { readable, unlessUnreadable } from "../../meta/record-bytes.ts";
 import { listDamagedManifests } from "./damage.store.ts";
+import {
+  deleteSuspect,
+  listSuspects,
+  type Suspect,
+  type SuspectsPage,
+  suspectAt,
+} from "./suspects.store.ts";
 
 export interface StoredRecord {
   readonly kind: "blob" | "manifest";
@@ -21,7 +33,7 @@ export interface StoredRecord {
   readonly content: ManifestContent;
   /** The size in the record. It is 0 for a manifest in the blob store, whose record has no size. */
   readonly bytes: number;
-  /** An earlier check marked it as damaged. */
+  /** It is marked as damaged. */
   readonly isDamaged: boolean;
   /** An opaque cursor from which a later listing can continue. */
   readonly position: string;
@@ -58,6 +70,71 @@ export async function listStored(reader: Reader, page: StoredPage): Promise<Stor
     }
   }
   return records;
+}
+
+/** Leaves out the positions that have no readable record of a blob or manifest. */
+export async function readStored(
+  reader: Reader,
+  positions: readonly string[],
+): Promise<StoredRecord[]> {
+  const prefixes: readonly string[] = [keyPrefixes.blob, keyPrefixes.content];
+  const keys = positions
+    .map(keyAt)
+    .filter((key) => prefixes.includes(Buffer.from(key).toString("latin1", 0, 2)));
+  if (keys.length === 0) return [];
+  const [values, listed] = await Promise.all([reader.getMany(keys), listDamagedManifests(reader)]);
+  const damaged = new Set(listed);
+  return keys.flatMap((key, at) => {
+    const value = values[at];
+    return (value && unlessUnreadable(() => storedRecord({ key, value }, damaged))) ?? [];
+  });
+}
+
+/** A digest can be stored both as a blob and as a manifest. */
+export function findStored(reader: Reader, digest: Digest): Promise<StoredRecord[]> {
+  const positions = [blobKey(digest), contentKey(digest)].map((key) => suspectAt(key).position);
+  return readStored(reader, positions);
+}
+
+/** Lists marked content from the index. A page may be empty although `next` is not null. */
+export async function listDamaged(
+  reader: Reader,
+  page: SuspectsPage,
+): Promise<{ readonly records: StoredRecord[]; readonly next: string | null }> {
+  const positions = (await listSuspects(reader, page)).map(({ position }) => position);
+  const records = (await readStored(reader, positions)).filter(({ isDamaged }) => isDamaged);
+  return { records, next: positions[page.limit - 1] ?? null };
+}
+
+/** Removes rows from the index, except those whose content has been marked meanwhile. */
+export async function dismissSuspects(store: Store, suspects: readonly Suspect[]): Promise<void> {
+  if (suspects.length === 0) return;
+  const positions = suspects.map(({ position }) => position);
+  await runTransaction<null, never>(store, async (transaction) => {
+    const records = await readStored(transaction, positions);
+    // Conflicts with a new mark, which does not write a row that exists.
+    await transaction.lock(records.map(({ position }) => keyAt(position)));
+    const marked = new Set(records.filter((it) => it.isDamaged).map((it) => it.position));
+    for (const position of positions) {
+      if (!marked.has(position)) deleteSuspect(transaction, position);
+    }
+    return ok(null);
+  });
+}
+
+/** Returns the locations of unmarked blobs that follow the record in digest order: a random sample. */
+export async function listNeighbours(
+  reader: Reader,
+  { digest }: StoredRecord,
+  limit: number,
+): Promise<BlobLocation[]> {
+  const [all, key] = [storedBlobsRange(), blobKey(digest)];
+  const pages = await Promise.all([
+    reader.scan({ ...all, start: keyAfter(key) }, { limit }),
+    reader.scan({ ...all, end: key }, { limit }),
+  ]);
+  const blobs = pages.flat().map(({ value }) => readable(value, decodeBlob));
+  return blobs.flatMap((blob) => (blob && !blob.isDamaged ? [blob.location] : [])).slice(0, limit);
 }
 
 function startingAt(range: Range, start: Key | null): Range | null {

@@ -1,22 +1,26 @@
-// The records that a pull, a backup or the store check has found damaged, or whose bytes are. The health
-// check examines only these, so it needs no scan, and removes those that are sound again.
+// The index of damage: one row for each record that is unreadable, or whose bytes a reader has found
+// damaged. Repair and the health check read it instead of all content. A row may outlive the damage, as
+// after a push or a deletion, until the health check removes it.
+//
+//   backup 50 ‖ the record's key   what was found
+//   backup 50                      a list of such rows, which release 0.4.0 writes
 
 import { type Env, errorMessage, ok } from "@sampan/env";
-import type { Key, Reader, Store } from "@sampan/kv/txn";
-import type { BlobLocation } from "../../blobs/blobs.ts";
+import type { Key, Reader, Store, Transaction } from "@sampan/kv/txn";
+import { keyAfter, under } from "../../meta/keys.ts";
 import { runTransaction } from "../../meta/outcome.ts";
 import { decodeJson, encodeJson, readable } from "../../meta/record-bytes.ts";
+import { withSnapshot } from "../../meta/snapshot.ts";
 import { suspectsKey } from "../backup/backup-keys.store.ts";
 
 const version = 1;
-/** Further damage is noted when it is next found and there is room. */
-const suspectsMax = 64;
+const changedTogetherMax = 500;
 
 export interface Suspect {
   /** The record's key in base64url, as in the store check. */
   readonly position: string;
-  /** The bytes at this location did not match their digest, which is too costly to test again. */
-  readonly wrongAt?: BlobLocation;
+  /** The modification time of the bytes that were read and found wrong. It is only compared for equality. */
+  readonly modifiedMs?: number | undefined;
   /** The manifest is an index that lacked a child. */
   readonly isIncomplete?: boolean;
 }
@@ -25,32 +29,69 @@ export const suspectAt = (key: Key): Suspect => ({
   position: Buffer.from(key).toString("base64url"),
 });
 
-export async function listSuspects(reader: Reader): Promise<readonly Suspect[]> {
-  const decode = (value: Uint8Array) => decodeJson<{ suspects: Suspect[] }>(value, version);
-  return readable(await reader.get(suspectsKey()), decode)?.suspects ?? [];
+const rowKey = (position: string): Key =>
+  Buffer.concat([suspectsKey(), Buffer.from(position, "base64url")]);
+
+function decodeRow(key: Key, value: Uint8Array): Suspect {
+  const fields = readable(value, (bytes) => decodeJson<Suspect>(bytes, version));
+  return { ...fields, ...suspectAt(key.subarray(suspectsKey().length)) };
 }
 
-/** Never rejects, so that the caller can report the damage itself. Removals apply first. */
-export async function changeSuspects(
+export interface SuspectsPage {
+  readonly after: string | null;
+  readonly limit: number;
+}
+
+export async function listSuspects(reader: Reader, page: SuspectsPage): Promise<Suspect[]> {
+  const { end } = under(Buffer.from(suspectsKey()).toString("latin1"));
+  const start = keyAfter(rowKey(page.after ?? ""));
+  const rows = await reader.scan({ start, end }, { limit: page.limit });
+  return rows.map(({ key, value }) => decodeRow(key, value));
+}
+
+export async function findSuspect(reader: Reader, position: string): Promise<Suspect | null> {
+  const key = rowKey(position);
+  const value = await reader.get(key);
+  return value && decodeRow(key, value);
+}
+
+/** Keeps the other fields of an existing row, and writes nothing if there is no change. */
+export async function putSuspect(transaction: Transaction, suspect: Suspect): Promise<void> {
+  const before = await findSuspect(transaction, suspect.position);
+  const after = { ...before, ...suspect };
+  if (JSON.stringify(after) === JSON.stringify(before)) return;
+  transaction.put(rowKey(suspect.position), encodeJson(version, after));
+}
+
+export function deleteSuspect(transaction: Transaction, position: string): void {
+  transaction.delete(rowKey(position));
+}
+
+/** Never rejects, so that the caller can report the damage itself. */
+export async function addSuspects(
   { log }: Env,
   store: Store,
-  {
-    add = [],
-    remove = [],
-  }: { readonly add?: readonly Suspect[]; readonly remove?: readonly string[] },
+  suspects: readonly Suspect[],
 ): Promise<void> {
-  if (add.length + remove.length === 0) return;
+  for (let start = 0; start < suspects.length; start += changedTogetherMax) {
+    const some = suspects.slice(start, start + changedTogetherMax);
+    await runTransaction<null, never>(store, async (transaction) => {
+      await Promise.all(some.map((each) => putSuspect(transaction, each)));
+      return ok(null);
+    }).catch((error: unknown) => {
+      log.debug("cannot update the index of damaged content", { error: errorMessage(error) });
+    });
+  }
+}
+
+/** Turns the list of release 0.4.0 into rows. After a conflict, the list stays for the next call. */
+export async function indexListedSuspects(store: Store): Promise<void> {
+  if ((await withSnapshot(store, (reader) => reader.get(suspectsKey()))) === null) return;
   await runTransaction<null, never>(store, async (transaction) => {
-    const before = await listSuspects(transaction);
-    const all = new Map(before.map((each) => [each.position, each]));
-    for (const position of remove) all.delete(position);
-    for (const each of add) all.set(each.position, { ...all.get(each.position), ...each });
-    const suspects = [...all.values()].slice(0, suspectsMax);
-    if (JSON.stringify(suspects) === JSON.stringify(before)) return ok(null);
-    if (suspects.length === 0) transaction.delete(suspectsKey());
-    else transaction.put(suspectsKey(), encodeJson(version, { suspects }));
+    const decode = (value: Uint8Array) => decodeJson<{ suspects: Suspect[] }>(value, version);
+    const listed = readable(await transaction.get(suspectsKey()), decode)?.suspects ?? [];
+    await Promise.all(listed.map((each) => putSuspect(transaction, each)));
+    transaction.delete(suspectsKey());
     return ok(null);
-  }).catch((error: unknown) => {
-    log.debug("cannot update the list of damaged content", { error: errorMessage(error) });
   });
 }

@@ -89,12 +89,6 @@ export async function listSoleHolders(
   return holders;
 }
 
-/** Returns an entry that holds the content, or null if none does or if a live artifact uses it. */
-export async function findSoleHolder(reader: Reader, digest: Digest, kind: "blob" | "content") {
-  const [row] = await reader.scan(referencesRange(digest, kind, null), first);
-  return row === undefined ? null : holderIn(row.key);
-}
-
 function holderIn(referenceKey: Uint8Array): EntryOf | null {
   const segments = readKey(referenceKey);
   segments.digest();

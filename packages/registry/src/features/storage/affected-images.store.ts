@@ -1,0 +1,87 @@
+// Names the images that a blob or manifest belongs to, by following its references upwards.
+
+import type { Range, Reader } from "@sampan/kv/txn";
+import type { Digest, RepositoryName } from "@sampan/oci/model";
+import { listBlobRepositories } from "../../content/blobs/blob-links.ts";
+import { manifestTagsRange, readKey, referencesRange } from "../../meta/keys.ts";
+import { ignoreUnreadable } from "../../meta/record-bytes.ts";
+import { findProjectById } from "../projects/projects.store.ts";
+import { type EntryOf, entryTagsRange, holderOf } from "../trash/entries/keys.store.ts";
+import { findEntry, repositoryOf } from "../trash/entries/records.store.ts";
+import type { StoredCopy } from "./damage.store.ts";
+
+/** Each name may cost this many manifests, because the platforms of an index all lead to its tags. */
+const manifestsPerName = 4;
+
+interface Use {
+  readonly repository: RepositoryName;
+  readonly digest: Digest;
+}
+
+/** Returns a phrase such as "used by library/app:v1, library/app:v2 and more". */
+export async function describeUses(
+  reader: Reader,
+  { kind, digest }: Pick<StoredCopy, "kind" | "digest">,
+  namesMax: number,
+): Promise<string> {
+  const limit = namesMax * manifestsPerName;
+  const how = kind === "blob" ? "blob" : "content";
+  const queue = await listUses(reader, { digest, repository: null }, how, limit + 1);
+  const names = new Set<string>();
+  for (let visited = 0; visited < limit && names.size <= namesMax; visited += 1) {
+    const use = queue.shift();
+    if (use === undefined) break;
+    const holder = holderOf(use.repository);
+    if (holder !== null) {
+      const deleted = await namesInBin(reader, holder, limit).catch(ignoreUnreadable);
+      for (const name of deleted ?? ["an image"]) names.add(`${name} (in the recycle bin)`);
+      continue;
+    }
+    const [tags, parents] = await Promise.all([
+      tagsIn(reader, manifestTagsRange(use.repository, use.digest), limit),
+      listUses(reader, use, "child", limit),
+    ]);
+    for (const tag of tags) names.add(`${use.repository}:${tag}`);
+    if (tags.length + parents.length === 0) names.add(`${use.repository}@${use.digest}`);
+    queue.unshift(...parents);
+  }
+  if (names.size === 0) {
+    const linking = await listBlobRepositories(reader, digest, namesMax);
+    return `used by no image${linking.length === 0 ? "" : ` of ${linking.join(", ")}`}`;
+  }
+  const hasMore = names.size > namesMax || queue.length > 0;
+  return `used by ${[...names].slice(0, namesMax).join(", ")}${hasMore ? " and more" : ""}`;
+}
+
+async function listUses(
+  reader: Reader,
+  of: { readonly digest: Digest; readonly repository: RepositoryName | null },
+  how: "blob" | "content" | "child",
+  limit: number,
+): Promise<Use[]> {
+  const range = referencesRange(of.digest, how, of.repository);
+  return (await reader.scan(range, { limit, keysOnly: true })).map(({ key }) => {
+    const segments = readKey(key);
+    segments.digest();
+    segments.u8();
+    const repository = segments.text() as RepositoryName;
+    return { repository, digest: how === "content" ? of.digest : segments.digest() };
+  });
+}
+
+/** Each key of the range is its prefix, a tag and a zero byte. */
+async function tagsIn(reader: Reader, range: Range, limit: number): Promise<string[]> {
+  const rows = await reader.scan(range, { limit, keysOnly: true });
+  return rows.map(({ key }) => Buffer.from(key.subarray(range.start.length, -1)).toString());
+}
+
+async function namesInBin(reader: Reader, holder: EntryOf, limit: number): Promise<string[]> {
+  const entry = await findEntry(reader, holder);
+  if (entry === null) return [];
+  const project = await findProjectById(reader, entry.projectId);
+  if (project === null) return [`${entry.path} of the deleted project ${entry.projectId}`];
+  const repository = repositoryOf(project, entry);
+  const tags = await tagsIn(reader, entryTagsRange(holder, entry.digest), limit);
+  if (tags.length === 0) return [`${repository}@${entry.digest}`];
+  return tags.map((tag) => `${repository}:${tag}`);
+}

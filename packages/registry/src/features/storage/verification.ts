@@ -1,0 +1,173 @@
+// Decides whether stored content is damaged, and sets or clears its mark. A reader only reports a
+// suspicion: its own failure may have been a timeout, or a copy that was replaced meanwhile.
+
+import { type Env, errorCode, errorMessage, IoError } from "@sampan/env";
+import type { Store } from "@sampan/kv/txn";
+import {
+  computeDigest,
+  createDigester,
+  type Digest,
+  type DigestAlgorithm,
+  digestAlgorithm,
+} from "@sampan/oci/model";
+import type { BlobBody, BlobLocation, BlobStore } from "../../blobs/blobs.ts";
+import { streamBlobBody } from "../../blobs/body-stream.ts";
+import { withSnapshot } from "../../meta/snapshot.ts";
+import { isSameCopy, markDamage } from "./damage.store.ts";
+import { findStored, listNeighbours, readStored, type StoredRecord } from "./stored.store.ts";
+import { addSuspects, findSuspect } from "./suspects.store.ts";
+
+export type Damage =
+  /** There is no data at the record's location. */
+  | "missing"
+  /** The size differs from the size in the record. */
+  | "wrong-size"
+  | "wrong-digest"
+  /** Reading the data failed. */
+  | "unreadable";
+
+export interface Fault {
+  readonly damage: Damage;
+  /** A sentence for the operator. */
+  readonly detail: string;
+  /** The blob store is unavailable, refuses access or is empty, so the content may be intact. */
+  readonly isTransient?: boolean;
+  /** The modification time of the bytes, if they were read. */
+  readonly modifiedMs?: number;
+}
+
+export interface VerificationDeps {
+  readonly store: Store;
+  readonly blobs: BlobStore;
+  /** Throws the blob store's read errors. The default hashes on this thread. */
+  readonly hash?: (body: BlobBody, algorithm: DigestAlgorithm) => Promise<Digest>;
+}
+
+/** `size` reads no bytes, except those of marked content that have changed since they were marked. */
+export type Depth = "size" | "digest";
+
+/** The blob store counts as empty if it also lacks this many other blobs, or all the others. */
+const neighboursMax = 16;
+/** The errors with which a filesystem reports that one file is unusable. */
+const brokenFileCodes: readonly (string | null)[] = ["EIO", "EISDIR", "EBADMSG", "EUCLEAN"];
+
+/**
+ * Verifies the content and updates its mark. Returns null if it is intact, or was deleted or replaced
+ * meanwhile. Throws only if the metadata store fails.
+ */
+export async function verifyStored(
+  deps: VerificationDeps,
+  record: StoredRecord,
+  depth: Depth,
+): Promise<Fault | null> {
+  const { store } = deps;
+  const { position, isDamaged } = record;
+  const row = isDamaged ? await withSnapshot(store, (it) => findSuspect(it, position)) : null;
+  const fault = await findFault(deps, record, depth, row?.modifiedMs);
+  if (fault === null && !isDamaged) return null;
+  const [now] = await withSnapshot(store, (reader) => readStored(reader, [position]));
+  if (now === undefined || !isSameCopy(now.content, record.content)) return null;
+  const isRecorded = fault !== null && row !== null && row.modifiedMs === fault.modifiedMs;
+  if (isRecorded || fault?.isTransient === true) return fault;
+  const marked = await markDamage(store, record, fault !== null, fault?.modifiedMs);
+  if (marked.ok) return fault;
+  throw new IoError("unavailable", `cannot record the result for ${record.digest}`);
+}
+
+/**
+ * For a reader that could not use the blob or manifest with this digest. Returns true if it is damaged.
+ * Never rejects.
+ */
+export async function reportSuspect(
+  env: Env,
+  deps: VerificationDeps,
+  digest: Digest,
+  depth: Depth = "digest",
+): Promise<boolean> {
+  let isDamaged = false;
+  try {
+    for (const record of await withSnapshot(deps.store, (reader) => findStored(reader, digest))) {
+      const fault = await verifyStored(deps, record, depth);
+      if (fault === null) continue;
+      if (fault.isTransient !== true) {
+        isDamaged = true;
+        const fields = { digest, detail: fault.detail };
+        if (!record.isDamaged) env.log.warn("marked stored content as damaged", fields);
+      } else if (fault.damage === "missing") {
+        await addSuspects(env, deps.store, [{ position: record.position }]);
+      }
+    }
+  } catch (error) {
+    env.log.warn("cannot verify stored content", { digest, error: errorMessage(error) });
+  }
+  return isDamaged;
+}
+
+async function findFault(
+  deps: VerificationDeps,
+  record: StoredRecord,
+  depth: Depth,
+  wrongMs: number | undefined,
+): Promise<Fault | null> {
+  const { kind, digest, content, bytes } = record;
+  if (content.type === "inline") {
+    const actual = computeDigest(content.bytes, digestAlgorithm(digest));
+    return actual === digest ? null : wrongDigest(actual, "in the metadata store");
+  }
+  const { location } = content;
+  try {
+    const stat = await deps.blobs.stat(location);
+    if (stat === null) {
+      const detail = `no data found at ${location}`;
+      return { damage: "missing", detail, isTransient: await seemsEmpty(deps, record) };
+    }
+    if (kind === "blob" && stat.bytes !== bytes) {
+      const detail = `expected ${bytes} bytes at ${location}, but found ${stat.bytes}`;
+      return { damage: "wrong-size", detail };
+    }
+    const { modifiedMs } = stat;
+    if (depth === "size" && !record.isDamaged) return null;
+    if (depth === "size" && modifiedMs === wrongMs) {
+      const detail = `the content at ${location} does not match its digest`;
+      return { damage: "wrong-digest", detail, modifiedMs };
+    }
+    const fault = await readFault(deps, digest, location, stat.bytes);
+    return fault && { ...fault, modifiedMs };
+  } catch (error) {
+    return { damage: "unreadable", detail: errorMessage(error), isTransient: true };
+  }
+}
+
+async function readFault(
+  { blobs, hash = hashBody }: VerificationDeps,
+  digest: Digest,
+  location: BlobLocation,
+  end: number,
+): Promise<Fault | null> {
+  try {
+    const actual = await hash(blobs.body(location, { start: 0, end }), digestAlgorithm(digest));
+    return actual === digest ? null : wrongDigest(actual, `at ${location}`);
+  } catch (error) {
+    const cause = error instanceof IoError ? error.cause : error;
+    if (!brokenFileCodes.includes(errorCode(cause))) throw error;
+    return { damage: "unreadable", detail: errorMessage(error) };
+  }
+}
+
+/** Tells a lost file from a volume that is not mounted. Throws if the bucket does not exist. */
+async function seemsEmpty({ store, blobs }: VerificationDeps, lost: StoredRecord) {
+  const others = await withSnapshot(store, (reader) => listNeighbours(reader, lost, neighboursMax));
+  for (const location of others) if ((await blobs.stat(location)) !== null) return false;
+  await blobs.list(null, 1);
+  return others.length > 0;
+}
+
+async function hashBody(body: BlobBody, algorithm: DigestAlgorithm): Promise<Digest> {
+  const digester = createDigester(algorithm);
+  for await (const chunk of streamBlobBody(body)) digester.update(chunk);
+  return digester.finish();
+}
+
+function wrongDigest(actual: Digest, where: string): Fault {
+  return { damage: "wrong-digest", detail: `the content ${where} has the digest ${actual}` };
+}
