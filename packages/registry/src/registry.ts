@@ -61,6 +61,7 @@ import {
 } from "./features/lazy-pull/index.ts";
 import { createLdapFeature } from "./features/ldap/index.ts";
 import { createLoginsFeature } from "./features/logins/index.ts";
+import { createLostCommitsFeature, watchStores } from "./features/lost-commits/index.ts";
 import { createMembersFeature } from "./features/members/index.ts";
 import { createOidcFeature } from "./features/oidc/index.ts";
 import { createPreheatFeature, type PreheatSwarm } from "./features/preheat/index.ts";
@@ -245,6 +246,7 @@ export function createApiFeatures(env: Env, deps: FeatureDeps, options: FeatureO
   const features = [
     createSystemFeature(env, deps),
     createStorageFeature(env, deps, options),
+    createLostCommitsFeature(env, deps),
     createInfrastructureFeature(env, deps.infrastructure),
     createLoginsFeature(),
     createOidcFeature(env, deps),
@@ -334,6 +336,15 @@ function replaceableData(
 }
 
 export function createRegistry(env: Env, deps: RegistryDeps, options: RegistryOptions): Registry {
+  const { watch, ...stores } = watchStores(env, deps);
+  const registry = assembleRegistry(env, { ...deps, ...stores }, options);
+  const watched = (run: Registry["run"]) => async (signal: AbortSignal) => {
+    await Promise.all([watch.run(signal), run(signal)]);
+  };
+  return { ...registry, run: watched(registry.run), runForPulls: watched(registry.runForPulls) };
+}
+
+function assembleRegistry(env: Env, deps: RegistryDeps, options: RegistryOptions): Registry {
   const { store } = deps;
   const { version, externalUrl, uploadExpiryMs } = options;
   const auth = createRegistryAuth(env, store, options);

@@ -158,7 +158,7 @@ check(
     await push("v1");
     // The others log the event, set the repository's update time, request a count of the project's
     // usage, and store it.
-    assert.equal((await count(() => pass(5_000))).commits, 5);
+    assert.equal((await count(() => pass(5_000))).commits, 6);
   },
 );
 

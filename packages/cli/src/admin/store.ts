@@ -4,6 +4,7 @@ import type { ApiStoreCheck } from "@sampan/registry/schema";
 import { CommandFailure } from "../failure.ts";
 import { printable, printJson } from "../output.ts";
 import { api, withQuery } from "./client/paths.ts";
+import { confirm, yesOption } from "./client/results.ts";
 import type { ServerClient } from "./client/server-client.ts";
 import { binarySize } from "./client/sizes.ts";
 import { type Call, type Noun, verb } from "./client/verb.ts";
@@ -26,8 +27,25 @@ The exit code is 0 if nothing is damaged, and 1 otherwise.`,
       examples: ["sampan store check", "sampan store check --json | jq -r '.findings[].digest'"],
       run: check,
     }),
+    verb({
+      name: "accept-loss",
+      description:
+        "Give up the images that the metadata store lost in a failover or a restore. Their " +
+        "blobs are then deleted. Requires an administrator.",
+      notes: "Run sampan store rebuild first, to bring back as many images as possible.",
+      options: [yesOption],
+      examples: ["sampan store accept-loss"],
+      run: acceptLoss,
+    }),
   ],
 };
+
+async function acceptLoss(call: Call<{ readonly yes?: boolean }>): Promise<void> {
+  await confirm(call, "This permanently deletes the blobs that only lost commits referenced.");
+  await call.server.demand("POST", api`/system/store/accept-loss`);
+  if (call.options.json === true) printJson(call.terminal, { accepted: true });
+  else call.terminal.out("accepted the loss; unreferenced blobs are deleted within two hours\n");
+}
 
 interface Report {
   readonly checked: number;

@@ -6,6 +6,7 @@ import { setMaxListeners } from "node:events";
 import { type Clock, type Env, errorCode, errorMessage, IoError } from "@sampan/env";
 import { Semaphore, unlessAborted } from "@sampan/env/async";
 import { HangDetector } from "../txn/hang-detector.ts";
+import { ServerChangedError } from "../txn/txn.ts";
 import type { ConnectionSettings } from "./connection-settings.ts";
 import { type Connection, Connector, disconnect, within } from "./connector.ts";
 import { isTimeout, NoReplyError, queryError, readOnlyState } from "./errors.ts";
@@ -15,10 +16,16 @@ export interface DatabaseOptions {
   readonly timeoutMs: number;
 }
 
+/** The servers that may run a request. */
+type Target = "pinned" | "any";
+
 /** The limit of requests that wait for a connection. More fail with `unavailable`. */
 const waitingMax = 20_000;
 /** An older idle connection is not reused, since a firewall may have dropped it silently. */
 const idleMsMax = 60_000;
+/** Identifies a server process. A server cannot go back in time without a restart. */
+export const serverSql = "(date_part('epoch', pg_postmaster_start_time()) * 1e6)::bigint";
+const serverChanged = "the server was restarted or replaced";
 
 export class Database {
   readonly address: string;
@@ -34,6 +41,7 @@ export class Database {
   /** The most recently used connection is last. */
   #idle: { readonly connection: Connection; readonly sinceMs: number }[] = [];
   #hasConnected = false;
+  #fence = "";
 
   constructor(env: Env, settings: ConnectionSettings, options: DatabaseOptions) {
     this.address = settings.address;
@@ -52,13 +60,19 @@ export class Database {
     return this.#open.size;
   }
 
+  /** Every request checks the server, because a pooler can change it under an open connection. */
+  pin(server: bigint): void {
+    // Plain SQL cannot raise an error, but a failing cast does.
+    this.#fence = `SELECT ('${serverChanged} ' || pg_backend_pid())::int WHERE ${serverSql} <> ${server};`;
+  }
+
   /** Runs a statement that is safe to repeat, again if its connection breaks. */
-  async query<Row>(sql: string): Promise<Row[]> {
+  async query<Row>(sql: string, on: Target = "pinned"): Promise<Row[]> {
     try {
-      return await this.runOnce<Row>([sql]);
+      return await this.runOnce<Row>([sql], on);
     } catch (error) {
       if (!(error instanceof NoReplyError) || isTimeout(error)) throw error;
-      return this.runOnce<Row>([sql]);
+      return this.runOnce<Row>([sql], on);
     }
   }
 
@@ -74,7 +88,8 @@ export class Database {
    * Runs the statements in one SQL transaction and returns all their rows. After any failure other
    * than a `NoReplyError`, they have no effect.
    */
-  async runOnce<Row>(statements: readonly string[]): Promise<Row[]> {
+  async runOnce<Row>(statements: readonly string[], on: Target = "pinned"): Promise<Row[]> {
+    const request = (on === "pinned" ? this.#fence : "") + statements.join(";");
     const queuedMs = this.#clock.monotonic();
     return this.#slots.run(1, async () => {
       if (this.#clock.monotonic() - queuedMs > this.timeoutMs) {
@@ -83,7 +98,7 @@ export class Database {
       if (await this.#hangs.isHung()) throw this.unavailable("the server is not responding");
       if (this.#closing.signal.aborted) throw this.unavailable("the store is closed");
       try {
-        return await this.#send<Row>(this.#takeIdle() ?? (await this.#connect()), statements);
+        return await this.#send<Row>(this.#takeIdle() ?? (await this.#connect()), request);
       } catch (error) {
         if (isTimeout(error) && !this.#closing.signal.aborted) this.#hangs.suspect();
         throw error;
@@ -102,10 +117,10 @@ export class Database {
     this.#discardIdle();
   }
 
-  async #send<Row>(connection: Connection, statements: readonly string[]): Promise<Row[]> {
+  async #send<Row>(connection: Connection, request: string): Promise<Row[]> {
     // The functions must see what was committed while they waited for the writers' lock.
     const sql = `SET TRANSACTION ISOLATION LEVEL READ COMMITTED;
-      SET LOCAL statement_timeout = ${this.timeoutMs}; ${statements.join(";")}`;
+      SET LOCAL statement_timeout = ${this.timeoutMs}; ${request}`;
     try {
       const results = await within(this.#clock, this.timeoutMs, connection.client.query(sql));
       this.#hangs.clear();
@@ -113,8 +128,12 @@ export class Database {
       else this.#idle.push({ connection, sinceMs: this.#clock.monotonic() });
       return [results].flat().flatMap((result) => result.rows);
     } catch (error) {
-      const failure = queryError(this.address, error);
       this.#discard(connection);
+      if (errorMessage(error).includes(serverChanged)) {
+        this.#discardIdle();
+        throw new ServerChangedError("unavailable", this.unavailable(serverChanged).message);
+      }
+      const failure = queryError(this.address, error);
       // The other connections lead to the same server, which may be gone or no longer the primary.
       if (failure instanceof NoReplyError || errorCode(error) === readOnlyState)
         this.#discardIdle();

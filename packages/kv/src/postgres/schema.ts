@@ -2,8 +2,9 @@
 
 import { errorCode, IoError } from "@sampan/env";
 import pg from "pg";
+import type { StoreHistory } from "../txn/txn.ts";
 import type { PostgresStore } from "./contract.ts";
-import type { Database } from "./database.ts";
+import { type Database, serverSql } from "./database.ts";
 import { advisoryClass, schemaSql, schemaVersion } from "./schema-sql.ts";
 
 const serverVersionMin = 130_000;
@@ -43,10 +44,28 @@ export async function openSchema(database: Database, name: string): Promise<Iden
   return { id: store.id, fingerprint, timeline: await readTimeline(database) };
 }
 
+export function createHistory(database: Database): StoreHistory {
+  let last: { readonly server: string; readonly timeline: string } | null = null;
+  return {
+    async identify() {
+      const sql = `SELECT ${serverSql} AS server WHERE NOT pg_is_in_recovery()`;
+      const [{ server } = {}] = await database.query<{ server?: string }>(sql, "any");
+      if (server === undefined) throw database.unavailable("the server is a read-only standby");
+      if (last?.server === server) return last;
+      // If the server hides its timeline, every restart may have been a failover.
+      const timeline = (await readTimeline(database)) ?? server;
+      last = { server, timeline: `${await readFingerprint(database)}/${timeline}` };
+      return last;
+    },
+    pin: (server) => database.pin(BigInt(server)),
+  };
+}
+
 async function readTimeline(database: Database): Promise<number | null> {
   try {
     const [log] = await database.query<{ file: string }>(
       "SELECT pg_walfile_name(pg_current_wal_lsn()) AS file",
+      "any",
     );
     return log === undefined ? null : Number.parseInt(log.file.slice(0, 8), 16);
   } catch (error) {
@@ -61,11 +80,13 @@ async function readFingerprint(database: Database): Promise<string> {
     `SELECT oid || '/' || '${database.schema}.latest'::regclass::oid AS oids,
       has_function_privilege('pg_control_system()', 'EXECUTE') AS may_read_system
     FROM pg_database WHERE datname = current_database()`,
+    "any",
   );
   if (local === undefined) throw database.unavailable("the reply is empty");
   if (!local.may_read_system) return local.oids;
   const [system] = await database.query<{ id: string }>(
     "SELECT system_identifier AS id FROM pg_control_system()",
+    "any",
   );
   return `${system?.id}/${local.oids}`;
 }

@@ -24,7 +24,7 @@ import type { PostgresStore } from "./contract.ts";
 import type { Database } from "./database.ts";
 import { HotLocks } from "./hot-locks.ts";
 import { collected, createReads } from "./reads.ts";
-import type { Identity } from "./schema.ts";
+import { createHistory, type Identity } from "./schema.ts";
 import { createTimestamps, physicalMs } from "./timestamps.ts";
 import { snapshotView } from "./views.ts";
 
@@ -115,6 +115,7 @@ export function createPostgresStore(
 
   return {
     ...identity,
+    history: createHistory(database),
     address: database.address,
     async transact(fn) {
       checkOpen();

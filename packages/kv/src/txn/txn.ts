@@ -1,6 +1,8 @@
 // The transaction interface: snapshot isolation over ordered keys. The embedded store, the cluster
 // client and the strict store implement it, and all must pass conformance.ts.
 
+import { IoError } from "@sampan/env";
+
 /** A timestamp in the format of TiKV's TSO: physical milliseconds << 18 | logical. */
 export type Timestamp = bigint;
 
@@ -24,6 +26,9 @@ export const countSkipMax = 2 ** 32 - 1;
 export const attemptsMax = 8;
 
 export interface Store {
+  /** Present if another server can take over without any call failing, as behind a pooler. */
+  readonly history?: StoreHistory | undefined;
+
   /**
    * Runs `fn` on a snapshot, then commits its writes atomically. After a conflict, `fn` runs again
    * on a new snapshot, up to `attemptsMax` times in all, so it must have no side effects other than
@@ -54,6 +59,19 @@ export interface Store {
    */
   close(): Promise<void>;
 }
+
+export interface StoreHistory {
+  /**
+   * `server` changes with every restart or replacement of the server. `timeline` changes if the data
+   * may be an earlier state: after a promotion, a point-in-time recovery or a restored dump.
+   */
+  identify(): Promise<{ readonly server: string; readonly timeline: string }>;
+  /** From now on, a request that reaches any other server fails with `ServerChangedError`. */
+  pin(server: string): void;
+}
+
+/** The request had no effect. */
+export class ServerChangedError extends IoError {}
 
 export interface SnapshotOptions {
   /**

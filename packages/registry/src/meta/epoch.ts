@@ -15,6 +15,14 @@ export interface Epoch {
   readonly id: string;
   /** Null unless commits were certainly lost, and no administrator has decided yet. */
   readonly loss: Loss | null;
+  /** The epochs that this one follows, newest first. */
+  readonly earlier?: readonly string[];
+  /** See `StoreHistory`. */
+  readonly timeline?: string | undefined;
+  /** Unreferenced bytes from before this time are kept, because a lost commit may have named them. */
+  readonly keepsBeforeMs?: number | undefined;
+  /** Makes the next registry begin a new epoch. */
+  readonly isOver?: boolean;
 }
 
 export interface Loss {

@@ -182,3 +182,4 @@ export type {
   CommitFailure as Unsettled,
 } from "../meta/outcome.ts";
 export { probeWrite } from "../meta/write-probe.ts";
+export { recordLoss, settleLoss } from "../features/lost-commits/decision.ts";

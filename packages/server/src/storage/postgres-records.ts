@@ -89,6 +89,7 @@ function withTlsSettings(url: string, { parameters }: PostgresLocation, config: 
 
 function asRecordStore(store: PostgresStore): RecordStore {
   return {
+    history: store.history,
     transact: (fn) => store.transact(fn),
     snapshot: (at, options) => store.snapshot(at, options),
     longSnapshot: () => store.longSnapshot(),

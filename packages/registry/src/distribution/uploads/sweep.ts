@@ -9,6 +9,7 @@ import type { BlobLocation, BlobStore } from "../../blobs/blobs.ts";
 import { findLocations } from "../../content/blobs/locations.ts";
 import { listUploadsOlder, type Upload, type UploadPage } from "../../content/uploads/uploads.ts";
 import { isReadOnly } from "../../features/configuration/configuration.store.ts";
+import { predatesLoss } from "../../features/lost-commits/kept-blobs.ts";
 import type { Reclaimable } from "../../features/storage/reclaimable.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import type { UploadSessions } from "./sessions.ts";
@@ -105,7 +106,7 @@ export async function* listIdleUploads(
     for (const upload of page.uploads) {
       const stat = await statUpload(deps.blobs, upload);
       const age = { startedMs: upload.startedMs, modifiedMs: stat?.modifiedMs ?? null };
-      if (isAbandoned(age, nowMs, expiryMs))
+      if (isAbandoned(age, nowMs, expiryMs) && !(await predatesLoss(deps, upload.location)))
         yield { bytes: stat?.bytes ?? 0, remove: () => remove(upload) };
     }
     after = page.next;
@@ -135,6 +136,7 @@ async function sweepBytes(env: Env, deps: SweepDeps, { unnamed, signal }: Watch)
       if (owners[index] !== null || seen.size >= watchedMax) continue;
       const sinceMs = unnamed.get(location) ?? nowMs;
       if (nowMs - sinceMs >= unnamedGraceMs) {
+        if (await predatesLoss(deps, location)) continue;
         await deps.blobs.delete(location);
         env.log.info("deleted an orphaned blob file", { location });
         continue;

@@ -17,6 +17,7 @@ import { listWork, listWorkKeys, readWork, type WorkRow } from "../../content/gc
 import { bottom, fullScanMs, raiseFloor } from "../../events/sequencing.core.ts";
 import { isPaused } from "../../jobs/queues.ts";
 import { collectionKey } from "../../meta/keys.ts";
+import { readEpoch } from "../../meta/epoch.ts";
 import { isStoreFailure } from "../../meta/outcome.ts";
 import { isUnreadable } from "../../meta/record-bytes.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
@@ -155,11 +156,16 @@ class QueueCollector implements Collector {
       waitMs = idleMs;
       if (!wasBusy) this.#watchedMs = Number.NEGATIVE_INFINITY;
       try {
-        // An operator who pauses the queue expects that nothing is collected.
-        const [isHeld, hasWork] = await withSnapshot(this.#store, (reader) =>
-          Promise.all([isPaused(reader, garbageCollection), wasBusy || this.#hasWork(reader)]),
+        // An operator who pauses the queue expects that nothing is collected. After lost commits, garbage
+        // may belong to an image that a rebuild brings back.
+        const [isHeld, { loss }, hasWork] = await withSnapshot(this.#store, (reader) =>
+          Promise.all([
+            isPaused(reader, garbageCollection),
+            readEpoch(reader),
+            wasBusy || this.#hasWork(reader),
+          ]),
         );
-        if (!isHeld && hasWork && (await this.round(signal))) waitMs = breathMs;
+        if (!isHeld && loss === null && hasWork && (await this.round(signal))) waitMs = breathMs;
       } catch (error) {
         if (!isStoreFailure(error)) throw error;
         this.#env.log.warn("garbage collection failed; retrying later", {

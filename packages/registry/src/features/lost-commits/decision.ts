@@ -1,0 +1,28 @@
+// Records a loss of commits that an administrator causes, and the decision that ends one.
+
+import { type Env, IoError, ok } from "@sampan/env";
+import type { Transaction } from "@sampan/kv/txn";
+import { type Loss, putEpoch, readEpoch } from "../../meta/epoch.ts";
+import { runTransaction } from "../../meta/outcome.ts";
+import type { Stores } from "./evidence.ts";
+import { readWitnesses, restoreMarks } from "./marks.ts";
+
+/** Keeps all blobs, and makes the next registry begin a new epoch. */
+export async function recordLoss(transaction: Transaction, loss: Loss): Promise<void> {
+  putEpoch(transaction, { ...(await readEpoch(transaction)), loss, isOver: true });
+}
+
+/** Lets blobs be deleted again. It also settles a loss that no registry has noticed yet. */
+export async function settleLoss(env: Env, { store, blobs }: Stores): Promise<void> {
+  const witnesses = await readWitnesses(blobs.sideFiles);
+  const settled = await runTransaction(store, async (transaction) => {
+    const epoch = await readEpoch(transaction);
+    const isOver = (await restoreMarks(transaction, witnesses)) || epoch.isOver === true;
+    putEpoch(transaction, { ...epoch, isOver, loss: null, keepsBeforeMs: undefined });
+    return ok(epoch.loss);
+  });
+  if (!settled.ok) {
+    throw new IoError("unavailable", "cannot settle the lost commits: the metadata store is busy");
+  }
+  if (settled.value !== null) env.log.info("the lost commits are settled; blobs are deleted again");
+}

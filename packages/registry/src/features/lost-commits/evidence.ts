@@ -1,0 +1,140 @@
+// What one process can prove about the store's past: its last commits, its mark, and the witnesses.
+
+import type { Env } from "@sampan/env";
+import { waitAtMost } from "@sampan/env/async";
+import { type Store, StoreError } from "@sampan/kv/txn";
+import type { BlobStore } from "../../blobs/blobs.ts";
+import { isStoreFailure } from "../../meta/outcome.ts";
+import type { Receipt } from "./gated-store.ts";
+import {
+  deleteWitness,
+  findLostMarks,
+  type Mark,
+  putMark,
+  readWitnesses,
+  writeWitness,
+} from "./marks.ts";
+
+export interface Stores {
+  readonly store: Store;
+  readonly blobs: BlobStore;
+}
+
+export interface Gathered {
+  readonly marks: readonly Mark[];
+  readonly lostReceipts: readonly Receipt[];
+  /** False if the witnesses or a receipt could not be read in time. */
+  readonly isComplete: boolean;
+}
+
+/** For changes, and for housekeeping. One is not enough, since a cluster loses commits by region. */
+const receiptsMax = 8;
+const gatherMsMax = 3_000;
+const remoteWitnessEveryMs = 10_000;
+/** With more witnesses than this, a process replaces them with its own. */
+const witnessesKeptMax = 16;
+
+export class Evidence {
+  readonly #env: Env;
+  readonly #stores: Stores;
+  #changes: Receipt[] = [];
+  #housekeeping: Receipt[] = [];
+  #mark: Mark | null = null;
+  #needsMark = false;
+  #witnessed = { count: 0, atMs: Number.NEGATIVE_INFINITY };
+  #witnesses: readonly Mark[] = [];
+
+  constructor(env: Env, stores: Stores) {
+    this.#env = env;
+    this.#stores = stores;
+  }
+
+  get ownMarks(): Mark[] {
+    return this.#mark === null ? [] : [this.#mark];
+  }
+
+  add(receipt: Receipt): void {
+    const receipts = receipt.isChange ? this.#changes : this.#housekeeping;
+    if (receipts.push(receipt) > receiptsMax) receipts.shift();
+    this.#needsMark ||= receipt.isChange;
+  }
+
+  /** Call it once the store has recorded the loss of these receipts. */
+  forget(lost: readonly Receipt[]): void {
+    this.#changes = this.#changes.filter((each) => !lost.includes(each));
+    this.#housekeeping = this.#housekeeping.filter((each) => !lost.includes(each));
+  }
+
+  async gather(): Promise<Gathered> {
+    const receipts = [...this.#changes, ...this.#housekeeping];
+    const [witnesses, areLost] = await Promise.all([
+      this.#orNull(readWitnesses(this.#stores.blobs.sideFiles)),
+      Promise.all(receipts.map((receipt) => this.#orNull(isLost(this.#stores.store, receipt)))),
+    ]);
+    this.#witnesses = witnesses ?? [];
+    return {
+      marks: [...this.#witnesses, ...this.ownMarks],
+      lostReceipts: receipts.filter((_, at) => areLost[at]),
+      isComplete: witnesses !== null && !areLost.includes(null),
+    };
+  }
+
+  /** Returns false, and writes nothing, if the store lacks the previous mark or a recent change. */
+  async raiseMark(): Promise<boolean> {
+    if (!this.#needsMark) return true;
+    const { store } = this.#stores;
+    const last = this.#changes.at(-1);
+    if (last !== undefined && (await isLost(store, last))) return false;
+    const { process, count } = this.#mark ?? { process: this.#env.random.uuid(), count: 0 };
+    const next = { process, count: count + 1 };
+    const outcome = await store.transact(async (transaction) => {
+      if ((await findLostMarks(transaction, this.ownMarks)).length > 0) return false;
+      putMark(transaction, next);
+      return true;
+    });
+    if (outcome.type !== "committed") return true;
+    if (!outcome.value) return false;
+    this.#mark = next;
+    this.#needsMark = this.#changes.at(-1) !== last;
+    return true;
+  }
+
+  async updateWitness({ isLast }: { readonly isLast: boolean }): Promise<void> {
+    const { sideFiles, isRemote } = this.#stores.blobs;
+    const mark = this.#mark;
+    const { count, atMs } = this.#witnessed;
+    const nowMs = this.#env.clock.monotonic();
+    if (mark === null || mark.count === count) return;
+    if (isRemote === true && !isLast && nowMs - atMs < remoteWitnessEveryMs) return;
+    const older = this.#witnesses;
+    await writeWitness(sideFiles, mark);
+    this.#witnessed = { count: mark.count, atMs: nowMs };
+    // A store that loses an older mark loses this one too.
+    if (count > 0 || older.length <= witnessesKeptMax) return;
+    for (const { process } of older) {
+      if (process !== mark.process) await deleteWitness(sideFiles, process);
+    }
+  }
+
+  async #orNull<T>(reading: Promise<T>): Promise<T | null> {
+    const read = reading.catch((error: unknown) => {
+      if (!isStoreFailure(error)) throw error;
+      return null;
+    });
+    return (await waitAtMost(this.#env, gatherMsMax, read)) ?? null;
+  }
+}
+
+/** Reads at the commit's own timestamp, so later writes make no difference. */
+async function isLost(store: Store, { commitTs, key, value }: Receipt): Promise<boolean> {
+  try {
+    const snapshot = await store.snapshot(commitTs);
+    const found = await snapshot.get(key).finally(() => snapshot.release());
+    if (found === null || value === null) return found !== value;
+    return Buffer.compare(found, value) !== 0;
+  } catch (error) {
+    if (!(error instanceof StoreError && error.code.startsWith("snapshot-too-"))) throw error;
+    // The mark covers a commit that is too old to read.
+    return error.code === "snapshot-too-new";
+  }
+}

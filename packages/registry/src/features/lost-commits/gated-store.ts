@@ -1,0 +1,195 @@
+// Wraps a store so that no read is returned and no write is sent while its history is in doubt, and
+// so that a snapshot or a transaction never spans two epochs.
+
+import { IoError } from "@sampan/env";
+import {
+  type Key,
+  type LongSnapshots,
+  type Outcome,
+  ServerChangedError,
+  type Snapshot,
+  type Store,
+  type Timestamp,
+  type Transaction,
+} from "@sampan/kv/txn";
+import { keyPrefixes } from "../../meta/keys.ts";
+import { hasPrefix } from "../backup/backup-keys.store.ts";
+
+/** One write of a commit, by which the commit can be looked up later. */
+export interface Receipt {
+  readonly commitTs: Timestamp;
+  readonly key: Key;
+  readonly value: Uint8Array | null;
+  /** The commit stored an event or a blob. Others, such as the renewal of a lease, are housekeeping. */
+  readonly isChange: boolean;
+}
+
+export interface Gate {
+  /** Rises whenever this process drops what it remembers. */
+  readonly generation: number;
+  /** The commits that have passed the gate and have no result yet. */
+  readonly commits: Set<Promise<void>>;
+  /** Returns null if the store can be used at once. */
+  wait(use: "read" | "write"): Promise<void> | null;
+  onFailure(error: unknown): void;
+  onCommit(receipt: Receipt): void;
+}
+
+type FullStore = Store & Partial<LongSnapshots>;
+
+export function gateStore(store: FullStore, gate: Gate): FullStore {
+  async function open(take: () => Promise<Snapshot>): Promise<Snapshot> {
+    const { generation } = gate;
+    return new GatedSnapshot(await call(gate, generation, take), gate, generation);
+  }
+  const longSnapshot = store.longSnapshot?.bind(store);
+  return {
+    transact: (body) => call(gate, gate.generation, () => transact(store, gate, body)),
+    snapshot: (at, options) => open(() => store.snapshot(at, options)),
+    ...(longSnapshot && { longSnapshot: () => open(longSnapshot) }),
+    outlive: () => call(gate, gate.generation, () => store.outlive()),
+    close: () => store.close(),
+  };
+}
+
+/** The caller may have acted on a cache of the old epoch, so it must start again. */
+function checkGeneration(gate: Gate, generation: number): void {
+  if (gate.generation === generation) return;
+  throw new IoError("unavailable", "the metadata store may have lost commits; retry the request");
+}
+
+async function call<T>(gate: Gate, generation: number, send: () => Promise<T>): Promise<T> {
+  for (let isRetry = false; ; isRetry = true) {
+    const waiting = gate.wait("read");
+    if (waiting !== null) await waiting;
+    checkGeneration(gate, generation);
+    try {
+      return await send();
+    } catch (error) {
+      gate.onFailure(error);
+      if (isRetry || !(error instanceof ServerChangedError)) throw error;
+    }
+  }
+}
+
+async function transact<T>(
+  store: Store,
+  gate: Gate,
+  body: (transaction: Transaction) => Promise<T>,
+): Promise<Outcome<T>> {
+  const { generation, commits } = gate;
+  const last: { write: ObservedTransaction["write"]; end?: () => void } = { write: null };
+  try {
+    const outcome = await store.transact(async (inner) => {
+      last.end?.();
+      const transaction = new ObservedTransaction(inner);
+      const value = await body(transaction);
+      last.write = transaction.write;
+      const waiting = gate.wait(last.write === null ? "read" : "write");
+      if (waiting !== null) await waiting;
+      checkGeneration(gate, generation);
+      const commit = new Promise<void>((resolve) => {
+        last.end = () => {
+          commits.delete(commit);
+          resolve();
+        };
+      });
+      commits.add(commit);
+      return value;
+    });
+    if (outcome.type === "undetermined") {
+      gate.onFailure(new IoError("unavailable", "the outcome of a commit is unknown"));
+    } else if (outcome.type === "committed" && outcome.commitTs !== null && last.write !== null) {
+      // The caller may reuse its buffers.
+      const { key, value, isChange } = last.write;
+      const copies = { key: Buffer.from(key), value: value && Buffer.from(value) };
+      gate.onCommit({ ...copies, isChange, commitTs: outcome.commitTs });
+    }
+    return outcome;
+  } finally {
+    last.end?.();
+  }
+}
+
+class ObservedTransaction implements Transaction {
+  /** The last write of an event or a location, or else the last write. */
+  write: Omit<Receipt, "commitTs"> | null = null;
+  readonly #inner: Transaction;
+
+  constructor(inner: Transaction) {
+    this.#inner = inner;
+  }
+
+  get startTs(): Timestamp {
+    return this.#inner.startTs;
+  }
+
+  readonly get: Transaction["get"] = (key) => this.#inner.get(key);
+  readonly getMany: Transaction["getMany"] = (keys) => this.#inner.getMany(keys);
+  readonly scan: Transaction["scan"] = (range, options) => this.#inner.scan(range, options);
+  readonly lock: Transaction["lock"] = (keys, options) => this.#inner.lock(keys, options);
+
+  put(key: Key, value: Uint8Array): void {
+    this.#inner.put(key, value);
+    const isChange = hasPrefix(key, keyPrefixes.outbox) || hasPrefix(key, keyPrefixes.location);
+    if (isChange || this.write?.isChange !== true) this.write = { key, value, isChange };
+  }
+
+  delete(key: Key): void {
+    this.#inner.delete(key);
+    if (this.write?.isChange === true && Buffer.compare(key, this.write.key) !== 0) return;
+    this.write = { key, value: null, isChange: this.write?.isChange === true };
+  }
+}
+
+class GatedSnapshot implements Snapshot {
+  readonly #inner: Snapshot;
+  readonly #gate: Gate;
+  readonly #generation: number;
+
+  constructor(inner: Snapshot, gate: Gate, generation: number) {
+    this.#inner = inner;
+    this.#gate = gate;
+    this.#generation = generation;
+  }
+
+  get startTs(): Timestamp {
+    return this.#inner.startTs;
+  }
+
+  get(key: Key) {
+    return this.#read(() => this.#inner.get(key));
+  }
+
+  getMany(keys: readonly Key[]) {
+    return this.#read(() => this.#inner.getMany(keys));
+  }
+
+  scan(...what: Parameters<Snapshot["scan"]>) {
+    return this.#read(() => this.#inner.scan(...what));
+  }
+
+  scanLatin1(...what: Parameters<Snapshot["scanLatin1"]>) {
+    return this.#read(() => this.#inner.scanLatin1(...what));
+  }
+
+  scanJoined(...what: Parameters<Snapshot["scanJoined"]>) {
+    return this.#read(() => this.#inner.scanJoined(...what));
+  }
+
+  count(...what: Parameters<Snapshot["count"]>) {
+    return this.#read(() => this.#inner.count(...what));
+  }
+
+  release(): void {
+    this.#inner.release();
+  }
+
+  async #read<T>(send: () => Promise<T>): Promise<T> {
+    const result = await call(this.#gate, this.#generation, send);
+    const waiting = this.#gate.wait("read");
+    if (waiting !== null) await waiting;
+    checkGeneration(this.#gate, this.#generation);
+    return result;
+  }
+}

@@ -1,0 +1,59 @@
+// Keeps the blobs that lost commits may have referenced.
+
+import type { Env } from "@sampan/env";
+import type { BlobLocation, BlobStore } from "../../blobs/blobs.ts";
+import { overriding } from "../../blobs/overriding.ts";
+import { readEpoch } from "../../meta/epoch.ts";
+import { isStoreFailure } from "../../meta/outcome.ts";
+import { withSnapshot } from "../../meta/snapshot.ts";
+import type { Stores } from "./evidence.ts";
+import type { EpochWatch } from "./watch.ts";
+
+/** After a failover, garbage waits this long for the evidence of other registries. */
+const evidenceWaitMs = 10_000;
+/** Older uploads are treated like any other blob. */
+const ownUploadsMax = 1_024;
+/** Allows for a blob store whose clock is ahead. */
+const clockSkewMsMax = 15 * 60_000;
+
+/** Skips deletions until a loss is settled. The sweep then finds the bytes as orphans. */
+export function keepingBlobs(env: Env, { store, blobs }: Stores, watch: EpochWatch): BlobStore {
+  /** These began in this epoch, so a failed upload can give its space back. */
+  const ownUploads = new Set<BlobLocation>();
+  watch.onChange(() => ownUploads.clear());
+
+  async function isSettled(): Promise<boolean> {
+    try {
+      return (await watch.isCertain()) && (await withSnapshot(store, readEpoch)).loss === null;
+    } catch (error) {
+      if (!isStoreFailure(error)) throw error;
+      return false;
+    }
+  }
+
+  return overriding(blobs, {
+    async create() {
+      const upload = await blobs.create();
+      const [oldest] = ownUploads.add(upload.location);
+      if (oldest !== undefined && ownUploads.size > ownUploadsMax) ownUploads.delete(oldest);
+      return upload;
+    },
+    mayDelete: async () => (await isSettled()) && (await blobs.mayDelete?.()) !== false,
+    async delete(location) {
+      if (ownUploads.delete(location) || (await isSettled())) await blobs.delete(location);
+    },
+    async deleteAll(locations) {
+      const waitMs = watch.changedMs + evidenceWaitMs - env.clock.monotonic();
+      if (waitMs > 0) await env.clock.sleep(waitMs);
+      if (await isSettled()) await blobs.deleteAll(locations);
+    },
+  });
+}
+
+/** Returns true if the bytes of an orphan or an upload predate a possible loss of commits. */
+export async function predatesLoss(stores: Stores, location: BlobLocation): Promise<boolean> {
+  const { keepsBeforeMs } = await withSnapshot(stores.store, readEpoch);
+  if (keepsBeforeMs === undefined) return false;
+  const stat = await stores.blobs.stat(location);
+  return stat !== null && stat.modifiedMs < keepsBeforeMs + clockSkewMsMax;
+}

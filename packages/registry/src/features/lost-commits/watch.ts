@@ -1,0 +1,240 @@
+// Notices a store that went back in time (docs/adr/0050-lost-commits.md). The gate is closed at the
+// start and after any failure of the store. The next use of the store runs the check that opens it.
+
+import { type Env, errorMessage, IoError, ok } from "@sampan/env";
+import { onTicks, runPeriodically, waitAtMost } from "@sampan/env/async";
+import { type Reader, ServerChangedError } from "@sampan/kv/txn";
+import { type Epoch, type Epochs, putEpoch, readEpoch } from "../../meta/epoch.ts";
+import { isStoreFailure, runTransaction } from "../../meta/outcome.ts";
+import { withSnapshot } from "../../meta/snapshot.ts";
+import { isInstalled } from "../system/installation.store.ts";
+import { Evidence, type Gathered, type Stores } from "./evidence.ts";
+import type { Gate, Receipt } from "./gated-store.ts";
+import { findLostMarks, restoreMarks } from "./marks.ts";
+import { needsNewEpoch, type Observation, successorOf } from "./verdict.core.ts";
+
+const tickMs = 1_000;
+/** A process reads the epoch at every tick for `alertMs` after a reconnection, and else this often. */
+const pollMs = 5_000;
+const alertMs = 30_000;
+const closeMsMax = 2_000;
+
+export class EpochWatch implements Gate, Epochs {
+  generation = 0;
+  readonly commits = new Set<Promise<void>>();
+  /** The monotonic time of the last reconnection that may have lost commits. */
+  changedMs = Number.NEGATIVE_INFINITY;
+  readonly #env: Env;
+  readonly #stores: Stores;
+  readonly #evidence: Evidence;
+  readonly #beginSteps: Parameters<Epochs["onBegin"]>[0][] = [];
+  readonly #changeSteps: Parameters<Epochs["onChange"]>[0][] = [];
+  /**
+   * While `incomplete`, some evidence is out of reach: the store is used, but no blob is deleted.
+   * While `read-only`, the store has refused the new epoch. Each tick repeats the check in both.
+   */
+  #state: "closed" | "read-only" | "incomplete" | "open" = "closed";
+  #checking: Promise<void> | null = null;
+  #known: Observation["known"] = null;
+  #server: string | null = null;
+  #pollDueMs = 0;
+  #alertUntilMs = 0;
+
+  constructor(env: Env, stores: Stores) {
+    this.#env = env;
+    this.#stores = stores;
+    this.#evidence = new Evidence(env, stores);
+  }
+
+  readonly current: Epochs["current"] = () => this.#known?.id ?? null;
+  readonly onBegin: Epochs["onBegin"] = (step) => void this.#beginSteps.push(step);
+  readonly onChange: Epochs["onChange"] = (step) => void this.#changeSteps.push(step);
+
+  wait(use: "read" | "write"): Promise<void> | null {
+    const mayPass = this.#state === "read-only" ? use === "read" : this.#state !== "closed";
+    if (mayPass) return null;
+    return this.#checkOnce().catch((error: unknown) => {
+      if (use === "write" || this.#state !== "read-only") throw error;
+    });
+  }
+
+  /** Returns true if all evidence has been compared with the store. */
+  async isCertain(): Promise<boolean> {
+    if (this.#state !== "open") await this.#checkOnce();
+    return this.#state === "open";
+  }
+
+  onFailure(error: unknown): void {
+    const isOutage = error instanceof IoError && error.code === "unavailable";
+    if (error instanceof ServerChangedError || (isOutage && this.#state === "open")) {
+      this.#state = "closed";
+    }
+  }
+
+  onCommit(receipt: Receipt): void {
+    this.#evidence.add(receipt);
+  }
+
+  async run(signal: AbortSignal): Promise<void> {
+    const repeat = (task: () => Promise<void>) =>
+      runPeriodically(
+        onTicks(this.#env.clock),
+        { intervalMs: tickMs, run: () => this.#try(task) },
+        signal,
+      );
+    // A blob store that hangs must not delay the ticks.
+    await Promise.all([
+      repeat(() => this.#tick()),
+      repeat(() => this.#evidence.updateWitness({ isLast: false })),
+    ]);
+    const last = this.#try(async () => {
+      if (this.#state === "open") await this.#evidence.raiseMark();
+      await this.#evidence.updateWitness({ isLast: true });
+    });
+    await waitAtMost(this.#env, closeMsMax, last);
+  }
+
+  async #try(task: () => Promise<void>): Promise<void> {
+    try {
+      await task();
+    } catch (error) {
+      if (!isStoreFailure(error)) throw error;
+      // The readiness probes already report a store that is down.
+      this.#env.log.debug("cannot check for lost commits", { error: errorMessage(error) });
+    }
+  }
+
+  async #tick(): Promise<void> {
+    try {
+      if (this.#state !== "open") await this.#checkOnce();
+      if (this.#known === null) return;
+      if ((await this.#poll()) && (await this.#evidence.raiseMark())) return;
+      this.#state = "closed";
+      await this.#checkOnce();
+    } catch (error) {
+      this.onFailure(error);
+      throw error;
+    }
+  }
+
+  /** Returns false if the store has another epoch, or lacks this process's mark. */
+  async #poll(): Promise<boolean> {
+    const nowMs = this.#env.clock.monotonic();
+    if (nowMs < this.#pollDueMs && nowMs >= this.#alertUntilMs) return true;
+    this.#pollDueMs = nowMs + pollMs;
+    const { store } = this.#stores;
+    const marks = this.#evidence.ownMarks;
+    const [epoch, lost] = await withSnapshot(store, (reader) =>
+      Promise.all([readEpoch(reader), findLostMarks(reader, marks)]),
+    );
+    if (epoch.id !== this.#known?.id || epoch.isOver === true || lost.length > 0) return false;
+    const { timeline } = this.#known;
+    if (epoch.timeline === undefined && timeline !== undefined) {
+      await store.transact(async (transaction) =>
+        putEpoch(transaction, { timeline, ...(await readEpoch(transaction)) }),
+      );
+    }
+    return true;
+  }
+
+  #checkOnce(): Promise<void> {
+    this.#checking ??= this.#check().finally(() => {
+      this.#checking = null;
+    });
+    return this.#checking;
+  }
+
+  async #check(): Promise<void> {
+    const { store } = this.#stores;
+    if (this.#known === null) {
+      // The first epoch of an empty store can end only after the installation.
+      const installed = await isInstalled(store);
+      if (!installed.ok || !installed.value) return;
+    } else this.#alertUntilMs = this.#env.clock.monotonic() + alertMs;
+    const timeline = await this.#pinServer();
+    const gathered = await this.#evidence.gather();
+    const found = await withSnapshot(store, (reader) => this.#observe(reader, gathered, timeline));
+    let epoch = found.stored;
+    if (found.lost !== null || needsNewEpoch(epoch, found)) {
+      const wasReadOnly = this.#state === "read-only";
+      if (!wasReadOnly) this.#state = "closed";
+      try {
+        epoch = await this.#record(gathered, timeline);
+      } catch (error) {
+        if (!wasReadOnly && this.#known !== null) await this.#dropMemory(epoch);
+        this.#state = "read-only";
+        throw error;
+      }
+      this.#evidence.forget(gathered.lostReceipts);
+    }
+    if (this.#known !== null && this.#known.id !== epoch.id) await this.#dropMemory(epoch);
+    this.#known = { id: epoch.id, timeline };
+    this.#state = gathered.isComplete ? "open" : "incomplete";
+  }
+
+  /** Returns the server's timeline, if the store has one. */
+  async #pinServer(): Promise<string | undefined> {
+    const { history } = this.#stores.store;
+    if (history === undefined) return undefined;
+    const { server, timeline } = await history.identify();
+    if (server !== this.#server) {
+      this.#state = "closed";
+      // These have read from the old server, so they must not reach the new one.
+      await Promise.all(this.commits);
+      history.pin(server);
+      this.#server = server;
+    }
+    return timeline;
+  }
+
+  async #observe(
+    reader: Reader,
+    { marks, lostReceipts }: Gathered,
+    timeline: string | undefined,
+  ): Promise<Observation & { readonly stored: Epoch }> {
+    const [stored, lostMarks] = await Promise.all([
+      readEpoch(reader),
+      findLostMarks(reader, marks),
+    ]);
+    const seen = { stored, known: this.#known, timeline };
+    if (lostMarks.length > 0 || lostReceipts.some(({ isChange }) => isChange)) {
+      return { ...seen, lost: "change" };
+    }
+    return { ...seen, lost: lostReceipts.length > 0 ? "housekeeping" : null };
+  }
+
+  async #record(gathered: Gathered, timeline: string | undefined): Promise<Epoch> {
+    const { clock, random, log } = this.#env;
+    const recorded = await runTransaction(this.#stores.store, async (transaction) => {
+      const found = await this.#observe(transaction, gathered, timeline);
+      const nowMs = clock.now();
+      let epoch = found.stored;
+      if (found.lost === "change") {
+        await restoreMarks(transaction, gathered.marks);
+        const evidence = "it lacks changes that it had confirmed to a registry";
+        epoch = { ...epoch, loss: epoch.loss ?? { noticedMs: nowMs, evidence } };
+      }
+      if (needsNewEpoch(epoch, found)) {
+        epoch = successorOf(epoch, found, { id: random.uuid(), nowMs });
+        for (const step of this.#beginSteps) await step(transaction, epoch);
+      }
+      putEpoch(transaction, epoch);
+      return ok(epoch);
+    });
+    if (!recorded.ok) {
+      throw new IoError("unavailable", "cannot record lost commits: the metadata store is busy");
+    }
+    this.changedMs = clock.monotonic();
+    if (recorded.value.loss === null) log.info("the metadata store has changed; resynchronizing");
+    else log.warn("the metadata store has lost commits, so blobs are kept; run sampan doctor");
+    return recorded.value;
+  }
+
+  async #dropMemory(epoch: Epoch): Promise<void> {
+    this.#state = "closed";
+    this.changedMs = this.#env.clock.monotonic();
+    this.generation += 1;
+    // A step may add steps, which are for the next change.
+    for (const step of [...this.#changeSteps]) await step(epoch, this.#stores.store);
+  }
+}
