@@ -7,6 +7,7 @@ export interface ProjectEntry {
   readonly type: "project";
   readonly project: ProjectName;
   readonly kind: "ordinary" | "proxy-cache" | "virtual";
+  readonly hasLocalName?: boolean;
   readonly createdMs: number;
 }
 
@@ -35,6 +36,8 @@ export interface ManifestEntry {
   readonly pushedMs: number;
   /** `latin1` has one character for each byte. A large manifest is in the blob store. */
   readonly content: { readonly latin1: string } | { readonly location: string };
+  /** The foreign layers, and the blobs of an index, that the repository has. */
+  readonly optionalBlobs?: readonly Digest[];
   /** Set for an eStargz copy. `isPushed` means that a user has also pushed it. */
   readonly copyOf?: { readonly original: Digest; readonly isPushed: boolean };
 }
@@ -46,6 +49,7 @@ export interface TagEntry {
   readonly digest: Digest;
   readonly pushedMs: number;
   readonly tagVersion: number;
+  readonly isReplicated?: boolean;
 }
 
 /** Identifies an object. */

@@ -42,8 +42,11 @@ export interface Journal {
    * Yields one entry for each object: projects, then blobs, repositories, manifests and tags, each by
    * name and digest. A deletion is in the place of its object. Each call reads the files again.
    */
-  entries(): AsyncGenerator<JournalEntry>;
+  entries(keep?: EntryFilter): AsyncGenerator<JournalEntry>;
 }
+
+/** Sees the entries of each timeline before they are combined. The oldest timeline is 0. */
+export type EntryFilter = (entry: JournalEntry, timeline: number) => boolean;
 
 export async function listJournal(sideFiles: SideFiles): Promise<string[]> {
   return (await sideFiles.list("journal")).filter(isJournalFile);
@@ -66,7 +69,10 @@ export async function openJournal(
     timelines.push({ runs, fill, parts: [...parts].sort() });
   }
 
-  async function* readTimeline({ parts, fill }: (typeof timelines)[number]): AsyncGenerator<Row> {
+  async function* readTimeline(
+    { parts, fill }: (typeof timelines)[number],
+    keep: (entry: JournalEntry) => boolean,
+  ): AsyncGenerator<Row> {
     let isWhole = true;
     const onFault = (fault: JournalFault) => {
       isWhole = false;
@@ -75,7 +81,8 @@ export async function openJournal(
     for await (const row of readParts({ sideFiles, onFault }, parts)) {
       // If a part is lost, an object's absence from the fill does not show that it was deleted.
       const current = isWhole ? afterFill(row, fill) : row;
-      if (current !== null) yield current;
+      if (current === null) continue;
+      if (current.entry.type === "unreadable" || keep(current.entry)) yield current;
     }
   }
 
@@ -84,8 +91,9 @@ export async function openJournal(
     isFilled: timelines.some(({ fill }) => fill !== null),
     rows: timelines.flatMap(({ runs }) => runs).reduce((sum, { rows }) => sum + rows, 0),
     faults: () => [...faults.values()],
-    async *entries() {
-      for await (const { entry } of merge(timelines.map(readTimeline), acrossTimelines)) {
+    async *entries(keep = () => true) {
+      const streams = timelines.map((each, at) => readTimeline(each, (entry) => keep(entry, at)));
+      for await (const { entry } of merge(streams, acrossTimelines)) {
         if (entry.type !== "unreadable") yield entry;
       }
     },
