@@ -10,7 +10,6 @@
 // `initialise` must have run on the store before the first request.
 
 import type { IncomingMessage, ServerResponse } from "node:http";
-import type { BackupSource } from "@sampan/backup/source";
 import type { Env } from "@sampan/env";
 import type { HealthCheck } from "@sampan/env/health";
 import type { LongSnapshots, Store } from "@sampan/kv/txn";
@@ -20,7 +19,6 @@ import type { BlobStore } from "./blobs/blobs.ts";
 import type { BlobCacheOptions } from "./blobs/cache/cache.ts";
 import type { OpenLocalRepository } from "./content/repositories/local-repository.ts";
 import { createDistributionServices, type DistributionServices } from "./distribution/create.ts";
-import type { Distribution } from "./distribution/distribution.ts";
 import type { PullFor } from "./distribution/local/pulls.ts";
 import { createPullPolicy } from "./distribution/pull-policy.ts";
 import { listIdleUploads } from "./distribution/uploads/sweep.ts";
@@ -63,6 +61,7 @@ import { createLdapFeature } from "./features/ldap/index.ts";
 import { createLoginsFeature } from "./features/logins/index.ts";
 import { createLostCommitsFeature, watchStores } from "./features/lost-commits/index.ts";
 import { createMembersFeature } from "./features/members/index.ts";
+import { createNumbersFeature } from "./features/numbers/index.ts";
 import { createOidcFeature } from "./features/oidc/index.ts";
 import { createPreheatFeature, type PreheatSwarm } from "./features/preheat/index.ts";
 import { createProjectsFeature } from "./features/projects/index.ts";
@@ -77,7 +76,6 @@ import { createQuotasFeature } from "./features/quotas/index.ts";
 import { type Connect, createConnect } from "./features/registries/connection.ts";
 import { createRegistriesFeature } from "./features/registries/index.ts";
 import { createReplicationFeature, usedByPolicy } from "./features/replication/index.ts";
-import type { Replication } from "./features/replication/replication.ts";
 import { createRetentionFeature } from "./features/retention/index.ts";
 import { createRobotsFeature } from "./features/robots/index.ts";
 import { createRolesFeature } from "./features/roles/index.ts";
@@ -110,11 +108,11 @@ import {
   createWorkloadIdentityFeature,
 } from "./features/workload-identity/index.ts";
 import { createOriginOf } from "./http/origin.ts";
-import type { HttpHandler } from "./http/server.ts";
 import { pathOf } from "./http/target.ts";
 import { createJobWorker } from "./jobs/worker.ts";
 import type { Feature } from "./management/feature.ts";
 import { createPortal } from "./portal.ts";
+import { createRenewingRegistry, type Instance, type Registry } from "./renewal.ts";
 
 export { type Initialised, initialise, resetPassword } from "./auth/first-start.ts";
 export type { KvReport, KvSource, P2pSource } from "./features/infrastructure/index.ts";
@@ -137,6 +135,7 @@ import { createSystemPolicyFeature } from "./features/system-policy/index.ts";
 
 export { pathOf, takeOriginForm } from "./http/target.ts";
 export { scaleCaches } from "./meta/cache-limit.ts";
+export type { Registry } from "./renewal.ts";
 
 export interface RegistryDeps
   extends Pick<SystemDeps, "rootCertificate">,
@@ -187,27 +186,6 @@ export interface RegistryOptions
   readonly harborMetrics?: boolean;
   /** The cache for pulls from a remote blob store. Default: none. */
   readonly blobCache?: BlobCacheOptions | undefined;
-}
-
-export interface Registry extends HttpHandler {
-  /** Resolves when the registry can handle requests. */
-  ready(): Promise<void>;
-  /** Runs the background tasks until the signal is aborted. */
-  run(signal: AbortSignal): Promise<void>;
-  /** Replaces `ready` and `run` in a process that serves only pulls, beside one that runs the rest. */
-  runForPulls(signal: AbortSignal): Promise<void>;
-  /** Ends streaming responses. Call it before waiting for the last requests to finish. */
-  endStreams(): void;
-  /** Call it after the last request has finished. */
-  close(): Promise<void>;
-  /** The /v2/ API without sockets, for tests and simulation. */
-  readonly distribution: Distribution;
-  /** Reads and writes a repository of this registry in process. */
-  readonly localRepository: OpenLocalRepository;
-  /** Reads a backup in process. */
-  readonly backupSource: BackupSource;
-  /** The operations of replication without HTTP, for tests and simulation. */
-  readonly replication: Replication;
 }
 
 /** What the features need, including the two that other parts of the registry also use. */
@@ -288,6 +266,7 @@ export function createApiFeatures(env: Env, deps: FeatureDeps, options: FeatureO
     createTrashSpaceFeature(env, deps, options),
     deps.backup,
     createAuditFeature(env, deps),
+    createNumbersFeature(env, deps),
   ];
   const preheat = createPreheatFeature(env, { ...deps, features }, options);
   const checks = [deps, ...features, preheat].flatMap((each) => each.healthChecks ?? []);
@@ -337,18 +316,26 @@ function replaceableData(
 
 export function createRegistry(env: Env, deps: RegistryDeps, options: RegistryOptions): Registry {
   const { watch, ...stores } = watchStores(env, deps);
-  const registry = assembleRegistry(env, { ...deps, ...stores }, options);
+  const registry = createRenewingRegistry(env, stores.store, (store) =>
+    createInstance(env, { ...deps, ...stores, store }, stores.store, options),
+  );
   const watched = (run: Registry["run"]) => async (signal: AbortSignal) => {
     await Promise.all([watch.run(signal), run(signal)]);
   };
   return { ...registry, run: watched(registry.run), runForPulls: watched(registry.runForPulls) };
 }
 
-function assembleRegistry(env: Env, deps: RegistryDeps, options: RegistryOptions): Registry {
+/** Requests and pull counts use `unfenced`, so they can finish after the instance is replaced. */
+function createInstance(
+  env: Env,
+  deps: RegistryDeps,
+  unfenced: Store,
+  options: RegistryOptions,
+): Instance {
   const { store } = deps;
   const { version, externalUrl, uploadExpiryMs } = options;
-  const auth = createRegistryAuth(env, store, options);
-  const pulls = createPullsFeature(env, { store }, options);
+  const auth = createRegistryAuth(env, unfenced, options);
+  const pulls = createPullsFeature(env, { store: unfenced }, options);
   const flushPulls = (sinceMs: number) => pulls.counter.flushAll(sinceMs);
   const backup = createBackupFeature(env, {
     store,
@@ -391,7 +378,7 @@ function assembleRegistry(env: Env, deps: RegistryDeps, options: RegistryOptions
   const services = createDistributionServices(
     env,
     {
-      store,
+      store: unfenced,
       blobs,
       auth: options.auth === "none" ? null : auth,
       originOf: createOriginOf(externalUrl),
@@ -419,7 +406,7 @@ function assembleRegistry(env: Env, deps: RegistryDeps, options: RegistryOptions
   const management = () => {
     created ??= createManagement(
       env,
-      { store, auth, jobs, routes, writes: edge.writes },
+      { store: unfenced, auth, jobs, routes, writes: edge.writes },
       { version, externalUrl, onRoute: harborMetrics?.onRoute },
     );
     return created;
@@ -452,6 +439,7 @@ function assembleRegistry(env: Env, deps: RegistryDeps, options: RegistryOptions
     isWorking: (request: IncomingMessage) => edge.isWorking(request),
     ready: () =>
       Promise.all([management().ready(), blobCache?.load(), older?.check()]).then(() => undefined),
+    releaseFiles: () => blobCache?.close(),
     endStreams(): void {
       for (const feature of features) feature.endStreams?.();
     },

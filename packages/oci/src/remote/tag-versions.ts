@@ -6,7 +6,8 @@
 //
 // A write without the header is a user's write. It always applies, and its version is the registry's
 // time in milliseconds, or the stored version plus one if that is higher. Pushing the digest that the
-// tag already has is not a write. A user's deletion gets the stored version plus one, so it supersedes
+// tag already has is not a write, except for the first time after the store has lost commits.
+// A user's deletion gets the stored version plus one, so it supersedes
 // only the write that it deleted, and never a later one at another site.
 //
 //   HEAD, GET of a tag    `Sampan-Tag-Version: ?` asks for the version in the same response header.

@@ -102,6 +102,8 @@ export interface Source {
     request: PieceHashesRequest,
     signal: AbortSignal,
   ): Promise<Uint8Array | "pending" | null>;
+  /** Returns a value that changes when the registry's earlier answers no longer count. */
+  epochOf?(registry: string): string | null;
   /** Returns true if the source asked, with Retry-After, to delay this client's reads of the blob. */
   isDelayed?(wanted: BlobRequest): boolean;
   /** Returns true if the registry has passed the proof of possession for this blob before. */

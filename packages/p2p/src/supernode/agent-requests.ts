@@ -111,7 +111,7 @@ export class AgentRequests {
     this.#signal = signal;
     this.files = new FileRequests(env, deps, signal);
     this.#leases = new Leases(env, deps, signal);
-    this.#permissions = new Permissions(env);
+    this.#permissions = new Permissions(env, deps.source);
     const lifeMs = (answer: Result<FoundBlob, Refusal>) => (answer.ok ? yesMs : noMs);
     this.#blobs = new ResponseCache(env, { entriesMax: blobsMax, lifeMs });
     const manifest: Source["manifest"] = (wanted, until) => {

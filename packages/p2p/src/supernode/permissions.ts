@@ -6,7 +6,7 @@ import { createHmac } from "node:crypto";
 import { type Env, errorMessage, type Result } from "@sampan/env";
 import { BoundedCache } from "@sampan/env/cache";
 import { isDenial } from "../source/refusals.ts";
-import type { Caller, Refusal } from "../source/source.ts";
+import type { Caller, Refusal, Source } from "../source/source.ts";
 import type { ResponseCache } from "./response-cache.ts";
 
 export interface PermissionRequest<Found> {
@@ -24,11 +24,13 @@ const closedMax = 10_000;
 
 export class Permissions {
   readonly #env: Env;
+  readonly #source: Pick<Source, "epochOf">;
   readonly #salt: Uint8Array;
   /** Private repositories, with the monotonic time of the denial. */
   readonly #closed = new BoundedCache<string, number>({ max: closedMax });
 
-  constructor(env: Env) {
+  constructor(env: Env, source: Pick<Source, "epochOf"> = {}) {
+    this.#source = source;
     this.#env = env;
     this.#salt = env.random.bytes(32);
   }
@@ -70,7 +72,8 @@ export class Permissions {
 
   /** The key is an HMAC, so the credential cannot be recovered from it. */
   #keyOf({ registry, repository, credential }: Caller, subject: string): string {
-    const text = JSON.stringify([credential, registry.toLowerCase(), repository, subject]);
+    const epoch = this.#source.epochOf?.(registry);
+    const text = JSON.stringify([credential, registry.toLowerCase(), repository, subject, epoch]);
     return createHmac("sha256", this.#salt).update(text).digest("base64");
   }
 }

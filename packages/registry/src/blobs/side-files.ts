@@ -2,7 +2,7 @@
 
 import { assert } from "@sampan/env";
 
-export type SideFolder = "epochs" | "journal";
+export type SideFolder = "epochs" | "journal" | "numbers";
 
 /** A file is read and written whole, so it must be small. Methods throw `IoError`. */
 export interface SideFiles {

@@ -12,7 +12,7 @@ import { isStoreFailure } from "../meta/outcome.ts";
 import { withSnapshot } from "../meta/snapshot.ts";
 import { createCursor, findCursor, putCursor } from "./cursors.ts";
 import type { LogEvent } from "./event.ts";
-import { readEvents, readHead } from "./log.ts";
+import { countLogged, readEvents, readHead } from "./log.ts";
 
 export interface EventConsumer {
   /** The name of the cursor. It is stored, so it must not change between releases. */
@@ -29,9 +29,10 @@ export interface EventConsumer {
   handle(transaction: Transaction, events: readonly LogEvent[]): Promise<void>;
   /**
    * Called, before `handle` and in the same transaction, if events after the cursor were purged
-   * from the log. A feature that cannot afford to miss them queues a full synchronisation here.
+   * from the log, or may have been lost with their commits. A feature that cannot afford to miss them
+   * queues a full synchronisation here.
    */
-  resynchronise?(transaction: Transaction): Promise<void>;
+  resynchronise?(transaction: Transaction, cause: "purged" | "lost"): Promise<void>;
   /** Called after the writes of `handle` or `resynchronise` have committed in this process. */
   onCommitted?(): void;
 }
@@ -100,7 +101,7 @@ interface Work {
   readonly span: Span;
 }
 
-/** The events after `after` and up to `last`. Those that are absent were purged. */
+/** The events after `after` and up to `last`. Those that are absent were purged or skipped. */
 interface Span {
   readonly after: number;
   readonly last: number;
@@ -357,11 +358,13 @@ async function consume(
   const watched = onWrite(transaction, () => {
     hasWritten = true;
   });
-  if (hasGap(rest)) await consumer.resynchronise?.(watched);
+  const isPurged =
+    hasGap(rest) && rest.events.length < (await countLogged(transaction, rest.after, rest.last));
+  if (hasGap(rest)) await consumer.resynchronise?.(watched, isPurged ? "purged" : "lost");
   if (wanted.length > 0) await consumer.handle(watched, wanted);
   if (wanted.length > 0 && !hasWritten && !hasGap(rest)) return "unchanged";
   putCursor(transaction, consumer.name, span.last);
-  if (hasGap(rest)) return "gap";
+  if (hasGap(rest)) return isPurged ? "gap" : "handled";
   return wanted.length > 0 ? "handled" : "nothing";
 }
 

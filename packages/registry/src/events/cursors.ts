@@ -8,7 +8,7 @@ import { bytes, featurePrefix, under } from "../meta/keys.ts";
 import { decodeJson, encodeJson } from "../meta/record-bytes.ts";
 import { scanPages } from "../meta/scan-pages.ts";
 import { oneSnapshot } from "../meta/snapshot.ts";
-import { readHead } from "./log.ts";
+import { countLogged, readHead } from "./log.ts";
 
 const cursorVersion = 1;
 const pageCursors = 1_000;
@@ -58,5 +58,5 @@ export function deleteCursor(transaction: Transaction, name: string): void {
  */
 export async function readLag(reader: Reader, name: string): Promise<number | null> {
   const seq = await findCursor(reader, name);
-  return seq === null ? null : (await readHead(reader)).seq - seq;
+  return seq === null ? null : await countLogged(reader, seq, (await readHead(reader)).seq);
 }

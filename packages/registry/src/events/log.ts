@@ -9,8 +9,9 @@ import { IoError } from "@sampan/env";
 import type { Reader, Transaction } from "@sampan/kv/txn";
 import { eventHeadKey, eventKey, eventsRange, readKey } from "../meta/keys.ts";
 import { RecordReader, RecordWriter } from "../meta/record-bytes.ts";
+import { findSetting, putSetting } from "../meta/settings.ts";
 import type { ChainLink, LogEvent } from "./event.ts";
-import { passGap } from "./gaps.ts";
+import { passGap, putGap } from "./gaps.ts";
 import { decodeEvent } from "./outbox.ts";
 
 const eventVersion = 1;
@@ -49,6 +50,38 @@ export function appendEvents(
   writer.raw(link.hash);
   transaction.put(eventHeadKey(), writer.finish());
   return link;
+}
+
+const skipsSetting = "event-skips";
+/** Older skips count as purged events. */
+const skipsMax = 100;
+
+interface Skip {
+  readonly after: number;
+  readonly last: number;
+}
+
+async function readSkips(reader: Reader): Promise<readonly Skip[]> {
+  return (await findSetting<{ skips: Skip[] }>(reader, skipsSetting))?.skips ?? [];
+}
+
+/** Leaves the next numbers unused, because lost commits may have had them. The chain stays intact. */
+export async function skipEvents(transaction: Transaction, count: number): Promise<void> {
+  const { seq, hash } = await readHead(transaction);
+  const last = { seq: seq + count, hash };
+  await putGap(transaction, { first: seq + 1, last });
+  appendEvents(transaction, last, []);
+  const skips = [...(await readSkips(transaction)), { after: seq, last: last.seq }];
+  putSetting(transaction, skipsSetting, { skips: skips.slice(-skipsMax) });
+}
+
+/** Returns how many events were logged after `after` and up to `last`, including purged ones. */
+export async function countLogged(reader: Reader, after: number, last: number): Promise<number> {
+  let count = last - after;
+  for (const skip of await readSkips(reader)) {
+    count -= Math.max(0, Math.min(last, skip.last) - Math.max(after, skip.after));
+  }
+  return count;
 }
 
 function nextLink(before: ChainLink, payload: Uint8Array): ChainLink {

@@ -140,13 +140,17 @@ export interface JobNumbers {
   readonly schedules: number;
 }
 
+export async function readNextNumbers(reader: Reader): Promise<JobNumbers> {
+  const found = await findSetting<JobNumbers>(reader, numbersSetting);
+  return found ?? { executions: 1, tasks: 1, schedules: 1 };
+}
+
 /** Allocates the given number of ids of each kind, and returns the first of each. */
 export async function takeNumbers(
   transaction: Transaction,
   wanted: Partial<JobNumbers>,
 ): Promise<JobNumbers> {
-  const found = await findSetting<JobNumbers>(transaction, numbersSetting);
-  const next = found ?? { executions: 1, tasks: 1, schedules: 1 };
+  const next = await readNextNumbers(transaction);
   putSetting(transaction, numbersSetting, {
     executions: next.executions + (wanted.executions ?? 0),
     tasks: next.tasks + (wanted.tasks ?? 0),

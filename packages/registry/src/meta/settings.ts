@@ -7,6 +7,31 @@ import { decodeJson, encodeJson } from "./record-bytes.ts";
 
 const settingVersion = 1;
 
+/** These names are stored. features/numbers moves the sequences past the numbers of lost commits. */
+export const sequences = [
+  "access-token-id",
+  "group-id",
+  "immutable-rule-id",
+  "label-id",
+  "member-id",
+  "preheat-instance-id",
+  "preheat-policy-id",
+  "project-id",
+  "registry-id",
+  "replication-execution-id",
+  "replication-policy-id",
+  "retention-policy-id",
+  "robot-id",
+  "role-id",
+  "scanner-id",
+  "user-id",
+  "webhook-delivery-id",
+  "webhook-policy-id",
+  "webhook-target-id",
+] as const;
+
+type Sequence = (typeof sequences)[number];
+
 /**
  * Returns null if the setting was never written. The fields are not validated: the caller wrote
  * them.
@@ -51,7 +76,7 @@ export function isSequenceNumber(number: number): boolean {
  * Returns the next number of a sequence, starting at 1. Concurrent callers conflict, so use it for
  * management resources and never on the push path.
  */
-export async function nextNumber(transaction: Transaction, sequence: string): Promise<number> {
+export async function nextNumber(transaction: Transaction, sequence: Sequence): Promise<number> {
   const number = (await lastNumber(transaction, sequence)) + 1;
   putSetting(transaction, sequence, { last: number });
   return number;

@@ -194,7 +194,7 @@ export async function runRegistry(
     const beside = role.withSupernode
       ? await startSupernode(
           env,
-          { config: role.config, version: role.version, local: local.value, blobs, listen },
+          { ...role, local: local.value, blobs, listen, epoch: registry.epoch },
           closers,
         )
       : ok(null);

@@ -20,6 +20,7 @@ export interface ColocatedDeps {
   readonly version: string;
   readonly local: Records;
   readonly blobs: BlobStore;
+  readonly epoch: () => string | null;
   /** The registry's bound address. */
   readonly listen: Address;
 }
@@ -101,7 +102,8 @@ function withOwnBlobs(
     pieces: outside.pieces,
     isOwn: (registry: string) => names.has(registry.toLowerCase()),
   };
-  return { source: createOwnSource(deps), pieces: createOwnPieces(env, deps) };
+  const epochOf = (registry: string) => (deps.isOwn(registry) ? parts.epoch() : null);
+  return { source: { ...createOwnSource(deps), epochOf }, pieces: createOwnPieces(env, deps) };
 }
 
 function addressesOfMachine(): string[] {

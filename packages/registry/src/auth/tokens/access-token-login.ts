@@ -15,6 +15,7 @@ import { findUserById, type User } from "../../features/users/users.store.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { accountIdentity, type Identity } from "../identity.ts";
 import { isRightSecret, makeRobotSecret } from "../robots/robot-secrets.ts";
+import { secretFingerprint } from "../verification/secret-fingerprint.ts";
 import type { SecretLogin } from "../verification/secret-login.ts";
 
 const grammar = /^sampan_pat_(\d{1,10})_(\d{1,10})_([A-Za-z0-9]{24})$/;
@@ -74,7 +75,13 @@ async function readToken(
 
 /** Returns the identity of the token's user, restricted by the token's limit. */
 export function tokenIdentity(user: User, token: AccessToken): Identity {
-  const credentialRef = { type: "access-token", userId: user.id, tokenId: token.id } as const;
+  const stamp = secretFingerprint(token.secretHash);
+  const credentialRef = {
+    type: "access-token",
+    userId: user.id,
+    tokenId: token.id,
+    stamp,
+  } as const;
   const expiry = token.expiresMs === null ? {} : { expiresMs: token.expiresMs };
   const identity = { ...accountIdentity(user, credentialRef), ...expiry };
   if (token.limit === null) return identity;

@@ -82,7 +82,9 @@ async function identityOn(
         findAccessToken(reader, credentialRef.userId, credentialRef.tokenId),
       ]);
       const holds = user !== null && !user.disabled && token !== null && !hasEnded(token, nowMs);
-      return holds ? tokenIdentity(user, token) : null;
+      if (!holds) return null;
+      const stamp = secretFingerprint(token.secretHash);
+      return (credentialRef.stamp ?? stamp) === stamp ? tokenIdentity(user, token) : null;
     }
     case "preheat":
     case "scanner":

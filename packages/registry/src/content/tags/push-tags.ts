@@ -22,6 +22,7 @@ import { baseTagOf, resolveLazyTag } from "./lazy-tags.ts";
 import { deleteTagRow } from "./tag-rows.ts";
 import { decodeTagTimes, putTagPulls } from "./tag-times.ts";
 import {
+  mayBeBehindReplica,
   nextTagVersion,
   readTagState,
   type TagName,
@@ -139,9 +140,14 @@ export async function moveTags(
     const { pushedMs = push.nowMs, isReplicated = false } = carried;
     const record = { digest, mediaType, bytes: push.bytes, pushedMs, isReplicated };
     if (before?.digest === digest) {
-      if (!updatesTag(carried, before)) continue;
+      // A user's repeated push must replace a lost one at the replicas, so it gets a new version.
+      const isRenewed =
+        (carried.tagVersion ?? carried.pushedMs) === undefined &&
+        (await mayBeBehindReplica(transaction, before.tagVersion));
+      if (!isRenewed && !updatesTag(carried, before)) continue;
+      const rewritten = { ...(isRenewed ? before : record), tagVersion };
       await deleteTagRow(transaction, { repository, tag }, before);
-      await rewriteTag(transaction, { repository, tag }, { ...record, tagVersion }, isAccessory);
+      await rewriteTag(transaction, { repository, tag }, rewritten, isAccessory);
       raised.push(tag);
       continue;
     }

@@ -17,6 +17,7 @@ import { projectOf } from "../../core/project-name.ts";
 import { textSegment, u32Segment } from "../../meta/key-segments.ts";
 import { bytes, featurePrefix, keyAfter, readFeatureKey, tagKey, under } from "../../meta/keys.ts";
 import { RecordReader, RecordWriter, readable } from "../../meta/record-bytes.ts";
+import { findSetting, putSetting } from "../../meta/settings.ts";
 import { decodeTag } from "../manifests/manifest-records.ts";
 
 const tombstoneVersion = 1;
@@ -84,6 +85,19 @@ export async function readTagState(reader: Reader, name: TagName): Promise<TagSt
 /** Returns the version of a user's write. It is above the stored one even if the clock went back. */
 export function nextTagVersion(stored: TagState | null, nowMs: number): number {
   return Math.max(Math.floor(nowMs), (stored?.version ?? 0) + 1);
+}
+
+const lossSetting = "tag-versions-lost";
+
+/** Records that writes of tags up to now may be lost here, although they reached other registries. */
+export function noteLostVersions(transaction: Transaction, nowMs: number): void {
+  putSetting(transaction, lossSetting, { untilMs: Math.floor(nowMs) });
+}
+
+/** Returns true if a replica may have a later write of a tag with this version, which was lost here. */
+export async function mayBeBehindReplica(reader: Reader, version: number): Promise<boolean> {
+  const loss = await findSetting<{ readonly untilMs: number }>(reader, lossSetting);
+  return loss !== null && version < loss.untilMs;
 }
 
 /** Returns the version of a user's deletion, which must lose to any later write at another site. */

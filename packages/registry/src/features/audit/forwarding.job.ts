@@ -7,7 +7,7 @@ import { onTicks, sleepUnlessAborted } from "@sampan/env/async";
 import { backoffMs } from "@sampan/env/backoff";
 import type { Reader, Store } from "@sampan/kv/txn";
 import type { LogEvent } from "../../events/event.ts";
-import { readEvents, readHead } from "../../events/log.ts";
+import { countLogged, readEvents, readHead } from "../../events/log.ts";
 import { isStoreFailure } from "../../meta/outcome.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import type { ApiEvent } from "../../schema/index.ts";
@@ -53,7 +53,7 @@ export function createAuditForwarder(env: Env, deps: AuditForwarderDeps): AuditF
       env.log.warn("cannot forward the audit log; retrying", { endpoint, error: sent.error });
       return "failed";
     }
-    const count = last - after - events.length;
+    const count = batch.logged - events.length;
     if (count > 0) env.log.warn("audit log entries were purged before forwarding", { count });
     return batch.more ? "more" : "sent";
   };
@@ -89,5 +89,5 @@ async function readBatch(reader: Reader) {
   const { events, more } = await readEvents(reader, { after, limit: batchEvents });
   const last = more ? (events.at(-1)?.seq ?? head) : head;
   const { audit_log_forward_endpoint: endpoint } = await readConfiguration(reader);
-  return { endpoint, after, last, events, more };
+  return { endpoint, after, last, events, more, logged: await countLogged(reader, after, last) };
 }

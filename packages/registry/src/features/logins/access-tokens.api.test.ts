@@ -8,6 +8,7 @@ import { basic } from "../../auth/testing/auth-world.ts";
 import { revalidateMs } from "../../auth/verification/credential-cache.ts";
 import type { RepositoryAction } from "../../core/rbac.ts";
 import { type Api, check, codeOf, type Given } from "../../management/testing/api-world.ts";
+import { putSetting } from "../../meta/settings.ts";
 import { repository } from "../../meta/testing/meta-world.ts";
 
 const own = "/api/v2.0/users/current/tokens";
@@ -167,4 +168,18 @@ check("a store that takes no writes lets tokens in all the same", async (api) =>
   const auth = createAuth(env, { store: full }, { mode: "token" });
   equal(await verdict(auth, basic("admin", secret), "team/app", "pull"), "ok");
   match(api.lines.join(""), /cannot record the last use/);
+});
+
+check("a bearer token does not pass for another access token with the same ID", async (api) => {
+  const { call, env, store } = api;
+  const { id, secret } = await create(api, {});
+  const authorization = basic("admin", secret);
+  const granted = await call("GET /service/token?scope=repository:team/app:pull", {
+    authorization,
+  });
+  await call(`DELETE ${own}/${id}`);
+  await store.transact(async (at) => putSetting(at, "access-token-id", { last: id - 1 }));
+  equal((await create(api, {})).id, id);
+  const auth = createAuth(env, { store }, { mode: "token" });
+  equal(await verdict(auth, `Bearer ${granted.json.token}`, "team/app", "pull"), "unauthorized");
 });

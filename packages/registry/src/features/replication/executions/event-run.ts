@@ -182,6 +182,7 @@ export async function runComparison(
 ): Promise<void> {
   const { sides, lease } = context;
   const { id } = sides.policy;
+  const { sinceMs: changedMs, onlyAdds } = comparison;
   let page: NewChange[] = [];
   const flush = async () => {
     const changes = page;
@@ -190,7 +191,7 @@ export async function runComparison(
   };
   const queue = async (repository: RepositoryName, reference: string, pushedMs = 0) => {
     signal.throwIfAborted();
-    page.push({ repository, reference, pushedMs, changedMs: comparison.sinceMs });
+    page.push({ repository, reference, pushedMs, changedMs, onlyAdds });
     if (page.length >= pageSize) await flush();
   };
   const repositories = await sides.listRepositories(signal);

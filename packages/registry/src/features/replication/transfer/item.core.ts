@@ -22,6 +22,8 @@ export interface CopyItem extends Named {
   readonly accessoryTags: ReadonlySet<string> | null;
   /** Set if a remote Sampan has an eStargz copy of this manifest, which the tag had when it was listed. */
   readonly converted?: Digest | undefined;
+  /** If true, no tag at the destination is replaced, whatever the policy allows. */
+  readonly onlyAdds?: boolean | undefined;
 }
 
 export interface DeletionItem extends Named {

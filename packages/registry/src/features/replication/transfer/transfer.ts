@@ -435,7 +435,7 @@ export class Transfers {
           ...this.#uploadOptions(remote, destination),
           repository: ends.target,
           reference: reference.type === "tag" ? reference : null,
-          existing: policy.override ? "replace" : "keep",
+          existing: policy.override && !item.onlyAdds ? "replace" : "keep",
           carryTagVersion,
           carryPushTime: true,
           assumeChildren: policy.direction === "push",
@@ -507,7 +507,7 @@ export class Transfers {
             current.value === null ||
             (current.value.digest !== choice?.digest &&
               !verifyDigest(current.value.digest, content.bytes));
-          const mustBeFree = !policy.override && wasMissing;
+          const mustBeFree = (!policy.override || item.onlyAdds) && wasMissing;
           if (hasMoved || (mustBeFree && (await target.headManifest(reference, signal)).ok)) {
             const message = `${nameOf(item)} changed while it was being copied`;
             return err({ code: "refused", status: 409, errors: [], message, retryAfterMs: null });

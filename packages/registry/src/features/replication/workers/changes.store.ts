@@ -24,6 +24,8 @@ export interface NewChange {
   };
   /** The digest of a tagged push. It matters only if the tag moves on before it is copied. */
   readonly isImplied?: boolean;
+  /** See `Comparison`. */
+  readonly onlyAdds?: boolean | undefined;
 }
 
 export interface Change extends NewChange {
@@ -56,8 +58,9 @@ export async function queueChanges(
       findRecord<Change>(transaction, pendingKey),
       findRecord<Change>(transaction, failingKey),
     ]);
-    if (failing !== null) transaction.delete(failingKey);
     const before = pending ?? failing;
+    if (change.onlyAdds && before !== null) continue;
+    if (failing !== null) transaction.delete(failingKey);
     const sinceMs = before?.sinceMs ?? change.changedMs;
     const deleted = change.deleted ?? before?.deleted;
     putRecord(transaction, pendingKey, { ...change, deleted, sinceMs, stamp, failure: null });
@@ -92,6 +95,8 @@ export interface Comparison {
   readonly sinceMs: number;
   /** Events were lost, so the deleted tags are queued too. */
   readonly withDeletions: boolean;
+  /** Commits were lost, so a tag that differs at the destination may be the only copy of a later push. */
+  readonly onlyAdds?: boolean;
   readonly stamp: string;
 }
 
@@ -99,12 +104,17 @@ export interface Comparison {
 export async function queueComparison(
   transaction: Transaction,
   policyId: number,
-  { nowMs, withDeletions }: { readonly nowMs: number; readonly withDeletions: boolean },
+  {
+    nowMs,
+    withDeletions,
+    onlyAdds = false,
+  }: Pick<Comparison, "withDeletions" | "onlyAdds"> & { readonly nowMs: number },
 ): Promise<void> {
   const before = await findComparison(transaction, policyId);
   const comparison: Comparison = {
     sinceMs: before?.sinceMs ?? nowMs,
     withDeletions: withDeletions || before?.withDeletions === true,
+    onlyAdds: onlyAdds && (before === null || before.onlyAdds === true),
     stamp: String(transaction.startTs),
   };
   putRecord(transaction, comparisonKey(policyId), comparison);

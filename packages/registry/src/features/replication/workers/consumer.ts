@@ -56,7 +56,14 @@ function consumerOf(env: Env, policy: Policy, onQueued: () => void): EventConsum
       }
       await queueChanges(transaction, policy.id, changes);
     },
-    resynchronise: (transaction) => compare(transaction, policy.deletion),
+    resynchronise: (transaction, cause) =>
+      cause === "purged"
+        ? compare(transaction, policy.deletion)
+        : queueComparison(transaction, policy.id, {
+            nowMs: env.clock.now(),
+            withDeletions: false,
+            onlyAdds: true,
+          }),
     onCommitted: onQueued,
   };
 }

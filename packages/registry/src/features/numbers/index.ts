@@ -1,0 +1,55 @@
+// Keeps the IDs and event numbers of lost commits from being given out again. Each counter has a mark
+// outside the store, and a new epoch moves the counter well past both its stored value and its mark.
+
+import { type Env, errorMessage } from "@sampan/env";
+import { onTicks, sleepUnlessAborted } from "@sampan/env/async";
+import type { Store } from "@sampan/kv/txn";
+import type { BlobStore } from "../../blobs/blobs.ts";
+import { noteLostVersions } from "../../content/tags/tag-versions.ts";
+import type { Feature } from "../../management/feature.ts";
+import { epochsOf } from "../../meta/epoch.ts";
+import { isStoreFailure } from "../../meta/outcome.ts";
+import { withSnapshot } from "../../meta/snapshot.ts";
+import { raiseNumbers, readNumbers } from "./counters.ts";
+import { raiseMarks } from "./marks.ts";
+import { highestOf, type Numbers, needsMark, skip } from "./numbers.core.ts";
+
+/** No counter can use up its margin in this time. */
+const markMs = 20_000;
+
+export function createNumbersFeature(
+  env: Env,
+  { store, blobs }: { readonly store: Store; readonly blobs: Pick<BlobStore, "sideFiles"> },
+): Feature {
+  function logFailure(error: unknown): void {
+    if (!isStoreFailure(error)) throw error;
+    env.log.warn("cannot record the highest IDs beside the blobs", { error: errorMessage(error) });
+  }
+
+  epochsOf(store).onBegin(async (transaction) => {
+    const stored = await readNumbers(transaction);
+    let raised = skip(stored, env.random.fraction());
+    // The marks are written before the commit, so a second loss skips this epoch's numbers too. A full
+    // disk must not keep the registry from serving, and the loop writes them later.
+    await raiseMarks(env, blobs.sideFiles, (marks) => {
+      raised = skip(highestOf([stored, marks]), env.random.fraction());
+      return raised;
+    }).catch(logFailure);
+    await raiseNumbers(transaction, stored, raised);
+    noteLostVersions(transaction, env.clock.now());
+  });
+
+  let marked: Numbers = {};
+  async function mark(): Promise<void> {
+    const stored = await withSnapshot(store, readNumbers);
+    if (!needsMark(stored, marked)) return;
+    marked = await raiseMarks(env, blobs.sideFiles, (marks) => highestOf([stored, marks]));
+  }
+
+  async function run(signal: AbortSignal): Promise<void> {
+    do await mark().catch(logFailure);
+    while (await sleepUnlessAborted(onTicks(env.clock), markMs, signal));
+  }
+
+  return { routes: [], loops: [{ run }] };
+}

@@ -1,0 +1,70 @@
+import assert from "node:assert/strict";
+import { EventEmitter, once } from "node:events";
+import type { IncomingMessage, ServerResponse } from "node:http";
+import { test } from "node:test";
+import type { Store } from "@sampan/kv/txn";
+import { type Epochs, firstEpoch } from "./meta/epoch.ts";
+import { withMeta } from "./meta/testing/meta-world.ts";
+import { createRenewingRegistry, type Instance } from "./renewal.ts";
+
+test("a new epoch replaces the instance, which finishes its requests but cannot commit", () =>
+  withMeta({}, async ({ env, calm }) => {
+    const steps: Parameters<Epochs["onChange"]>[0][] = [];
+    const epochs: Epochs = {
+      current: () => "",
+      onBegin() {},
+      onChange: (step) => void steps.push(step),
+    };
+    const calls: string[] = [];
+    const stores: Store[] = [];
+    const registry = createRenewingRegistry(env, Object.assign(calm, { epochs }), (store) => {
+      const number = stores.push(store);
+      const note = (call: string) => void calls.push(`${call} ${number}`);
+      const instance: Partial<Instance> = {
+        ready: () => env.clock.sleep(10).then(() => note("ready")),
+        handle: () => note("handle"),
+        endStreams: () => note("end streams"),
+        releaseFiles() {},
+        close: async () => note("close"),
+        async run(signal) {
+          note("run");
+          await once(signal, "abort");
+          await env.clock.sleep(20);
+          note("stopped");
+        },
+      };
+      return instance as Instance;
+    });
+    const request = () => {
+      const response = new EventEmitter() as ServerResponse;
+      registry.handle({} as IncomingMessage, response);
+      return response;
+    };
+    await registry.ready();
+    const stop = new AbortController();
+    const running = registry.run(stop.signal);
+    const slow = request();
+    assert.deepEqual(calls.splice(0), ["ready 1", "run 1", "handle 1"]);
+
+    await steps[0]?.(firstEpoch, calm);
+    request();
+    await env.clock.sleep(100);
+    assert.deepEqual(calls.splice(0), [
+      "end streams 1",
+      "ready 2",
+      "handle 2",
+      "stopped 1",
+      "run 2",
+    ]);
+    const commits = await Promise.allSettled(stores.map((store) => store.transact(async () => {})));
+    assert.deepEqual(
+      commits.map(({ status }) => status),
+      ["rejected", "fulfilled"],
+    );
+
+    slow.emit("close");
+    stop.abort();
+    await running;
+    await registry.close();
+    assert.deepEqual(calls, ["close 1", "stopped 2", "close 2"]);
+  }));
