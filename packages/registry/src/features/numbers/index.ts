@@ -2,7 +2,7 @@
 // outside the store, and a new epoch moves the counter well past both its stored value and its mark.
 
 import { type Env, errorMessage } from "@sampan/env";
-import { onTicks, sleepUnlessAborted } from "@sampan/env/async";
+import { onTicks, sleepUnlessAborted, waitAtMost } from "@sampan/env/async";
 import type { Store } from "@sampan/kv/txn";
 import type { BlobStore } from "../../blobs/blobs.ts";
 import { noteLostVersions } from "../../content/tags/tag-versions.ts";
@@ -16,6 +16,8 @@ import { highestOf, type Numbers, needsMark, skip } from "./numbers.core.ts";
 
 /** No counter can use up its margin in this time. */
 const markMs = 20_000;
+/** Half of the time that a transaction may take. */
+const reserveMsMax = 5_000;
 
 export function createNumbersFeature(
   env: Env,
@@ -26,20 +28,33 @@ export function createNumbersFeature(
     env.log.warn("cannot record the highest IDs beside the blobs", { error: errorMessage(error) });
   }
 
+  let marked: Numbers = {};
+  let reserved: { readonly epoch: string | null; readonly numbers: Numbers } | null = null;
+
+  /**
+   * The marks are written before the commit, so a second loss skips this epoch's numbers too. A failing
+   * blob store must not keep the registry from serving, and the loop writes them later.
+   */
+  async function reserve(stored: Numbers): Promise<Numbers> {
+    const fraction = env.random.fraction();
+    let numbers = skip(highestOf([stored, marked]), fraction);
+    const writing = raiseMarks(env, blobs.sideFiles, (marks) => {
+      numbers = skip(highestOf([stored, marked, marks]), fraction);
+      return numbers;
+    });
+    await waitAtMost(env, reserveMsMax, writing.catch(logFailure));
+    return numbers;
+  }
+
   epochsOf(store).onBegin(async (transaction) => {
     const stored = await readNumbers(transaction);
-    let raised = skip(stored, env.random.fraction());
-    // The marks are written before the commit, so a second loss skips this epoch's numbers too. A full
-    // disk must not keep the registry from serving, and the loop writes them later.
-    await raiseMarks(env, blobs.sideFiles, (marks) => {
-      raised = skip(highestOf([stored, marks]), env.random.fraction());
-      return raised;
-    }).catch(logFailure);
-    await raiseNumbers(transaction, stored, raised);
+    const epoch = epochsOf(store).current();
+    // A read-only store can refuse the new epoch for days, and the attempts must not use up the IDs.
+    if (reserved?.epoch !== epoch) reserved = { epoch, numbers: await reserve(stored) };
+    await raiseNumbers(transaction, stored, highestOf([reserved.numbers, skip(stored, 0)]));
     noteLostVersions(transaction, env.clock.now());
   });
 
-  let marked: Numbers = {};
   async function mark(): Promise<void> {
     const stored = await withSnapshot(store, readNumbers);
     if (!needsMark(stored, marked)) return;

@@ -13,7 +13,7 @@ import { type Numbers, skip } from "./numbers.core.ts";
 
 interface Scene {
   readonly store: Store;
-  beginEpoch(): Promise<Numbers>;
+  beginEpoch(refusals?: number): Promise<Numbers>;
   mark(): Promise<void>;
 }
 
@@ -31,7 +31,14 @@ function restored(sideFiles: SideFiles, body: (scene: Scene) => Promise<void>) {
     await body({
       store,
       mark: async () => await loops[0]?.run(AbortSignal.abort()),
-      async beginEpoch() {
+      async beginEpoch(refusals = 0) {
+        for (let attempt = 0; attempt < refusals; attempt++) {
+          const refused = store.transact(async (transaction) => {
+            await steps[0]?.(transaction, firstEpoch);
+            throw new Error("read-only");
+          });
+          await assert.rejects(refused, /read-only/);
+        }
         await store.transact(async (transaction) => await steps[0]?.(transaction, firstEpoch));
         return await withSnapshot(store, readNumbers);
       },
@@ -70,6 +77,11 @@ test("skipped event numbers neither break the chain nor count as events", () =>
         assert.equal(await countLogged(reader, 0, (await readHead(reader)).seq), logged);
       });
     }
+  }));
+
+test("attempts that the store refuses use up no IDs", () =>
+  restored(createMemorySideFiles(), async ({ beginEpoch }) => {
+    assert.ok(Number((await beginEpoch(3))["user-id"]) <= 100_000);
   }));
 
 test("IDs fit in 31 bits after a failover on every day of ten years", () => {
