@@ -86,8 +86,9 @@ import { createScanning } from "./features/scanning/index.ts";
 import { createSecurityHubFeature } from "./features/security-hub/index.ts";
 import { createSigningFeature, createVerdicts } from "./features/signing/index.ts";
 import type { StoreCheckDeps } from "./features/storage/check.ts";
-import { createStorageFeature } from "./features/storage/index.ts";
+import { createScrubFeature, createStorageFeature } from "./features/storage/index.ts";
 import type { ListReclaimable } from "./features/storage/reclaimable.ts";
+import type { RepairSource } from "./features/storage/repair-source.ts";
 import { createSystemFeature } from "./features/system/index.ts";
 import type { SystemDeps } from "./features/system/system.api.ts";
 import { createTagHistoryFeature } from "./features/tag-history/index.ts";
@@ -201,6 +202,8 @@ export interface FeatureDeps
   readonly hashPieces?: DistributionServices["hashPieces"];
   readonly replication: Feature;
   readonly backup: Feature;
+  /** Finds damaged content of proxy cache projects at their upstreams. */
+  readonly upstreams?: RepairSource["candidates"];
   /** Resolves when every process has written the pulls that it served before `sinceMs`. */
   flushPulls(sinceMs: number): Promise<void>;
   /** Resolves when the caches have had time to report the pulls of the last outage. */
@@ -268,6 +271,9 @@ export function createApiFeatures(env: Env, deps: FeatureDeps, options: FeatureO
     createAuditFeature(env, deps),
     createNumbersFeature(env, deps),
   ];
+  const sources = features.flatMap((feature) => feature.repairSources ?? []);
+  if (deps.upstreams) sources.push({ name: "upstream", candidates: deps.upstreams });
+  features.push(createScrubFeature({ ...deps, env, sources, instance: options.instance }));
   const preheat = createPreheatFeature(env, { ...deps, features }, options);
   const checks = [deps, ...features, preheat].flatMap((each) => each.healthChecks ?? []);
   checks.push(...createJobChecks(env, deps.store, [...features, preheat]));
@@ -360,7 +366,8 @@ function createInstance(
     { store, localRepository, connect: deps.connect ?? pool },
     options,
   );
-  const featureDeps = { ...deps, blobs, hash, localRepository, replication };
+  const upstreams: FeatureDeps["upstreams"] = (...wanted) => proxyCache.repairCandidates(...wanted);
+  const featureDeps = { ...deps, upstreams, blobs, hash, localRepository, replication };
   const pullFor: PullFor = (...pull) => services.pullFor(...pull);
   const hashPieces: FeatureDeps["hashPieces"] = (digest) => services.hashPieces(digest);
   const pullDeps = { pullFor, hashPieces, flushPulls, awaitReports: pulls.counter.awaitReports };
@@ -425,9 +432,8 @@ function createInstance(
       return;
     }
     if (expectsContinue) response.writeContinue();
-    if (/^\/(?:api|service|c|chartrepo)\//.test(path)) {
-      management().routing(request, response);
-    } else portal(request, response);
+    if (/^\/(?:api|service|c|chartrepo)\//.test(path)) management().routing(request, response);
+    else portal(request, response);
   }
 
   return {

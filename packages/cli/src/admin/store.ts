@@ -8,6 +8,7 @@ import { confirm, yesOption } from "./client/results.ts";
 import type { ServerClient } from "./client/server-client.ts";
 import { binarySize } from "./client/sizes.ts";
 import { type Call, type Noun, verb } from "./client/verb.ts";
+import { scrubVerb } from "./scrub.ts";
 
 export const storeNoun: Noun = {
   name: "store",
@@ -37,6 +38,7 @@ The exit code is 0 if nothing is damaged, and 1 otherwise.`,
       examples: ["sampan store accept-loss"],
       run: acceptLoss,
     }),
+    scrubVerb,
   ],
 };
 

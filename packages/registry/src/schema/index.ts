@@ -49,6 +49,7 @@ export * from "./rule-matches.ts";
 export * from "./sbom.ts";
 export * from "./scan.ts";
 export * from "./scanner.ts";
+export * from "./scrub.ts";
 export * from "./security-hub.ts";
 export * from "./session.ts";
 export * from "./storage.ts";

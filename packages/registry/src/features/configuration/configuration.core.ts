@@ -5,6 +5,7 @@ import type { Result } from "@sampan/env";
 import { normalizeTrashSetting, parseTrashPeriod } from "../../core/trash-period.ts";
 import { parseSyslogEndpoint } from "../audit/syslog.core.ts";
 import { parseHostAliases } from "../routing/hosts.core.ts";
+import { parseScrubInterval, parseScrubRate } from "../storage/scrub/scrub.core.ts";
 import { atMost, type Item, oneOf, type Value } from "./item.core.ts";
 import { loginItems, type SecretName, secretCharsMax, secretUrlItems } from "./login-items.core.ts";
 
@@ -82,6 +83,37 @@ export const configurationItems = {
       const age = parseTrashPeriod(String(value));
       return age.ok ? null : `${age.error}; use a duration from 1s to 365d such as 1d, or 0`;
     },
+    trimmed: true,
+    isAdded: true,
+    isExtra: true,
+  },
+  scrub_interval: {
+    default: "30d",
+    means: "How often all stored content is verified in the background, such as 7d or off",
+    refuse: (value) =>
+      parseScrubInterval(String(value)) === null
+        ? "must be a duration from 1s to 365d such as 30d, or off"
+        : null,
+    trimmed: true,
+    isAdded: true,
+    isExtra: true,
+  },
+  scrub_rate: {
+    default: "20MiB",
+    means: "How much the scrub reads each second, such as 100MiB",
+    refuse: (value) =>
+      atMost(64)(value) ??
+      (parseScrubRate(String(value)) === null
+        ? "must be a size of at least 64KiB, such as 20MiB"
+        : null),
+    trimmed: true,
+    isAdded: true,
+    isExtra: true,
+  },
+  scrub_depth: {
+    default: "auto",
+    means: "What the scrub verifies: full (digests), size, or auto (full on disk and size in S3)",
+    refuse: oneOf("auto", "full", "size"),
     trimmed: true,
     isAdded: true,
     isExtra: true,

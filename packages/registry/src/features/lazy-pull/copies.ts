@@ -163,6 +163,13 @@ async function readConfig(run: Run, digest: Digest): Promise<Uint8Array> {
   throw new FinalJobError(`the stored config ${digest} is missing or damaged`);
 }
 
+/** Adds the annotation in which a copy names its original. */
+export function withOriginal(manifest: Uint8Array, original: Digest): Uint8Array {
+  const json = JSON.parse(new TextDecoder().decode(manifest));
+  const annotations = { ...json.annotations, [originalAnnotation]: original };
+  return Buffer.from(JSON.stringify({ ...json, annotations }));
+}
+
 function addCopy(
   build: Build,
   original: Content,
@@ -170,9 +177,7 @@ function addCopy(
   isSparse: boolean,
 ): Replacement {
   const { mediaType } = content;
-  const json = JSON.parse(new TextDecoder().decode(content.bytes));
-  const annotations = { ...json.annotations, [originalAnnotation]: original.digest };
-  const bytes = Buffer.from(JSON.stringify({ ...json, annotations }));
+  const bytes = withOriginal(content.bytes, original.digest);
   const manifest = parseManifest(bytes, mediaType);
   if (!manifest.ok) throw new FinalJobError(`the copy is invalid: ${manifest.error.message}`);
   if (bytes.length > manifestInlineBytesMax) {

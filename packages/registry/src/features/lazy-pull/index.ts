@@ -8,15 +8,17 @@ import { lazyPullRoutes } from "./lazy-pull.api.ts";
 import { convertOnPush } from "./on-push.ts";
 import { lazyTagOutdated, withOutdatedTagNotes } from "./outdated-tags.health.ts";
 import { createTagCleanupJob } from "./outdated-tags.job.ts";
+import { createReconversion, type ReconversionDeps } from "./reconversion.ts";
 import type { ConversionDeps } from "./run.ts";
 
 export { listUnusedCopies } from "./unused-copies.ts";
 export type { ConversionDeps };
 
-export function createLazyPullFeature(env: Env, deps: ConversionDeps): Feature {
+export function createLazyPullFeature(env: Env, deps: ReconversionDeps): Feature {
   return {
     routes: lazyPullRoutes,
     jobKinds: [...createConversionJobs(env, deps), createTagCleanupJob(env, deps.store)],
+    repairSources: [createReconversion(deps)],
     consumers: [withOutdatedTagNotes(convertOnPush(env))],
     healthChecks: bindChecks({ clock: env.clock, store: deps.store }, [lazyTagOutdated]),
   };

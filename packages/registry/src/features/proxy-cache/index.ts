@@ -2,11 +2,15 @@
 
 import { type Env, errorMessage } from "@sampan/env";
 import { sleepUnlessAborted } from "@sampan/env/async";
+import { projectOf } from "../../core/project-name.ts";
 import type { FindMissHandler } from "../../distribution/context.ts";
 import { refuseChanges } from "../../distribution/miss-handler.ts";
 import { createProjectCache, type ProjectCacheDeps } from "../../distribution/project-cache.ts";
+import { withSnapshot } from "../../meta/snapshot.ts";
+import { findProject } from "../projects/projects.store.ts";
 import { createConnect } from "../registries/connection.ts";
 import type { ListReclaimable } from "../storage/reclaimable.ts";
+import type { RepairSource } from "../storage/repair-source.ts";
 import { createEviction, type Eviction, type EvictionDeps } from "./eviction.job.ts";
 import type { IdentityOptions } from "./identity.ts";
 import type { ManifestOptions } from "./manifests.api.ts";
@@ -21,6 +25,7 @@ export interface ProxyCacheFeature {
   readonly findMissHandler: FindMissHandler;
   readonly eviction: Eviction;
   readonly listReplaceable: ListReclaimable;
+  readonly repairCandidates: RepairSource["candidates"];
   /** Resumes the reports of pulls that an earlier process has left. */
   readonly unsentReports: { run(signal: AbortSignal): Promise<void> };
   /** Aborts the downloads in progress, and saves the unsent reports. */
@@ -69,6 +74,13 @@ export function createProxyCacheFeature(
       return (await load()).handlerOf(project, project.registryId);
     }),
     eviction,
+    async *repairCandidates(wanted, signal) {
+      const projects = await withSnapshot(deps.store, (reader) =>
+        Promise.all(wanted.repositories.map(projectOf).map((it) => it && findProject(reader, it))),
+      );
+      if (projects.every((project) => project?.registryId === undefined)) return;
+      yield* (await load()).repairCandidates(wanted, signal);
+    },
     listReplaceable: (signal) =>
       eviction.listReplaceable(async (manifest) => (await load()).isUpstream(manifest), signal),
     async close() {

@@ -16,7 +16,9 @@ import { projectSetting } from "../../schema/project-settings.ts";
 import { findProject, type Project } from "../projects/projects.store.ts";
 import type { Connect } from "../registries/connection.ts";
 import { findRemoteRegistry } from "../registries/remote-registries.store.ts";
+import { remoteCandidate } from "../registries/repair-candidate.ts";
 import { namespaceFor } from "../routing/hosts.core.ts";
+import type { RepairSource } from "../storage/repair-source.ts";
 import { createBlobDownloads } from "./blob-downloads.ts";
 import { serveBlob } from "./blobs.api.ts";
 import type { IsUpstream } from "./eviction.job.ts";
@@ -40,6 +42,7 @@ const presenceTimeoutMs = 5_000;
 
 export interface ProxyCache {
   readonly isUpstream: IsUpstream;
+  readonly repairCandidates: RepairSource["candidates"];
   handlerOf(project: Project, registryId: number): Promise<MissHandler>;
   /** Reports the pulls that an earlier process has left. */
   restore(pulls: readonly UnsentPull[]): void;
@@ -156,6 +159,13 @@ export function createProxyCache(
       );
       if (head.ok) return head.value.digest === digest;
       return head.error.code === "not-found" ? false : null;
+    },
+    async *repairCandidates(wanted, signal) {
+      for (const name of wanted.repositories) {
+        const cached = await findRepository(name);
+        const origin = `the upstream of ${name}`;
+        if (cached) yield remoteCandidate(origin, () => cached.upstream(signal), wanted, signal);
+      }
     },
     restore: (pulls) => upstreamPulls.restore(pulls, findRepository),
     close() {

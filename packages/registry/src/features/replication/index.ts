@@ -4,6 +4,7 @@ import type { Env } from "@sampan/env";
 import { bindChecks } from "@sampan/env/health";
 import type { Feature } from "../../management/feature.ts";
 import { createReplication, createScheduledReplication } from "./operations.job.ts";
+import { createPartnerSource } from "./partners.ts";
 import { createLagMetrics } from "./policies/status.job.ts";
 import { replicationRoutes } from "./replication.api.ts";
 import { replicationFailed, replicationStuck } from "./replication.health.ts";
@@ -29,6 +30,7 @@ export function createReplicationFeature(
     jobKinds: [createScheduledReplication({ ...deps, wake })],
     consumers: [createPolicyConsumers(env, wake)],
     healthChecks: bindChecks({ env, store: deps.store }, [replicationStuck, replicationFailed]),
+    repairSources: [createPartnerSource(env, deps)],
     loops: [supervisor, createLagMetrics(env, deps.store)],
   };
 }

@@ -9,69 +9,30 @@ import { ScanError } from "@sampan/scanner/model";
 import type { BlobStore } from "../../blobs/blobs.ts";
 import { commitBlob } from "../../content/blobs/blob-links.ts";
 import { putManifest } from "../../content/manifests/manifest-push.ts";
-import type { ManifestStat } from "../../content/manifests/manifests.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { readConfiguration } from "../configuration/configuration.store.ts";
-import { sbomBytesMax, sbomTypes } from "./sbom.core.ts";
+import type { Accessory } from "./accessory.ts";
 
 export interface AccessoryDeps {
   readonly store: Store;
   readonly blobs: BlobStore;
 }
 
-export interface SbomDocument {
-  readonly repository: RepositoryName;
-  readonly subject: ManifestStat;
-  readonly format: keyof typeof sbomTypes;
-  readonly text: string;
-}
-
 /** The user name of generated pushes and deletions in the audit log. */
 export const sbomActor = "system";
-/** The `created-by` annotation, which tells generated accessories from those that users pushed. */
-export const sbomCreator = "Sampan";
 
 /** Returns the digest of the accessory's manifest. */
 export async function pushSbom(
   env: Env,
   deps: AccessoryDeps,
-  { repository, subject, format, text }: SbomDocument,
+  repository: RepositoryName,
+  { config, layer, manifest: bytes }: Accessory,
 ): Promise<Digest> {
-  const { artifactType, mediaType, description } = sbomTypes[format];
-  if (Buffer.byteLength(text) > sbomBytesMax) {
-    throw new ScanError(`cannot store the ${description}: it exceeds ${sbomBytesMax} bytes`);
-  }
   if ((await withSnapshot(deps.store, readConfiguration)).read_only) {
     throw new ScanError("cannot store the SBOM: the registry is in read-only mode");
   }
-  // Harbor recognises its SBOMs by the media type of the config.
-  const configType = format === "spdx" ? artifactType : "application/vnd.oci.empty.v1+json";
-  const config = await pushBlob(env, deps, repository, Buffer.from("{}"));
-  const layer = await pushBlob(env, deps, repository, Buffer.from(text));
-  const nowMs = env.clock.now();
-  const created = new Date(nowMs).toISOString();
-  const bytes = Buffer.from(
-    JSON.stringify({
-      schemaVersion: 2,
-      mediaType: mediaTypes.ociManifest,
-      artifactType,
-      config: { mediaType: configType, ...config },
-      layers: [
-        {
-          mediaType,
-          ...layer,
-          annotations: { "org.opencontainers.image.title": `sbom.${format}.json` },
-        },
-      ],
-      subject: { mediaType: subject.mediaType, digest: subject.digest, size: subject.bytes },
-      annotations: {
-        created,
-        "created-by": sbomCreator,
-        "org.opencontainers.image.created": created,
-        "org.opencontainers.artifact.description": description,
-      },
-    }),
-  );
+  await pushBlob(env, deps, repository, config);
+  await pushBlob(env, deps, repository, layer);
   const manifest = parseManifest(bytes, mediaTypes.ociManifest);
   assert(manifest.ok, "the manifest of an SBOM is valid");
   const digest = computeDigest(bytes);
@@ -83,7 +44,7 @@ export async function pushSbom(
     bytes: bytes.length,
     content: { type: "inline", bytes },
     actor: sbomActor,
-    nowMs,
+    nowMs: env.clock.now(),
   });
   if (!pushed.ok) throw pushError(pushed.error.code);
   return digest;
@@ -95,7 +56,7 @@ async function pushBlob(
   { store, blobs }: AccessoryDeps,
   repository: RepositoryName,
   bytes: Uint8Array,
-): Promise<{ digest: Digest; size: number }> {
+): Promise<void> {
   const upload = await blobs.create();
   try {
     await upload.append(bytes);
@@ -116,7 +77,6 @@ async function pushBlob(
   });
   if (!committed.ok) throw pushError(committed.error.code);
   if (committed.value.surplus !== null) await blobs.delete(committed.value.surplus);
-  return { digest, size: bytes.length };
 }
 
 function pushError(code: string): Error {

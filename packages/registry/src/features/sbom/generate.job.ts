@@ -16,7 +16,8 @@ import { deleteArtifact } from "../artifacts/deletion/artifact-removal.store.ts"
 import { isInProgress } from "../scanning/scan.core.ts";
 import type { Scans } from "../scanning/scan-services.ts";
 import { emitScanFinished } from "../scanning/scans/finished-event.store.ts";
-import { type AccessoryDeps, pushSbom, sbomActor, sbomCreator } from "./accessory-push.ts";
+import { buildAccessory, sbomCreator } from "./accessory.ts";
+import { type AccessoryDeps, pushSbom, sbomActor } from "./accessory-push.ts";
 import { type Documents, type ImageRecord, sbomJobName, sbomTypes } from "./sbom.core.ts";
 import { findSbomRecord, putSbomRecord } from "./sbom-records.store.ts";
 
@@ -52,27 +53,23 @@ export function createSbomJob(
     log.info(`generating the SBOM of ${repository}@${digest}`);
     const inventory = await scans.inventory({ repository, digest }, signal);
     for (const warning of inventory.warnings) log.warn(warning);
-    const { writeSpdx, writeCycloneDx } = await import("@sampan/scanner/sbom");
     // Reading the layers takes time, and a push would recreate a deleted repository.
     const subject = await findSubject();
     if (subject === null) return;
 
     const pushed: Digest[] = [];
-    const push = async (
-      format: keyof typeof sbomTypes,
-      write: typeof writeSpdx,
-    ): Promise<Digest> => {
+    const push = async (format: keyof typeof sbomTypes): Promise<Digest> => {
       signal.throwIfAborted();
-      const facts = { repository, digest, uuid: env.random.uuid(), createdMs: env.clock.now() };
-      const text = write({ ...facts, toolVersion: version }, inventory);
-      const accessory = await pushSbom(env, deps, { repository, subject, format, text });
+      const facts = { repository, subject, format, createdMs: env.clock.now() };
+      const parts = await buildAccessory({ ...facts, toolVersion: version }, inventory);
+      const accessory = await pushSbom(env, deps, repository, parts);
       pushed.push(accessory);
       return accessory;
     };
     let documents: Documents;
     try {
-      const spdx = await push("spdx", writeSpdx);
-      documents = { spdx, cyclonedx: await push("cyclonedx", writeCycloneDx), version };
+      const spdx = await push("spdx");
+      documents = { spdx, cyclonedx: await push("cyclonedx"), version };
     } catch (error) {
       await remove(repository, pushed, log);
       throw error;

@@ -5,6 +5,7 @@ import type { Feature } from "../../management/feature.ts";
 import { withDeps } from "../../management/route.ts";
 import { createArtifactContent } from "../artifacts/artifact-content.store.ts";
 import { createSbomJob, type GenerateDeps } from "./generate.job.ts";
+import { createRegeneration } from "./regeneration.ts";
 import { sbomRoutes } from "./sbom.api.ts";
 import { createSbomOnPush, type SbomRequestDeps } from "./sbom-requests.ts";
 
@@ -18,6 +19,7 @@ export function createSbomFeature(
   return {
     routes: withDeps(createArtifactContent(env, deps), sbomRoutes),
     jobKinds: [createSbomJob(env, deps, options)],
+    repairSources: [createRegeneration(env, deps)],
     consumers: [createSbomOnPush(env, deps)],
   };
 }

@@ -7,6 +7,12 @@ import type { Feature } from "../../management/feature.ts";
 import { withDeps } from "../../management/route.ts";
 import { createStoreCheck, type StoreCheckDeps, type StoreCheckOptions } from "./check.ts";
 import { blobStoreEmpty, contentDamaged } from "./damage.health.ts";
+import type { RepairDeps } from "./repair/attempt.ts";
+import { createRepair } from "./repair/repair.job.ts";
+import type { ScrubDeps } from "./scrub/pass.ts";
+import { scrubRoutes } from "./scrub/scrub.api.ts";
+import { scrubOverdue } from "./scrub/scrub.health.ts";
+import { createScrub } from "./scrub/scrub.job.ts";
 import { storageRoutes } from "./storage.api.ts";
 import type { Fault } from "./verification.ts";
 
@@ -20,5 +26,14 @@ export function createStorageFeature(
   return {
     routes: withDeps({ check, graceMs: options.graceMs }, storageRoutes),
     healthChecks: bindChecks({ ...deps, env, verifying }, [contentDamaged, blobStoreEmpty]),
+  };
+}
+
+/** Verifies content in the background, and repairs it from the sources of the other features. */
+export function createScrubFeature(deps: ScrubDeps & RepairDeps): Feature {
+  return {
+    routes: withDeps(deps, scrubRoutes),
+    healthChecks: bindChecks(deps, [scrubOverdue]),
+    loops: [createScrub(deps), createRepair(deps)],
   };
 }

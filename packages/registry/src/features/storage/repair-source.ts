@@ -26,7 +26,7 @@ export interface RepairSource {
   readonly name: "backup" | "upstream" | "replication" | "derived";
   /**
    * Yields the places to try. The caller has finished with each before it asks for the next or
-   * stops, so a generator can release connections in `finally`.
+   * stops, so a generator can release connections in `finally`. It aborts the signal at the end.
    */
   candidates(wanted: WantedContent, signal: AbortSignal): AsyncIterable<RepairCandidate>;
 }

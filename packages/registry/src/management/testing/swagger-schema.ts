@@ -18,6 +18,9 @@ const ownFields: Readonly<Record<string, readonly string[]>> = {
   ConfigurationsResponse: [
     "trash_retention",
     "trash_min_age",
+    "scrub_interval",
+    "scrub_rate",
+    "scrub_depth",
     "host_aliases",
     "ldap_start_tls",
     "ldap_nested_groups",

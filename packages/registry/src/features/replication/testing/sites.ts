@@ -163,6 +163,7 @@ export async function openSite(t: Pick<TestContext, "after">) {
     ...served,
     env,
     store,
+    blobs,
     first,
     replication: registry.replication,
     startProcess,

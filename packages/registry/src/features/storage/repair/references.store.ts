@@ -1,0 +1,51 @@
+// Finds the manifests and repositories that use a blob or manifest, which is where a repair looks for it.
+
+import type { Reader } from "@sampan/kv/txn";
+import type { RepositoryName } from "@sampan/oci/model";
+import { listBlobRepositories } from "../../../content/blobs/blob-links.ts";
+import type { ManifestOf } from "../../../content/manifests/manifest-records.ts";
+import { KeyReader } from "../../../meta/key-segments.ts";
+import { referencesRange } from "../../../meta/keys.ts";
+import { findProjectById } from "../../projects/projects.store.ts";
+import { holderOf } from "../../trash/entries/keys.store.ts";
+import { findEntry, repositoryOf } from "../../trash/entries/records.store.ts";
+import type { StoredCopy } from "../damage.store.ts";
+
+type Content = Pick<StoredCopy, "kind" | "digest">;
+
+/** Further references are not used for a repair. */
+const referencesMax = 1_000;
+
+/** Returns a manifest itself, once for each repository. The recycle bin counts as one (`holderOf`). */
+export async function listReferringManifests(
+  reader: Reader,
+  { kind, digest }: Content,
+): Promise<ManifestOf[]> {
+  const range = referencesRange(digest, kind === "blob" ? "blob" : "content", null);
+  const rows = await reader.scan(range, { limit: referencesMax, keysOnly: true });
+  return rows.map(({ key }) => {
+    const segments = new KeyReader(key, range.start.length);
+    const repository = segments.text() as RepositoryName;
+    return { repository, digest: kind === "blob" ? segments.digest() : digest };
+  });
+}
+
+/** An entry of the recycle bin counts for the repository from which it was deleted. */
+export async function listUsingRepositories(
+  reader: Reader,
+  content: Content,
+): Promise<RepositoryName[]> {
+  const [linked, manifests] = await Promise.all([
+    content.kind === "blob" ? listBlobRepositories(reader, content.digest, referencesMax) : [],
+    listReferringManifests(reader, content),
+  ]);
+  const names = new Set<RepositoryName>();
+  for (const name of new Set([...linked, ...manifests.map((each) => each.repository)])) {
+    const holder = holderOf(name);
+    const entry = holder && (await findEntry(reader, holder));
+    const project = entry && (await findProjectById(reader, entry.projectId));
+    if (holder === null) names.add(name);
+    else if (entry && project) names.add(repositoryOf(project, entry));
+  }
+  return [...names];
+}

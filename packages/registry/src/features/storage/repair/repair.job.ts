@@ -1,0 +1,70 @@
+// Walks the list of damaged content, and attempts each repair that is due. Every registry does so, because
+// each may reach other sources. They work in random order, so they rarely fetch the same content.
+
+import { AssertionError, errorMessage } from "@sampan/env";
+import { onTicks, runPeriodically, Semaphore, unlessAborted } from "@sampan/env/async";
+import { withSnapshot } from "../../../meta/snapshot.ts";
+import { isReadOnly } from "../../configuration/configuration.store.ts";
+import { listDamaged, readStored, type StoredRecord } from "../stored.store.ts";
+import { verifyStored } from "../verification.ts";
+import { attemptRepair, type RepairDeps, shuffled } from "./attempt.ts";
+import { RepairRetries } from "./retries.core.ts";
+
+const pollMs = 5_000;
+const recordsPage = 256;
+const repairsMax = 4;
+
+export function createRepair(deps: RepairDeps): { run(signal: AbortSignal): Promise<void> } {
+  const { env, store } = deps;
+  const { clock } = env;
+  const attempts = env.metrics.counter("sampan_registry_repairs_total", {
+    help: "Attempts to repair content, by source (backup, replication, upstream, derived or none).",
+    labels: ["source"],
+  });
+  const retries = new RepairRetries();
+  const slots = new Semaphore(repairsMax);
+  let after: string | null = null;
+
+  /** Returns false if the content is still damaged. */
+  async function repair({ position }: StoredRecord, signal: AbortSignal): Promise<boolean> {
+    const [record] = await withSnapshot(store, (reader) => readStored(reader, [position]));
+    if (!record?.isDamaged) return true;
+    if (await isReadOnly(store)) return false;
+    // The file may be back, or its volume may be missing, and must then not be written to.
+    const depth = retries.hasFailed(position) ? "size" : "digest";
+    const fault = await unlessAborted(verifyStored(deps, record, depth), signal);
+    if (fault === null || fault.isTransient === true) return fault === null;
+    const source = await attemptRepair(deps, record, signal);
+    attempts.add(1, { source: source ?? "none" });
+    return source !== null;
+  }
+
+  return {
+    run(signal) {
+      function failed(error: unknown): false {
+        if (error instanceof AssertionError) throw error;
+        if (!signal.aborted) env.log.warn("cannot run repairs", { error: errorMessage(error) });
+        return false;
+      }
+
+      async function attempt(record: StoredRecord): Promise<void> {
+        const isRepaired = !signal.aborted && (await repair(record, signal).catch(failed));
+        retries.noteAttempt(record.position, isRepaired, clock.monotonic());
+      }
+
+      async function poll(): Promise<void> {
+        const page = await withSnapshot(store, (at) =>
+          listDamaged(at, { after, limit: recordsPage }),
+        );
+        if (page.records.length > 0 && (await isReadOnly(store))) return;
+        const due = page.records.filter((it) => retries.visit(it.position, clock.monotonic()));
+        await Promise.all(shuffled(env, due).map((it) => slots.run(1, () => attempt(it))));
+        after = page.next;
+        if (after === null) retries.endRound(clock.monotonic());
+      }
+
+      const task = { intervalMs: pollMs, delayMs: pollMs, run: () => poll().catch(failed) };
+      return runPeriodically(onTicks(clock), task, signal);
+    },
+  };
+}

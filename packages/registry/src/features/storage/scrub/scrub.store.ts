@@ -1,0 +1,70 @@
+// The record of the scrub. It describes one blob store, so its key is among those that backups leave out.
+//
+//   SV backup 64   JSON: ScrubState
+
+import { assert, type Env, IoError, ok } from "@sampan/env";
+import type { Reader, Store } from "@sampan/kv/txn";
+import type { BlobStore } from "../../../blobs/blobs.ts";
+import { firstEpoch, readEpoch } from "../../../meta/epoch.ts";
+import { bytes, featurePrefix } from "../../../meta/keys.ts";
+import { runTransaction } from "../../../meta/outcome.ts";
+import { decodeJson, encodeJson, readable } from "../../../meta/record-bytes.ts";
+import { withSnapshot } from "../../../meta/snapshot.ts";
+import { readFullConfiguration } from "../../configuration/configuration.store.ts";
+import type { ScrubState, Situation } from "./scrub.core.ts";
+import { initialState, newPass, parseScrubInterval, parseScrubRate } from "./scrub.core.ts";
+
+const version = 1;
+const key = () => bytes(featurePrefix("backup", 64));
+
+export interface ScrubRecordDeps {
+  readonly env: Env;
+  readonly store: Store;
+  readonly blobs: Pick<BlobStore, "isRemote">;
+}
+
+export function readScrub(deps: ScrubRecordDeps): Promise<Situation> {
+  return withSnapshot(deps.store, (reader) => read(deps, reader));
+}
+
+/** Stores what `change` returns, unless that is null. */
+export async function changeScrub(
+  deps: ScrubRecordDeps,
+  change: (found: Situation) => ScrubState | null,
+): Promise<Situation | null> {
+  const changed = await runTransaction<Situation | null, never>(deps.store, async (transaction) => {
+    const found = await read(deps, transaction);
+    const state = change(found);
+    if (state !== null) transaction.put(key(), encodeJson(version, state));
+    return ok(state && { ...found, state });
+  });
+  if (changed.ok) return changed.value;
+  throw new IoError("unavailable", `cannot save the state of the scrub: ${changed.error.code}`);
+}
+
+/** Starts a regular pass, unless one is running. */
+export async function requestScrub(deps: ScrubRecordDeps): Promise<void> {
+  await changeScrub(deps, ({ state, settings, nowMs }) =>
+    state.regular ? null : { ...state, regular: newPass("request", settings.depth, nowMs) },
+  );
+}
+
+async function read({ env, blobs }: ScrubRecordDeps, reader: Reader): Promise<Situation> {
+  const [value, epoch, { scrub_interval, scrub_rate, scrub_depth }] = await Promise.all([
+    reader.get(key()),
+    readEpoch(reader),
+    readFullConfiguration(reader),
+  ]);
+  const intervalMs = parseScrubInterval(scrub_interval);
+  const bytesPerSecond = parseScrubRate(scrub_rate);
+  assert(intervalMs !== null && bytesPerSecond !== null, "settings are checked when they are set");
+  const isFull = scrub_depth === "auto" ? blobs.isRemote !== true : scrub_depth === "full";
+  const nowMs = env.clock.now();
+  const state = readable(value, (record) => decodeJson<ScrubState>(record, version));
+  return {
+    state: state ?? initialState(firstEpoch.id, nowMs),
+    settings: { intervalMs, bytesPerSecond, depth: isFull ? "full" : "size" },
+    epoch: epoch.id,
+    nowMs,
+  };
+}
