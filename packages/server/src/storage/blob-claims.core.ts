@@ -16,6 +16,8 @@ export interface Claimant {
   /** PostgreSQL's timeline, which every promotion of a standby raises. */
   readonly timeline?: number | undefined;
   readonly takeOverCode: string | null;
+  /** Set if the blobs are part of an embedded store's data directory, so that a copy has its own. */
+  readonly blobsFingerprint?: string | undefined;
 }
 
 export interface Findings {
@@ -37,7 +39,7 @@ export interface Admission {
 /** The error is one line for the operator. */
 export function admit(claimant: Claimant, findings: Findings): Result<Admission, string> {
   const { ownership, listed } = findings;
-  const own = ownClaims(claimant, ownership);
+  const own = ownClaims(claimant, ownership, listed);
   const foreign = listed.filter((id) => !own.includes(id));
   const code = takeOverCode(claimant.name, ownership, foreign);
   if (claimant.takeOverCode === code) {
@@ -59,14 +61,41 @@ export function takeOverCode(
   return `t${createHash("sha256").update(JSON.stringify(state)).digest("hex").slice(0, 9)}`;
 }
 
+const tagOf = (text: string) => createHash("sha256").update(text).digest("hex").slice(0, 8);
+
+/** A claim in a data directory's own blobs starts with the tags of those two directories. */
+export function claimId(
+  { blobsFingerprint, directoryFingerprint }: Claimant,
+  uuid: string,
+): string {
+  if (blobsFingerprint === undefined) return uuid;
+  return `${tagOf(blobsFingerprint)}-${tagOf(directoryFingerprint)}-${uuid.slice(0, 18)}`;
+}
+
+/** Returns the claims that no other installation can hold. */
+export function ownClaims(
+  claimant: Claimant,
+  ownership: BlobOwnership,
+  listed: readonly string[],
+): readonly string[] {
+  const recorded = recordedClaims(claimant, ownership);
+  const { blobsFingerprint, directoryFingerprint } = claimant;
+  if (blobsFingerprint === undefined) return recorded;
+  const local = listed.filter((id) => {
+    const [blobs, directory] = id.split("-");
+    // The data directory is locked, so its claim is its own even if the store has lost the record.
+    if (directory === tagOf(directoryFingerprint)) return true;
+    // Otherwise a known claim on another blob directory was copied here with the blobs.
+    return blobs !== tagOf(blobsFingerprint) && ownership.claims.includes(id);
+  });
+  return [...recorded, ...local];
+}
+
 /**
  * A store with a new fingerprint may be a copy, so the claims that it knows may be the original's.
  * `kv adopt` changes the fingerprint too, and the adopted directory proves that it was not a copy.
  */
-export function ownClaims(
-  claimant: Claimant,
-  { claims, current }: BlobOwnership,
-): readonly string[] {
+function recordedClaims(claimant: Claimant, { claims, current }: BlobOwnership): readonly string[] {
   if (current === null) return claims;
   const { fingerprint, directoryFingerprint } = claimant;
   if (![fingerprint, directoryFingerprint].includes(current.fingerprint)) {

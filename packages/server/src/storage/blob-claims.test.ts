@@ -245,6 +245,37 @@ test("a directory that was renamed goes on deleting; one that was carried over a
   equal(await deletes(await world.start(carried, { code: world.loggedCode() })), true);
 });
 
+test("a data directory claims its own blobs, and a copy of all of it deletes", async (t) => {
+  const { openDirectory, path, start } = await createWorld(t);
+  const files = { blobs: "filesystem" };
+  const original = await openDirectory("original");
+  await start(original, files);
+  await original.close();
+  for (const name of ["whole", "mounted"])
+    await cp(path("original"), path(name), { recursive: true });
+  equal(await deletes(await start(await openDirectory("whole"), files)), true);
+
+  // A bind mount on one filesystem looks like a plain directory.
+  async function startOnOriginal(name: string) {
+    const records = await openDirectory(name);
+    const directory = { ...records.directory, blobs: path("original/blobs") };
+    return start({ ...records, directory }, files);
+  }
+  await rejects(startOnOriginal("new"), /claimed by another installation/);
+  equal(await deletes(await startOnOriginal("mounted")), false);
+  equal(await deletes(await start(await openDirectory("original"), files)), false);
+});
+
+test("a data directory starts with an earlier state of its own store", async (t) => {
+  const { clone, openDirectory, start } = await createWorld(t);
+  const files = { blobs: "filesystem" };
+  const records = await openDirectory("a");
+  await start(records, files);
+  const store = (await clone(records.store)) as Records["store"];
+  await start(records, files);
+  equal(await deletes(await start({ ...records, store }, files)), true);
+});
+
 test("a copy whose blobs directory links to the original's deletes nothing", async (t) => {
   const world = await createWorld(t);
   const blobs = "filesystem";

@@ -31,6 +31,7 @@ import {
   type Admission,
   admit,
   type Claimant,
+  claimId,
   type Findings,
   hasFailedOver,
   takeOverCode,
@@ -88,15 +89,16 @@ export async function claimBlobs(
     const { current } = findings.ownership;
     const isConfirmed =
       current?.isConfirmed === true ||
-      !options.isShared ||
-      findings.sample.size > 0 ||
-      (await isNew(deps.store));
+      (options.isShared
+        ? findings.sample.size > 0 || (await isNew(deps.store))
+        : options.blobsFingerprint === undefined);
     const inherited = inheritedClaim(current, fingerprint);
-    const claim = { id: env.random.uuid(), place, owner, fingerprint, isConfirmed, inherited };
+    const id = claimId(options, env.random.uuid());
+    const claim = { id, place, owner, fingerprint, isConfirmed, inherited };
     const next = timeline === undefined ? claim : { ...claim, timeline };
     if (!(await replaceClaim(deps, current, next, admitted.value))) continue;
     if (admitted.value.isTakeOver) env.log.warn("took over the blob store", { place: name });
-    const held = holdClaim(env, deps, name, next.id);
+    const held = holdClaim(env, deps, options, next.id);
     // Reports a foreign claim at once.
     await held.mayDelete();
     return ok(held);
@@ -163,7 +165,8 @@ export function deletionPausedGauge(env: Env): Gauge {
   });
 }
 
-function holdClaim(env: Env, deps: ClaimDeps, name: string, first: string): HeldClaim {
+function holdClaim(env: Env, deps: ClaimDeps, claimant: Claimant, first: string): HeldClaim {
+  const { name } = claimant;
   const paused = deletionPausedGauge(env);
   let ownId = first;
   let isReclaiming = false;
@@ -187,7 +190,7 @@ function holdClaim(env: Env, deps: ClaimDeps, name: string, first: string): Held
     if (current === null || isReclaiming) return;
     isReclaiming = true;
     try {
-      const next = { ...current, id: env.random.uuid() };
+      const next = { ...current, id: claimId(claimant, env.random.uuid()) };
       await replaceClaim(deps, current, next, { replaced: [], foreign });
     } finally {
       isReclaiming = false;

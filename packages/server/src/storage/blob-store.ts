@@ -20,6 +20,7 @@ import { encryptionOf } from "../config/s3-encryption.ts";
 import { followS3Keys } from "../config/secret-file.ts";
 import type { DataDirectory } from "../data-directory/data-directory.ts";
 import { writeFileDurably } from "../data-directory/durable-file.ts";
+import { ownClaims } from "./blob-claims.core.ts";
 import {
   type ClaimOptions,
   claimBlobs,
@@ -107,7 +108,10 @@ async function openFilesystem(
   const occupied = await checkEmpty(blobs, directory.blobs, options);
   if (occupied !== null) return err(occupied);
   const deps = { store, blobs, claims };
-  const where = { place: "filesystem", name: directory.blobs, owner: null };
+  const isPrivate = sharedBy === null && !(await hasExternalBlobs(directory));
+  const { ino, birthtimeNs } = await stat(directory.blobs, { bigint: true });
+  const blobsFingerprint = isPrivate ? `${ino} ${birthtimeNs}` : undefined;
+  const where = { place: "filesystem", name: directory.blobs, owner: null, blobsFingerprint };
   let claimant = await describeClaimant(options, where);
   if (options.takeOver === true) {
     const inUse = await checkLinkedBlobs(directory);
@@ -122,12 +126,15 @@ async function openFilesystem(
     listsUploads: () => true,
     writeFailures: () => null,
   };
-  if (sharedBy === null && !(await hasExternalBlobs(directory))) {
-    // A copy of the directory has its own blobs, so the embedded store needs no claim.
-    const refused = await previewClaim(deps, { ...claimant, takeOverCode: null });
-    if (refused === null) return ok({ blobs, watch: null, state, close: () => undefined });
-  }
-  const claim = await claimBlobs(env, deps, claimant);
+  const claim = await claimBlobs(env, deps, claimant).catch(async (error: unknown) => {
+    if (!isPrivate || errorCode(error) !== "disk-full") throw error;
+    const listed = await claims.list();
+    const own = ownClaims(claimant, await readBlobOwnership(store), listed);
+    if (listed.every((id) => own.includes(id))) return null;
+    throw error;
+  });
+  // A full disk must not stop pulls, or the deletions that free it. The next start writes the claim.
+  if (claim === null) return ok({ blobs, watch: null, state, close: () => undefined });
   if (!claim.ok) return claim;
   const { run: watch, takeOverCode } = claim.value;
   const probe = () => state.probe().then(() => probeClaims(claims));
@@ -240,7 +247,7 @@ async function checkEmpty(
 
 async function describeClaimant(
   { records, config }: BlobStoreOptions,
-  where: Pick<ClaimOptions, "place" | "name" | "owner">,
+  where: Pick<ClaimOptions, "place" | "name" | "owner" | "blobsFingerprint">,
 ): Promise<ClaimOptions> {
   // A copy of a file has a new creation time. A rename, a new mount or a new device number keeps it.
   const format = await stat(join(records.directory.path, "FORMAT"), { bigint: true });

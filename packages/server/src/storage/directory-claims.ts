@@ -1,4 +1,4 @@
-// The claims on a blob directory that several data directories may reach (blob-claims.ts): one
+// The claims on a blob directory (blob-claims.ts): one
 // empty file each in DIR/blobs/sampan.claims/.
 
 import { mkdir, open, readdir, rm } from "node:fs/promises";
@@ -10,7 +10,8 @@ import { syncDirectory } from "../data-directory/durable-file.ts";
 export function directoryClaims(blobs: string): ClaimList {
   const directory = join(blobs, claimsName);
   const fail = (error: unknown): never => {
-    throw new IoError("io", `cannot access ${directory}: ${errorMessage(error)}`, error);
+    const code = ["ENOSPC", "EDQUOT"].includes(errorCode(error) ?? "") ? "disk-full" : "io";
+    throw new IoError(code, `cannot access ${directory}: ${errorMessage(error)}`, error);
   };
   async function add(id: string): Promise<void> {
     await mkdir(directory, { recursive: true, mode: 0o750 });

@@ -23,7 +23,7 @@ export async function prepareTakeOver(
 ): Promise<Result<ClaimOptions, string>> {
   const listed = await deps.claims.list();
   const ownership = await readBlobOwnership(deps.store);
-  const own = ownClaims(claimant, ownership);
+  const own = ownClaims(claimant, ownership, listed);
   const foreign = listed.filter((id) => !own.includes(id));
   if (foreign.length === 0) return ok(claimant);
   const code = takeOverCode(claimant.name, ownership, foreign);
