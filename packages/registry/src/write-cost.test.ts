@@ -157,7 +157,7 @@ check(
     await pass(10_000);
     await push("v1");
     // The others log the event, set the repository's update time, request a count of the project's
-    // usage, and store it.
+    // usage, store it, and raise the mark that shows lost commits.
     assert.equal((await count(() => pass(5_000))).commits, 6);
   },
 );

@@ -183,6 +183,15 @@ export class KvClient {
     return readClusterStatus(this.#env, { ...parts, retryTimeoutMs: this.#parts.retryTimeoutMs });
   }
 
+  /** Returns the IDs of the stores that were given up with their data, as a forced recovery does. */
+  async lostStores(): Promise<bigint[]> {
+    const backoffer = new Backoffer(this.#env, { forMs: this.#parts.retryTimeoutMs });
+    const { stores } = await this.#placement.ask(backoffer, ({ pd, header }, signal) =>
+      pd.GetAllStores({ header }, { signal }),
+    );
+    return stores.filter((store) => store.physicallyDestroyed).map(({ id }) => id);
+  }
+
   /** Returns each PD member's health, and each store's state, regions, leaders and disk usage. */
   health(): Promise<ClusterHealth> {
     const { retryTimeoutMs } = this.#parts;

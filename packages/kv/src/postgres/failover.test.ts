@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { commit, contents } from "../txn/conformance/text.ts";
-import type { Store } from "../txn/txn.ts";
+import { ServerChangedError, type Store } from "../txn/txn.ts";
 import { startRelay } from "./testing/relay.ts";
 import { startPostgres } from "./testing/server.ts";
 import { createTestEnv, openForTest, skip } from "./testing/stores.ts";
@@ -70,5 +70,35 @@ test("a new password is used without reopening the store", { skip }, async (t) =
   await server.restart();
   await assert.rejects(contents(store), { code: "unavailable", message: /password/ });
   password = "second";
+  assert.equal(await contents(store), "a=1");
+});
+
+test("a pinned store refuses another server, and a promotion is a new timeline", {
+  skip,
+}, async (t) => {
+  const primary = await startPostgres();
+  t.after(() => primary.close());
+  const relay = await startRelay(primary.port);
+  t.after(() => relay.close());
+  const url = `postgres://postgres@127.0.0.1:${relay.port}/postgres?sslmode=disable`;
+  const store = await openForTest(t, { url });
+  const { identify, pin } = store.history ?? assert.fail();
+  const first = await identify();
+  pin?.(first.server);
+  await commit(store, "a=1");
+  const standby = await startPostgres({ standbyOf: primary });
+  t.after(() => standby.close());
+
+  await primary.restart();
+  await assert.rejects(commit(store, "a=2"), ServerChangedError);
+  assert.equal((await identify()).timeline, first.timeline);
+
+  await primary.stop();
+  await standby.query("SELECT pg_promote()");
+  relay.redirect(standby.port);
+  await assert.rejects(contents(store), ServerChangedError);
+  const promoted = await identify();
+  assert.notEqual(promoted.timeline, first.timeline);
+  pin?.(promoted.server);
   assert.equal(await contents(store), "a=1");
 });

@@ -65,6 +65,8 @@ test("one of three stores serves all keys again, and new stores get replicas", (
     const stages = await cluster.api<{ info: string }[]>(`v1/${removeFailedStores}/show`);
     assert.equal(stages.at(-1)?.info, "Unsafe recovery Finished");
     assert.deepEqual(await readBalances(client), balances);
+    const givenUp = (await client.lostStores()).map(Number);
+    assert.deepEqual(new Set(givenUp), new Set(lost.map(({ id }) => id)));
     await cluster.addStores(2);
     await cluster.untilVoters(3);
     await cluster.stop(survivor);

@@ -63,11 +63,11 @@ export interface Store {
 export interface StoreHistory {
   /**
    * `server` changes with every restart or replacement of the server. `timeline` changes if the data
-   * may be an earlier state: after a promotion, a point-in-time recovery or a restored dump.
+   * may be an earlier state: after a promotion, a point-in-time or forced recovery, or a restored dump.
    */
   identify(): Promise<{ readonly server: string; readonly timeline: string }>;
   /** From now on, a request that reaches any other server fails with `ServerChangedError`. */
-  pin(server: string): void;
+  pin?(server: string): void;
 }
 
 /** The request had no effect. */

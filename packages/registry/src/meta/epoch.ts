@@ -5,7 +5,7 @@
 
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
 import { bytes, featurePrefix } from "./keys.ts";
-import { decodeJson, encodeJson } from "./record-bytes.ts";
+import { decodeJson, encodeJson, readable } from "./record-bytes.ts";
 
 const version = 1;
 export const epochKey = () => bytes(featurePrefix("epoch", 1));
@@ -26,11 +26,17 @@ export interface Epoch {
 }
 
 export interface Loss {
-  readonly noticedMs: number;
+  readonly noticedMs?: number;
   readonly evidence: string;
 }
 
 export const firstEpoch: Epoch = { id: "first", loss: null };
+
+const unreadable: Epoch = {
+  id: "unreadable",
+  loss: { evidence: "the record of its epoch is damaged" },
+  isOver: true,
+};
 
 export interface Epochs {
   /** Returns the ID of the epoch that this process is in, or null before its first use of the store. */
@@ -57,7 +63,8 @@ export function epochsOf(store: Store & { readonly epochs?: Epochs }): Epochs {
 
 export async function readEpoch(reader: Reader): Promise<Epoch> {
   const value = await reader.get(epochKey());
-  return value === null ? firstEpoch : decodeJson<Epoch>(value, version);
+  if (value === null) return firstEpoch;
+  return readable(value, (stored) => decodeJson<Epoch>(stored, version)) ?? unreadable;
 }
 
 export function putEpoch(transaction: Transaction, epoch: Epoch): void {

@@ -82,7 +82,7 @@ export async function openClusterRecords(
     };
     return ok({
       directory: directory.value,
-      store: asRecordStore(store, config.storeGcLifeTime),
+      store: { ...asRecordStore(store, config.storeGcLifeTime), history: historyOf(client) },
       instance,
       sharedBy: `tikv ${cluster}`,
       checkpoint: null,
@@ -158,6 +158,16 @@ async function followTls(
   const credential = new Reloadable(env, { noun, first: first.value, read });
   watchFilesUntilClosed(env, { paths: [storeCa, storeCertificate, storeKey], credential }, closers);
   return () => credential.current;
+}
+
+/** A forced recovery can lose the commits of one region and keep those of all others. */
+function historyOf(client: KvClient): RecordStore["history"] {
+  return {
+    async identify() {
+      const lost = (await client.lostStores()).map(String).sort();
+      return { server: "cluster", timeline: `lost stores: ${lost.join()}` };
+    },
+  };
 }
 
 function asRecordStore(store: ClusterStore, gcLifeTimeMs: number | null): RecordStore {

@@ -17,6 +17,8 @@ const tickMs = 1_000;
 /** A process reads the epoch at every tick for `alertMs` after a reconnection, and else this often. */
 const pollMs = 5_000;
 const alertMs = 30_000;
+/** A cluster can be recovered without failing a request. This is well within the grace of orphans. */
+const identifyMs = 60_000;
 const closeMsMax = 2_000;
 
 export class EpochWatch implements Gate, Epochs {
@@ -38,6 +40,7 @@ export class EpochWatch implements Gate, Epochs {
   #known: Observation["known"] = null;
   #server: string | null = null;
   #pollDueMs = 0;
+  #identifyDueMs = 0;
   #alertUntilMs = 0;
 
   constructor(env: Env, stores: Stores) {
@@ -129,6 +132,10 @@ export class EpochWatch implements Gate, Epochs {
     );
     if (epoch.id !== this.#known?.id || epoch.isOver === true || lost.length > 0) return false;
     const { timeline } = this.#known;
+    if (nowMs >= this.#identifyDueMs) {
+      this.#identifyDueMs = nowMs + identifyMs;
+      if ((await store.history?.identify())?.timeline !== timeline) return false;
+    }
     if (epoch.timeline === undefined && timeline !== undefined) {
       await store.transact(async (transaction) =>
         putEpoch(transaction, { timeline, ...(await readEpoch(transaction)) }),
@@ -162,6 +169,7 @@ export class EpochWatch implements Gate, Epochs {
         epoch = await this.#record(gathered, timeline);
       } catch (error) {
         if (!wasReadOnly && this.#known !== null) await this.#dropMemory(epoch);
+        this.#known ??= { id: epoch.id, timeline };
         this.#state = "read-only";
         throw error;
       }
@@ -181,7 +189,7 @@ export class EpochWatch implements Gate, Epochs {
       this.#state = "closed";
       // These have read from the old server, so they must not reach the new one.
       await Promise.all(this.commits);
-      history.pin(server);
+      history.pin?.(server);
       this.#server = server;
     }
     return timeline;

@@ -1,0 +1,198 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { IoError } from "@sampan/env";
+import { bindChecks, runChecks } from "@sampan/env/health";
+import { openEmbeddedStore } from "@sampan/kv/embedded";
+import { createMemoryEngine } from "@sampan/kv/engine/memory";
+import { ServerChangedError, type Store } from "@sampan/kv/txn";
+import type { BlobStore } from "../../blobs/blobs.ts";
+import { createMemoryBlobs } from "../../blobs/memory.ts";
+import { overriding } from "../../blobs/overriding.ts";
+import { epochKey, readEpoch } from "../../meta/epoch.ts";
+import { outboxKey, settingKey } from "../../meta/keys.ts";
+import { withSnapshot } from "../../meta/snapshot.ts";
+import { type MetaWorld, withMeta } from "../../meta/testing/meta-world.ts";
+import { settleLoss } from "./decision.ts";
+import { watchStores } from "./index.ts";
+import { predatesLoss } from "./kept-blobs.ts";
+import { lostCommits } from "./lost-commits.health.ts";
+
+const change = (store: Store) =>
+  store.transact(async (it) => it.put(outboxKey(it.startTs, 0), Buffer.from("event")));
+
+async function addBlob(blobs: BlobStore) {
+  const upload = await blobs.create();
+  await upload.commit();
+  return upload.location;
+}
+
+function createScene({ env, calm }: MetaWorld) {
+  const disk = createMemoryBlobs(env);
+  const server = { store: calm, id: "0", timeline: "1", isReadOnly: false };
+
+  function start(blobs: BlobStore = disk) {
+    let pinned: string | null = null;
+    function reach(): Store {
+      if ((pinned ?? server.id) !== server.id) throw new ServerChangedError("unavailable", "moved");
+      return server.store;
+    }
+    const store = overriding<Store>(calm, {
+      history: {
+        identify: async () => ({ server: server.id, timeline: server.timeline }),
+        pin(id) {
+          pinned = id;
+        },
+      },
+      snapshot: async (at) => reach().snapshot(at),
+      async transact(body) {
+        if (server.isReadOnly) throw new IoError("unavailable", "read-only");
+        return reach().transact(body);
+      },
+    });
+    const process = watchStores(env, { store, blobs });
+    const steps: string[] = [];
+    process.watch.onBegin(async () => void steps.push("begin"));
+    process.watch.onChange(() => void steps.push("change"));
+    async function runFor(ms: number): Promise<void> {
+      const stop = new AbortController();
+      env.clock.timer(ms, () => stop.abort());
+      await process.watch.run(stop.signal);
+    }
+    return { ...process, steps, runFor, read: () => withSnapshot(process.store, readEpoch) };
+  }
+
+  /** Copies the store, and returns the function that puts the copy in its place. */
+  async function copy() {
+    const all = { start: Buffer.from("S"), end: null };
+    const entries = await withSnapshot(server.store, (it) => it.scan(all, { limit: 1000 }));
+    const store = await openEmbeddedStore(env, { engine: createMemoryEngine(env, {}) }, {});
+    await store.transact(async (it) => entries.map(({ key, value }) => it.put(key, value)));
+    return (timeline = "1") => Object.assign(server, { store, timeline, id: `${server.id}+` });
+  }
+
+  const findings = async () =>
+    (await runChecks(env.clock, bindChecks({ store: server.store }, [lostCommits]))).length;
+  return { env, disk, server, start, copy, findings };
+}
+
+function check(name: string, body: (scene: ReturnType<typeof createScene>) => Promise<void>) {
+  test(name, () => withMeta({}, (meta) => body(createScene(meta))));
+}
+
+check("a start on an earlier store keeps blobs until the loss is settled", async (scene) => {
+  const { env, disk, start, copy, findings } = scene;
+  const goBack = await copy();
+  const first = start();
+  const layer = await addBlob(first.blobs);
+  await change(first.store);
+  await first.runFor(0);
+  goBack();
+
+  const { blobs, store, steps } = start();
+  await blobs.delete(layer);
+  await blobs.deleteAll([layer]);
+  await blobs.delete(await addBlob(blobs));
+  assert.deepEqual(await disk.list(null, 9), [layer]);
+  assert.deepEqual([steps, await findings(), await blobs.mayDelete?.()], [["begin"], 1, false]);
+
+  await settleLoss(env, { store, blobs });
+  const third = start();
+  await third.blobs.delete(layer);
+  assert.deepEqual([third.steps, await findings(), await disk.list(null, 9)], [[], 0, []]);
+});
+
+check("one lost commit is noticed although another registry has written since", async (scene) => {
+  const [a, b] = [scene.start(), scene.start()];
+  await b.read();
+  const promote = await scene.copy();
+  await change(a.store);
+  const before = await a.store.snapshot();
+  promote("2");
+  await assert.rejects(change(b.store), /may have lost commits/);
+  await change(b.store);
+  assert.equal(await scene.findings(), 0);
+
+  await assert.rejects(change(a.store), /may have lost commits/);
+  await assert.rejects(readEpoch(before), /may have lost commits/);
+  before.release();
+  assert.deepEqual(
+    [a.steps, b.steps, await scene.findings()],
+    [["change"], ["begin", "change"], 1],
+  );
+  assert.equal(a.watch.current(), b.watch.current());
+});
+
+check(
+  "a failover that lost only housekeeping keeps old orphans, and needs nobody",
+  async (scene) => {
+    const first = scene.start();
+    await first.runFor(2_000);
+    const orphan = await addBlob(scene.disk);
+    const promote = await scene.copy();
+    await first.store.transact(async (it) => it.put(settingKey("lease"), Buffer.from("1")));
+    promote("2");
+    const next = scene.start();
+    assert.equal(await next.blobs.mayDelete?.(), true);
+    await first.runFor(6_000);
+    assert.deepEqual([next.steps, first.steps, await scene.findings()], [["begin"], ["change"], 0]);
+    await scene.env.clock.sleep(3_600_000);
+    assert.equal(await predatesLoss(next, orphan), true);
+    assert.equal(await predatesLoss(next, await addBlob(scene.disk)), false);
+  },
+);
+
+check("a restart of the database fails no request", async ({ start, server }) => {
+  const { store, steps } = start();
+  await change(store);
+  server.id = "restarted";
+  assert.deepEqual([(await change(store)).type, steps], ["committed", []]);
+});
+
+check("a store that refuses the new epoch serves reads", async ({ start, server }) => {
+  await start().runFor(2_000);
+  Object.assign(server, { id: "promoted", timeline: "2", isReadOnly: true });
+  const { read, store, steps } = start();
+  assert.equal((await read()).id, "first");
+  server.isReadOnly = false;
+  await assert.rejects(change(store), /may have lost commits/);
+  assert.deepEqual([(await change(store)).type, steps], ["committed", ["begin", "change"]]);
+});
+
+check("witnesses that cannot be read stop only deletions", async ({ start, disk }) => {
+  const sideFiles = { ...disk.sideFiles, list: () => new Promise<string[]>(() => undefined) };
+  const { store, blobs } = start(overriding(disk, { sideFiles }));
+  assert.equal((await change(store)).type, "committed");
+  assert.equal(await blobs.mayDelete?.(), false);
+  sideFiles.list = async () => [];
+  assert.equal(await blobs.mayDelete?.(), true);
+});
+
+check("a bucket gets a witness every 10 s under load, and none when idle", async (scene) => {
+  let writes = 0;
+  const sideFiles = { ...scene.disk.sideFiles, write: async () => void writes++ };
+  const { store, runFor } = scene.start(overriding(scene.disk, { sideFiles, isRemote: true }));
+  const running = runFor(120_000);
+  for (let second = 0; second < 25; second += 1) {
+    await Promise.all([change(store), scene.env.clock.sleep(1_000)]);
+  }
+  await running;
+  assert.equal(writes, 4);
+});
+
+check("the witnesses of earlier processes do not pile up", async ({ start, disk }) => {
+  for (let starts = 0; starts < 20; starts += 1) {
+    const { store, runFor } = start();
+    await change(store);
+    await runFor(0);
+  }
+  assert.equal((await disk.sideFiles.list("epochs")).length, 3);
+});
+
+check("an unreadable epoch counts as a loss", async ({ start, server, findings }) => {
+  await server.store.transact(async (it) => it.put(epochKey(), Buffer.from("?")));
+  const { store, steps } = start();
+  assert.deepEqual(
+    [(await change(store)).type, steps, await findings()],
+    ["committed", ["begin"], 1],
+  );
+});
