@@ -1,6 +1,8 @@
 // A registry through the failover of a real primary to an asynchronous standby.
 
 import { deepEqual, equal, match, ok } from "node:assert/strict";
+import { readdirSync } from "node:fs";
+import { join } from "node:path";
 import { test } from "node:test";
 import { startPostgres, startRelay } from "@sampan/kv/postgres/testing";
 import { waitFor } from "../harness/wait.ts";
@@ -27,7 +29,10 @@ test("a registry restarts after a failover that lost its last start", { skip }, 
   await first.stop();
   const second = await start();
   await second.ready();
+  const witnesses = () =>
+    readdirSync(join(data, "blobs/sampan.epochs")).filter((file) => file.startsWith("witness-"));
   await second.addProject("lost");
+  await waitFor("a witness of each process", () => witnesses().length >= 2);
   await primary.kill();
   await standby.restart();
   name.redirect(standby.port);
@@ -51,6 +56,13 @@ test("a registry restarts after a failover that lost its last start", { skip }, 
   const login = { SAMPAN_URL: `http://${third.listen}`, SAMPAN_PASSWORD: adminPassword };
   const checked = await sampan(["store", "check"], login);
   equal(checked.code, 0, checked.stderr + checked.stdout);
+  const isReported = async () =>
+    (await (await third.api("/system/health?refresh=true")).text()).includes(
+      "No blobs are deleted.",
+    );
+  equal(await isReported(), true);
+  equal((await sampan(["store", "accept-loss", "--yes"], login)).code, 0);
+  equal(await isReported(), false);
   await third.stop();
 
   // The old primary may still need the blobs, so deletion resumes only after a take-over.

@@ -288,7 +288,7 @@ async function foreignEntry({ path, isRecovering }: Held): Promise<string | null
   const foreign = (await readdir(path)).find((entry) => !isExpected(entry));
   if (foreign !== undefined) return occupied(path, foreign);
   // The blob directory of other registries may be mounted; storage/blob-store.ts checks whose it is.
-  const isMounted = (await readdirOrEmpty(join(path, "blobs", claimsName))).length > 0;
+  const isMounted = await isSharedBlobDirectory(join(path, "blobs"));
   for (const directory of isMounted || isRecovering ? ["kv"] : ["kv", "blobs"]) {
     const [inside] = await readdirOrEmpty(join(path, directory));
     if (inside === undefined) continue;
@@ -297,6 +297,12 @@ async function foreignEntry({ path, isRecovering }: Held): Promise<string | null
     );
   }
   return null;
+}
+
+/** A claim on a data directory's own blobs does not count. It has another form than a UUID. */
+export async function isSharedBlobDirectory(blobs: string): Promise<boolean> {
+  const claims = await readdirOrEmpty(join(blobs, claimsName));
+  return claims.some((id) => !/^\w{8}-\w{8}-/.test(id));
 }
 
 /** Ends an error about blobs without their metadata. */

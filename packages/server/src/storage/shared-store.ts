@@ -1,14 +1,13 @@
 // The startup steps that TiKV and PostgreSQL have in common: wait for the store, and check that it
 // is the one that the data directory belongs to.
 
-import { join } from "node:path";
 import { type Env, errorCode, errorMessage, IoError } from "@sampan/env";
-import { claimsName } from "@sampan/registry/blobs";
 import type { Store } from "@sampan/kv/txn";
 import { isInstalled } from "@sampan/registry/meta";
 import {
   type DataDirectory,
   type DataDirectoryOptions,
+  isSharedBlobDirectory,
   rebuildAdvice,
 } from "../data-directory/data-directory.ts";
 import {
@@ -67,7 +66,7 @@ export async function recordSharedStore(
     );
   }
   // `openBlobStore` checks who owns a claimed directory.
-  const isClaimed = await holdsAnything(join(directory.blobs, claimsName));
+  const isClaimed = await isSharedBlobDirectory(directory.blobs);
   if (
     known === null &&
     !isClaimed &&

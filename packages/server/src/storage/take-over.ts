@@ -64,7 +64,7 @@ async function isReclaimed(
   }
 }
 
-/** An embedded store has no claim on its own blobs/, so its lock is checked if a link leads there. */
+/** Releases before 0.5.0 do not claim their own blobs/, so the lock is checked if a link leads there. */
 export async function checkLinkedBlobs({ path, blobs }: DataDirectory): Promise<string | null> {
   const parent = dirname(await realpath(blobs));
   if (parent === (await realpath(path))) return null;

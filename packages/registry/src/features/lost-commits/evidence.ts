@@ -72,6 +72,8 @@ export class Evidence {
       Promise.all(receipts.map((receipt) => this.#orNull(isLost(this.#stores.store, receipt)))),
     ]);
     this.#witnesses = witnesses ?? [];
+    // Blobs from before the first witness need one too.
+    this.#needsMark ||= witnesses?.length === 0;
     return {
       marks: [...this.#witnesses, ...this.ownMarks],
       lostReceipts: receipts.filter((_, at) => areLost[at]),
