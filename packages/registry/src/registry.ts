@@ -51,6 +51,7 @@ import {
   type Infrastructure,
 } from "./features/infrastructure/index.ts";
 import { createJobChecks } from "./features/job-health/index.ts";
+import { createJournalFeature } from "./features/journal/index.ts";
 import { createLabelsFeature } from "./features/labels/index.ts";
 import {
   type ConversionDeps,
@@ -270,6 +271,7 @@ export function createApiFeatures(env: Env, deps: FeatureDeps, options: FeatureO
     deps.backup,
     createAuditFeature(env, deps),
     createNumbersFeature(env, deps),
+    createJournalFeature(env, deps, options),
   ];
   const sources = features.flatMap((feature) => feature.repairSources ?? []);
   if (deps.upstreams) sources.push({ name: "upstream", candidates: deps.upstreams });

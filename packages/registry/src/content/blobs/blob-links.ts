@@ -11,6 +11,7 @@ import type { Key, Range, Reader, Store, Transaction } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
 import type { BlobLocation } from "../../blobs/blobs.ts";
 import { projectOf } from "../../core/project-name.ts";
+import { noteForJournal } from "../../features/journal/notes.store.ts";
 import type { QuotaExcess } from "../../features/quotas/quota.core.ts";
 import { quotaKey } from "../../features/quotas/quota-keys.store.ts";
 import { decodeQuota } from "../../features/quotas/quota-records.store.ts";
@@ -235,6 +236,7 @@ async function runCommit(
     const record: BlobRecord = { state: live, bytes: commit.bytes, location };
     transaction.put(blobKey(digest), encodeBlob(record));
     transaction.put(locationKey(location), encodeLocation({ type: "blob", digest }));
+    if (seen.blob !== null || seen.link) noteForJournal(transaction, { type: "blob", digest });
     if (blob !== null) transaction.delete(locationKey(blob.location));
     return ok({ location, surplus: blob?.location ?? null });
   }

@@ -3,6 +3,7 @@
 import type { Reader, Transaction } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
 import { projectOf } from "../../core/project-name.ts";
+import { noteForJournal } from "../../features/journal/notes.store.ts";
 import { isNamedIn } from "../../features/quotas/quota-charge.store.ts";
 import { quotaKey } from "../../features/quotas/quota-keys.store.ts";
 import { decodeQuota, encodeQuota } from "../../features/quotas/quota-records.store.ts";
@@ -41,6 +42,7 @@ export async function holdBlob(
   if (project === null) return;
   // Conflicts with a deletion of the manifest, which would leave the new reference behind.
   await transaction.lock([manifestKey(repository, manifest)]);
+  noteForJournal(transaction, { type: "blob", digest });
   const value = await transaction.get(quotaKey(project));
   if (value === null) {
     noteCount(transaction, project);

@@ -2,7 +2,7 @@
 // other consumers of pushes and deletions never see a copy.
 
 import type { Digest, RepositoryName } from "@sampan/oci/model";
-import type { LogEvent } from "../../events/event.ts";
+import type { OutboxEvent } from "../../events/event.ts";
 import { copyAddedDetails, copyRemovedDetails } from "./lazy-copies.ts";
 
 export interface CopyChange {
@@ -13,7 +13,7 @@ export interface CopyChange {
 }
 
 /** Returns null for any other event. */
-export function copyChangeIn(event: LogEvent): CopyChange | null {
+export function copyChangeIn(event: OutboxEvent): CopyChange | null {
   if (event.type !== "managed" || event.resource !== "artifact") return null;
   const { name, details = "" } = event;
   const isRemoved = details.startsWith(copyRemovedDetails);

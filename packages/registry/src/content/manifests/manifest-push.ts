@@ -26,6 +26,7 @@ import { createOutbox } from "../../events/outbox.ts";
 import { immutableTagsKey } from "../../features/immutability/immutable-keys.store.ts";
 import type { TagImmutable } from "../../features/immutability/immutable-tags.store.ts";
 import { noteImportOf } from "../../features/imported-content/import-keys.store.ts";
+import { noteForJournal } from "../../features/journal/notes.store.ts";
 import { projectKey } from "../../features/projects/project-keys.store.ts";
 import { manifestPullKey } from "../../features/pulls/pull-keys.store.ts";
 import type { QuotaExcess } from "../../features/quotas/quota.core.ts";

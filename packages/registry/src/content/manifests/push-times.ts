@@ -5,6 +5,7 @@
 import type { Reader, Snapshot, Transaction } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
 import type { ProjectName } from "../../core/project-name.ts";
+import { noteForJournal } from "../../features/journal/notes.store.ts";
 import { manifestPullKey } from "../../features/pulls/pull-keys.store.ts";
 import { getGroups } from "../../meta/groups.ts";
 import {
@@ -107,6 +108,7 @@ export async function movePushTime(
   const { repository, digest, pushedMs } = of;
   const moved = { ...record, pushedMs, presence: presenceOf(record) };
   transaction.put(manifestKey(repository, digest), encodeManifest(moved));
+  noteForJournal(transaction, { type: "manifest", repository, digest });
   const [row = null, pull = null] = await transaction.getMany([
     pushTimeKey(repository, record.pushedMs, digest),
     manifestPullKey(repository, digest),

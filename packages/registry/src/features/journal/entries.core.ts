@@ -79,8 +79,6 @@ export type StoredEntry = JournalEntry | { readonly type: "unreadable"; readonly
 export interface Row {
   /** The number of the run that first held the row. */
   readonly run: number;
-  /** The object changed in this timeline, and was not merely found by a fill. */
-  readonly isChange: boolean;
   readonly entry: StoredEntry;
 }
 
@@ -112,7 +110,7 @@ export function keyOf(entry: Subject | StoredEntry): string {
 export function newerRow(a: Row, b: Row): Row {
   const [older, newer] = a.run <= b.run ? [a, b] : [b, a];
   const { entry } = newer.entry.type === "unreadable" ? older : newer;
-  return { run: newer.run, isChange: a.isChange || b.isChange, entry };
+  return { run: newer.run, entry };
 }
 
 /** An object whose newest row is older than the last fill was deleted. A blob then has no row. */
@@ -140,7 +138,7 @@ export function acrossTimelines(earlier: Row, later: Row): Row {
   const [was, is] = [earlier.entry, later.entry];
   if (is.type === "unreadable") return earlier;
   if (was.type === "tag" && is.type === "tag") {
-    return !later.isChange && was.tagVersion > is.tagVersion ? earlier : later;
+    return was.tagVersion > is.tagVersion ? earlier : later;
   }
   if (was.type !== "blob" || is.type !== "blob") return later;
   const known = [was.location, ...(was.otherLocations ?? [])];

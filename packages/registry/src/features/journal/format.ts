@@ -2,26 +2,12 @@
 
 import { gunzipSync, gzipSync } from "node:zlib";
 import { IoError } from "@sampan/env";
-import type { Fill } from "./entries.core.ts";
+import type { Run } from "./state.core.ts";
 
 const formatVersion = 1;
 /** A part ends with the row that brings it to this size, before compression. */
 export const partChars = 256 * 1024;
 const fileBytesMax = 16 * 1024 * 1024;
-
-/** A sequence of rows in key order, stored in parts. */
-export interface Run {
-  /** `TIMELINE.NUMBER-RANDOM` */
-  readonly name: string;
-  readonly parts: number;
-  readonly rows: number;
-}
-
-export interface TimelineIndex {
-  readonly runs: readonly Run[];
-  /** Null until the first fill has finished. */
-  readonly fill: Fill | null;
-}
 
 const filePattern = /^\d{10}-[0-9a-f]{8}-[0-9a-f]{8}\.(?:index|\d{10}-[0-9a-f]{8}\.\d{10})\.gz$/;
 

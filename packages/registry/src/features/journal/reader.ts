@@ -16,9 +16,9 @@ import {
   partsIn,
   partsOf,
   runOf,
-  type TimelineIndex,
   timelineOf,
 } from "./format.ts";
+import type { TimelineIndex } from "./state.core.ts";
 
 export interface JournalFault {
   readonly file: string;
@@ -52,12 +52,9 @@ export async function listJournal(sideFiles: SideFiles): Promise<string[]> {
   return (await sideFiles.list("journal")).filter(isJournalFile);
 }
 
-/** Reads all timelines, or only the given files. A failure of the storage throws. */
-export async function openJournal(
-  sideFiles: SideFiles,
-  only?: readonly string[],
-): Promise<Journal> {
-  const files = only ?? (await listJournal(sideFiles));
+/** Reads all timelines. A failure of the storage throws. */
+export async function openJournal(sideFiles: SideFiles): Promise<Journal> {
+  const files = await listJournal(sideFiles);
   const faults = new Map<string, JournalFault>();
   const source: Source = { sideFiles, onFault: (fault) => faults.set(fault.file, fault) };
   const timelines: (TimelineIndex & { readonly parts: string[] })[] = [];
@@ -117,7 +114,7 @@ export function readParts(source: Source, parts: readonly string[]): AsyncGenera
 }
 
 /** Merges streams that are in key order. `combine` gets equal keys in the order of the streams. */
-async function* merge(
+export async function* merge(
   streams: readonly AsyncGenerator<Row>[],
   combine: (first: Row, second: Row) => Row,
 ): AsyncGenerator<Row> {

@@ -1,0 +1,167 @@
+// Finds the objects that have changed. An event only names an object: its entry comes from its
+// current records, so handling an event twice or out of order does no harm.
+
+import type { Key } from "@sampan/kv/txn";
+import type { RepositoryName } from "@sampan/oci/model";
+import { decodeOutline } from "../../content/manifests/content-records.ts";
+import { copyChangeIn } from "../../content/manifests/copy-events.ts";
+import { projectOf } from "../../core/project-name.ts";
+import { findCursor } from "../../events/cursors.ts";
+import type { OutboxEvent } from "../../events/event.ts";
+import { readEntry, readHead } from "../../events/log.ts";
+import { decodeEvent } from "../../events/outbox.ts";
+import { eventKey, outboxRange, outlineKey, readKey, referencesRange } from "../../meta/keys.ts";
+import { readable, unlessUnreadable } from "../../meta/record-bytes.ts";
+import { scanPages } from "../../meta/scan-pages.ts";
+import type { Read } from "../../meta/snapshot.ts";
+import { keyOf, type StoredEntry, type Subject } from "./entries.core.ts";
+import { decodeNote, notesRange } from "./notes.store.ts";
+import { pageSubjects, readEntries } from "./records.store.ts";
+import { journalCursor } from "./state.store.ts";
+
+/** The limits of one run. The rest follows at once in another. */
+const eventsMax = 5_000;
+const notesMax = 1_000;
+const paged = { limit: 500 };
+
+export interface Changes {
+  readonly subjects: readonly Subject[];
+  readonly notes: readonly Key[];
+  /** The last event that was read. */
+  readonly seq: number;
+  readonly deletions: number;
+  /** Events were purged or are unreadable. */
+  readonly hasGap: boolean;
+  readonly hasMore: boolean;
+}
+
+/** `withOutbox` includes the events that no sequencer has moved into the log. */
+export async function findChanges(read: Read, withOutbox: boolean): Promise<Changes> {
+  const subjects = withOutbox ? await readOutbox(read) : [];
+  const [cursor, head, notes] = await read((reader) =>
+    Promise.all([
+      findCursor(reader, journalCursor),
+      readHead(reader),
+      reader.scan(notesRange, { limit: notesMax }),
+    ]),
+  );
+  const after = Math.min(cursor ?? head.seq, head.seq);
+  const seq = Math.min(head.seq, after + eventsMax);
+  let unread = seq - after + notes.length;
+  let deletions = 0;
+  const range = { start: eventKey(after + 1), end: eventKey(seq + 1) };
+  for await (const page of seq > after ? scanPages(read, range, paged) : []) {
+    for (const { key, value } of page) {
+      const event = unlessUnreadable(() => readEntry(key, value));
+      if (event === null) continue;
+      unread -= 1;
+      if (event.type === "artifact.deleted") deletions += 1;
+      subjects.push(...subjectsOf(event));
+    }
+  }
+  for (const note of notes.flatMap(({ value }) => readable(value, decodeNote) ?? [])) {
+    unread -= 1;
+    for await (const subject of withManifests(read, note)) subjects.push(subject);
+  }
+  const hasGap = unread > 0 || after !== cursor;
+  const hasMore = seq < head.seq || notes.length === notesMax;
+  return { subjects, notes: notes.map(({ key }) => key), seq, deletions, hasGap, hasMore };
+}
+
+async function readOutbox(read: Read): Promise<Subject[]> {
+  const events: OutboxEvent[] = [];
+  for await (const page of scanPages(read, outboxRange(0n), { ...paged, mayBeSlow: true })) {
+    events.push(...page.flatMap(({ value }) => readable(value, decodeEvent) ?? []));
+    if (events.length >= eventsMax) break;
+  }
+  return events.flatMap(subjectsOf);
+}
+
+function subjectsOf(event: OutboxEvent): Subject[] {
+  switch (event.type) {
+    case "artifact.pushed":
+    case "artifact.deleted": {
+      const { repository, digest } = event;
+      const tags = event.tags.map((tag): Subject => ({ type: "tag", repository, tag }));
+      return [{ type: "manifest", repository, digest }, ...tags];
+    }
+    case "tag.deleted":
+    case "tag.version-raised":
+      return [{ type: "tag", repository: event.repository, tag: event.tag }];
+    case "repository.deleted":
+      return [{ type: "repository", repository: event.repository }];
+    case "project.created":
+    case "project.updated":
+    case "project.deleted":
+      return [{ type: "project", project: event.project }];
+    default: {
+      const change = copyChangeIn(event);
+      if (change === null) return [];
+      return [{ type: "manifest", repository: change.repository, digest: change.copy }];
+    }
+  }
+}
+
+async function* withManifests(read: Read, note: Subject): AsyncGenerator<Subject> {
+  yield note;
+  if (note.type !== "blob") return;
+  for await (const page of scanPages(read, referencesRange(note.digest, "content", null), paged)) {
+    for (const { key } of page) {
+      const segments = readKey(key);
+      const digest = segments.digest();
+      segments.u8();
+      yield { type: "manifest", repository: segments.text() as RepositoryName, digest };
+    }
+  }
+}
+
+/**
+ * Yields the entries of the subjects and of all that they need, in key order. Tags are read first,
+ * because one may have moved again, to a manifest whose event has not been read yet.
+ */
+export async function* describeChanges(
+  read: Read,
+  subjects: readonly Subject[],
+  nowMs: number,
+): AsyncGenerator<StoredEntry> {
+  const found = new Map<string, Subject>();
+  const manifests: (Subject & { readonly type: "manifest" })[] = [];
+  function add(subject: Subject): void {
+    const key = keyOf(subject);
+    if (found.has(key)) return;
+    found.set(key, subject);
+    const project = subject.type === "repository" && projectOf(subject.repository);
+    if (project) add({ type: "project", project });
+    if (subject.type !== "manifest") return;
+    manifests.push(subject);
+    add({ type: "repository", repository: subject.repository });
+  }
+  const sorted = () => [...found.keys()].sort().flatMap((key) => found.get(key) ?? []);
+
+  for (const subject of subjects) add(subject);
+  const tagNames = sorted().filter(({ type }) => type === "tag");
+  const tags: StoredEntry[] = [];
+  for await (const tag of readEntries(read, tagNames, nowMs)) {
+    tags.push(tag);
+    if (tag.type === "tag")
+      add({ type: "manifest", repository: tag.repository, digest: tag.digest });
+  }
+  const named = new Set(found.keys());
+  while (manifests.length > 0) {
+    const page = manifests.splice(-pageSubjects);
+    const keys = page.map(({ digest }) => outlineKey(digest));
+    const outlines = await read((reader) => reader.getMany(keys));
+    for (const [index, { repository }] of page.entries()) {
+      const outline = readable(outlines[index], decodeOutline);
+      const { blobs = [], optionalBlobs = [], children = [] } = outline ?? {};
+      for (const digest of [...blobs, ...optionalBlobs]) add({ type: "blob", digest });
+      for (const digest of children) add({ type: "manifest", repository, digest });
+    }
+  }
+  const others = sorted().filter(({ type }) => type !== "tag");
+  for await (const entry of readEntries(read, others, nowMs)) {
+    // A foreign layer, or a child of a sparse index, is absent without having been deleted.
+    if (entry.type !== "deletion" || named.has(keyOf(entry))) yield entry;
+  }
+  yield* tags;
+}

@@ -1,0 +1,29 @@
+// The journal: files beside the blobs, from which images can be rebuilt without the metadata store.
+
+import type { Env } from "@sampan/env";
+import { bindChecks } from "@sampan/env/health";
+import type { Feature } from "../../management/feature.ts";
+import { createStallWatch } from "../../meta/health.ts";
+import { journalBehind } from "./journal.health.ts";
+import type { JournalDeps } from "./timeline.ts";
+import { createJournalWriter } from "./writer.job.ts";
+
+export function createJournalFeature(
+  env: Env,
+  deps: Omit<JournalDeps, "env">,
+  options: { readonly instance: string },
+): Feature {
+  const writer = createJournalWriter(env, deps, options);
+  const checkDeps = {
+    store: deps.store,
+    findStalls: createStallWatch(env),
+    goal: { seq: 0 },
+    failure: () => writer.failure(),
+  };
+  return {
+    routes: [],
+    loops: [writer],
+    healthChecks: bindChecks(checkDeps, [journalBehind]),
+    close: () => writer.close(),
+  };
+}

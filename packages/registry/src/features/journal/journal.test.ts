@@ -1,0 +1,324 @@
+// The journal describes the metadata store, whatever happens to either.
+
+import assert from "node:assert/strict";
+import test from "node:test";
+import { IoError } from "@sampan/env";
+import { strictStorm } from "@sampan/kv/txn/strict";
+import type { BlobStore } from "../../blobs/blobs.ts";
+import { createMemoryBlobs } from "../../blobs/memory.ts";
+import { overriding } from "../../blobs/overriding.ts";
+import { commitBlob } from "../../content/blobs/blob-links.ts";
+import { deleteManifest, deleteTag } from "../../content/manifests/manifest-removal.ts";
+import { lowerPushTime } from "../../content/manifests/push-times.ts";
+import { createTag } from "../../content/tags/tag-creation.ts";
+import { purgeEventsBefore } from "../../events/purge.ts";
+import { createSequencer } from "../../events/sequencer.ts";
+import { putEpoch } from "../../meta/epoch.ts";
+import { contentKey, under } from "../../meta/keys.ts";
+import {
+  blobBytes,
+  digestOf,
+  location,
+  type MetaWorld,
+  nowMs,
+  pushImage,
+  repository,
+  tag,
+  testImage,
+  value,
+  withMeta,
+} from "../../meta/testing/meta-world.ts";
+import { changeBlobOwnership } from "../storage/blob-ownership.store.ts";
+import { createJournalFeature } from "./index.ts";
+import { listJournal, openJournal } from "./reader.ts";
+import { scanEntries } from "./records.store.ts";
+import { runsMax } from "./state.core.ts";
+import { requestJournalFill } from "./state.store.ts";
+import { createJournalWriter } from "./writer.job.ts";
+
+const app = repository("library/app");
+const by = { repository: app, actor: "tester", nowMs };
+
+async function collect<Item>(items: AsyncIterable<Item>): Promise<Item[]> {
+  const all: Item[] = [];
+  for await (const item of items) all.push(item);
+  return all;
+}
+
+function createScene(meta: MetaWorld) {
+  const { env, store, calm } = meta;
+  const blobs: BlobStore = createMemoryBlobs(env);
+  const { sideFiles } = blobs;
+  const stops: (() => Promise<void>)[] = [];
+  function run(loop: { run(signal: AbortSignal): Promise<void> } | undefined) {
+    const abort = new AbortController();
+    const running = loop?.run(abort.signal);
+    const stop = async () => {
+      abort.abort();
+      await running;
+    };
+    stops.push(stop);
+    return stop;
+  }
+  const entries = async () => collect((await openJournal(sideFiles)).entries());
+  return {
+    ...meta,
+    blobs,
+    stops,
+    entries,
+    stopSequencer: run(createSequencer(env, { store: calm }, { owner: "one" })),
+    pass: (seconds: number) => env.clock.sleep(seconds * 1_000),
+    files: () => listJournal(sideFiles),
+    push: (name: string, as = name) => pushImage(calm, app, testImage(name), [as]),
+    catchUp: () => createJournalWriter(env, { store, blobs }, { instance: "one" }).catchUp(),
+    start(instance: string, files = sideFiles) {
+      const deps = { store, blobs: overriding(blobs, { sideFiles: files }) };
+      const feature = createJournalFeature(env, deps, { instance });
+      return { ...feature, stop: run(feature.loops?.[0]) };
+    },
+    async tags() {
+      const tags = (await entries()).filter((entry) => entry.type === "tag");
+      return Object.fromEntries(tags.map((entry) => [entry.tag, entry.digest]));
+    },
+    async assertCurrent() {
+      const journal = await openJournal(sideFiles);
+      const live = (await collect(journal.entries())).filter(({ type }) => type !== "deletion");
+      assert.deepEqual(live, await collect(scanEntries(meta.read, 0)));
+      assert.deepEqual([journal.faults(), journal.isFilled], [[], true]);
+    },
+    /** Returns a function that takes the store back to this moment. */
+    async save() {
+      const all = () => meta.read((reader) => reader.scan(under("S"), { limit: 1_000 }));
+      const saved = await all();
+      return () =>
+        calm.transact(async (transaction) => {
+          for (const { key } of await all()) transaction.delete(key);
+          for (const entry of saved) transaction.put(entry.key, entry.value);
+        });
+    },
+  };
+}
+
+function scenario(
+  name: string,
+  body: (scene: ReturnType<typeof createScene>) => Promise<void>,
+  options: Parameters<typeof withMeta>[0] = {},
+) {
+  test(name, () =>
+    withMeta(options, async (meta) => {
+      const scene = createScene(meta);
+      await body(scene).finally(() => Promise.all(scene.stops.map((stop) => stop())));
+    }),
+  );
+}
+
+scenario("existing content, changes and deletions are written within a minute", async (scene) => {
+  for (const name of ["a", "b", "c"]) await scene.push(name);
+  scene.start("one");
+  await scene.pass(10);
+  await scene.assertCurrent();
+  const { digest, bytes } = testImage("d");
+  await scene.push("d", "a");
+  value(await createTag(scene.calm, { ...by, digest, tag: tag("new") }));
+  value(await deleteTag(scene.calm, { ...by, tag: tag("b") }));
+  value(await deleteManifest(scene.calm, { ...by, digest: testImage("c").digest }));
+  await scene.pass(30);
+  await scene.assertCurrent();
+  assert.deepEqual(await scene.tags(), { a: digest, new: digest });
+  const entries = await scene.entries();
+  const manifest = entries.filter((e) => e.type === "manifest").find((e) => e.digest === digest);
+  assert.deepEqual(manifest?.content, { latin1: Buffer.from(bytes).toString() });
+  const deleted = entries.flatMap((entry) => (entry.type === "deletion" ? entry.of.type : []));
+  assert.deepEqual(deleted, ["manifest", "tag", "tag"]);
+});
+
+scenario("a moved blob and a corrected push time are written without an event", async (scene) => {
+  await scene.push("a");
+  await scene.pass(1);
+  await scene.catchUp();
+  const blob = { digest: digestOf("a layer"), location: location("moved"), bytes: blobBytes };
+  const commit = { ...by, ...blob, uploadId: null, isStored: async () => false };
+  assert.equal(value(await commitBlob(scene.calm, commit)).location, "moved");
+  await scene.catchUp();
+  await scene.assertCurrent();
+  const { digest } = testImage("a");
+  await scene.calm.transact((to) => lowerPushTime(to, { ...by, digest, pushedMs: 5 }));
+  await scene.catchUp();
+  await scene.assertCurrent();
+});
+
+scenario("pushes share their requests, and an idle registry makes none", async (scene) => {
+  let requests = 0;
+  const counted = new Proxy(scene.blobs.sideFiles, {
+    get(target, name) {
+      requests += 1;
+      return Reflect.get(target, name);
+    },
+  });
+  scene.start("one", counted);
+  await scene.pass(6);
+  requests = 0;
+  for (let n = 0; n < 70; n += 1) await scene.push(`v${n}`);
+  await scene.pass(180);
+  assert.equal(requests, 3);
+  await scene.assertCurrent();
+});
+
+scenario("a clean stop writes events that are still in the outbox", async (scene) => {
+  await scene.stopSequencer();
+  for (const name of ["first", "second"]) {
+    const registry = scene.start("one");
+    await registry.stop();
+    await scene.push(name);
+    await registry.close?.();
+    await scene.assertCurrent();
+  }
+});
+
+scenario("another registry takes over from a crashed one within a minute", async (scene) => {
+  const first = scene.start("one");
+  await scene.pass(10);
+  scene.start("two");
+  await first.stop();
+  await scene.push("a");
+  await scene.pass(55);
+  await scene.assertCurrent();
+});
+
+scenario(
+  "three registries on a failing store keep the journal small",
+  async (scene) => {
+    for (const name of ["one", "two", "three"]) scene.start(name);
+    for (let n = 0; n < 2 * runsMax; n += 1) {
+      await scene.push(`v${n}`, `t${n % 3}`);
+      await scene.pass(25);
+    }
+    await scene.pass(180);
+    await scene.assertCurrent();
+    assert.ok((await scene.files()).length <= runsMax + 4);
+  },
+  { rates: strictStorm },
+);
+
+for (const problem of ["torn", "missing"]) {
+  scenario(`a ${problem} part loses only its rows, and is written again`, async (scene) => {
+    const { sideFiles } = scene.blobs;
+    const annotations = { padding: "é".repeat(70_000) };
+    for (const name of ["a", "b", "c", "d", "e"]) {
+      await pushImage(scene.calm, app, testImage(name, { annotations }), [name]);
+    }
+    await scene.pass(1);
+    await scene.catchUp();
+    const whole = await scene.entries();
+    const file = (await scene.files())[1] ?? "";
+    const bytes = (await sideFiles.read("journal", file)) ?? assert.fail();
+    if (problem === "missing") await sideFiles.delete("journal", file);
+    else await sideFiles.write("journal", file, bytes.subarray(0, -1));
+    const journal = await openJournal(sideFiles);
+    assert.equal((await collect(journal.entries())).length, whole.length - 2);
+    assert.deepEqual(journal.faults(), [{ file, problem }]);
+    await scene.catchUp();
+    await scene.assertCurrent();
+  });
+}
+
+scenario("changes whose events were purged are found by a fill", async (scene) => {
+  await scene.push("a");
+  await scene.catchUp();
+  await scene.push("b");
+  value(await deleteTag(scene.calm, { ...by, tag: tag("a") }));
+  await scene.pass(1);
+  const purge = { beforeMs: nowMs + 1, dryRun: false, isMeant: () => true };
+  await purgeEventsBefore(scene.env, scene.calm, purge, new AbortController().signal);
+  await scene.catchUp();
+  assert.deepEqual(await scene.tags(), { b: testImage("b").digest });
+});
+
+scenario("an unreadable record does not replace its entry", async (scene) => {
+  await scene.push("a");
+  await scene.catchUp();
+  const before = await scene.entries();
+  await scene.calm.transact(async (transaction) => {
+    transaction.put(contentKey(testImage("a").digest), Buffer.of(1));
+    await requestJournalFill(transaction);
+  });
+  await scene.catchUp();
+  assert.deepEqual(await scene.entries(), before);
+});
+
+scenario("lost commits stay in the journal until an administrator decides", async (scene) => {
+  await scene.push("old", "latest");
+  await scene.pass(1);
+  const goBack = await scene.save();
+  await scene.catchUp();
+  await scene.push("lost", "latest");
+  await scene.catchUp();
+  await goBack();
+  const loss = { noticedMs: nowMs, evidence: "test" };
+  await scene.calm.transact(async (to) => putEpoch(to, { id: "second", loss }));
+  await scene.push("new");
+  await scene.catchUp();
+  const expected = { latest: testImage("lost").digest, new: testImage("new").digest };
+  assert.deepEqual(await scene.tags(), expected);
+  await scene.calm.transact(async (to) => putEpoch(to, { id: "second", loss: null }));
+  await scene.catchUp();
+  await scene.assertCurrent();
+});
+
+scenario("an event from before the lost commits does not move a tag back", async (scene) => {
+  await scene.catchUp();
+  await scene.push("old", "latest");
+  const goBack = await scene.save();
+  await scene.push("lost", "latest");
+  await scene.catchUp();
+  await goBack();
+  scene.blobs.mayDelete = async () => false;
+  await scene.catchUp();
+  assert.deepEqual(await scene.tags(), { latest: testImage("lost").digest });
+});
+
+scenario("empty metadata leaves the journal of stored blobs alone", async (scene) => {
+  const goBack = await scene.save();
+  const upload = await scene.blobs.create();
+  const blob = { digest: digestOf("a layer"), location: upload.location, bytes: blobBytes };
+  const commit = { ...by, ...blob, uploadId: null, isStored: async () => true };
+  value(await commitBlob(scene.calm, commit));
+  await scene.push("a");
+  await scene.catchUp();
+  const before = await scene.entries();
+  await goBack();
+  await scene.catchUp();
+  assert.deepEqual(await scene.entries(), before);
+});
+
+scenario("a copy of the installation writes nothing until it takes over", async (scene) => {
+  await scene.catchUp();
+  const before = await scene.files();
+  const current = { id: "c", place: "p", owner: null, fingerprint: "copy", inherited: null };
+  const ownership = { claims: ["c"], current: { ...current, isConfirmed: true } };
+  assert.ok((await changeBlobOwnership(scene.calm, null, () => ownership)).ok);
+  scene.blobs.mayDelete = async () => false;
+  await scene.push("a");
+  await assert.rejects(scene.catchUp(), /another installation/);
+  assert.deepEqual(await scene.files(), before);
+  scene.blobs.mayDelete = async () => true;
+  await scene.catchUp();
+  await scene.assertCurrent();
+});
+
+scenario("a full disk raises a finding, which clears when there is space", async (scene) => {
+  await scene.catchUp();
+  const files = { ...scene.blobs.sideFiles };
+  files.write = () => Promise.reject(new IoError("disk-full", "no space left"));
+  const check = scene.start("one", files).healthChecks?.[0] ?? assert.fail();
+  const findings = () => check.run(undefined, new AbortController().signal);
+  await scene.push("a");
+  await scene.pass(10);
+  assert.deepEqual(await findings(), []);
+  await scene.pass(300);
+  assert.match((await findings())[0]?.message ?? "", /behind.*no space left/);
+  files.write = scene.blobs.sideFiles.write;
+  await scene.pass(30);
+  assert.deepEqual(await findings(), []);
+  await scene.assertCurrent();
+});

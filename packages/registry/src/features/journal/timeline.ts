@@ -1,0 +1,200 @@
+// Writes the files of one timeline: an unbroken history of one metadata store.
+//
+// A run takes its number before it reads any record, and after it has read the events that it covers.
+// Every run with a higher number therefore also sees those changes, whichever registry writes it.
+// The name of a part is never used twice, and only the index is ever replaced.
+
+import { type Env, IoError, ok } from "@sampan/env";
+import type { Store, Transaction } from "@sampan/kv/txn";
+import { computeDigest, digestHex } from "@sampan/oci/model";
+import type { BlobStore } from "../../blobs/blobs.ts";
+import { deleteCursor, findCursor, putCursor } from "../../events/cursors.ts";
+import { readHead } from "../../events/log.ts";
+import { readEpoch } from "../../meta/epoch.ts";
+import { runTransaction } from "../../meta/outcome.ts";
+import { withSnapshot } from "../../meta/snapshot.ts";
+import { readBlobOwnership } from "../storage/blob-ownership.store.ts";
+import type { Row, StoredEntry } from "./entries.core.ts";
+import {
+  encodeFile,
+  indexName,
+  installationOf,
+  partChars,
+  partName,
+  partsIn,
+  partsOf,
+  runName,
+  runNumberOf,
+  timelineName,
+  timelineOf,
+} from "./format.ts";
+import { type JournalFault, listJournal } from "./reader.ts";
+import { type JournalState, needsFill, type Run, withFillRequest } from "./state.core.ts";
+import { findState, journalCursor, putState } from "./state.store.ts";
+
+export interface JournalDeps {
+  readonly env: Env;
+  readonly store: Store;
+  readonly blobs: BlobStore;
+}
+
+export interface Timeline extends JournalDeps {
+  readonly name: string;
+  /** The files of all timelines when this one was opened. */
+  readonly files: readonly string[];
+}
+
+/** Continues the store's timeline, or begins one. Throws if the journal is another installation's. */
+export async function openTimeline(deps: JournalDeps): Promise<Timeline> {
+  const { store, blobs } = deps;
+  // A file is stored before the state lists it, and after the state has given its number.
+  const before = await withSnapshot(store, findState);
+  const files = await listJournal(blobs.sideFiles);
+  const [state, { current: claim }] = await Promise.all([
+    withSnapshot(store, findState),
+    readBlobOwnership(store),
+  ]);
+  const installation = digestHex(computeDigest(Buffer.from(claim?.fingerprint ?? ""))).slice(0, 8);
+  const last = files.map(timelineOf).at(-1);
+  const isShared = async () => (await blobs.mayDelete?.()) === false;
+
+  if (state !== null && installationOf(state.timeline) === installation) {
+    const timeline = { ...deps, name: state.timeline, files };
+    const parts = partsIn(files, state.timeline);
+    const isBehindFiles = parts.some((part) => runNumberOf(part) > state.lastRun);
+    const isLast = last === undefined || last <= state.timeline;
+    if (!isBehindFiles && (isLast || (await isShared()))) {
+      const stored = new Set(parts);
+      const file = state.runs.flatMap(partsOf).find((part) => !stored.has(part));
+      if (file !== undefined && before?.revision === state.revision && !needsFill(state)) {
+        await reportFault(timeline, { file, problem: "missing" });
+      }
+      return timeline;
+    }
+  }
+  const isCopy =
+    last === undefined ? claim?.inherited != null : installationOf(last) !== installation;
+  if (isCopy && (await isShared())) {
+    await commit(store, async (transaction) => deleteCursor(transaction, journalCursor));
+    throw new IoError("io", "the journal belongs to another installation that claims the blobs");
+  }
+  const name = timelineName(last, installation, deps.env.random.uuid());
+  return { ...deps, files, name: await beginTimeline(store, name, state) };
+}
+
+/** Returns the timeline of another registry if that was faster. */
+function beginTimeline(
+  store: Store,
+  timeline: string,
+  ended: JournalState | null,
+): Promise<string> {
+  return commit(store, async (transaction) => {
+    const state = await findState(transaction);
+    if (state !== null && state.timeline !== ended?.timeline) return state.timeline;
+    const epoch = (await readEpoch(transaction)).id;
+    const counts = { revision: 0, lastRun: 0, fillAfter: 0, deletions: 0 };
+    putState(transaction, { timeline, epoch, owner: null, runs: [], fill: null, ...counts });
+    // Events that are still unread are kept, because a fill cannot see what they deleted.
+    const [cursor, { seq }] = await Promise.all([
+      findCursor(transaction, journalCursor),
+      readHead(transaction),
+    ]);
+    putCursor(transaction, journalCursor, Math.min(cursor ?? seq, seq));
+    return timeline;
+  });
+}
+
+async function commit<T>(store: Store, body: (transaction: Transaction) => Promise<T>): Promise<T> {
+  const result = await runTransaction<T, never>(store, async (each) => ok(await body(each)));
+  if (!result.ok) throw new IoError("unavailable", "the metadata store is busy");
+  return result.value;
+}
+
+/** `change` may be applied twice. Throws if the timeline has ended. */
+export function changeState(
+  { store, name }: Pick<Timeline, "store" | "name">,
+  change: (state: JournalState, to: Transaction) => JournalState | Promise<JournalState>,
+): Promise<JournalState> {
+  return commit(store, async (transaction) => {
+    const state = stateOf(name, await findState(transaction));
+    const changed = { ...(await change(state, transaction)), revision: state.revision + 1 };
+    putState(transaction, changed);
+    return changed;
+  });
+}
+
+/** Throws if the timeline has ended. */
+export async function readState({ store, name }: Timeline): Promise<JournalState> {
+  return stateOf(name, await withSnapshot(store, findState));
+}
+
+function stateOf(timeline: string, state: JournalState | null): JournalState {
+  if (state?.timeline === timeline) return state;
+  throw new IoError("unavailable", `timeline ${timeline} of the journal has ended`);
+}
+
+/** The run's number is `lastRun` of the result. */
+export function startRun(timeline: Timeline): Promise<JournalState> {
+  return changeState(timeline, (state) => ({ ...state, lastRun: state.lastRun + 1 }));
+}
+
+export async function reportFault(timeline: Timeline, fault: JournalFault): Promise<void> {
+  timeline.env.log.warn("a part of the journal is lost and will be written again", { ...fault });
+  await changeState(timeline, withFillRequest);
+}
+
+export async function* asRows(
+  entries: AsyncIterable<StoredEntry>,
+  run: number,
+): AsyncGenerator<Row> {
+  for await (const entry of entries) yield { run, entry };
+}
+
+/** Yields between parts. If it fails or is ended early, it deletes its parts. */
+export async function* writeRun(
+  timeline: Timeline,
+  number: number,
+  rows: AsyncIterable<Row>,
+): AsyncGenerator<void, Run> {
+  const { sideFiles } = timeline.blobs;
+  const name = runName(timeline.name, number, timeline.env.random.uuid());
+  const run = { name, parts: 0, rows: 0 };
+  const lines: string[] = [];
+  async function writePart(): Promise<void> {
+    // Records of a later epoch must not enter this timeline.
+    await readState(timeline);
+    const part = partName(name, run.parts++);
+    run.rows += lines.length;
+    await sideFiles.write("journal", part, encodeFile(part, lines.splice(0)));
+  }
+  let isWhole = false;
+  try {
+    let chars = 0;
+    for await (const row of rows) {
+      const line = JSON.stringify(row);
+      lines.push(line);
+      chars += line.length;
+      if (chars < partChars) continue;
+      chars = 0;
+      await writePart();
+      yield;
+    }
+    if (lines.length > 0) await writePart();
+    isWhole = true;
+    return run;
+  } finally {
+    if (!isWhole) for (const part of partsOf(run)) await sideFiles.delete("journal", part);
+  }
+}
+
+export function withRun(runs: readonly Run[], run: Run, replaced: readonly Run[] = []): Run[] {
+  const names = new Set([run, ...replaced].map(({ name }) => name));
+  return [...runs.filter(({ name }) => !names.has(name)), run];
+}
+
+export async function writeIndex(timeline: Timeline): Promise<void> {
+  const { runs, fill } = await readState(timeline);
+  const name = indexName(timeline.name);
+  const bytes = encodeFile(name, [JSON.stringify({ runs, fill })]);
+  await timeline.blobs.sideFiles.write("journal", name, bytes);
+}

@@ -1,0 +1,233 @@
+// Keeps the journal current. One registry writes, and another takes over if work waits and the state
+// does not change. It has its own loop, because a handler of events may have no outside effect.
+
+import { type Env, errorMessage } from "@sampan/env";
+import { onTicks, sleepUnlessAborted, waitAtMost } from "@sampan/env/async";
+import { findCursor, putCursor } from "../../events/cursors.ts";
+import { snapshotPerRead, withSnapshot } from "../../meta/snapshot.ts";
+import { type Changes, describeChanges, findChanges } from "./changes.store.ts";
+import { type Run, withFillRequest } from "./state.core.ts";
+import { findState, journalCursor, readProgress } from "./state.store.ts";
+import {
+  asRows,
+  changeState,
+  type JournalDeps,
+  openTimeline,
+  startRun,
+  type Timeline,
+  withRun,
+  writeIndex,
+  writeRun,
+} from "./timeline.ts";
+import { compact, retire, type Steps, verify } from "./upkeep.ts";
+
+const pollMs = 5_000;
+const flushMs = 20_000;
+const takeoverMs = 35_000;
+/** The pause between two steps of upkeep, which lets requests run. */
+const breathMs = 20;
+const upkeepRetryMs = 60_000;
+const verifyMs = 24 * 3_600_000;
+const retireMs = 3_600_000;
+const closeMs = 5_000;
+const closingUpkeepMs = 2_000;
+
+export interface JournalWriter {
+  run(signal: AbortSignal): Promise<void>;
+  /** Writes all changes, then does the upkeep that is due. Not for use beside `run`. */
+  catchUp(): Promise<void>;
+  /** After `run`, writes the changes of the last requests. */
+  close(): Promise<void>;
+  /** Returns the error that holds this writer up, or null. */
+  failure(): string | null;
+}
+
+export function createJournalWriter(
+  env: Env,
+  { store, blobs }: Omit<JournalDeps, "env">,
+  { instance }: { readonly instance: string },
+): JournalWriter {
+  return new Writer({ env, store, blobs }, instance);
+}
+
+type Task = "flush" | "upkeep";
+
+class Writer implements JournalWriter {
+  private readonly deps: JournalDeps;
+  private readonly instance: string;
+  /** When each task may run next, on the monotonic clock. */
+  private readonly dueMs = { flush: 0, upkeep: 0, verify: 0, retire: 0 };
+  private readonly failures: Record<Task, string | null> = { flush: null, upkeep: null };
+  private upkeep: Steps | null = null;
+  /** Since when work has been waiting for another registry. */
+  private watch: { readonly revision: number; readonly sinceMs: number } | null = null;
+  /** An idle registry sends no requests to a bucket, so it verifies one only after a write. */
+  private mayVerify = true;
+  private hasRun = false;
+
+  constructor(deps: JournalDeps, instance: string) {
+    this.deps = deps;
+    this.instance = instance;
+  }
+
+  async run(signal: AbortSignal): Promise<void> {
+    const { clock } = this.deps.env;
+    this.hasRun = true;
+    for (;;) {
+      if (this.upkeep === null) await sleepUnlessAborted(onTicks(clock), pollMs, signal);
+      else await sleepUnlessAborted(clock, breathMs, signal);
+      if (signal.aborted) return;
+      if (this.isDue("flush")) await this.attempt("flush", () => this.takeTurn());
+      if (this.upkeep !== null) await this.attempt("upkeep", () => this.step());
+    }
+  }
+
+  async catchUp(): Promise<void> {
+    while (await this.flush(true));
+    await finish(this.maintain());
+  }
+
+  async close(): Promise<void> {
+    if (!this.hasRun) return;
+    const leaving = this.attempt("flush", () => this.leave());
+    await waitAtMost(this.deps.env, closeMs, leaving);
+  }
+
+  failure(): string | null {
+    return this.failures.flush ?? this.failures.upkeep;
+  }
+
+  private async takeTurn(): Promise<void> {
+    const { env, store } = this.deps;
+    const { state, hasChanges, needsUpkeep } = await withSnapshot(store, readProgress);
+    const wantsUpkeep = needsUpkeep || this.shouldVerify() || this.isDue("retire");
+    if (!hasChanges && !wantsUpkeep && this.upkeep === null) {
+      this.watch = null;
+      return;
+    }
+    if (state !== null && state.owner !== null && state.owner !== this.instance) {
+      await this.endUpkeep();
+      const [nowMs, { revision }] = [env.clock.monotonic(), state];
+      if (this.watch?.revision !== revision) this.watch = { revision, sinceMs: nowMs };
+      if (nowMs - this.watch.sinceMs < takeoverMs) return;
+    }
+    this.postpone("flush", flushMs);
+    if (await this.flush(false)) this.postpone("flush", 0);
+    if (this.isDue("upkeep")) this.upkeep ??= this.maintain();
+  }
+
+  /** Writes one run of changes. Returns true if more are waiting. */
+  private async flush(isLast: boolean): Promise<boolean> {
+    const { store } = this.deps;
+    const known = await withSnapshot(store, findState);
+    let name = known?.timeline ?? (await openTimeline(this.deps)).name;
+    const changes = await findChanges(snapshotPerRead(store), isLast);
+    const timeline = changes.subjects.length === 0 ? null : await openTimeline(this.deps);
+    name = timeline?.name ?? name;
+    const run = timeline && (await writeChanges(timeline, changes));
+    await changeState({ store, name }, async (state, transaction) => {
+      const cursor = await findCursor(transaction, journalCursor);
+      const seq = changes.hasGap ? changes.seq : Math.max(cursor ?? 0, changes.seq);
+      putCursor(transaction, journalCursor, seq);
+      for (const note of changes.notes) transaction.delete(note);
+      const otherOwner = state.owner === this.instance ? null : state.owner;
+      return {
+        ...(changes.hasGap ? withFillRequest(state) : state),
+        runs: run === null ? state.runs : withRun(state.runs, run),
+        deletions: state.deletions + changes.deletions,
+        owner: isLast ? otherOwner : this.instance,
+      };
+    });
+    if (timeline !== null) {
+      this.mayVerify = true;
+      await writeIndex(timeline);
+    }
+    return changes.hasMore;
+  }
+
+  private async *maintain(): Steps {
+    if (this.shouldVerify()) {
+      yield* verify(await openTimeline(this.deps));
+      this.postpone("verify", verifyMs);
+      this.mayVerify = this.deps.blobs.isRemote !== true;
+    }
+    yield* this.compactIfNeeded();
+    if (this.isDue("retire")) {
+      const isDone = yield* retire(await openTimeline(this.deps));
+      this.postpone("retire", isDone ? Number.POSITIVE_INFINITY : retireMs);
+    }
+  }
+
+  private async *compactIfNeeded(): Steps {
+    for (;;) {
+      const { state, needsUpkeep } = await withSnapshot(this.deps.store, readProgress);
+      if (!needsUpkeep) return;
+      if (state?.fill === null) this.postpone("retire", 0);
+      yield* compact(await openTimeline(this.deps));
+      yield;
+    }
+  }
+
+  private async step(): Promise<void> {
+    const steps = this.upkeep;
+    this.upkeep = null;
+    this.postpone("upkeep", upkeepRetryMs);
+    if ((await steps?.next())?.done === false) this.upkeep = steps;
+    this.postpone("upkeep", 0);
+  }
+
+  private async endUpkeep(): Promise<void> {
+    const steps = this.upkeep;
+    this.upkeep = null;
+    await steps?.return();
+  }
+
+  /** A small registry also finishes its first fill, however briefly it ran. */
+  private async leave(): Promise<void> {
+    const { env, store } = this.deps;
+    const untilMs = env.clock.monotonic() + closingUpkeepMs;
+    while (await this.flush(true));
+    await this.endUpkeep();
+    if ((await withSnapshot(store, findState))?.owner !== null) return;
+    for await (const _ of this.compactIfNeeded()) if (env.clock.monotonic() > untilMs) return;
+  }
+
+  /** No failure of the journal stops the registry. The health check reports one that lasts. */
+  private async attempt(task: Task, work: () => Promise<void>): Promise<void> {
+    try {
+      await work();
+      this.failures[task] = null;
+    } catch (cause) {
+      const error = errorMessage(cause);
+      if (error !== this.failures[task])
+        this.deps.env.log.warn("cannot write the journal", { error });
+      this.failures[task] = error;
+    }
+  }
+
+  private shouldVerify(): boolean {
+    return this.mayVerify && this.isDue("verify");
+  }
+
+  private isDue(task: keyof Writer["dueMs"]): boolean {
+    return this.deps.env.clock.monotonic() >= this.dueMs[task];
+  }
+
+  private postpone(task: keyof Writer["dueMs"], ms: number): void {
+    this.dueMs[task] = this.deps.env.clock.monotonic() + ms;
+  }
+}
+
+async function writeChanges(timeline: Timeline, { subjects }: Changes): Promise<Run> {
+  const { lastRun: run } = await startRun(timeline);
+  const read = snapshotPerRead(timeline.store);
+  const entries = describeChanges(read, subjects, timeline.env.clock.now());
+  return finish(writeRun(timeline, run, asRows(entries, run)));
+}
+
+async function finish<Value>(steps: AsyncGenerator<void, Value>): Promise<Value> {
+  for (;;) {
+    const step = await steps.next();
+    if (step.done) return step.value;
+  }
+}
