@@ -42,7 +42,7 @@ export async function holdBlob(
   if (project === null) return;
   // Conflicts with a deletion of the manifest, which would leave the new reference behind.
   await transaction.lock([manifestKey(repository, manifest)]);
-  noteForJournal(transaction, { type: "blob", digest });
+  noteForJournal(transaction, { type: "manifest", repository, digest: manifest });
   const value = await transaction.get(quotaKey(project));
   if (value === null) {
     noteCount(transaction, project);

@@ -455,6 +455,7 @@ function putContent(
   const own = content.type === "location" ? content.location : null;
   const stored = readable(value, decodeContent);
   if (stored === null) {
+    if (value !== null) noteForJournal(transaction, { type: "blob", digest });
     transaction.put(contentKey(digest), encodeContent({ state: live, content }));
     transaction.put(outlineKey(digest), encodeOutline(outline));
     if (own !== null) {

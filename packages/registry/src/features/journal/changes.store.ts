@@ -46,24 +46,26 @@ export async function findChanges(read: Read, withOutbox: boolean): Promise<Chan
     ]),
   );
   const after = Math.min(cursor ?? head.seq, head.seq);
-  const seq = Math.min(head.seq, after + eventsMax);
-  let unread = seq - after + notes.length;
+  let { seq } = head;
+  let events = 0;
   let deletions = 0;
   const range = { start: eventKey(after + 1), end: eventKey(seq + 1) };
   for await (const page of seq > after ? scanPages(read, range, paged) : []) {
     for (const { key, value } of page) {
       const event = unlessUnreadable(() => readEntry(key, value));
       if (event === null) continue;
-      unread -= 1;
+      events += 1;
       if (event.type === "artifact.deleted") deletions += 1;
       subjects.push(...subjectsOf(event));
+      if (events >= eventsMax) seq = event.seq;
     }
+    if (events >= eventsMax) break;
   }
-  for (const note of notes.flatMap(({ value }) => readable(value, decodeNote) ?? [])) {
-    unread -= 1;
+  const noted = notes.flatMap(({ value }) => readable(value, decodeNote) ?? []);
+  for (const note of noted) {
     for await (const subject of withManifests(read, note)) subjects.push(subject);
   }
-  const hasGap = unread > 0 || after !== cursor;
+  const hasGap = events < seq - after || noted.length < notes.length || after !== cursor;
   const hasMore = seq < head.seq || notes.length === notesMax;
   return { subjects, notes: notes.map(({ key }) => key), seq, deletions, hasGap, hasMore };
 }

@@ -13,7 +13,7 @@ interface Deps extends Pick<CheckDeps, "store"> {
 }
 
 const remedy =
-  "Make the blob store writable, with free space and no claim of another installation; `sampan doctor` shows which is wrong.";
+  "Make the blob store writable, with free space and no foreign claim (`sampan doctor`).";
 
 export const journalBehind: HealthCheck<Deps> = {
   name: "journal-behind",

@@ -3,7 +3,8 @@
 import type { Key, Reader } from "@sampan/kv/txn";
 import { computeDigest, digestAlgorithm, type RepositoryName, type Tag } from "@sampan/oci/model";
 import { decodeBlob } from "../../content/blobs/blob-records.ts";
-import { decodeContent } from "../../content/manifests/content-records.ts";
+import { availableBlobs } from "../../content/blobs/optional-blobs.ts";
+import { decodeContent, decodeOutline } from "../../content/manifests/content-records.ts";
 import { originIn, originKey } from "../../content/manifests/lazy-copies.ts";
 import { decodeManifest, decodeTag } from "../../content/manifests/manifest-records.ts";
 import { decodeRepository } from "../../content/repositories/repositories.ts";
@@ -14,16 +15,18 @@ import {
   contentKey,
   keyPrefixes,
   manifestKey,
+  outlineKey,
   readKey,
   repositoryKey,
   tagKey,
   under,
 } from "../../meta/keys.ts";
-import { unlessUnreadable } from "../../meta/record-bytes.ts";
+import { ignoreUnreadable, readable, unlessUnreadable } from "../../meta/record-bytes.ts";
 import { scanPages } from "../../meta/scan-pages.ts";
 import type { Read } from "../../meta/snapshot.ts";
 import { projectKey } from "../projects/project-keys.store.ts";
 import { decodeProject } from "../projects/projects.store.ts";
+import { findLocalName } from "../routing/local-names.store.ts";
 import type { ManifestEntry, StoredEntry, Subject } from "./entries.core.ts";
 
 /** A manifest's record has up to 256 KiB. */
@@ -68,10 +71,11 @@ function subjectAt(type: Subject["type"], key: Key): Subject {
 async function readPage(reader: Reader, page: readonly Subject[], nowMs: number) {
   const wanted = page.map((of) => ({ of, keys: keysOf(of) }));
   const values = [...(await reader.getMany(wanted.flatMap(({ keys }) => keys)))];
-  return wanted.map(({ of, keys }): StoredEntry => {
-    const own = values.splice(0, keys.length);
-    return unlessUnreadable(() => entryOf(of, own, nowMs)) ?? { type: "unreadable", of };
+  const entries = wanted.map(async ({ of, keys }): Promise<StoredEntry> => {
+    const entry = entryOf(reader, of, values.splice(0, keys.length), nowMs);
+    return (await entry.catch(ignoreUnreadable)) ?? { type: "unreadable", of };
   });
+  return Promise.all(entries);
 }
 
 function keysOf(of: Subject): Key[] {
@@ -83,13 +87,23 @@ function keysOf(of: Subject): Key[] {
     case "repository":
       return [repositoryKey(of.repository)];
     case "manifest":
-      return [manifestKey(of.repository, of.digest), contentKey(of.digest), originKey(of)];
+      return [
+        manifestKey(of.repository, of.digest),
+        contentKey(of.digest),
+        originKey(of),
+        outlineKey(of.digest),
+      ];
     case "tag":
       return [tagKey(of.repository, of.tag), tombstoneKey(of)];
   }
 }
 
-function entryOf(of: Subject, [value, ...others]: Values, deletedMs: number): StoredEntry | null {
+async function entryOf(
+  reader: Reader,
+  of: Subject,
+  [value, ...others]: Values,
+  deletedMs: number,
+): Promise<StoredEntry | null> {
   if (value == null) {
     const tombstone = of.type === "tag" && tagStateOf(null, others[0] ?? null);
     return { type: "deletion", of, deletedMs, ...(tombstone && { tagVersion: tombstone.version }) };
@@ -98,7 +112,13 @@ function entryOf(of: Subject, [value, ...others]: Values, deletedMs: number): St
     case "project": {
       const { registryId, virtualOf, createdMs } = decodeProject(value);
       if (registryId !== undefined) return { ...of, kind: "proxy-cache", createdMs };
-      return { ...of, kind: virtualOf === undefined ? "ordinary" : "virtual", createdMs };
+      const hasLocalName = (await findLocalName(reader, of.project)) !== null;
+      return {
+        ...of,
+        kind: virtualOf === undefined ? "ordinary" : "virtual",
+        createdMs,
+        hasLocalName,
+      };
     }
     case "blob": {
       const { location, bytes } = decodeBlob(value);
@@ -109,24 +129,27 @@ function entryOf(of: Subject, [value, ...others]: Values, deletedMs: number): St
       return state.type === "live" ? { ...of, createdMs } : { type: "deletion", of, deletedMs };
     }
     case "manifest":
-      return manifestEntryOf(of, value, others);
+      return manifestEntryOf(reader, of, value, others);
     case "tag": {
-      const { digest, pushedMs, tagVersion } = decodeTag(value);
-      return { ...of, digest, pushedMs, tagVersion };
+      const { digest, pushedMs, tagVersion, isReplicated } = decodeTag(value);
+      return { ...of, digest, pushedMs, tagVersion, ...(isReplicated && { isReplicated }) };
     }
   }
 }
 
 /** Returns null for damaged content, which must not replace the journal's good copy. */
-function manifestEntryOf(
+async function manifestEntryOf(
+  reader: Reader,
   of: Subject & { readonly type: "manifest" },
   link: Uint8Array,
-  [stored, origin]: Values,
-): ManifestEntry | null {
+  [stored, origin, outline]: Values,
+): Promise<ManifestEntry | null> {
   if (stored == null) return null;
   const { mediaType, bytes, pushedMs } = decodeManifest(link);
   const copyOf = originIn(origin);
-  const entry = { ...of, mediaType, bytes, pushedMs, ...(copyOf && { copyOf }) };
+  const optional = readable(outline, decodeOutline)?.optionalBlobs;
+  const held = optional && { optionalBlobs: await availableBlobs(reader, of.repository, optional) };
+  const entry = { ...of, mediaType, bytes, pushedMs, ...held, ...(copyOf && { copyOf }) };
   const { content } = decodeContent(stored);
   if (content.type === "location") return { ...entry, content: { location: content.location } };
   if (computeDigest(content.bytes, digestAlgorithm(of.digest)) !== of.digest) return null;

@@ -63,6 +63,8 @@ class Writer implements JournalWriter {
   private watch: { readonly revision: number; readonly sinceMs: number } | null = null;
   /** An idle registry sends no requests to a bucket, so it verifies one only after a write. */
   private mayVerify = true;
+  /** A failure may have come between a change of the state and the write of the index. */
+  private mayLackIndex = false;
   private hasRun = false;
 
   constructor(deps: JournalDeps, instance: string) {
@@ -101,7 +103,7 @@ class Writer implements JournalWriter {
     const { env, store } = this.deps;
     const { state, hasChanges, needsUpkeep } = await withSnapshot(store, readProgress);
     const wantsUpkeep = needsUpkeep || this.shouldVerify() || this.isDue("retire");
-    if (!hasChanges && !wantsUpkeep && this.upkeep === null) {
+    if (!hasChanges && !this.mayLackIndex && !wantsUpkeep && this.upkeep === null) {
       this.watch = null;
       return;
     }
@@ -122,9 +124,10 @@ class Writer implements JournalWriter {
     const known = await withSnapshot(store, findState);
     let name = known?.timeline ?? (await openTimeline(this.deps)).name;
     const changes = await findChanges(snapshotPerRead(store), isLast);
-    const timeline = changes.subjects.length === 0 ? null : await openTimeline(this.deps);
+    const hasRows = changes.subjects.length > 0;
+    const timeline = hasRows || this.mayLackIndex ? await openTimeline(this.deps) : null;
     name = timeline?.name ?? name;
-    const run = timeline && (await writeChanges(timeline, changes));
+    const run = timeline !== null && hasRows ? await writeChanges(timeline, changes) : null;
     await changeState({ store, name }, async (state, transaction) => {
       const cursor = await findCursor(transaction, journalCursor);
       const seq = changes.hasGap ? changes.seq : Math.max(cursor ?? 0, changes.seq);
@@ -141,6 +144,7 @@ class Writer implements JournalWriter {
     if (timeline !== null) {
       this.mayVerify = true;
       await writeIndex(timeline);
+      this.mayLackIndex = false;
     }
     return changes.hasMore;
   }
@@ -202,6 +206,7 @@ class Writer implements JournalWriter {
       if (error !== this.failures[task])
         this.deps.env.log.warn("cannot write the journal", { error });
       this.failures[task] = error;
+      this.mayLackIndex = true;
     }
   }
 
