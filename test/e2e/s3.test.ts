@@ -139,7 +139,7 @@ test("an upload resumes on another instance, and either serves the blob in full 
       const part = await expect(206, url, { headers: { range: "bytes=5242879-5242880" } });
       assert.ok((await bytesOf(part)).equals(whole.subarray(5_242_879, 5_242_881)));
     }
-    const left = [...s3.bucket.objects.keys()].filter((key) => key !== "sampan.json");
+    const left = [...s3.bucket.objects.keys()].filter((key) => !key.startsWith("sampan."));
     assert.equal(left.length, 1);
     assert.equal(s3.bucket.multiparts.size, 0);
   });
@@ -199,7 +199,8 @@ test("a wrong digest leaves nothing in the bucket", async () => {
     const path = `${await begin(first)}?digest=${computeDigest(Buffer.from("other"))}`;
     const body = randomBytes(6_000_000);
     await expect(400, new URL(path, first.base).href, { method: "PUT", body });
-    assert.deepEqual([...s3.bucket.objects.keys()], ["sampan.json"]);
+    const left = [...s3.bucket.objects.keys()].filter((key) => !key.startsWith("sampan."));
+    assert.deepEqual(left, []);
     assert.equal(s3.bucket.multiparts.size, 0);
   });
 });

@@ -14,7 +14,7 @@ export interface Relay {
 }
 
 export interface S3Relay extends Relay {
-  /** The paths of the objects that were written through the relay and not deleted. */
+  /** The paths of the blobs that were written through the relay and not deleted. */
   readonly objects: ReadonlySet<string>;
 }
 
@@ -118,6 +118,7 @@ function s3Kind({ method, headers }: IncomingMessage, { pathname, searchParams }
 }
 
 function trackObjects(objects: Set<string>, kind: string, path: string, body: string): void {
+  if (/\/sampan\.(?:journal|epochs)\//.test(path)) return;
   if (["PutObject", "CopyObject", "CompleteMultipartUpload"].includes(kind)) objects.add(path);
   if (kind === "DeleteObject") objects.delete(path);
   for (const [, key] of body.matchAll(/<Key>(.*?)<\/Key>/g)) {

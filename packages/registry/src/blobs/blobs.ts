@@ -56,6 +56,8 @@ export interface BlobStore {
    * nothing. Absent if the store has only one user.
    */
   mayDelete?(): Promise<boolean>;
+  /** Returns true unless this installation holds the only claim. It is one reason not to delete. */
+  isContested?(): Promise<boolean>;
   /**
    * Lists up to `limit` locations after `after` in ascending order, for the sweep and `store
    * check`.

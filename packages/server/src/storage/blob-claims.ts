@@ -249,6 +249,7 @@ export function guardDeletions(blobs: BlobStore, claim: HeldClaim): BlobStore {
     list: (after, limit) => blobs.list(after, limit),
     space: () => blobs.space(),
     mayDelete: () => claim.mayDelete(),
+    isContested: async () => !(await claim.mayDelete()),
     async delete(location) {
       if (await claim.mayDelete()) await blobs.delete(location);
     },

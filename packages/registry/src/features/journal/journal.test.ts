@@ -297,11 +297,11 @@ scenario("a copy of the installation writes nothing until it takes over", async 
   const current = { id: "c", place: "p", owner: null, fingerprint: "copy", inherited: null };
   const ownership = { claims: ["c"], current: { ...current, isConfirmed: true } };
   assert.ok((await changeBlobOwnership(scene.calm, null, () => ownership)).ok);
-  scene.blobs.mayDelete = async () => false;
+  scene.blobs.isContested = async () => true;
   await scene.push("a");
   await assert.rejects(scene.catchUp(), /another installation/);
   assert.deepEqual(await scene.files(), before);
-  scene.blobs.mayDelete = async () => true;
+  scene.blobs.isContested = async () => false;
   await scene.catchUp();
   await scene.assertCurrent();
 });

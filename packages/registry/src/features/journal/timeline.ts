@@ -56,7 +56,7 @@ export async function openTimeline(deps: JournalDeps): Promise<Timeline> {
   ]);
   const installation = digestHex(computeDigest(Buffer.from(claim?.fingerprint ?? ""))).slice(0, 8);
   const last = files.map(timelineOf).at(-1);
-  const isShared = async () => (await blobs.mayDelete?.()) === false;
+  const isShared = async () => (await blobs.isContested?.()) === true;
 
   if (state !== null && installationOf(state.timeline) === installation) {
     const timeline = { ...deps, name: state.timeline, files };

@@ -10,6 +10,7 @@ import { commitFailed, failed } from "../../management/failure.ts";
 import { type ApiReply, type Context, type Route, read, reply } from "../../management/route.ts";
 import { repositoriesRange } from "../../meta/keys.ts";
 import { runTransaction } from "../../meta/outcome.ts";
+import { noteForJournal } from "../journal/notes.store.ts";
 import { findProject } from "../projects/projects.store.ts";
 import { parseMirrorHost } from "./hosts.core.ts";
 import { findLocalName, setLocalName } from "./local-names.store.ts";
@@ -72,6 +73,7 @@ async function releaseName(transaction: Transaction, name: RepositoryName): Prom
       if (!isLocal || used.length > 0 || (await isOverridden(transaction, name))) return false;
     }
     await setLocalName(transaction, project, null);
+    noteForJournal(transaction, { type: "project", project });
   }
   transaction.delete(reservedNameKey(name));
   transaction.delete(overrideKey(name));
