@@ -1,7 +1,7 @@
 // Which blobs a data directory starts with, and which it refuses.
 
 import { deepEqual, equal, match, ok, rejects } from "node:assert/strict";
-import { mkdir, mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
+import { mkdtemp, readFile, rename, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { mock, test } from "node:test";
@@ -260,9 +260,10 @@ test("a missing blob directory and a store that refuses writes or reads are find
     const opened = await openBlobStore(env, { records, config: configOf(s3, "filesystem") });
     ok(opened.ok);
     const shown = () => findingsOf({ ...records, sharedBy: "cluster" }, opened.value);
-    await rm(records.directory.blobs, { recursive: true });
+    const { blobs } = records.directory;
+    await rename(blobs, `${blobs}.away`);
     match(await shown(), /^blob-store-unreachable.*ENOENT/);
-    await mkdir(records.directory.blobs);
+    await rename(`${blobs}.away`, blobs);
     const refusal = mock.method(records.store, "transact", () =>
       Promise.reject(new Error("read-only")),
     );

@@ -1,10 +1,12 @@
 // What one process can prove about the store's past: its last commits, its mark, and the witnesses.
 
+import { createHash } from "node:crypto";
 import type { Env } from "@sampan/env";
 import { waitAtMost } from "@sampan/env/async";
 import { type Store, StoreError } from "@sampan/kv/txn";
 import type { BlobStore } from "../../blobs/blobs.ts";
 import { isStoreFailure } from "../../meta/outcome.ts";
+import { withSnapshot } from "../../meta/snapshot.ts";
 import type { Receipt } from "./gated-store.ts";
 import {
   deleteWitness,
@@ -12,6 +14,7 @@ import {
   type Mark,
   putMark,
   readWitnesses,
+  type Trace,
   writeWitness,
 } from "./marks.ts";
 
@@ -22,6 +25,8 @@ export interface Stores {
 
 export interface Gathered {
   readonly marks: readonly Mark[];
+  /** Those of the marks that are lost, although the change before them is not. */
+  readonly harmlessMarks: readonly Mark[];
   readonly lostReceipts: readonly Receipt[];
   /** False if the witnesses or a receipt could not be read in time. */
   readonly isComplete: boolean;
@@ -74,8 +79,15 @@ export class Evidence {
     this.#witnesses = witnesses ?? [];
     // Blobs from before the first witness need one too.
     this.#needsMark ||= witnesses?.length === 0;
+    const { store } = this.#stores;
+    const marks = [...this.#witnesses, ...this.ownMarks];
+    const lostMarks = await withSnapshot(store, (reader) => findLostMarks(reader, marks));
+    const changes = await Promise.all(
+      lostMarks.map(({ change }) => change && this.#orNull(lookUp(store, change))),
+    );
     return {
-      marks: [...this.#witnesses, ...this.ownMarks],
+      marks,
+      harmlessMarks: lostMarks.filter((_, at) => changes[at] === "found"),
       lostReceipts: receipts.filter((_, at) => areLost[at]),
       isComplete: witnesses !== null && !areLost.includes(null),
     };
@@ -88,7 +100,7 @@ export class Evidence {
     const last = this.#changes.at(-1);
     if (last !== undefined && (await isLost(store, last))) return false;
     const { process, count } = this.#mark ?? { process: this.#env.random.uuid(), count: 0 };
-    const next = { process, count: count + 1 };
+    const next = { process, count: count + 1, change: last && traceOf(last) };
     const outcome = await store.transact(async (transaction) => {
       if ((await findLostMarks(transaction, this.ownMarks)).length > 0) return false;
       putMark(transaction, next);
@@ -127,16 +139,27 @@ export class Evidence {
   }
 }
 
+function hashOf(value: Uint8Array | null): string {
+  return value === null ? "deleted" : createHash("sha256").update(value).digest("hex");
+}
+
+function traceOf({ commitTs, key, value }: Receipt): Trace {
+  return { commitTs, key, hash: hashOf(value) };
+}
+
+/** The mark covers a commit that is too old to look up. */
+async function isLost(store: Store, receipt: Receipt): Promise<boolean> {
+  return (await lookUp(store, traceOf(receipt))) === "lost";
+}
+
 /** Reads at the commit's own timestamp, so later writes make no difference. */
-async function isLost(store: Store, { commitTs, key, value }: Receipt): Promise<boolean> {
+async function lookUp(store: Store, trace: Trace): Promise<"found" | "lost" | "too-old"> {
   try {
-    const snapshot = await store.snapshot(commitTs);
-    const found = await snapshot.get(key).finally(() => snapshot.release());
-    if (found === null || value === null) return found !== value;
-    return Buffer.compare(found, value) !== 0;
+    const snapshot = await store.snapshot(trace.commitTs);
+    const value = await snapshot.get(trace.key).finally(() => snapshot.release());
+    return hashOf(value) === trace.hash ? "found" : "lost";
   } catch (error) {
     if (!(error instanceof StoreError && error.code.startsWith("snapshot-too-"))) throw error;
-    // The mark covers a commit that is too old to read.
-    return error.code === "snapshot-too-new";
+    return error.code === "snapshot-too-new" ? "lost" : "too-old";
   }
 }

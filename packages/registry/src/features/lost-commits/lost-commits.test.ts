@@ -9,7 +9,7 @@ import type { BlobStore } from "../../blobs/blobs.ts";
 import { createMemoryBlobs } from "../../blobs/memory.ts";
 import { overriding } from "../../blobs/overriding.ts";
 import { epochKey, readEpoch } from "../../meta/epoch.ts";
-import { outboxKey, settingKey } from "../../meta/keys.ts";
+import { featurePrefix, outboxKey, settingKey, under } from "../../meta/keys.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { type MetaWorld, withMeta } from "../../meta/testing/meta-world.ts";
 import { settleLoss } from "./decision.ts";
@@ -195,4 +195,17 @@ check("an unreadable epoch counts as a loss", async ({ start, server, findings }
     [(await change(store)).type, steps, await findings()],
     ["committed", ["begin"], 1],
   );
+});
+
+check("the loss of a mark alone needs nobody", async ({ start, server, findings }) => {
+  const first = start();
+  await change(first.store);
+  await first.runFor(0);
+  await server.store.transact(async (it) => {
+    for (const { key } of await it.scan(under(featurePrefix("epoch", 2)), { limit: 9 }))
+      it.delete(key);
+  });
+  const { read, steps } = start();
+  await read();
+  assert.deepEqual([steps, await findings()], [["begin"], 0]);
 });

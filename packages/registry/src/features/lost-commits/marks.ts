@@ -3,15 +3,24 @@
 // a witness has lost commits. Each process has its own mark, so the writes of others hide nothing.
 //
 //   SV epoch 2 PROCESS              the mark, in decimal
-//   sampan.epochs/witness-PROCESS   the same
+//   sampan.epochs/witness-PROCESS   the same, then the last change: COMMIT_TS KEY_IN_HEX VALUE_SHA256
 
-import type { Reader, Transaction } from "@sampan/kv/txn";
+import type { Key, Reader, Timestamp, Transaction } from "@sampan/kv/txn";
 import type { SideFiles } from "../../blobs/side-files.ts";
 import { bytes, featurePrefix } from "../../meta/keys.ts";
 
 export interface Mark {
   readonly process: string;
   readonly count: number;
+  /** The last change before the mark. A store that has it has lost only the mark. */
+  readonly change?: Trace | undefined;
+}
+
+/** A receipt without the value, which must stay in the store. */
+export interface Trace {
+  readonly commitTs: Timestamp;
+  readonly key: Key;
+  readonly hash: string;
 }
 
 /** Further files are ignored. Processes delete old ones long before that. */
@@ -24,7 +33,7 @@ const encode = ({ count }: Mark) => Buffer.from(String(count));
 /** A missing or damaged mark counts as 0. */
 function decode(value: Uint8Array | null = null): number {
   const text = Buffer.from(value?.subarray(0, 16) ?? []).toString();
-  return /^\d{1,15}$/.test(text) ? Number(text) : 0;
+  return Number(/^(\d{1,15})(?: |$)/.exec(text)?.[1] ?? 0);
 }
 
 export function putMark(transaction: Transaction, mark: Mark): void {
@@ -49,19 +58,26 @@ export async function restoreMarks(
 }
 
 export function writeWitness(files: SideFiles, mark: Mark): Promise<void> {
-  return files.write("epochs", prefix + mark.process, encode(mark));
+  const { process, count, change } = mark;
+  const trace = change
+    ? [change.commitTs, Buffer.from(change.key).toString("hex"), change.hash]
+    : [];
+  return files.write("epochs", prefix + process, Buffer.from([count, ...trace].join(" ")));
 }
 
 export async function readWitnesses(files: SideFiles): Promise<Mark[]> {
   const names = (await files.list("epochs")).filter((name) => name.startsWith(prefix));
-  return Promise.all(
-    names
-      .slice(0, witnessesMax)
-      .map(async (name) => ({
-        process: name.slice(prefix.length),
-        count: decode(await files.read("epochs", name)),
-      })),
-  );
+  return Promise.all(names.slice(0, witnessesMax).map((name) => readWitness(files, name)));
+}
+
+async function readWitness(files: SideFiles, name: string): Promise<Mark> {
+  const content = await files.read("epochs", name);
+  const mark = { process: name.slice(prefix.length), count: decode(content) };
+  const text = Buffer.from(content?.subarray(0, 512) ?? []).toString();
+  const [, commitTs, key = "", hash = ""] =
+    /^\d+ (\d{1,19}) ([0-9a-f]{2,}) (\w+)$/.exec(text) ?? [];
+  if (commitTs === undefined) return mark;
+  return { ...mark, change: { commitTs: BigInt(commitTs), key: Buffer.from(key, "hex"), hash } };
 }
 
 export function deleteWitness(files: SideFiles, process: string): Promise<void> {

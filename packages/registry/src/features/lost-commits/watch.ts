@@ -197,7 +197,7 @@ export class EpochWatch implements Gate, Epochs {
 
   async #observe(
     reader: Reader,
-    { marks, lostReceipts }: Gathered,
+    { marks, harmlessMarks, lostReceipts }: Gathered,
     timeline: string | undefined,
   ): Promise<Observation & { readonly stored: Epoch }> {
     const [stored, lostMarks] = await Promise.all([
@@ -205,10 +205,11 @@ export class EpochWatch implements Gate, Epochs {
       findLostMarks(reader, marks),
     ]);
     const seen = { stored, known: this.#known, timeline };
-    if (lostMarks.length > 0 || lostReceipts.some(({ isChange }) => isChange)) {
+    const hasLostMark = lostMarks.some((mark) => !harmlessMarks.includes(mark));
+    if (hasLostMark || lostReceipts.some(({ isChange }) => isChange)) {
       return { ...seen, lost: "change" };
     }
-    return { ...seen, lost: lostReceipts.length > 0 ? "housekeeping" : null };
+    return { ...seen, lost: lostReceipts.length + lostMarks.length > 0 ? "housekeeping" : null };
   }
 
   async #record(gathered: Gathered, timeline: string | undefined): Promise<Epoch> {
@@ -217,8 +218,8 @@ export class EpochWatch implements Gate, Epochs {
       const found = await this.#observe(transaction, gathered, timeline);
       const nowMs = clock.now();
       let epoch = found.stored;
+      await restoreMarks(transaction, gathered.marks);
       if (found.lost === "change") {
-        await restoreMarks(transaction, gathered.marks);
         const evidence = "it lacks changes that it had confirmed to a registry";
         epoch = { ...epoch, loss: epoch.loss ?? { noticedMs: nowMs, evidence } };
       }
