@@ -123,7 +123,7 @@ export async function restoreBackup(
     await writeKeys(directory, checked.files);
     const restored = await describe(records, reader, { ...checked, skipped });
     if (role.disablePolicies) await disablePolicies(store, env.clock.now(), role);
-    await finishRestore(store, marker, checked.formatRecord);
+    await finishRestore(env, store, marker, checked.formatRecord);
     return ok({ ...restored, wasResumed });
   } catch (error) {
     if (!signal.aborted && errorCode(error) === null) throw error;

@@ -7,8 +7,9 @@
 // restore wins an empty store. Every transaction in between locks the marker, so a delayed commit
 // cannot change a finished installation.
 
-import { IoError, ok } from "@sampan/env";
+import { type Env, IoError, ok } from "@sampan/env";
 import type { Entry, Reader, Store, Transaction } from "@sampan/kv/txn";
+import { putEpoch } from "../../meta/epoch.ts";
 import { formatKey, under } from "../../meta/keys.ts";
 import { type Attempt, runTransaction } from "../../meta/outcome.ts";
 import { decodeJson, encodeJson } from "../../meta/record-bytes.ts";
@@ -16,6 +17,7 @@ import { scanPages } from "../../meta/scan-pages.ts";
 import { findSetting, putSetting } from "../../meta/settings.ts";
 import { oneSnapshot, withSnapshot } from "../../meta/snapshot.ts";
 import { restoringFormat } from "../system/installation.store.ts";
+import { restartTrashPeriods } from "../trash/period/period.store.ts";
 import { isBackedUp } from "./backup-keys.store.ts";
 
 export interface RestoreMarker {
@@ -29,6 +31,8 @@ export interface RestoreMarker {
   readonly directory: string;
   /** This many blobs, in the order of the backup, are durable. */
   readonly blobsDone: number;
+  /** The blob store is the original's, and may hold content that is newer than the backup. */
+  readonly keepsBlobs?: boolean;
 }
 
 export type RestoreTarget =
@@ -81,6 +85,7 @@ export function saveRestoreProgress(store: Store, marker: RestoreMarker): Promis
 
 /** Replaces the marker with the backup's format record, after which registries may start. */
 export function finishRestore(
+  env: Env,
   store: Store,
   marker: RestoreMarker,
   formatRecord: Uint8Array,
@@ -89,6 +94,11 @@ export function finishRestore(
     if (mayBeDone && (await readMarker(transaction)) === null) return;
     await holdMarker(transaction, marker);
     putSetting(transaction, restoredSetting, { backup: marker.backup });
+    const nowMs = env.clock.now();
+    await restartTrashPeriods(transaction, nowMs);
+    const evidence = `the metadata was restored from the backup ${marker.backup}`;
+    const loss = marker.keepsBlobs ? { noticedMs: nowMs, evidence } : null;
+    putEpoch(transaction, { id: env.random.uuid(), loss });
     transaction.put(formatKey(), formatRecord);
   });
 }

@@ -11,6 +11,7 @@ import { computeDigest } from "@sampan/oci/model";
 import { checkBlobLocation, newBlobLocation } from "../../blobs/location.ts";
 import { createMemoryBlobs } from "../../blobs/memory.ts";
 import { readBlobBody } from "../../blobs/whole-body.ts";
+import { readEpoch } from "../../meta/epoch.ts";
 import { bytes, formatKey, sequencerLeaseKey } from "../../meta/keys.ts";
 import { currentTimestamp, withSnapshot } from "../../meta/snapshot.ts";
 import { entriesOf } from "../../meta/testing/invariants.ts";
@@ -85,7 +86,7 @@ test("records beyond the limits of a transaction arrive despite undetermined com
     assert.equal(failure(await isInstalled(calm)), "format-newer");
     assert.equal(failure(await firstStart(calm)), "format-newer");
 
-    await finishRestore(store, marker, format);
+    await finishRestore(env, store, marker, format);
     assert.equal(value(await isInstalled(calm)), true);
     await withSnapshot(calm, async (snapshot) => {
       const found = await entriesOf(snapshot, "St");
@@ -99,10 +100,10 @@ test("records beyond the limits of a transaction arrive despite undetermined com
 
 for (const committed of [true, false]) {
   test(`the first and last commit may be undetermined (committed: ${committed})`, () =>
-    withEmptyStore(async (_env, store) => {
+    withEmptyStore(async (env, store) => {
       const unsure = () => undeterminedOnce(store, committed, async () => {});
       assert.deepEqual(await beginRestore(unsure(), marker), { type: "restoring", marker });
-      await finishRestore(unsure(), marker, format);
+      await finishRestore(env, unsure(), marker, format);
       assert.deepEqual(await inspectRestoreTarget(store), { type: "occupied", restoredFrom: "b1" });
     }));
 }
@@ -114,18 +115,18 @@ test("a first start that overlaps a restore keeps the store", () =>
   }));
 
 test("of two overlapping restores, only one can write", () =>
-  withEmptyStore(async (_env, store) => {
+  withEmptyStore(async (env, store) => {
     const other = { ...marker, instance: "b" };
     const racing = overlapped(store, async () => void (await beginRestore(store, other)));
     assert.deepEqual(await beginRestore(racing, marker), { type: "restoring", marker: other });
     await assert.rejects(putRestoredRecords(store, marker, []), { code: "refused" });
-    await assert.rejects(finishRestore(store, marker, format), { code: "refused" });
+    await assert.rejects(finishRestore(env, store, marker, format), { code: "refused" });
   }));
 
 test("a delayed page cannot change a finished installation", () =>
-  withEmptyStore(async (_env, store) => {
+  withEmptyStore(async (env, store) => {
     await beginRestore(store, marker);
-    const delayed = overlapped(store, () => finishRestore(store, marker, format));
+    const delayed = overlapped(store, () => finishRestore(env, store, marker, format));
     const page = [record(bytes("Stx"), format)];
     await assert.rejects(putRestoredRecords(delayed, marker, page), { code: "refused" });
     assert.equal(await withSnapshot(store, (snapshot) => snapshot.get(bytes("Stx"))), null);
@@ -181,4 +182,22 @@ test("a store that is a little behind the backup is waited for; one far behind i
     const late = (await now()) + (3_600_000n << 18n);
     const behindMs = await waitForTimestamp(env, store, { timestamp: late, signal });
     assert.equal(Math.round(behindMs / 60_000), 60);
+  }));
+
+test("a restore onto existing blobs copies only those that are gone, or were torn by a crash", () =>
+  withEmptyStore(async (env, store) => {
+    const [kept, torn, gone] = [blobItem(env), blobItem(env), blobItem(env)];
+    const reads = new Set<BlobItem>();
+    const deps = depsOf(env, store, [kept, torn, gone], (blob) => void reads.add(blob));
+    for (const { location } of [kept, torn]) {
+      const upload = await deps.blobs.createAt?.(checkBlobLocation(location));
+      await upload?.append(Buffer.from(kept.location));
+      await upload?.commit();
+    }
+    const keeping = { ...marker, keepsBlobs: true };
+    await beginRestore(store, keeping);
+    await copyBackup({ ...deps, wasResumed: true }, keeping, signal);
+    assert.deepEqual(reads, new Set([torn, gone]));
+    await finishRestore(env, store, keeping, format);
+    assert.match((await withSnapshot(store, readEpoch)).loss?.evidence ?? "", /backup b1/);
   }));

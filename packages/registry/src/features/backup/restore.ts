@@ -1,12 +1,15 @@
 // Writes the records and blobs of a backup into a store that `beginRestore` has marked. Records are
 // copied unchanged, so blobs go to their original locations. A resumed restore writes all records
-// again and skips the blobs that the marker counts.
+// again and skips the blobs that the marker counts. With `keepsBlobs` it copies only those that the
+// blob store lacks.
 
 import type { BackupSession, BlobItem, Item, RecordItem } from "@sampan/backup/source";
 import { assert, type Env, errorCode, errorMessage, IoError } from "@sampan/env";
 import { forEachConcurrently } from "@sampan/env/async";
 import { type Store, transactionBytesMax, transactionKeysMax } from "@sampan/kv/txn";
+import { createDigester, type Digest, digestAlgorithm } from "@sampan/oci/model";
 import type { BlobStore } from "../../blobs/blobs.ts";
+import { streamBlobBody } from "../../blobs/body-stream.ts";
 import { checkBlobLocation } from "../../blobs/location.ts";
 import { formatKey } from "../../meta/keys.ts";
 import { currentTimestamp } from "../../meta/snapshot.ts";
@@ -40,6 +43,7 @@ export interface RestoreDeps {
   readonly missingBlobs: ReadonlySet<string>;
   /** Skips the blobs that are missing from the backup or damaged there. */
   readonly allowMissingBlobs: boolean;
+  readonly wasResumed?: boolean;
   readonly onProgress: (done: RestoreCounts) => void;
 }
 
@@ -93,8 +97,8 @@ export async function copyBackup(
   const blobs = new Batch<BlobItem>(groupBlobsMax, groupBytesMax, async (group) => {
     const first = done.blobs;
     await forEachConcurrently(group, blobsAtOnce, async (blob, index) => {
-      const wasCopied = first + index < marker.blobsDone;
-      await copyBlob(deps, { blob, wasCopied }, signal).catch((error) => skip(blob, error));
+      const check = checkFor(first + index, marker, deps);
+      await copyBlob(deps, { blob, check }, signal).catch((error) => skip(blob, error));
       done.blobs += 1;
       done.blobBytes += blob.bytes;
       deps.onProgress({ ...done });
@@ -132,17 +136,37 @@ async function* readBlob(
   }
 }
 
+/** What must match for a stored blob to stay. Null replaces it in any case. */
+type Check = "size" | "digest" | null;
+
+/** After a power failure, a blob of the interrupted group may have the right size and the wrong content. */
+function checkFor(index: number, marker: RestoreMarker, { wasResumed }: RestoreDeps): Check {
+  if (index < marker.blobsDone) return "size";
+  if (!marker.keepsBlobs) return null;
+  return wasResumed && index < marker.blobsDone + groupBlobsMax ? "digest" : "size";
+}
+
+async function hasDigest(
+  blobs: BlobStore,
+  { digest, location, bytes }: BlobItem,
+): Promise<boolean> {
+  const digester = createDigester(digestAlgorithm(digest as Digest));
+  const body = blobs.body(checkBlobLocation(location), { start: 0, end: bytes });
+  for await (const chunk of streamBlobBody(body)) digester.update(chunk);
+  return digester.finish() === digest;
+}
+
 async function copyBlob(
   { backup, blobs }: RestoreDeps,
-  { blob, wasCopied }: { readonly blob: BlobItem; readonly wasCopied: boolean },
+  { blob, check }: { readonly blob: BlobItem; readonly check: Check },
   signal: AbortSignal,
 ): Promise<void> {
   assert(blobs.createAt !== undefined, "a restore needs a blob store with createAt");
   signal.throwIfAborted();
   const location = checkBlobLocation(blob.location);
   const stored = await blobs.stat(location);
-  if (wasCopied && stored?.bytes === blob.bytes) return;
-  // After a power failure, an uncommitted blob may have the right size and the wrong content.
+  const mayStay = check !== null && stored?.bytes === blob.bytes;
+  if (mayStay && (check === "size" || (await hasDigest(blobs, blob)))) return;
   if (stored !== null) await blobs.delete(location);
   const upload = await blobs.createAt(location);
   try {

@@ -33,7 +33,13 @@ import {
 } from "../../../schema/trash.ts";
 import { findLabels } from "../../labels/labels.store.ts";
 import type { Project } from "../../projects/projects.store.ts";
-import { keptMsOf, readMinAgeMs, readTrashPeriod } from "../period/period.store.ts";
+import {
+  expiryMsOf,
+  keptMsOf,
+  keptSinceMs,
+  readMinAgeMs,
+  readTrashPeriod,
+} from "../period/period.store.ts";
 import { entriesRange, entryTagsRange } from "./keys.store.ts";
 import { purgeAccess, purgeReply } from "./permanent.api.ts";
 import { entriesToPurge } from "./purge.store.ts";
@@ -277,9 +283,10 @@ async function apiEntries(
       pull_time: entry.pulledMs === null ? null : isoTime(entry.pulledMs),
       deletion_time: isoTime(entry.deletedMs),
       guaranteed_time: isoTime(
-        entry.deletedMs + Math.min(minAgeMs, keptMsOf(period, entry.deletedMs)),
+        keptSinceMs(period, entry.deletedMs) +
+          Math.min(minAgeMs, keptMsOf(period, entry.deletedMs)),
       ),
-      expiry_time: isoTime(entry.deletedMs + keptMsOf(period, entry.deletedMs)),
+      expiry_time: isoTime(expiryMsOf(period, entry.deletedMs)),
       user: entry.actor,
       cause: changeCauseOf(entry.cause),
       present: link !== null,

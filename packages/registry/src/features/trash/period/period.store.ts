@@ -30,7 +30,8 @@ export interface TrashSettings {
 }
 
 /** `isNew` is true if the installation was created with a recycle bin. */
-type SettingsRecord = TrashSettings & Pick<TrashPeriod, "former"> & { readonly isNew: boolean };
+type SettingsRecord = TrashSettings &
+  Pick<TrashPeriod, "former" | "restoredMs"> & { readonly isNew: boolean };
 
 const settingName = "trash";
 
@@ -40,6 +41,8 @@ export interface TrashPeriod {
   readonly source: TrashPeriodSource;
   /** The `trashRetention` that the server had before it fell back to a default. */
   readonly former?: { readonly periodMs: number; readonly untilMs: number } | undefined;
+  /** When the installation was restored from a backup. Earlier entries count their age from then. */
+  readonly restoredMs?: number;
 }
 
 type ProjectSettings = Pick<Project, "metadata" | "registryId">;
@@ -50,11 +53,23 @@ export async function readTrashPeriod(
   project: ProjectSettings | null,
 ): Promise<TrashPeriod> {
   if (project?.registryId !== undefined) return { periodMs: 0, source: "proxy_cache" };
+  const [configuration, server] = await Promise.all([
+    readConfiguration(reader),
+    readSettings(reader),
+  ]);
+  const period = choosePeriod(project, configuration.trash_retention, server);
+  return server.restoredMs === undefined ? period : { ...period, restoredMs: server.restoredMs };
+}
+
+function choosePeriod(
+  project: ProjectSettings | null,
+  setting: string | undefined,
+  server: SettingsRecord,
+): TrashPeriod {
   const own = parseIfSet(project?.metadata["trash_retention"]);
   if (own?.ok) return { periodMs: own.value, source: "project" };
-  const system = parseIfSet((await readConfiguration(reader)).trash_retention);
+  const system = parseIfSet(setting);
   if (system?.ok) return { periodMs: system.value, source: "system" };
-  const server = await readSettings(reader);
   if (server.retentionMs !== null) return { periodMs: server.retentionMs, source: "server" };
   const { former } = server;
   if (!server.isNew) return { periodMs: 0, source: "upgrade", former };
@@ -79,6 +94,23 @@ function parseIfSet(text = "default") {
 export function keptMsOf({ periodMs, source, former }: TrashPeriod, deletedMs: number): number {
   const keptMs = source === "upgrade" || source === "gc_grace" ? defaultTrashPeriodMs : periodMs;
   return former && deletedMs < former.untilMs ? Math.max(keptMs, former.periodMs) : keptMs;
+}
+
+/** Returns the time from which an entry's period and minimum age count. */
+export function keptSinceMs({ restoredMs = 0 }: TrashPeriod, deletedMs: number): number {
+  return Math.max(deletedMs, restoredMs);
+}
+
+export function expiryMsOf(period: TrashPeriod, deletedMs: number): number {
+  return keptSinceMs(period, deletedMs) + keptMsOf(period, deletedMs);
+}
+
+/** Runs in the transaction that finishes the restore of a backup. */
+export async function restartTrashPeriods(
+  transaction: Transaction,
+  restoredMs: number,
+): Promise<void> {
+  putSetting(transaction, settingName, { ...(await readSettings(transaction)), restoredMs });
 }
 
 async function readSettings(reader: Reader): Promise<SettingsRecord> {

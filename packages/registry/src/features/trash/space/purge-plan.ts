@@ -8,7 +8,7 @@ import { locateBlobs } from "../../../content/manifests/batch-lookups.ts";
 import { withSnapshot } from "../../../meta/snapshot.ts";
 import { deletedMsIn, type EntryOf } from "../entries/keys.store.ts";
 import { findEntry, membersOf } from "../entries/records.store.ts";
-import { readMinAgeMs } from "../period/period.store.ts";
+import { keptSinceMs, readMinAgeMs, readTrashPeriod } from "../period/period.store.ts";
 import { listByAge } from "./eviction.store.ts";
 import { skipUnreadable } from "./expiry.ts";
 import { listSoleHolders } from "./usage.store.ts";
@@ -29,14 +29,15 @@ export async function planPurge(
   wantedBytes: number,
 ): Promise<{ steps: PurgeStep[]; bytes: number }> {
   const untilMs = env.clock.now() - (await withSnapshot(store, readMinAgeMs));
+  const period = await withSnapshot(store, (reader) => readTrashPeriod(reader, null));
   const plan = { steps: [] as PurgeStep[], bytes: 0 };
   let planned = 0;
   for (let after: EntryOf | null = null; ; await env.clock.sleep(0)) {
     const entries: EntryOf[] = await withSnapshot(store, (reader) => listByAge(reader, after));
     if (entries.length === 0) return plan;
     for (const entry of entries) {
-      if (plan.bytes >= wantedBytes || planned >= plannedMax || deletedMsIn(entry.id) > untilMs)
-        return plan;
+      const isYoung = keptSinceMs(period, deletedMsIn(entry.id)) > untilMs;
+      if (plan.bytes >= wantedBytes || planned >= plannedMax || isYoung) return plan;
       const steps = await withSnapshot(store, (reader) => stepsOf(reader, entry)).catch(
         skipUnreadable(env),
       );

@@ -34,7 +34,12 @@ import { condemnRepository } from "../../projects/repository-deletion.store.ts";
 import type { Reclaimable } from "../../storage/reclaimable.ts";
 import { entryKey } from "../entries/keys.store.ts";
 import { listOldestEntries } from "../entries/search.store.ts";
-import { keptMsOf, readTrashPeriod, saveTrashSettings } from "../period/period.store.ts";
+import {
+  keptMsOf,
+  readTrashPeriod,
+  restartTrashPeriods,
+  saveTrashSettings,
+} from "../period/period.store.ts";
 import { createDiskGuard } from "./disk-guard.ts";
 import { listUrgentWork } from "./eviction.store.ts";
 import { expireTrash } from "./expiry.ts";
@@ -281,6 +286,16 @@ check("a start without the flag keeps the longer period for earlier entries", as
   const period = await world.read((at) => readTrashPeriod(at, null));
   assert.equal(keptMsOf(period, nowMs - dayMs), 30 * dayMs);
   assert.equal(keptMsOf(period, nowMs + dayMs), 7 * dayMs);
+});
+
+check("the period of a restored entry counts from the restore", async (world) => {
+  await world.discard("brief/a");
+  await world.env.clock.sleep(20_000);
+  await world.store.transact((at) => restartTrashPeriods(at, world.by().nowMs));
+  await world.env.clock.sleep(9_000);
+  assert.equal(await world.expire(), 0);
+  await world.env.clock.sleep(2_000);
+  assert.equal(await world.expire(), 1);
 });
 
 check("an unreadable entry blocks neither eviction nor expiry", async (world) => {
