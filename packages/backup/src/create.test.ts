@@ -127,18 +127,13 @@ test("an aborted backup stops copying and releases the source and the lock", asy
   assert.deepEqual(await pathsIn(destination, "locks/"), []);
 });
 
-test("blobs that the source has lost or damaged fail the backup unless they are allowed", async () => {
+test("a backup finishes without lost and altered blobs, and displaces no better backup", async () => {
   const destination = createMemoryDestination();
   const whole = await backUp(createMemorySource(older), destination);
   const source = createMemorySource({ blobs: ["lost", "altered", "twice", "twice", "older"] });
   for (const number of [0, 2, 4]) source.contents.delete(`location-${number}`);
   source.contents.set("location-1", Buffer.from("ALTERED"));
-  await assert.rejects(backUp(source, destination), ({ message }: Error) => {
-    assert.ok(message.includes(`${digestOf("lost")} (it is missing)`));
-    return message.includes(`${digestOf("altered")} (it does not match its digest)`);
-  });
-
-  const options = { allowMissingBlobs: true, keep: 1 };
+  const options = { keep: 1 };
   const partial = await backUp(source, destination, options);
   assert.deepEqual(partial.backup.missingBlobs, ["lost", "altered"].map(digestOf).sort());
   assert.equal((await verifyBackup(env, destination, {}, signal)).problemCount, 0);
@@ -146,6 +141,24 @@ test("blobs that the source has lost or damaged fail the backup unless they are 
   const next = await backUp(source, destination, options);
   assert.deepEqual(next.deleted, [partial.backup.id]);
   assert.deepEqual(await restore(destination, { id: whole.backup.id }), older);
+
+  const worse = createMemorySource({ blobs: ["lost", "altered", "new", "twice"] });
+  for (const number of [0, 1, 2]) worse.contents.delete(`location-${number}`);
+  assert.deepEqual((await backUp(worse, destination, options)).deleted, []);
+  assert.equal((await backUp(createMemorySource(newer), destination, options)).deleted.length, 3);
+});
+
+test("a source whose storage is gone makes a backup only on request", async () => {
+  const destination = createMemoryDestination();
+  await backUp(createMemorySource(older), destination);
+  const source = createMemorySource(newer);
+  source.contents.clear();
+  for (const each of [destination, createMemoryDestination()]) {
+    await assert.rejects(backUp(source, each, { keep: 1 }), /supplies none of its blobs/);
+  }
+  assert.deepEqual(await restore(destination), older);
+  const forced = await backUp(source, destination, { keep: 1, allowMissingBlobs: true });
+  assert.deepEqual([forced.backup.missingBlobs.length, forced.deleted], [2, []]);
 });
 
 test("an unreachable source does not count as a missing blob", async () => {

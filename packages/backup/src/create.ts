@@ -10,20 +10,19 @@ import type { Destination } from "./destinations/destination.ts";
 import { deriveKeys, encryptionScheme, saltBytes } from "./encryption.ts";
 import { manifestPath, newBackupId, readOwner, writeOwner } from "./layout.ts";
 import { acquireLock, type Lock } from "./locks.ts";
+import { ruleOutOutage } from "./lost-blobs.ts";
 import { type BackupInfo, describe, encodeManifest, type Manifest } from "./manifest.ts";
 import { passphraseWarnings } from "./passphrase-change.ts";
 import { createMeter, type Meter, type OnProgress } from "./progress.ts";
 import { pruneBackups, removeFolder } from "./prune.ts";
 import type { BackupSession, BackupSource, Origin } from "./source.ts";
 
-const namedBlobsMax = 5;
-
 export interface CreateOptions {
   /** Encrypts the records and files, and signs the manifest. */
   readonly passphrase?: string | null | undefined;
   /** After a success, deletes all but this many backups. At least 1. By default all are kept. */
   readonly keep?: number | null | undefined;
-  /** Finishes without the blobs that the source has lost, and lists them in the manifest. */
+  /** Finishes even if the source can supply none of its blobs, which is usually an outage. */
   readonly allowMissingBlobs?: boolean | undefined;
   readonly onProgress?: OnProgress | undefined;
   /** A smaller size for chunks than the default. */
@@ -157,9 +156,10 @@ async function write(
   const blobChunks = await blobWriter.finish();
 
   meter.report("blobs");
-  const blobs = blobsIn(readSeries(blobSeries, blobChunks));
-  const lost = await copyBlobs({ session, destination, meter }, blobs, signal);
-  if (lost.size > 0 && options.allowMissingBlobs !== true) throw lostBlobsError(lost);
+  const blobs = () => blobsIn(readSeries(blobSeries, blobChunks));
+  const lost = await copyBlobs({ session, destination, meter }, blobs(), signal);
+  if (lost.size > 0 && options.allowMissingBlobs !== true)
+    await ruleOutOutage(session, blobs(), lost);
 
   const manifest: Manifest = {
     id,
@@ -184,13 +184,4 @@ async function write(
     throw error;
   }
   return describe(manifest);
-}
-
-function lostBlobsError(lost: ReadonlyMap<string, string>): IoError {
-  const named = [...lost].slice(0, namedBlobsMax).map(([digest, why]) => `${digest} (${why})`);
-  const more = lost.size > named.length ? ` and ${lost.size - named.length} more` : "";
-  const what = `${lost.size === 1 ? "blob" : "blobs"} ${named.join(", ")}${more}`;
-  const remedy = "push the affected images again or delete them, or allow missing blobs";
-  const message = `cannot finish the backup: the source cannot supply ${what}; ${remedy}`;
-  return new IoError("missing-blobs", message);
 }

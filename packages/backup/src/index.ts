@@ -10,6 +10,8 @@ export {
   openDestination,
   type S3DestinationOptions,
 } from "./destinations/open.ts";
+export { createLookup } from "./lookup.ts";
+export { describeMissingBlobs } from "./lost-blobs.ts";
 export type { BackupInfo } from "./manifest.ts";
 export type { Progress } from "./progress.ts";
 export { type DeleteResult, deleteBackup } from "./prune.ts";

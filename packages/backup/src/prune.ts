@@ -91,12 +91,17 @@ function counted(backups: readonly ListedBackup[], origin: Origin) {
     .filter((backup) => backup.origin.incarnation === origin.incarnation);
 }
 
-/** The newest backup that lacks no blob always stays. */
+/** A backup stays until a later one lacks no other blobs than it does, so damage never displaces it. */
 function expired(backups: readonly ListedBackup[], { keep, origin }: Retention): string[] {
   if (keep === null) return [];
   const complete = counted(backups, origin);
-  const lastWhole = complete.findLast(({ missingBlobs }) => missingBlobs.length === 0);
-  return complete.slice(0, -keep).flatMap((backup) => (backup === lastWhole ? [] : [backup.id]));
+  return complete.slice(0, -keep).flatMap(({ id, missingBlobs }, index) => {
+    const missing = new Set(missingBlobs);
+    const isReplaced = complete
+      .slice(index + 1)
+      .some((later) => later.missingBlobs.every((digest) => missing.has(digest)));
+    return isReplaced ? [id] : [];
+  });
 }
 
 async function deleteChosen(

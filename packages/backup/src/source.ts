@@ -24,6 +24,20 @@ export interface BackupSession {
   close(): Promise<void>;
 }
 
+/** What a source can read back from its backups. It must verify the results itself. */
+export interface BackupLookup {
+  /** The directory or `s3://` URL. */
+  readonly name: string;
+  /** Returns null if no backup has the blob. */
+  readBlob(digest: string): Promise<AsyncIterable<Uint8Array> | null>;
+  /** Yields the key's value in the newest few backups that do not list `digest` as missing. */
+  readRecord(
+    wanted: { readonly key: Uint8Array; readonly digest: string },
+    signal: AbortSignal,
+  ): AsyncIterable<Uint8Array>;
+  close(): void;
+}
+
 export interface Origin {
   readonly kind: "registry" | "kv";
   /** Identifies the installation, so that one destination does not mix the backups of two. */

@@ -11,7 +11,7 @@ export const backupStatusVerb: Verb = verb({
   name: "status",
   description:
     "Show the last and next backups of a registry. The exit code is 1 if the last scheduled backup " +
-    "failed or none has succeeded. Without a schedule, manual backups count.",
+    "failed or none has succeeded, and 6 if it lacks blobs. Without a schedule, manual backups count.",
   examples: ["sampan backup status"],
   async run(call) {
     const status = (await call.server.demand("GET", api`/system/backups`)).body as ApiBackupStatus;
@@ -32,6 +32,7 @@ export const backupStatusVerb: Verb = verb({
       : (manual.last_failure?.time ?? "") > (manual.last_success?.time ?? "");
     if (isFailing) throw new CommandFailure("the last backup failed");
     if (!(schedule ?? manual).last_success) throw new CommandFailure("no backup has succeeded yet");
+    if (schedule?.last_success?.warning) throw new CommandFailure("the last backup lacks blobs", 6);
   },
 });
 

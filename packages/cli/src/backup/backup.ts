@@ -42,10 +42,11 @@ function addCreate(group: Command, terminal: Terminal): void {
     .description(
       "Back up a running registry. This command writes the backup, so a directory is on this " +
         "machine. Blobs that the destination already has are not copied again; to resume an " +
-        "interrupted backup, run it again. Requires an administrator.",
+        "interrupted backup, run it again. Requires an administrator. If the registry has lost " +
+        "blobs, the backup finishes without them and the exit code is 6.",
     );
   addKeep(command)
-    .option("--allow-missing-blobs", "finish even if the registry has lost some blobs")
+    .option("--allow-missing-blobs", "exit with 0 even if the registry has lost some or all blobs")
     .option("-q, --quiet", "print the ID only");
   addAccess(command, { withPassphrase: true });
   addServerOptions(command);

@@ -1,6 +1,6 @@
 // `sampan backup create`: reads a running registry over HTTP and writes the backup from here.
 
-import { createBackup } from "@sampan/backup";
+import { createBackup, describeMissingBlobs } from "@sampan/backup";
 import { errorMessage } from "@sampan/env";
 import { backupsPath, backupTextCharsMax } from "@sampan/registry/schema";
 import { checkBackupDestination, checkBlobOverlap } from "@sampan/server/config/backup";
@@ -71,9 +71,8 @@ export async function create(
   });
 
   const { backup, copiedBlobs, copiedBytes, deleted, warnings } = created;
-  const lost = backup.missingBlobs.length;
-  const lacks = lost > 0 ? [`the backup lacks ${plural(lost, "lost blob")}`] : [];
-  await report({ warning: [...lacks, ...warnings].join("; ") });
+  const lack = describeMissingBlobs(backup);
+  await report({ warning: (lack === null ? warnings : [lack, ...warnings]).join("; ") });
   for (const warning of warnings) terminal.err(`sampan: ${warning}\n`);
   if (!backup.encrypted) {
     terminal.err(
@@ -93,4 +92,7 @@ export async function create(
       ...(deleted.length === 0 ? {} : { deleted: plural(deleted.length, "older backup") }),
     });
   }
+  if (lack === null) return;
+  if (options.allowMissingBlobs !== true) throw new CommandFailure(lack, 6);
+  terminal.err(`sampan: ${lack}\n`);
 }

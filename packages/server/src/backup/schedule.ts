@@ -21,7 +21,7 @@ const retryMsMax = 3_600_000;
 export interface ScheduleDeps {
   readonly store: Store;
   /** Makes one backup and returns fields for the log. Throws if it fails or is aborted. */
-  backUp(signal: AbortSignal): Promise<Readonly<Record<string, unknown>>>;
+  backUp(signal: AbortSignal): Promise<Readonly<{ warning?: string; [field: string]: unknown }>>;
 }
 
 export interface ScheduleOptions {
@@ -121,7 +121,9 @@ export function createBackupSchedule(
       const fields = await withAnySignal([stopping, ended.signal], deps.backUp);
       log.info("scheduled backup finished", { ...fields, durationMs: clock.now() - beganMs });
       const times = { succeededMs: beganMs, nextMs: cron.next(beganMs) };
-      return (state: State) => ({ ...state, ...times, failures: 0, failedMs: null });
+      const warning = fields.warning?.slice(0, backupTextCharsMax);
+      const lack = warning === undefined ? null : { startedMs: beganMs, warning };
+      return (state: State) => ({ ...state, ...times, lack, failures: 0, failedMs: null });
     } catch (error) {
       if (stopping.aborted) return (state: State) => state;
       metrics.failures.add();
@@ -139,7 +141,8 @@ export function createBackupSchedule(
   return {
     async status() {
       const state = await update((same) => same);
-      const { failures, lease, succeededMs, errorMs, error } = state;
+      const { failures, lease, succeededMs, errorMs, error, lack } = state;
+      const warned = lack?.startedMs === succeededMs && { warning: lack.warning };
       const timeOf = (ms: number) => new Date(ms).toISOString();
       const running = lease !== null && clock.now() < lease.untilMs;
       const nextMs = Math.max(nextAttemptMs(state), clock.now());
@@ -149,7 +152,9 @@ export function createBackupSchedule(
         running,
         failures,
         ...(!running && Number.isFinite(nextMs) && { next_time: timeOf(nextMs) }),
-        ...(succeededMs !== null && { last_success: { time: timeOf(succeededMs), destination } }),
+        ...(succeededMs !== null && {
+          last_success: { time: timeOf(succeededMs), destination, ...warned },
+        }),
         ...(errorMs !== undefined && {
           last_failure: { time: timeOf(errorMs), destination, error: error ?? "" },
         }),

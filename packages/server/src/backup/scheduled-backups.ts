@@ -1,6 +1,7 @@
 // Validates the settings of scheduled backups, and connects the schedule to the registry.
 
-import { createBackup, openDestination } from "@sampan/backup";
+import { createBackup, createLookup, describeMissingBlobs, openDestination } from "@sampan/backup";
+import type { BackupLookup } from "@sampan/backup/source";
 import { type Env, err, ok, type Result } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
 import type { Registry } from "@sampan/registry";
@@ -21,6 +22,10 @@ export interface ScheduledBackupDeps {
   readonly registry: Pick<Registry, "backupSource">;
 }
 
+export interface ScheduledBackups extends BackupSchedule {
+  openLookup(): Promise<BackupLookup>;
+}
+
 /**
  * The error is one line for the operator. The destination is first contacted by a backup, so that
  * its outage does not prevent the registry from starting.
@@ -29,7 +34,7 @@ export async function openScheduledBackups(
   env: Env,
   { config, store, registry }: ScheduledBackupDeps,
   location: BackupLocation,
-): Promise<Result<BackupSchedule, string>> {
+): Promise<Result<ScheduledBackups, string>> {
   const cron = parseSchedule(config.backupSchedule, env.clock.now());
   if (!cron.ok) return cron;
   const refusal = await checkBackupDestination(config, location);
@@ -61,7 +66,11 @@ export async function openScheduledBackups(
       const created = await createBackup(env, { source, destination }, options, signal);
       const { backup, copiedBlobs, copiedBytes, deleted, warnings } = created;
       for (const warning of warnings) env.log.warn(`scheduled backup: ${warning}`);
-      return { id: backup.id, copiedBlobs, copiedBytes, deletedBackups: deleted.length };
+      const fields = { id: backup.id, copiedBlobs, copiedBytes, deletedBackups: deleted.length };
+      const warning = describeMissingBlobs(backup);
+      if (warning === null) return fields;
+      env.log.warn(`scheduled backup: ${warning}`);
+      return { ...fields, warning };
     } finally {
       destination.close();
     }
@@ -72,9 +81,13 @@ export async function openScheduledBackups(
     encrypted: passphrase !== null,
     ...(keep !== null && { keep }),
   };
-  return ok(
-    createBackupSchedule(env, { store, backUp }, { destination: name, cron: cron.value, shown }),
-  );
+  return ok({
+    ...createBackupSchedule(env, { store, backUp }, { destination: name, cron: cron.value, shown }),
+    async openLookup() {
+      const [latest = null] = await passphrases.value.latest();
+      return createLookup(env, await openDestination(env, place.value), latest);
+    },
+  });
 }
 
 async function withRotatingKeys(

@@ -22,8 +22,7 @@ import {
 import { createAdminServer } from "../admin/admin-server.ts";
 import { answerHealth } from "../admin/health.ts";
 import { createStateGauges } from "../admin/state-gauges.ts";
-import type { BackupSchedule } from "../backup/schedule.ts";
-import type { ScheduledBackupDeps } from "../backup/scheduled-backups.ts";
+import type { ScheduledBackupDeps, ScheduledBackups } from "../backup/scheduled-backups.ts";
 import { Closers } from "../closers.ts";
 import { formatBucketLocation } from "../config/blob-location.ts";
 import { type Address, type Config, isLoopback, localUrl, schemeOf } from "../config/config.ts";
@@ -125,9 +124,10 @@ export async function runRegistry(
     };
     let colocated: ColocatedPreheater | null = null;
     const swarm = createPreheatSwarm(role.config, () => colocated);
-    let schedule: BackupSchedule | null = null;
+    let schedule: ScheduledBackups | null = null;
     const backupHost = {
       readSchedule: async () => schedule?.status(),
+      openLookup: async () => schedule?.openLookup(),
       readFiles: () => readBackupFiles(directory),
       blobLocation: role.config.blobs && formatBucketLocation(role.config.blobs),
     };
@@ -224,7 +224,7 @@ export async function runRegistry(
 async function openBackups(
   env: NodeEnv,
   parts: ScheduledBackupDeps,
-): Promise<Result<BackupSchedule | null, string>> {
+): Promise<Result<ScheduledBackups | null, string>> {
   if (parts.config.backupTo === null) return ok(null);
   const { openScheduledBackups } = await import("../backup/scheduled-backups.ts");
   return await openScheduledBackups(env, parts, parts.config.backupTo);

@@ -68,3 +68,17 @@ test("a schedule's third failure in a row is an error", () =>
     assert.match(await shown(meta, { ...schedule, failures: 3 }), /^error/);
     assert.equal(await shown(meta, { ...schedule, failures: 0 }), "");
   }));
+
+test("a scheduled backup that lacks a blob is a finding until a later backup is whole", () =>
+  withMeta({}, async (meta) => {
+    const outcome = () => ({
+      time: new Date(meta.env.clock.now()).toISOString(),
+      destination: "/b",
+    });
+    const settings = { destination: "/b", cron: "daily", encrypted: true, running: false };
+    const schedule = { ...settings, failures: 0, last_success: { ...outcome(), warning: "lacks" } };
+    assert.match(await shown(meta, schedule), /scheduled backup had a warning: lacks/);
+    await meta.env.clock.sleep(1_000);
+    value(await recordManualBackup(meta.store, outcome()));
+    assert.equal(await shown(meta, schedule), "");
+  }));

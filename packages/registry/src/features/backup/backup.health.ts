@@ -69,7 +69,7 @@ export const backupChecks: readonly HealthCheck<Deps>[] = [
         host?.readSchedule?.(),
         withSnapshot(store, (reader) => readResults(reader, clock.now())),
       ]);
-      return [...scheduleProblems(schedule), ...manualProblems(results, clock.now())];
+      return [...scheduleProblems(schedule), ...latestProblems(results, schedule, clock.now())];
     },
   },
 ];
@@ -123,18 +123,21 @@ function scheduleProblems(schedule: ApiBackupSchedule | undefined): Problem[] {
   return [{ object: destination, severity, message, remedy, page }];
 }
 
-function manualProblems(
+function latestProblems(
   { manual, lastMs }: Awaited<ReturnType<typeof readResults>>,
+  schedule: ApiBackupSchedule | undefined,
   nowMs: number,
 ): Problem[] {
-  return [manual.last_failure, manual.last_success].flatMap((outcome): Problem[] => {
+  const scheduled = schedule?.failures === 0 ? schedule.last_success : undefined;
+  return [manual.last_failure, manual.last_success, scheduled].flatMap((outcome): Problem[] => {
     if (outcome === undefined) return [];
     const { time, destination, error, warning } = outcome;
     const sinceMs = Date.parse(time);
     const isLatest = sinceMs >= (lastMs ?? 0) && isPlausible(sinceMs, nowMs);
     if (!isLatest || (error ?? warning) === undefined) return [];
+    const kind = outcome === scheduled ? "scheduled" : "manual";
     const message =
-      `The last manual backup ${error === undefined ? "had a warning" : "failed"}: ` +
+      `The last ${kind} backup ${error === undefined ? "had a warning" : "failed"}: ` +
       `${error ?? warning}.`;
     const remedy = `Fix the cause, and run \`sampan backup create ${shellWord(destination)}\`.`;
     return [{ object: destination, severity: "warning", message, remedy, page, sinceMs }];

@@ -11,6 +11,7 @@ import { backupRoutes } from "./backup.api.ts";
 import { backupChecks } from "./backup.health.ts";
 import { deferringBlobs, runDeferredDeletions } from "./deferred-deletions.job.ts";
 import type { BackupDeps } from "./reading.ts";
+import { createBackupRepairSource } from "./repair-source.ts";
 import type { ReadSmallBlobs } from "./small-blobs.ts";
 import { backupStatusRoutes } from "./status.api.ts";
 
@@ -36,6 +37,7 @@ export function createBackupFeature(env: Env, deps: BackupDeps): BackupFeature {
     ],
     loops: [{ run: (signal) => runDeferredDeletions(env, deps, signal) }],
     healthChecks: bindChecks({ ...deps, clock: env.clock }, backupChecks),
+    repairSources: [createBackupRepairSource(deps.host)],
     endStreams() {
       for (const stream of streams) stream.destroy();
     },

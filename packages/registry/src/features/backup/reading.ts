@@ -1,6 +1,6 @@
 // Reads the records, files and blobs of a backup whose hold exists.
 
-import type { BlobItem, FileItem, Item } from "@sampan/backup/source";
+import type { BackupLookup, BlobItem, FileItem, Item } from "@sampan/backup/source";
 import { type Env, IoError } from "@sampan/env";
 import { sleepUnlessAborted } from "@sampan/env/async";
 import type { Entry, LongSnapshots, Reader, Store } from "@sampan/kv/txn";
@@ -28,6 +28,8 @@ import { millisecondsOf, readIds } from "./origin.store.ts";
 export interface BackupHost {
   /** Returns undefined if this process makes no scheduled backups. */
   readSchedule?(): Promise<ApiBackupSchedule | undefined>;
+  /** Opens the destination of the scheduled backups, if there is one. The caller closes it. */
+  openLookup?(): Promise<BackupLookup | undefined>;
   /** Returns the files of the data directory that belong in a backup. */
   readFiles(): Promise<readonly FileItem[]>;
   /** `s3://BUCKET/PREFIX`, or null if the blobs are files. */

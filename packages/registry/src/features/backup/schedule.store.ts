@@ -17,6 +17,8 @@ export interface BackupScheduleState {
   readonly createdMs: number;
   /** When the last successful backup started. */
   readonly succeededMs: number | null;
+  /** What the backup that started at `startedMs` lacks. Release 0.4.0 does not clear it. */
+  readonly lack?: { readonly startedMs: number; readonly warning: string } | null;
   /** When the one after it was due, for registries without this schedule. */
   readonly nextMs?: number | null;
   /** The number of failed attempts since then. */

@@ -1,0 +1,29 @@
+// Offers the destination of the scheduled backups as a source for repairs.
+
+import { decodeContent } from "../../content/manifests/content-records.ts";
+import { contentKey } from "../../meta/keys.ts";
+import { readable } from "../../meta/record-bytes.ts";
+import type { RepairSource } from "../storage/repair-source.ts";
+import type { BackupHost } from "./reading.ts";
+
+export function createBackupRepairSource(host: BackupHost | undefined): RepairSource {
+  return {
+    name: "backup",
+    async *candidates({ kind, digest }, signal) {
+      const backups = await host?.openLookup?.();
+      if (backups === undefined) return;
+      try {
+        const origin = `the backups in ${backups.name}`;
+        yield { origin, open: () => backups.readBlob(digest) };
+        if (kind !== "manifest") return;
+        // A manifest of ordinary size is part of its record.
+        for await (const value of backups.readRecord({ key: contentKey(digest), digest }, signal)) {
+          const content = readable(value, decodeContent)?.content;
+          if (content?.type === "inline") yield { origin, open: async () => [content.bytes] };
+        }
+      } finally {
+        backups.close();
+      }
+    },
+  };
+}
