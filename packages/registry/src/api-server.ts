@@ -9,6 +9,7 @@ import type { FastifyInstance, FastifyReply, FastifyRequest } from "fastify";
 import { fastify } from "fastify";
 import { noRepositories } from "./core/repository-limit.ts";
 import { decodeAgain } from "./features/artifacts/path-params.api.ts";
+import { salvageRecords } from "./features/damaged-records/salvage.api.ts";
 import { warnOfUnapplied } from "./features/system/unapplied.api.ts";
 import { noteUserOf } from "./http/access-log.ts";
 import { isCrossSite } from "./http/cross-site.ts";
@@ -24,7 +25,7 @@ import { openApiRoute } from "./management/openapi.ts";
 import { normalizePaging } from "./management/paging.ts";
 import { normalizeQuery, parseBoolean } from "./management/query.ts";
 import { ResponseLimitError, ResponseLimits } from "./management/response-limits.ts";
-import type { Access, Admitted, ApiReply, ApiRequest, Context, Route } from "./management/route.ts";
+import type { Admitted, ApiReply, ApiRequest, Context, Route } from "./management/route.ts";
 import { validationText } from "./management/validation.ts";
 import { apiBase } from "./schema/index.ts";
 
@@ -221,7 +222,7 @@ async function serve(
   { request, raw: response }: FastifyReply,
   allLimits: Limits,
 ): Promise<ApiReply> {
-  const admitted = await admit(context, route.access, { request, isRevalidation: false });
+  const admitted = await admit(context, route, { request, isRevalidation: false });
   if (!admitted.ok) return admitted.error;
   const changes = isChange(route);
   // Handlers that do their own authorization do not check the limits of access tokens.
@@ -247,7 +248,7 @@ async function serve(
     clientAddress: clientAddressOf(request.raw),
     noteUser: noteUserOf(request.raw),
     admitAgain: async () => {
-      const again = await admit(context, route.access, { request, isRevalidation: true });
+      const again = await admit(context, route, { request, isRevalidation: true });
       return again.ok ? again.value : null;
     },
     reserve: (bytes) => limits.reserve(response, bytes),
@@ -299,7 +300,7 @@ function isChange({ method, evenReadOnly }: Route): boolean {
  */
 async function admit(
   context: Context,
-  access: Access,
+  { access, operation }: Route,
   {
     request,
     isRevalidation,
@@ -310,12 +311,15 @@ async function admit(
   const identified = await identifyCaller(context, request, isRevalidation);
   if (!identified.ok) return identified;
   const identity = identified.value;
-  const { project: named = "", repository } = request.params as Record<string, string | undefined>;
+  const params = request.params as Record<string, string | undefined>;
+  const isName = parseBoolean(request.headers["x-is-resource-name"]);
+  await salvageRecords(context, { operation, identity, params, isName });
+  const { project: named = "", repository } = params;
   const authorized = await authorize(context, access, {
     identity,
     project: String(named),
     repository: repository === undefined ? undefined : `${named}/${decodeAgain(repository)}`,
-    isName: parseBoolean(request.headers["x-is-resource-name"]),
+    isName,
   });
   if (!authorized.ok) return authorized;
   if (authorized.value === null) return ok({ identity, ...outside });

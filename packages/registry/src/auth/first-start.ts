@@ -1,6 +1,9 @@
 // Prepares the store at startup: the first start creates the administrator, and a later start migrates
 // the records of an older release. Also resets a lost password.
 
+import { salvageUser } from "../features/damaged-records/accounts.store.ts";
+import { runTransaction } from "../meta/outcome.ts";
+import { isUnreadable } from "../meta/record-bytes.ts";
 import type { Env, Result } from "@sampan/env";
 import { assert, err, ok } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
@@ -116,7 +119,13 @@ export async function resetPassword(
 > {
   const installed = await isInstalled(store);
   if (!installed.ok) return installed;
-  const user = await withSnapshot(store, (reader) => findUser(reader, what.user));
+  const by = { env, actor: "host", nowMs: env.clock.now() };
+  const read = () => withSnapshot(store, (reader) => findUser(reader, what.user));
+  const user = await read().catch(async (error: unknown) => {
+    if (!isUnreadable(error)) throw error;
+    await runTransaction(store, async (transaction) => ok(await salvageUser({ transaction, ...by }, what.user)));
+    return read();
+  });
   if (user?.external !== undefined) return err({ code: "user-external" });
   const password = what.password ?? generatePassword(env);
   const hash = await hashOf(env, password);

@@ -6,7 +6,7 @@ import { textSegment, u8Segment, u32Segment } from "../../meta/key-segments.ts";
 import { bytes, keyPrefixes, under } from "../../meta/keys.ts";
 
 /** The kinds of member. These numbers are stored. */
-const memberKinds = { user: 1, group: 2 } as const;
+export const memberKinds = { user: 1, group: 2 } as const;
 
 export function memberKey(project: ProjectName, userId: number): Key {
   return bytes(keyPrefixes.member + textSegment(project) + memberSegment(userId));

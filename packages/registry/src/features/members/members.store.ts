@@ -100,7 +100,7 @@ export async function findMember(
 }
 
 /** Reads the user's or group's ID from the key of a member. */
-function idIn(key: Key): number {
+export function idIn(key: Key): number {
   const segments = readKey(key);
   segments.text();
   segments.u8();
@@ -202,7 +202,7 @@ export async function findProjectsWithRole(
     limit: membersMax,
   })) {
     for (const { key, value } of page) {
-      if (decodeAssignment(value).role === role) projects.add(readKey(key).text());
+      if (readable(value, decodeAssignment)?.role === role) projects.add(readKey(key).text());
     }
     if (projects.size >= limit) break;
   }
@@ -413,7 +413,7 @@ export function idOf(member: MemberRef): number {
   return "userId" in member ? member.userId : member.groupId;
 }
 
-function keysOf(what: InProject): readonly [Key, Key] {
+export function keysOf(what: InProject): readonly [Key, Key] {
   return "userId" in what
     ? membershipKeys(what.project, what.userId)
     : groupMembershipKeys(what.project, what.groupId);

@@ -101,7 +101,10 @@ export async function findPolicy(reader: Reader, id: number): Promise<Policy | n
 }
 
 export function scanPolicies(reader: Reader): AsyncGenerator<Policy> {
-  return scanRecords<Policy>(reader, under(prefix("policy")), { versionMax: policyVersionMax });
+  return scanRecords<Policy>(reader, under(prefix("policy")), {
+    versionMax: policyVersionMax,
+    skipsDamaged: true,
+  });
 }
 
 const tasksRange = ({ policy, execution }: ExecutionOf) => under(prefix("task", policy, execution));

@@ -15,8 +15,8 @@ import { KeyReader } from "../../meta/key-segments.ts";
 import { featurePrefix, keyAfter, keyPrefixes, referencesRange, under } from "../../meta/keys.ts";
 import { decodeJson, isUnreadable } from "../../meta/record-bytes.ts";
 import { findLostRows } from "../artifacts/list-index/repair.store.ts";
+import { rewritableKinds } from "../damaged-records/owners.store.ts";
 import { parseNumber } from "../pulls/pull-records.store.ts";
-import { decodeQuota } from "../quotas/quota-records.store.ts";
 import { scanPrefix } from "../scanning/records/scan-keys.store.ts";
 import { holderOf } from "../trash/entries/keys.store.ts";
 
@@ -32,6 +32,7 @@ export interface UnreadableRecord {
 interface Owner {
   readonly name: string;
   readonly digest?: Digest;
+  readonly remedy?: string;
 }
 
 interface RecordKind {
@@ -166,15 +167,7 @@ const kinds: readonly RecordKind[] = [
     owner: named("the owner of the data at"),
   },
   { prefix: keyPrefixes.upload, decode: json, owner: named("the upload") },
-  {
-    prefix: keyPrefixes.project,
-    decode: json,
-    owner: named("the project"),
-    remedy: "restore a backup",
-  },
-  { prefix: keyPrefixes.quota, decode: decodeQuota, owner: named("the quota of project") },
-  { prefix: keyPrefixes.user, decode: json, owner: named("the user") },
-  { prefix: keyPrefixes.robot, decode: json, owner: numbered("the robot") },
+  ...rewritableKinds.map((kind) => ({ ...kind, decode: json })),
   { prefix: featurePrefix("trash", 32), decode: json, owner: numbered("the deleted project") },
   ...[1, 3, 4].map((kind) => ({
     prefix: featurePrefix("trash", kind),
@@ -233,7 +226,8 @@ export async function findUnreadable(
       if (!isUnreadable(error)) throw error;
       const owner = await kind.owner(new KeyReader(entry.key, kind.prefix.length), reader);
       if (owner === null) continue;
-      const remedy = kind.remedy === undefined ? "" : `; ${kind.remedy}`;
+      const advice = owner.remedy ?? kind.remedy;
+      const remedy = advice === undefined ? "" : `; ${advice}`;
       const detail = `cannot read the record of ${owner.name} (${errorMessage(error)})${remedy}`;
       found.push({ key: entry.key, digest: owner.digest ?? null, detail });
     }

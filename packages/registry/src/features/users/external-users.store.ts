@@ -90,8 +90,8 @@ export async function* scanExternalUsers(
     const wanted = { after, limit: pageSize };
     const page: UserPage = await withSnapshot(store, (reader) => listUsers(reader, wanted));
     yield* page.users.filter(isExternal).filter(({ external }) => external.provider === provider);
-    if (!page.more) return;
-    after = page.users.at(-1)?.name ?? null;
+    if (page.next === null) return;
+    after = page.next;
   }
 }
 

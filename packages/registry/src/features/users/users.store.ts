@@ -7,10 +7,10 @@ import { err, ok } from "@sampan/env";
 import type { Key, Reader, Snapshot, Store, Transaction } from "@sampan/kv/txn";
 import type { EventBody } from "../../events/event.ts";
 import { createOutbox } from "../../events/outbox.ts";
-import { prefixBytes } from "../../meta/keys.ts";
+import { prefixBytes, readKey } from "../../meta/keys.ts";
 import type { Attempt, CommitFailure } from "../../meta/outcome.ts";
 import { runTransaction } from "../../meta/outcome.ts";
-import { decodeJson, encodeJson } from "../../meta/record-bytes.ts";
+import { decodeJson, encodeJson, readable } from "../../meta/record-bytes.ts";
 import { isSequenceNumber, lineUpForNumber, reserveNumber } from "../../meta/settings.ts";
 import { idSequences, takeId } from "../imported-ids/ids.store.ts";
 import type { EntryIdentity } from "./entry-identity.core.ts";
@@ -27,7 +27,7 @@ import {
 } from "./user-keys.store.ts";
 
 /** The administrator that the first start creates. It cannot be deleted or demoted. */
-const firstAdminId = 1;
+export const firstAdminId = 1;
 
 const userVersion = 1;
 const userSequence = idSequences.user;
@@ -172,7 +172,8 @@ export const userNameCharsMax = 255;
 
 export interface UserPage {
   readonly users: readonly User[];
-  readonly more: boolean;
+  /** The name to continue after, or null. Damaged records are left out of `users`. */
+  readonly next: string | null;
 }
 
 /** Returns the users whose names sort after `after`. The limit is 1 to 10,000. */
@@ -181,8 +182,11 @@ export async function listUsers(
   page: { readonly after: string | null; readonly limit: number },
 ): Promise<UserPage> {
   const entries = await reader.scan(usersRange(page.after), { limit: page.limit + 1 });
-  const users = entries.slice(0, page.limit).map(({ value }) => decodeUser(value));
-  return { users, more: entries.length > page.limit };
+  const users = entries
+    .slice(0, page.limit)
+    .flatMap(({ value }) => readable(value, decodeUser) ?? []);
+  const last = entries.length > page.limit ? entries[page.limit - 1] : undefined;
+  return { users, next: last ? readKey(last.key).text() : null };
 }
 
 export interface FoundUsers {
@@ -203,7 +207,7 @@ export async function findUsers(
   const keyPart = part === null ? {} : { keyPart: { from: prefixBytes, bytes } };
   const { total, keys } = await reader.count(usersRange(null), { skip, limit, ...keyPart });
   const values = await reader.getMany(keys);
-  return { items: values.filter((value) => value !== null).map(decodeUser), total };
+  return { items: values.flatMap((value) => readable(value, decodeUser) ?? []), total };
 }
 
 export interface UserCreation {

@@ -34,7 +34,7 @@ import {
 import { findLabels } from "../../labels/labels.store.ts";
 import type { Project } from "../../projects/projects.store.ts";
 import {
-  expiryMsOf,
+  keptUntilMs,
   keptMsOf,
   keptSinceMs,
   readMinAgeMs,
@@ -286,7 +286,7 @@ async function apiEntries(
         keptSinceMs(period, entry.deletedMs) +
           Math.min(minAgeMs, keptMsOf(period, entry.deletedMs)),
       ),
-      expiry_time: isoTime(expiryMsOf(period, entry.deletedMs)),
+      expiry_time: isoTime(keptUntilMs(period, entry.deletedMs)),
       user: entry.actor,
       cause: changeCauseOf(entry.cause),
       present: link !== null,

@@ -101,7 +101,7 @@ export function keptSinceMs({ restoredMs = 0 }: TrashPeriod, deletedMs: number):
   return Math.max(deletedMs, restoredMs);
 }
 
-export function expiryMsOf(period: TrashPeriod, deletedMs: number): number {
+export function keptUntilMs(period: TrashPeriod, deletedMs: number): number {
   return keptSinceMs(period, deletedMs) + keptMsOf(period, deletedMs);
 }
 

@@ -31,7 +31,7 @@ import { choiceKey } from "../../scanners/registrations.store.ts";
 import { listPolicies as listWebhooks } from "../../webhooks/policies.store.ts";
 import type { Policy as Webhook } from "../../webhooks/policy.core.ts";
 import { decodeRecord, findRecord, putRecord, rowsIn } from "../entries/records.store.ts";
-import { expiryMsOf, readTrashPeriod } from "../period/period.store.ts";
+import { keptUntilMs, readTrashPeriod } from "../period/period.store.ts";
 import {
   deletedProjectKey,
   deletedProjectsRange,
@@ -125,7 +125,7 @@ export async function keptGroupIds(reader: Reader): Promise<Set<number>> {
 }
 
 export async function expiryMsOf(reader: Reader, deleted: DeletedProject): Promise<number> {
-  return expiryMsOf(await readTrashPeriod(reader, deleted.project), deleted.deletedMs);
+  return keptUntilMs(await readTrashPeriod(reader, deleted.project), deleted.deletedMs);
 }
 
 /** Removes the project's settings for good. It does nothing if the project has been restored. */

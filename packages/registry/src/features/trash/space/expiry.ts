@@ -10,7 +10,7 @@ import { findProjectById } from "../../projects/projects.store.ts";
 import { entriesRange, entryKey, idPrefixAt } from "../entries/keys.store.ts";
 import { entryIn } from "../entries/records.store.ts";
 import { removeEntry } from "../entries/removal.store.ts";
-import { expiryMsOf, readTrashPeriod } from "../period/period.store.ts";
+import { keptUntilMs, readTrashPeriod } from "../period/period.store.ts";
 import { expireDeletedProjects, findDeletedProject } from "../projects/deleted.store.ts";
 
 /** Returns the number of entries removed. It reads only the oldest entry of a project with none due. */
@@ -27,7 +27,7 @@ export async function expireTrash(
     const { projectId, deletedMs } = entry;
     const period = await withSnapshot(store, (reader) => periodOf(reader, projectId));
     const nowMs = env.clock.now();
-    if (period !== null && nowMs < expiryMsOf(period, deletedMs)) {
+    if (period !== null && nowMs < keptUntilMs(period, deletedMs)) {
       const untilMs = period.former?.untilMs ?? 0;
       if (deletedMs >= untilMs) return entriesRange(projectId + 1).start;
       return entryKey({ projectId, id: idPrefixAt(untilMs) });
