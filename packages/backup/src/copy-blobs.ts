@@ -65,7 +65,7 @@ export async function copyBlobs(
   const isStored = ({ digest, bytes }: BlobItem, size: number | null | undefined): boolean =>
     size === bytes && !damaged.has(damagePath(digest));
 
-  async function copy(blob: BlobItem, stopped: AbortSignal): Promise<void> {
+  async function copy(blob: BlobItem & { verify?: true }, stopped: AbortSignal): Promise<void> {
     const { digest, bytes } = blob;
     const path = blobPath(digest);
     if (isStored(blob, await destination.size(path))) return;
@@ -75,6 +75,8 @@ export async function copyBlobs(
       );
     } catch (error) {
       if (errorCode(error) !== "blob-lost") throw error;
+      const isAltered = error instanceof IoError && errorCode(error.cause) === "corrupt";
+      if (isAltered && !blob.verify) return copy({ ...blob, verify: true }, stopped);
       if (lost.set(digest, errorMessage(error)).size <= missingBlobsMax) return;
       const problem = `the source has lost more than ${missingBlobsMax} blobs, such as ${digest}`;
       throw new IoError("missing-blobs", `${problem}; check that its blob storage is available`);

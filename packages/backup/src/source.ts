@@ -12,9 +12,10 @@ export interface BackupSession {
   items(): AsyncIterable<readonly Item[]>;
   /**
    * Reads a blob that `items` listed, which stays available until `close`. Calls may overlap.
-   * Throws `IoError` with the code `not-found` if the source has lost it.
+   * Throws `IoError` with the code `not-found` if the source has lost it. With `verify`, the source
+   * first compares the blob with its digest, and records any damage.
    */
-  readBlob(blob: BlobItem): Promise<AsyncIterable<Uint8Array>>;
+  readBlob(blob: BlobItem & { readonly verify?: boolean }): Promise<AsyncIterable<Uint8Array>>;
   /**
    * Reads a batch of small blobs, at less cost than `readBlob`. Returns null for any that it does not
    * supply, whatever the reason. The caller checks the contents, and asks `readBlob` for the rest.

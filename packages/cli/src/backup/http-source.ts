@@ -168,10 +168,14 @@ function smallBlobReader(
 /** After a failure, this requests the blob again and skips the bytes that it has yielded. */
 async function* readBlob(
   { clock, server, warn }: HttpSourceDeps,
-  { path, blob }: { readonly path: string; readonly blob: BlobItem },
+  {
+    path,
+    blob,
+  }: { readonly path: string; readonly blob: BlobItem & { readonly verify?: boolean } },
   signal: AbortSignal,
 ): AsyncGenerator<Uint8Array> {
   const query = new URLSearchParams({ location: blob.location, bytes: String(blob.bytes) });
+  if (blob.verify) query.set("verify", "true");
   let yielded = 0;
   let failing: { readonly sinceMs: number; attempt: number } | null = null;
   for (;;) {

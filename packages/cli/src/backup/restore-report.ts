@@ -20,16 +20,17 @@ interface ReportOptions {
   readonly config: Config;
   readonly disablePolicies: boolean;
   readonly keepLogins: boolean;
+  readonly metadataOnly: boolean;
 }
 
 export function restoreReport(
   restored: Restored,
-  { config, disablePolicies, keepLogins }: ReportOptions,
+  { config, disablePolicies, keepLogins, metadataOnly }: ReportOptions,
 ): RestoreReport {
   const { backup, blobBytes, blobs, missingBlobs, records, skippedBlobs } = restored;
   const lines = [
     `Restored the backup ${backup} of ${new Date(restored.timeMs).toISOString()}: ` +
-      `${records} records and ${blobs} blobs (${binarySize(blobBytes)}).`,
+      `${records} records ${metadataOnly ? "for" : "and"} ${blobs} blobs (${binarySize(blobBytes)}).`,
     "Users, robots and tokens log in as before.",
   ];
   if (restored.needsMigration) {
@@ -39,6 +40,12 @@ export function restoreReport(
   const flags = startFlags(restored.dataDirectory, config).map(shellWord);
   const steps = [
     "",
+    ...(metadataOnly
+      ? [
+          "Add the images that were pushed after the backup:",
+          `  sampan store rebuild ${flags.join(" ")}`,
+        ]
+      : []),
     "Start the registry, adding the original's other settings:",
     `  sampan up ${flags.join(" ")}`,
     "If the original runs on this machine, also choose other ports with --listen,",

@@ -29,10 +29,11 @@ export function addRestore(group: Command, terminal: Terminal): void {
     .description(
       "Restore a backup into an empty installation, before its first start. The target may use " +
         "another kind of metadata store and blob store than the original, and must not share " +
-        "either with it. No registry starts on the target until the restore has finished. To " +
+        "either with it, except with --metadata-only. No registry starts on the target until the restore has finished. To " +
         "resume an interrupted restore, run it again with the same --data.",
     )
     .option("--backup <ID>", "the backup to restore [default: the newest]")
+    .option("--metadata-only", "take over the original's blobs, and copy only those that are gone")
     .option("--disable-policies", "for a drill: disable policies, audit forwarding and OIDC tokens")
     .option("--keep-logins", "with --disable-policies: keep audit forwarding and OIDC tokens")
     .option("--allow-missing-blobs", "finish without the blobs that are missing or damaged")
@@ -58,6 +59,7 @@ type RestoreOptions = SettingsOptions & {
   readonly disablePolicies?: boolean;
   readonly keepLogins?: boolean;
   readonly allowMissingBlobs?: boolean;
+  readonly metadataOnly?: boolean;
   readonly json?: boolean;
 };
 
@@ -70,6 +72,7 @@ async function runRestore(
   if (!disablePolicies)
     rejectUnused({ "--keep-logins": options.keepLogins }, "without --disable-policies");
   const keepLogins = !disablePolicies || options.keepLogins === true;
+  const metadataOnly = options.metadataOnly === true;
   const { config } = await resolveSettings(terminal, options);
   if (config.data === null) {
     throw new CommandFailure("specify the new installation's data directory with --data", 2);
@@ -93,6 +96,7 @@ async function runRestore(
       allowMissingBlobs: options.allowMissingBlobs === true,
       disablePolicies,
       keepLogins,
+      metadataOnly,
       onProgress: (done, total) =>
         progress.show(
           `restored ${done.records} of ${total.records} records, ${done.blobs} of ${total.blobs} ` +
@@ -112,7 +116,12 @@ async function runRestore(
       loginsKept: keepLogins,
     });
   }
-  const report = restoreReport(restored.value, { config, disablePolicies, keepLogins });
+  const report = restoreReport(restored.value, {
+    config,
+    disablePolicies,
+    keepLogins,
+    metadataOnly,
+  });
   for (const warning of report.warnings)
     terminal.err(`warning: ${asCalledHere(warning, terminal)}\n`);
   terminal.out(asCalledHere(report.text, terminal));

@@ -1,12 +1,10 @@
 // Prepares the store at startup: the first start creates the administrator, and a later start migrates
 // the records of an older release. Also resets a lost password.
 
-import { salvageUser } from "../features/damaged-records/accounts.store.ts";
-import { runTransaction } from "../meta/outcome.ts";
-import { isUnreadable } from "../meta/record-bytes.ts";
 import type { Env, Result } from "@sampan/env";
 import { assert, err, ok } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
+import { salvageUser } from "../features/damaged-records/accounts.store.ts";
 import { migrateOverrides } from "../features/routing/migration.store.ts";
 import type { FormatFailure } from "../features/system/installation.store.ts";
 import { install, isInstalled } from "../features/system/installation.store.ts";
@@ -15,6 +13,8 @@ import { pendingMigration, upgrade } from "../features/system/upgrade.store.ts";
 import { saveTrashSettings, type TrashSettings } from "../features/trash/period/period.store.ts";
 import { findUser, setPasswordHash } from "../features/users/users.store.ts";
 import type { CommitFailure } from "../meta/outcome.ts";
+import { runTransaction } from "../meta/outcome.ts";
+import { isUnreadable } from "../meta/record-bytes.ts";
 import { withSnapshot } from "../meta/snapshot.ts";
 import { createPasswords, generatePassword, passwordWeakness } from "./passwords/passwords.ts";
 
@@ -119,11 +119,13 @@ export async function resetPassword(
 > {
   const installed = await isInstalled(store);
   if (!installed.ok) return installed;
-  const by = { env, actor: "host", nowMs: env.clock.now() };
+  const by = { unusableHash: createPasswords(env).unusable, actor: "host", nowMs: env.clock.now() };
   const read = () => withSnapshot(store, (reader) => findUser(reader, what.user));
   const user = await read().catch(async (error: unknown) => {
     if (!isUnreadable(error)) throw error;
-    await runTransaction(store, async (transaction) => ok(await salvageUser({ transaction, ...by }, what.user)));
+    await runTransaction(store, async (transaction) =>
+      ok(await salvageUser({ transaction, ...by }, what.user)),
+    );
     return read();
   });
   if (user?.external !== undefined) return err({ code: "user-external" });

@@ -1,5 +1,5 @@
 // The steps of a restore, in order: `inspectRestoreTarget`, `waitForTimestamp`, `beginRestore`,
-// `copyBackup`, optionally `disablePolicies`, and `finishRestore`. They throw `IoError`.
+// `copyBackup`, `reviewDamage`, optionally `disablePolicies`, and `finishRestore`. They throw `IoError`.
 
 export { parseBlobLocation } from "../blobs/location.ts";
 export type { RestoreMarker, RestoreTarget } from "../features/backup/restore.store.ts";
@@ -12,6 +12,7 @@ export {
 } from "../features/backup/restore.store.ts";
 export type { RestoreCounts, RestoreDeps } from "../features/backup/restore.ts";
 export { copyBackup, isFormatRecord, waitForTimestamp } from "../features/backup/restore.ts";
+export { reviewDamage } from "../features/backup/restore-damage.ts";
 export type { EnabledPolicies } from "../features/backup/restore-policies.ts";
 export { disablePolicies, listEnabledPolicies } from "../features/backup/restore-policies.ts";
 export { countGrants } from "../features/oidc/grants.store.ts";

@@ -8,6 +8,7 @@
 //   GET    /system/backups/ID/blobs/DIGEST?location=…&bytes=…    200, the content; 404 if it is lost
 //   POST   /system/backups/ID/blobs             200, an item stream with a file for each small blob
 //
+// With `verify=true`, the registry first compares the blob with its digest.
 // The last takes `{"blobs": [{"location", "bytes"}]}`, and names each file by its location. It leaves out
 // the blobs that it cannot read. Registries before 0.4.0 lack it.
 //

@@ -4,8 +4,10 @@
 //     → marker → records and blobs → P2P keys → policies → the format record replaces the marker
 //
 // Registries refuse a store with the marker, and the same restore resumes when it finds it. The
-// target claims its blob store as a new installation, so it cannot take over the original's.
+// target claims its blob store as a new installation, so it cannot take over the original's. Only
+// `metadataOnly` does that, and records lost commits, so that newer blobs stay until a rebuild.
 
+import { existsSync } from "node:fs";
 import { mkdir, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { type BackupReader, openBackup, openDestination } from "@sampan/backup";
@@ -23,6 +25,7 @@ import {
   listEnabledPolicies,
   type RestoreCounts,
   type RestoreMarker,
+  reviewDamage,
   waitForTimestamp,
 } from "@sampan/registry/restore";
 import { Closers } from "../closers.ts";
@@ -31,7 +34,7 @@ import type { Config } from "../config/config.ts";
 import type { DataDirectory, DataDirectoryOptions } from "../data-directory/data-directory.ts";
 import { syncDirectory, writeFileDurably } from "../data-directory/durable-file.ts";
 import { type CheckedBackup, checkBackup } from "../restore/check-backup.ts";
-import { checkSpace, markerToResume } from "../restore/check-target.ts";
+import { checkHasBlobs, checkSpace, markerToResume } from "../restore/check-target.ts";
 import { openBlobStore } from "../storage/blob-store.ts";
 import { holdsAnything } from "../storage/cluster-note.ts";
 import { openRecords } from "../storage/open-records.ts";
@@ -49,6 +52,8 @@ export interface RestoreRole {
   readonly keepLogins?: boolean;
   /** Finishes without the blobs that are missing from the backup or damaged there. */
   readonly allowMissingBlobs: boolean;
+  /** Restores onto the original's blob store, and copies only the blobs that it lacks. */
+  readonly metadataOnly?: boolean;
   readonly onProgress: (done: RestoreCounts, total: RestoreCounts) => void;
 }
 
@@ -87,9 +92,17 @@ export async function restoreBackup(
     const which = { id: role.backup, passphrase: role.source.passphrase };
     const reader = await openBackup(env, destination, which, signal);
     closers.add("backup", () => reader.close());
-    const checked = await checkBackup(reader, role, signal);
+    const { config, allowMissingBlobs, metadataOnly: keepsBlobs = false } = role;
+    const checked = await checkBackup(
+      reader,
+      { allowMissingBlobs: allowMissingBlobs || keepsBlobs },
+      signal,
+    );
+    if (keepsBlobs && checked.total.blobs > 0)
+      await checkHasBlobs(env, { path: role.data.path, config });
 
-    const opened = await openRecords(env, { data: role.data, config: role.config, signal });
+    const data = { ...role.data, isRecovering: keepsBlobs };
+    const opened = await openRecords(env, { data, config, signal });
     if (!opened.ok) return opened;
     const records = opened.value;
     closers.add("store", () => records.close());
@@ -100,26 +113,32 @@ export async function restoreBackup(
       instance: records.instance,
       directory: directory.path,
       blobsDone: 0,
+      keepsBlobs,
     };
     marker = await checkRecords(env, { records, reader, wanted }, signal);
     const wasResumed = marker !== null;
 
-    const { config } = role;
-    const blobStore = await openBlobStore(env, { records, config, mustBeEmpty: !wasResumed });
+    const blobStore = await openBlobStore(env, {
+      records,
+      config,
+      mustBeEmpty: !wasResumed && !keepsBlobs,
+      takeOver: keepsBlobs,
+    });
     if (!blobStore.ok) return blobStore;
     closers.add("blobs", async () => blobStore.value.close());
     const { blobs } = blobStore.value;
     if (marker === null) {
-      await checkSpace(blobs, checked.total.blobBytes);
+      if (!keepsBlobs) await checkSpace(blobs, checked.total.blobBytes);
       const isShared = records.sharedBy !== null;
       marker = markerToResume(await beginRestore(store, wanted), wanted, { isShared }) ?? wanted;
     }
 
     const missingBlobs = new Set(reader.backup.missingBlobs);
     const onProgress = (done: RestoreCounts) => role.onProgress(done, checked.total);
-    const { allowMissingBlobs } = role;
     const copy = { store, blobs, backup: reader, missingBlobs, allowMissingBlobs, onProgress };
-    const skipped = await copyBackup(copy, marker, signal);
+    const skipped = await copyBackup({ ...copy, wasResumed }, marker, signal);
+    const lacking = [...missingBlobs, ...skipped.map(({ digest }) => digest)];
+    await reviewDamage(env, { store, blobs }, lacking, signal);
     await writeKeys(directory, checked.files);
     const restored = await describe(records, reader, { ...checked, skipped });
     if (role.disablePolicies) await disablePolicies(store, env.clock.now(), role);
@@ -153,7 +172,7 @@ async function checkRecords(
   try {
     const isShared = records.sharedBy !== null;
     const marker = markerToResume(await inspectRestoreTarget(store), wanted, { isShared });
-    if (marker === null && (await holdsAnything(directory.cluster))) {
+    if (marker === null && !wanted.keepsBlobs && (await holdsAnything(directory.cluster))) {
       throw new IoError(
         "refused",
         `${directory.cluster} holds the keys of a P2P cluster; choose a new directory with --data`,
@@ -179,7 +198,9 @@ async function writeKeys(directory: DataDirectory, files: readonly FileItem[]): 
   if (files.length === 0) return;
   await mkdir(directory.cluster, { mode: 0o700, recursive: true });
   for (const { path, content } of files) {
-    await writeFileDurably(join(directory.path, path), content);
+    const file = join(directory.path, path);
+    // A key that has survived the loss of the metadata is at least as new as the backup's.
+    if (!existsSync(file)) await writeFileDurably(file, content);
   }
   await syncDirectory(directory.path);
 }

@@ -11,7 +11,8 @@ export async function explainUnfinishedRestore(store: Store): Promise<string | n
     if (marker === null) return null;
     return (
       `the backup ${marker.backup} is not completely restored; wait for the restore to finish, or ` +
-      `resume it with sampan backup restore SOURCE --backup ${marker.backup} --data ${marker.directory}`
+      `resume it with sampan backup restore SOURCE --backup ${marker.backup} --data ${marker.directory}` +
+      (marker.keepsBlobs ? " --metadata-only" : "")
     );
   } catch (error) {
     if (!(error instanceof IoError || error instanceof StoreError)) throw error;

@@ -1,5 +1,6 @@
 // The keys of backups, after `featurePrefix("backup", kind)`, and the list of records that a backup
-// leaves out. Every key of this feature describes one installation, so none of them is backed up.
+// leaves out. Every key of this feature describes one installation, so none of them is backed up,
+// except the index of damage: a restore needs it to find the marks that its copies make void.
 //
 //   1  id:text                      hold of a running backup (holds.store.ts)
 //   2  startTs:u64 location:text    (empty) bytes to delete when no older hold remains
@@ -19,11 +20,12 @@ import { earlierLossesPrefix } from "../pulls/pull-keys.store.ts";
 
 const holdPrefix = featurePrefix("backup", 1);
 const deferredPrefix = featurePrefix("backup", 2);
+const suspectsPrefix = featurePrefix("backup", 50);
 
 export const holdKey = (id: string): Key => bytes(holdPrefix + textSegment(id));
 export const holdsRange = (): Range => under(holdPrefix);
 export const manualResultsKey = (): Key => bytes(featurePrefix("backup", 49));
-export const suspectsKey = (): Key => bytes(featurePrefix("backup", 50));
+export const suspectsKey = (): Key => bytes(suspectsPrefix);
 export const incarnationKey = (): Key => bytes(featurePrefix("backup", 3));
 
 export function deferredKey(startTs: Timestamp, location: BlobLocation): Key {
@@ -43,6 +45,8 @@ export function deferredRange(beforeTs: Timestamp | null): Range {
  */
 const omittedPrefixes: readonly string[] = [
   keyPrefixes.feature + u8Segment(featureBytes.backup),
+  keyPrefixes.feature + u8Segment(featureBytes.epoch),
+  keyPrefixes.feature + u8Segment(featureBytes.journal),
   keyPrefixes.upload,
   keyPrefixes.sequencerLease,
   earlierLossesPrefix,
@@ -52,6 +56,7 @@ const omittedPrefixes: readonly string[] = [
 export function isBackedUp({ key, value }: Entry): boolean {
   if (hasPrefix(key, keyPrefixes.location))
     return readable(value, decodeLocation)?.type !== "upload";
+  if (hasPrefix(key, suspectsPrefix)) return key.length > suspectsPrefix.length;
   return !omittedPrefixes.some((prefix) => hasPrefix(key, prefix));
 }
 

@@ -113,7 +113,10 @@ const routes: readonly Route<BackupRouteDeps>[] = [
     method: "GET",
     path: `${backupsPath}/:backup/blobs/:digest`,
     access,
-    schema: { params: blobParams, query: blobQuery },
+    schema: {
+      params: blobParams,
+      query: { ...blobQuery, properties: { ...blobQuery.properties, verify: { type: "boolean" } } },
+    },
     handle: getBlob,
   },
   {
@@ -213,15 +216,15 @@ async function getBlob(
   context: Context,
   request: ApiRequest<
     { readonly backup: string; readonly digest: string },
-    { readonly location: string; readonly bytes: number }
+    { readonly location: string; readonly bytes: number; readonly verify?: boolean }
   >,
   deps: BackupDeps,
 ): Promise<ApiReply> {
   const { readHeldBlob } = await import("./reading.ts");
-  const { location, bytes } = request.query;
+  const { location, bytes, verify = false } = request.query;
   const { backup: id, digest } = request.params;
   try {
-    const chunks = await readHeldBlob(context.env, deps, id, { digest, location, bytes });
+    const chunks = await readHeldBlob(context.env, deps, id, { digest, location, bytes, verify });
     const headers = { ...binary, "Content-Length": String(bytes) };
     return { status: 200, headers, body: Readable.from(chunks, { objectMode: false }) };
   } catch (error) {

@@ -1,23 +1,23 @@
 // Reads the records, files and blobs of a backup whose hold exists.
 
 import type { BackupLookup, BlobItem, FileItem, Item } from "@sampan/backup/source";
-import { type Env, IoError } from "@sampan/env";
+import { type Env, errorCode, IoError } from "@sampan/env";
 import { sleepUnlessAborted } from "@sampan/env/async";
 import type { Entry, LongSnapshots, Reader, Store } from "@sampan/kv/txn";
-import { parseDigest } from "@sampan/oci/model";
+import { computeDigest, type Digest, digestAlgorithm, parseDigest } from "@sampan/oci/model";
 import { revalidateMs } from "../../auth/verification/credential-cache.ts";
-import type { BlobStore } from "../../blobs/blobs.ts";
+import type { BlobLocation, BlobStore } from "../../blobs/blobs.ts";
 import { streamBlobBody } from "../../blobs/body-stream.ts";
 import { parseBlobLocation } from "../../blobs/location.ts";
 import { decodeBlob } from "../../content/blobs/blob-records.ts";
-import { locateBlobs, readContents } from "../../content/manifests/batch-lookups.ts";
 import { decodeContent } from "../../content/manifests/content-records.ts";
-import { keyAfter, keyPrefixes, readKey, under } from "../../meta/keys.ts";
+import { keyAfter, keyPrefixes, readKey, referencesRange, under } from "../../meta/keys.ts";
 import { isStoreFailure } from "../../meta/outcome.ts";
 import { readable } from "../../meta/record-bytes.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import type { ApiBackupOrigin, ApiBackupSchedule } from "../../schema/index.ts";
 import { readConfiguration } from "../configuration/configuration.store.ts";
+import { findStored } from "../storage/stored.store.ts";
 import { reportSuspect } from "../storage/verification.ts";
 import { formatVersion } from "../system/installation.store.ts";
 import { hasPrefix, isBackedUp } from "./backup-keys.store.ts";
@@ -58,6 +58,8 @@ export interface Reading {
 const pageRecordsFirst = 64;
 const pageRecordsMax = 256;
 const pageBytes = 1024 * 1024;
+/** A valid location that no blob has. */
+const nowhere = "00/00000000-0000-0000-0000-000000000000";
 
 /** Fixes the backup's point in time. Throws `IoError` with the code `lapsed` without the hold. */
 export async function openReading(env: Env, deps: BackupDeps, id: string): Promise<Reading> {
@@ -134,7 +136,7 @@ async function* readRecords(env: Env, snapshot: Reader, blobs: BlobStore): Async
     for (const entry of entries.filter(isBackedUp)) {
       items.push({ type: "record", key: entry.key, value: entry.value });
       if (!mayNameBlob(entry)) continue;
-      const blob = await blobOf(entry, blobs);
+      const blob = await blobOf(entry, snapshot, blobs);
       if (blob !== null) items.push(blob);
     }
     if (items.length > 0) yield items;
@@ -152,24 +154,36 @@ function mayNameBlob({ key }: Entry): boolean {
   return hasPrefix(key, keyPrefixes.blob) || hasPrefix(key, keyPrefixes.content);
 }
 
-/** Condemned content is included, because a push can still revive it. An unreadable record names no bytes. */
-async function blobOf({ key, value }: Entry, blobs: BlobStore): Promise<BlobItem | null> {
+/** Condemned content is included, because a push can still revive it. */
+async function blobOf(
+  { key, value }: Entry,
+  reader: Reader,
+  blobs: BlobStore,
+): Promise<BlobItem | null> {
+  const digest = readKey(key).digest();
   if (hasPrefix(key, keyPrefixes.blob)) {
     const blob = readable(value, decodeBlob);
-    return (
-      blob && {
-        type: "blob",
-        digest: readKey(key).digest(),
-        bytes: blob.bytes,
-        location: blob.location,
-      }
-    );
+    if (blob === null) return lostBlobOf(reader, digest, "blob");
+    return { type: "blob", digest, bytes: blob.bytes, location: blob.location };
   }
   const content = readable(value, decodeContent)?.content;
-  if (content?.type !== "location") return null;
+  if (content?.type !== "location") {
+    const isIntact = content && computeDigest(content.bytes, digestAlgorithm(digest)) === digest;
+    return isIntact ? null : lostBlobOf(reader, digest, "content");
+  }
   // A manifest's record has no size. If its bytes are lost, reading them reports that.
   const bytes = (await blobs.stat(content.location))?.bytes ?? 0;
-  return { type: "blob", digest: readKey(key).digest(), bytes, location: content.location };
+  return { type: "blob", digest, bytes, location: content.location };
+}
+
+/** Lists the content of a damaged record, if it is in use, so that pruning keeps its last good copy. */
+async function lostBlobOf(
+  reader: Reader,
+  digest: Digest,
+  kind: "blob" | "content",
+): Promise<BlobItem | null> {
+  const uses = await reader.scan(referencesRange(digest, kind, null), { limit: 1, keysOnly: true });
+  return uses.length === 0 ? null : { type: "blob", digest, bytes: 0, location: nowhere };
 }
 
 /**
@@ -180,31 +194,42 @@ export async function readHeldBlob(
   env: Env,
   { store, blobs }: BackupDeps,
   id: string,
-  blob: Omit<BlobItem, "type">,
+  blob: Omit<BlobItem, "type"> & { readonly verify?: boolean },
 ): Promise<AsyncIterable<Uint8Array>> {
   const digest = parseDigest(blob.digest);
-  const current = await withSnapshot(store, async (reader) => {
+  const report = async (depth: "size" | "digest") =>
+    digest.ok && (await reportSuspect(env, { store, blobs }, digest.value, depth));
+  const lost = () =>
+    new IoError(
+      "not-found",
+      `blob ${blob.digest} is missing from the blob store or damaged; ` +
+        "run sampan store check, then push it again or delete its images, also from the recycle bin",
+    );
+  async function* stream(location: BlobLocation): AsyncGenerator<Uint8Array> {
+    try {
+      yield* streamBlobBody(blobs.body(location, { start: 0, end: blob.bytes }));
+    } catch (error) {
+      throw errorCode(error) !== "unavailable" && (await report("digest")) ? lost() : error;
+    }
+  }
+
+  const records = await withSnapshot(store, async (reader) => {
     await checkHold(reader, id);
-    if (!digest.ok) return [];
-    const [stored] = await locateBlobs(reader, [digest.value]);
-    const [content] = await readContents(reader, [digest.value]);
-    return [stored?.location, content?.type === "location" ? content.location : null];
+    return digest.ok ? findStored(reader, digest.value) : [];
   });
+  const isMarked = records.length > 0 && records.every(({ isDamaged }) => isDamaged);
+  if ((isMarked || blob.verify) && (await report(isMarked ? "size" : "digest"))) throw lost();
+  const current = records.map(({ content, isDamaged }) =>
+    content.type === "location" && !isDamaged ? content.location : null,
+  );
   for (const location of new Set([...current, parseBlobLocation(blob.location)])) {
-    if (location === null || location === undefined) continue;
-    if ((await blobs.stat(location))?.bytes !== blob.bytes) continue;
-    return streamBlobBody(blobs.body(location, { start: 0, end: blob.bytes }));
+    if (location !== null && (await blobs.stat(location))?.bytes === blob.bytes)
+      return stream(location);
   }
   // A hold that lapsed just now must not be reported as lost data.
   await withSnapshot(store, (reader) => checkHold(reader, id));
-  if (digest.ok) {
-    await reportSuspect(env, { store, blobs }, digest.value, "size");
-  }
-  throw new IoError(
-    "not-found",
-    `blob ${blob.digest} is missing from the blob store or has the wrong size; ` +
-      "run sampan store check, then push it again or delete its images, also from the recycle bin",
-  );
+  await report("size");
+  throw lost();
 }
 
 async function checkHold(reader: Reader, id: string): Promise<void> {

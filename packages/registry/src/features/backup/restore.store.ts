@@ -9,16 +9,18 @@
 
 import { type Env, IoError, ok } from "@sampan/env";
 import type { Entry, Reader, Store, Transaction } from "@sampan/kv/txn";
+import { decodeBlob } from "../../content/blobs/blob-records.ts";
 import { putEpoch } from "../../meta/epoch.ts";
-import { formatKey, under } from "../../meta/keys.ts";
+import { formatKey, keyPrefixes, under } from "../../meta/keys.ts";
 import { type Attempt, runTransaction } from "../../meta/outcome.ts";
-import { decodeJson, encodeJson } from "../../meta/record-bytes.ts";
+import { decodeJson, encodeJson, readable } from "../../meta/record-bytes.ts";
 import { scanPages } from "../../meta/scan-pages.ts";
 import { findSetting, putSetting } from "../../meta/settings.ts";
 import { oneSnapshot, withSnapshot } from "../../meta/snapshot.ts";
+import { putSuspect, suspectAt } from "../storage/suspects.store.ts";
 import { restoringFormat } from "../system/installation.store.ts";
 import { restartTrashPeriods } from "../trash/period/period.store.ts";
-import { isBackedUp } from "./backup-keys.store.ts";
+import { hasPrefix, isBackedUp } from "./backup-keys.store.ts";
 
 export interface RestoreMarker {
   /** The ID of the backup. */
@@ -72,7 +74,12 @@ export function putRestoredRecords(
 ): Promise<void> {
   return commit(store, async (transaction) => {
     await holdMarker(transaction, marker);
-    for (const { key, value } of entries) transaction.put(key, value);
+    for (const { key, value } of entries) {
+      transaction.put(key, value);
+      // The backups of release 0.4.0 have marks, but no index of them.
+      const isMarked = hasPrefix(key, keyPrefixes.blob) && readable(value, decodeBlob)?.isDamaged;
+      if (isMarked) await putSuspect(transaction, suspectAt(key));
+    }
   });
 }
 
@@ -98,7 +105,8 @@ export function finishRestore(
     await restartTrashPeriods(transaction, nowMs);
     const evidence = `the metadata was restored from the backup ${marker.backup}`;
     const loss = marker.keepsBlobs ? { noticedMs: nowMs, evidence } : null;
-    putEpoch(transaction, { id: env.random.uuid(), loss });
+    // The first registry to start then runs the steps that begin an epoch.
+    putEpoch(transaction, { id: env.random.uuid(), loss, isOver: true });
     transaction.put(formatKey(), formatRecord);
   });
 }

@@ -16,7 +16,7 @@ import { createUpload } from "../../content/uploads/uploads.ts";
 import { manifestOf, ociManifest } from "../../distribution/testing/registry-world.ts";
 import type { UploadSessions } from "../../distribution/uploads/sessions.ts";
 import { createSweep, unnamedGraceMs } from "../../distribution/uploads/sweep.ts";
-import { keyPrefixes, outboxRange } from "../../meta/keys.ts";
+import { blobKey, contentKey, keyPrefixes, outboxRange } from "../../meta/keys.ts";
 import { putSetting } from "../../meta/settings.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { brokenInvariants } from "../../meta/testing/invariants.ts";
@@ -321,4 +321,22 @@ test("a backup in read-only mode includes a write that was already under way", (
     assert.equal(countKeys(await itemsOf(session), `${keyPrefixes.setting}late`), 1);
     assert.equal((await late).type, "committed");
     await session.close();
+  }));
+
+test("content whose record is unreadable is listed as lost, so that its last copy stays", () =>
+  withRegistry(strictCalm, async (world) => {
+    const [manifest, config = manifest] = await pushImage(world, "a");
+    await world.store.transact(async (transaction) => {
+      for (const key of [contentKey(manifest), blobKey(config)])
+        transaction.put(key, Uint8Array.of(1));
+    });
+    const session = await open(world);
+    const lost: string[] = [];
+    for await (const items of session.items()) {
+      for (const blob of items.filter((item) => item.type === "blob")) {
+        await session.readBlob(blob).catch(() => lost.push(blob.digest));
+      }
+    }
+    await session.close();
+    assert.deepEqual(lost, [config, manifest]);
   }));

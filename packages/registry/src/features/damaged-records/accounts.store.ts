@@ -1,7 +1,5 @@
 // Replaces the damaged records of users, robots and members with ones that give no access.
 
-import { createPasswords } from "../../auth/passwords/passwords.ts";
-import { makeRobotSecret } from "../../auth/robots/robot-secrets.ts";
 import type { ProjectName } from "../../core/project-name.ts";
 import { featurePrefix, keyPrefixes, readKey } from "../../meta/keys.ts";
 import { encodeJson } from "../../meta/record-bytes.ts";
@@ -42,7 +40,11 @@ export async function salvageUser(salvage: Salvage, name: string): Promise<boole
     realName: "",
     comment: "",
   };
-  const access = { admin: id === firstAdminId, disabled: true, passwordHash: createPasswords(salvage.env).unusable() };
+  const access = {
+    admin: id === firstAdminId,
+    disabled: true,
+    passwordHash: salvage.unusableHash(),
+  };
   putUser(transaction, { ...profile, ...access, ...stampsOf(salvage) });
   return true;
 }
@@ -63,7 +65,7 @@ export async function salvageRobot(salvage: Salvage, id: number): Promise<boolea
     durationDays: -1,
     disabled: true,
     grants: [],
-    secretHash: makeRobotSecret(salvage.env).hash,
+    secretHash: salvage.unusableHash(),
     creator: { type: "user", id: firstAdminId },
     ...stampsOf(salvage),
   };
@@ -71,7 +73,10 @@ export async function salvageRobot(salvage: Salvage, id: number): Promise<boolea
   return true;
 }
 
-export async function salvageWorkloadRules({ transaction }: Salvage, robotId: number): Promise<boolean> {
+export async function salvageWorkloadRules(
+  { transaction }: Salvage,
+  robotId: number,
+): Promise<boolean> {
   if (!(await isDamagedAt(transaction, workloadRulesKey(robotId)))) return false;
   transaction.delete(workloadRulesKey(robotId));
   return true;

@@ -94,7 +94,29 @@ export const rewritableKinds: readonly RewritableKind[] = [
       return at(`the retention policy ${id}`, `retentions/${id}`);
     },
   },
-{ prefix: featurePrefix("replication", 1), async owner(key) { const id = key.u32(); return at(`the replication policy ${id}`, `replication/policies/${id}`); } },
-{ prefix: featurePrefix("preheat", 2), async owner(key) { const [projectId, id] = [key.u32(), key.u32()]; return at(`the preheat policy ${id}`, `projects/${projectId}/preheat/policies/damaged-${id}`); } },
-{ prefix: featurePrefix("workloadIdentity", 1), async owner(key) { const id = key.u32(); return at(`the workload identity rules of robot ${id}`, `robots/${id}/workload-identities/NAME`, "PUT"); } },
+  {
+    prefix: featurePrefix("replication", 1),
+    async owner(key) {
+      const id = key.u32();
+      return at(`the replication policy ${id}`, `replication/policies/${id}`);
+    },
+  },
+  {
+    prefix: featurePrefix("preheat", 2),
+    async owner(key) {
+      const [projectId, id] = [key.u32(), key.u32()];
+      return at(`the preheat policy ${id}`, `projects/${projectId}/preheat/policies/damaged-${id}`);
+    },
+  },
+  {
+    prefix: featurePrefix("workloadIdentity", 1),
+    async owner(key) {
+      const id = key.u32();
+      return at(
+        `the workload identity rules of robot ${id}`,
+        `robots/${id}/workload-identities/NAME`,
+        "PUT",
+      );
+    },
+  },
 ];

@@ -9,11 +9,7 @@ import { immutableTagsKey } from "../immutability/immutable-keys.store.ts";
 import { idSequences } from "../imported-ids/ids.store.ts";
 import { emptyAllowlist } from "../projects/allowlist.core.ts";
 import { projectKey } from "../projects/project-keys.store.ts";
-import {
-  changedMetadata,
-  type Project,
-  putIsPublic,
-} from "../projects/projects.store.ts";
+import { changedMetadata, type Project, putIsPublic } from "../projects/projects.store.ts";
 import { quotaKey } from "../quotas/quota-keys.store.ts";
 import { encodeQuota, newQuota } from "../quotas/quota-records.store.ts";
 import { noteCount } from "../quotas/usage-count.store.ts";
@@ -102,4 +98,3 @@ export async function salvageImmutableRules(
   transaction.put(immutableTagsKey(project), encodeJson(1, { rules }));
   return true;
 }
-

@@ -1,16 +1,17 @@
-import { policyKey as replicationKey } from "../replication/keys.store.ts";
-import { policyKey as preheatKey } from "../preheat/records.store.ts";
-import { resetPassword } from "../../auth/first-start.ts";
 import assert from "node:assert/strict";
 import type { Key } from "@sampan/kv/txn";
+import { resetPassword } from "../../auth/first-start.ts";
 import { basic } from "../../auth/testing/auth-world.ts";
 import type { ProjectName } from "../../core/project-name.ts";
 import { type Api, check } from "../../management/testing/api-world.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { immutableTagsKey } from "../immutability/immutable-keys.store.ts";
 import { membershipKeys } from "../members/members.store.ts";
+import { policyKey as preheatKey } from "../preheat/records.store.ts";
 import { projectKey } from "../projects/project-keys.store.ts";
+import { findProject } from "../projects/projects.store.ts";
 import { quotaKey } from "../quotas/quota-keys.store.ts";
+import { policyKey as replicationKey } from "../replication/keys.store.ts";
 import { policyKey as retentionKey } from "../retention/records.store.ts";
 import { robotKey } from "../robots/robot-keys.store.ts";
 import { findUnreadable } from "../storage/unreadable-records.store.ts";
@@ -51,10 +52,15 @@ check("only an administrator rewrites a damaged project, which is then closed", 
     assert.equal((await listDamage(api)).length, 1);
   }
   await send(api, "PUT", path, { metadata: { prevent_vul: "false" } });
-  const { project_id: id, metadata } = (await send(api, "GET", path)).json;
+  const project = await withSnapshot(api.store, (reader) => findProject(reader, library));
   assert.deepEqual(
-    [id, metadata.public, metadata.prevent_vul, metadata.enable_content_trust_cosign],
-    [1, "false", "false", "true"],
+    [
+      project?.id,
+      project?.public,
+      project?.metadata["prevent_vul"],
+      project?.metadata["enable_content_trust_cosign"],
+    ],
+    [1, false, "false", "true"],
   );
   await send(api, "DELETE", await damage(api, projectKey(library)));
 });

@@ -2,10 +2,10 @@
 // handled, the record is replaced with a readable one that allows nothing. Handlers therefore need no
 // special case, and a request that then fails has opened no access.
 
-import { salvagePreheat, salvageReplication, salvageRetention, salvageWebhook } from "./policies.store.ts";
 import { ok } from "@sampan/env";
 import type { Reader } from "@sampan/kv/txn";
-import { type Identity, isAdmin } from "../../auth/identity.ts";
+import type { Identity } from "../../auth/identity.ts";
+import { createPasswords } from "../../auth/passwords/passwords.ts";
 import { type ProjectName, parseProjectName } from "../../core/project-name.ts";
 import type { EventBody } from "../../events/event.ts";
 import { createOutbox } from "../../events/outbox.ts";
@@ -14,12 +14,20 @@ import { runTransaction } from "../../meta/outcome.ts";
 import { isSequenceNumber } from "../../meta/settings.ts";
 import { findProject, findProjectNames } from "../projects/projects.store.ts";
 import { findUserNames } from "../users/users.store.ts";
-import { salvageMembers, salvageMemberships, salvageRobot, salvageUser, salvageWorkloadRules } from "./accounts.store.ts";
 import {
-  salvageImmutableRules,
-  salvageProject,
-  salvageQuota,
-} from "./projects.store.ts";
+  salvageMembers,
+  salvageMemberships,
+  salvageRobot,
+  salvageUser,
+  salvageWorkloadRules,
+} from "./accounts.store.ts";
+import {
+  salvagePreheat,
+  salvageReplication,
+  salvageRetention,
+  salvageWebhook,
+} from "./policies.ts";
+import { salvageImmutableRules, salvageProject, salvageQuota } from "./projects.store.ts";
 import type { Salvage } from "./salvage.store.ts";
 
 interface Kind {
@@ -97,14 +105,27 @@ const kinds: readonly Kind[] = [
     param: "policy",
     replace: salvageRetention,
   },
-{ resource: "replication-policy", operations: ["updateReplicationPolicy", "deleteReplicationPolicy"], param: "policy", replace: salvageReplication },
-{ resource: "preheat-policy", operations: ["UpdatePolicy", "DeletePolicy"], param: "policy",
+  {
+    resource: "replication-policy",
+    operations: ["updateReplicationPolicy", "deleteReplicationPolicy"],
+    param: "policy",
+    replace: salvageReplication,
+  },
+  {
+    resource: "preheat-policy",
+    operations: ["UpdatePolicy", "DeletePolicy"],
+    param: "policy",
     async replace(salvage, id, name) {
       const project = name && (await findProject(salvage.transaction, name));
       return project !== null && salvagePreheat(salvage, project, id);
     },
-},
-{ resource: "workload-identity", operations: ["sampanSaveWorkloadRule", "sampanDeleteWorkloadRule"], param: "robot", replace: salvageWorkloadRules },
+  },
+  {
+    resource: "workload-identity",
+    operations: ["sampanSaveWorkloadRule", "sampanDeleteWorkloadRule"],
+    param: "robot",
+    replace: salvageWorkloadRules,
+  },
 ];
 
 interface Asked {
@@ -118,7 +139,8 @@ interface Asked {
 /** If a commit fails, the record stays damaged and the handler reports that. */
 export async function salvageRecords({ env, store, auth }: Context, asked: Asked): Promise<void> {
   const { identity, operation, params } = asked;
-  if (identity.type !== "user" || !isAdmin(identity) || identity.limit !== undefined) return;
+  if (identity.type !== "user" || !identity.admin || identity.limit !== undefined) return;
+  const unusableHash = () => createPasswords(env).unusable();
   for (const { resource, operations, param = "", replace } of kinds) {
     if (!operations.includes(operation) || (await auth.configuration()).read_only) continue;
     // The path of a preheat policy has its name, which is then that of the replacement.
@@ -126,7 +148,7 @@ export async function salvageRecords({ env, store, auth }: Context, asked: Asked
     await runTransaction<null, never>(store, async (transaction) => {
       const by = { actor: identity.name, nowMs: env.clock.now() };
       const project = await projectOf(transaction, asked);
-      if (!(await replace({ env, transaction, ...by }, id, project))) return ok(null);
+      if (!(await replace({ transaction, unusableHash, ...by }, id, project))) return ok(null);
       const name = `${id || project}: replaced a damaged record`;
       const outbox = createOutbox(transaction, { actor: by.actor, occurredMs: by.nowMs });
       outbox.add({ type: "managed", resource, operation: "update", name, project });

@@ -1,6 +1,6 @@
 // What the replacements of damaged records share.
 
-import { type Env, errorCode } from "@sampan/env";
+import { errorCode } from "@sampan/env";
 import type { Entry, Key, Reader, Transaction } from "@sampan/kv/txn";
 import { under } from "../../meta/keys.ts";
 import { decodeJson, readable } from "../../meta/record-bytes.ts";
@@ -10,7 +10,8 @@ import { oneSnapshot } from "../../meta/snapshot.ts";
 const pageRecords = 1_000;
 
 export interface Salvage {
-  readonly env: Env;
+  /** Returns a hash that matches no password or secret. */
+  unusableHash(): string;
   readonly transaction: Transaction;
   readonly actor: string;
   readonly nowMs: number;

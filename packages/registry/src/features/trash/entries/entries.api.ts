@@ -34,9 +34,9 @@ import {
 import { findLabels } from "../../labels/labels.store.ts";
 import type { Project } from "../../projects/projects.store.ts";
 import {
-  keptUntilMs,
   keptMsOf,
   keptSinceMs,
+  keptUntilMs,
   readMinAgeMs,
   readTrashPeriod,
 } from "../period/period.store.ts";

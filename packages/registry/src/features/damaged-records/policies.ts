@@ -4,19 +4,26 @@ import type { Key } from "@sampan/kv/txn";
 import { deleteSchedule } from "../../jobs/schedules.ts";
 import { keyPrefixes } from "../../meta/keys.ts";
 import { encodeJson, readable } from "../../meta/record-bytes.ts";
+import type { Policy as PreheatPolicy } from "../preheat/policy.core.ts";
+import { policyKey as preheatKey } from "../preheat/records.store.ts";
 import { decodeProject, type Project } from "../projects/projects.store.ts";
+import { policyKey as replicationKey } from "../replication/keys.store.ts";
+import type { Policy as ReplicationPolicy } from "../replication/policies/policy.core.ts";
 import type { Policy as RetentionPolicy } from "../retention/policy.core.ts";
 import { policyKey as retentionKey, vendorOf } from "../retention/records.store.ts";
 import { policyKey as webhookKey } from "../webhooks/keys.store.ts";
 import { systemScope, type Policy as Webhook } from "../webhooks/policy.core.ts";
-import { policyKey as replicationKey } from "../replication/keys.store.ts";
-import type { Policy as ReplicationPolicy } from "../replication/policies/policy.core.ts";
-import type { Policy as PreheatPolicy } from "../preheat/policy.core.ts";
-import { policyKey as preheatKey } from "../preheat/records.store.ts";
 import { findEntry, isDamagedAt, type Salvage } from "./salvage.store.ts";
 
 function disabledPolicy({ nowMs }: Salvage, id: number) {
-  return { id, name: `damaged-${id}`, description: "", enabled: false, createdMs: nowMs, updatedMs: nowMs };
+  return {
+    id,
+    name: `damaged-${id}`,
+    description: "",
+    enabled: false,
+    createdMs: nowMs,
+    updatedMs: nowMs,
+  };
 }
 
 export async function salvageRetention(
@@ -51,7 +58,11 @@ export async function salvageRetention(
 }
 
 /** `project` is null for a webhook of the system. */
-export async function salvageWebhook(salvage: Salvage, project: Project | null, id: number): Promise<boolean> {
+export async function salvageWebhook(
+  salvage: Salvage,
+  project: Project | null,
+  id: number,
+): Promise<boolean> {
   const { transaction, actor } = salvage;
   const policy: Webhook = {
     ...disabledPolicy(salvage, id),
@@ -102,7 +113,11 @@ export function salvagePreheat(salvage: Salvage, project: Project, id: number): 
   return replaceIfDamaged(salvage, preheatKey(policy), policy);
 }
 
-async function replaceIfDamaged({ transaction }: Salvage, key: Key, policy: object): Promise<boolean> {
+async function replaceIfDamaged(
+  { transaction }: Salvage,
+  key: Key,
+  policy: object,
+): Promise<boolean> {
   if (!(await isDamagedAt(transaction, key))) return false;
   transaction.put(key, encodeJson(1, policy));
   return true;

@@ -1,0 +1,79 @@
+// Backups of a real registry that loses blobs or its metadata.
+
+import assert from "node:assert/strict";
+import { readdir, readFile, rm, stat, writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import test from "node:test";
+import { computeDigest } from "@sampan/oci/model";
+import { createDirectory, run, up } from "../testing/running-server.ts";
+
+const withoutLogin = { SAMPAN_AUTH: "none", SAMPAN_SUPERNODE_LISTEN: "off" };
+const digestOf = (content: string) => computeDigest(Buffer.from(content));
+const sampan = (url: string, ...words: string[]) =>
+  run(words, { environment: { SAMPAN_URL: url } });
+
+async function isServed(url: string, content: string): Promise<boolean> {
+  return (await fetch(`${url}/v2/library/app/blobs/${digestOf(content)}`, { method: "HEAD" })).ok;
+}
+
+/** Returns the blob's file. */
+async function push(url: string, data: string, content: string): Promise<string> {
+  const path = `/v2/library/app/blobs/uploads/?digest=${digestOf(content)}`;
+  assert.equal((await fetch(url + path, { method: "POST", body: content })).status, 201);
+  for (const name of await readdir(join(data, "blobs"), { recursive: true })) {
+    const file = join(data, "blobs", name);
+    if (/^\w\w\/./.test(name) && (await readFile(file, "utf8")) === content) return file;
+  }
+  assert.fail("the blob has no file");
+}
+
+test("a backup marks and reports damage, and a restore clears the marks of what it has", async (t) => {
+  const root = await createDirectory(t);
+  const [data, backups, copy] = [join(root, "data"), join(root, "backups"), join(root, "copy")];
+  const { url } = await up(t, data, withoutLogin);
+  await push(url, data, "intact");
+  const saved = await push(url, data, "saved");
+  await sampan(url, "backup", "create", backups);
+  await writeFile(saved, "SAVED");
+  await sampan(url, "store", "check");
+  await writeFile(await push(url, data, "altered"), "ALTERED");
+  await rm(await push(url, data, "lost"));
+
+  const created = await sampan(url, "backup", "create", backups, "--keep", "1");
+  assert.equal(created.code, 6, created.err);
+  assert.match(created.err, /lacks 2 lost blobs/);
+  assert.deepEqual([await isServed(url, "saved"), await isServed(url, "altered")], [false, false]);
+  assert.match((await sampan(url, "backup", "list", backups)).out, /complete.*\n.*missing-blobs/);
+  assert.equal((await sampan(url, "backup", "create", backups, "--allow-missing-blobs")).code, 0);
+
+  assert.equal((await run(["backup", "restore", backups, "--data", copy], {})).code, 0);
+  assert.equal(await isServed((await up(t, copy, withoutLogin)).url, "saved"), true);
+});
+
+test("the metadata is restored onto the existing blobs", async (t) => {
+  const root = await createDirectory(t);
+  const [data, backups] = [join(root, "data"), join(root, "backups")];
+  const restore = (to: string) =>
+    run(["backup", "restore", backups, "--data", to, "--metadata-only"], {});
+  const original = await up(t, data, withoutLogin);
+  const [kept, gone] = [
+    await push(original.url, data, "kept"),
+    await push(original.url, data, "gone"),
+  ];
+  await sampan(original.url, "backup", "create", backups);
+  const newer = await push(original.url, data, "newer");
+  await original.stop();
+  assert.match((await restore(join(root, "other"))).err, /the blob store is empty/);
+  assert.match((await restore(data)).err, /is not empty/);
+
+  await rm(join(data, "kv"), { recursive: true });
+  await rm(gone);
+  const { mtimeMs } = await stat(kept);
+  const restored = await restore(data);
+  assert.match(restored.out, /sampan store rebuild --data/, restored.err);
+  assert.equal((await stat(kept)).mtimeMs, mtimeMs);
+  const { url } = await up(t, data, withoutLogin);
+  assert.deepEqual([await isServed(url, "kept"), await isServed(url, "gone")], [true, true]);
+  assert.match((await sampan(url, "doctor", "--json")).out, /was restored from the backup/);
+  assert.equal(await readFile(newer, "utf8"), "newer");
+});
