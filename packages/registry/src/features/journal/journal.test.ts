@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import test from "node:test";
+import { isDeepStrictEqual } from "node:util";
 import { IoError } from "@sampan/env";
 import { strictStorm } from "@sampan/kv/txn/strict";
 import type { BlobStore } from "../../blobs/blobs.ts";
@@ -14,7 +15,7 @@ import { createTag } from "../../content/tags/tag-creation.ts";
 import { purgeEventsBefore } from "../../events/purge.ts";
 import { createSequencer } from "../../events/sequencer.ts";
 import { putEpoch } from "../../meta/epoch.ts";
-import { contentKey, under } from "../../meta/keys.ts";
+import { contentKey, keyPrefixes, under } from "../../meta/keys.ts";
 import {
   blobBytes,
   digestOf,
@@ -34,6 +35,8 @@ import { listJournal, openJournal } from "./reader.ts";
 import { scanEntries } from "./records.store.ts";
 import { runsMax } from "./state.core.ts";
 import { requestJournalFill } from "./state.store.ts";
+import { openTimeline } from "./timeline.ts";
+import { compact } from "./upkeep.ts";
 import { createJournalWriter } from "./writer.job.ts";
 
 const app = repository("library/app");
@@ -224,6 +227,7 @@ for (const problem of ["torn", "missing"]) {
 
 scenario("changes whose events were purged are found by a fill", async (scene) => {
   await scene.push("a");
+  await scene.push("moved", "b");
   await scene.catchUp();
   await scene.push("b");
   value(await deleteTag(scene.calm, { ...by, tag: tag("a") }));
@@ -232,6 +236,29 @@ scenario("changes whose events were purged are found by a fill", async (scene) =
   await purgeEventsBefore(scene.env, scene.calm, purge, new AbortController().signal);
   await scene.catchUp();
   assert.deepEqual(await scene.tags(), { b: testImage("b").digest });
+});
+
+scenario("a tag that moves during a fill never names a manifest that is absent", async (scene) => {
+  await scene.push("old", "latest");
+  await scene.pass(1);
+  await scene.catchUp();
+  await scene.calm.transact(requestJournalFill);
+  const store = overriding(scene.calm, {
+    async snapshot() {
+      const snapshot = await scene.calm.snapshot();
+      return overriding(snapshot, {
+        async scan(range, options) {
+          if (isDeepStrictEqual(range, under(keyPrefixes.tag))) await scene.push("new", "latest");
+          return snapshot.scan(range, options);
+        },
+      });
+    },
+  });
+  await collect(compact(await openTimeline({ ...scene, store })));
+  assert.deepEqual(await scene.tags(), { latest: testImage("old").digest });
+  await scene.catchUp();
+  assert.deepEqual(await scene.tags(), { latest: testImage("new").digest });
+  await scene.assertCurrent();
 });
 
 scenario("an unreadable record does not replace its entry", async (scene) => {

@@ -104,7 +104,10 @@ function beginTimeline(
   });
 }
 
-async function commit<T>(store: Store, body: (transaction: Transaction) => Promise<T>): Promise<T> {
+export async function commit<T>(
+  store: Store,
+  body: (transaction: Transaction) => Promise<T>,
+): Promise<T> {
   const result = await runTransaction<T, never>(store, async (each) => ok(await body(each)));
   if (!result.ok) throw new IoError("unavailable", "the metadata store is busy");
   return result.value;

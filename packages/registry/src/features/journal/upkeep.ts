@@ -6,14 +6,16 @@ import { parseBlobLocation } from "../../blobs/location.ts";
 import { readEpoch } from "../../meta/epoch.ts";
 import { locationKey } from "../../meta/keys.ts";
 import { snapshotPerRead, withSnapshot } from "../../meta/snapshot.ts";
-import { afterFill, type Fill, newerRow, type Row } from "./entries.core.ts";
+import { afterFill, type Fill, newerRow, type Row, type Subject } from "./entries.core.ts";
 import { indexName, partsIn, partsOf, runOf, timelineOf } from "./format.ts";
+import { noteForJournal } from "./notes.store.ts";
 import { type JournalFault, merge, readFile, readParts } from "./reader.ts";
 import { scanEntries } from "./records.store.ts";
 import { needsFill, runsToMerge } from "./state.core.ts";
 import {
   asRows,
   changeState,
+  commit,
   readState,
   reportFault,
   startRun,
@@ -71,7 +73,20 @@ async function* filled(
   const current = asRows(entries, fill.run);
   // A deletion also hides the object in earlier timelines.
   const expiredMs = earlierFiles(timeline).length > 0 ? 0 : fill.startedMs - deletionKeptMs;
-  for await (const newest of merge([stored, current], newerRow)) {
+  // A tag may have moved to a manifest that the scan had already passed. It keeps its entry here, and
+  // the next run writes it together with that manifest.
+  const moved: Subject[] = [];
+  function combine(old: Row, found: Row): Row {
+    const [was, is] = [old.entry, found.entry];
+    if (was.type !== "tag" || is.type !== "tag" || was.digest === is.digest) {
+      return newerRow(old, found);
+    }
+    moved.push({ type: "tag", repository: is.repository, tag: is.tag });
+    return { ...found, entry: was };
+  }
+  for await (const newest of merge([stored, current], combine)) {
+    const tag = moved.pop();
+    if (tag !== undefined) await commit(timeline.store, async (to) => noteForJournal(to, tag));
     const row = afterFill(newest, fill);
     if (row === null) continue;
     if (row.entry.type !== "deletion" || row.entry.deletedMs >= expiredMs) yield row;

@@ -87,6 +87,7 @@ class Writer implements JournalWriter {
   async catchUp(): Promise<void> {
     while (await this.flush(true));
     await finish(this.maintain());
+    await this.flushRest();
   }
 
   async close(): Promise<void> {
@@ -193,7 +194,14 @@ class Writer implements JournalWriter {
     while (await this.flush(true));
     await this.endUpkeep();
     if ((await withSnapshot(store, findState))?.owner !== null) return;
-    for await (const _ of this.compactIfNeeded()) if (env.clock.monotonic() > untilMs) return;
+    for await (const _ of this.compactIfNeeded()) if (env.clock.monotonic() > untilMs) break;
+    await this.flushRest();
+  }
+
+  /** A fill leaves moved tags to the next run. */
+  private async flushRest(): Promise<void> {
+    const { hasChanges } = await withSnapshot(this.deps.store, readProgress);
+    while (hasChanges && (await this.flush(true)));
   }
 
   /** No failure of the journal stops the registry. The health check reports one that lasts. */
