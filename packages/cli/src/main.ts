@@ -52,6 +52,7 @@ import { addFlagAliases } from "./flag-aliases.ts";
 import { addGet } from "./get/get.ts";
 import { addKv } from "./host/kv.ts";
 import { addPreheat } from "./host/preheat.ts";
+import { addRebuild } from "./host/rebuild.ts";
 import { addResetPassword } from "./host/reset-password.ts";
 import { addServe } from "./host/serve.ts";
 import { addSupernode } from "./host/supernode.ts";
@@ -141,7 +142,10 @@ function addCommands(program: Command, terminal: Terminal): void {
     policyNoun,
     registryNoun,
   ];
-  for (const noun of upkeep) addNoun(program, terminal, noun);
+  for (const noun of upkeep) {
+    const command = addNoun(program, terminal, noun);
+    if (noun === storeNoun) addRebuild(command, terminal);
+  }
   for (const each of [exportVerb, applyVerb]) addVerb(program, terminal, each);
   addBackup(program, terminal);
   addNoun(program, terminal, importNoun);

@@ -129,14 +129,18 @@ interface Bar {
   readonly still: number;
 }
 
-export function barLine(name: string, { bytes, of, ms, still }: Bar): string {
-  const share = of === 0 ? 1 : Math.min(bytes / of, 1);
+export function percentBar(done: number, of: number): string {
+  const share = of === 0 ? 1 : Math.min(done / of, 1);
   const full = Math.floor(share * barColumns);
   const bar = `${"=".repeat(full)}${" ".repeat(barColumns - full)}`;
   const percent = `${Math.floor(share * 100)}`.padStart(3);
+  return `[${bar}] ${percent} %`;
+}
+
+export function barLine(name: string, { bytes, of, ms, still }: Bar): string {
   const rate = ms > 0 ? `  ${formatBytes(((bytes - still) / ms) * 1000)}/s` : "";
   const sizes = `${formatBytes(bytes)} / ${formatBytes(of)}`;
-  return `${name.padEnd(digestColumns)}  [${bar}] ${percent} %  ${sizes}${rate}`;
+  return `${name.padEnd(digestColumns)}  ${percentBar(bytes, of)}  ${sizes}${rate}`;
 }
 
 const units = ["B", "KiB", "MiB", "GiB", "TiB"] as const;

@@ -17,7 +17,7 @@ import { createProgressLine } from "./progress.ts";
 import { restoreReport } from "./restore-report.ts";
 
 /** The settings that locate the target's data directory, metadata store and blob store. */
-const targetSettingNames = settingNames.filter((name) =>
+export const targetSettingNames = settingNames.filter((name) =>
   /^(data$|blobs$|store|s3(?!Redirect|Cache))/.test(name),
 );
 

@@ -16,3 +16,4 @@ export { reviewDamage } from "../features/backup/restore-damage.ts";
 export type { EnabledPolicies } from "../features/backup/restore-policies.ts";
 export { disablePolicies, listEnabledPolicies } from "../features/backup/restore-policies.ts";
 export { countGrants } from "../features/oidc/grants.store.ts";
+export { isRebuilding } from "../features/rebuild/marker.store.ts";

@@ -35,6 +35,7 @@ export async function prepareRecords(
       signal,
     });
     if (!installed.ok) {
+      if (installed.error.code !== "format-newer") return err(explainInstall(installed.error));
       // A restore may have begun on a shared store since this registry opened it.
       const unfinished = await explainUnfinishedRestore(records.store);
       return err(unfinished ?? explainInstall(installed.error));

@@ -134,7 +134,8 @@ function findRefusal(
   if (hasForeign) {
     return (
       `${name} is claimed by another installation, or by a later state of this one, and the two would ` +
-      "delete each other's blobs; give a copy its own blobs with sampan backup restore. If this " +
+      "delete each other's blobs; give a copy its own blobs with sampan backup restore, or run " +
+      "sampan store rebuild if the metadata is lost or outdated. If this " +
       "registry replaces the other for good"
     );
   }

@@ -30,7 +30,7 @@ import {
 } from "./blob-claims.ts";
 import { directoryClaims } from "./directory-claims.ts";
 import type { Records } from "./records.ts";
-import { checkLinkedBlobs, prepareTakeOver } from "./take-over.ts";
+import { checkLinkedBlobs, isMountPoint, prepareTakeOver } from "./take-over.ts";
 
 export interface OpenBlobs {
   readonly blobs: BlobStore;
@@ -115,7 +115,12 @@ async function openFilesystem(
   let claimant = await describeClaimant(options, where);
   if (options.takeOver === true) {
     const inUse = await checkLinkedBlobs(directory);
-    const prepared = inUse === null ? await prepareTakeOver(env, deps, claimant) : err(inUse);
+    const isLocked =
+      sharedBy === null &&
+      !(await isMountPoint(directory.blobs)) &&
+      !(await hasExternalBlobs(directory));
+    const prepared =
+      inUse === null ? await prepareTakeOver(env, deps, claimant, { isLocked }) : err(inUse);
     if (!prepared.ok) return prepared;
     claimant = prepared.value;
   }

@@ -92,7 +92,10 @@ export function explainStore({ path, kv }: DataDirectory, error: unknown): strin
     case "disk-full":
       return `${kv} is on a full disk; free some space, then start again`;
     case "corrupt":
-      return `the store in ${kv} is damaged (${said}); restore the data directory from a backup, or move kv/ away and run sampan store rebuild`;
+      return (
+        `the store in ${kv} is damaged (${said}); restore the data directory from a backup, ` +
+        "or move kv/ away and run sampan store rebuild"
+      );
     case "format-newer":
       return `the store in ${kv} was written by a newer sampan (${said}); start that version`;
     case "format-unknown":

@@ -3,7 +3,7 @@
 // A running registry writes a new claim when it finds only foreign ones (blob-claims.ts). So the claims
 // are replaced for longer than its interval, which needs no common clock, and then put back.
 
-import { realpath } from "node:fs/promises";
+import { readFile, realpath } from "node:fs/promises";
 import { dirname } from "node:path";
 import { type Env, err, ok, type Result } from "@sampan/env";
 import { readBlobOwnership, sampleLocations } from "@sampan/registry/meta";
@@ -15,11 +15,15 @@ import { type ClaimDeps, type ClaimOptions, checkIntervalMs, sampleSize } from "
 const pollMs = 500;
 const silenceMs = 1.3 * checkIntervalMs;
 
-/** Returns the options with which `claimBlobs` takes over. The error is one line for the operator. */
+/**
+ * Returns the options with which `claimBlobs` takes over. `isLocked` means that the data directory's lock
+ * covers the blobs. The error is one line for the operator.
+ */
 export async function prepareTakeOver(
   env: Env,
   deps: ClaimDeps,
   claimant: ClaimOptions,
+  { isLocked = false } = {},
 ): Promise<Result<ClaimOptions, string>> {
   const listed = await deps.claims.list();
   const ownership = await readBlobOwnership(deps.store);
@@ -33,7 +37,7 @@ export async function prepareTakeOver(
         `--blobs. If they do belong together, add --blobs-take-over ${code}`,
     );
   }
-  if (await isReclaimed(env, deps, listed)) return err(inUseText(claimant.name));
+  if (!isLocked && (await isReclaimed(env, deps, listed))) return err(inUseText(claimant.name));
   return ok({ ...claimant, takeOverCode: code });
 }
 
@@ -71,6 +75,12 @@ export async function checkLinkedBlobs({ path, blobs }: DataDirectory): Promise<
   const lock = await lockInKernel(parent);
   if (lock.type === "held") lock.release();
   return lock.type === "busy" ? inUseText(blobs) : null;
+}
+
+/** Unlike the device number, this also shows a bind mount, such as a container's volume. */
+export async function isMountPoint(path: string): Promise<boolean> {
+  const mounts = await readFile("/proc/self/mountinfo", "utf8").catch(() => "");
+  return mounts.includes(` ${(await realpath(path)).replaceAll(" ", "\\040")} `);
 }
 
 function inUseText(name: string): string {

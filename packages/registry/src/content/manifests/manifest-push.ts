@@ -267,7 +267,7 @@ async function runPush(
 ): Promise<Result<PushedManifest, ManifestPushFailure | AttemptFailure>> {
   const plan = await withOptionalBlobs(transaction, planned);
   const { push, outline } = plan;
-  const read = await readPush(transaction, plan);
+  const read = await getGroups(transaction, keysOfPush(push, plan.project, outline));
   plan.met.limited = read.quota[0] !== null;
   const tags = push.tags.map((tag, index) =>
     repairTag(transaction, { repository: push.repository, tag }, read.tags[index] ?? null),
@@ -399,11 +399,12 @@ function completeOutline(
   transaction.put(outlineKey(push.digest), encodeOutline(outline));
 }
 
-type Seen = Awaited<ReturnType<typeof readPush>>;
+type Seen = Record<keyof ReturnType<typeof keysOfPush>, Values>;
 
-function readPush(transaction: Transaction, { push, project, outline }: Plan) {
+/** Returns the keys that every push reads. */
+export function keysOfPush(push: Pick<ManifestPush, "repository" | "digest" | "tags">, project: ProjectName, outline: Outline) {
   const { repository, digest } = push;
-  return getGroups(transaction, {
+  return {
     project: admissionKeys(project),
     quota: [quotaKey(project)],
     rules: [immutableTagsKey(project), minimumsKey],
@@ -418,7 +419,7 @@ function readPush(transaction: Transaction, { push, project, outline }: Plan) {
     links: outline.blobs.map((blob) => blobLinkKey(repository, blob)),
     blobs: outline.blobs.map((blob) => blobKey(blob)),
     children: outline.children.map((child) => manifestKey(repository, child)),
-  });
+  };
 }
 
 /** Charges the push to the quota. The value is null if the project has no limit. */
@@ -442,10 +443,7 @@ async function chargePush(
   );
 }
 
-/**
- * Stores the content if it is new, or if its record is unreadable. Returns the location of the
- * pushed bytes if they are surplus.
- */
+/** Stores content that is new or has an unreadable record. Returns the pushed location if it is surplus. */
 function putContent(
   transaction: Transaction,
   { push, outline }: Plan,

@@ -64,7 +64,7 @@ export async function hasCountedPulls(reader: Reader): Promise<boolean> {
   return (await reader.get(pullLossKey())) !== null;
 }
 
-async function putLoss(
+export async function putLoss(
   transaction: Transaction,
   {
     untilMs,

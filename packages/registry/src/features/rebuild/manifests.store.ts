@@ -1,0 +1,184 @@
+// Adds a batch of the journal's manifests in one transaction, with the code of a push. Every write
+// checks the stored state first, so a rebuild can be repeated.
+
+import type { Transaction } from "@sampan/kv/txn";
+import type { Digest, Manifest, RepositoryName } from "@sampan/oci/model";
+import type { BlobLocation } from "../../blobs/blobs.ts";
+import { putLink } from "../../content/blobs/blob-links.ts";
+import { decodeBlob, decodeBlobLink, encodeBlob } from "../../content/blobs/blob-records.ts";
+import { decodeLocation, encodeLocation } from "../../content/blobs/locations.ts";
+import {
+  decodeContent,
+  encodeContent,
+  type ManifestContent,
+  type Outline,
+} from "../../content/manifests/content-records.ts";
+import { keysOfPush, putManifestIn } from "../../content/manifests/manifest-push.ts";
+import { readTagState } from "../../content/tags/tag-versions.ts";
+import type { ProjectName } from "../../core/project-name.ts";
+import {
+  blobKey,
+  blobLinkKey,
+  contentKey,
+  locationKey,
+  manifestKey,
+  uploadKey,
+} from "../../meta/keys.ts";
+import { readable } from "../../meta/record-bytes.ts";
+import { live } from "../../meta/record-state.ts";
+import type { ManifestEntry, TagEntry } from "../journal/entries.core.ts";
+import { rebuildActor } from "./projects.store.ts";
+import type { Outcome } from "./report.core.ts";
+
+export interface Item {
+  readonly project: ProjectName;
+  readonly entry: ManifestEntry;
+  readonly manifest: Manifest;
+  /** Its `blobs` include the optional ones that the repository had. */
+  readonly outline: Outline;
+  readonly content: ManifestContent;
+  /** At most `pushTagsMax`. */
+  readonly tags: readonly TagEntry[];
+  /** An earlier item has the same manifest, with other tags. */
+  readonly isRepeat: boolean;
+}
+
+/** Stored bytes that no record names. */
+export interface Found {
+  readonly digest: Digest;
+  readonly location: BlobLocation;
+  readonly bytes: number;
+  /** The location in the present record, which holds nothing. */
+  readonly replaces: BlobLocation | undefined;
+}
+
+export interface WriteOptions {
+  readonly nowMs: number;
+  readonly isSilent: boolean;
+  readonly isDryRun: boolean;
+}
+
+export async function recordBlobs(
+  transaction: Transaction,
+  found: readonly Found[],
+): Promise<void> {
+  const values = await transaction.getMany(
+    found.flatMap(({ digest, location }) => [blobKey(digest), locationKey(location)]),
+  );
+  for (const [index, { digest, location, bytes, replaces }] of found.entries()) {
+    const stored = readable(values[2 * index], decodeBlob);
+    if (stored !== null && stored.location !== replaces) continue;
+    // Older metadata may still have the upload, whose expiry would delete the bytes.
+    const owner = readable(values[2 * index + 1], decodeLocation);
+    if (owner?.type === "upload") transaction.delete(uploadKey(owner.id));
+    if (stored !== null) transaction.delete(locationKey(stored.location));
+    transaction.put(blobKey(digest), encodeBlob({ state: live, bytes, location }));
+    transaction.put(locationKey(location), encodeLocation({ type: "blob", digest }));
+  }
+}
+
+export async function linkBlobs(
+  transaction: Transaction,
+  repository: RepositoryName,
+  digests: readonly Digest[],
+): Promise<void> {
+  const links = await transaction.getMany(digests.map((digest) => blobLinkKey(repository, digest)));
+  for (const [index, digest] of digests.entries()) {
+    const link = readable(links[index], decodeBlobLink);
+    if (link?.state.type === "live") continue;
+    putLink(transaction, { repository, digest }, { state: live, linkedMs: link?.linkedMs ?? 0 });
+  }
+}
+
+export async function writeItems(
+  transaction: Transaction,
+  items: readonly Item[],
+  options: WriteOptions,
+): Promise<Outcome> {
+  const keys = items.flatMap(({ entry, tags, project, outline }) =>
+    Object.values(
+      keysOfPush({ ...entry, tags: tags.map(({ tag }) => tag) }, project, outline),
+    ).flat(),
+  );
+  await transaction.getMany(keys);
+  const outcome: Outcome = { added: [], omitted: [] };
+  for (const item of items) await writeItem(transaction, item, options, outcome);
+  return outcome;
+}
+
+async function writeItem(
+  transaction: Transaction,
+  item: Item,
+  options: WriteOptions,
+  { added, omitted }: Outcome,
+): Promise<void> {
+  const { repository, digest, copyOf } = item.entry;
+  const isNew = !item.isRepeat && (await transaction.get(manifestKey(repository, digest))) === null;
+  let tags: TagEntry[] = [];
+  for (const entry of item.tags) {
+    const stored = await readTagState(transaction, entry);
+    if (stored?.digest === digest) continue;
+    if (stored === null || stored.version < entry.tagVersion) tags.push(entry);
+    else omitted.push(["changed-later", `${repository}:${entry.tag}`]);
+  }
+  if (item.content.type === "location") await relocate(transaction, digest, item.content.location);
+  if (!isNew && tags.length === 0) return;
+  if (!options.isDryRun) {
+    await linkBlobs(transaction, repository, item.outline.blobs);
+    const isGenerated = copyOf?.isPushed === false;
+    let failure = isGenerated ? null : await push(transaction, { ...item, tags }, options);
+    while (failure?.code === "tag-immutable") {
+      const { tag } = failure;
+      omitted.push(["immutable", `${repository}:${tag}`]);
+      tags = tags.filter((each) => each.tag !== tag);
+      failure = await push(transaction, { ...item, tags }, options);
+    }
+    if (failure !== null) {
+      omitted.push(["refused", `${repository}@${digest} (${failure.code})`]);
+      return;
+    }
+    if (isNew && copyOf !== undefined) {
+      // This fails if the original is gone, or has another copy by now.
+      failure = await push(transaction, { ...item, tags: [] }, options, copyOf.original);
+      if (failure !== null && isGenerated) return;
+    }
+  }
+  if (isNew) added.push("manifests");
+  added.push(...tags.map(() => "tags" as const));
+}
+
+/** Returns the failure, or null. */
+async function push(
+  transaction: Transaction,
+  { entry, manifest, content, tags }: Item,
+  { nowMs, isSilent }: WriteOptions,
+  convertedFrom?: Digest,
+) {
+  const { repository, digest, bytes, pushedMs } = entry;
+  const pushed = await putManifestIn(transaction, {
+    repository,
+    digest,
+    bytes,
+    manifest,
+    content,
+    tags: tags.map(({ tag }) => tag),
+    sparse: true,
+    actor: rebuildActor,
+    cause: { type: "restore" },
+    nowMs,
+    origin: { type: "rebuild", pushedMs, tags, isSilent, convertedFrom },
+  });
+  return pushed.ok ? null : pushed.error;
+}
+
+/** Points the record of a large manifest at verified bytes. Its old ones may have been collected. */
+async function relocate(transaction: Transaction, digest: Digest, location: BlobLocation) {
+  const stored = readable(await transaction.get(contentKey(digest)), decodeContent);
+  if (stored?.content.type !== "location" || stored.content.location === location) return;
+  transaction.delete(locationKey(stored.content.location));
+  transaction.put(
+    contentKey(digest),
+    encodeContent({ ...stored, content: { type: "location", location } }),
+  );
+  transaction.put(locationKey(location), encodeLocation({ type: "manifest", digest }));
+}

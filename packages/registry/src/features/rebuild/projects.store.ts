@@ -1,0 +1,85 @@
+// Adds the journal's projects and repositories. A project comes back private and without members.
+
+import type { Transaction } from "@sampan/kv/txn";
+import { admissionKeys, refusalIn } from "../../content/project-admission.ts";
+import { encodeRepository } from "../../content/repositories/repositories.ts";
+import { type ProjectName, projectOf } from "../../core/project-name.ts";
+import { createOutbox } from "../../events/outbox.ts";
+import { repositoriesRange, repositoryKey } from "../../meta/keys.ts";
+import { live } from "../../meta/record-state.ts";
+import type { ProjectEntry, RepositoryEntry } from "../journal/entries.core.ts";
+import { projectKey } from "../projects/project-keys.store.ts";
+import { addProject, findProject, insertProject, putIsPublic } from "../projects/projects.store.ts";
+import { setLocalName, sharedProject } from "../routing/local-names.store.ts";
+
+export const rebuildActor = "sampan-rebuild";
+export const library = sharedProject as ProjectName;
+
+/** `closed` is a project that exists and takes no images from the journal. `taken` is another project. */
+export type ProjectState = "added" | "present" | "closed" | "taken" | "routed";
+
+export async function rebuildProject(
+  transaction: Transaction,
+  entry: ProjectEntry,
+  nowMs: number,
+): Promise<ProjectState> {
+  const { project: name, createdMs } = entry;
+  const stored = await findProject(transaction, name);
+  if (stored !== null) {
+    if (stored.createdMs !== createdMs) return "taken";
+    const isOrdinary = stored.registryId === undefined && stored.virtualOf === undefined;
+    return isOrdinary ? "present" : "closed";
+  }
+  if (entry.kind !== "ordinary") {
+    // Clients still pull from this name, so only an administrator may take it.
+    await setLocalName(transaction, name, "routed");
+    return "routed";
+  }
+  const outbox = createOutbox(transaction, { actor: rebuildActor, occurredMs: nowMs });
+  await addProject(transaction, outbox, {
+    name,
+    public: false,
+    actor: rebuildActor,
+    nowMs: createdMs,
+  });
+  await setLocalName(transaction, name, entry.hasLocalName === true ? "ordinary" : null);
+  return "added";
+}
+
+/** Makes the unused `library` of a new installation the journal's. Returns true if it did. */
+export async function adoptLibrary(
+  transaction: Transaction,
+  createdMs: number,
+  nowMs: number,
+): Promise<boolean> {
+  const stored = await findProject(transaction, library);
+  if (stored?.id !== 1 || stored.createdMs === createdMs) return false;
+  if ((await transaction.scan(repositoriesRange(library, null), { limit: 1 })).length > 0)
+    return false;
+  const project = { ...stored, public: false, createdMs };
+  insertProject(
+    transaction,
+    createOutbox(transaction, { actor: rebuildActor, occurredMs: nowMs }),
+    project,
+  );
+  putIsPublic(transaction, project);
+  return true;
+}
+
+/** Returns how many were missing. One whose project is gone is counted, but not written. */
+export async function rebuildRepositories(
+  transaction: Transaction,
+  entries: readonly RepositoryEntry[],
+): Promise<number> {
+  const stored = await transaction.getMany(
+    entries.map(({ repository }) => repositoryKey(repository)),
+  );
+  const missing = entries.filter((_, index) => stored[index] === null);
+  for (const { repository, createdMs } of missing) {
+    const project = projectOf(repository);
+    if (project === null || refusalIn(await transaction.getMany(admissionKeys(project)))) continue;
+    await transaction.lock([projectKey(project)]);
+    transaction.put(repositoryKey(repository), encodeRepository({ state: live, createdMs }));
+  }
+  return missing.length;
+}

@@ -1,0 +1,275 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { computeDigest, mediaTypes } from "@sampan/oci/model";
+import { createMemoryBlobs } from "../../blobs/memory.ts";
+import { findBlob } from "../../content/blobs/blob-links.ts";
+import { encodeLocation } from "../../content/blobs/locations.ts";
+import { findCopy } from "../../content/manifests/lazy-copies.ts";
+import { decodeManifest } from "../../content/manifests/manifest-records.ts";
+import { deleteManifest, deleteTag } from "../../content/manifests/manifest-removal.ts";
+import { readTagState } from "../../content/tags/tag-versions.ts";
+import type { ProjectName } from "../../core/project-name.ts";
+import { locationKey, manifestKey, referrerKey, uploadKey } from "../../meta/keys.ts";
+import {
+  blobBytes,
+  digestOf,
+  type MetaWorld,
+  nowMs,
+  pushImage,
+  repository,
+  type TestManifest,
+  tag,
+  testImage,
+  testIndex,
+  value,
+  withMeta,
+} from "../../meta/testing/meta-world.ts";
+import { type JournalEntry, keyOf, type ManifestEntry } from "../journal/entries.core.ts";
+import { encodeFile, indexName, partName, runName, timelineName } from "../journal/format.ts";
+import { createProject, findProject } from "../projects/projects.store.ts";
+import { readPullLoss } from "../pulls/counters.store.ts";
+import { findQuota } from "../quotas/quotas.store.ts";
+import { findLocalName } from "../routing/local-names.store.ts";
+import { previewRebuild, rebuild } from "./rebuild.ts";
+
+const team = "team" as ProjectName;
+const app = repository("team/app");
+const project = { type: "project", project: team, kind: "ordinary", createdMs: 1_000 } as const;
+const creation = { name: team, public: true, actor: "ann", nowMs: project.createdMs };
+const options = { signal: new AbortController().signal, onProgress: () => undefined };
+const [one, two] = [testImage("one"), testImage("two")];
+const nothing = { projects: 0, repositories: 0, manifests: 0, tags: 0 };
+
+function createScene(meta: MetaWorld) {
+  const blobs = createMemoryBlobs(meta.env);
+  const stores = { store: meta.store, blobs };
+  const entries = new Map<string, JournalEntry>();
+  const add = (entry: JournalEntry) => void entries.set(keyOf(entry), entry);
+  async function addBlob(digest: TestManifest["digest"], content = "x".repeat(blobBytes)) {
+    const upload = await blobs.create();
+    await upload.append(Buffer.from(content));
+    await upload.commit();
+    add({ type: "blob", digest, location: upload.location, bytes: blobBytes });
+    return upload.location;
+  }
+  let timeline: string | undefined;
+  add(project);
+  return {
+    ...meta,
+    blobs,
+    add,
+    addBlob,
+    async addImage(image: TestManifest, tags: string[] = [], more: Partial<ManifestEntry> = {}) {
+      for (const digest of image.blobs) await addBlob(digest);
+      const of = {
+        repository: more.repository ?? app,
+        digest: image.digest,
+        pushedMs: more.pushedMs ?? nowMs + 10,
+      };
+      const content = { latin1: Buffer.from(image.bytes).toString("latin1") };
+      add({
+        type: "manifest",
+        ...of,
+        mediaType: image.manifest.mediaType,
+        bytes: image.bytes.length,
+        content,
+        ...more,
+      });
+      for (const name of tags) add({ type: "tag", ...of, tag: tag(name), tagVersion: of.pushedMs });
+    },
+    /** Writes the added entries as a timeline, with a file for each. */
+    async save(isTorn: (entry: JournalEntry) => boolean = () => false) {
+      timeline = timelineName(timeline, "00000000", "00000000");
+      const name = runName(timeline, 1, "00000000");
+      const write = (file: string, line: object, end?: number) =>
+        blobs.sideFiles.write(
+          "journal",
+          file,
+          encodeFile(file, [JSON.stringify(line)]).subarray(0, end),
+        );
+      const sorted = [...entries.values()].sort((a, b) => (keyOf(a) < keyOf(b) ? -1 : 1));
+      for (const [part, entry] of sorted.entries()) {
+        await write(
+          partName(name, part),
+          { run: 1, isChange: true, entry },
+          isTorn(entry) ? 20 : undefined,
+        );
+      }
+      await write(indexName(timeline), {
+        runs: [{ name, parts: entries.size, rows: entries.size }],
+        fill: null,
+      });
+      entries.clear();
+    },
+    rebuild: (given = {}) => rebuild(meta.env, stores, { ...options, ...given }),
+    preview: () => previewRebuild(meta.env, stores, options),
+    get: (key: Uint8Array) => meta.read((reader) => reader.get(key)),
+    tagged: async (name: string, from = app) =>
+      (await meta.read((reader) => readTagState(reader, { repository: from, tag: tag(name) })))
+        ?.digest ?? null,
+  };
+}
+
+function scenario(name: string, body: (scene: ReturnType<typeof createScene>) => Promise<void>) {
+  test(name, () => withMeta({}, (meta) => body(createScene(meta))));
+}
+
+scenario("indexes, referrers and copies come back once, as the dry run predicts", async (s) => {
+  const inner = testIndex([one, two]);
+  const outer = testIndex([inner]);
+  const signature = testImage("signature", { subject: one });
+  const copy = testImage("copy");
+  s.add({ ...project, hasLocalName: true });
+  s.add({ type: "repository", repository: app, createdMs: nowMs });
+  for (const image of [one, two, inner, signature]) await s.addImage(image);
+  await s.addImage(outer, ["v1"]);
+  await s.addImage(copy, [], { copyOf: { original: one.digest, isPushed: false } });
+  await s.save();
+  const preview = await s.preview();
+  assert.deepEqual(preview.added, { projects: 1, repositories: 1, manifests: 6, tags: 1 });
+  assert.deepEqual(await s.rebuild(), preview);
+  assert.deepEqual((await s.rebuild()).added, nothing);
+  assert.equal(await s.tagged("v1"), outer.digest);
+  assert.ok(await s.get(referrerKey(app, one.digest, signature.digest)));
+  const link = decodeManifest((await s.get(manifestKey(app, outer.digest))) ?? assert.fail());
+  assert.equal(link.pushedMs, nowMs + 10);
+  assert.equal(
+    link.totalBytes,
+    [one, two, inner, outer].reduce((sum, { bytes }) => sum + bytes.length, 4 * blobBytes),
+  );
+  await s.read(async (reader) => {
+    assert.equal(await findCopy(reader, { repository: app, digest: one.digest }), copy.digest);
+    assert.equal((await findProject(reader, team))?.public, false);
+    assert.equal(await findLocalName(reader, team), "ordinary");
+    assert.match((await readPullLoss(reader))?.reason ?? "", /rebuilt/);
+  });
+});
+
+scenario("an interrupted rebuild of more than one transaction resumes", async (s) => {
+  const names = (length: number) => Array.from({ length }, (_, index) => `n${index}`);
+  await s.addImage(testImage("large", { layers: names(1_100) }), ["large"]);
+  await s.addImage(one, names(600));
+  await s.save();
+  const stop = new AbortController();
+  const onProgress = (done: number) => done === 2 && stop.abort();
+  await assert.rejects(s.rebuild({ signal: stop.signal, onProgress }), { name: "AbortError" });
+  const { added, omissions } = await s.rebuild();
+  assert.ok(added.tags > 0 && added.tags < 601);
+  assert.deepEqual(omissions, {});
+  for (const name of ["large", ...names(600)]) assert.ok(await s.tagged(name), name);
+});
+
+scenario("later tags and deletions stay, also if the journal lacks them", async (s) => {
+  value(await createProject(s.calm, creation));
+  const deleted = testImage("deleted");
+  await pushImage(s.calm, app, one, ["moved", "later", "removed"]);
+  await pushImage(s.calm, app, deleted, ["deleted"]);
+  const by = { repository: app, actor: "ann", nowMs: nowMs + 20 };
+  value(await deleteTag(s.calm, { ...by, tag: tag("removed") }));
+  value(await deleteManifest(s.calm, { ...by, digest: deleted.digest }));
+  await s.addImage(two, ["moved", "removed"]);
+  await s.addImage(two, ["later"], { pushedMs: nowMs - 10 });
+  await s.addImage(deleted, ["deleted"]);
+  const gone = repository("team/gone");
+  await s.addImage(two, ["v1"], { repository: gone });
+  await s.save();
+  s.add({ type: "deletion", of: { type: "repository", repository: gone }, deletedMs: by.nowMs });
+  await s.save();
+  assert.deepEqual((await s.rebuild()).added, { ...nothing, manifests: 1, tags: 1 });
+  const digests = await Promise.all(
+    ["moved", "later", "removed", "deleted"].map((name) => s.tagged(name)),
+  );
+  assert.deepEqual(digests, [two.digest, one.digest, null, null]);
+});
+
+scenario("a full quota is charged, and refuses nothing", async (s) => {
+  value(await createProject(s.calm, { ...creation, storageLimitBytes: 1 }));
+  await s.addImage(one, ["v1"]);
+  await s.save();
+  await s.rebuild();
+  const quota = await s.read((reader) => findQuota(reader, team));
+  assert.deepEqual([quota?.hardBytes, quota?.usedBytes], [1, one.bytes.length + 2 * blobBytes]);
+});
+
+for (const isTorn of [false, true]) {
+  scenario(
+    `a new project of the same name gets no lost image (torn entry: ${isTorn})`,
+    async (s) => {
+      await s.addImage(one, ["v1"]);
+      await s.save(({ type }) => isTorn && type === "project");
+      const createdMs = nowMs + 20;
+      value(await createProject(s.calm, { ...creation, nowMs: createdMs }));
+      s.add({ ...project, createdMs });
+      await s.addImage(two, ["v1"], { pushedMs: createdMs });
+      await s.save();
+      const name = `team-lost-${isTorn ? "0" : "rs"}`;
+      assert.deepEqual((await s.rebuild()).omissions.renamed?.names, [`team is now ${name}`]);
+      assert.equal(await s.get(manifestKey(app, one.digest)), null);
+      assert.equal(await s.tagged("v1"), two.digest);
+      assert.equal(await s.tagged("v1", repository(`${name}/app`)), one.digest);
+      assert.deepEqual((await s.rebuild()).added, nothing);
+    },
+  );
+}
+
+scenario("a proxy cache does not become an ordinary project", async (s) => {
+  s.add({ ...project, kind: "proxy-cache" });
+  await s.addImage(one, ["v1"]);
+  await s.save();
+  const { added, omissions } = await s.rebuild();
+  assert.deepEqual([added, omissions], [nothing, { routed: { count: 1, names: [team] } }]);
+  assert.equal(await s.read((reader) => findLocalName(reader, team)), "routed");
+});
+
+scenario("torn files and missing blobs lose only their own images", async (s) => {
+  const based = testImage("based", { layers: ["7 bytes"] });
+  for (const [name, image] of Object.entries({ one, two, based })) await s.addImage(image, [name]);
+  await s.addBlob(digestOf("7 bytes"), "7 bytes");
+  await s.blobs.delete(await s.addBlob(digestOf("two layer")));
+  const torn = [one.digest, digestOf("7 bytes")];
+  await s.save(
+    (entry) => entry.type === "project" || ("bytes" in entry && torn.includes(entry.digest)),
+  );
+  const { omissions } = await s.rebuild();
+  assert.equal(await s.tagged("based"), based.digest);
+  assert.equal(omissions["journal-torn"]?.count, 3);
+  assert.deepEqual(omissions["manifest-missing"]?.names, ["team/app:one"]);
+  assert.deepEqual(omissions["blob-missing"]?.names, [`team/app:two (${digestOf("two layer")})`]);
+});
+
+scenario("a blob that was uploaded again replaces its old location and its upload", async (s) => {
+  value(await createProject(s.calm, creation));
+  await s.addImage(one, ["v1"]);
+  const digest = digestOf("one layer");
+  const old = await s.addBlob(digest);
+  await s.save();
+  await s.rebuild();
+  await s.blobs.delete(old);
+  const moved = await s.addBlob(digest);
+  await s.save();
+  await s.calm.transact(async (transaction) => {
+    transaction.put(locationKey(moved), encodeLocation({ type: "upload", id: "u" }));
+    transaction.put(uploadKey("u"), Buffer.of(1));
+  });
+  await s.rebuild();
+  assert.equal((await s.read((reader) => findBlob(reader, app, digest)))?.location, moved);
+  assert.equal(await s.get(uploadKey("u")), null);
+});
+
+scenario("a repository gets only the optional blobs that it had", async (s) => {
+  const [own, foreign] = [digestOf("own"), digestOf("another project's")];
+  const manifests = [own, foreign].map((digest) => ({
+    mediaType: mediaTypes.ociLayerGzip,
+    digest,
+    size: blobBytes,
+  }));
+  const bytes = Buffer.from(
+    JSON.stringify({ schemaVersion: 2, mediaType: mediaTypes.ociIndex, manifests }),
+  );
+  const cache = { ...testIndex([]), bytes, digest: computeDigest(bytes), blobs: [own, foreign] };
+  await s.addImage(cache, ["cache"], { optionalBlobs: [own] });
+  await s.save();
+  assert.equal((await s.rebuild()).added.tags, 1);
+  assert.ok(await s.read((reader) => findBlob(reader, app, own)));
+  assert.equal(await s.read((reader) => findBlob(reader, app, foreign)), null);
+});
