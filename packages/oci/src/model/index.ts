@@ -78,6 +78,7 @@ export {
   pieceRange,
 } from "./pieces.ts";
 export {
+  damagedHeader,
   parsePulledAgo,
   pulledAgoHeader,
   uncountedHeader,

@@ -9,6 +9,7 @@ import type { BlobCache } from "../blobs/cache/cache.ts";
 import type { PullCounter } from "../features/pulls/pulls.job.ts";
 import type { BufferPool } from "./buffer-pool.ts";
 import type { ConcurrencyLimit, PerClientLimit } from "./concurrency-limit.ts";
+import type { DamageChecks } from "./damage-checks.ts";
 import type { DeletionGate } from "./deletion-gate.ts";
 import type { PieceHashing } from "./piece-hashing.ts";
 import type { ProjectCache } from "./project-cache.ts";
@@ -51,6 +52,7 @@ export interface DistributionContext {
   readonly readAhead: ReadAheadBudget;
   readonly hashes: HashPool;
   readonly pieceHashing: PieceHashing;
+  readonly damage: DamageChecks;
   readonly intake: UploadIntake;
   readonly sessions: UploadSessions;
   /** Limits concurrent upload bodies, in total and per client. */

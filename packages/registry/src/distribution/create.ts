@@ -14,6 +14,7 @@ import type { OriginOf } from "../http/origin.ts";
 import { BufferPool } from "./buffer-pool.ts";
 import { ConcurrencyLimit, PerClientLimit } from "./concurrency-limit.ts";
 import type { CheckPush, DistributionContext, FindMissHandler, ResolveName } from "./context.ts";
+import { createDamageChecks } from "./damage-checks.ts";
 import { createDeletionGate } from "./deletion-gate.ts";
 import { createDistribution, type Distribution } from "./distribution.ts";
 import { noteFailedPull } from "./failed-pulls.ts";
@@ -94,7 +95,11 @@ export function createDistributionServices(
   const manifests = env.metrics.gauge("sampan_registry_manifests_open", {
     help: "Memory reserved for manifest pushes in progress, in units of 64 KiB.",
   });
-  const cacheDeps = { blobs: deps.blobs, metrics: createCacheMetrics(env.metrics) };
+  const hash: DistributionServices["hash"] = (body, algorithm) =>
+    hashStored({ pool, hashes }, body, algorithm);
+  const damage = createDamageChecks(env, { store: deps.store, blobs: deps.blobs, hash });
+  const onMismatch = (digest: Digest) => damage.report(digest, "digest");
+  const cacheDeps = { onMismatch, blobs: deps.blobs, metrics: createCacheMetrics(env.metrics) };
   const blobCache = options.blobCache && createBlobCache(env, cacheDeps, options.blobCache);
   const context: DistributionContext = {
     env,
@@ -114,6 +119,7 @@ export function createDistributionServices(
     readAhead: createReadAheadBudget(),
     hashes,
     pieceHashing,
+    damage,
     intake: createUploadIntake(env, { pool }),
     sessions,
     uploadBodies: new PerClientLimit(
@@ -133,7 +139,7 @@ export function createDistributionServices(
     distribution,
     localRepository: createLocalRepositories(env, context),
     pullFor: createPullFor(context),
-    hash: (body, algorithm) => hashStored({ pool, hashes }, body, algorithm),
+    hash,
     edge: createHttpEdge(env, {
       distribution,
       pool,

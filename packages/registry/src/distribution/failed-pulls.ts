@@ -1,9 +1,10 @@
-// Records where a pull has run into damage, for the health check.
+// Records where a pull has run into damage.
 
 import { errorCode } from "@sampan/env";
 import { parseDigest, parseRepositoryName, parseTag } from "@sampan/oci/model";
 import { decodeTag } from "../content/manifests/manifest-records.ts";
 import { addSuspects, suspectAt } from "../features/storage/suspects.store.ts";
+import { isBrokenFile } from "../features/storage/verification.ts";
 import { blobKey, blobLinkKey, contentKey, manifestKey, tagKey } from "../meta/keys.ts";
 import { isUnreadable, readable } from "../meta/record-bytes.ts";
 import { withSnapshot } from "../meta/snapshot.ts";
@@ -12,12 +13,13 @@ import type { Match } from "./matcher.ts";
 
 /** Notes all records that the request may have read; the check finds the damaged one. Never rejects. */
 export async function noteFailedPull(
-  { env, store }: DistributionContext,
+  { env, store, damage }: DistributionContext,
   match: Match,
   error: unknown,
 ): Promise<void> {
   if (match.type !== "route" || match.route.needs !== "pull") return;
-  if (!isUnreadable(error) && errorCode(error) !== "not-found") return;
+  const isBroken = isBrokenFile(error);
+  if (!isBroken && !isUnreadable(error) && errorCode(error) !== "not-found") return;
   const repository = parseRepositoryName(match.name);
   if (!repository.ok) return;
   const [named, tag] = [parseDigest(match.argument), parseTag(match.argument)];
@@ -27,6 +29,7 @@ export async function noteFailedPull(
   );
   const digest = named.ok ? named.value : readable(tagged, decodeTag)?.digest;
   if (digest !== undefined) {
+    await damage.report(digest, isBroken ? "digest" : "size");
     keys.push(blobKey(digest), contentKey(digest));
     keys.push(blobLinkKey(repository.value, digest), manifestKey(repository.value, digest));
   }

@@ -36,9 +36,6 @@ const queuedMax = 256;
 const stepBytes = 512 * 1024;
 /** Limit on the hashes that could not be stored, as in read-only mode. */
 const unstoredBytesMax = 16 * 1024 * 1024;
-/** A blob that does not match its digest is not read again for this long, unless it is replaced. */
-const damagedMs = 600_000;
-const damagedMax = 1_000;
 
 /** The annotations of eStargz and zstd:chunked layers. */
 const lazyAnnotations = [
@@ -64,14 +61,11 @@ export class PieceHashing {
     max: unstoredBytesMax,
     sizeOf: ({ length }) => length,
   });
-  /** By location. */
-  readonly #damaged: BoundedCache<string, true>;
   readonly #closing = new AbortController();
 
   constructor(env: Env, deps: PieceHashingDeps) {
     this.#env = env;
     this.#deps = deps;
-    this.#damaged = new BoundedCache({ clock: env.clock, max: damagedMax, ttlMs: damagedMs });
   }
 
   /** Returns the hashes if no blob has to be read for them. */
@@ -117,12 +111,14 @@ export class PieceHashing {
     const known = await this.find(digest);
     if (known !== null) return known;
     const blob = await withSnapshot(store, (reader) => locateBlob(reader, digest));
-    if (blob === null || !hasPieceHashes(blob.bytes) || this.#damaged.has(blob.location)) {
+    if (blob === null || !hasPieceHashes(blob.bytes) || blob.isDamaged === true) {
       return null;
     }
-    const hashes = await this.#hash(digest, blob);
+    const hashes = await this.#hash(digest, blob).catch(async (error: unknown) => {
+      if (!this.#closing.signal.aborted) await reportSuspect(this.#env, this.#deps, digest, "size");
+      throw error;
+    });
     if (hashes === null) {
-      this.#damaged.set(blob.location, true);
       this.#env.log.error("a blob in the blob store does not match its digest", { digest });
       await reportSuspect(this.#env, this.#deps, digest);
       return null;

@@ -84,6 +84,7 @@ export { countWork } from "../features/gc/collection-status.store.ts";
 export type { Deleted } from "../features/gc/delete-phase.store.ts";
 export { deleteCondemned } from "../features/gc/delete-phase.store.ts";
 export { condemnUnneeded } from "../features/gc/mark-phase.store.ts";
+export { recordLoss, settleLoss } from "../features/lost-commits/decision.ts";
 export type {
   Member,
   MemberChange,
@@ -153,6 +154,7 @@ export {
 } from "../features/storage/blob-ownership.store.ts";
 export type { StoredRecord } from "../features/storage/stored.store.ts";
 export { listStored } from "../features/storage/stored.store.ts";
+export { reportSuspect } from "../features/storage/verification.ts";
 export type { FormatFailure } from "../features/system/installation.store.ts";
 export {
   adminId,
@@ -182,4 +184,3 @@ export type {
   CommitFailure as Unsettled,
 } from "../meta/outcome.ts";
 export { probeWrite } from "../meta/write-probe.ts";
-export { recordLoss, settleLoss } from "../features/lost-commits/decision.ts";

@@ -4,8 +4,10 @@
 import { hostname, networkInterfaces } from "node:os";
 import { err, errorMessage, ok, type Result } from "@sampan/env";
 import type { NodeEnv } from "@sampan/env/node";
+import type { Digest } from "@sampan/oci/model";
 import { createRegistrySource, type LoginGrants, withLoginVerdicts } from "@sampan/p2p/source";
 import type { BlobStore } from "@sampan/registry/blobs";
+import { reportSuspect } from "@sampan/registry/meta";
 import { Closers } from "../closers.ts";
 import { type Address, type Config, localUrl, schemeOf } from "../config/config.ts";
 import type { Records } from "../storage/records.ts";
@@ -97,6 +99,7 @@ function withOwnBlobs(
   const deps = {
     store: local.store,
     blobs,
+    report: (digest: Digest) => reportSuspect(env, { store: local.store, blobs }, digest),
     own: withLoginVerdicts(env.clock, own, grants),
     others: outside.source,
     pieces: outside.pieces,

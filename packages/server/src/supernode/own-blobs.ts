@@ -2,7 +2,7 @@
 // twice. Authorization still goes through /v2/, so permissions are checked in one place. Only the
 // blob contents are read directly.
 
-import { type FileHandle, open } from "node:fs/promises";
+import { type FileHandle, open, stat } from "node:fs/promises";
 import { type Env, IoError, ok } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
 import { type Digest, pieceCount } from "@sampan/oci/model";
@@ -15,6 +15,8 @@ import { locateBlob } from "@sampan/registry/meta";
 export interface OwnBlobsDeps {
   readonly store: Pick<Store, "snapshot">;
   readonly blobs: BlobStore;
+  /** Has the registry verify a blob that could not be read, or had the wrong digest. Never rejects. */
+  readonly report: (digest: Digest) => Promise<unknown>;
   /** The local registry, accessed through /v2/. */
   readonly own: Source;
   /** Every other registry. */
@@ -63,7 +65,7 @@ export function createOwnPieces(env: Env, deps: OwnBlobsDeps): PieceStore {
   const openOwn = async (digest: Digest, bytes: number | null): Promise<HeldBlob | null> => {
     const blobFile = await locate(deps, digest);
     if (blobFile === null || (bytes !== null && blobFile.bytes !== bytes)) return null;
-    return new OwnBlob(env, { digest, ...blobFile, file: await open(blobFile.path) });
+    return new OwnBlob(env, { digest, ...blobFile, file: await open(blobFile.path) }, deps.report);
   };
   return {
     open: async (digest, bytes, overdraftBytes) => {
@@ -87,13 +89,20 @@ interface BlobFile {
   readonly bytes: number;
 }
 
-/** Returns null if the registry has no such blob or does not store it in a local file. */
-async function locate({ blobs, store }: OwnBlobsDeps, digest: Digest): Promise<BlobFile | null> {
+/** Returns null if the registry has no usable local file of the blob. It is then read through /v2/. */
+async function locate(
+  { blobs, store, report }: OwnBlobsDeps,
+  digest: Digest,
+): Promise<BlobFile | null> {
   const snapshot = await store.snapshot();
   const found = await locateBlob(snapshot, digest).finally(() => snapshot.release());
-  if (found === null) return null;
+  if (found === null || found.isDamaged) return null;
   const body = blobs.body(found.location, { start: 0, end: found.bytes });
-  return body.type === "file" ? { path: body.path, bytes: found.bytes } : null;
+  if (body.type !== "file") return null;
+  if ((await stat(body.path).catch(() => null))?.size === found.bytes)
+    return { path: body.path, bytes: found.bytes };
+  await report(digest);
+  return null;
 }
 
 async function* stream(
@@ -137,11 +146,17 @@ class OwnBlob implements HeldBlob {
   readonly file: DataFile;
   readonly #digestCheck: DigestCheck;
   readonly #env: Env;
+  readonly #report: OwnBlobsDeps["report"];
   readonly #file: FileHandle;
   readonly #hashes = new Map<PieceIndex, Uint8Array>();
   #released = false;
 
-  constructor(env: Env, blob: BlobFile & { readonly digest: Digest; readonly file: FileHandle }) {
+  constructor(
+    env: Env,
+    blob: BlobFile & { readonly digest: Digest; readonly file: FileHandle },
+    report: OwnBlobsDeps["report"],
+  ) {
+    this.#report = report;
     this.digest = blob.digest;
     this.bytes = blob.bytes;
     this.have = new PieceSet(pieceCount(blob.bytes));
@@ -185,7 +200,9 @@ class OwnBlob implements HeldBlob {
    * has a hash; otherwise they compute the digest themselves.
    */
   async prove(): Promise<boolean> {
-    return this.#hashes.size < this.have.length || (await this.#digestCheck.matches());
+    if (this.#hashes.size < this.have.length || (await this.#digestCheck.matches())) return true;
+    await this.#report(this.digest);
+    return false;
   }
 
   advanceDigest(): void {

@@ -83,6 +83,7 @@ async function compare(
       ? null
       : isNewerTagState({ version: tagVersion, digest: planned.digest }, { version, digest });
   if (digest !== planned.digest) return ok(mustKeep || isNewer === false ? "kept" : "missing");
+  if (found.value.isDamaged === true) return ok("missing");
   return ok(isNewer === true || hasWrongTime(write, found.value) ? "outdated" : "present");
 }
 
@@ -100,7 +101,7 @@ async function readState(
   { repository }: CopyTarget,
   reference: Reference,
   signal: AbortSignal | undefined,
-): Promise<Result<WriteState & { digest: Digest }, RemoteFailure>> {
+): Promise<Result<WriteState & { digest: Digest; isDamaged?: boolean }, RemoteFailure>> {
   const head = await repository.headManifest(reference, signal);
   if (!head.ok) return head;
   const digest = reference.type === "digest" ? reference.digest : head.value.digest;

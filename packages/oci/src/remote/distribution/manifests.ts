@@ -9,6 +9,7 @@ import {
   computeDigest,
   copyOfHeader,
   type Digest,
+  damagedHeader,
   digestAlgorithm,
   formatReference,
   manifestBytesMax,
@@ -41,6 +42,8 @@ export interface RemoteManifest extends ManifestContent, WriteState {
 
 export interface ManifestHead extends WriteState {
   readonly mediaType: string;
+  /** A blob or child is damaged, so a copy must not skip the manifest. */
+  readonly isDamaged?: boolean;
   /** After a report, it is absent if only a GET makes the registry count the pull. */
   readonly pull?: "counted" | "limited";
   /** Null if the registry sent no Docker-Content-Digest header. */
@@ -89,6 +92,7 @@ export async function headManifest(
     mediaType: mediaTypeHeader(answer.value),
     digest,
     size: length === null ? null : Number(length),
+    ...(answer.value.header(damagedHeader) !== null && { isDamaged: true }),
     ...(read.pulledAgoMs === undefined ? {} : pullOf(answer.value, digest)),
     ...writeStateOf(answer.value),
   });

@@ -7,7 +7,7 @@
 import { type Env, errorCode } from "@sampan/env";
 import { SingleFlight } from "@sampan/env/async";
 import { BoundedCache } from "@sampan/env/cache";
-import type { ByteRange } from "@sampan/oci/model";
+import type { ByteRange, Digest } from "@sampan/oci/model";
 import type { BlobBody, BlobLocation, BlobStore } from "../blobs.ts";
 import { streamBlobBody } from "../body-stream.ts";
 import {
@@ -28,8 +28,6 @@ const inMemoryBytesMax = 4 * 1024 * 1024;
 export const seenForPushMs = 10_000;
 /** The same for other clients. It is finite because some clients check with a pull token before a push. */
 export const seenForPullMs = 10 * 60_000;
-/** An object with a wrong digest bypasses the cache for this long, so that a pull reads it only once. */
-const damagedMs = 60_000;
 const locationsMax = 10_000;
 
 export interface BlobCacheOptions {
@@ -41,6 +39,8 @@ export interface BlobCacheOptions {
 export interface BlobCacheDeps {
   readonly blobs: Pick<BlobStore, "body">;
   readonly metrics: CacheMetrics;
+  /** Called before the reads of a blob with the wrong digest fail. It must not reject. */
+  readonly onMismatch?: (digest: Digest) => Promise<void>;
   /** Opens the cache's directory. By default it is on the filesystem. */
   readonly openDisk?: (directory: string) => CacheDisk;
 }
@@ -70,11 +70,6 @@ export function createBlobCache(
   const { clock } = env;
   const seenMs = new BoundedCache<BlobLocation, number>({ max: locationsMax });
   const checks = new SingleFlight<BlobLocation, boolean>();
-  const damaged = new BoundedCache<BlobLocation, true>({
-    max: locationsMax,
-    clock,
-    ttlMs: damagedMs,
-  });
   const memory =
     options.memoryBytes > 0 ? new MemoryTier({ fetch, metrics }, options.memoryBytes) : null;
   const disk =
@@ -94,9 +89,9 @@ export function createBlobCache(
     } catch (error) {
       seenMs.delete(location);
       if (errorCode(error) === digestMismatch) {
-        damaged.set(location, true);
         metrics.errors.add(1, { cause: "digest" });
         env.log.error("a blob in S3 does not match its digest; run sampan store check", { digest });
+        await deps.onMismatch?.(digest);
       }
       throw error;
     }
@@ -107,7 +102,7 @@ export function createBlobCache(
     range: ByteRange,
   ): Promise<AsyncIterable<Uint8Array> | null> {
     const tier = blob.bytes <= smallBytesMax ? memory : disk;
-    const read = damaged.has(blob.location) ? null : (tier?.open(blob, range) ?? null);
+    const read = tier?.open(blob, range) ?? null;
     if (read === null) {
       metrics.reads.add(1, { result: "bypass" });
       return null;
@@ -166,11 +161,5 @@ export function createBlobCache(
 async function readPart(read: ReadBlock, { start, end }: ByteRange): Promise<Uint8Array | null> {
   const index = Math.floor(start / blockBytes);
   const offset = index * blockBytes;
-  try {
-    return (await read(index))?.subarray(start - offset, end - offset) ?? null;
-  } catch (error) {
-    // The client gets what the bucket holds, as without a cache, and checks the digest itself.
-    if (errorCode(error) === digestMismatch) return null;
-    throw error;
-  }
+  return (await read(index))?.subarray(start - offset, end - offset) ?? null;
 }

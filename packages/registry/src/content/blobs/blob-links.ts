@@ -49,7 +49,7 @@ import { findAdopter, holdBlob } from "./optional-blob-adoption.ts";
 export interface FoundBlob {
   readonly location: BlobLocation;
   readonly bytes: number;
-  /** The store check found that the bytes are wrong or unreadable. */
+  /** The bytes were found to be missing, wrong or unreadable. */
   readonly isDamaged?: boolean;
 }
 
@@ -78,8 +78,8 @@ export async function findBlob(
 export async function locateBlob(reader: Reader, digest: Digest): Promise<FoundBlob | null> {
   const record = await reader.get(blobKey(digest));
   if (record === null) return null;
-  const { state, location, bytes } = decodeBlob(record);
-  return state.type === "live" ? { location, bytes } : null;
+  const { state, location, bytes, isDamaged } = decodeBlob(record);
+  return state.type === "live" ? { location, bytes, ...(isDamaged && { isDamaged }) } : null;
 }
 
 export interface BlobOf {
@@ -350,7 +350,7 @@ export function mountBlob(
     const refusal = refusalIn(admission);
     if (refusal !== null) return err(refusal);
     const blob = readable(value, decodeBlob);
-    if (link === null || blob === null) return err({ code: "blob-unknown" });
+    if (link === null || blob === null || blob.isDamaged) return err({ code: "blob-unknown" });
     const counts = await linkCounts(transaction, link, { repository: from, digest });
     if (!counts) return err({ code: "blob-unknown" });
     const added = { repository, digest, bytes: blob.bytes };

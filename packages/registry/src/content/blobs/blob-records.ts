@@ -18,7 +18,7 @@ export interface BlobRecord {
   readonly state: RecordState;
   readonly bytes: number;
   readonly location: BlobLocation;
-  /** The store check found that the bytes at the location are wrong or unreadable. */
+  /** The bytes at the location were found to be missing, wrong or unreadable. */
   readonly isDamaged?: boolean;
 }
 

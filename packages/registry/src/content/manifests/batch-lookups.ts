@@ -23,6 +23,7 @@ export async function readContents(
 export interface LocatedBlob {
   readonly location: BlobLocation;
   readonly bytes: number;
+  readonly isDamaged?: boolean;
 }
 
 /** Returns the blobs in the order of `digests`, with null for one that is deleted or unreadable. */
@@ -33,6 +34,8 @@ export async function locateBlobs(
   const values = await reader.getMany(digests.map(blobKey));
   return values.map((value) => {
     const blob = readable(value, decodeBlob);
-    return blob && { location: blob.location, bytes: blob.bytes };
+    if (blob === null) return null;
+    const { location, bytes, isDamaged } = blob;
+    return { location, bytes, ...(isDamaged && { isDamaged }) };
   });
 }

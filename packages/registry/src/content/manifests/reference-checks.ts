@@ -37,7 +37,8 @@ export async function missingDigests(reader: Reader, named: NamedContent): Promi
   for (const [index, digest] of outline.blobs.entries()) {
     const link = links[index] ?? null;
     const of = { repository, digest };
-    const there = link !== null && readable(blobs[index], decodeBlob) !== null;
+    const blob = readable(blobs[index], decodeBlob);
+    const there = link !== null && blob !== null && blob.isDamaged !== true;
     const counts = there && (isUnused(link) || (await linkCounts(reader, link, of)));
     if (!counts) missing.push(digest);
   }

@@ -1,6 +1,7 @@
 // Blobs by digest: GET with ranges, HEAD, DELETE (OCI distribution-spec, end-2 and end-10).
 // hot path
 
+import { IoError } from "@sampan/env";
 import {
   type ByteRange,
   type Digest,
@@ -21,8 +22,7 @@ import {
   type FoundBlob,
   findBlob,
 } from "../../content/blobs/blob-links.ts";
-import { reportSuspect } from "../../features/storage/verification.ts";
-import { openSnapshot } from "../../meta/snapshot.ts";
+import { openSnapshot, withSnapshot } from "../../meta/snapshot.ts";
 import type { DistributionContext } from "../context.ts";
 import {
   bareReply,
@@ -33,7 +33,7 @@ import {
   tryAgainReply,
 } from "../reply.ts";
 import { type Call, headerOf } from "../request.ts";
-import { pulledBody, wasWhole } from "./cached.ts";
+import { isLeftToCache, pulledBody, wasWhole } from "./cached.ts";
 import { etagOf, isKnownToClient, isRangeWanted } from "./conditions.ts";
 import { offeringPieceHashes } from "./piece-hashes.ts";
 
@@ -43,8 +43,15 @@ const cacheForYear = "max-age=31536000";
 const cachePrivately = `private, ${cacheForYear}`;
 const blobType = "application/octet-stream";
 
-/** Serves GET and HEAD. The HTTP edge omits the body for HEAD. */
-export async function getBlob(context: DistributionContext, call: Call): Promise<Reply> {
+/**
+ * Serves GET and HEAD. The HTTP edge omits the body for HEAD. If the caller `canFetch` the blob from
+ * elsewhere, GET also checks the stored copy first, and reports a damaged one as unknown.
+ */
+export async function getBlob(
+  context: DistributionContext,
+  call: Call,
+  canFetch = false,
+): Promise<Reply> {
   const digest = parseDigest(call.argument);
   if (!digest.ok) return failureReply(digest.error, { detail: { digest: call.argument } });
   const reader = await openSnapshot(context.store);
@@ -54,14 +61,26 @@ export async function getBlob(context: DistributionContext, call: Call): Promise
   } finally {
     reader.release();
   }
+  if (blob?.isDamaged === true) {
+    await context.damage.recheck(digest.value);
+    blob = await withSnapshot(context.store, (it) => findBlob(it, call.repository, digest.value));
+  }
   if (blob === null) return unknownBlob(digest.value);
   // A client skips the upload after a 200, so a damaged blob must be reported as unknown.
-  if (call.request.method === "HEAD" && !(await wasWhole(context, call, blob))) {
-    context.env.log.error("a blob is missing, truncated or damaged in the blob store", {
-      digest: digest.value,
-    });
-    await reportSuspect(context.env, context, digest.value, "size");
-    return unknownBlob(digest.value);
+  const isHead = call.request.method === "HEAD";
+  if (isHead || canFetch) {
+    const checking = wasWhole(context, call, blob);
+    // While the blob store is unavailable, the blob cache may still serve a GET.
+    if (!(await (isHead ? checking : checking.catch(() => true)))) {
+      context.env.log.error("a blob is missing, truncated or damaged in the blob store", {
+        digest: digest.value,
+      });
+      if (blob.isDamaged !== true) await context.damage.report(digest.value, "size");
+      return unknownBlob(digest.value);
+    }
+  }
+  if (blob.isDamaged === true && !(await isLeftToCache(context, blob))) {
+    throw new IoError("corrupt", `the blob ${digest.value} is damaged; push it again`);
   }
   const stored = { digest: digest.value, location: blob.location, bytes: blob.bytes };
   const reply = await blobReply(context, call, {

@@ -32,6 +32,16 @@ export function wasWhole(
   return cache.isStored(blob.location, { isStored, mayPush: () => mayPush(context, call) });
 }
 
+/** Returns true if the object is gone, so that a pull gets the cache's verified copy or nothing. */
+export async function isLeftToCache(
+  { blobs, blobCache }: DistributionContext,
+  { location, bytes }: FoundBlob,
+): Promise<boolean> {
+  const body = blobs.body(location, { start: 0, end: bytes });
+  const isCached = blobCache !== undefined && body.type === "stream" && !body.signedUrl;
+  return isCached && (await blobs.stat(location)) === null;
+}
+
 /** Replication, imports, preheats and external scanners read each blob once, and would evict the hot ones. */
 function cacheFor({ blobCache }: DistributionContext, call: Call): BlobCache | undefined {
   if (blobCache === undefined || headerOf(call.request, uncountedHeader) !== null) return undefined;

@@ -32,7 +32,7 @@ import {
 import { readConfiguration } from "../../features/configuration/configuration.store.ts";
 import { whyNoCopy, whyNotDeletable } from "../../features/lazy-pull/explanations.ts";
 import type { PulledBy } from "../../features/pulls/pulls.job.ts";
-import { statUndamagedManifest } from "../../features/storage/damage.store.ts";
+import { type CheckedStat, statUndamagedManifest } from "../../features/storage/damage.store.ts";
 import { shownAddress } from "../../http/client-address.ts";
 import type { CommitFailure } from "../../meta/outcome.ts";
 import { openSnapshot, withSnapshot } from "../../meta/snapshot.ts";
@@ -50,6 +50,7 @@ import {
 import { type Call, headerOf } from "../request.ts";
 import { pulledBody } from "./cached.ts";
 import { etagOf, isKnownToClient } from "./conditions.ts";
+import { headForPush, isVerified, refuseDamaged } from "./damaged-manifests.ts";
 import { pullDeniedReply } from "./pull-denial.ts";
 import { carriedCauseOf, carriedVersionOf, versionHeadersOf } from "./tag-versions.ts";
 
@@ -73,6 +74,7 @@ export async function getManifest(context: DistributionContext, call: Call): Pro
     reader.release();
   }
   if (found === null) return await missing(context, call);
+  if (!isVerified(found)) await refuseDamaged(context, found);
   const { actor, tag } = pullerOf(call, reference.value);
   notePull(context, call, found, { actor, tag, isCounted });
   const opening = context.pulls.open?.();
@@ -143,7 +145,7 @@ export async function headManifest(context: DistributionContext, call: Call): Pr
     await renewUntagged(context.store, of, context.env.clock.now());
   }
   const reader = await openSnapshot(context.store);
-  let found: ManifestStat | null;
+  let found: CheckedStat | null;
   try {
     found =
       (await statUndamagedManifest(reader, call.repository, reference.value)) ??
@@ -161,7 +163,11 @@ export async function headManifest(context: DistributionContext, call: Call): Pr
     notePull(context, call, found, { actor: null, tag, agoMs });
     await context.pulls.open?.();
   }
-  return manifestReply(call, found, null);
+  const reply = manifestReply(call, found, null);
+  // A container runtime may have the image already, and checks each blob when it pushes.
+  if (!found.mayLackParts || runtimeUserAgent.test(headerOf(call.request, "user-agent") ?? ""))
+    return reply;
+  return (await headForPush(context, call, found.digest, reply)) ?? unknownManifest(call);
 }
 
 /**

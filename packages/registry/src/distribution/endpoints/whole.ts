@@ -16,5 +16,8 @@ export async function isBlobWhole(context: DistributionContext, of: BlobOf): Pro
   const blob = await withSnapshot(context.store, (reader) =>
     findBlob(reader, of.repository, of.digest),
   );
-  return blob !== null && (await isWhole(context, blob));
+  if (blob === null) return false;
+  if (await isWhole(context, blob)) return true;
+  if (blob.isDamaged !== true) await context.damage.report(of.digest, "size");
+  return false;
 }

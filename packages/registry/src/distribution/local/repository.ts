@@ -1,8 +1,9 @@
 // The local repository: the OCI client, connected to this registry's /v2/ handlers without a socket.
 // Both ends are the code that serves any other push or pull, so the same rules apply.
 
-import { type Env, err, ok } from "@sampan/env";
-import { createRemote } from "@sampan/oci/remote";
+import { type Env, err, errorCode, ok } from "@sampan/env";
+import type { Digest } from "@sampan/oci/model";
+import { createRemote, type RemoteRepository } from "@sampan/oci/remote";
 import type { Identity } from "../../auth/auth.ts";
 import { readOnly } from "../../auth/failure.ts";
 import type { OpenLocalRepository } from "../../content/repositories/local-repository.ts";
@@ -25,7 +26,33 @@ export function createLocalRepositories(
 ): OpenLocalRepository {
   return (name, actor) => {
     const http = createLocalTransport(distributionFor(context, actor));
-    return createRemote(env, { credentials: null, http }, clientOptions).repository(name);
+    const remote = createRemote(env, { credentials: null, http }, clientOptions);
+    return reportingDamage(context, remote.repository(name));
+  };
+}
+
+/** The client verifies what it reads, so it notices damage that the handlers do not. */
+function reportingDamage(
+  { damage }: DistributionContext,
+  repository: RemoteRepository,
+): RemoteRepository {
+  async function* watched(
+    digest: Digest,
+    stream: AsyncIterable<Uint8Array>,
+  ): AsyncGenerator<Uint8Array> {
+    try {
+      yield* stream;
+    } catch (error) {
+      await damage.report(digest, errorCode(error) === "corrupt" ? "digest" : "size");
+      throw error;
+    }
+  }
+  return {
+    ...repository,
+    async getBlob(digest, options) {
+      const blob = await repository.getBlob(digest, options);
+      return blob.ok ? ok({ ...blob.value, stream: watched(digest, blob.value.stream) }) : blob;
+    },
   };
 }
 
@@ -41,6 +68,7 @@ function distributionFor(context: DistributionContext, actor: string): Distribut
     readAhead: context.readAhead,
     hashes: context.hashes,
     pieceHashing: context.pieceHashing,
+    damage: context.damage,
     intake: context.intake,
     sessions: context.sessions,
     uploadBodies: context.uploadBodies,

@@ -1,18 +1,8 @@
 // Reads manifests and small blobs into memory for the API and for jobs. Content that is missing,
 // unreadable or damaged is returned as null, so that it affects only its own artifact.
 
-import { type Env, errorCode, errorMessage } from "@sampan/env";
-import { type Reader, StoreError } from "@sampan/kv/txn";
+import type { Reader } from "@sampan/kv/txn";
 import type { Descriptor, Digest, ImageManifest, Manifest } from "@sampan/oci/model";
-import { computeDigest, parseManifest } from "@sampan/oci/model";
-import type { BlobStore } from "../../blobs/blobs.ts";
-import { readBlobBody } from "../../blobs/whole-body.ts";
-import {
-  type LocatedBlob,
-  locateBlobs,
-  readContents,
-} from "../../content/manifests/batch-lookups.ts";
-import { runnableLayersOf } from "../../content/manifests/manifest-kinds.ts";
 import type { ListedManifest } from "../../content/manifests/manifests.ts";
 
 export interface ArtifactContent {
@@ -26,71 +16,6 @@ export interface ArtifactContent {
   blob(reader: Reader, blob: Pick<Descriptor, "digest" | "size">): Promise<Uint8Array | null>;
   /** Returns the layers for which the vulnerability policy takes the manifest for an image. */
   runnableLayers(reader: Reader, manifest: ImageManifest): Promise<Descriptor[] | null>;
-  /** Returns the blobs that the blob store lacks, or has in another size. It reads no bytes. */
+  /** Returns the blobs that are marked as damaged, missing, or of another size. It reads no bytes. */
   missingBlobs(reader: Reader, digests: readonly Digest[]): Promise<Digest[]>;
-}
-
-const statsTogetherMax = 16;
-
-export function createArtifactContent(
-  env: Env,
-  { blobs }: { readonly blobs: BlobStore },
-): ArtifactContent {
-  async function readVerified(digest: Digest, stored: LocatedBlob): Promise<Uint8Array | null> {
-    const warn = (error: string) =>
-      env.log.warn("cannot read the content of an artifact", { digest, error });
-    try {
-      const bytes = await readBlobBody(
-        blobs.body(stored.location, { start: 0, end: stored.bytes }),
-      );
-      const algorithm = digest.startsWith("sha512:") ? "sha512" : "sha256";
-      if (computeDigest(bytes, algorithm) === digest) return bytes;
-      warn("digest mismatch");
-    } catch (error) {
-      if (errorCode(error) !== "not-found") warn(errorMessage(error));
-    }
-    return null;
-  }
-
-  return {
-    async manifest(reader, { digest, bytes: size, mediaType }, pick) {
-      const [content = null] = await readContents(reader, [digest]);
-      if (content === null) return null;
-      const bytes =
-        content.type === "inline"
-          ? content.bytes
-          : await readVerified(digest, { location: content.location, bytes: size });
-      const manifest = bytes === null ? null : parseManifest(bytes, mediaType);
-      return manifest?.ok === true ? pick(manifest.value) : null;
-    },
-    async blob(reader, { digest, size }) {
-      const [stored = null] = await locateBlobs(reader, [digest]);
-      return stored === null || stored.bytes > size ? null : readVerified(digest, stored);
-    },
-    async runnableLayers(reader, manifest) {
-      const found = new Set<Descriptor>();
-      try {
-        for await (const layer of runnableLayersOf({ reader, blobs }, manifest)) found.add(layer);
-      } catch (error) {
-        if (error instanceof StoreError) throw error;
-        env.log.warn("cannot read the content of an artifact", { error: errorMessage(error) });
-        return null;
-      }
-      return manifest.layers.filter((layer) => found.has(layer));
-    },
-    async missingBlobs(reader, digests) {
-      const missing: Digest[] = [];
-      for (let start = 0; start < digests.length; start += statsTogetherMax) {
-        const some = digests.slice(start, start + statsTogetherMax);
-        const areStored = await Promise.all(
-          (await locateBlobs(reader, some)).map(
-            async (stored) =>
-              stored !== null && (await blobs.stat(stored.location))?.bytes === stored.bytes,
-          ),
-        );
-        missing.push(...some.filter((_, index) => !areStored[index]));
-      }
-      return missing;
-    },
-  };
 }

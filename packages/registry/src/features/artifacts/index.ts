@@ -9,7 +9,7 @@ import { createDeletionLoop } from "../projects/repository-deletions.job.ts";
 import type { Verdicts } from "../signing/verdicts.ts";
 import { additionRoutes } from "./additions/additions.api.ts";
 import { createChartReader } from "./additions/chart.api.ts";
-import { createArtifactContent } from "./artifact-content.store.ts";
+import { createArtifactContent } from "./artifact-content.ts";
 import { createArtifactDetails } from "./artifact-details.api.ts";
 import { artifactRoutes } from "./artifacts.api.ts";
 import { copyRoutes } from "./copy/copy.api.ts";

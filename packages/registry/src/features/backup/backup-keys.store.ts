@@ -8,7 +8,7 @@
 //   16                              which installation owns the blobs
 //   48 destination:text             the schedule (schedule.store.ts)
 //   49                              the last results of manual backups (status.store.ts)
-//   50                              known damage (storage/suspects.store.ts)
+//   50, 60                          known damage (storage/suspects.store.ts)
 
 import type { Entry, Key, Range, Timestamp } from "@sampan/kv/txn";
 import type { BlobLocation } from "../../blobs/blobs.ts";
@@ -26,6 +26,7 @@ export const holdKey = (id: string): Key => bytes(holdPrefix + textSegment(id));
 export const holdsRange = (): Range => under(holdPrefix);
 export const manualResultsKey = (): Key => bytes(featurePrefix("backup", 49));
 export const suspectsKey = (): Key => bytes(suspectsPrefix);
+export const hasSuspectsKey = (): Key => bytes(featurePrefix("backup", 60));
 export const incarnationKey = (): Key => bytes(featurePrefix("backup", 3));
 
 export function deferredKey(startTs: Timestamp, location: BlobLocation): Key {

@@ -14,7 +14,7 @@ import { isoTime } from "../../management/time.ts";
 import { cacheLimit } from "../../meta/cache-limit.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { parseConfig } from "../artifacts/additions/config-json.api.ts";
-import { createArtifactContent } from "../artifacts/artifact-content.store.ts";
+import { createArtifactContent } from "../artifacts/artifact-content.ts";
 import type { ListIndex } from "../artifacts/list-index/list-index.job.ts";
 import { findMembers, findSources } from "../routing/sources.store.ts";
 import { chartBlobsOf, isFullVersion } from "./chart.core.ts";

@@ -27,6 +27,7 @@ import {
 } from "../../content/manifests/manifests.ts";
 import { FinalJobError } from "../../jobs/job-kind.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
+import { reportSuspect } from "../storage/verification.ts";
 import type { ProvideLayer } from "./layers.ts";
 import { originalAnnotation } from "./lazy-pull.core.ts";
 import { checkRun, type Run, storeBlob } from "./run.ts";
@@ -92,6 +93,7 @@ async function buildNew(build: Build, digest: Digest): Promise<Built> {
       : await readBlobBody(blobs.body(content.location, { start: 0, end: found.bytes }));
   const parsed = parseManifest(bytes, found.mediaType);
   if (!parsed.ok || computeDigest(bytes, digestAlgorithm(digest)) !== digest) {
+    await reportSuspect(run.env, run, digest);
     throw new FinalJobError(`the stored manifest ${digest} is damaged`);
   }
   const manifest = parsed.value;
@@ -157,9 +159,16 @@ async function buildImage(
 async function readConfig(run: Run, digest: Digest): Promise<Uint8Array> {
   const blob = await withSnapshot(run.store, (reader) => findBlob(reader, run.repository, digest));
   const bytes =
-    blob && (await readBlobBody(run.blobs.body(blob.location, { start: 0, end: blob.bytes })));
+    blob &&
+    (await readBlobBody(run.blobs.body(blob.location, { start: 0, end: blob.bytes })).catch(
+      async (error: unknown) => {
+        await reportSuspect(run.env, run, digest);
+        throw error;
+      },
+    ));
   if (bytes !== null && computeDigest(bytes, digestAlgorithm(digest)) === digest) return bytes;
   await checkRun(run);
+  await reportSuspect(run.env, run, digest);
   throw new FinalJobError(`the stored config ${digest} is missing or damaged`);
 }
 

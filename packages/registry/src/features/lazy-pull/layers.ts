@@ -10,6 +10,7 @@ import { findBlob, listBlobRepositories, mountBlob } from "../../content/blobs/b
 import { FinalJobError } from "../../jobs/job-kind.ts";
 import { findLease } from "../../jobs/records.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
+import { reportSuspect } from "../storage/verification.ts";
 import { findLayerRecord, type LayerRecord, putLayerRecord } from "./layer-records.store.ts";
 import {
   change,
@@ -49,9 +50,13 @@ export function createLayerProvider(env: Env): ProvideLayer {
     try {
       const known = await reused(run, layer);
       if (known !== null) return known;
-      const result = await convert(run, layer, uploadId);
+      const result = await convert(run, layer, uploadId).catch(async (error: unknown) => {
+        if (!run.signal.aborted) await reportSuspect(run.env, run, layer.digest, "size");
+        throw error;
+      });
       layers.add(1, { result: result.ok ? result.value.type : "invalid" });
       if (!result.ok) {
+        await reportSuspect(run.env, run, layer.digest);
         throw new FinalJobError(`cannot convert the layer ${layer.digest}: ${result.error}`);
       }
       done = { diffId: layer.diffId, conversion: result.value };

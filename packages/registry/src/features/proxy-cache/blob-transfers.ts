@@ -8,6 +8,7 @@ import type { RemoteBlob } from "@sampan/oci/remote";
 import type { BlobUpload } from "../../blobs/blobs.ts";
 import {
   commitBlob,
+  type FoundBlob,
   findBlob,
   listBlobRepositories,
   mountBlob,
@@ -16,6 +17,7 @@ import { createUpload, deleteUpload } from "../../content/uploads/uploads.ts";
 import { projectOf } from "../../core/project-name.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { isReadOnly } from "../configuration/configuration.store.ts";
+import { readBlobRecord } from "../storage/damage.store.ts";
 import { proxyCacheActor } from "./names.core.ts";
 import { Spool } from "./spool.ts";
 import type { CacheDeps, CachedRepository, Fetched } from "./upstream.ts";
@@ -78,11 +80,18 @@ export function createBlobTransfers(env: Env, { store, blobs }: CacheDeps): Blob
     return semaphore;
   }
 
+  async function isWhole({ isDamaged, location, bytes }: FoundBlob): Promise<boolean> {
+    return isDamaged !== true && (await blobs.stat(location))?.bytes === bytes;
+  }
+
   /** Returns true if the repository has the blob, or got it from another one of its project. */
   async function findOrMount({ repository, digest, signal }: Transfer): Promise<boolean> {
     const { name, project } = repository;
-    if ((await withSnapshot(store, (reader) => findBlob(reader, name, digest))) !== null)
-      return true;
+    const [own, record] = await withSnapshot(store, (reader) =>
+      Promise.all([findBlob(reader, name, digest), readBlobRecord(reader, digest)]),
+    );
+    if (record === null || !(await isWhole(record).catch(storageThrew))) return false;
+    if (own !== null) return true;
     const holders = await withSnapshot(store, (reader) =>
       listBlobRepositories(reader, digest, mountCandidatesMax),
     );
@@ -133,8 +142,7 @@ export function createBlobTransfers(env: Env, { store, blobs }: CacheDeps): Blob
         location: upload.location,
         bytes: blob.bytes,
         uploadId: record.id,
-        isStored: async ({ isDamaged, location, bytes }) =>
-          isDamaged !== true && (await blobs.stat(location))?.bytes === bytes,
+        isStored: isWhole,
         nowMs: env.clock.now(),
       });
       if (!committed.ok) return storeFailed(committed.error);

@@ -40,7 +40,7 @@ export async function serveBlob(
 ): Promise<Reply> {
   const { context, call, repository } = request;
   const digest = parseDigest(call.argument);
-  const stored = await getBlob(context, call);
+  const stored = await getBlob(context, call, true);
   if (!digest.ok) return stored;
   if (stored.status !== 404) {
     deps.count(repository, "blob", "hit");

@@ -2,6 +2,7 @@
 // memory, but only if the project enforces no pull policy: the checks judge stored images.
 
 import type { Env } from "@sampan/env";
+import { errorCode } from "@sampan/env";
 import { waitAtMost } from "@sampan/env/async";
 import {
   type Digest,
@@ -22,10 +23,13 @@ import {
 } from "../../distribution/endpoints/manifests.ts";
 import { type Reply, tryAgainReply } from "../../distribution/reply.ts";
 import { type Call, headerOf } from "../../distribution/request.ts";
+import { withSnapshot } from "../../meta/snapshot.ts";
+import { replaceContent } from "../storage/replacement.ts";
+import { findStored } from "../storage/stored.store.ts";
 import { lacksScan } from "../vulnerability-policy/pull-check.ts";
 import type { BlobDownloads } from "./blob-downloads.ts";
 import { fetchFailureReply } from "./failure.api.ts";
-import { createManifestFills, type Fill } from "./manifest-fills.ts";
+import { createManifestFills, type Fill, manifestTimeoutMs } from "./manifest-fills.ts";
 import { createPendingScans, type PendingScanOptions } from "./pending-scans.ts";
 import {
   createRevalidation,
@@ -121,7 +125,7 @@ export function createServeManifest(
 
     async function serveStored(served: Digest, waitMs: number) {
       if (needsSignatures) await waitAtMost(env, waitMs, signatures.refresh(repository, served));
-      const reply = await route.handle(context, call);
+      const reply = await serveRepaired(deps, request, served);
       const outcome = lacksScan(reply)
         ? await serveAfterScan(request, served, leftMs())
         : { digest: served, reply };
@@ -195,4 +199,35 @@ async function ageOfPull({ context, call }: ProxyRequest): Promise<number | null
   if (call.request.method === "HEAD") return pulledAgoMs(context, call);
   const isCopy = headerOf(call.request, uncountedHeader) !== null;
   return isCopy || scannedRepositoryOf(call.identity) !== null ? null : 0;
+}
+
+/** Fetches a damaged manifest again. It is a 404 for HEAD, and an error for GET. */
+async function serveRepaired(
+  deps: CacheDeps,
+  request: ProxyRequest,
+  digest: Digest,
+): Promise<Reply> {
+  const { context, route, call } = request;
+  try {
+    const reply = await route.handle(context, call);
+    if (reply.status !== 404 || !(await repair(deps, request, digest))) return reply;
+  } catch (error) {
+    if (errorCode(error) !== "corrupt" || !(await repair(deps, request, digest))) throw error;
+  }
+  return route.handle(context, call);
+}
+
+async function repair(
+  deps: CacheDeps,
+  { context, repository }: ProxyRequest,
+  digest: Digest,
+): Promise<boolean> {
+  await context.damage.report(digest, "size");
+  const records = await withSnapshot(deps.store, (reader) => findStored(reader, digest));
+  const record = records.find(({ kind }) => kind === "manifest");
+  if (record?.isDamaged !== true) return record !== undefined;
+  const fetched = await deps.tasks.run(manifestTimeoutMs, async (signal) =>
+    (await repository.upstream(signal)).getManifest({ type: "digest", digest }, signal),
+  );
+  return fetched.ok && replaceContent(deps, record, [fetched.value.bytes]);
 }

@@ -3,7 +3,7 @@
 import type { Env } from "@sampan/env";
 import type { Feature } from "../../management/feature.ts";
 import { withDeps } from "../../management/route.ts";
-import { createArtifactContent } from "../artifacts/artifact-content.store.ts";
+import { createArtifactContent } from "../artifacts/artifact-content.ts";
 import { createSbomJob, type GenerateDeps } from "./generate.job.ts";
 import { createRegeneration } from "./regeneration.ts";
 import { sbomRoutes } from "./sbom.api.ts";

@@ -7,7 +7,7 @@ import type { Feature } from "../../management/feature.ts";
 import { withDeps } from "../../management/route.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import type { Advisories } from "../advisories/advisories.job.ts";
-import { createArtifactContent } from "../artifacts/artifact-content.store.ts";
+import { createArtifactContent } from "../artifacts/artifact-content.ts";
 import { createInventories } from "./matching/inventories.ts";
 import { createMatcher } from "./matching/matcher.ts";
 import { createRematchLoop } from "./matching/rematch.job.ts";
@@ -46,7 +46,7 @@ export function createScanning(
 ): Scanning {
   const { store, blobs } = deps;
   const { selectScanner = async () => ok(null), advisories = null } = deps;
-  const content = createArtifactContent(env, { blobs });
+  const content = createArtifactContent(env, { store, blobs });
   const inventories = createInventories(env, { store, blobs, content });
   const matcher = createMatcher(advisories);
   const reports = createReports({ content, inventories, matcher });

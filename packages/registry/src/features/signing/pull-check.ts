@@ -13,7 +13,7 @@ import { findListedManifest } from "../../content/manifests/manifests.ts";
 import { isModelPart } from "../../core/model-format.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { projectSetting } from "../../schema/project-settings.ts";
-import { createArtifactContent } from "../artifacts/artifact-content.store.ts";
+import { createArtifactContent } from "../artifacts/artifact-content.ts";
 import type { Project } from "../projects/projects.store.ts";
 import { indexesOf } from "../vulnerability-policy/exemptions.store.ts";
 import { type EffectiveSigners, readEffectiveSigners } from "./signers.store.ts";

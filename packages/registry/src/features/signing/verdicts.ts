@@ -6,7 +6,7 @@ import { SingleFlight } from "@sampan/env/async";
 import type { Store, Transaction } from "@sampan/kv/txn";
 import type { BlobStore } from "../../blobs/blobs.ts";
 import { isStoreFailure, runTransaction } from "../../meta/outcome.ts";
-import { createArtifactContent } from "../artifacts/artifact-content.store.ts";
+import { createArtifactContent } from "../artifacts/artifact-content.ts";
 import { type CheckRequest, createAttachmentChecker, hashOf } from "./attachment-checker.ts";
 import { type Attachment, type ImageVerdict, selectSignatures } from "./verdict.core.ts";
 import { findVerdict, isAttached, listAttachments, putVerdict } from "./verdicts.store.ts";

@@ -1,17 +1,21 @@
-// Names the images that a blob or manifest belongs to, by following its references upwards.
+// Follows references between damaged content and the images that it breaks.
 
 import type { Range, Reader } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
 import { listBlobRepositories } from "../../content/blobs/blob-links.ts";
-import { manifestTagsRange, readKey, referencesRange } from "../../meta/keys.ts";
-import { ignoreUnreadable } from "../../meta/record-bytes.ts";
+import { locateBlobs } from "../../content/manifests/batch-lookups.ts";
+import { decodeOutline } from "../../content/manifests/content-records.ts";
+import { manifestTagsRange, outlineKey, readKey, referencesRange } from "../../meta/keys.ts";
+import { ignoreUnreadable, readable } from "../../meta/record-bytes.ts";
 import { findProjectById } from "../projects/projects.store.ts";
 import { type EntryOf, entryTagsRange, holderOf } from "../trash/entries/keys.store.ts";
 import { findEntry, repositoryOf } from "../trash/entries/records.store.ts";
-import type { StoredCopy } from "./damage.store.ts";
+import { listDamagedManifests, type StoredCopy } from "./damage.store.ts";
 
 /** Each name may cost this many manifests, because the platforms of an index all lead to its tags. */
 const manifestsPerName = 4;
+/** The manifests of an index that are searched for damage. The others count as intact. */
+const partsMax = 256;
 
 interface Use {
   readonly repository: RepositoryName;
@@ -51,6 +55,20 @@ export async function describeUses(
   }
   const hasMore = names.size > namesMax || queue.length > 0;
   return `used by ${[...names].slice(0, namesMax).join(", ")}${hasMore ? " and more" : ""}`;
+}
+
+/** Returns true if a marked blob or manifest is below this manifest. */
+export async function hasDamagedPart(reader: Reader, root: Digest): Promise<boolean> {
+  const damaged = await listDamagedManifests(reader);
+  const manifests = new Set([root]);
+  for (const digest of manifests) {
+    if (damaged.includes(digest)) return true;
+    const outline = readable(await reader.get(outlineKey(digest)), decodeOutline);
+    if (outline === null) continue;
+    if ((await locateBlobs(reader, outline.blobs)).some((blob) => blob?.isDamaged)) return true;
+    for (const child of outline.children.slice(0, partsMax - manifests.size)) manifests.add(child);
+  }
+  return false;
 }
 
 async function listUses(

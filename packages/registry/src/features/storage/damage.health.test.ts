@@ -1,7 +1,13 @@
 import assert from "node:assert/strict";
-import { rm, truncate, writeFile } from "node:fs/promises";
+import { rename, rm, truncate, writeFile } from "node:fs/promises";
+import { dirname } from "node:path";
+import { Readable } from "node:stream";
+import { buffer } from "node:stream/consumers";
+import { IoError, ok } from "@sampan/env";
 import { SingleFlight } from "@sampan/env/async";
 import { computeDigest } from "@sampan/oci/model";
+import { copyArtifact } from "@sampan/oci/remote";
+import { readBlobBody } from "../../blobs/whole-body.ts";
 import { deleteManifest } from "../../content/manifests/manifest-removal.ts";
 import {
   manifestOf,
@@ -12,16 +18,20 @@ import {
 import { blobKey, tagKey } from "../../meta/keys.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { repository, tag, value } from "../../meta/testing/meta-world.ts";
+import { createArtifactContent } from "../artifacts/artifact-content.ts";
 import { createHold } from "../backup/holds.store.ts";
 import { readHeldBlob } from "../backup/reading.ts";
 import { createStoreCheck } from "./check.ts";
-import { contentDamaged } from "./damage.health.ts";
+import { blobStoreEmpty, contentDamaged } from "./damage.health.ts";
 import { readBlobRecord } from "./damage.store.ts";
+import { listDamaged } from "./stored.store.ts";
 import { listSuspects } from "./suspects.store.ts";
+import { reportSuspect } from "./verification.ts";
 
 /** It is large enough to have piece hashes. */
 const layer = Buffer.alloc(1_500_000, "layer");
 const digest = computeDigest(layer);
+const app = repository("library/app");
 const blobPath = `/v2/library/app/blobs/${digest}`;
 const tagPath = "/v2/library/app/manifests/v1";
 
@@ -70,6 +80,35 @@ const cases: readonly [name: string, damage: Step, find: Step, message: RegExp][
     "a changed file in a request for piece hashes",
     overwrite,
     (world) => world.expect(404, "GET", `/v2/library/app/_sampan/pieces/${digest}`),
+    /does not match its digest/,
+  ],
+  [
+    "a changed file in a replication",
+    overwrite,
+    async ({ parts }) => {
+      const blob = value(await parts.localRepository(app, "tester").getBlob(digest));
+      await assert.rejects(buffer(blob.stream));
+    },
+    /does not match its digest/,
+  ],
+  [
+    "a changed file in a chart download",
+    overwrite,
+    async ({ parts }) => {
+      const caller = { identity: { type: "anonymous" }, clientAddress: null } as const;
+      const { body } = await parts.pullFor(caller, app, {})("blobs", digest);
+      assert.ok(body !== null);
+      await assert.rejects(readBlobBody(body), /is damaged/);
+    },
+    /does not match its digest/,
+  ],
+  [
+    "a changed file in an addition",
+    overwrite,
+    (world) =>
+      withSnapshot(world.store, (reader) =>
+        createArtifactContent(world.env, world).blob(reader, { digest, size: layer.length }),
+      ),
     /does not match its digest/,
   ],
   [
@@ -144,3 +183,79 @@ for (const [name, remedy] of Object.entries(indexRemedies)) {
     assert.equal(await shown(world), "");
   });
 }
+
+async function pathOf(world: RegistryWorld, blob = digest): Promise<string> {
+  const record = await withSnapshot(world.store, (reader) => readBlobRecord(reader, blob));
+  const body = record && world.blobs.body(record.location, { start: 0, end: 1 });
+  assert.ok(body?.type === "file");
+  return body.path;
+}
+
+async function marked({ store }: RegistryWorld) {
+  return (await withSnapshot(store, (it) => listDamaged(it, { after: null, limit: 99 }))).records;
+}
+
+worldTest("no request uses a marked blob until its bytes are back", {}, async (world) => {
+  await push(world);
+  const allPath = "/v2/library/app/manifests/all";
+  await world.expect(201, "PUT", allPath, { body: index, headers: { "content-type": ociIndex } });
+  const path = await pathOf(world);
+  await overwrite(world, path);
+  const [finding] = (await storeCheck(world)).findings;
+  assert.match(finding?.detail ?? "", /used by library\/app:v1, library\/app:all$/);
+  await world.expect(500, "GET", blobPath, { headers: { range: "bytes=0-9" } });
+  for (const each of [blobPath, tagPath, allPath]) await world.expect(404, "HEAD", each);
+  await world.expect(200, "HEAD", allPath, { headers: { "user-agent": "containerd/2.0" } });
+  await world.expect(202, "POST", `/v2/library/b/blobs/uploads/?mount=${digest}&from=library/app`);
+  await world.expect(400, "PUT", `${tagPath}1`, {
+    body: child,
+    headers: { "content-type": ociManifest },
+  });
+  await writeFile(path, layer);
+  await world.expect(200, "GET", blobPath);
+  await world.expect(200, "HEAD", allPath);
+  assert.equal(await shown(world), "");
+});
+
+worldTest("a copy sends the damaged layer of an image that the target has", {}, async (world) => {
+  await push(world);
+  await overwrite(world, await pathOf(world));
+  await storeCheck(world);
+  const target = world.parts.localRepository(app, "tester");
+  const getBlob = async () => ok({ bytes: layer.length, stream: Readable.from([layer]) });
+  const reference = { type: "tag", tag: tag("v1") } as const;
+  const copied = await copyArtifact(
+    { repository: { ...target, getBlob }, reference, platform: null, referrers: false },
+    { repository: target, reference, existing: "keep", mountFrom: null, blobsAtOnce: 1 },
+    { planned() {}, moved() {}, finished() {} },
+  );
+  assert.equal(value(copied).blobs.copied, 1);
+  assert.deepEqual((await storeCheck(world)).findings, []);
+});
+
+worldTest("an empty volume marks nothing, but any number of lost files do", {}, async (world) => {
+  await push(world);
+  const others = Array.from({ length: 70 }, (_, at) => Buffer.from(`blob ${at}`));
+  await Promise.all(others.map((each) => world.pushBlob("library/app", each)));
+  const volume = dirname(dirname(await pathOf(world)));
+  await rename(volume, `${volume}.away`);
+  await world.expect(500, "GET", blobPath);
+  assert.equal(await shown(world), "");
+  assert.match(await shown(world, blobStoreEmpty), /has none of the blobs/);
+  assert.deepEqual(await marked(world), []);
+  await rename(`${volume}.away`, volume);
+  assert.equal(await shown(world, blobStoreEmpty), "");
+  for (const each of others) await rm(await pathOf(world, computeDigest(each)));
+  for (const each of others) await reportSuspect(world.env, world, computeDigest(each));
+  assert.equal((await marked(world)).length, others.length);
+});
+
+worldTest("a blob store that refuses or times out marks nothing", {}, async (world) => {
+  await push(world);
+  const { env, store, blobs } = world;
+  for (const code of ["io", "unavailable"]) {
+    const hash = () => Promise.reject(new IoError(code, "no access"));
+    assert.equal(await reportSuspect(env, { store, blobs, hash }, digest), false);
+  }
+  assert.deepEqual(await marked(world), []);
+});

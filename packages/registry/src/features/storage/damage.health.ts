@@ -7,12 +7,7 @@ import { withSnapshot } from "../../meta/snapshot.ts";
 import { describeUses } from "./affected-images.store.ts";
 import { findIncompleteIndexes } from "./missing-children.store.ts";
 import { dismissSuspects, readStored, type StoredRecord } from "./stored.store.ts";
-import {
-  indexListedSuspects,
-  listSuspects,
-  type Suspect,
-  type SuspectsPage,
-} from "./suspects.store.ts";
+import { listSuspects, type Suspect, type SuspectsPage, tidySuspects } from "./suspects.store.ts";
 import { findUnreadable } from "./unreadable-records.store.ts";
 import { type Damage, type Fault, type VerificationDeps, verifyStored } from "./verification.ts";
 
@@ -43,7 +38,7 @@ export const contentDamaged: HealthCheck<Deps> = {
   remedy: "Run `sampan store check`, then push the affected images again.",
   async run(deps) {
     const { env, store } = deps;
-    await indexListedSuspects(store);
+    await tidySuspects(store);
     const untilMs = env.clock.monotonic() + searchMsMax;
     const limit = new Semaphore(examinedTogetherMax);
     const problems: Problem[] = [];
@@ -88,7 +83,7 @@ export const blobStoreEmpty: HealthCheck<Deps> = {
 
 async function examine(
   deps: Deps,
-  { position, isIncomplete }: Suspect,
+  { position, isIncomplete, wrongAt }: Suspect,
   untilMs: number,
 ): Promise<Problem | "sound" | "unknown"> {
   const { env, store } = deps;
@@ -105,8 +100,9 @@ async function examine(
     };
   }
   if (record === undefined) return "sound";
+  const depth = wrongAt === undefined || record.isDamaged ? "size" : "digest";
   const verify = async () => ({
-    fault: await deps.verifying.run(position, () => verifyStored(deps, record, "size")),
+    fault: await deps.verifying.run(position, () => verifyStored(deps, record, depth)),
   });
   const leftMs = untilMs - env.clock.monotonic();
   const result = leftMs > 0 ? await waitAtMost(env, leftMs, verify()) : null;

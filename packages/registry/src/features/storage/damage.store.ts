@@ -29,6 +29,7 @@ import {
 } from "../../meta/keys.ts";
 import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
 import { decodeJson, encodeJson, readable } from "../../meta/record-bytes.ts";
+import { hasSuspectsKey } from "../backup/backup-keys.store.ts";
 import { noteForJournal } from "../journal/notes.store.ts";
 import { putSuspect, suspectAt } from "./suspects.store.ts";
 
@@ -50,17 +51,23 @@ export async function listDamagedManifests(reader: Reader): Promise<readonly Dig
   return decodeDamagedManifests(await reader.get(damagedManifestsKey()));
 }
 
+export interface CheckedStat extends ManifestStat {
+  /** The registry has damaged content, which this manifest may reference. */
+  readonly mayLackParts?: boolean;
+}
+
 /** As `statManifest`, but returns null for a damaged manifest. Both reads are sent together. */
 export async function statUndamagedManifest(
   reader: Reader,
   repository: RepositoryName,
   reference: Reference,
-): Promise<ManifestStat | null> {
-  const [found, damaged] = await Promise.all([
+): Promise<CheckedStat | null> {
+  const [found, [listed = null, flag = null]] = await Promise.all([
     statManifest(reader, repository, reference),
-    listDamagedManifests(reader),
+    reader.getMany([damagedManifestsKey(), hasSuspectsKey()]),
   ]);
-  return found === null || damaged.includes(found.digest) ? null : found;
+  if (found === null || decodeDamagedManifests(listed).includes(found.digest)) return null;
+  return flag === null ? found : { ...found, mayLackParts: true };
 }
 
 /** Returns the blob's record in any state, whichever repositories link it. */

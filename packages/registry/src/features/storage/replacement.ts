@@ -11,7 +11,7 @@ import type { VerificationDeps } from "./verification.ts";
 
 type Chunks = AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
 
-/** Returns false, and changes nothing, if the bytes have another digest. Throws if the source or a store fails. */
+/** Returns false if the bytes have another digest. Throws if the source or a store fails. */
 export async function replaceContent(
   { store, blobs }: VerificationDeps,
   record: StoredRecord,

@@ -4,6 +4,7 @@
 //
 //   backup 50 ‖ the record's key   what was found
 //   backup 50                      a list of such rows, which release 0.4.0 writes
+//   backup 60                      (empty) there are rows; a request reads this instead of scanning
 
 import { type Env, errorMessage, ok } from "@sampan/env";
 import type { Key, Reader, Store, Transaction } from "@sampan/kv/txn";
@@ -11,7 +12,7 @@ import { keyAfter, under } from "../../meta/keys.ts";
 import { runTransaction } from "../../meta/outcome.ts";
 import { decodeJson, encodeJson, readable } from "../../meta/record-bytes.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
-import { suspectsKey } from "../backup/backup-keys.store.ts";
+import { hasSuspectsKey, suspectsKey } from "../backup/backup-keys.store.ts";
 
 const version = 1;
 const changedTogetherMax = 500;
@@ -21,6 +22,8 @@ export interface Suspect {
   readonly position: string;
   /** The modification time of the bytes that were read and found wrong. It is only compared for equality. */
   readonly modifiedMs?: number | undefined;
+  /** From release 0.4.0, which set no mark: the bytes at this location did not match their digest. */
+  readonly wrongAt?: string;
   /** The manifest is an index that lacked a child. */
   readonly isIncomplete?: boolean;
 }
@@ -58,6 +61,8 @@ export async function findSuspect(reader: Reader, position: string): Promise<Sus
 /** Keeps the other fields of an existing row, and writes nothing if there is no change. */
 export async function putSuspect(transaction: Transaction, suspect: Suspect): Promise<void> {
   const before = await findSuspect(transaction, suspect.position);
+  if ((await transaction.get(hasSuspectsKey())) === null)
+    transaction.put(hasSuspectsKey(), new Uint8Array());
   const after = { ...before, ...suspect };
   if (JSON.stringify(after) === JSON.stringify(before)) return;
   transaction.put(rowKey(suspect.position), encodeJson(version, after));
@@ -84,14 +89,23 @@ export async function addSuspects(
   }
 }
 
-/** Turns the list of release 0.4.0 into rows. After a conflict, the list stays for the next call. */
-export async function indexListedSuspects(store: Store): Promise<void> {
-  if ((await withSnapshot(store, (reader) => reader.get(suspectsKey()))) === null) return;
+/** Turns the list of release 0.4.0 into rows, and corrects the flag. A lost race is left to the next call. */
+export async function tidySuspects(store: Store): Promise<void> {
+  const [[list = null, flag = null], [row]] = await withSnapshot(store, (reader) =>
+    Promise.all([
+      reader.getMany([suspectsKey(), hasSuspectsKey()]),
+      listSuspects(reader, { after: null, limit: 1 }),
+    ]),
+  );
+  if (list === null && (row === undefined) === (flag === null)) return;
   await runTransaction<null, never>(store, async (transaction) => {
     const decode = (value: Uint8Array) => decodeJson<{ suspects: Suspect[] }>(value, version);
     const listed = readable(await transaction.get(suspectsKey()), decode)?.suspects ?? [];
     await Promise.all(listed.map((each) => putSuspect(transaction, each)));
     transaction.delete(suspectsKey());
+    const rows = await listSuspects(transaction, { after: null, limit: 1 });
+    if (rows.length === 0) transaction.delete(hasSuspectsKey());
+    else transaction.put(hasSuspectsKey(), new Uint8Array());
     return ok(null);
   });
 }

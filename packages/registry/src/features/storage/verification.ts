@@ -12,6 +12,7 @@ import {
 } from "@sampan/oci/model";
 import type { BlobBody, BlobLocation, BlobStore } from "../../blobs/blobs.ts";
 import { streamBlobBody } from "../../blobs/body-stream.ts";
+import { findLocations } from "../../content/blobs/locations.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { isSameCopy, markDamage } from "./damage.store.ts";
 import { findStored, listNeighbours, readStored, type StoredRecord } from "./stored.store.ts";
@@ -43,11 +44,13 @@ export interface VerificationDeps {
   readonly hash?: (body: BlobBody, algorithm: DigestAlgorithm) => Promise<Digest>;
 }
 
-/** `size` reads no bytes, except those of marked content that have changed since they were marked. */
+/** `size` reads no bytes, except those of marked content that is small or has changed since. */
 export type Depth = "size" | "digest";
 
 /** The blob store counts as empty if it also lacks this many other blobs, or all the others. */
 const neighboursMax = 16;
+/** A modification time can miss a change, so it is trusted only where reading is costly. */
+const rereadBytesMax = 1024 * 1024;
 /** The errors with which a filesystem reports that one file is unusable. */
 const brokenFileCodes: readonly (string | null)[] = ["EIO", "EISDIR", "EBADMSG", "EUCLEAN"];
 
@@ -127,7 +130,7 @@ async function findFault(
     }
     const { modifiedMs } = stat;
     if (depth === "size" && !record.isDamaged) return null;
-    if (depth === "size" && modifiedMs === wrongMs) {
+    if (depth === "size" && modifiedMs === wrongMs && stat.bytes > rereadBytesMax) {
       const detail = `the content at ${location} does not match its digest`;
       return { damage: "wrong-digest", detail, modifiedMs };
     }
@@ -148,18 +151,23 @@ async function readFault(
     const actual = await hash(blobs.body(location, { start: 0, end }), digestAlgorithm(digest));
     return actual === digest ? null : wrongDigest(actual, `at ${location}`);
   } catch (error) {
-    const cause = error instanceof IoError ? error.cause : error;
-    if (!brokenFileCodes.includes(errorCode(cause))) throw error;
+    if (!isBrokenFile(error)) throw error;
     return { damage: "unreadable", detail: errorMessage(error) };
   }
+}
+
+export function isBrokenFile(error: unknown): boolean {
+  return brokenFileCodes.includes(errorCode(error instanceof IoError ? error.cause : error));
 }
 
 /** Tells a lost file from a volume that is not mounted. Throws if the bucket does not exist. */
 async function seemsEmpty({ store, blobs }: VerificationDeps, lost: StoredRecord) {
   const others = await withSnapshot(store, (reader) => listNeighbours(reader, lost, neighboursMax));
   for (const location of others) if ((await blobs.stat(location)) !== null) return false;
-  await blobs.list(null, 1);
-  return others.length > 0;
+  // After a large loss, the sample may miss what is left. The bytes of an upload prove nothing.
+  const left = await blobs.list(null, neighboursMax);
+  const owners = await withSnapshot(store, (reader) => findLocations(reader, left));
+  return others.length > 0 && !owners.some((owner) => owner?.type === "blob");
 }
 
 async function hashBody(body: BlobBody, algorithm: DigestAlgorithm): Promise<Digest> {

@@ -5,7 +5,7 @@ import type { Store } from "@sampan/kv/txn";
 import type { BlobStore } from "../../blobs/blobs.ts";
 import type { Feature } from "../../management/feature.ts";
 import { withDeps } from "../../management/route.ts";
-import { createArtifactContent } from "../artifacts/artifact-content.store.ts";
+import { createArtifactContent } from "../artifacts/artifact-content.ts";
 import { runExpiry } from "./expiry.job.ts";
 import { historyRoute } from "./history.api.ts";
 import { rollbackRoute } from "./rollback.api.ts";

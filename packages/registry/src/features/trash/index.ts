@@ -7,7 +7,7 @@ import type { BlobStore } from "../../blobs/blobs.ts";
 import type { JobKind } from "../../jobs/job-kind.ts";
 import type { Feature } from "../../management/feature.ts";
 import { withDeps } from "../../management/route.ts";
-import { createArtifactContent } from "../artifacts/artifact-content.store.ts";
+import { createArtifactContent } from "../artifacts/artifact-content.ts";
 import { entryRoutes } from "./entries/entries.api.ts";
 import { type RestoreParameters, restoreJob } from "./plans/queue.ts";
 import { restoreJobRoutes } from "./plans/restores.api.ts";

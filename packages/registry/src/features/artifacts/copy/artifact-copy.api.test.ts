@@ -31,7 +31,7 @@ import {
   withMeta,
 } from "../../../meta/testing/meta-world.ts";
 import { deleteRepository } from "../../projects/repository-deletion.store.ts";
-import { createArtifactContent } from "../artifact-content.store.ts";
+import { createArtifactContent } from "../artifact-content.ts";
 import { copyArtifact } from "./artifact-copy.api.ts";
 
 const from = repository("library/from");

@@ -22,6 +22,7 @@ import { cacheLimit } from "../../../meta/cache-limit.ts";
 import { runTransaction } from "../../../meta/outcome.ts";
 import { withSnapshot } from "../../../meta/snapshot.ts";
 import type { ArtifactContent } from "../../artifacts/artifact-content.store.ts";
+import { reportSuspect } from "../../storage/verification.ts";
 import { decodeCompressed, encodeCompressed } from "../records/compressed.store.ts";
 import { layerIndexKey } from "../records/scan-keys.store.ts";
 import type { LayerList } from "../records/scan-records.store.ts";
@@ -103,7 +104,7 @@ export function createInventories(
   async function hasProgram(layers: readonly Digest[], signal: AbortSignal): Promise<boolean> {
     for (const digest of layers) {
       const [blob = null] = await withSnapshot(store, (reader) => locateBlobs(reader, [digest]));
-      if (blob === null) return true;
+      if (blob === null || blob.isDamaged) return true;
       const body = blobs.body(blob.location, { start: 0, end: blob.bytes });
       if (await mayHoldProgram(Readable.from(openBody(body), { signal, highWaterMark: 1 })))
         return true;
@@ -120,6 +121,7 @@ export function createInventories(
     );
     if (stored !== null && storedVersion(stored) >= indexVersion) return false;
     if (blob === null) throw new ScanError("it is missing from the registry");
+    if (blob.isDamaged) throw new ScanError("its data is missing or damaged");
     indexer ??= createLayerIndexer(env);
     const open = () => openBody(blobs.body(blob.location, { start: 0, end: blob.bytes }));
     const value = await encodeCompressed(await indexer.index(open, signal), "its package list");
@@ -142,6 +144,7 @@ export function createInventories(
       return await inFlight.run(digest, () => indexLayer(digest, signal));
     } catch (error) {
       const isMissing = errorCode(error) === "not-found" || errorCode(error) === "ENOENT";
+      if (!signal.aborted) await reportSuspect(env, { store, blobs }, digest);
       if (!isMissing && !(error instanceof ScanError)) throw error;
       const cause = error instanceof ScanError ? error.message : "its data is missing";
       throw new ScanError(`cannot scan layer ${digest}: ${cause}`);

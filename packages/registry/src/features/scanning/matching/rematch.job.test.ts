@@ -6,7 +6,7 @@ import type { Pushed } from "../../../management/testing/content.ts";
 import { app } from "../../../management/testing/content.ts";
 import { withSnapshot } from "../../../meta/snapshot.ts";
 import { readFeedRevision } from "../../advisories/advisories.store.ts";
-import { createArtifactContent } from "../../artifacts/artifact-content.store.ts";
+import { createArtifactContent } from "../../artifacts/artifact-content.ts";
 import { scanKey } from "../records/scan-keys.store.ts";
 import { findScanRecord, putScanRecord } from "../records/scan-records.store.ts";
 import { createReports } from "../reports/reports.ts";

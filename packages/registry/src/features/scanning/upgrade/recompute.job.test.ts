@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
 import { npmLayer } from "@sampan/scanner/testing";
 import type { Pushed } from "../../../management/testing/content.ts";
-import { createArtifactContent } from "../../artifacts/artifact-content.store.ts";
+import { createArtifactContent } from "../../artifacts/artifact-content.ts";
 import { changeConfiguration } from "../../configuration/configuration.store.ts";
 import { createInventories } from "../matching/inventories.ts";
 import { createMatcher } from "../matching/matcher.ts";

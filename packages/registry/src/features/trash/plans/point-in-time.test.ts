@@ -15,7 +15,7 @@ import {
   testImage,
   testIndex,
 } from "../../../meta/testing/meta-world.ts";
-import { createArtifactContent } from "../../artifacts/artifact-content.store.ts";
+import { createArtifactContent } from "../../artifacts/artifact-content.ts";
 import { findQuota, setQuota } from "../../quotas/quotas.store.ts";
 import { library, pushAt } from "../../retention/testing/retention-world.ts";
 import { artifacts } from "../../scanning/testing/scan-world.ts";

@@ -21,7 +21,7 @@ import {
   value,
   withMeta,
 } from "../../../meta/testing/meta-world.ts";
-import { createArtifactContent } from "../../artifacts/artifact-content.store.ts";
+import { createArtifactContent } from "../../artifacts/artifact-content.ts";
 import { deleteArtifact } from "../../artifacts/deletion/artifact-removal.store.ts";
 import { until } from "../../replication/testing/sites.ts";
 import { dayMs, exists, library, pushAt, ruleOf } from "../../retention/testing/retention-world.ts";
@@ -64,7 +64,7 @@ export async function pushSigned(
 
 function binOf({ env, calm, store }: MetaWorld) {
   const by = () => ({ repository: app, actor: "ann", nowMs: env.clock.now() });
-  const artifactContent = createArtifactContent(env, { blobs: createMemoryBlobs(env) });
+  const artifactContent = createArtifactContent(env, { store, blobs: createMemoryBlobs(env) });
   return {
     by,
     remove: async ({ digest }: TestManifest) =>
