@@ -188,14 +188,14 @@ for (const [tier, setup] of [
     assert.equal(world.metric("reads_total", { result: "shared" }), 8);
   });
 
-  test(`${tier}, bytes with a wrong digest are not kept`, async (context) => {
+  test(`${tier}, bytes with a wrong digest are neither completed nor kept`, async (context) => {
     const world = await startWorld(context, setup);
     const blob = world.add(largeBytes);
     const wrong = { ...blob, content: randomBytes(largeBytes) };
     world.objects.set(blob.location, wrong.content);
-    await world.pull(wrong);
+    await assert.rejects(world.pull(wrong), /do not match/);
     assert.equal(world.metric("errors_total", { cause: "digest" }), 1);
-    assert.equal(await world.pull(wrong), 1);
+    await assert.rejects(world.pull(wrong), /do not match/);
 
     const repaired = { ...blob, location: world.add(1).location };
     world.objects.set(repaired.location, blob.content);

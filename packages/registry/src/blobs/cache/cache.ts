@@ -70,6 +70,8 @@ export function createBlobCache(
   const { clock } = env;
   const seenMs = new BoundedCache<BlobLocation, number>({ max: locationsMax });
   const checks = new SingleFlight<BlobLocation, boolean>();
+  /** The error of the last fetch, if it found the wrong digest. Its clients must not fall back to S3. */
+  const mismatches = new BoundedCache<BlobLocation, unknown>({ max: locationsMax });
   const memory =
     options.memoryBytes > 0 ? new MemoryTier({ fetch, metrics }, options.memoryBytes) : null;
   const disk =
@@ -83,18 +85,24 @@ export function createBlobCache(
   async function* fetch(blob: StoredBlob): AsyncGenerator<Uint8Array> {
     const { digest, location } = blob;
     const startMs = clock.monotonic();
+    mismatches.delete(location);
     try {
       yield* verifiedBlocks(blobs, blob);
       seenMs.set(location, startMs);
     } catch (error) {
       seenMs.delete(location);
       if (errorCode(error) === digestMismatch) {
+        mismatches.set(location, error);
         metrics.errors.add(1, { cause: "digest" });
         env.log.error("a blob in S3 does not match its digest; run sampan store check", { digest });
         await deps.onMismatch?.(digest);
       }
       throw error;
     }
+  }
+
+  function refuseMismatch(location: BlobLocation): void {
+    if (mismatches.has(location)) throw mismatches.get(location);
   }
 
   async function open(
@@ -109,6 +117,7 @@ export function createBlobCache(
     }
     // The first part is read before the headers are sent, so that a missing object gets an error status.
     const first = await readPart(read, range);
+    if (first === null) refuseMismatch(blob.location);
     return first && stream(blob, range, { read, first });
   }
 
@@ -125,6 +134,7 @@ export function createBlobCache(
       if (at === end) return;
       part = await readPart(from.read, { start: at, end });
     }
+    refuseMismatch(location);
     yield* streamBlobBody(blobs.body(location, { start: at, end }));
   }
 

@@ -11,8 +11,9 @@ import { linkCounts, putLink, rescueBlob } from "../blobs/blob-links.ts";
 import { decodeBlob, decodeBlobLink } from "../blobs/blob-records.ts";
 import type { Outline } from "./content-records.ts";
 import { decodeManifest } from "./manifest-records.ts";
+import type { WithOrigin } from "./push-origin.ts";
 
-export interface NamedContent {
+export interface NamedContent extends WithOrigin {
   readonly repository: RepositoryName;
   readonly manifest: Manifest;
   /** Its `blobs` include the optional blobs that the repository has. */
@@ -38,7 +39,9 @@ export async function missingDigests(reader: Reader, named: NamedContent): Promi
     const link = links[index] ?? null;
     const of = { repository, digest };
     const blob = readable(blobs[index], decodeBlob);
-    const there = link !== null && blob !== null && blob.isDamaged !== true;
+    // A rebuild must keep the image, so that its blob can be repaired.
+    const isUsable = blob !== null && (!blob.isDamaged || named.origin?.type === "rebuild");
+    const there = link !== null && isUsable;
     const counts = there && (isUnused(link) || (await linkCounts(reader, link, of)));
     if (!counts) missing.push(digest);
   }

@@ -24,6 +24,7 @@ import {
   putDescription,
   readDescriptions,
 } from "../artifacts/repositories/repository-descriptions.store.ts";
+import { hasSuspectsKey } from "../backup/backup-keys.store.ts";
 import {
   artifactLabelsMax,
   labelIdsOf,
@@ -34,6 +35,7 @@ import { findLabels } from "../labels/labels.store.ts";
 import { manifestPullKey, repositoryPullsKey } from "../pulls/pull-keys.store.ts";
 import { decodeNumber, putNumber } from "../pulls/pull-records.store.ts";
 import { putPullTime } from "../pulls/pulls.store.ts";
+import { hasDamagedPart } from "../storage/affected-images.store.ts";
 import {
   decodeImported,
   encodeImported,
@@ -102,13 +104,16 @@ export async function planArtifact(
 ): Promise<Update | null> {
   const { repository } = run;
   const { digest, pushedMs, pulledMs } = source;
-  const [link = null, arrival = null, pull = null, ...rows] = await reader.getMany([
+  const [hasSuspects, link = null, arrival = null, pull = null, ...rows] = await reader.getMany([
+    hasSuspectsKey(),
     manifestKey(repository, digest),
     repushKey(repository, digest),
     manifestPullKey(repository, digest),
     ...source.tags.map(({ tag }) => manifestTagKey(repository, digest, tag)),
   ]);
   if (link === null) return null;
+  // The import then copies a damaged artifact again.
+  if (hasSuspects && (await hasDamagedPart(reader, digest))) return null;
   const update = await planLabels(reader, { ...run, digest }, source.labelIds);
   const { writes } = update;
   const record = decodeManifest(link);

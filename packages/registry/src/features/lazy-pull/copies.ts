@@ -93,7 +93,7 @@ async function buildNew(build: Build, digest: Digest): Promise<Built> {
       : await readBlobBody(blobs.body(content.location, { start: 0, end: found.bytes }));
   const parsed = parseManifest(bytes, found.mediaType);
   if (!parsed.ok || computeDigest(bytes, digestAlgorithm(digest)) !== digest) {
-    await reportSuspect(run.env, run, digest);
+    await reportSuspect(build.run.env, build.run, digest);
     throw new FinalJobError(`the stored manifest ${digest} is damaged`);
   }
   const manifest = parsed.value;

@@ -118,7 +118,7 @@ export function createServeManifest(
     { result, digest, fill, previous }: Resolved,
     deadlineMs: number,
   ): Promise<Served> {
-    const { context, route, call, repository } = request;
+    const { repository } = request;
     const checks = deps.checks.filter((check) => check.modeOf(repository.project) !== "off");
     const needsSignatures = checks.some(({ name }) => name === "signature");
     const leftMs = (): number => deadlineMs - env.clock.monotonic();

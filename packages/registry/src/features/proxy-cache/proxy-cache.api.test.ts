@@ -9,6 +9,7 @@ import type { Store } from "@sampan/kv/txn";
 import { mediaTypes } from "@sampan/oci/model";
 import { buildArtifact, buildImage, buildIndex, content, descriptorOf } from "@sampan/oci/testing";
 import { errorCodes, jsonOf } from "../../distribution/testing/http-client.ts";
+import { contentKey } from "../../meta/keys.ts";
 import { changeConfiguration } from "../configuration/configuration.store.ts";
 import { findIncompleteIndexes } from "../storage/missing-children.store.ts";
 import { imageOf, layerOf, openProxyWorld } from "./testing/proxy-world.ts";
@@ -146,6 +147,30 @@ for (const onDisk of [false, true]) {
     assert.equal(upstream.requests.length, 1);
   });
 }
+
+test("a lost layer and a damaged manifest are fetched again in the same request", async (context) => {
+  const { upstream, get, send, blobs, store } = await openProxyWorld(context);
+  const layer = layerOf("lost");
+  const path = `blobs/${layer.digest}`;
+  upstream.contents.set(`team/app/${path}`, layer);
+  // A range is answered only once the blob is stored, and so is an index.
+  await send("GET", `/v2/hub/team/app/${path}`, { headers: { range: "bytes=0-1" } });
+  const stored = await blobs.list(null, 10);
+  assert.equal(stored.length, 1);
+  await blobs.deleteAll(stored);
+  assert.ok((await get(path)).body.equals(layer.bytes));
+
+  const index = content(mediaTypes.ociIndex, Buffer.from('{"schemaVersion":2,"manifests":[]}'));
+  upstream.contents.set(`team/app/manifests/${index.digest}`, index);
+  await get(`manifests/${index.digest}`);
+  await store.transact(async (transaction) => {
+    const key = contentKey(index.digest);
+    const record = Buffer.from((await transaction.get(key)) ?? []);
+    record.write("X", record.indexOf("schemaVersion"));
+    transaction.put(key, record);
+  });
+  assert.ok((await get(`manifests/${index.digest}`)).body.equals(index.bytes));
+});
 
 test("wrong bytes are neither completed nor stored", async (context) => {
   const { upstream, origin, get, send, blobs } = await openProxyWorld(context);

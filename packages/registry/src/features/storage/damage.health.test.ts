@@ -207,7 +207,7 @@ worldTest("no request uses a marked blob until its bytes are back", {}, async (w
   for (const each of [blobPath, tagPath, allPath]) await world.expect(404, "HEAD", each);
   await world.expect(200, "HEAD", allPath, { headers: { "user-agent": "containerd/2.0" } });
   await world.expect(202, "POST", `/v2/library/b/blobs/uploads/?mount=${digest}&from=library/app`);
-  await world.expect(400, "PUT", `${tagPath}1`, {
+  await world.expect(404, "PUT", `${tagPath}1`, {
     body: child,
     headers: { "content-type": ociManifest },
   });
@@ -225,7 +225,13 @@ worldTest("a copy sends the damaged layer of an image that the target has", {}, 
   const getBlob = async () => ok({ bytes: layer.length, stream: Readable.from([layer]) });
   const reference = { type: "tag", tag: tag("v1") } as const;
   const copied = await copyArtifact(
-    { repository: { ...target, getBlob }, reference, platform: null, referrers: false },
+    {
+      repository: { ...target, getBlob },
+      reference,
+      platform: null,
+      referrers: false,
+      signal: undefined,
+    },
     { repository: target, reference, existing: "keep", mountFrom: null, blobsAtOnce: 1 },
     { planned() {}, moved() {}, finished() {} },
   );

@@ -77,7 +77,7 @@ export const blobStoreEmpty: HealthCheck<Deps> = {
     const fault = record && (await verifyStored(deps, record, "size"));
     if (fault?.damage !== "missing" || fault.isTransient !== true) return [];
     const message = "The blob store has none of the blobs that the registry looked for.";
-    return [{ object: "blob store", message }];
+    return [{ object: "blob store", message, remedy: blobStoreEmpty.remedy }];
   },
 };
 

@@ -49,7 +49,7 @@ async function pushSource({ calm }: MetaWorld): Promise<void> {
 }
 
 function copyWith({ env }: MetaWorld, store: Store) {
-  const artifactContent = createArtifactContent(env, { blobs: createMemoryBlobs(env) });
+  const artifactContent = createArtifactContent(env, { store, blobs: createMemoryBlobs(env) });
   const copy = { from, to, digest: index.digest, actor: "x", nowMs };
   return copyArtifact({ store, artifactContent }, copy);
 }
@@ -82,7 +82,10 @@ test("a copy includes uploaded foreign layers and the blobs of an index", () =>
     const image = imageOf("windows", [uploaded, descriptor(foreignType, "absent")]);
     const cache = manifestOf({ manifests: [cached] });
     await uploadBlobs(meta.calm, from, [uploaded.digest, cached.digest]);
-    const artifactContent = createArtifactContent(meta.env, { blobs: createMemoryBlobs(meta.env) });
+    const artifactContent = createArtifactContent(meta.env, {
+      store: meta.store,
+      blobs: createMemoryBlobs(meta.env),
+    });
     for (const manifest of [image, cache]) {
       await pushImage(meta.calm, from, manifest);
       const copy = { from, to, digest: manifest.digest, actor: "x", nowMs };

@@ -130,6 +130,9 @@ function copyFailed(failure: CopyFailure, from: string): ApiReply {
       return failed("not-found", "the target project was deleted");
     default:
       // The content was deleted during the copy, or was already damaged.
-      return failed("not-found", `cannot copy artifact ${from}: some of its content is missing`);
+      return failed(
+        "not-found",
+        `cannot copy artifact ${from}: some of its content is missing or damaged`,
+      );
   }
 }

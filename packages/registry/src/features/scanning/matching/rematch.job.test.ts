@@ -95,7 +95,7 @@ check("an outdated scan that commits during a re-match loses no finding", async 
         await registerSummary(transaction, outdated.revision);
       });
 
-    const content = createArtifactContent(env, { blobs });
+    const content = createArtifactContent(env, { store, blobs });
     const inventories = createInventories(env, { store, blobs, content });
     const matcher = createMatcher(null);
     const reports = createReports({ content, inventories, matcher });

@@ -89,7 +89,7 @@ check("nothing is recomputed in read-only mode", async (world) => {
     await makeOutdated(world, image);
     const change = { read_only: true };
     assert.ok((await changeConfiguration(store, { change, actor: "admin", nowMs: 0 })).ok);
-    const content = createArtifactContent(env, { blobs });
+    const content = createArtifactContent(env, { store, blobs });
     const inventories = createInventories(env, { store, blobs, content });
     const matcher = createMatcher(null);
     const reports = createReports({ content, inventories, matcher });

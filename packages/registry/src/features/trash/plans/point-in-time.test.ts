@@ -62,7 +62,7 @@ function runOn({ env, blobs }: BinApi, store: Store, at: string, signal?: AbortS
   return runRestore({
     env,
     store,
-    artifactContent: createArtifactContent(env, { blobs }),
+    artifactContent: createArtifactContent(env, { store, blobs }),
     selection: { ...selection, askedMs: env.clock.now() },
     actor: "ann",
     execution: 99,
