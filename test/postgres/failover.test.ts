@@ -58,7 +58,7 @@ test("a registry restarts after a failover that lost its last start", { skip }, 
   equal(checked.code, 0, checked.stderr + checked.stdout);
   const isReported = async () =>
     (await (await third.api("/system/health?refresh=true")).text()).includes(
-      "No blobs are deleted.",
+      "store has lost commits: ",
     );
   equal(await isReported(), true);
   equal((await sampan(["store", "accept-loss", "--yes"], login)).code, 0);

@@ -11,7 +11,7 @@ import { isInstalled } from "../system/installation.store.ts";
 import { Evidence, type Gathered, type Stores } from "./evidence.ts";
 import type { Gate, Receipt } from "./gated-store.ts";
 import { findLostMarks, restoreMarks } from "./marks.ts";
-import { needsNewEpoch, type Observation, successorOf } from "./verdict.core.ts";
+import { needsNewEpoch, type Observation, successorOf } from "./verdict.ts";
 
 const tickMs = 1_000;
 /** A process reads the epoch at every tick for `alertMs` after a reconnection, and else this often. */
