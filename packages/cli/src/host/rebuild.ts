@@ -1,5 +1,6 @@
 // `sampan store rebuild`: brings images back from the blob store, without a running server.
 
+import { limitHeap, planMemory, readRegistrySecrets } from "@sampan/server/config";
 import type { OmissionReason, Rebuilt } from "@sampan/server/roles/rebuild";
 import type { Command } from "commander";
 import { confirm } from "../admin/client/results.ts";
@@ -29,7 +30,7 @@ export function addRebuild(store: Command, terminal: Terminal): void {
     .option("--json", "print JSON")
     .addHelpText("after", examples)
     .action((options: RebuildOptions) => runRebuild(terminal, options));
-  addSettings(rebuild, [...new Set([...targetSettingNames, "blobsTakeOver" as const])]);
+  addSettings(rebuild, [...targetSettingNames, "blobsTakeOver"]);
 }
 
 const examples = `
@@ -45,7 +46,10 @@ type RebuildOptions = SettingsOptions & {
 };
 
 async function runRebuild(terminal: Terminal, options: RebuildOptions): Promise<void> {
-  const { config } = await resolveSettings(terminal, options);
+  const resolved = await readRegistrySecrets((await resolveSettings(terminal, options)).config);
+  if (!resolved.ok) throw new CommandFailure(resolved.error, 2);
+  const { config } = resolved.value;
+  limitHeap(planMemory(config));
   if (config.data === null) throw new CommandFailure("specify the data directory with --data", 2);
   const { createNodeEnv } = await import("@sampan/env/node");
   const { rebuildStore, hasLosses, omissionReasons } = await import("@sampan/server/roles/rebuild");

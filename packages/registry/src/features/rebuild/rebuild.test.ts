@@ -10,6 +10,7 @@ import { deleteManifest, deleteTag } from "../../content/manifests/manifest-remo
 import { readTagState } from "../../content/tags/tag-versions.ts";
 import type { ProjectName } from "../../core/project-name.ts";
 import { locationKey, manifestKey, referrerKey, uploadKey } from "../../meta/keys.ts";
+import { brokenInvariants } from "../../meta/testing/invariants.ts";
 import {
   blobBytes,
   digestOf,
@@ -24,6 +25,7 @@ import {
   value,
   withMeta,
 } from "../../meta/testing/meta-world.ts";
+import { createImmutableRule } from "../immutability/immutable-tags.store.ts";
 import { type JournalEntry, keyOf, type ManifestEntry } from "../journal/entries.core.ts";
 import { encodeFile, indexName, partName, runName, timelineName } from "../journal/format.ts";
 import { createProject, findProject } from "../projects/projects.store.ts";
@@ -111,7 +113,12 @@ function createScene(meta: MetaWorld) {
 }
 
 function scenario(name: string, body: (scene: ReturnType<typeof createScene>) => Promise<void>) {
-  test(name, () => withMeta({}, (meta) => body(createScene(meta))));
+  test(name, () =>
+    withMeta({}, async (meta) => {
+      await body(createScene(meta));
+      assert.deepEqual(await meta.read(brokenInvariants), []);
+    }),
+  );
 }
 
 scenario("indexes, referrers and copies come back once, as the dry run predicts", async (s) => {
@@ -180,6 +187,18 @@ scenario("later tags and deletions stay, also if the journal lacks them", async 
     ["moved", "later", "removed", "deleted"].map((name) => s.tagged(name)),
   );
   assert.deepEqual(digests, [two.digest, one.digest, null, null]);
+});
+
+scenario("an immutable tag stays, and the image comes back with its other tags", async (s) => {
+  value(await createProject(s.calm, creation));
+  await pushImage(s.calm, app, one, ["v1"]);
+  const all = { pattern: "**", excludes: false };
+  const rule = { disabled: false, repositories: all, tags: all };
+  value(await createImmutableRule(s.calm, { project: team, actor: "ann", nowMs, rule }));
+  await s.addImage(two, ["v1", "v2"]);
+  await s.save();
+  assert.deepEqual((await s.rebuild()).omissions.immutable?.names, ["team/app:v1"]);
+  assert.deepEqual([await s.tagged("v1"), await s.tagged("v2")], [one.digest, two.digest]);
 });
 
 scenario("a full quota is charged, and refuses nothing", async (s) => {
