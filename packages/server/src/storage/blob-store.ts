@@ -66,7 +66,10 @@ export async function peekBlobStore(
 ): Promise<Result<Pick<OpenBlobs, "blobs" | "close">, string>> {
   if (config.blobs !== null)
     return openBucket(env, { config, place: config.blobs }, { owner: null });
-  const blobs = createFilesystemBlobs(env, { directory: join(path, "blobs") });
+  const blobs = createFilesystemBlobs(env, {
+    directory: join(path, "blobs"),
+    pageCacheBytes: config.blobPageCache,
+  });
   return ok({ blobs, close: () => undefined });
 }
 

@@ -4,7 +4,6 @@ import type { Env } from "@sampan/env";
 import { bindChecks } from "@sampan/env/health";
 import type { Feature } from "../../management/feature.ts";
 import { withDeps } from "../../management/route.ts";
-import { createNumbersFeature } from "../numbers/index.ts";
 import type { Stores } from "./evidence.ts";
 import { gateStore } from "./gated-store.ts";
 import { keepingBlobs } from "./kept-blobs.ts";
@@ -17,14 +16,6 @@ export function watchStores(env: Env, stores: Stores) {
   const watch = new EpochWatch(env, stores);
   const store = { ...gateStore(stores.store, watch), epochs: watch };
   return { store, blobs: keepingBlobs(env, { store, blobs: stores.blobs }, watch), watch };
-}
-
-/** Runs the check of a registry's start, for a command that writes to an installed store. */
-export async function enterEpoch(env: Env, stores: Stores): Promise<void> {
-  const watched = watchStores(env, stores);
-  // Creating the feature adds its step, which skips the IDs of lost commits.
-  createNumbersFeature(env, watched);
-  await watched.watch.wait("write");
 }
 
 export function createLostCommitsFeature(env: Env, { store, blobs }: Stores): Feature {

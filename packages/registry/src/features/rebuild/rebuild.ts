@@ -12,7 +12,7 @@ import { readable } from "../../meta/record-bytes.ts";
 import { scanPages } from "../../meta/scan-pages.ts";
 import { type EntryFilter, type Journal, openJournal } from "../journal/reader.ts";
 import { recordLoss } from "../lost-commits/decision.ts";
-import { enterEpoch } from "../lost-commits/index.ts";
+import { enterEpoch } from "../lost-commits/entry.ts";
 import { projectsRange } from "../projects/project-keys.store.ts";
 import { decodeProject } from "../projects/projects.store.ts";
 import { putLoss as putPullLoss } from "../pulls/counters.store.ts";
