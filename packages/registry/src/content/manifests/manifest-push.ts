@@ -17,7 +17,7 @@ import type { Result } from "@sampan/env";
 import { assert, err, ok } from "@sampan/env";
 import type { Key, Store, Transaction } from "@sampan/kv/txn";
 import type { Digest, Manifest, RepositoryName, Tag } from "@sampan/oci/model";
-import { optionalBlobs, referrerArtifactType, requiredBlobs } from "@sampan/oci/model";
+import { referrerArtifactType } from "@sampan/oci/model";
 import type { BlobLocation } from "../../blobs/blobs.ts";
 import type { Cause } from "../../core/cause.ts";
 import type { ProjectName } from "../../core/project-name.ts";
@@ -101,7 +101,7 @@ import {
 } from "./push-origin.ts";
 import { lowerPushTime, putPushTime } from "./push-times.ts";
 import type { SizeMismatch } from "./reference-checks.ts";
-import { missingDigests, rescueNamed, sizeMismatch } from "./reference-checks.ts";
+import { missingDigests, namedBytes, rescueNamed, sizeMismatch } from "./reference-checks.ts";
 import { encodeReferrer, referrerBytesMax } from "./referrers.ts";
 import { putRepush, recordRepush } from "./repeated-pushes.ts";
 import { repairTag } from "./salvage.ts";
@@ -402,7 +402,11 @@ function completeOutline(
 type Seen = Record<keyof ReturnType<typeof keysOfPush>, Values>;
 
 /** Returns the keys that every push reads. */
-export function keysOfPush(push: Pick<ManifestPush, "repository" | "digest" | "tags">, project: ProjectName, outline: Outline) {
+export function keysOfPush(
+  push: Pick<ManifestPush, "repository" | "digest" | "tags">,
+  project: ProjectName,
+  outline: Outline,
+) {
   const { repository, digest } = push;
   return {
     project: admissionKeys(project),
@@ -520,21 +524,6 @@ function linkManifest(transaction: Transaction, plan: Plan, children: Values): v
 }
 
 const noBytes = Buffer.alloc(0);
-
-function namedBytes(manifest: Manifest, outline: Outline, children: Values): number {
-  const held = new Set(outline.blobs);
-  const blobs = [...requiredBlobs(manifest), ...optionalBlobs(manifest)]
-    .filter(({ digest }) => held.has(digest))
-    .reduce((sum, blob) => sum + blob.size, 0);
-  const totals = children.map((value) => (value === null ? 0 : decodeManifest(value).totalBytes));
-  // The sizes come from the client, so the sum is capped to fit the record's varint.
-  return Math.min(
-    totals.reduce((sum, total) => sum + total, blobs),
-    totalBytesMax,
-  );
-}
-
-const totalBytesMax = 2 ** 52;
 
 /** Updates the artifact list for the manifest and, if it is a new index, for its children. */
 async function listManifest(transaction: Transaction, plan: Plan, seen: Seen): Promise<void> {

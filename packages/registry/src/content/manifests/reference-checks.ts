@@ -3,7 +3,7 @@
 
 import type { Reader, Transaction } from "@sampan/kv/txn";
 import type { Digest, Manifest, RepositoryName } from "@sampan/oci/model";
-import { requiredBlobs, requiredManifests } from "@sampan/oci/model";
+import { optionalBlobs, requiredBlobs, requiredManifests } from "@sampan/oci/model";
 import type { Values } from "../../meta/groups.ts";
 import { readable } from "../../meta/record-bytes.ts";
 import { live } from "../../meta/record-state.ts";
@@ -75,6 +75,22 @@ export function sizeMismatch(named: NamedContent): SizeMismatch | null {
   }
   return null;
 }
+
+/** Returns the size of the blobs and children that the repository has. */
+export function namedBytes(manifest: Manifest, outline: Outline, children: Values): number {
+  const held = new Set(outline.blobs);
+  const blobs = [...requiredBlobs(manifest), ...optionalBlobs(manifest)]
+    .filter(({ digest }) => held.has(digest))
+    .reduce((sum, blob) => sum + blob.size, 0);
+  const totals = children.map((value) => (value === null ? 0 : decodeManifest(value).totalBytes));
+  // The sizes come from the client, so the sum is capped to fit the record's varint.
+  return Math.min(
+    totals.reduce((sum, total) => sum + total, blobs),
+    totalBytesMax,
+  );
+}
+
+const totalBytesMax = 2 ** 52;
 
 /** Rewrites as live every referenced blob and link that garbage collection has marked. */
 export function rescueNamed(transaction: Transaction, named: NamedContent): void {
