@@ -53,7 +53,7 @@ export const hasField =
   ({ value }: Entry): boolean =>
     readable(value, decode)?.[name] === wanted;
 
-/** The fields of a record that this transaction writes anew. */
+/** Returns the times of a record that this transaction creates. */
 export function stampsOf({ transaction, nowMs }: Salvage) {
   return { createdMs: nowMs, updatedMs: nowMs, birthTs: String(transaction.startTs) };
 }
