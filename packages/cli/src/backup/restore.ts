@@ -29,7 +29,8 @@ export function addRestore(group: Command, terminal: Terminal): void {
     .description(
       "Restore a backup into an empty installation, before its first start. The target may use " +
         "another kind of metadata store and blob store than the original, and must not share " +
-        "either with it, except with --metadata-only. No registry starts on the target until the restore has finished. To " +
+        "either with it, except with --metadata-only. " +
+        "No registry starts on the target until the restore has finished. To " +
         "resume an interrupted restore, run it again with the same --data.",
     )
     .option("--backup <ID>", "the backup to restore [default: the newest]")

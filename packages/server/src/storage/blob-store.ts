@@ -250,7 +250,7 @@ async function checkEmpty(
   { mustBeEmpty = false }: BlobStoreOptions,
 ): Promise<string | null> {
   if (!mustBeEmpty || (await blobs.list(null, 1)).length === 0) return null;
-  return `${name} already contains blobs; choose an empty directory or prefix, or restore onto them with --metadata-only`;
+  return `${name} already contains blobs; choose an empty directory or prefix, or add --metadata-only`;
 }
 
 async function describeClaimant(
