@@ -18834,6 +18834,11 @@ paths:
           schema:
             minimum: 0
             type: integer
+        - in: query
+          name: verify
+          required: false
+          schema:
+            type: boolean
       responses:
         2XX:
           description: Success.
@@ -22234,6 +22239,21 @@ paths:
           description: Error.
       security:
         - password: []
+  /api/v2.0/system/store/accept-loss:
+    post:
+      description: Requires system permission `configuration:update`.
+      operationId: sampanAcceptLoss
+      responses:
+        2XX:
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
   /api/v2.0/system/store/check:
     post:
       description: Requires system permission `garbage-collection:create`.
@@ -22291,6 +22311,221 @@ paths:
                   - bytes
                   - findings
                   - next
+                type: object
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+  /api/v2.0/system/store/scrub:
+    get:
+      description: Requires system permission `garbage-collection:read`.
+      operationId: sampanGetScrub
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                properties:
+                  bytes_per_second:
+                    type: integer
+                  depth:
+                    enum:
+                      - full
+                      - size
+                    type: string
+                  interval_seconds:
+                    type: integer
+                  last:
+                    properties:
+                      bytes:
+                        type: integer
+                      checked:
+                        type: integer
+                      damaged:
+                        type: integer
+                      depth:
+                        enum:
+                          - full
+                          - size
+                        type: string
+                      end_time:
+                        format: date-time
+                        type: string
+                      reason:
+                        enum:
+                          - schedule
+                          - request
+                          - recovery
+                        type: string
+                      skipped:
+                        type: integer
+                      start_time:
+                        format: date-time
+                        type: string
+                    required:
+                      - reason
+                      - depth
+                      - start_time
+                      - checked
+                      - bytes
+                      - damaged
+                      - skipped
+                    type: object
+                  next_time:
+                    format: date-time
+                    type: string
+                  running:
+                    properties:
+                      bytes:
+                        type: integer
+                      checked:
+                        type: integer
+                      damaged:
+                        type: integer
+                      depth:
+                        enum:
+                          - full
+                          - size
+                        type: string
+                      end_time:
+                        format: date-time
+                        type: string
+                      reason:
+                        enum:
+                          - schedule
+                          - request
+                          - recovery
+                        type: string
+                      skipped:
+                        type: integer
+                      start_time:
+                        format: date-time
+                        type: string
+                    required:
+                      - reason
+                      - depth
+                      - start_time
+                      - checked
+                      - bytes
+                      - damaged
+                      - skipped
+                    type: object
+                required:
+                  - interval_seconds
+                  - bytes_per_second
+                  - depth
+                type: object
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+    post:
+      description: Requires system permission `garbage-collection:create`.
+      operationId: sampanStartScrub
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                properties:
+                  bytes_per_second:
+                    type: integer
+                  depth:
+                    enum:
+                      - full
+                      - size
+                    type: string
+                  interval_seconds:
+                    type: integer
+                  last:
+                    properties:
+                      bytes:
+                        type: integer
+                      checked:
+                        type: integer
+                      damaged:
+                        type: integer
+                      depth:
+                        enum:
+                          - full
+                          - size
+                        type: string
+                      end_time:
+                        format: date-time
+                        type: string
+                      reason:
+                        enum:
+                          - schedule
+                          - request
+                          - recovery
+                        type: string
+                      skipped:
+                        type: integer
+                      start_time:
+                        format: date-time
+                        type: string
+                    required:
+                      - reason
+                      - depth
+                      - start_time
+                      - checked
+                      - bytes
+                      - damaged
+                      - skipped
+                    type: object
+                  next_time:
+                    format: date-time
+                    type: string
+                  running:
+                    properties:
+                      bytes:
+                        type: integer
+                      checked:
+                        type: integer
+                      damaged:
+                        type: integer
+                      depth:
+                        enum:
+                          - full
+                          - size
+                        type: string
+                      end_time:
+                        format: date-time
+                        type: string
+                      reason:
+                        enum:
+                          - schedule
+                          - request
+                          - recovery
+                        type: string
+                      skipped:
+                        type: integer
+                      start_time:
+                        format: date-time
+                        type: string
+                    required:
+                      - reason
+                      - depth
+                      - start_time
+                      - checked
+                      - bytes
+                      - damaged
+                      - skipped
+                    type: object
+                required:
+                  - interval_seconds
+                  - bytes_per_second
+                  - depth
                 type: object
           description: Success.
         default:
