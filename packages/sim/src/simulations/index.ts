@@ -9,6 +9,7 @@ import { kvCluster } from "./kv-cluster.ts";
 import { kvNode } from "./kv-node.ts";
 import { pushPullSimulation } from "./push-pull.ts";
 import { quota } from "./quota.ts";
+import { recovery } from "./recovery.ts";
 import { registry } from "./registry.ts";
 import { replication } from "./replication.ts";
 
@@ -23,6 +24,7 @@ export const simulations: readonly Simulation[] = [
   fullDisk,
   replication,
   features,
+  recovery,
 ];
 
 export function findSimulation(name: string): Simulation | null {

@@ -1,0 +1,52 @@
+// Two registries share a store that loses its last commits, and blobs that get lost or altered.
+
+import type { SimulatedWorld } from "@sampan/env/simulated";
+import { brokenInvariants } from "@sampan/registry/meta/invariants";
+import { damageBlob } from "../recovery/damage.ts";
+import { failOverWithoutLoss, loseCommits } from "../recovery/failovers.ts";
+import { Installation, type InstallationParts } from "../recovery/installation.ts";
+import { plantedFaults } from "../recovery/planted.ts";
+import { Users } from "../recovery/users.ts";
+import { installRegistry } from "../registry-life.ts";
+import type { Simulation, SimulationReport } from "../simulation.ts";
+
+export const recovery: Simulation = {
+  name: "recovery",
+  summary: "two registries whose store loses commits, and whose blobs are lost or altered",
+  checks: plantedFaults,
+  prepare: async (without) => {
+    const installed = await installRegistry();
+    return (world, faults) => runRecovery(world, { installed, without, faults });
+  },
+};
+
+const incidents: Readonly<Record<string, (users: Users) => Promise<void>>> = {
+  "lost-commits": loseCommits,
+  failover: failOverWithoutLoss,
+  "lost-blob": (users) => damageBlob(users, "lost"),
+  "altered-blob": (users) => damageBlob(users, "altered"),
+};
+
+async function runRecovery(
+  world: SimulatedWorld,
+  parts: Omit<InstallationParts, "problem">,
+): Promise<SimulationReport> {
+  const { env } = world;
+  const problems: string[] = [];
+  const installation = new Installation(world, { ...parts, problem: (text) => problems.push(text) });
+  const users = new Users(env, installation, problems);
+  const planned = Object.entries(incidents)
+    .map(([type, run]) => ({ type, run, order: env.random.fraction() }))
+    .sort((one, other) => one.order - other.order)
+    .filter(({ type }) => parts.faults.plan(type));
+  world.expectError(/damaged/);
+  await installation.setUp();
+  for (const { type, run } of planned) {
+    if (problems.length > 0) break;
+    parts.faults.add(type);
+    env.log.info("fault", { type });
+    await run(users);
+  }
+  problems.push(...(await installation.database.read(brokenInvariants)));
+  return { operations: users.operations.tally, problems };
+}
