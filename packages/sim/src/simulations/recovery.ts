@@ -39,7 +39,7 @@ async function runRecovery(
     .map(([type, run]) => ({ type, run, order: env.random.fraction() }))
     .sort((one, other) => one.order - other.order)
     .filter(({ type }) => parts.faults.plan(type));
-  world.expectError(/damaged/);
+  world.expectError(/damaged|the connection to the database broke|may have lost commits/);
   await installation.setUp();
   for (const { type, run } of planned) {
     if (problems.length > 0) break;

@@ -1,0 +1,185 @@
+// Two running registries through two failovers to an asynchronous standby: one that loses nothing,
+// and one that loses the last commits. A third registry is their replica.
+
+import { deepEqual, equal, notEqual, ok } from "node:assert/strict";
+import { once } from "node:events";
+import { symlinkSync } from "node:fs";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
+import { join } from "node:path";
+import { type TestContext, test } from "node:test";
+import { startPostgres, startRelay, type TestPostgres } from "@sampan/kv/postgres/testing";
+import { randomImage, seededRandom } from "@sampan/oci/testing";
+import type { ApiHealthReport } from "@sampan/registry/schema";
+import { type Call, createClient } from "../crash/registry/client.ts";
+import { waitFor } from "../harness/wait.ts";
+import { adminPassword, newFolder, spawnRegistry, type Variables } from "./registry-process.ts";
+
+const skip = process.env["SAMPAN_TEST_POSTGRES"] !== "1" && "needs npm run postgres";
+const repository = "/v2/library/app";
+const random = seededRandom(1);
+
+test("two registries keep working through failovers", { skip }, async (t) => {
+  const database = await startDatabase(t);
+  const shared = {
+    SAMPAN_STORE: database.url,
+    SAMPAN_WEBHOOK_ALLOW: "127.0.0.1/32",
+  };
+  const blobs = newFolder();
+  const [one, replica] = await Promise.all([startRegistry(t, shared, blobs), startRegistry(t, {})]);
+  const other = await startRegistry(t, shared, blobs);
+  const both = [one, other];
+  const webhook = await startWebhook(t);
+  const credential = { type: "basic", access_key: "admin", access_secret: adminPassword };
+  const endpoint = { name: "replica", type: "docker-registry", url: replica.url, credential };
+  await one.create("replication/policies", {
+    name: "to-replica",
+    dest_registry: { id: await one.create("registries", endpoint) },
+    trigger: { type: "event_based" },
+    enabled: true,
+    override: true,
+  });
+  await one.create("projects/library/webhook/policies", {
+    name: "pushes",
+    enabled: true,
+    event_types: ["PUSH_ARTIFACT"],
+    targets: [{ type: "http", address: webhook.url }],
+  });
+
+  /** Pushes one tag through each registry, and waits for the effects. */
+  async function pushToBoth(...tags: [string, string]): Promise<void> {
+    const digests = [await one.push(tags[0]), await other.push(tags[1])];
+    for (const [at, tag] of tags.entries()) {
+      const digest = digests[at] ?? "";
+      for (const registry of both) equal(await registry.resolve(tag), digest);
+      await waitFor(`the replica of ${tag}`, async () => (await replica.resolve(tag)) === digest);
+      await waitFor(`the webhook of ${tag}`, () => webhook.received().includes(digest));
+    }
+  }
+
+  await t.test("a failover that loses nothing needs no administrator", async () => {
+    const standby = await database.addStandby();
+    await pushToBoth("first", "latest");
+    const before = new Set([...(await one.findings()), ...(await other.findings())]);
+    await database.failOver(standby, "stop");
+    await pushToBoth("second", "latest");
+    for (const registry of both) {
+      notEqual(await registry.resolve("first"), null);
+      const added = (await registry.findings()).filter((check) => !before.has(check));
+      deepEqual(added, []);
+    }
+  });
+
+  await t.test("after lost commits, new pushes have all their effects", async () => {
+    const standby = await database.addStandby();
+    await standby.stop();
+    const lostId = await one.create("projects", { project_name: "lost" });
+    await pushToBoth("lost", "latest");
+    await database.failOver(standby, "kill");
+    await pushToBoth("third", "latest");
+    ok((await other.create("projects", { project_name: "new" })) > lostId);
+    const finding = "store-lost-commits";
+    for (const registry of both) {
+      equal(await registry.resolve("lost"), null);
+      notEqual(await registry.resolve("second"), null);
+      ok((await registry.findings()).includes(finding));
+    }
+    await one.post("system/store/accept-loss", {});
+    for (const registry of both) ok(!(await registry.findings()).includes(finding));
+    deepEqual(JSON.parse(String((await other.post("system/store/check", {})).body)).findings, []);
+  });
+  await Promise.all([one.stop(), other.stop(), replica.stop()]);
+});
+
+async function startDatabase(t: TestContext) {
+  const first = await startPostgres();
+  t.after(() => first.close());
+  const relay = await startRelay(first.port);
+  t.after(() => relay.close());
+  let primary = first;
+  return {
+    url: (await first.createDatabase()).replace(`:${first.port}`, `:${relay.port}`),
+    async addStandby(): Promise<TestPostgres> {
+      const standby = await startPostgres({ standbyOf: primary });
+      t.after(() => standby.close());
+      const streaming = "SELECT 1 FROM pg_stat_replication WHERE state = 'streaming'";
+      await waitFor("the standby", async () => (await primary.query(streaming)).length > 0);
+      return standby;
+    },
+    /** A primary that stops cleanly first sends all commits to a running standby. */
+    async failOver(standby: TestPostgres, end: "stop" | "kill"): Promise<void> {
+      await primary[end]();
+      await standby.restart();
+      relay.redirect(standby.port);
+      await standby.query("SELECT pg_promote()");
+      primary = standby;
+    },
+  };
+}
+
+async function startWebhook(t: TestContext) {
+  let received = "";
+  const server = createServer((request, response) => {
+    request.on("data", (chunk) => {
+      received += chunk;
+    });
+    request.on("end", () => response.end());
+  });
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  t.after(() => server.close());
+  const { port } = server.address() as AddressInfo;
+  return { url: `http://127.0.0.1:${port}`, received: () => received };
+}
+
+async function startRegistry(t: TestContext, variables: Variables, blobs = newFolder()) {
+  const data = newFolder();
+  symlinkSync(blobs, join(data, "blobs"));
+  const running = await spawnRegistry(t, data, { ...variables, SAMPAN_LOG_LEVEL: "info" });
+  await running.ready();
+  const url = `http://${running.listen}`;
+  const client = createClient(url, adminPassword);
+  t.after(() => client.close());
+  async function send(call: Call, statuses = [200, 201]) {
+    const what = `${call.method} ${call.path}`;
+    const answer = await waitFor(what, () => client.send(call), {
+      until: ({ status }) => status !== 503,
+    });
+    ok(statuses.includes(answer.status), `${what}: ${answer.body}\n${running.log()}`);
+    return answer;
+  }
+  function post(path: string, json: object) {
+    const headers = { "content-type": "application/json" };
+    const body = Buffer.from(JSON.stringify(json));
+    return send({ method: "POST", path: `/api/v2.0/${path}`, headers, body });
+  }
+  return {
+    url,
+    post,
+    stop: running.stop,
+    /** Returns the ID of the new object. */
+    async create(path: string, json: object): Promise<number> {
+      return Number(String((await post(path, json)).headers["location"]).split("/").at(-1));
+    },
+    /** Returns the digest of a new image. */
+    async push(tag: string): Promise<string> {
+      const { layers, config, manifest } = randomImage(random, { layers: 1, layerBytes: 10_000 });
+      for (const { digest, bytes } of [...layers, config]) {
+        const path = `${repository}/blobs/uploads/?digest=${digest}`;
+        await send({ method: "POST", path, body: Buffer.from(bytes) });
+      }
+      const headers = { "content-type": manifest.mediaType };
+      const path = `${repository}/manifests/${tag}`;
+      await send({ method: "PUT", path, headers, body: Buffer.from(manifest.bytes) });
+      return manifest.digest;
+    },
+    async resolve(tag: string): Promise<string | null> {
+      const path = `${repository}/manifests/${tag}`;
+      const { status, headers } = await send({ method: "HEAD", path }, [200, 404]);
+      return status === 200 ? String(headers["docker-content-digest"]) : null;
+    },
+    async findings(): Promise<string[]> {
+      const { body } = await send({ method: "GET", path: "/api/v2.0/system/health?refresh=true" });
+      return (JSON.parse(String(body)) as ApiHealthReport).findings.map(({ check }) => check);
+    },
+  };
+}
