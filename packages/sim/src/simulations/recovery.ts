@@ -37,8 +37,8 @@ async function runRecovery(
   const users = new Users(env, installation, problems);
   const planned = Object.entries(incidents)
     .map(([type, run]) => ({ type, run, order: env.random.fraction() }))
-    .sort((one, other) => one.order - other.order)
-    .filter(({ type }) => parts.faults.plan(type));
+    .filter(({ type }) => parts.faults.plan(type))
+    .sort((one, other) => one.order - other.order);
   world.expectError(/damaged|the connection to the database broke|may have lost commits/);
   await installation.setUp();
   for (const { type, run } of planned) {

@@ -1,0 +1,25 @@
+// The recovery simulation notices the loss of each safeguard.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { runSeed } from "../run-seed.ts";
+import { recovery } from "./recovery.ts";
+
+const seedsMax = 30;
+/** `only` selects the one fault that the safeguard is for. */
+const cases = [
+  { without: "epochs", only: [1], problem: /given out twice/ },
+  { without: "witnesses", only: [1], problem: /a blob of the lost commits was deleted/ },
+  { without: "damage-marks", only: [4], problem: /known to be altered is served/ },
+];
+
+for (const { without, only, problem } of cases) {
+  test(`a seed fails without ${without}`, async () => {
+    const run = await recovery.prepare(without);
+    for (let seed = 1; seed <= seedsMax; seed += 1) {
+      const { problems } = await runSeed({ name: recovery.name, run }, seed, { only });
+      if (problems.some((each) => problem.test(each))) return;
+    }
+    assert.fail(`${seedsMax} seeds have not shown the problem`);
+  });
+}
