@@ -158,7 +158,11 @@ async function startRegistry(t: TestContext, variables: Variables, blobs = newFo
     stop: running.stop,
     /** Returns the ID of the new object. */
     async create(path: string, json: object): Promise<number> {
-      return Number(String((await post(path, json)).headers["location"]).split("/").at(-1));
+      return Number(
+        String((await post(path, json)).headers["location"])
+          .split("/")
+          .at(-1),
+      );
     },
     /** Returns the digest of a new image. */
     async push(tag: string): Promise<string> {

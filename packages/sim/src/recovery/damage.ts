@@ -3,6 +3,7 @@
 
 import { assert } from "@sampan/env";
 import { locateBlob } from "@sampan/registry/meta";
+import type { Image } from "../features/images.ts";
 import type { Manifest } from "../workloads/artifacts/manifests.ts";
 import { type Installation, registryNames } from "./installation.ts";
 import type { Users } from "./users.ts";
@@ -14,10 +15,9 @@ const finding = "content-damaged";
 /** The time for a scrub of a few blobs, and for the other registry to learn of the mark. */
 const noticeMs = 5_000;
 
-export async function damageBlob(users: Users, damage: Damage): Promise<void> {
+export async function damageBlob(users: Users, image: Image, damage: Damage): Promise<void> {
   const { installation } = users;
   const { clock, random } = users.env;
-  const image = await users.work();
   await users.awaitEffects();
   const { blobs } = image.children[0] ?? image.root;
   const blob = blobs[random.int(blobs.length)];

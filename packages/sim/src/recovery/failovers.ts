@@ -4,6 +4,7 @@ import type { MemoryEngine } from "@sampan/kv/engine/memory";
 import type { BlobLocation } from "@sampan/registry/blobs";
 import { locateBlob } from "@sampan/registry/meta";
 import type { Image } from "../features/images.ts";
+import { damageBlob } from "./damage.ts";
 import { type RegistryName, registryNames } from "./installation.ts";
 import type { Users } from "./users.ts";
 
@@ -26,9 +27,11 @@ export async function failOverWithoutLoss(users: Users): Promise<void> {
 export async function loseCommits(users: Users): Promise<void> {
   const { installation, env } = users;
   const { database, blobs } = installation;
-  await users.work();
+  const image = await users.work();
   const standbys = [await database.copy()];
   if (env.random.int(3) === 0) standbys.push(await database.copy());
+  // If the store forgets a repair, it names a file that no longer exists.
+  if (env.random.int(3) === 0) await damageBlob(users, image, "lost");
   const kept = new Set(users.tags.keys());
   const locations = new Set<BlobLocation>();
   let isProven = false;

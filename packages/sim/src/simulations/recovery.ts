@@ -23,8 +23,8 @@ export const recovery: Simulation = {
 const incidents: Readonly<Record<string, (users: Users) => Promise<void>>> = {
   "lost-commits": loseCommits,
   failover: failOverWithoutLoss,
-  "lost-blob": (users) => damageBlob(users, "lost"),
-  "altered-blob": (users) => damageBlob(users, "altered"),
+  "lost-blob": async (users) => damageBlob(users, await users.work(), "lost"),
+  "altered-blob": async (users) => damageBlob(users, await users.work(), "altered"),
 };
 
 async function runRecovery(
@@ -33,7 +33,10 @@ async function runRecovery(
 ): Promise<SimulationReport> {
   const { env } = world;
   const problems: string[] = [];
-  const installation = new Installation(world, { ...parts, problem: (text) => problems.push(text) });
+  const installation = new Installation(world, {
+    ...parts,
+    problem: (text) => problems.push(text),
+  });
   const users = new Users(env, installation, problems);
   const planned = Object.entries(incidents)
     .map(([type, run]) => ({ type, run, order: env.random.fraction() }))
