@@ -68,10 +68,10 @@ export class Users {
     );
   }
 
-  /** Reports the problems that do not go away in time. */
+  /** Reports the problems that do not go away in time. A run that has failed waits no longer. */
   async awaitNone(listProblems: () => Promise<readonly string[]>): Promise<void> {
     const { clock } = this.env;
-    const giveUpMs = clock.monotonic() + waitMsMax;
+    const giveUpMs = clock.monotonic() + (this.problems.length === 0 ? waitMsMax : 0);
     let problems = await listProblems();
     for (let pauseMs = 2_000; problems.length > 0 && clock.monotonic() < giveUpMs; pauseMs *= 1.5) {
       await clock.sleep(pauseMs);

@@ -5,6 +5,8 @@ import { test } from "node:test";
 import { runSeed } from "../run-seed.ts";
 import { recovery } from "./recovery.ts";
 
+/** A seed that restarts both registries, which keeps the search short. */
+const firstSeed = 4;
 const seedsMax = 30;
 /** `only` selects the one fault that the safeguard is for. */
 const cases = [
@@ -16,7 +18,7 @@ const cases = [
 for (const { without, only, problem } of cases) {
   test(`a seed fails without ${without}`, async () => {
     const run = await recovery.prepare(without);
-    for (let seed = 1; seed <= seedsMax; seed += 1) {
+    for (let seed = firstSeed; seed < firstSeed + seedsMax; seed += 1) {
       const { problems } = await runSeed({ name: recovery.name, run }, seed, { only });
       if (problems.some((each) => problem.test(each))) return;
     }

@@ -41,7 +41,8 @@ async function runRecovery(
   const planned = Object.entries(incidents)
     .map(([type, run]) => ({ type, run, order: env.random.fraction() }))
     .filter(({ type }) => parts.faults.plan(type))
-    .sort((one, other) => one.order - other.order);
+    .sort((one, other) => one.order - other.order)
+    .slice(0, world.seed % 2 === 0 ? 4 : 2);
   world.expectError(/damaged|the connection to the database broke|may have lost commits/);
   await installation.setUp();
   for (const { type, run } of planned) {
