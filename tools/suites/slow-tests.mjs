@@ -165,4 +165,5 @@ export const soakTests = [
   "packages/sim/src/kv-cluster/without.test.ts",
   "packages/sim/src/simulations.test.ts",
   "packages/sim/src/simulations/features.test.ts",
+  "packages/sim/src/simulations/recovery.test.ts",
 ];

@@ -282,7 +282,7 @@ const suites = [
   { name: "sim-jobs", command: `${sim} jobs`, ...seeds(2, 40) },
   { name: "sim-full-disk", command: `${sim} full-disk`, ...seeds(1, 10) },
   { name: "sim-quota", command: `${sim} quota`, ...seeds(1, 10) },
-  { name: "sim-recovery", command: `${sim} recovery`, ...seeds(1, 90) },
+  { name: "sim-recovery", command: `${sim} recovery`, ...seeds(2, 90) },
   { name: "check", command: "npm run --silent check", runtime: "local", after: [] },
 ];
 
