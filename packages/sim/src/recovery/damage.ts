@@ -66,7 +66,7 @@ async function inflict({ database, blobs }: Installation, blob: Blob, damage: Da
 function pull(installation: Installation, { digest, bytes }: Blob) {
   return Promise.all(
     registryNames.map(async (name) => {
-      const answer = await installation.client(name).route.send("GET", `app/blobs/${digest}`);
+      const answer = await installation.download(name, digest);
       if (answer?.status !== 200) return "refused";
       return answer.body.equals(bytes) ? "right" : "wrong";
     }),

@@ -13,7 +13,7 @@ import { Client, type Route, withRetries } from "../features/client.ts";
 import { createBlobsOfSeed, installedName } from "../registry-life.ts";
 import { Network, responseOf } from "../replication/network.ts";
 import { registryOptions, Site } from "../replication/site.ts";
-import { sendToApi } from "../workloads/api-client.ts";
+import { sendOverHttp, sendToApi } from "../workloads/api-client.ts";
 import { type Answer, send } from "../workloads/registry-client.ts";
 import { Database, disclosures } from "./database.ts";
 import { plant } from "./planted.ts";
@@ -122,6 +122,14 @@ export class Installation {
       );
     };
     return new Client(this.#world.env.clock, { name, send: request }, "app");
+  }
+
+  /** Uses HTTP, because only a transfer notices a lost file. Returns null if the response breaks off. */
+  download(name: RegistryName, digest: string): Promise<Answer | null> {
+    const path = `/v2/library/app/blobs/${digest}`;
+    return this.#call(name, ({ registry }) => sendOverHttp(registry, "GET", path)).catch(
+      () => null,
+    );
   }
 
   /** Sends a request to the management API until it succeeds. */

@@ -43,7 +43,8 @@ async function runRecovery(
     .filter(({ type }) => parts.faults.plan(type))
     .sort((one, other) => one.order - other.order)
     .slice(0, world.seed % 2 === 0 ? 4 : 2);
-  world.expectError(/damaged|the connection to the database broke|may have lost commits/);
+  world.expectError(/the connection to the database broke|may have lost commits/);
+  world.expectError(/damaged|read blob \S+: not found/);
   await installation.setUp();
   for (const { type, run } of planned) {
     if (problems.length > 0) break;

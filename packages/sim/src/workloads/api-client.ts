@@ -1,4 +1,4 @@
-// Sends a request to a registry's management API, over an in-memory connection.
+// Sends a request to a registry's HTTP handler, over an in-memory connection.
 
 import { type IncomingMessage, request } from "node:http";
 import { buffer } from "node:stream/consumers";
@@ -7,7 +7,16 @@ import type { Registry } from "@sampan/registry";
 import type { Answer } from "./registry-client.ts";
 
 /** `path` follows `/api/v2.0/`. The first request builds the router. */
-export async function sendToApi(
+export function sendToApi(
+  registry: Registry,
+  method: string,
+  path: string,
+  json?: object,
+): Promise<Answer> {
+  return sendOverHttp(registry, method, `/api/v2.0/${path}`, json);
+}
+
+export async function sendOverHttp(
   registry: Registry,
   method: string,
   path: string,
@@ -17,7 +26,7 @@ export async function sendToApi(
   const headers = { "content-type": "application/json" };
   const options = { ...connectTo(registry), method, headers };
   const response = await new Promise<IncomingMessage>((resolve, reject) => {
-    const sent = request(`http://localhost/api/v2.0/${path}`, options, resolve);
+    const sent = request(`http://localhost${path}`, options, resolve);
     sent.on("error", reject).end(JSON.stringify(json));
   });
   return {
