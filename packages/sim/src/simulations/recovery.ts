@@ -1,6 +1,9 @@
 // Two registries share a store that loses its last commits, and blobs that get lost or altered.
 
-import type { SimulatedWorld } from "@sampan/env/simulated";
+import { createSimulatedWorld, type SimulatedWorld } from "@sampan/env/simulated";
+import type { Store } from "@sampan/kv/txn";
+import { createRegistry } from "@sampan/registry";
+import { createMemoryBlobs } from "@sampan/registry/blobs/memory";
 import { brokenInvariants } from "@sampan/registry/meta/invariants";
 import { damageBlob } from "../recovery/damage.ts";
 import { failOverWithoutLoss, loseCommits } from "../recovery/failovers.ts";
@@ -8,7 +11,9 @@ import { Installation, type InstallationParts } from "../recovery/installation.t
 import { plantedFaults } from "../recovery/planted.ts";
 import { Users } from "../recovery/users.ts";
 import { installRegistry } from "../registry-life.ts";
+import { registryOptions } from "../replication/site.ts";
 import type { Simulation, SimulationReport } from "../simulation.ts";
+import { sendToApi } from "../workloads/api-client.ts";
 
 export const recovery: Simulation = {
   name: "recovery",
@@ -16,6 +21,7 @@ export const recovery: Simulation = {
   checks: plantedFaults,
   prepare: async (without) => {
     const installed = await installRegistry();
+    await installRegistry(loadApi);
     return (world, faults) => runRecovery(world, { installed, without, faults });
   },
 };
@@ -54,4 +60,12 @@ async function runRecovery(
   }
   problems.push(...(await installation.database.read(brokenInvariants)));
   return { operations: users.operations.tally, problems };
+}
+
+/** The first request to the management API loads modules, which takes real time. */
+async function loadApi(store: Store): Promise<void> {
+  const { env } = createSimulatedWorld(0);
+  const registry = createRegistry(env, { store, blobs: createMemoryBlobs(env) }, registryOptions);
+  await sendToApi(registry, "POST", "labels", { name: "first", scope: "g" });
+  await registry.close();
 }
