@@ -100,7 +100,7 @@ const usage = `usage: npm run bench -- NAME [--peers a,b] [--rounds N] [--json F
                  and memory are those of the processes in HARBOR_PIDS and their descendants)
                  (--only store: GET and push on the embedded store, PostgreSQL and a KV cluster)
                  (--only workers: the same on PostgreSQL, with one worker and with two)
-  backup         time and memory of backups and a restore (SAMPAN_BENCH_DATA=DIR reuses the data)
+  backup         time and memory of backups, a restore and a rebuild (SAMPAN_BENCH_DATA=DIR reuses the data)
   registry-size  reads of one repository, alone and among 10,000 others
   collection     garbage collection speed and its effect on concurrent pushes
   deletion       deleting a repository with 5,000 artifacts (SAMPAN_BENCH_DATA=DIR reuses the data)

@@ -4,7 +4,7 @@ import { percentileOf } from "../../harness/steady-load.ts";
 import { eachAtOnce } from "../requests.ts";
 import { pullersCount, pushersCount, type Seen, tagsCount, works } from "./figures.ts";
 import { type Balancer, newImage } from "./session.ts";
-import { withoutDelays } from "./site.ts";
+import { type Site, withoutDelays } from "./site.ts";
 
 const repositories = 10;
 const tagsPerImage = 10;
@@ -30,9 +30,11 @@ export async function measurePushes(balancer: Balancer, timing: Timing): Promise
     crowdRate: plain.perSecond,
     crowdMs: plain.p50Ms,
     crowdCpu: plain.cpuMs,
+    crowdS3: plain.s3Requests * 100,
     quotaRate: limited.perSecond,
     quotaMs: limited.p50Ms,
     quotaCpu: limited.cpuMs,
+    quotaS3: limited.s3Requests * 100,
     quotaShare: limited.perSecond / plain.perSecond,
   };
 }
@@ -72,11 +74,12 @@ async function load(
   balancer: Balancer,
   { work, clients, seconds }: { work: string; clients: number; seconds: number },
   once: (client: number) => Promise<void>,
-): Promise<{ perSecond: number; p50Ms: number; p99Ms: number; cpuMs: number }> {
+): Promise<{ perSecond: number; p50Ms: number; p99Ms: number; cpuMs: number; s3Requests: number }> {
   const { site, busyCount: busyBefore } = balancer;
   const timesMs: number[] = [];
   const failures: unknown[] = [];
   const cpuBefore = site.cpuSeconds();
+  const s3Before = s3RequestsOf(site);
   const startMs = performance.now();
   await eachAtOnce(clients, clients, async (client) => {
     while (performance.now() < startMs + seconds * 1000) {
@@ -97,5 +100,12 @@ async function load(
     p50Ms: percentileOf(timesMs, 50),
     p99Ms: percentileOf(timesMs, 99),
     cpuMs: ((site.cpuSeconds() - cpuBefore) * 1000) / timesMs.length,
+    s3Requests: (s3RequestsOf(site) - s3Before) / timesMs.length,
   };
+}
+
+/** Includes background work, such as the journal. Returns NaN for a site without relays. */
+function s3RequestsOf({ relays }: Site): number {
+  if (relays === null) return Number.NaN;
+  return [...relays.s3.counts.values()].reduce((sum, count) => sum + count, 0);
 }
