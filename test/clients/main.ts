@@ -45,6 +45,7 @@ import { agentOutage } from "./swarm/outage.ts";
 import { preheat } from "./swarm/preheat.ts";
 import { preheatPull } from "./swarm/preheat-pull.ts";
 import { upgrades } from "./swarm/upgrade.ts";
+import { recovery } from "./trust/recovery.ts";
 import { trust } from "./trust/trust.ts";
 import { undo } from "./trust/undo.ts";
 
@@ -55,7 +56,7 @@ const parts: Readonly<Record<string, readonly Client[]>> = {
     ...[crane, oras, orasPy, helm, helmRepository, regctl, ollama],
     ...[goClient, harborCli, doctor],
     chart,
-    ...[minio, traefik],
+    ...[minio, traefik, ...recovery],
   ],
   swarm: [
     ...[agent, agentOutage, dockerEngine, dfget, huggingFace, preheat, preheatPull, ...upgrades],
@@ -85,6 +86,7 @@ The name scan compares the findings for a Debian image with Trivy's, and tests t
 It includes scan-peers, which compares images of real packages with Syft, Trivy and osv-scanner.
 The name trust signs images with cosign and notation-go, and tests the signature gate.
 The name undo restores signed images that a retention rule deleted, and pulls them with podman.
+The name recovery rebuilds deleted metadata, on disk and (not with --short) on MinIO.
 The name upgrade replaces the P2P nodes of each release one at a time; it needs git history.
 The name lazy pulls with podman 5, and with the stargz-snapshotter in the folder STARGZ_BIN.
 The name portal drives Chromium through the web portal.

@@ -16,6 +16,7 @@ const client = condaNeed("minio-client", "2025.08.13.08.35.41");
 export const minioNeeds = [server, client];
 
 export const region = "eu-central-1";
+export const aws = { AWS_REGION: region, AWS_EC2_METADATA_DISABLED: "true" };
 export const kmsKeyId = "images-key";
 export const user = { accessKey: "sampan", secretKey: "secret-of-sampan" };
 const root = { accessKey: "minio-root", secretKey: "secret-of-the-root" };
@@ -24,6 +25,17 @@ export interface Minio {
   readonly endpoint: string;
   /** Has the root's keys. */
   readonly s3: S3Client;
+}
+
+/** The settings of a registry with its blobs on this server, except for the encryption. */
+export function blobSettings(server: Minio): Record<string, string> {
+  return {
+    ...aws,
+    SAMPAN_BLOBS: "s3://images/eu",
+    SAMPAN_S3_ENDPOINT: server.endpoint,
+    SAMPAN_S3_ACCESS_KEY: user.accessKey,
+    SAMPAN_S3_SECRET_KEY: user.secretKey,
+  };
 }
 
 /** Creates the buckets `images` and `backups`. */

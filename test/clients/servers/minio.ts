@@ -10,7 +10,16 @@ import { sha256 } from "../registry/comparison.ts";
 import { createImageSet } from "../registry/images.ts";
 import { administrator, freeEndpoint, startSampanDaemon } from "../registry/registry-under-test.ts";
 import { sampan } from "../swarm/cluster.ts";
-import { kmsKeyId, type Minio, minioNeeds, region, startMinio, user } from "./minio-server.ts";
+import {
+  aws,
+  blobSettings,
+  kmsKeyId,
+  type Minio,
+  minioNeeds,
+  region,
+  startMinio,
+  user,
+} from "./minio-server.ts";
 import { createCopier, skopeoNeed } from "./skopeo-copy.ts";
 
 export const minio: Client = {
@@ -35,14 +44,7 @@ async function prepare(bench: Bench): Promise<readonly Check[]> {
   const endpoint = await freeEndpoint();
   const url = `http://${endpoint.host}`;
   const reference = `${endpoint.host}/library/app:v1`;
-  const aws = { AWS_REGION: region, AWS_EC2_METADATA_DISABLED: "true" };
-  const blobs = {
-    ...aws,
-    SAMPAN_BLOBS: "s3://images/eu",
-    SAMPAN_S3_ENDPOINT: server.endpoint,
-    SAMPAN_S3_ACCESS_KEY: user.accessKey,
-    SAMPAN_S3_SECRET_KEY: user.secretKey,
-  };
+  const blobs = blobSettings(server);
   const encrypted = { ...blobs, SAMPAN_S3_ENCRYPTION: "sse-kms", SAMPAN_S3_KMS_KEY_ID: kmsKeyId };
   const login = { SAMPAN_URL: url, SAMPAN_PASSWORD: administrator.password };
   const passphrase = join(folder, "passphrase.txt");
