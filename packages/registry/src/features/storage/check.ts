@@ -2,7 +2,7 @@
 // and then that every record can be read.
 // It marks what is damaged, so that the next push repairs it (damage.store.ts), and changes no content.
 
-import { type Env } from "@sampan/env";
+import type { Env } from "@sampan/env";
 import type { Key, Store } from "@sampan/kv/txn";
 import type { Digest, DigestAlgorithm } from "@sampan/oci/model";
 import type { BlobBody, BlobStore } from "../../blobs/blobs.ts";
