@@ -26,11 +26,10 @@ export type { WorkItem, WorkRow } from "../content/gc/work-queue.ts";
 export { listWork, listWorkKeys, readWork } from "../content/gc/work-queue.ts";
 export type { ManifestContent } from "../content/manifests/content-records.ts";
 export type {
-  ManifestPush,
   ManifestPushFailure,
   PushedManifest,
 } from "../content/manifests/manifest-push.ts";
-export { pushTagsMax, putManifest } from "../content/manifests/manifest-push.ts";
+export { pushTagsMax } from "../content/manifests/manifest-push.ts";
 export type {
   ManifestDeletion,
   ManifestDeletionFailure,
@@ -184,3 +183,4 @@ export type {
   CommitFailure as Unsettled,
 } from "../meta/outcome.ts";
 export { probeWrite } from "../meta/write-probe.ts";
+export { type ManifestPush, putManifest } from "./put-manifest.ts";
