@@ -21,6 +21,8 @@ export interface Epoch {
   readonly timeline?: string | undefined;
   /** Unreferenced bytes from before this time are kept, because a lost commit may have named them. */
   readonly keepsBeforeMs?: number | undefined;
+  /** When an administrator last gave up the unreferenced bytes. */
+  readonly settledMs?: number;
   /** Makes the next registry begin a new epoch. */
   readonly isOver?: boolean;
 }

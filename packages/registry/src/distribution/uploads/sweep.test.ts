@@ -8,6 +8,7 @@ import { parseRepositoryName, type RepositoryName } from "@sampan/oci/model";
 import type { BlobLocation } from "../../blobs/blobs.ts";
 import { createMemoryBlobs, type MemoryBlobs } from "../../blobs/memory.ts";
 import { createUpload, findUpload } from "../../content/uploads/uploads.ts";
+import { settleLoss } from "../../features/lost-commits/decision.ts";
 import { install } from "../../features/system/installation.store.ts";
 import { HashPool } from "./hash-pool.ts";
 import { UploadSessions } from "./sessions.ts";
@@ -151,3 +152,31 @@ check("it runs until it is told to stop, and a failure does not end it", async (
   stop.abort();
   await running;
 });
+
+const endsOfKeeping: Record<string, (scene: Scene) => unknown> = {
+  "it is 30 days old": ({ world }) => world.main.jumpWallClock(30 * 24 * hourMs),
+  "an administrator gives it up": (scene) => settleLoss(scene.world.env, scene),
+  "the disk is nearly full": ({ blobs }) =>
+    Object.assign(blobs, { space: async () => ({ totalBytes: 100, freeBytes: 1 }) }),
+};
+
+for (const [name, end] of Object.entries(endsOfKeeping)) {
+  check(`an orphan from before the start is kept until ${name}`, async (scene) => {
+    const { env } = scene.world;
+    const orphan = await scene.blobs.create();
+    await orphan.commit();
+    await env.clock.sleep(1_000);
+    const sessions = new UploadSessions(env, new HashPool(env, { workersMax: 0 }));
+    const sweep = createSweep(env, { ...scene, sessions }, { uploadExpiryMs });
+    async function sweepTwice(): Promise<BlobLocation[]> {
+      for (let passes = 0; passes < 2; passes += 1) {
+        await env.clock.sleep(hourMs);
+        await sweep.pass(never);
+      }
+      return scene.blobs.list(null, 9);
+    }
+    assert.deepEqual(await sweepTwice(), [orphan.location]);
+    await end(scene);
+    assert.deepEqual(await sweepTwice(), []);
+  });
+}

@@ -9,7 +9,7 @@ import type { BlobLocation, BlobStore } from "../../blobs/blobs.ts";
 import { findLocations } from "../../content/blobs/locations.ts";
 import { listUploadsOlder, type Upload, type UploadPage } from "../../content/uploads/uploads.ts";
 import { isReadOnly } from "../../features/configuration/configuration.store.ts";
-import { predatesLoss } from "../../features/lost-commits/kept-blobs.ts";
+import { mayBeUnwitnessed, predatesLoss } from "../../features/lost-commits/kept-blobs.ts";
 import type { Reclaimable } from "../../features/storage/reclaimable.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import type { UploadSessions } from "./sessions.ts";
@@ -55,6 +55,7 @@ export interface SweepDeps {
 export function createSweep(env: Env, deps: SweepDeps, options: SweepOptions): Sweep {
   /** The monotonic time at which each location was first seen orphaned. */
   const unnamed = new Map<BlobLocation, number>();
+  const startedMs = env.clock.now();
   let bytesDueMs = Number.NEGATIVE_INFINITY;
 
   async function pass(signal: AbortSignal): Promise<void> {
@@ -65,7 +66,7 @@ export function createSweep(env: Env, deps: SweepDeps, options: SweepOptions): S
     const nowMs = env.clock.monotonic();
     if (nowMs < bytesDueMs) return;
     bytesDueMs = nowMs + bytesIntervalMs;
-    await sweepBytes(env, deps, { unnamed, signal });
+    await sweepBytes(env, deps, { unnamed, startedMs, signal });
   }
 
   return {
@@ -115,11 +116,16 @@ export async function* listIdleUploads(
 }
 
 interface Watch {
+  readonly startedMs: number;
   readonly unnamed: Map<BlobLocation, number>;
   readonly signal: AbortSignal;
 }
 
-async function sweepBytes(env: Env, deps: SweepDeps, { unnamed, signal }: Watch): Promise<void> {
+async function sweepBytes(
+  env: Env,
+  deps: SweepDeps,
+  { unnamed, startedMs, signal }: Watch,
+): Promise<void> {
   if ((await deps.blobs.mayDelete?.()) === false) return;
   const nowMs = env.clock.monotonic();
   const seen = new Set<BlobLocation>();
@@ -137,6 +143,7 @@ async function sweepBytes(env: Env, deps: SweepDeps, { unnamed, signal }: Watch)
       const sinceMs = unnamed.get(location) ?? nowMs;
       if (nowMs - sinceMs >= unnamedGraceMs) {
         if (await predatesLoss(deps, location)) continue;
+        if (await mayBeUnwitnessed(deps, location, { startedMs, nowMs: env.clock.now() })) continue;
         await deps.blobs.delete(location);
         env.log.info("deleted an orphaned blob file", { location });
         continue;

@@ -239,11 +239,11 @@ test("the sweep does not delete bytes that lost their record during a backup", (
   withMeta({}, async (meta) => {
     const { env, store } = meta;
     const blobs = deferringBlobs(env, { store, blobs: createMemoryBlobs(env) });
+    const sessions = { dropIdle() {} } as UploadSessions;
+    const sweep = createSweep(env, { store, blobs, sessions }, { uploadExpiryMs: 1 });
     const file = await blobs.create();
     await file.commit();
     const session = await open(meta);
-    const sessions = { dropIdle() {} } as UploadSessions;
-    const sweep = createSweep(env, { store, blobs, sessions }, { uploadExpiryMs: 1 });
     const sweepTwice = async (): Promise<void> => {
       await sweep.pass(signal);
       await env.clock.sleep(unnamedGraceMs);

@@ -18,7 +18,13 @@ export async function settleLoss(env: Env, { store, blobs }: Stores): Promise<vo
   const settled = await runTransaction(store, async (transaction) => {
     const epoch = await readEpoch(transaction);
     const isOver = (await restoreMarks(transaction, witnesses)) || epoch.isOver === true;
-    putEpoch(transaction, { ...epoch, isOver, loss: null, keepsBeforeMs: undefined });
+    putEpoch(transaction, {
+      ...epoch,
+      isOver,
+      loss: null,
+      keepsBeforeMs: undefined,
+      settledMs: env.clock.now(),
+    });
     return ok(epoch.loss);
   });
   if (!settled.ok) {

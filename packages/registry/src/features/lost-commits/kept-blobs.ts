@@ -15,6 +15,9 @@ const evidenceWaitMs = 10_000;
 const ownUploadsMax = 1_024;
 /** Allows for a blob store whose clock is ahead. */
 const clockSkewMsMax = 15 * 60_000;
+const unwitnessedKeptMs = 30 * 24 * 3_600_000;
+/** What a crash has left must not fill a disk. */
+const freeShareMin = 0.05;
 
 /** Skips deletions until a loss is settled. The sweep then finds the bytes as orphans. */
 export function keepingBlobs(env: Env, { store, blobs }: Stores, watch: EpochWatch): BlobStore {
@@ -56,4 +59,22 @@ export async function predatesLoss(stores: Stores, location: BlobLocation): Prom
   if (keepsBeforeMs === undefined) return false;
   const stat = await stores.blobs.stat(location);
   return stat !== null && stat.modifiedMs < keepsBeforeMs + clockSkewMsMax;
+}
+
+/**
+ * Returns true for a recent orphan from before this process started. No witness covers the last commits
+ * of a crashed registry, so the store may have lost its record unnoticed.
+ */
+export async function mayBeUnwitnessed(
+  { store, blobs }: Stores,
+  location: BlobLocation,
+  { startedMs, nowMs }: { readonly startedMs: number; readonly nowMs: number },
+): Promise<boolean> {
+  const stat = await blobs.stat(location);
+  const skewMs = blobs.isRemote === true ? clockSkewMsMax : 0;
+  if (stat === null || stat.modifiedMs >= startedMs + skewMs) return false;
+  const { settledMs = 0 } = await withSnapshot(store, readEpoch);
+  if (stat.modifiedMs <= Math.max(settledMs, nowMs - unwitnessedKeptMs)) return false;
+  const space = await blobs.space();
+  return space === null || space.freeBytes >= space.totalBytes * freeShareMin;
 }
