@@ -12,7 +12,9 @@ import {
   deleteWitness,
   findLostMarks,
   type Mark,
+  pruneMarks,
   putMark,
+  readFloor,
   readWitnesses,
   type Trace,
   writeWitness,
@@ -100,15 +102,17 @@ export class Evidence {
     const last = this.#changes.at(-1);
     if (last !== undefined && (await isLost(store, last))) return false;
     const { process, count } = this.#mark ?? { process: this.#env.random.uuid(), count: 0 };
-    const next = { process, count: count + 1, change: last && traceOf(last) };
+    const change = last && traceOf(last);
     const outcome = await store.transact(async (transaction) => {
-      if ((await findLostMarks(transaction, this.ownMarks)).length > 0) return false;
+      if ((await findLostMarks(transaction, this.ownMarks)).length > 0) return null;
+      if (count === 0 && this.#witnesses.length > 0) await pruneMarks(transaction);
+      const next = { process, count: Math.max(count, await readFloor(transaction)) + 1, change };
       putMark(transaction, next);
-      return true;
+      return next;
     });
     if (outcome.type !== "committed") return true;
-    if (!outcome.value) return false;
-    this.#mark = next;
+    if (outcome.value === null) return false;
+    this.#mark = outcome.value;
     this.#needsMark = this.#changes.at(-1) !== last;
     return true;
   }

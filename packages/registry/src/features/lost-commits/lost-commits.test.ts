@@ -16,6 +16,7 @@ import { settleLoss } from "./decision.ts";
 import { watchStores } from "./index.ts";
 import { predatesLoss } from "./kept-blobs.ts";
 import { lostCommits } from "./lost-commits.health.ts";
+import { marksMax } from "./marks.ts";
 
 const change = (store: Store) =>
   store.transact(async (it) => it.put(outboxKey(it.startTs, 0), Buffer.from("event")));
@@ -208,4 +209,27 @@ check("the loss of a mark alone needs nobody", async ({ start, server, findings 
   const { read, steps } = start();
   await read();
   assert.deepEqual([steps, await findings()], [["begin"], 0]);
+});
+
+check("old marks are deleted without a false alarm, and hide no later loss", async (scene) => {
+  async function work({ store, runFor }: ReturnType<typeof scene.start>): Promise<void> {
+    await change(store);
+    await runFor(0);
+  }
+  const lasting = scene.start();
+  await work(lasting);
+  const busy = scene.start();
+  for (let marks = 0; marks < 5; marks += 1) await work(busy);
+  for (let starts = 0; starts < marksMax; starts += 1) await work(scene.start());
+  await lasting.runFor(6_000);
+  const marks = await withSnapshot(lasting.store, (it) =>
+    it.scan(under(featurePrefix("epoch", 2)), { limit: 99 }),
+  );
+  assert.deepEqual([marks.length, lasting.steps, await scene.findings()], [3, [], 0]);
+
+  const goBack = await scene.copy();
+  await work(lasting);
+  goBack();
+  await scene.start().read();
+  assert.equal(await scene.findings(), 1);
 });

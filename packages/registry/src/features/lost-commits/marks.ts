@@ -3,11 +3,12 @@
 // a witness has lost commits. Each process has its own mark, so the writes of others hide nothing.
 //
 //   SV epoch 2 PROCESS              the mark, in decimal
-//   sampan.epochs/witness-PROCESS   the same, then the last change: COMMIT_TS KEY_IN_HEX VALUE_SHA256
+//   SV epoch 2 "floor"              the highest of the deleted marks, which counts for every process
+//   sampan.epochs/witness-PROCESS   the mark, then the last change: COMMIT_TS KEY_IN_HEX VALUE_SHA256
 
 import type { Key, Reader, Timestamp, Transaction } from "@sampan/kv/txn";
 import type { SideFiles } from "../../blobs/side-files.ts";
-import { bytes, featurePrefix } from "../../meta/keys.ts";
+import { bytes, featurePrefix, under } from "../../meta/keys.ts";
 
 export interface Mark {
   readonly process: string;
@@ -26,8 +27,11 @@ export interface Trace {
 /** Further files are ignored. Processes delete old ones long before that. */
 const witnessesMax = 256;
 const prefix = "witness-";
+/** Each start adds a mark. This many are replaced by the floor. */
+export const marksMax = 64;
+const floor = { process: "floor" };
 
-const keyOf = ({ process }: Mark) => bytes(featurePrefix("epoch", 2) + process);
+const keyOf = ({ process }: Pick<Mark, "process">) => bytes(featurePrefix("epoch", 2) + process);
 const encode = ({ count }: Mark) => Buffer.from(String(count));
 
 /** A missing or damaged mark counts as 0. */
@@ -40,11 +44,25 @@ export function putMark(transaction: Transaction, mark: Mark): void {
   transaction.put(keyOf(mark), encode(mark));
 }
 
+/** Only a mark above the floor can be missed. */
+export async function readFloor(reader: Reader): Promise<number> {
+  return decode(await reader.get(keyOf(floor)));
+}
+
+/** Compare the witnesses with the store first, because the floor can hide a lost mark. */
+export async function pruneMarks(transaction: Transaction): Promise<void> {
+  const marks = await transaction.scan(under(featurePrefix("epoch", 2)), { limit: marksMax });
+  if (marks.length < marksMax) return;
+  const count = Math.max(await readFloor(transaction), ...marks.map(({ value }) => decode(value)));
+  for (const { key } of marks) transaction.delete(key);
+  putMark(transaction, { ...floor, count });
+}
+
 /** The reader must have been opened after the marks were read or committed. */
 export async function findLostMarks(reader: Reader, marks: readonly Mark[]): Promise<Mark[]> {
   if (marks.length === 0) return [];
-  const stored = await reader.getMany(marks.map(keyOf));
-  return marks.filter(({ count }, at) => decode(stored[at]) < count);
+  const [lowest, ...stored] = await reader.getMany([floor, ...marks].map(keyOf));
+  return marks.filter(({ count }, at) => Math.max(decode(lowest), decode(stored[at])) < count);
 }
 
 /** Writes the lost marks again, so that one loss is reported once. Returns true if there were any. */
