@@ -26,18 +26,32 @@ const paged = { limit: 500 };
 
 export interface Changes {
   readonly subjects: readonly Subject[];
+  /** The time of each subject's last event, by `keyOf`. After lost commits, old events are read again. */
+  readonly times: ReadonlyMap<string, number>;
   readonly notes: readonly Key[];
   /** The last event that was read. */
   readonly seq: number;
   readonly deletions: number;
   /** Events were purged or are unreadable. */
   readonly hasGap: boolean;
+  /** A user has purged content, so its manifests must leave the files too. */
+  readonly hasPurge: boolean;
   readonly hasMore: boolean;
 }
 
 /** `withOutbox` includes the events that no sequencer has moved into the log. */
 export async function findChanges(read: Read, withOutbox: boolean): Promise<Changes> {
-  const subjects = withOutbox ? await readOutbox(read) : [];
+  const subjects: Subject[] = [];
+  const times = new Map<string, number>();
+  function add(event: OutboxEvent): void {
+    for (const subject of subjectsOf(event)) {
+      subjects.push(subject);
+      const keys = [keyOf(subject)];
+      if (subject.type === "manifest") keys.push(keyOf({ ...subject, type: "repository" }));
+      for (const key of keys) times.set(key, Math.max(event.occurredMs, times.get(key) ?? 0));
+    }
+  }
+  if (withOutbox) for (const event of await readOutbox(read)) add(event);
   const [cursor, head, notes] = await read((reader) =>
     Promise.all([
       findCursor(reader, journalCursor),
@@ -49,6 +63,7 @@ export async function findChanges(read: Read, withOutbox: boolean): Promise<Chan
   let { seq } = head;
   let events = 0;
   let deletions = 0;
+  let hasPurge = false;
   const range = { start: eventKey(after + 1), end: eventKey(seq + 1) };
   for await (const page of seq > after ? scanPages(read, range, paged) : []) {
     for (const { key, value } of page) {
@@ -56,7 +71,8 @@ export async function findChanges(read: Read, withOutbox: boolean): Promise<Chan
       if (event === null) continue;
       events += 1;
       if (event.type === "artifact.deleted") deletions += 1;
-      subjects.push(...subjectsOf(event));
+      hasPurge ||= isPurgeByUser(event);
+      add(event);
       if (events >= eventsMax) seq = event.seq;
     }
     if (events >= eventsMax) break;
@@ -67,16 +83,31 @@ export async function findChanges(read: Read, withOutbox: boolean): Promise<Chan
   }
   const hasGap = events < seq - after || noted.length < notes.length || after !== cursor;
   const hasMore = seq < head.seq || notes.length === notesMax;
-  return { subjects, notes: notes.map(({ key }) => key), seq, deletions, hasGap, hasMore };
+  return {
+    subjects,
+    times,
+    notes: notes.map(({ key }) => key),
+    seq,
+    deletions,
+    hasGap,
+    hasPurge,
+    hasMore,
+  };
 }
 
-async function readOutbox(read: Read): Promise<Subject[]> {
+function isPurgeByUser(event: OutboxEvent): boolean {
+  return (
+    event.type === "managed" && event.operation === "purge" && event.actor !== "GARBAGE_COLLECTION"
+  );
+}
+
+async function readOutbox(read: Read): Promise<OutboxEvent[]> {
   const events: OutboxEvent[] = [];
   for await (const page of scanPages(read, outboxRange(0n), { ...paged, mayBeSlow: true })) {
     events.push(...page.flatMap(({ value }) => readable(value, decodeEvent) ?? []));
     if (events.length >= eventsMax) break;
   }
-  return events.flatMap(subjectsOf);
+  return events;
 }
 
 function subjectsOf(event: OutboxEvent): Subject[] {
@@ -123,7 +154,7 @@ async function* withManifests(read: Read, note: Subject): AsyncGenerator<Subject
  */
 export async function* describeChanges(
   read: Read,
-  subjects: readonly Subject[],
+  { subjects, times }: Changes,
   nowMs: number,
 ): AsyncGenerator<StoredEntry> {
   const found = new Map<string, Subject>();
@@ -138,13 +169,15 @@ export async function* describeChanges(
     manifests.push(subject);
     add({ type: "repository", repository: subject.repository });
   }
+  const dated = (entry: StoredEntry): StoredEntry =>
+    entry.type === "deletion" ? { ...entry, deletedMs: times.get(keyOf(entry)) ?? nowMs } : entry;
   const sorted = () => [...found.keys()].sort().flatMap((key) => found.get(key) ?? []);
 
   for (const subject of subjects) add(subject);
   const tagNames = sorted().filter(({ type }) => type === "tag");
   const tags: StoredEntry[] = [];
   for await (const tag of readEntries(read, tagNames, nowMs)) {
-    tags.push(tag);
+    tags.push(dated(tag));
     if (tag.type === "tag")
       add({ type: "manifest", repository: tag.repository, digest: tag.digest });
   }
@@ -163,7 +196,7 @@ export async function* describeChanges(
   const others = sorted().filter(({ type }) => type !== "tag");
   for await (const entry of readEntries(read, others, nowMs)) {
     // A foreign layer, or a child of a sparse index, is absent without having been deleted.
-    if (entry.type !== "deletion" || named.has(keyOf(entry))) yield entry;
+    if (entry.type !== "deletion" || named.has(keyOf(entry))) yield dated(entry);
   }
   yield* tags;
 }

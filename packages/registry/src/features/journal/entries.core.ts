@@ -27,7 +27,12 @@ export interface RepositoryEntry {
   readonly createdMs: number;
 }
 
-export interface ManifestEntry {
+interface Revivable {
+  /** A lost commit had deleted the object. Only the reader sets it. */
+  readonly wasDeleted?: boolean;
+}
+
+export interface ManifestEntry extends Revivable {
   readonly type: "manifest";
   readonly repository: RepositoryName;
   readonly digest: Digest;
@@ -42,7 +47,7 @@ export interface ManifestEntry {
   readonly copyOf?: { readonly original: Digest; readonly isPushed: boolean };
 }
 
-export interface TagEntry {
+export interface TagEntry extends Revivable {
   readonly type: "tag";
   readonly repository: RepositoryName;
   readonly tag: Tag;
@@ -64,7 +69,7 @@ export type Subject =
 export interface DeletionEntry {
   readonly type: "deletion";
   readonly of: Subject;
-  /** When the journal noticed it. */
+  /** The time of its event, or else when the journal noticed it. */
   readonly deletedMs: number;
   /** The version of a tag's tombstone, if it is known. */
   readonly tagVersion?: number;
@@ -132,16 +137,27 @@ function subjectOf(entry: Exclude<LiveEntry, BlobEntry>): Subject {
 
 /**
  * Combines the rows of one object in two timelines. The later one counts, but it may have inherited
- * a tag or a location from before the lost commits.
+ * an object, a deletion or a location from before the lost commits.
  */
 export function acrossTimelines(earlier: Row, later: Row): Row {
   const [was, is] = [earlier.entry, later.entry];
   if (is.type === "unreadable") return earlier;
-  if (was.type === "tag" && is.type === "tag") {
-    return was.tagVersion > is.tagVersion ? earlier : later;
+  if (is.type === "deletion") return madeMs(was) > is.deletedMs ? earlier : later;
+  if (was.type === "tag" && is.type === "tag" && was.tagVersion > is.tagVersion) return earlier;
+  if (is.type === "tag" || is.type === "manifest") {
+    const wasDeleted =
+      was.type === "deletion"
+        ? was.deletedMs >= is.pushedMs
+        : "wasDeleted" in was && was.pushedMs === is.pushedMs;
+    return wasDeleted ? { ...later, entry: { ...is, wasDeleted } } : later;
   }
   if (was.type !== "blob" || is.type !== "blob") return later;
   const known = [was.location, ...(was.otherLocations ?? [])];
   const otherLocations = known.filter((location) => location !== is.location);
   return otherLocations.length === 0 ? later : { ...later, entry: { ...is, otherLocations } };
+}
+
+function madeMs(entry: StoredEntry): number {
+  if ("pushedMs" in entry) return entry.pushedMs;
+  return "createdMs" in entry ? entry.createdMs : 0;
 }

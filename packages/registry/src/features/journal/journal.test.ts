@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 import { isDeepStrictEqual } from "node:util";
+import { gunzipSync } from "node:zlib";
 import { IoError } from "@sampan/env";
 import { strictStorm } from "@sampan/kv/txn/strict";
 import type { BlobStore } from "../../blobs/blobs.ts";
@@ -12,6 +13,7 @@ import { commitBlob } from "../../content/blobs/blob-links.ts";
 import { deleteManifest, deleteTag } from "../../content/manifests/manifest-removal.ts";
 import { lowerPushTime } from "../../content/manifests/push-times.ts";
 import { createTag } from "../../content/tags/tag-creation.ts";
+import { createOutbox } from "../../events/outbox.ts";
 import { purgeEventsBefore } from "../../events/purge.ts";
 import { createSequencer } from "../../events/sequencer.ts";
 import { putEpoch } from "../../meta/epoch.ts";
@@ -348,4 +350,46 @@ scenario("a full disk raises a finding, which clears when there is space", async
   await scene.pass(30);
   assert.deepEqual(await findings(), []);
   await scene.assertCurrent();
+});
+
+scenario("a deletion from before the lost commits does not hide a lost push", async (scene) => {
+  const { digest } = testImage("a");
+  await scene.push("a");
+  await scene.pass(1);
+  await scene.catchUp();
+  value(await deleteManifest(scene.calm, { ...by, digest, nowMs: nowMs - 1 }));
+  const goBack = await scene.save();
+  await scene.push("a");
+  await scene.catchUp();
+  const before = await scene.entries();
+  await goBack();
+  scene.blobs.mayDelete = async () => false;
+  await scene.catchUp();
+  assert.deepEqual(await scene.entries(), before);
+});
+
+scenario("a purged manifest leaves the files", async (scene) => {
+  const image = testImage("a", { annotations: { token: "leaked" } });
+  async function isStored(): Promise<boolean> {
+    await scene.pass(1);
+    await scene.catchUp();
+    const reads = (await scene.files()).map((file) => scene.blobs.sideFiles.read("journal", file));
+    return (await Promise.all(reads)).some(
+      (bytes) => bytes && gunzipSync(bytes).includes("leaked"),
+    );
+  }
+  await pushImage(scene.calm, app, image, ["a"]);
+  assert.equal(await isStored(), true);
+  value(await deleteManifest(scene.calm, { ...by, digest: image.digest }));
+  await scene.calm.transact(async (to) => {
+    const outbox = createOutbox(to, { actor: by.actor, occurredMs: nowMs });
+    outbox.add({
+      type: "managed",
+      operation: "purge",
+      resource: "artifact",
+      name: app,
+      project: null,
+    });
+  });
+  assert.equal(await isStored(), false);
 });

@@ -136,7 +136,7 @@ class Writer implements JournalWriter {
       for (const note of changes.notes) transaction.delete(note);
       const otherOwner = state.owner === this.instance ? null : state.owner;
       return {
-        ...(changes.hasGap ? withFillRequest(state) : state),
+        ...(changes.hasGap || changes.hasPurge ? withFillRequest(state) : state),
         runs: run === null ? state.runs : withRun(state.runs, run),
         deletions: state.deletions + changes.deletions,
         owner: isLast ? otherOwner : this.instance,
@@ -231,10 +231,10 @@ class Writer implements JournalWriter {
   }
 }
 
-async function writeChanges(timeline: Timeline, { subjects }: Changes): Promise<Run> {
+async function writeChanges(timeline: Timeline, changes: Changes): Promise<Run> {
   const { lastRun: run } = await startRun(timeline);
   const read = snapshotPerRead(timeline.store);
-  const entries = describeChanges(read, subjects, timeline.env.clock.now());
+  const entries = describeChanges(read, changes, timeline.env.clock.now());
   return finish(writeRun(timeline, run, asRows(entries, run)));
 }
 

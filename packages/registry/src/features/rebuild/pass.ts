@@ -109,6 +109,8 @@ export class Pass {
   async *#readAhead(): AsyncGenerator<TagEntry> {
     for await (const entry of this.#entries()) {
       this.#deps.signal.throwIfAborted();
+      if ("wasDeleted" in entry && !this.#deps.deletions.covers(entry, entry.pushedMs))
+        omit(this.#deps.report, "not-deleted", nameOf(entry));
       if (entry.type === "blob") this.#deps.table.add(entry);
       else if (entry.type === "manifest") this.#manifestsTotal += 1;
       else if (entry.type === "tag") yield entry;

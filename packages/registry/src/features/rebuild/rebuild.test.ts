@@ -292,3 +292,27 @@ scenario("a repository gets only the optional blobs that it had", async (s) => {
   assert.ok(await s.read((reader) => findBlob(reader, app, own)));
   assert.equal(await s.read((reader) => findBlob(reader, app, foreign)), null);
 });
+
+scenario("lost deletions are listed after registries have run on the older metadata", async (s) => {
+  value(await createProject(s.calm, creation));
+  await s.addImage(one, ["secret"], { pushedMs: nowMs });
+  await s.save();
+  await s.rebuild();
+  s.add(project);
+  const deletion = { type: "deletion", deletedMs: nowMs + 5 } as const;
+  for (const { digest } of [one, two])
+    s.add({ ...deletion, of: { type: "manifest", repository: app, digest } });
+  s.add({ ...deletion, of: { type: "tag", repository: app, tag: tag("secret") } });
+  await s.save();
+  for (let timelines = 0; timelines < 2; timelines += 1) {
+    s.add(project);
+    await s.addImage(one, ["secret"], { pushedMs: nowMs });
+    await s.addImage(two, ["pushed-again"]);
+    await s.save();
+    const { omissions } = await s.rebuild();
+    assert.deepEqual(omissions["not-deleted"]?.names, [
+      `team/app@${one.digest}`,
+      "team/app:secret",
+    ]);
+  }
+});
