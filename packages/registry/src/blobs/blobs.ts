@@ -58,6 +58,8 @@ export interface BlobStore {
   mayDelete?(): Promise<boolean>;
   /** Returns true unless this installation holds the only claim. It is one reason not to delete. */
   isContested?(): Promise<boolean>;
+  /** Returns true if the claims are gone, as with an unmounted volume. A missing blob then proves nothing. */
+  isDetached?(): Promise<boolean>;
   /**
    * Lists up to `limit` locations after `after` in ascending order, for the sweep and `store
    * check`.

@@ -31,6 +31,7 @@ import {
 import { directoryClaims } from "./directory-claims.ts";
 import type { Records } from "./records.ts";
 import { checkLinkedBlobs, isMountPoint, prepareTakeOver } from "./take-over.ts";
+import { guardVolume } from "./volume-guard.ts";
 
 export interface OpenBlobs {
   readonly blobs: BlobStore;
@@ -112,7 +113,7 @@ async function openFilesystem(
   if (occupied !== null) return err(occupied);
   const deps = { store, blobs, claims };
   const isPrivate = sharedBy === null && !(await hasExternalBlobs(directory));
-  const { ino, birthtimeNs } = await stat(directory.blobs, { bigint: true });
+  const { dev, ino, birthtimeNs } = await stat(directory.blobs, { bigint: true });
   const blobsFingerprint = isPrivate ? `${ino} ${birthtimeNs}` : undefined;
   const where = { place: "filesystem", name: directory.blobs, owner: null, blobsFingerprint };
   let claimant = await describeClaimant(options, where);
@@ -146,8 +147,9 @@ async function openFilesystem(
   if (!claim.ok) return claim;
   const { run: watch, takeOverCode } = claim.value;
   const probe = () => state.probe().then(() => probeClaims(claims));
+  const volume = { directory: directory.blobs, device: dev, claims };
   return ok({
-    blobs: guardDeletions(blobs, claim.value),
+    blobs: { ...guardDeletions(blobs, claim.value), ...guardVolume(blobs, volume) },
     watch,
     state: { ...state, probe, takeOverCode },
     close: () => undefined,

@@ -162,6 +162,7 @@ export function isBrokenFile(error: unknown): boolean {
 
 /** Tells a lost file from a volume that is not mounted. Throws if the bucket does not exist. */
 async function seemsEmpty({ store, blobs }: VerificationDeps, lost: StoredRecord) {
+  if (await blobs.isDetached?.()) return true;
   const others = await withSnapshot(store, (reader) => listNeighbours(reader, lost, neighboursMax));
   for (const location of others) if ((await blobs.stat(location)) !== null) return false;
   // After a large loss, the sample may miss what is left. The bytes of an upload prove nothing.
