@@ -27,6 +27,7 @@ import { decodeCompressed, encodeCompressed } from "../records/compressed.store.
 import { layerIndexKey } from "../records/scan-keys.store.ts";
 import type { LayerList } from "../records/scan-records.store.ts";
 import { isDocumentLayer, isRunnableImage } from "../scan.core.ts";
+import { verifyLayer } from "./verified-layer.ts";
 
 export type ImageLayers = Pick<LayerList, "layers" | "skipped" | "isData">;
 
@@ -123,8 +124,12 @@ export function createInventories(
     if (blob === null) throw new ScanError("it is missing from the registry");
     if (blob.isDamaged) throw new ScanError("its data is missing or damaged");
     indexer ??= createLayerIndexer(env);
-    const open = () => openBody(blobs.body(blob.location, { start: 0, end: blob.bytes }));
-    const value = await encodeCompressed(await indexer.index(open, signal), "its package list");
+    const layer = verifyLayer({ digest, bytes: blob.bytes }, () =>
+      openBody(blobs.body(blob.location, { start: 0, end: blob.bytes })),
+    );
+    const index = await indexer.index(layer.open, signal);
+    await layer.finish(signal);
+    const value = await encodeCompressed(index, "its package list");
     const written = await runTransaction<null, never>(store, async (transaction) => {
       transaction.put(layerIndexKey(digest), value);
       return ok(null);
