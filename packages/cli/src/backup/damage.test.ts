@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { readdir, readFile, rm, stat, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import test from "node:test";
+import { setTimeout } from "node:timers/promises";
 import { computeDigest } from "@sampan/oci/model";
 import { createDirectory, run, up } from "../testing/running-server.ts";
 
@@ -48,6 +49,24 @@ test("a backup marks and reports damage, and a restore clears the marks of what 
 
   assert.equal((await run(["backup", "restore", backups, "--data", copy], {})).code, 0);
   assert.equal(await isServed((await up(t, copy, withoutLogin)).url, "saved"), true);
+});
+
+test("damaged blobs are repaired from the destination of scheduled backups", async (t) => {
+  const root = await createDirectory(t);
+  const [data, backups] = [join(root, "data"), join(root, "backups")];
+  const original = await up(t, data, withoutLogin);
+  const altered = await push(original.url, data, "altered");
+  const lost = await push(original.url, data, "lost");
+  await sampan(original.url, "backup", "create", backups);
+  await original.stop();
+  await writeFile(altered, "ALTERED");
+  await rm(lost);
+  const { url } = await up(t, data, { ...withoutLogin, SAMPAN_BACKUP_TO: backups });
+  for (const content of ["altered", "lost"]) {
+    const pull = () => fetch(`${url}/v2/library/app/blobs/${digestOf(content)}`);
+    while ((await (await pull()).text()) !== content) await setTimeout(100, null, t);
+  }
+  assert.equal((await sampan(url, "store", "check")).code, 0);
 });
 
 test("the metadata is restored onto the existing blobs", async (t) => {

@@ -132,6 +132,7 @@ export function createDistributionServices(
   return {
     async close() {
       blobCache?.close();
+      damage.close();
       await Promise.all([pieceHashing.close(), hashes.close()]);
     },
     hashPieces: async (digest) => void (await pieceHashing.get(digest, "background")),

@@ -88,6 +88,10 @@ export async function getBlob(
     bytes: blob.bytes,
     body: (range) => pulledBody(context, call, stored, range),
   });
+  const { clientAddress } = call.request;
+  if (reply.status === 200 && reply.body?.type === "file" && clientAddress !== null) {
+    context.damage.noteDownload(clientAddress, digest.value, blob.bytes);
+  }
   return offeringPieceHashes(call, blob, reply);
 }
 

@@ -1,7 +1,7 @@
 // How requests for a manifest treat damage: its own, and that of the content that it references.
 
 import { IoError } from "@sampan/env";
-import { computeDigest, type Digest, damagedHeader, digestAlgorithm } from "@sampan/oci/model";
+import { type Digest, damagedHeader } from "@sampan/oci/model";
 import type { FoundManifest } from "../../content/manifests/manifests.ts";
 import { projectOf } from "../../core/project-name.ts";
 import { hasDamagedPart } from "../../features/storage/affected-images.store.ts";
@@ -11,13 +11,6 @@ import { mayPush } from "../authorization.ts";
 import type { DistributionContext } from "../context.ts";
 import type { Reply } from "../reply.ts";
 import { type Call, headerOf } from "../request.ts";
-
-/** Hashing a small manifest costs less than reading its mark. Hot path. */
-export function isVerified({ content, digest }: FoundManifest): boolean {
-  return (
-    content.type === "inline" && computeDigest(content.bytes, digestAlgorithm(digest)) === digest
-  );
-}
 
 /** For a manifest that fails `isVerified`. It throws, because a 404 would tell a mirror to drop its copy. */
 export async function refuseDamaged(

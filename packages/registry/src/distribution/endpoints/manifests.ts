@@ -50,7 +50,7 @@ import {
 import { type Call, headerOf } from "../request.ts";
 import { pulledBody } from "./cached.ts";
 import { etagOf, isKnownToClient } from "./conditions.ts";
-import { headForPush, isVerified, refuseDamaged } from "./damaged-manifests.ts";
+import { headForPush, refuseDamaged } from "./damaged-manifests.ts";
 import { pullDeniedReply } from "./pull-denial.ts";
 import { carriedCauseOf, carriedVersionOf, versionHeadersOf } from "./tag-versions.ts";
 
@@ -74,7 +74,7 @@ export async function getManifest(context: DistributionContext, call: Call): Pro
     reader.release();
   }
   if (found === null) return await missing(context, call);
-  if (!isVerified(found)) await refuseDamaged(context, found);
+  if (!context.damage.isVerified(found)) await refuseDamaged(context, found);
   const { actor, tag } = pullerOf(call, reference.value);
   notePull(context, call, found, { actor, tag, isCounted });
   const opening = context.pulls.open?.();

@@ -7,6 +7,7 @@ import { IoError, ok } from "@sampan/env";
 import { SingleFlight } from "@sampan/env/async";
 import { computeDigest } from "@sampan/oci/model";
 import { copyArtifact } from "@sampan/oci/remote";
+import { overriding } from "../../blobs/overriding.ts";
 import { readBlobBody } from "../../blobs/whole-body.ts";
 import { deleteManifest } from "../../content/manifests/manifest-removal.ts";
 import {
@@ -26,6 +27,7 @@ import { blobStoreEmpty, contentDamaged } from "./damage.health.ts";
 import { readBlobRecord } from "./damage.store.ts";
 import { listDamaged } from "./stored.store.ts";
 import { listSuspects } from "./suspects.store.ts";
+import { damage as damageContent } from "./testing/damaging.ts";
 import { reportSuspect } from "./verification.ts";
 
 /** It is large enough to have piece hashes. */
@@ -80,6 +82,14 @@ const cases: readonly [name: string, damage: Step, find: Step, message: RegExp][
     "a changed file in a request for piece hashes",
     overwrite,
     (world) => world.expect(404, "GET", `/v2/library/app/_sampan/pieces/${digest}`),
+    /does not match its digest/,
+  ],
+  [
+    "a changed file in a repeated download",
+    overwrite,
+    async (world) => {
+      while ((await marked(world)).length === 0) await world.send("GET", blobPath);
+    },
     /does not match its digest/,
   ],
   [
@@ -254,6 +264,24 @@ worldTest("an empty volume marks nothing, but any number of lost files do", {}, 
   for (const each of others) await rm(await pathOf(world, computeDigest(each)));
   for (const each of others) await reportSuspect(world.env, world, computeDigest(each));
   assert.equal((await marked(world)).length, others.length);
+});
+
+worldTest("an unmounted volume marks nothing, even if it has new blobs", {}, async (world) => {
+  await push(world);
+  await rm(await pathOf(world));
+  await world.pushBlob("library/app", Buffer.from("new"));
+  const blobs = overriding(world.blobs, { isDetached: async () => true });
+  assert.equal(await reportSuspect(world.env, { store: world.store, blobs }, digest), false);
+  assert.equal(await reportSuspect(world.env, world, digest), true);
+});
+
+worldTest("a manifest that changes after it was served is refused", {}, async (world) => {
+  await push(world);
+  await world.expect(200, "GET", tagPath);
+  await damageContent(world, computeDigest(child), "alter");
+  await world.expect(500, "GET", tagPath);
+  await push(world);
+  await world.expect(200, "GET", tagPath);
 });
 
 worldTest("a blob store that refuses or times out marks nothing", {}, async (world) => {
