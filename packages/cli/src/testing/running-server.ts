@@ -17,9 +17,15 @@ export interface Running {
   stop(): Promise<number>;
 }
 
+/** Hooks run in the order in which they were added, but a server must stop before its files go. */
+const stops = new WeakMap<TestContext, readonly Running["stop"][]>();
+
 export async function createDirectory(context: TestContext): Promise<string> {
   const directory = await mkdtemp(join(tmpdir(), "sampan-up-"));
-  context.after(() => rm(directory, { recursive: true }));
+  context.after(async () => {
+    for (const stop of stops.get(context) ?? []) await stop();
+    await rm(directory, { recursive: true });
+  });
   return directory;
 }
 
@@ -44,6 +50,7 @@ export async function up(
     return await ended;
   };
   context.after(stop);
+  stops.set(context, [...(stops.get(context) ?? []), stop]);
   const failed = ended.then(() => {
     throw new Error(`the server ended: ${terminal.errors()}${terminal.logs()}`);
   });
