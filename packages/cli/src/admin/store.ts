@@ -12,7 +12,7 @@ import { scrubVerb } from "./scrub.ts";
 
 export const storeNoun: Noun = {
   name: "store",
-  description: "Check the integrity of stored content.",
+  description: "Verify stored content, and recover from lost metadata.",
   verbs: [
     verb({
       name: "check",

@@ -91,7 +91,8 @@ const notInJournal = `The journal has no users, members, robots, tokens, setting
 labels, scan results, audit log or recycle bin. Added projects are private.`;
 
 const nextSteps = `Next, start the registry with the same storage settings, and check your images.
-Blobs that no image uses are kept until you run: sampan store accept-loss`;
+Unused blobs are kept, and the health check reports lost commits, until you run:
+  sampan store accept-loss`;
 
 function reportText(
   { added, omissions, isJournalFilled }: Rebuilt,

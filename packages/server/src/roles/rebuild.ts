@@ -57,7 +57,8 @@ export async function rebuildStore(env: Env, role: RebuildRole): Promise<Result<
     const { blobs } = peeked.value;
     if ((await openJournal(blobs.sideFiles)).isEmpty) {
       return err(
-        `cannot rebuild: ${name} has no journal; correct --data or --blobs, or restore a backup`,
+        `cannot rebuild: ${name} has no journal; correct --data or --blobs, or restore a backup ` +
+          "(0.4.0 and earlier write no journal)",
       );
     }
     if (!role.isDryRun) {

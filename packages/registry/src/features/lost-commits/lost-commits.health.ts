@@ -6,8 +6,9 @@ import { readEpoch } from "../../meta/epoch.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 
 const remedy =
-  "Bring the lost images back with `sampan store rebuild`, and repeat recent changes to accounts " +
-  "and permissions. Then give up the rest with `sampan store accept-loss`.";
+  "If you have not done so, stop all registries and run `sampan store rebuild` with their --data " +
+  "and storage settings (see `sampan docs recovery`). Start them, and repeat recent changes to " +
+  "accounts and permissions. Then give up the rest with `sampan store accept-loss`.";
 
 export const lostCommits: HealthCheck<{ readonly store: Store }> = {
   name: "store-lost-commits",
