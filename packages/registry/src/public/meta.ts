@@ -25,6 +25,7 @@ export { findLocations } from "../content/blobs/locations.ts";
 export type { WorkItem, WorkRow } from "../content/gc/work-queue.ts";
 export { listWork, listWorkKeys, readWork } from "../content/gc/work-queue.ts";
 export type { ManifestContent } from "../content/manifests/content-records.ts";
+export { type ManifestPush, putManifest } from "../content/manifests/exported-push.ts";
 export type {
   ManifestPushFailure,
   PushedManifest,
@@ -183,4 +184,3 @@ export type {
   CommitFailure as Unsettled,
 } from "../meta/outcome.ts";
 export { probeWrite } from "../meta/write-probe.ts";
-export { type ManifestPush, putManifest } from "./put-manifest.ts";

@@ -2,11 +2,8 @@
 
 import type { Store } from "@sampan/kv/txn";
 import type { Digest } from "@sampan/oci/model";
-import {
-  type ManifestPush as Push,
-  putManifest as put,
-} from "../content/manifests/manifest-push.ts";
-import type { PushOrigin } from "../content/manifests/push-origin.ts";
+import { type ManifestPush as Push, putManifest as put } from "./manifest-push.ts";
+import type { PushOrigin } from "./push-origin.ts";
 
 /** These fields are ignored if `origin` is set. */
 export interface ManifestPush extends Push {

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { type ManifestPush, originOf } from "./put-manifest.ts";
+import { type ManifestPush, originOf } from "./exported-push.ts";
 
 test("top-level fields of a push become its origin", () => {
   const of = (fields: object) => originOf({ nowMs: 9, ...fields } as ManifestPush);
