@@ -20,7 +20,7 @@ export interface Env {
 
 /** The only source of time in the system. */
 export interface Clock {
-  /** Wall clock, milliseconds since the Unix epoch. May jump, forwards or back. */
+  /** Wall clock, milliseconds since the Unix epoch. May jump: see `trustedTime`. */
   now(): number;
   /** Milliseconds since an arbitrary start, fractional. Never goes back. */
   monotonic(): number;

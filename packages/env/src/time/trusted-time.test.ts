@@ -1,0 +1,86 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { trustedTime } from "./trusted-time.ts";
+
+const hour = 3_600_000;
+const day = 24 * hour;
+const year = 365 * day;
+const start = Date.UTC(2027, 0, 1);
+
+function machine(wallMs = start) {
+  let monotonicMs = 0;
+  const clock = { now: () => wallMs, monotonic: () => monotonicMs };
+  const time = trustedTime(clock);
+  return {
+    time,
+    now: clock.now,
+    run(ms: number) {
+      wallMs += ms;
+      monotonicMs += ms;
+      time.history();
+    },
+    step(ms: number) {
+      wallMs += ms;
+      time.history();
+    },
+    switchOff(ms: number) {
+      const stored = JSON.stringify(time.history());
+      wallMs += ms;
+      time.resume(JSON.parse(stored));
+    },
+  };
+}
+
+for (const byMs of [8 * hour, year, -8 * hour, -year, -start]) {
+  test(`a clock that is wrong by ${byMs / hour} hours makes nothing older, and ageing resumes`, () => {
+    const { time, now, run, step } = machine();
+    step(byMs);
+    const during = now();
+    run(hour);
+    assert.ok(time.ageOf(start) <= hour);
+    step(-byMs);
+    assert.deepEqual(time.history().leaps, []);
+    assert.equal(time.ageOf(start), hour);
+    assert.ok(time.ageOf(during) <= hour);
+    run(7 * day);
+    assert.equal(Math.round(time.ageOf(during) / day), 7);
+  });
+}
+
+test("a leap counts once it has held for a day, or is confirmed", () => {
+  const { time, run, step } = machine();
+  step(year);
+  run(23 * hour);
+  assert.equal(time.ageOf(start), 23 * hour);
+  run(hour);
+  assert.equal(time.ageOf(start), year + day);
+  step(year);
+  time.confirm();
+  assert.equal(time.ageOf(start), 2 * year + day);
+});
+
+test("a machine that is off each night stays a few days behind at most", () => {
+  const { time, run, switchOff } = machine();
+  for (let days = 0; days < 100; days += 1) {
+    run(8 * hour);
+    switchOff(16 * hour);
+  }
+  assert.equal(time.ageOf(start), 98 * day);
+});
+
+test("what was stored during a month with a late clock is not old after the correction", () => {
+  const { time, now, run, step } = machine();
+  step(-year);
+  run(30 * day);
+  const during = now();
+  step(year);
+  run(2 * day);
+  assert.equal(time.ageOf(during), 2 * day);
+});
+
+test("an unexplained time is not believed, and an impossible deadline is due", () => {
+  const { time } = machine();
+  assert.deepEqual([0, start - day, start + day].map(time.believe), [null, start - day, null]);
+  const due = [-1, day, year].map((ms) => time.isDue(start + ms, day));
+  assert.deepEqual(due, [true, false, true]);
+});

@@ -1,0 +1,84 @@
+// The one rule for time. The wall clock may be wrong by minutes or by years, in either direction, so:
+//
+// - a duration within one process comes from `clock.monotonic`;
+// - order comes from commits, not from times;
+// - whatever deletes by age asks `ageOf` or `earliestNow`, which err towards keeping;
+// - whatever waits for a stored time asks `isDue`, which errs towards acting.
+
+import type { Clock } from "../env.ts";
+import {
+  accept,
+  type ClockHistory,
+  earliestNow,
+  latestMoment,
+  newHistory,
+  skewMsMax,
+  withReading,
+} from "./history.core.ts";
+
+export interface TrustedTime {
+  /** The wall clock without the forward leaps that are in doubt. */
+  earliestNow(): number;
+  /**
+   * Returns when a time that this installation stored was written, at the latest. Returns null if it is
+   * in the future or before the installation, and no known correction of the clock explains that.
+   */
+  believe(storedMs: number): number | null;
+  /** Returns how much time has surely passed since `storedMs`: none if it is not believed. */
+  ageOf(storedMs: number): number;
+  /** True if the deadline has passed, or is further away than any right clock can have set it. */
+  isDue(deadlineMs: number, waitMsMax: number): boolean;
+  /** Ends the doubt, because an administrator or another clock says that the time is right. */
+  confirm(): void;
+  /** The state to store for the next run. */
+  history(): ClockHistory;
+  /** Continues from the state of the last run. */
+  resume(history: ClockHistory): void;
+}
+
+type Clocks = Pick<Clock, "now" | "monotonic">;
+
+/** This is no member of `Env`, because users of the KV client implement that interface. */
+const byClock = new WeakMap<Clocks, TrustedTime>();
+
+/** Returns the one judge of a clock. It sees the leaps from the first call on. */
+export function trustedTime(clock: Clocks): TrustedTime {
+  const time = byClock.get(clock) ?? createTrustedTime(clock);
+  byClock.set(clock, time);
+  return time;
+}
+
+/** Needs no timer: each call compares the two clocks. */
+function createTrustedTime(clock: Clocks): TrustedTime {
+  let known = newHistory(clock.now());
+  let readAtMs = clock.monotonic();
+
+  function history(): ClockHistory {
+    const monotonicMs = clock.monotonic();
+    known = withReading(known, clock.now(), monotonicMs - readAtMs);
+    readAtMs = monotonicMs;
+    return known;
+  }
+
+  return {
+    history,
+    earliestNow: () => earliestNow(history()),
+    believe: (storedMs) => latestMoment(history(), storedMs),
+    ageOf(storedMs) {
+      const now = history();
+      const writtenMs = latestMoment(now, storedMs);
+      return writtenMs === null ? 0 : Math.max(earliestNow(now) - writtenMs, 0);
+    },
+    isDue(deadlineMs, waitMsMax) {
+      const leftMs = deadlineMs - clock.now();
+      return leftMs <= 0 || leftMs > waitMsMax + skewMsMax;
+    },
+    confirm() {
+      known = accept(history(), () => true);
+    },
+    resume(stored) {
+      known = withReading(stored, clock.now(), null);
+      readAtMs = clock.monotonic();
+    },
+  };
+}
