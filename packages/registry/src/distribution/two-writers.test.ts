@@ -29,14 +29,13 @@ async function beginScene(t: TestContext): Promise<Scene> {
   const bucket = await startS3World(t);
   const blobs = await bucket.open();
   const pending: (() => Promise<unknown>)[] = [];
-  const open = blobs.open.bind(blobs);
-  blobs.open = async (location) => {
-    const upload = await open(location);
+  const open: BlobStore["open"] = async (location) => {
+    const upload = await blobs.open(location);
     await pending.pop()?.();
     return upload;
   };
   const world = new RegistryWorld("unused", {
-    wrapBlobs: () => overriding(blobs, { isRemote: false }),
+    wrapBlobs: () => overriding(blobs, { isRemote: false, open }),
   });
   await world.start();
   t.after(() => world.stop());
