@@ -7,6 +7,7 @@ import { allowlistNoun } from "./admin/allowlist.ts";
 import { artifactNoun } from "./admin/artifact.ts";
 import { auditNoun } from "./admin/audit.ts";
 import { addNoun, addVerb } from "./admin/client/verb.ts";
+import { clockNoun } from "./admin/clock.ts";
 import { configNoun } from "./admin/config.ts";
 import { gcNoun } from "./admin/gc.ts";
 import { groupNoun } from "./admin/group.ts";
@@ -136,6 +137,7 @@ function addCommands(program: Command, terminal: Terminal): void {
     quotaNoun,
     gcNoun,
     storeNoun,
+    clockNoun,
     jobNoun,
     auditNoun,
     configNoun,

@@ -24,6 +24,18 @@ export {
   unreachable,
 } from "./errors.ts";
 export { err, ok, type Result } from "./result.ts";
-export { type ClockHistory, type Leap, skewMsMax } from "./time/history.core.ts";
+export {
+  type ClockHistory,
+  type Correction,
+  earliestTimeMs,
+  isClockHistory,
+  type Leap,
+  newHistory,
+  skewMsMax,
+  timesAgree,
+  totalLeapMs,
+  withCorrection,
+} from "./time/history.core.ts";
+export { isSaveDue, type SavedHistory } from "./time/saving.core.ts";
 export { type TrustedTime, trustedTime } from "./time/trusted-time.ts";
 export { errorTypeOf, inSpan, type Span, type SpanAttributes, type Tracer } from "./tracing.ts";

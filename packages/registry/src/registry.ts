@@ -34,6 +34,7 @@ import {
 import { createAuditFeature } from "./features/audit/index.ts";
 import { type BackupHost, createBackupFeature } from "./features/backup/index.ts";
 import { createChartsFeature } from "./features/charts/index.ts";
+import { createClocksFeature, type ReferenceClock, watchClocks } from "./features/clocks/index.ts";
 import { createConfigurationFeature } from "./features/configuration/index.ts";
 import { createGcFeature } from "./features/gc/index.ts";
 import { createGroupsFeature } from "./features/groups/index.ts";
@@ -117,6 +118,7 @@ import { createPortal } from "./portal.ts";
 import { createRenewingRegistry, type Instance, type Registry } from "./renewal.ts";
 
 export { type Initialised, initialise, resetPassword } from "./auth/first-start.ts";
+export type { ReferenceClock } from "./features/clocks/index.ts";
 export type { KvReport, KvSource, P2pSource } from "./features/infrastructure/index.ts";
 export type { PreheatOrder, PreheatProgress, PreheatSwarm } from "./features/preheat/index.ts";
 export { type AccessLog, createAccessLog } from "./http/access-log.ts";
@@ -153,6 +155,8 @@ export interface RegistryDeps
   /** The built-in provider of preheat policies. */
   readonly swarm?: PreheatSwarm | undefined;
   readonly describeServer?: DiagnosisDeps["describeServer"];
+  /** The clocks of the database and the blob store. */
+  readonly referenceClocks?: readonly ReferenceClock[] | undefined;
   /** Health checks beside those of the features. */
   readonly healthChecks?: readonly HealthCheck[] | undefined;
 }
@@ -229,6 +233,7 @@ export function createApiFeatures(env: Env, deps: FeatureDeps, options: FeatureO
     createSystemFeature(env, deps),
     createStorageFeature(env, deps, options),
     createLostCommitsFeature(env, deps),
+    createClocksFeature(env),
     createInfrastructureFeature(env, deps.infrastructure),
     createLoginsFeature(),
     createOidcFeature(env, deps),
@@ -324,13 +329,24 @@ function replaceableData(
 
 export function createRegistry(env: Env, deps: RegistryDeps, options: RegistryOptions): Registry {
   const { watch, ...stores } = watchStores(env, deps);
-  const registry = createRenewingRegistry(env, stores.store, (store) =>
-    createInstance(env, { ...deps, ...stores, store }, stores.store, options),
+  const references = deps.referenceClocks ?? [];
+  const clocks = watchClocks(env, { store: stores.store, references }, options);
+  const unfenced = { ...stores.store, transact: clocks.transact };
+  const healthChecks = [...(deps.healthChecks ?? []), ...clocks.healthChecks];
+  const registry = createRenewingRegistry(env, unfenced, (store) =>
+    createInstance(env, { ...deps, ...stores, store, healthChecks }, unfenced, options),
   );
-  const watched = (run: Registry["run"]) => async (signal: AbortSignal) => {
-    await Promise.all([watch.run(signal), run(signal)]);
+  const watched = (method: "run" | "runForPulls") => async (signal: AbortSignal) => {
+    const work = { isWorker: method === "runForPulls", run: registry[method] };
+    await Promise.all([watch.run(signal), clocks.runWith(work, signal)]);
   };
-  return { ...registry, run: watched(registry.run), runForPulls: watched(registry.runForPulls) };
+  return {
+    ...registry,
+    // The store may not be installed yet, so this read must not start the check for lost commits.
+    ready: async () => void (await Promise.all([clocks.resume(deps.store), registry.ready()])),
+    run: watched("run"),
+    runForPulls: watched("runForPulls"),
+  };
 }
 
 /** Requests and pull counts use `unfenced`, so they can finish after the instance is replaced. */

@@ -8,6 +8,7 @@ export {
   type Problem,
   type Severity,
 } from "./check.ts";
+export { clockLeap } from "./clock.health.ts";
 export {
   compareFindings,
   findingsPerCheckMax,

@@ -28,12 +28,12 @@ export interface Correction {
   readonly startMs: number;
   readonly endMs: number;
   readonly atMs: number;
+  /** The clock was late by `atMs - endMs` throughout, so each time can be corrected by itself. */
+  readonly isSteady?: boolean;
 }
 
 /** Stored as JSON. */
 export interface ClockHistory {
-  /** The installation wrote no right time before this one. */
-  readonly sinceMs: number;
   /** The last reading of the clock. */
   readonly seenMs: number;
   /** The leaps in doubt, oldest first. All have the same direction. */
@@ -41,8 +41,29 @@ export interface ClockHistory {
   readonly corrections: readonly Correction[];
 }
 
-export function newHistory(nowMs: number, sinceMs = earliestTimeMs): ClockHistory {
-  return { sinceMs: Math.max(sinceMs, earliestTimeMs), seenMs: nowMs, leaps: [], corrections: [] };
+export function newHistory(nowMs: number): ClockHistory {
+  return { seenMs: nowMs, leaps: [], corrections: [] };
+}
+
+export function isClockHistory(value: unknown): value is ClockHistory {
+  const { seenMs, leaps, corrections } = Object(value);
+  const allHave = (list: unknown, names: readonly string[]): boolean =>
+    Array.isArray(list) &&
+    list.length <= entriesMax &&
+    list.every((each) => names.every((name) => Number.isFinite(each?.[name])));
+  return (
+    Number.isFinite(seenMs) &&
+    allHave(leaps, ["toMs", "byMs", "heldMs"]) &&
+    allHave(corrections, ["startMs", "endMs", "atMs"])
+  );
+}
+
+export function timesAgree(aMs: number, bMs: number): boolean {
+  return Math.abs(aMs - bMs) <= skewMsMax;
+}
+
+export function totalLeapMs(leaps: readonly Leap[]): number {
+  return leaps.reduce((sum, leap) => sum + leap.byMs, 0);
 }
 
 /** Adds a reading of the clock. `elapsedMs` is the monotonic time since the last, or null at a start. */
@@ -53,23 +74,20 @@ export function withReading(
 ): ClockHistory {
   const ranMs = elapsedMs ?? 0;
   const seenMs = history.seenMs + ranMs;
-  const leaps = history.leaps.map((leap) => ({ ...leap, heldMs: leap.heldMs + ranMs }));
-  const aged = accept({ ...history, seenMs, leaps }, (leap) => leap.heldMs >= leapHoldMs);
+  const { corrections } = history;
+  const leaps = history.leaps
+    .map((leap) => ({ ...leap, heldMs: leap.heldMs + ranMs }))
+    .filter((leap) => leap.heldMs < leapHoldMs);
+  if (timesAgree(nowMs, seenMs)) return { seenMs: nowMs, leaps, corrections };
   const byMs = Math.round(nowMs - seenMs);
-  if (Math.abs(byMs) <= skewMsMax) return { ...aged, seenMs: nowMs };
   return {
-    sinceMs: aged.sinceMs,
     seenMs: nowMs,
-    leaps: withLeap(aged.leaps, { toMs: nowMs, byMs, heldMs: 0, isAtStart: elapsedMs === null }),
-    corrections: [...aged.corrections, ...correctionsBy(aged, nowMs)].slice(-entriesMax),
+    leaps: withLeap(leaps, { toMs: nowMs, byMs, heldMs: 0, isAtStart: elapsedMs === null }),
+    corrections: correctionsBy({ seenMs, leaps, corrections }, nowMs).reduce(
+      withCorrection,
+      corrections,
+    ),
   };
-}
-
-/** Ends the doubt about some leaps. If the clock went back, the installation is older than it seemed. */
-export function accept(history: ClockHistory, isRight: (leap: Leap) => boolean): ClockHistory {
-  const times = history.leaps.filter(isRight).map((leap) => leap.toMs);
-  const sinceMs = Math.min(history.sinceMs, ...times.filter((ms) => ms >= earliestTimeMs));
-  return { ...history, sinceMs, leaps: history.leaps.filter((leap) => !isRight(leap)) };
 }
 
 /** A leap takes back those in the other direction, newest first. Only what remains is in doubt. */
@@ -82,38 +100,76 @@ function withLeap(leaps: readonly Leap[], leap: Leap): readonly Leap[] {
   }
   const byMs = last.byMs + leap.byMs;
   const earlier = leaps.slice(0, -1);
-  return Math.abs(byMs) <= skewMsMax ? earlier : withLeap(earlier, { ...leap, byMs });
+  if (Math.abs(byMs) <= skewMsMax) return earlier;
+  const larger = Math.abs(last.byMs) > Math.abs(leap.byMs) ? last : leap;
+  return withLeap(earlier, { ...leap, byMs, isAtStart: larger.isAtStart });
 }
 
 /** Returns the times that were wrong if the step from `seenMs` to `atMs` is a correction. */
-function correctionsBy({ seenMs, corrections }: ClockHistory, atMs: number): Correction[] {
+function correctionsBy({ seenMs, leaps, corrections }: ClockHistory, atMs: number): Correction[] {
   const endMs = Math.round(seenMs);
-  if (atMs < endMs) return [{ startMs: atMs, endMs, atMs }];
+  if (atMs < endMs) {
+    // If this takes back a leap, the clock never showed the times that the leap skipped.
+    const last = leaps.at(-1);
+    const isUndone = last !== undefined && timesAgree(last.byMs, endMs - atMs);
+    return [{ startMs: isUndone ? Math.max(last.toMs, atMs) : atMs, endMs, atMs }];
+  }
   if (endMs < earliestTimeMs) return [{ startMs: 0, endMs, atMs }];
-  // The clock returns to times that it had left by going back, so it may have been behind since then.
-  const left = corrections.filter(
-    (each) => each.atMs <= endMs && endMs < each.endMs && each.endMs <= atMs + skewMsMax,
+  const stepsBack = corrections.filter(
+    (each) => each.isSteady !== true && each.startMs === each.atMs && each.atMs <= endMs,
   );
-  if (left.length === 0) return [];
-  return [{ startMs: Math.min(...left.map((each) => each.atMs)), endMs, atMs }];
+  // The clock returns to times that it had left by going back, so it may have been behind since then.
+  const left = stepsBack.filter((each) => endMs < each.endMs && each.endMs <= atMs + skewMsMax);
+  if (left.length > 0)
+    return [{ startMs: Math.min(...left.map((each) => each.atMs)), endMs, atMs }];
+  // A clock that was behind for longer than its error has passed those times already.
+  const [first] = leaps;
+  if (first !== undefined && first.byMs < 0) {
+    const startMs = Math.min(...leaps.map((leap) => leap.toMs));
+    return [{ startMs, endMs, atMs: Math.min(atMs, endMs - totalLeapMs(leaps)), isSteady: true }];
+  }
+  const undone = stepsBack.findLast((each) => timesAgree(each.endMs - each.atMs, atMs - endMs));
+  return undone === undefined ? [] : [{ startMs: undone.atMs, endMs, atMs, isSteady: true }];
 }
 
-/** The present if every leap in doubt is judged in favour of keeping data. */
-export function earliestNow({ seenMs, leaps }: ClockHistory): number {
-  return seenMs - leaps.reduce((sum, leap) => sum + Math.max(leap.byMs, 0), 0);
+const lateMsOf = ({ atMs, endMs }: Correction): number => atMs - endMs;
+
+function covers({ startMs, endMs }: Correction, ms: number): boolean {
+  return startMs - skewMsMax <= ms && ms <= endMs + skewMsMax;
+}
+
+/** Merges it with one of the same error, so that a lasting error or many witnesses need one entry. */
+export function withCorrection(
+  all: readonly Correction[],
+  added: Correction,
+): readonly Correction[] {
+  const same = all.find(
+    (each) =>
+      each.isSteady === added.isSteady &&
+      timesAgree(lateMsOf(each), lateMsOf(added)) &&
+      (each.isSteady === true
+        ? covers(each, added.startMs) || covers(added, each.startMs)
+        : each.startMs === added.startMs),
+  );
+  if (same === undefined) return [...all, added].slice(-entriesMax);
+  const startMs = Math.min(same.startMs, added.startMs);
+  const endMs = Math.max(same.endMs, added.endMs);
+  const atMs = Math.max(same.atMs, added.atMs);
+  return [...all.filter((each) => each !== same), { ...added, startMs, endMs, atMs }];
+}
+
+/** The present without the forward leaps in doubt that came after `afterMs`. */
+export function earliestNow({ seenMs, leaps }: ClockHistory, afterMs = 0): number {
+  return seenMs - totalLeapMs(leaps.filter((leap) => leap.byMs > 0 && leap.toMs > afterMs));
 }
 
 /** The latest moment at which the clock can have shown `storedMs`, or null if none is plausible. */
 export function latestMoment(history: ClockHistory, storedMs: number): number | null {
   const corrected = history.corrections
-    .filter(
-      ({ startMs, endMs }) => startMs - skewMsMax <= storedMs && storedMs <= endMs + skewMsMax,
-    )
-    .map(({ atMs }) => atMs);
-  // After a leap back, the start of the installation may itself lie in the future.
-  const sinceMs = accept(history, () => true).sinceMs;
+    .filter((each) => covers(each, storedMs))
+    .map((each) => (each.isSteady === true ? storedMs + lateMsOf(each) : each.atMs));
   const plausible = [storedMs, ...corrected].filter(
-    (ms) => sinceMs - skewMsMax <= ms && ms <= history.seenMs + skewMsMax,
+    (ms) => earliestTimeMs <= ms && ms <= history.seenMs + skewMsMax,
   );
   return plausible.length === 0 ? null : Math.max(...plausible);
 }

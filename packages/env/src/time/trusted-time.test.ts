@@ -84,3 +84,34 @@ test("an unexplained time is not believed, and an impossible deadline is due", (
   const due = [-1, day, year].map((ms) => time.isDue(start + ms, day));
   assert.deepEqual(due, [true, false, true]);
 });
+
+for (const hours of [10, 100]) {
+  test(`a clock that was 8 hours late for ${hours} hours makes nothing older`, () => {
+    const { time, now, run, step } = machine();
+    step(-8 * hour);
+    run(hours * hour);
+    const during = now();
+    step(8 * hour);
+    run(day);
+    assert.equal(time.ageOf(during), day);
+  });
+}
+
+test("what is stored after a leap ages at once", () => {
+  const { time, now, run, switchOff } = machine();
+  switchOff(16 * hour);
+  const after = now();
+  run(hour);
+  assert.deepEqual([start, after].map(time.ageOf), [hour, hour]);
+});
+
+test("a leap that was taken back affects no time that it skipped", () => {
+  const { time, now, run, step, switchOff } = machine();
+  step(year);
+  step(-year);
+  run(30 * day);
+  assert.equal(time.believe(now() + 8 * hour), null);
+  run(335 * day - hour);
+  switchOff(2 * hour);
+  assert.equal(time.believe(start + day), start + day);
+});

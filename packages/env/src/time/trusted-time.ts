@@ -7,7 +7,6 @@
 
 import type { Clock } from "../env.ts";
 import {
-  accept,
   type ClockHistory,
   earliestNow,
   latestMoment,
@@ -17,11 +16,11 @@ import {
 } from "./history.core.ts";
 
 export interface TrustedTime {
-  /** The wall clock without the forward leaps that are in doubt. */
+  /** The wall clock without the forward leaps that are in doubt, and not past `holdBack`. */
   earliestNow(): number;
   /**
    * Returns when a time that this installation stored was written, at the latest. Returns null if it is
-   * in the future or before the installation, and no known correction of the clock explains that.
+   * in the future or before 2023, and no known correction of the clock explains that.
    */
   believe(storedMs: number): number | null;
   /** Returns how much time has surely passed since `storedMs`: none if it is not believed. */
@@ -34,6 +33,10 @@ export interface TrustedTime {
   history(): ClockHistory;
   /** Continues from the state of the last run. */
   resume(history: ClockHistory): void;
+  /** Replaces parts of the history with what other clocks have shown. */
+  amend(change: Partial<Omit<ClockHistory, "seenMs">>): void;
+  /** Measures ages by another clock, which now shows `shownMs`, while it is behind. Infinity ends that. */
+  holdBack(shownMs: number): void;
 }
 
 type Clocks = Pick<Clock, "now" | "monotonic">;
@@ -52,6 +55,13 @@ export function trustedTime(clock: Clocks): TrustedTime {
 function createTrustedTime(clock: Clocks): TrustedTime {
   let known = newHistory(clock.now());
   let readAtMs = clock.monotonic();
+  /** What the clock of `holdBack` showed at monotonic time 0. */
+  let slowestOriginMs = Number.POSITIVE_INFINITY;
+
+  function heldBack(nowMs: number): number {
+    const slowestMs = Math.floor(slowestOriginMs + readAtMs);
+    return slowestMs < nowMs - skewMsMax ? slowestMs : nowMs;
+  }
 
   function history(): ClockHistory {
     const monotonicMs = clock.monotonic();
@@ -62,19 +72,27 @@ function createTrustedTime(clock: Clocks): TrustedTime {
 
   return {
     history,
-    earliestNow: () => earliestNow(history()),
+    earliestNow: () => heldBack(earliestNow(history())),
     believe: (storedMs) => latestMoment(history(), storedMs),
     ageOf(storedMs) {
       const now = history();
       const writtenMs = latestMoment(now, storedMs);
-      return writtenMs === null ? 0 : Math.max(earliestNow(now) - writtenMs, 0);
+      return writtenMs === null
+        ? 0
+        : Math.max(heldBack(earliestNow(now, writtenMs)) - writtenMs, 0);
     },
     isDue(deadlineMs, waitMsMax) {
       const leftMs = deadlineMs - clock.now();
       return leftMs <= 0 || leftMs > waitMsMax + skewMsMax;
     },
     confirm() {
-      known = accept(history(), () => true);
+      known = { ...history(), leaps: [] };
+    },
+    amend(change) {
+      known = { ...known, ...change };
+    },
+    holdBack(shownMs) {
+      slowestOriginMs = shownMs - clock.monotonic();
     },
     resume(stored) {
       known = withReading(stored, clock.now(), null);

@@ -40,6 +40,8 @@ export interface PostgresStore extends Store, LongSnapshots {
   readonly timeline: number | null;
   /** `postgres://HOST:PORT/DATABASE?schema=NAME`, without credentials, for messages. */
   readonly address: string;
+  /** Returns the server's wall clock, in milliseconds. */
+  readClock(): Promise<number>;
   /** Runs MVCC garbage collection until the signal is aborted. */
   run(signal: AbortSignal): Promise<void>;
   stats(): PostgresStoreStats;

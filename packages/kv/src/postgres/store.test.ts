@@ -130,6 +130,7 @@ test("start timestamps stay unique, and near the wall clock, without commits", {
   assert.ok(physicalMs(await begin(stores[1])) >= physicalMs(commitTs) + hourMs);
   await shiftClock(2 * hourMs);
   assert.ok(physicalMs((await stores[1].snapshot()).startTs) >= physicalMs(commitTs) + 2 * hourMs);
+  assert.ok((await stores[1].readClock()) > physicalMs(commitTs) + hourMs);
 });
 
 test("the database refuses the commit of a process that was paused", { skip }, async (t) => {

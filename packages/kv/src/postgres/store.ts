@@ -117,6 +117,7 @@ export function createPostgresStore(
     ...identity,
     history: createHistory(database),
     address: database.address,
+    readClock: async () => Number(await database.call<string>("wall_ms()")),
     async transact(fn) {
       checkOpen();
       if (transactions.size >= transactionsOpenMax) return { type: "contended" };

@@ -191,6 +191,7 @@ export const featureBytes = {
   health: 61,
   epoch: 62,
   journal: 63,
+  clocks: 70,
   lists: 41,
   lazyPull: 45,
 } as const;

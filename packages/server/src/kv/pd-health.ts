@@ -1,8 +1,9 @@
-// Reports the cluster's findings in the metrics and the log of PD's leader.
+// Reports findings in the metrics and the log: those of this node, and on PD's leader the cluster's.
 
 import { type Env, errorMessage } from "@sampan/env";
 import {
   bindChecks,
+  clockLeap,
   createHealthMonitor,
   createHealthReporter,
   findMute,
@@ -41,8 +42,10 @@ export function runPdHealth(
   };
   // Each round reads the state anyway, so the checks that need nothing else run in every round.
   const checks = bindChecks(deps, clusterChecks).map((check) => ({ intervalMs: 0, ...check }));
+  const local = createHealthMonitor(clock, bindChecks({ clock }, [clockLeap]));
 
   async function runRound(): Promise<void> {
+    await local.refresh("all");
     const response = await leader()
       .then((pd) => pd?.page(stateRequest))
       .catch((error: unknown) => {
@@ -52,13 +55,14 @@ export function runPdHealth(
     if (response?.status !== 200) {
       // The next leader reports the findings. They would be outdated if this member led again.
       monitor = null;
-      return publish([]);
+      return publish(local.findings());
     }
     latest = JSON.parse(response.body) as ClusterState;
     monitor ??= createHealthMonitor(clock, checks);
     await monitor.refresh("due");
     const { mutes, nowMs } = latest;
-    publish(monitor.findings().filter((finding) => findMute(finding, mutes, nowMs) === null));
+    const findings = [...local.findings(), ...monitor.findings()];
+    publish(findings.filter((finding) => findMute(finding, mutes, nowMs) === null));
   }
 
   return runHealthRounds(env, runRound, signal);

@@ -35,6 +35,7 @@ import { runWatchdog, watchdogDefaults } from "../agent/watchdog.ts";
 import { Closers } from "../closers.ts";
 import type { AgentConfig } from "../config/agent-config.ts";
 import { type Address, formatAddress, isLoopback, localUrl } from "../config/config.ts";
+import { keepClockHistory } from "../data-directory/clock-file.ts";
 import {
   type DataDirectory,
   type DataDirectoryOptions,
@@ -293,6 +294,7 @@ async function joinHere(
   if (!opened.ok) return opened;
   const directory = opened.value;
   closers.add("data directory", () => directory.release());
+  closers.add("clock history", await keepClockHistory(env, directory.path));
   const known = await readSupernodeList(directory.path);
   const supernodes = [...new Set([...(asked?.addresses ?? []), ...known])];
   if (supernodes.length === 0) {

@@ -34,6 +34,7 @@ import type { KvConfig } from "../config/kv-config.ts";
 import { clamp } from "../config/memory.ts";
 import { planStoreMemory, smallShareWarning, storeMemoryBytes } from "../config/store-memory.ts";
 import { unusedByPd, unusedByStore } from "../config/unused.ts";
+import { keepClockHistory } from "../data-directory/clock-file.ts";
 import { type DataDirectoryOptions, openDataDirectory } from "../data-directory/data-directory.ts";
 import { closeNode } from "../kv/close-node.ts";
 import { createDiskSpaceMonitor, type DiskSpaceMonitor, readSpareBytes } from "../kv/disk-space.ts";
@@ -138,6 +139,7 @@ async function serveStore(
   const directory = await openDataDirectory(env.log, { ...data, version, holds: "kv" });
   if (!directory.ok) return directory;
   closers.add("data directory", () => directory.value.release());
+  closers.add("clock history", await keepClockHistory(env, directory.value.path));
   const { kv, path } = directory.value;
   const checked = await refuseAbandonedStores(env, { path, version, stores: config.stores });
   if (!checked.ok) return checked;
@@ -402,6 +404,8 @@ async function openPd(
     async join({ store, ...place }, background) {
       await remote.register({ id: store.id, labels: config.labels, ...place });
       background.start("PD heartbeats", (until) => remote.run(store, until));
+      const health = { identity, leader: async () => null };
+      background.start("health checks", (until) => runPdHealth(env, health, until));
       return address;
     },
   };
@@ -456,6 +460,7 @@ async function serveMember(
   const directory = await openDataDirectory(env.log, { ...data, version, holds: "kv" });
   if (!directory.ok) return directory;
   closers.add("data directory", () => directory.value.release());
+  closers.add("clock history", await keepClockHistory(env, directory.value.path));
   const { kv, path } = directory.value;
   const engine = await openRocksEngine(env, { directory: kv });
   closers.add("engine", () => engine.close());

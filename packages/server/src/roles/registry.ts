@@ -39,6 +39,7 @@ import { openBlobStore } from "../storage/blob-store.ts";
 import { createKvSource } from "../storage/kv-source.ts";
 import { openRecords } from "../storage/open-records.ts";
 import type { Records } from "../storage/records.ts";
+import { listReferenceClocks } from "../storage/reference-clocks.ts";
 import { explainUnfinishedRestore } from "../storage/unfinished-restore.ts";
 import type { ColocatedDeps } from "../supernode/colocated.ts";
 import { createP2pSource } from "../supernode/p2p-source.ts";
@@ -141,9 +142,10 @@ export async function runRegistry(
       supernode: () => parts.supernode,
     });
     const deps = { store, blobs, infrastructure, swarm, backupHost, rootCertificate, healthChecks };
+    const referenceClocks = listReferenceClocks(role.config, local.value, opened.value.state);
     const registry = createRegistry(
       withoutRepeatedWarnings(env),
-      { ...deps, describeServer: () => describeForBundle(env, parts) },
+      { ...deps, referenceClocks, describeServer: () => describeForBundle(env, parts) },
       registryOptions(role, local.value),
     );
     closers.add("registry", () => registry.close());

@@ -9,6 +9,7 @@ import { createAdminServer } from "../admin/admin-server.ts";
 import { Closers } from "../closers.ts";
 import { type Config, isLoopback, localUrl } from "../config/config.ts";
 import { unusedBySupernode } from "../config/unused.ts";
+import { keepClockHistory } from "../data-directory/clock-file.ts";
 import { type DataDirectoryOptions, openDataDirectory } from "../data-directory/data-directory.ts";
 import { listen } from "../http/listener.ts";
 import { listenAddress } from "../supernode/addresses.ts";
@@ -45,6 +46,7 @@ export async function runSupernode(
     const directory = await openDataDirectory(env.log, { ...data, version });
     if (!directory.ok) return directory;
     closers.add("data directory", () => directory.value.release());
+    closers.add("clock history", await keepClockHistory(env, directory.value.path));
     const life = createLife({ stats: () => ({ hasFailed: false }) });
     const background = createBackground(env, life);
     const supernode = await openSupernode(

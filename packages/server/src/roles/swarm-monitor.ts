@@ -3,6 +3,7 @@
 import type { Env } from "@sampan/env";
 import {
   bindChecks,
+  clockLeap,
   createHealthMonitor,
   createHealthReporter,
   runHealthRounds,
@@ -20,7 +21,10 @@ export interface SwarmMonitor {
 
 export function createSwarmMonitor(env: Env, view: () => SwarmView, version: string): SwarmMonitor {
   const { clock } = env;
-  const monitor = createHealthMonitor(clock, bindChecks({ clock, version, view }, swarmChecks));
+  const monitor = createHealthMonitor(
+    clock,
+    bindChecks({ clock, version, view }, [...swarmChecks, clockLeap]),
+  );
   const publish = createHealthReporter(env);
   const refresh = async (which: "all" | "due"): Promise<void> => {
     await monitor.refresh(which);

@@ -45,6 +45,8 @@ export interface OpenBlobs {
 export interface BlobStoreState extends Pick<S3Blobs, "listsUploads" | "writeFailures"> {
   /** The directory, or `s3://BUCKET/PREFIX`. */
   readonly name: string;
+  /** Set only for S3. */
+  readonly readClock?: S3Blobs["readClock"];
   /** Throws if the blob store cannot be used. */
   probe(): Promise<void>;
   /** Returns null unless another installation's claim stops deletions. */
@@ -218,7 +220,7 @@ async function openS3(env: Env, start: S3Start): Promise<Result<OpenBlobs, strin
     },
   });
   if (!opened.ok) return opened;
-  const { blobs, claims, listsUploads, writeFailures, close } = opened.value;
+  const { blobs, claims, listsUploads, writeFailures, readClock, close } = opened.value;
   let isOpen = false;
   try {
     const claim = await claimBlobs(env, { store, blobs, claims }, claimant);
@@ -228,7 +230,7 @@ async function openS3(env: Env, start: S3Start): Promise<Result<OpenBlobs, strin
     isOpen = true;
     const { run: watch, takeOverCode } = claim.value;
     const probe = () => probeClaims(claims);
-    const state = { name: place, probe, takeOverCode, listsUploads, writeFailures };
+    const state = { name: place, probe, takeOverCode, listsUploads, writeFailures, readClock };
     return ok({ blobs: guardDeletions(blobs, claim.value), watch, state, close });
   } finally {
     if (!isOpen) close();

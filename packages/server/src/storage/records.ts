@@ -22,7 +22,7 @@ export interface Records {
   /** Set only for a cluster. */
   readonly clusterChecks?: readonly HealthCheck[];
   /** Set only for PostgreSQL. */
-  readonly database?: Pick<PostgresStore, "address" | "stats" | "timeline">;
+  readonly database?: Pick<PostgresStore, "address" | "readClock" | "stats" | "timeline">;
   /** Returns rows for the debug page. */
   describe(): RecordRows;
   /** Waits for open transactions, then releases the directory. Idempotent. */

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { timesAgree } from "@sampan/env";
 import { createNodeEnv } from "@sampan/env/node";
 import { createSimulatedWorld } from "@sampan/env/simulated";
 import type { S3Target } from "@sampan/oci/s3";
@@ -44,6 +45,7 @@ async function openIn(s3: TestS3Server, wrong: Wrong): Promise<string | null> {
   const opened = await openS3Blobs(env, { place, prefix, owner, redirectSeconds: null });
   if (!opened.ok) return opened.error;
   opened.value.close();
+  assert.ok(timesAgree(opened.value.readClock() ?? 0, clock.now()), "the Date header is not read");
   return null;
 }
 

@@ -18,6 +18,7 @@ import {
 import { type BlobStore, type ClaimList, claimsName, isClaimId } from "../blobs.ts";
 import { HangWatch } from "./hang-watch.ts";
 import { createS3Blobs, type S3BlobsOptions } from "./s3.ts";
+import { ServiceClock } from "./service-clock.ts";
 import { type WriteFailures, watchWrites } from "./write-failures.ts";
 
 const format = "sampan-blobs";
@@ -44,6 +45,8 @@ export interface S3Blobs {
   listsUploads(): boolean;
   /** Returns null unless an upload has failed since a blob was last stored. */
   writeFailures(): WriteFailures | null;
+  /** Returns the service's time without a request, or null if it sends no `Date` header. */
+  readClock(): number | null;
   /** Returns null if the prefix is unused. */
   readOwner(): Promise<string | null>;
   close(): void;
@@ -58,10 +61,11 @@ export async function openS3Blobs(
   const probes = new S3Objects(env, place, { ...options, attempts: 1 });
   const probe = (signal?: AbortSignal) => probes.head(`${prefix}sampan.json`, signal);
   const watch = new HangWatch(env.clock, probe, idleTimeoutMs * suspectShare);
+  const serviceClock = new ServiceClock(env.clock);
   const objects = new S3Objects(env, place, {
     retryWindowMs,
     ...options,
-    aroundAttempt: (attempt) => watch.run(attempt),
+    aroundAttempt: (attempt) => watch.run(() => serviceClock.observe(attempt)),
   });
   const close = (): void => {
     for (const part of [watch, probes, objects]) part.close();
@@ -86,6 +90,7 @@ export async function openS3Blobs(
       ...watched,
       claims,
       readOwner,
+      readClock: () => serviceClock.now(),
       close,
       listsUploads: () => objects.listsMultiparts,
     });

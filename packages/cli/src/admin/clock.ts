@@ -1,0 +1,33 @@
+// `sampan clock confirm`: ends the wait after a leap of the registry's clock.
+
+import { printJson } from "../output.ts";
+import { api } from "./client/paths.ts";
+import { type Call, type Noun, verb } from "./client/verb.ts";
+
+export const clockNoun: Noun = {
+  name: "clock",
+  description: "Confirm the registry's clock after a leap.",
+  verbs: [
+    verb({
+      name: "confirm",
+      description:
+        "Confirm that the registry's clock is right. Deletions by age then count the time that " +
+        "it skipped, without waiting for a day. Requires an administrator.",
+      notes: "It fails if the registry's clock differs from the given time by over a minute.",
+      options: [{ flags: "--time <time>", means: "the right time (default: this machine's)" }],
+      examples: ["sampan clock confirm", "sampan clock confirm --time 2027-01-31T12:00:00Z"],
+      run: confirmClock,
+    }),
+  ],
+};
+
+async function confirmClock({
+  options,
+  server,
+  terminal,
+}: Call<{ readonly time?: string }>): Promise<void> {
+  const time = options.time ?? new Date().toISOString();
+  await server.demand("POST", api`/system/clock/confirm`, { time });
+  if (options.json === true) printJson(terminal, { confirmed: time });
+  else terminal.out(`confirmed that it is ${time}\n`);
+}

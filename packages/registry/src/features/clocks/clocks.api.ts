@@ -1,0 +1,42 @@
+// The administrator's confirmation that the clock is right. Registries whose clocks agree with this
+// one take it over from its next reading.
+
+import { timesAgree, trustedTime } from "@sampan/env";
+import { actorOf } from "../../auth/identity.ts";
+import { failed } from "../../management/failure.ts";
+import { type ApiRequest, type Route, reply } from "../../management/route.ts";
+import { isoTime } from "../../management/time.ts";
+
+export const clocksRoutes: readonly Route[] = [
+  {
+    operation: "sampanConfirmClock",
+    method: "POST",
+    path: "/api/v2.0/system/clock/confirm",
+    access: { system: "configuration:update" },
+    evenReadOnly: true,
+    schema: {
+      // A load balancer may pick the registry whose clock is wrong, so the caller states the time.
+      body: {
+        type: "object",
+        required: ["time"],
+        properties: { time: { type: "string", maxLength: 64 } },
+      },
+    },
+    async handle(
+      { env },
+      { body, identity }: ApiRequest<unknown, unknown, { readonly time: string }>,
+    ) {
+      const givenMs = Date.parse(body.time);
+      if (Number.isNaN(givenMs))
+        return failed("bad-request", "time must have the form 2027-01-31T12:00:00Z");
+      const nowMs = env.clock.now();
+      if (!timesAgree(givenMs, nowMs)) {
+        const times = `${isoTime(nowMs)}, not ${isoTime(givenMs)}`;
+        return failed("conflict", `the registry's clock shows ${times}; correct the wrong clock`);
+      }
+      trustedTime(env.clock).confirm();
+      env.log.info("the clock was confirmed", { actor: actorOf(identity) });
+      return reply(200, null);
+    },
+  },
+];

@@ -1,0 +1,59 @@
+// The record through which registries compare their clocks, and hand their history to the next run.
+//
+//   featurePrefix("clocks", 1)   `ClocksRecord` as JSON
+
+import {
+  type ClockHistory,
+  type Correction,
+  earliestTimeMs,
+  isClockHistory,
+  newHistory,
+} from "@sampan/env";
+import type { Reader, Transaction } from "@sampan/kv/txn";
+import { readEvents, readHead } from "../../events/log.ts";
+import { bytes, featurePrefix } from "../../meta/keys.ts";
+import { decodeJson, encodeJson, ignoreUnreadable, readable } from "../../meta/record-bytes.ts";
+
+const recordVersion = 1;
+const prefix = featurePrefix("clocks", 1);
+/** Beyond this, the oldest readings are dropped. */
+const readingsMax = 64;
+
+export interface Reading extends Omit<ClockHistory, "corrections"> {
+  readonly instance: string;
+  /** The name of that instance, for people. */
+  readonly name: string;
+}
+
+export interface ClocksRecord {
+  /** The latest of each registry, in the order of their commits. */
+  readonly readings: readonly Reading[];
+  /** A stored time does not say who wrote it, so these apply to all registries. */
+  readonly corrections: readonly Correction[];
+}
+
+/** An unreadable record counts as absent, and is replaced by the next reading. */
+export async function readClocks(reader: Reader): Promise<ClocksRecord> {
+  const value = await reader.get(bytes(prefix));
+  const record = readable(value, (each) => decodeJson<ClocksRecord>(each, recordVersion));
+  return record !== null && isValid(record) ? record : { readings: [], corrections: [] };
+}
+
+function isValid({ readings, corrections }: ClocksRecord): boolean {
+  if (!Array.isArray(readings) || readings.length === 0) return false;
+  return readings.every((reading) => isClockHistory({ ...reading, corrections }));
+}
+
+export function putClocks(transaction: Transaction, { readings, corrections }: ClocksRecord): void {
+  const record = { readings: readings.slice(-readingsMax), corrections };
+  transaction.put(bytes(prefix), encodeJson(recordVersion, record));
+}
+
+/** For a store without a record: it was in use until its last event. Returns null if it is new. */
+export async function estimateHistory(reader: Reader): Promise<ClockHistory | null> {
+  const head = await readHead(reader).catch(ignoreUnreadable);
+  if (head?.seq === 0) return null;
+  const page =
+    head && (await readEvents(reader, { after: head.seq - 1, limit: 1 }).catch(ignoreUnreadable));
+  return newHistory(page?.events[0]?.occurredMs ?? earliestTimeMs);
+}
