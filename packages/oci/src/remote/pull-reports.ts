@@ -9,7 +9,7 @@
 // that the registry refuses waits for the next client of its repository, and uses that credential.
 
 import { setMaxListeners } from "node:events";
-import { type Env, errorMessage, type Timer } from "@sampan/env";
+import { type Env, errorMessage, type Timer, trustedTime } from "@sampan/env";
 import { Semaphore } from "@sampan/env/async";
 import { backoffMs } from "@sampan/env/backoff";
 import { BoundedCache } from "@sampan/env/cache";
@@ -76,7 +76,6 @@ interface Pull {
   report: Report | null;
   /** On the monotonic clock, like the times of queues and intervals. */
   readonly pulledMs: number;
-  readonly wallMs: number;
 }
 
 interface Queue {
@@ -123,7 +122,8 @@ export class PullReports {
     for (const { repository, digest, pulledMs } of pulls.toSorted(
       (a, b) => a.pulledMs - b.pulledMs,
     )) {
-      const agoMs = Math.max(this.#env.clock.now() - pulledMs, 0);
+      // A pull that seems older than it is would be dropped, or let retention delete its image.
+      const agoMs = trustedTime(this.#env.clock).ageOf(pulledMs);
       this.note({ repository, digest, agoMs, isCounted: false, report: reportOf(repository) });
     }
   }
@@ -147,7 +147,7 @@ export class PullReports {
       if (this.#dropped++ % pendingMax === 0) this.#warn(name, `${pendingMax} reports are waiting`);
       return;
     }
-    queue.pulls.set(digest, { report, pulledMs, wallMs: this.#env.clock.now() - agoMs });
+    queue.pulls.set(digest, { report, pulledMs });
     this.#pending += 1;
     this.#queues.set(name, queue);
     this.#schedule(queue, digest);
@@ -250,11 +250,12 @@ export class PullReports {
     this.#nextSave?.timer.cancel();
     this.#nextSave = null;
     const oldestMs = this.#env.clock.monotonic() - ageMsMax;
+    const toWallMs = this.#env.clock.now() - this.#env.clock.monotonic();
     const unsent: UnsentPull[] = [];
     for (const { name, pulls, dueMs } of this.#queues.values()) {
-      for (const [digest, { report, pulledMs, wallMs }] of pulls) {
+      for (const [digest, { report, pulledMs }] of pulls) {
         if (report === null && pulledMs < oldestMs) pulls.delete(digest);
-        else unsent.push({ repository: name, digest, pulledMs: wallMs });
+        else unsent.push({ repository: name, digest, pulledMs: Math.round(pulledMs + toWallMs) });
       }
       if (pulls.size === 0 && dueMs === Number.POSITIVE_INFINITY) this.#queues.delete(name);
     }

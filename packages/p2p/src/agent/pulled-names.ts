@@ -120,7 +120,7 @@ export class PulledNames {
 
   #use(name: string): PulledName | undefined {
     const record = this.#names.get(name);
-    if (record !== undefined && this.#env.clock.now() - record.usedMs > refreshMs) {
+    if (record !== undefined && Math.abs(this.#env.clock.now() - record.usedMs) > refreshMs) {
       this.#put(name, record.origins);
     }
     return record;

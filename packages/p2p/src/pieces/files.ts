@@ -22,7 +22,7 @@ import {
   utimes,
 } from "node:fs/promises";
 import { join } from "node:path";
-import { type Env, errorCode } from "@sampan/env";
+import { type Env, earliestTimeMs, errorCode, skewMsMax } from "@sampan/env";
 import { type Digest, pieceCount } from "@sampan/oci/model";
 import { parseSwarmId } from "../wire/file-id.ts";
 import type { Backend, BlobSummary, Disk, Space } from "./backend.ts";
@@ -43,7 +43,7 @@ export async function openFilePieces(env: Env, options: FilePiecesOptions): Prom
   const { directory } = options;
   return await explained(`open the piece cache in ${directory}`, async () => {
     await makeDirectory(directory);
-    const stored = await sweep(directory);
+    const stored = await sweep(env, directory);
     return createPieceCache(env, { backend: fileBackend(env, directory), stored }, options);
   });
 }
@@ -105,7 +105,7 @@ async function openSpace(
  * Lists the cached blobs, least recently used first. Deletes blobs without a valid journal and
  * leaves unrelated files alone.
  */
-async function sweep(directory: string): Promise<BlobSummary[]> {
+async function sweep({ clock }: Env, directory: string): Promise<BlobSummary[]> {
   const names = await readdir(directory);
   for (const name of names) {
     if (name.endsWith(`.data${copySuffix}`)) await unlink(join(directory, name));
@@ -122,7 +122,13 @@ async function sweep(directory: string): Promise<BlobSummary[]> {
     }
     const { bytes, proved } = journal;
     const blob = { digest, bytes, pieces: journal.pieces.size, proved };
-    found.push({ blob, usedMs: (await stat(path)).mtimeMs });
+    const usedMs = (await stat(path)).mtimeMs;
+    // A blob with a time in the future would count as the most recently used at every start.
+    if (usedMs > clock.now() + skewMsMax && clock.now() >= earliestTimeMs) {
+      const seconds = clock.now() / 1000;
+      await utimes(path, seconds, seconds).catch(() => undefined);
+    }
+    found.push({ blob, usedMs });
   }
   return found.sort((a, b) => a.usedMs - b.usedMs).map(({ blob }) => blob);
 }

@@ -7,6 +7,7 @@ import { type Env, errorMessage, IoError } from "@sampan/env";
 import { Semaphore, SingleFlight } from "@sampan/env/async";
 import { BoundedCache } from "@sampan/env/cache";
 import type { RecordStore } from "./record-files.ts";
+import { elapsedSince, mayDelete, needsRestamp } from "./record-times.ts";
 import { isWrongLogin } from "./refusals.ts";
 import { canonicalName } from "./registry-location.ts";
 import { readLogin } from "./registry-tokens.ts";
@@ -37,6 +38,8 @@ export const verdictsMax = 10_000;
 /** As a caller's repository, it makes a refusal apply to the whole registry. */
 const everyRepository = "*";
 const lagMsMax = 60_000;
+/** A smaller step of the wall clock is ignored. */
+const stepMsMin = 1_000;
 const hashesMax = 4_096;
 /** A login that finds this many waiting for their hash has no grant for that request. */
 const waitingMax = 64;
@@ -66,6 +69,10 @@ export class LoginGrants {
   readonly #ended = new BoundedCache<string, number>({ max: verdictsMax });
   readonly #hashing = new SingleFlight<string, string>();
   readonly #turns = new Semaphore(1);
+  /** The wall clock minus the monotonic clock, as of the last step. */
+  #offsetMs: number;
+  /** The same when each verdict was stored, which orders it among the refusals after a step. */
+  readonly #offsets = new WeakMap<Verdict, number>();
 
   constructor(env: Env, store: RecordStore<StoredVerdict> | null, options: LoginGrantsOptions) {
     this.#env = env;
@@ -77,6 +84,11 @@ export class LoginGrants {
     for (const verdict of loaded) this.#verdicts.set(verdictKey(verdict), verdict);
     this.#salt = loaded.at(-1)?.salt ?? Buffer.from(env.random.bytes(16)).toString("base64");
     this.#fingerprintKey = env.random.bytes(32);
+    this.#offsetMs = env.clock.now() - env.clock.monotonic();
+    for (const verdict of loaded) {
+      this.#offsets.set(verdict, this.#offsetMs);
+      if (needsRestamp(env.clock, verdict.atMs)) this.#put({ ...verdict, atMs: env.clock.now() });
+    }
     this.#evict();
   }
 
@@ -95,7 +107,10 @@ export class LoginGrants {
     if (!this.covers(caller)) return null;
     const hash = this.#hasVerdicts(caller) ? await this.#hash(caller, waitingMax) : null;
     const verdict = this.#latest(caller, hash);
-    return verdict !== null && this.#isCurrent(verdict) ? verdict : null;
+    if (verdict === null || !this.#isCurrent(verdict)) return null;
+    const { clock } = this.#env;
+    if (!this.#isAhead(verdict)) return verdict;
+    return { ...verdict, atMs: clock.now() - elapsedSince(clock, verdict.atMs) };
   }
 
   async allows(caller: Caller): Promise<boolean> {
@@ -114,6 +129,7 @@ export class LoginGrants {
 
   /** Returns the time of the login's last refusal in this process, or -1. */
   refusedMs(caller: Caller): number {
+    this.#followClock();
     const scopes = [caller, { ...caller, repository: everyRepository }];
     return Math.max(...scopes.map((scope) => this.#refusals.get(this.keyOf(scope)) ?? -1));
   }
@@ -122,6 +138,7 @@ export class LoginGrants {
   async note(caller: Caller, { atMs, isAllowed }: Verdict): Promise<void> {
     if (!this.covers(caller) || !this.#isCurrent({ atMs, isAllowed })) return;
     if (!isAllowed) {
+      this.#followClock();
       const key = this.keyOf(caller);
       this.#refusals.set(key, Math.max(atMs, this.#refusals.get(key) ?? atMs));
       const hash = this.#hasVerdicts(caller) ? await this.#hash(caller, waitingMax) : null;
@@ -132,7 +149,10 @@ export class LoginGrants {
     }
     // The registry has accepted this login, so it may wait behind a flood of wrong ones.
     const hash = await this.#hash(caller, 2 * waitingMax);
-    if (hash === null || atMs <= (this.#latest(caller, hash)?.atMs ?? -1)) return;
+    if (hash === null) return;
+    const latest = this.#latest(caller, hash);
+    const isMisdated = latest?.isAllowed === true && this.#isAhead(latest);
+    if (atMs <= (latest?.atMs ?? -1) && !isMisdated) return;
     this.#put({ repository: canonicalName(caller), salt: this.#salt, hash, atMs, isAllowed });
   }
 
@@ -140,14 +160,37 @@ export class LoginGrants {
   #latest(caller: Caller, hash: string | null): Verdict | null {
     const repository = canonicalName(caller);
     const stored = hash === null ? undefined : this.#verdicts.get(verdictKey({ repository, hash }));
-    const atMs = this.refusedMs(caller);
-    if (atMs < 0 || (stored !== undefined && stored.atMs > atMs)) return stored ?? null;
+    // A refusal in the future would block every new grant.
+    const isMisdated = stored?.isAllowed === false && this.#isAhead(stored);
+    const atMs = Math.max(this.refusedMs(caller), isMisdated ? this.#env.clock.now() : -1);
+    if (atMs < 0 || (stored !== undefined && this.#isLater(stored, atMs))) return stored ?? null;
     if (stored !== undefined) this.#refuse(stored, atMs);
     return { atMs, isAllowed: false };
   }
 
+  /** A verdict in the future is from before the clock went back, so it is older than a new one. */
+  #isAhead({ atMs }: Verdict): boolean {
+    return atMs > this.#env.clock.now();
+  }
+
+  #isLater(verdict: Verdict, thanMs: number): boolean {
+    const atMs = verdict.atMs + this.#offsetMs - (this.#offsets.get(verdict) ?? this.#offsetMs);
+    return atMs > thanMs && !this.#isAhead({ ...verdict, atMs });
+  }
+
+  /** Moves the refusals with each step of the wall clock, so that no older grant overtakes them. */
+  #followClock(): void {
+    const { clock } = this.#env;
+    const stepMs = Math.round(clock.now() - clock.monotonic() - this.#offsetMs);
+    if (Math.abs(stepMs) < stepMsMin) return;
+    this.#offsetMs += stepMs;
+    for (const times of [this.#refusals, this.#ended]) {
+      for (const [key, atMs] of [...times.entries()]) times.set(key, atMs + stepMs);
+    }
+  }
+
   #refuse(stored: StoredVerdict, atMs: number): void {
-    if (stored.atMs > atMs) return;
+    if (this.#isLater(stored, atMs)) return;
     if (stored.isAllowed && this.#isCurrent(stored)) this.#ended.set(verdictKey(stored), atMs);
     this.#put({ ...stored, atMs, isAllowed: false });
   }
@@ -159,6 +202,7 @@ export class LoginGrants {
       `${one.isAllowed} ${Math.floor(one.atMs / rewriteMs)}`;
     this.#verdicts.delete(key);
     this.#verdicts.set(key, verdict);
+    this.#offsets.set(verdict, this.#offsetMs);
     if (known === undefined || summaryOf(known) !== summaryOf(verdict))
       this.#store?.save(key, verdict);
     this.#evict();
@@ -166,14 +210,15 @@ export class LoginGrants {
 
   #evict(): void {
     for (const [key, oldest] of this.#verdicts) {
-      if (this.#verdicts.size <= verdictsMax && this.#isCurrent(oldest)) return;
+      const isOld = mayDelete(this.#env.clock, oldest.atMs, this.maxAgeMs);
+      if (this.#verdicts.size <= verdictsMax && !isOld) return;
       this.#verdicts.delete(key);
       this.#store?.save(key, null);
     }
   }
 
   #isCurrent({ atMs }: Verdict): boolean {
-    return this.maxAgeMs !== null && this.#env.clock.now() - atMs < this.maxAgeMs;
+    return this.maxAgeMs !== null && elapsedSince(this.#env.clock, atMs) < this.maxAgeMs;
   }
 
   /** Returns false if a slow hash would be wasted, because the repository has no verdict. */

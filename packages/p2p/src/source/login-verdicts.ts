@@ -64,7 +64,9 @@ export function withLoginVerdicts(clock: Clock, source: Source, grants: LoginGra
     } else if (answer.ok && grants.covers(caller) && (await isClosed(name, askAnonymously))) {
       // The request may have shared a token request that was already in flight.
       const atMs = Math.min(cachedMs, source.keepTokenAfter?.(caller, -1) ?? askedMs);
-      await grants.note(caller, { isAllowed: true, atMs });
+      // After the clock has gone back, the token's age is unknown. The next request gets a new one.
+      if (atMs > clock.now()) source.keepTokenAfter?.(caller, Infinity);
+      else await grants.note(caller, { isAllowed: true, atMs });
     }
     return reply;
   };

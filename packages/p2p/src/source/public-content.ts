@@ -7,6 +7,7 @@ import type { Clock } from "@sampan/env";
 import { type Digest, parseDigest, parseManifest } from "@sampan/oci/model";
 import type { BlobRequest } from "../wire/messages.ts";
 import type { RecordStore } from "./record-files.ts";
+import { elapsedSince, mayDelete, needsRestamp } from "./record-times.ts";
 import { isDefinite } from "./refusals.ts";
 import { canonicalName } from "./registry-location.ts";
 import type { Caller, FoundManifest, ManifestRequest, Refusal } from "./source.ts";
@@ -68,6 +69,8 @@ export class PublicContent {
     for (const record of loaded) {
       this.#records.set(keyOf(record), record);
       this.#contentBytes += record.content?.length ?? 0;
+      if (needsRestamp(clock, record.confirmedMs))
+        this.#put({ ...record, confirmedMs: clock.now() });
     }
     this.#evict();
   }
@@ -118,10 +121,10 @@ export class PublicContent {
     return { bytes, digest, mediaType, content: wanted.head ? null : content };
   }
 
-  /** Returns true if the repository has a record of this tag or digest. */
+  /** Returns true if the repository has a record of this tag or digest, even an expired one. */
   has(caller: Caller, reference: string): boolean {
     return (["tag", "manifest", "blob"] as const).some((type) => {
-      return this.#unexpired(this.#get(caller, type, reference), this.#options.maxAgeMs) !== null;
+      return this.#get(caller, type, reference) !== undefined;
     });
   }
 
@@ -199,7 +202,7 @@ export class PublicContent {
   #evict(): void {
     for (const oldest of this.#records.values()) {
       const fits = this.#records.size <= recordsMax && this.#contentBytes <= contentBytesMax;
-      if (fits && this.#unexpired(oldest, this.#options.maxAgeMs) !== null) return;
+      if (fits && !mayDelete(this.clock, oldest.confirmedMs, this.#options.maxAgeMs)) return;
       this.#delete(oldest);
     }
   }
@@ -217,7 +220,7 @@ export class PublicContent {
 
   #unexpired(record: PublicRecord | undefined, maxAgeMs: number | null): PublicRecord | null {
     if (record === undefined || maxAgeMs === null) return null;
-    return this.clock.now() - record.confirmedMs < maxAgeMs ? record : null;
+    return elapsedSince(this.clock, record.confirmedMs) < maxAgeMs ? record : null;
   }
 }
 

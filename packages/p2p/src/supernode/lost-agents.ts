@@ -6,6 +6,7 @@ import type { Clock, Log } from "@sampan/env";
 import { BoundedCache } from "@sampan/env/cache";
 import { summarizeSilences } from "@sampan/oci/model";
 import { openRecordFiles, type RecordStore } from "../source/record-files.ts";
+import { elapsedSince, needsRestamp } from "../source/record-times.ts";
 import type { Link } from "../wire/link.ts";
 
 interface AgentPull {
@@ -50,6 +51,8 @@ export class LostAgents {
     for (const pull of loaded) if (!pull.isSelf) this.#pulls.set(pull.node, pull);
     this.id = loaded.find(({ isSelf }) => isSelf)?.node ?? self;
     this.#isIdSaved = this.id !== self;
+    for (const pull of loaded)
+      if (!pull.isSelf && needsRestamp(clock, pull.pulledMs)) this.pulled(pull);
   }
 
   connected(link: Link): void {
@@ -58,7 +61,7 @@ export class LostAgents {
     void link.closed.then(() => this.#links.delete(link));
   }
 
-  pulled({ node }: Pick<Link, "node">): void {
+  pulled({ node }: Pick<AgentPull, "node">): void {
     const pulledMs = this.#clock.now();
     const last = this.#pulls.get(node);
     if (last !== undefined && Math.abs(pulledMs - last.pulledMs) < stepMs) return;
@@ -75,7 +78,10 @@ export class LostAgents {
     const present = new Set<string>();
     for (const [{ node }, fromMs] of this.#links) if (fromMs <= nowMs) present.add(node);
     const lost = [...this.#pulls.entries()].filter(([node]) => !present.has(node));
-    const lostMs = summarizeSilences(lost.map(([, { pulledMs }]) => pulledMs));
+    const wallMs = this.#clock.now();
+    const believed = (ms: number): number =>
+      ms <= wallMs ? ms : Math.round(wallMs - elapsedSince(this.#clock, ms));
+    const lostMs = summarizeSilences(lost.map(([, { pulledMs }]) => believed(pulledMs)));
     this.#summary = { lostMs, untilMs: nowMs + refreshMs };
     return lostMs;
   }
