@@ -61,7 +61,7 @@ export interface Claim {
 
 /** The access that a peer's ticket grants. */
 export interface Right extends Trust {
-  /** Wall-clock expiry, or 0 if the peer has no valid ticket. */
+  /** Monotonic time of expiry, or 0 if the peer has no valid ticket. */
   readonly endsMs: number;
 }
 

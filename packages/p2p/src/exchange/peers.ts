@@ -4,7 +4,6 @@ import { assert, type Env } from "@sampan/env";
 import { BoundedCache } from "@sampan/env/cache";
 import { type Digest, pieceCount } from "@sampan/oci/model";
 import { type MeshEvent, type PeerNumber, PieceSet } from "../core/index.ts";
-import { clockSkewMs } from "../identity/identity.ts";
 import { isFileId } from "../wire/file-id.ts";
 import type { Link } from "../wire/link.ts";
 import type { Message, MessageOf, NodeId, PeerAddress } from "../wire/messages.ts";
@@ -13,6 +12,7 @@ import type { ExchangeDeps } from "./exchange.ts";
 import type { Swarm } from "./membership.ts";
 import { NeighbourDialing } from "./neighbour-dialing.ts";
 import { type Claim, Peer, PeerSession, type Right } from "./peer-session.ts";
+import { ticketLeftMs } from "./ticket-time.ts";
 
 /** Maximum swarms per peer. A peer that enters more is banned. */
 const claimsMax = 4_096;
@@ -79,6 +79,7 @@ export class Peers {
     link.receive((message) => {
       if (!peer.gone) this.#deps.handle(peer, message);
     });
+    this.#shareClock(link);
     if (link.role === "supernode") this.#enterAll(peer);
     for (const swarm of this.#pendingSwarms.get(link.node) ?? []) {
       if (this.#deps.swarms.get(swarm.held.digest) === swarm) this.#enter(swarm, peer);
@@ -230,6 +231,7 @@ export class Peers {
     }
     for (const peer of this.#supernodes()) this.#enterAll(peer);
     for (const peer of this.#peers.values()) {
+      this.#shareClock(peer.link);
       const isNeighbour = peer.link.role === "agent" && this.#deps.signer === null;
       if (peer.shared > 0) peer.idleSinceMs = now;
       else if (isNeighbour && now - peer.idleSinceMs > idleMsMax) this.#close(peer, "idle");
@@ -254,6 +256,11 @@ export class Peers {
 
   #isBanned(node: NodeId): boolean {
     return (this.#banned.peek(node) ?? 0) > this.#env.clock.monotonic();
+  }
+
+  /** Agents have no use for each other's time. */
+  #shareClock(link: Link): void {
+    if (link.role === "supernode" || this.#deps.signer !== null) link.shareClock();
   }
 
   *#supernodes(): Generator<Peer> {
@@ -351,7 +358,7 @@ export class Peers {
 
   /** A ticket issued without proof of possession is valid only within the same opening. */
   #mayReceive({ isProvisional, opening }: Swarm, right: Right): boolean {
-    if (right.endsMs <= this.#env.clock.now()) return false;
+    if (right.endsMs <= this.#env.clock.monotonic()) return false;
     return (right.isSure && !isProvisional) || right.opening === opening;
   }
 
@@ -360,18 +367,19 @@ export class Peers {
     const none = { opening, isSure: false, endsMs: 0 };
     if (ticket.byteLength === 0) return none;
     const { node } = peer.link;
-    const checked = this.#deps.verifier.ticket(ticket, { digest, node }, this.#env.clock.now());
-    if (checked.ok) {
-      return {
-        opening,
-        isSure: checked.value.isSure,
-        endsMs: checked.value.expiresMs + clockSkewMs,
-      };
+    // The expiry is judged below.
+    const checked = this.#deps.verifier.ticket(ticket, { digest, node }, 0);
+    if (!checked.ok) {
+      this.#env.log.info("a peer sent an invalid ticket", { node, fault: checked.error });
+      return none;
     }
+    const { clock } = this.#env;
+    const isIssuer = this.#deps.signer !== null;
+    const aheadMs = isIssuer ? [0] : [...this.#supernodes()].map(({ link }) => link.clockAheadMs);
+    const leftMs = ticketLeftMs(checked.value.expiresMs - clock.now(), aheadMs);
     // Expired tickets are normal: a seeder still sends the one it downloaded with.
-    const level = checked.error === "expired" ? "debug" : "info";
-    this.#env.log[level]("a peer sent an invalid ticket", { node, fault: checked.error });
-    return none;
+    if (leftMs === 0) return none;
+    return { opening, isSure: checked.value.isSure, endsMs: clock.monotonic() + leftMs };
   }
 
   #endSession(session: PeerSession): void {

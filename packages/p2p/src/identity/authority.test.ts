@@ -7,10 +7,11 @@ import { type TestContext, test } from "node:test";
 import type { Env } from "@sampan/env";
 import { createNodeEnv } from "@sampan/env/node";
 import { computeDigest } from "@sampan/oci/model";
-import { certificateLifeMs, openCluster, openExistingCluster } from "./authority.ts";
+import { openCluster, openExistingCluster } from "./authority.ts";
 import { isIssuedBy, nodeIdOf, publicKeyBytes, readCertificate } from "./certificate.ts";
 import { createNodeKey, type KeyPair, writeJoin } from "./node-key.ts";
 import { createTestCluster, type TestClusterOptions } from "./testing/test-cluster.ts";
+import { renewalAgeMs } from "./validity.ts";
 
 const env = createNodeEnv({ service: "test", log: { level: "error", format: "json" } });
 const hourMs = 3_600_000;
@@ -177,12 +178,12 @@ test("a supernode's own certificate is renewed when two thirds of its life are o
   const clock = { ...env.clock, now: () => env.clock.now() + byMs };
   const { cluster } = await clusterFor(context, { ...env, clock });
   const first = cluster.identity();
-  byMs = certificateLifeMs * 0.6;
+  byMs = renewalAgeMs * 0.9;
   assert.equal(cluster.identity(), first);
-  byMs = certificateLifeMs * 0.7;
+  byMs = renewalAgeMs * 1.1;
   const second = cluster.identity();
   assert.equal(second.node, first.node);
-  assert.ok(second.expiresMs - first.expiresMs > certificateLifeMs * 0.6);
+  assert.ok(second.expiresMs - first.expiresMs > renewalAgeMs);
   assert.equal(roleOf(second.certificate), "supernode");
 });
 

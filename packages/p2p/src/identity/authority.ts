@@ -8,7 +8,7 @@ import { promisify } from "node:util";
 import { type Env, err, errorMessage, IoError, ok, type Result } from "@sampan/env";
 import { Reloadable } from "@sampan/env/async";
 import type { MessageOf, NodeId } from "../wire/messages.ts";
-import { fingerprintOf, isIssuedBy, nodeIdOf, publicKeyBytes } from "./certificate.ts";
+import { fingerprintOf, isIssuedBy, nodeIdOf, publicKeyBytes, readIssued } from "./certificate.ts";
 import { evictionReason, readEvicted } from "./evictions.ts";
 import type { NodeIdentity, Registrar, Signer, Verifier } from "./identity.ts";
 import { type JoinToken, joinKeyBytes, tokenFault, writeJoinToken } from "./join-token.ts";
@@ -22,21 +22,17 @@ import {
   writePrivateKey,
 } from "./node-key.ts";
 import { createSigner, createVerifier } from "./signing.ts";
+import { authorityValidity, certificateLifeMs, isRenewalDue, nodeValidity } from "./validity.ts";
 
-export const certificateLifeMs = 7 * 24 * 3_600_000;
-/** Certificates are renewed at this fraction of their lifetime; the rest allows for outages. */
-export const renewalShare = 2 / 3;
-/** Certificates are backdated by this much to allow for clock skew. */
-const backdatedMs = 3_600_000;
 /** Poll interval of the eviction list. */
 const evictionPollMs = 1_000;
-const authorityLifeMs = 10 * 365 * 24 * 3_600_000;
+const unproven = "the node did not prove that it has its private key";
 
 export interface Cluster extends Registrar {
   readonly signer: Signer;
   readonly verifier: Verifier;
   /**
-   * Returns this supernode's identity, valid for at least a third of `certificateLifeMs`. Each
+   * Returns this supernode's identity, with a new certificate whenever one is due. Each
    * process generates its own key, so copies of the directory never share a node ID.
    */
   identity(): NodeIdentity;
@@ -113,15 +109,13 @@ async function drawCluster(env: Env): Promise<ClusterFiles> {
   const { writeCertificate } = await import("./certificate-writer.ts");
   const authority = await createNodeKey();
   const signing = await promisify(generateKeyPair)("ed25519");
-  const now = env.clock.now();
   const name = ["authority", nodeIdOf(publicKeyBytes(authority.publicKey))] as const;
   const certificate = writeCertificate(env.random, {
     subject: name,
     issuer: name,
     publicKey: authority.publicKey,
     issuerKeys: authority,
-    fromMs: now - backdatedMs,
-    untilMs: now + authorityLifeMs,
+    ...authorityValidity(env.clock.now()),
     use: "authority",
   });
   return {
@@ -215,8 +209,7 @@ class OpenCluster implements Cluster {
 
   identity(): NodeIdentity {
     const now = this.#env.clock.now();
-    const spareMs = certificateLifeMs * (1 - renewalShare);
-    if (this.#identity === null || this.#identity.expiresMs - now < spareMs) {
+    if (this.#identity === null || isRenewalDue(this.#identity, now)) {
       this.#identity = this.#ownIdentity(now);
     }
     return this.#identity;
@@ -232,13 +225,26 @@ class OpenCluster implements Cluster {
     const fault = tokenFault(join.token, cluster, this.#env.clock.now());
     if (fault !== null) return err(fault);
     const key = readNodeKey(join.publicKey);
-    if (key === null || !provesKey(join, key))
-      return err("the node did not prove that it has its private key");
+    if (key === null || !provesKey(join, key)) return err(unproven);
     const node = nodeIdOf(publicKeyBytes(key));
     const refusal = this.refusal(node);
     if (refusal !== null) return err(refusal);
     this.#env.log.info("a node joined", { node });
     return ok(this.#joined(key));
+  }
+
+  rejoin({ certificate, proof }: MessageOf<"rejoin">): Result<MessageOf<"joined">, string> {
+    const known = readIssued(certificate, this.#deps.authorityPem);
+    if (known?.role !== "agent")
+      return err("the certificate is not that of an agent of this cluster");
+    const { publicKey } = new X509Certificate(certificate);
+    if (!provesKey({ token: certificate, proof }, publicKey)) return err(unproven);
+    const refusal = this.refusal(known.node);
+    if (refusal !== null) return err(refusal);
+    if (known.expiresMs < this.#env.clock.now()) {
+      this.#env.log.info("a node returned after its certificate expired", { node: known.node });
+    }
+    return ok(this.#joined(publicKey));
   }
 
   renew(node: NodeId, renew: MessageOf<"renew">): Result<MessageOf<"joined">, string> {
@@ -299,12 +305,10 @@ class OpenCluster implements Cluster {
 
   #certify(publicKey: KeyObject, role: NodeIdentity["role"]): string {
     const { authority, certificate, writeCertificate } = this.#deps;
-    const now = this.#env.clock.now();
     return writeCertificate(this.#env.random, {
       subject: [role, nodeIdOf(publicKeyBytes(publicKey))],
       issuer: certificate,
-      fromMs: now - backdatedMs,
-      untilMs: now + certificateLifeMs,
+      ...nodeValidity(this.#env.clock.now()),
       publicKey,
       issuerKeys: authority,
       use: "node",

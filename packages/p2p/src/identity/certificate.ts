@@ -9,6 +9,7 @@ export interface CertifiedNode {
   readonly node: NodeId;
   readonly role: NodeRole;
   /** Milliseconds since the epoch. */
+  readonly startsMs: number;
   readonly expiresMs: number;
 }
 
@@ -36,7 +37,19 @@ export function readCertificate(certificate: X509Certificate): CertifiedNode | n
   // Comparing the whole subject avoids parsing it.
   const role = roles.find((each) => certificate.subject === subjectText(each, node));
   if (role === undefined) return null;
-  return { node, role, expiresMs: Date.parse(certificate.validTo) };
+  const { validFrom, validTo } = certificate;
+  return { node, role, startsMs: Date.parse(validFrom), expiresMs: Date.parse(validTo) };
+}
+
+/** Returns null unless the CA issued this certificate to a node. Both are PEM. Dates are not checked. */
+export function readIssued(pem: string, authority: string): CertifiedNode | null {
+  try {
+    const certificate = new X509Certificate(pem);
+    const isIssued = isIssuedBy(certificate, new X509Certificate(authority));
+    return isIssued ? readCertificate(certificate) : null;
+  } catch {
+    return null;
+  }
 }
 
 /** Returns true if the CA signed the certificate. */
@@ -52,9 +65,4 @@ export function fingerprintOf(authority: X509Certificate): Buffer {
 /** Formats a subject as Node prints it. */
 function subjectText(role: NodeRole, node: NodeId): string {
   return `O=${organisation}\nOU=${role}\nCN=${node}`;
-}
-
-/** Returns when the cluster's CA certificate expires, on the wall clock. */
-export function authorityExpiresMs(identity: { readonly authority: string }): number {
-  return Date.parse(new X509Certificate(identity.authority).validTo);
 }

@@ -1,6 +1,6 @@
 // The eviction list: one empty file `NODE.evicted` per node, next to the CA's files. With separate
 // files, concurrent commands lose nothing, directory copies can be merged, and a supernode can see
-// an entry that root wrote.
+// an entry that root wrote. Entries never expire, because any other node may return by its key.
 
 import { readdir } from "node:fs/promises";
 import { errorMessage, IoError } from "@sampan/env";

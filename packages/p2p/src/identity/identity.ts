@@ -24,7 +24,7 @@ export interface NodeIdentity {
   /** The cluster's CA certificate, as PEM. */
   readonly authority: string;
   readonly verifier: Verifier;
-  /** Milliseconds since the epoch. Renewal starts after two thirds of the lifetime. */
+  /** Milliseconds since the epoch. */
   readonly expiresMs: number;
 }
 
@@ -67,7 +67,7 @@ export type TicketFault = "malformed" | "forged" | "expired" | "other-node" | "o
 
 /** Verifies signatures. Every node has one. */
 export interface Verifier {
-  /** `now` is wall-clock time. Expiry allows for `clockSkewMs`. */
+  /** `now` is the time on the issuer's clock. Expiry allows for `clockSkewMs`. */
   ticket(
     ticket: Uint8Array,
     expected: Pick<Ticket, "digest" | "node">,
@@ -98,6 +98,8 @@ export interface Registrar {
   refusal(node: NodeId): string | null;
   /** Idempotent for the same token and key, because the first response may have been lost. */
   admit(join: MessageOf<"join">): Result<MessageOf<"joined">, string>;
+  /** Renews an agent's certificate whatever its dates, so only an eviction ends a membership. */
+  rejoin(rejoin: MessageOf<"rejoin">): Result<MessageOf<"joined">, string>;
   /** `node` is the ID that the connection authenticated. */
   renew(node: NodeId, renew: MessageOf<"renew">): Result<MessageOf<"joined">, string>;
 }

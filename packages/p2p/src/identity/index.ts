@@ -1,8 +1,9 @@
 // Public API for cluster identities, tickets and signatures.
 
 export { type Cluster, createClusterKeys, openCluster, openExistingCluster } from "./authority.ts";
-export { authorityExpiresMs, nodeIdOf } from "./certificate.ts";
+export { nodeIdOf } from "./certificate.ts";
 export { evictNode, isNodeId, readEvicted, readmitNode } from "./evictions.ts";
 export * from "./identity.ts";
 export { type ClusterMember, type JoinOptions, joinCluster } from "./join-cluster.ts";
 export type { JoinToken } from "./join-token.ts";
+export { authorityExpiresMs } from "./validity.ts";

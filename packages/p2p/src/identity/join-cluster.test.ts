@@ -5,9 +5,9 @@ import { type TestContext, test } from "node:test";
 import type { Env } from "@sampan/env";
 import { createNodeEnv } from "@sampan/env/node";
 import { serveLinks, type TestServer } from "../wire/testing/link-server.ts";
-import { certificateLifeMs } from "./authority.ts";
 import { joinCluster } from "./join-cluster.ts";
 import { createTestCluster, type TestCluster } from "./testing/test-cluster.ts";
+import { renewalAgeMs } from "./validity.ts";
 
 const env = createNodeEnv({ service: "test", log: { level: "error", format: "json" } });
 const hourMs = 3_600_000;
@@ -21,9 +21,10 @@ interface Home extends TestCluster {
 async function homeFor(context: TestContext, world: Env = env): Promise<Home> {
   const made = await createTestCluster(world);
   const { cluster } = made;
-  // One for the whole test, because OpenSSL uses the real clock and rejects future certificates.
-  const identity = cluster.identity();
-  const server = await serveLinks(world, { identity: () => identity, registrar: cluster });
+  const server = await serveLinks(world, {
+    identity: () => cluster.identity(),
+    registrar: cluster,
+  });
   context.after(async () => {
     await server.close();
     await made.remove();
@@ -169,10 +170,10 @@ test("a node renews its certificate in time, at another supernode if its own is 
   let byMs = 0;
   const { clock } = env;
   const moved = { ...clock, now: () => clock.now() + byMs };
-  // Sleeps of days take milliseconds and advance the wall clock.
-  const sleep: Env["clock"]["sleep"] = async (ms, signal) => {
+  // Each sleep takes a millisecond, and an hour of the wall clock.
+  const sleep: Env["clock"]["sleep"] = async (_ms, signal) => {
     await clock.sleep(1, signal);
-    byMs += ms;
+    byMs += hourMs;
   };
   const {
     cluster,
@@ -183,7 +184,6 @@ test("a node renews its certificate in time, at another supernode if its own is 
   const options = { address: server.address, token: cluster.createToken(hourMs), directory };
   const member = await joinCluster(world, options);
   const first = member.identity();
-  void server.next().then((link) => link.receive(() => undefined));
   const abort = new AbortController();
   // The supernode that the node joined through may no longer exist.
   const running = member.run(() => ["127.0.0.1:1", server.address], abort.signal);
@@ -193,7 +193,7 @@ test("a node renews its certificate in time, at another supernode if its own is 
   const second = member.identity();
   assert.equal(second.node, first.node);
   const movedMs = second.expiresMs - first.expiresMs;
-  assert.ok(Math.abs(movedMs / certificateLifeMs - 2 / 3) < 0.01, `${movedMs} ms`);
+  assert.ok(Math.abs(movedMs / renewalAgeMs - 1) < 0.01, `${movedMs} ms`);
   const kept = await joinCluster(world, { ...options, token: null });
   assert.ok(kept.identity().expiresMs >= second.expiresMs);
 });

@@ -1,5 +1,5 @@
 // An agent's cluster membership: it joins once, saves its credentials, and renews its certificate
-// while it runs. Its directory holds:
+// by its key, also after it has expired. Its directory holds:
 //
 //   node.key        ECDSA P-256, created before the first request and never replaced
 //   authority.crt   the trusted CA
@@ -8,15 +8,20 @@
 
 import { X509Certificate } from "node:crypto";
 import { hostname } from "node:os";
-import { type Env, errorMessage, IoError } from "@sampan/env";
+import { type Env, errorCode, errorMessage, IoError } from "@sampan/env";
 import { backoffMs } from "@sampan/env/backoff";
 import { dialInTime } from "../wire/dial-in-time.ts";
 import { requestToJoin } from "../wire/join-link.ts";
 import type { Link } from "../wire/link.ts";
 import type { MessageOf } from "../wire/messages.ts";
 import { createDialer } from "../wire/tls-link.ts";
-import { certificateLifeMs, renewalShare } from "./authority.ts";
-import { fingerprintOf, isIssuedBy, publicKeyBytes, readCertificate } from "./certificate.ts";
+import {
+  fingerprintOf,
+  isIssuedBy,
+  publicKeyBytes,
+  readCertificate,
+  readIssued,
+} from "./certificate.ts";
 import type { NodeIdentity } from "./identity.ts";
 import { tokenFromJoinKeys } from "./join-keys.ts";
 import { type ReadToken, readJoinToken } from "./join-token.ts";
@@ -27,13 +32,15 @@ import {
   readKeyPair,
   writeJoin,
   writePrivateKey,
+  writeRejoin,
 } from "./node-key.ts";
 import { createVerifier } from "./signing.ts";
+import { dateFault, isRenewalDue } from "./validity.ts";
 
 export interface JoinOptions {
   /** `host:port` of a supernode. */
   readonly address: string;
-  /** Required for the first join, and again if the certificate has expired. */
+  /** Required for the first join. */
   readonly token: string | null;
   /** A directory of join keys (join-keys.ts), which replace the token. */
   readonly joinKeys?: string | undefined;
@@ -50,11 +57,14 @@ export interface ClusterMember {
   run(supernodes: () => readonly string[], signal: AbortSignal): Promise<void>;
 }
 
-const renewalBackoff = { firstMs: 10_000, maxMs: 3_600_000 };
+/** The wall clock can step, so it is read at intervals, which grow while renewals fail. */
+const checkBackoff = { firstMs: 5_000, maxMs: 30_000 };
+/** If the clocks differ, even a new certificate seems due. While valid, it is kept this long. */
+const keptMsMin = 3_600_000;
 const answerMs = 10_000;
 
 /**
- * Loads the saved identity, or joins through the supernode if there is no valid one. Throws IoError
+ * Loads the saved identity, or joins through the supernode if there is none. Throws IoError
  * `token` (missing, expired or damaged), `unreachable`, `refused`, `untrusted`, `version` or `io`.
  */
 export async function joinCluster(
@@ -67,9 +77,14 @@ export async function joinCluster(
   const { joinKeys } = options;
   const token =
     joinKeys === undefined ? options.token || null : await tokenFromJoinKeys(env, joinKeys);
-  const identity =
-    usable(env, saved, token) ?? (await join(env, { ...options, token, key }, signal));
-  return new Member(env, { ...options, key, identity });
+  if (saved === null || mustJoin(env, saved, { token, joinKeys })) {
+    const identity = await join(env, { ...options, token, key }, signal);
+    return new Member(env, { ...options, key, identity });
+  }
+  const member = new Member(env, { ...options, key, identity: saved });
+  // The node starts even if this fails: it can serve from its cache and from the registries.
+  if (!isValid(env, saved)) await member.renewAtAny([options.address], signal);
+  return member;
 }
 
 async function openKey(directory: string): Promise<KeyPair> {
@@ -99,13 +114,28 @@ async function readSavedIdentity(directory: string, key: KeyPair): Promise<NodeI
   }
 }
 
-/** A valid token of another cluster means that the node should move to that cluster. */
-function usable(env: Env, saved: NodeIdentity | null, token: string | null): NodeIdentity | null {
-  if (saved === null || saved.expiresMs < env.clock.now()) return null;
+/**
+ * A valid token of another cluster moves the node there. An operator's token also replaces an
+ * expired certificate, which a supernode without the feature `renewal` does not renew.
+ */
+function mustJoin(
+  env: Env,
+  saved: NodeIdentity,
+  { token, joinKeys }: Pick<JoinOptions, "token" | "joinKeys">,
+): boolean {
   const read = token === null ? null : readJoinToken(token, env.clock.now());
-  if (read === null || !read.ok) return saved;
-  const authority = fingerprintOf(new X509Certificate(saved.authority));
-  return authority.equals(read.value.authority) ? saved : null;
+  if (read === null || !read.ok) return false;
+  if (!authorityOf(saved).equals(read.value.authority)) return true;
+  return joinKeys === undefined && saved.expiresMs < env.clock.now();
+}
+
+function authorityOf({ authority }: NodeIdentity): Buffer {
+  return fingerprintOf(new X509Certificate(authority));
+}
+
+function isValid(env: Env, { certificate, authority }: NodeIdentity): boolean {
+  const node = readIssued(certificate, authority);
+  return node !== null && dateFault(node, env.clock.now()) === null;
 }
 
 interface Joining extends JoinOptions {
@@ -124,7 +154,7 @@ async function join(env: Env, joining: Joining, signal: AbortSignal): Promise<No
 
 function requireValidToken(env: Env, text: string | null): ReadToken {
   if (text === null) {
-    const what = "this node has not joined a cluster, or its certificate has expired";
+    const what = "this node has not joined a cluster";
     const next = "give it a join token (run `sampan supernode token` on a supernode's machine)";
     throw new IoError("token", `${what}: ${next}`);
   }
@@ -177,6 +207,9 @@ class Member implements ClusterMember {
   readonly #env: Env;
   readonly #deps: MemberDeps;
   #identity: NodeIdentity;
+  /** On the monotonic clock. */
+  #renewedMs = Number.NEGATIVE_INFINITY;
+  #loggedFailure: string | null = null;
 
   constructor(env: Env, deps: MemberDeps) {
     this.#env = env;
@@ -191,48 +224,65 @@ class Member implements ClusterMember {
   async run(supernodes: () => readonly string[], signal: AbortSignal): Promise<void> {
     let failures = 0;
     while (!signal.aborted) {
-      try {
-        await this.#env.clock.sleep(Math.max(this.#renewalMs(), 0), signal);
-        this.#identity = await this.#renewAtAny(supernodes(), signal);
-        failures = 0;
-      } catch (error) {
-        if (signal.aborted) return;
-        const expires = new Date(this.#identity.expiresMs).toISOString();
-        const reason = errorMessage(error);
-        this.#env.log.warn("cannot renew this node's certificate; will retry", { reason, expires });
-        const waitMs = backoffMs(renewalBackoff, failures++);
-        await this.#env.clock.sleep(waitMs, signal).catch(() => undefined);
-      }
+      const hasFailed = this.#isDue() && !(await this.renewAtAny(supernodes(), signal));
+      failures = hasFailed ? failures + 1 : 0;
+      await this.#env.clock.sleep(backoffMs(checkBackoff, failures), signal).catch(() => undefined);
     }
   }
 
-  /** Returns the time until two thirds of the certificate's lifetime have passed. */
-  #renewalMs(): number {
-    const spareMs = certificateLifeMs * (1 - renewalShare);
-    return this.#identity.expiresMs - spareMs - this.#env.clock.now();
+  #isDue(): boolean {
+    const { clock } = this.#env;
+    if (!isRenewalDue(this.#identity, clock.now())) return false;
+    return clock.monotonic() - this.#renewedMs >= keptMsMin || !isValid(this.#env, this.#identity);
   }
 
-  /** Tries each supernode in order. Rejects with the last error if all fail. */
-  async #renewAtAny(addresses: readonly string[], signal: AbortSignal): Promise<NodeIdentity> {
-    let failure: unknown = new IoError("unreachable", "no supernode is known");
+  /** Tries each supernode in order. If all fail, it logs the last error and returns false. */
+  async renewAtAny(addresses: readonly string[], signal: AbortSignal): Promise<boolean> {
+    let reason = "no supernode is known";
     for (const address of addresses) {
       try {
-        return await this.#renew(address, signal);
+        this.#identity = await this.#renew(address, signal);
+        this.#renewedMs = this.#env.clock.monotonic();
+        this.#loggedFailure = null;
+        return true;
       } catch (error) {
-        if (signal.aborted) throw error;
-        failure = error;
+        if (signal.aborted) return false;
+        reason = errorMessage(error);
       }
     }
-    throw failure;
+    if (reason !== this.#loggedFailure) {
+      const expires = new Date(this.#identity.expiresMs).toISOString();
+      this.#env.log.warn("cannot renew this node's certificate; will retry", { reason, expires });
+    }
+    this.#loggedFailure = reason;
+    return false;
   }
 
   async #renew(address: string, signal: AbortSignal): Promise<NodeIdentity> {
     const { directory, joinKeys, key } = this.#deps;
-    // An expired certificate cannot open a link, so the node has to join again.
-    if (joinKeys !== undefined && this.#identity.expiresMs < this.#env.clock.now()) {
-      const token = await tokenFromJoinKeys(this.#env, joinKeys);
-      return await join(this.#env, { address, directory, key, token }, signal);
+    const request = {
+      address,
+      authority: authorityOf(this.#identity),
+      name: hostname(),
+      join: writeRejoin(this.#identity.certificate, key),
+    };
+    try {
+      return await saveIdentity(directory, key, await requestToJoin(this.#env, request, signal));
+    } catch (error) {
+      if (isValid(this.#env, this.#identity)) {
+        if (errorCode(error) === "version") return await this.#renewOverLink(address, signal);
+      } else if (joinKeys !== undefined && errorCode(error) !== "unreachable") {
+        // The supernode is an older one, or the cluster's keys were replaced.
+        const token = await tokenFromJoinKeys(this.#env, joinKeys);
+        return await join(this.#env, { address, directory, key, token }, signal);
+      }
+      throw error;
     }
+  }
+
+  /** For a supernode without the feature `renewal`. This link displaces the agent's for a moment. */
+  async #renewOverLink(address: string, signal: AbortSignal): Promise<NodeIdentity> {
+    const { directory, key } = this.#deps;
     const introduction = { name: hostname(), address: "", zone: "" };
     const dialer = createDialer(
       this.#env,

@@ -39,7 +39,15 @@ export function writeJoin(token: string, key: KeyPair): MessageOf<"join"> {
   return { type: "join", token, publicKey: publicKeyBytes(key.publicKey), proof };
 }
 
-export function provesKey({ token, proof }: MessageOf<"join">, publicKey: KeyObject): boolean {
+/** The node's last certificate takes the place of the token. */
+export function writeRejoin(certificate: string, key: KeyPair): MessageOf<"rejoin"> {
+  return { type: "rejoin", certificate, proof: writeJoin(certificate, key).proof };
+}
+
+export function provesKey(
+  { token, proof }: Pick<MessageOf<"join">, "token" | "proof">,
+  publicKey: KeyObject,
+): boolean {
   return verify("sha256", Buffer.from(joinPrefix + token), publicKey, proof);
 }
 

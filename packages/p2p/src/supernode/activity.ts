@@ -2,6 +2,7 @@
 
 import type { Clock } from "@sampan/env";
 import { BoundedCache } from "@sampan/env/cache";
+import { elapsedSince } from "../source/record-times.ts";
 import type { ConditionMessage, NodeCondition } from "../wire/condition-messages.ts";
 import type { Link } from "../wire/link.ts";
 import type { NodeId } from "../wire/messages.ts";
@@ -67,14 +68,13 @@ export class Activity {
   }
 
   status(): SupernodeActivity {
-    const oldestMs = this.#clock.now() - disconnectedMsMax;
     const connected = [...this.#connected.values()].flatMap((node) =>
       node.links.slice(0, 1).map((link) => describe(link, node, null)),
     );
     const recent = this.#disconnected
       .entries()
       .map(([, node]) => node)
-      .filter((node) => node.lastSeenMs > oldestMs);
+      .filter((node) => elapsedSince(this.#clock, node.lastSeenMs) < disconnectedMsMax);
     return {
       startedMs: this.#startedMs,
       receivedBytes: { ...this.#total },
@@ -96,6 +96,7 @@ function describe(link: Link, node: ConnectedNode, closeReason: string | null): 
     isTemporary: link.supports("files") && !link.supports("preheat"),
     condition: link.supports("condition") ? (node.condition ?? beforeFirstReport) : null,
     lastSeenMs: link.lastReceivedMs,
+    clockAheadMs: link.clockAheadMs,
     receivedBytes: { ...node.receivedBytes },
   };
 }

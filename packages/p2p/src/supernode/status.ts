@@ -42,6 +42,8 @@ export interface NodeActivity extends LinkedNode {
   readonly condition: NodeCondition | null;
   /** Wall-clock time at which data last arrived from the node. */
   readonly lastSeenMs: number;
+  /** How far its clock is ahead of the supernode's. Null if it does not say. */
+  readonly clockAheadMs: number | null;
   readonly receivedBytes: ReceivedBytes;
 }
 

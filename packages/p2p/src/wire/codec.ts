@@ -109,7 +109,10 @@ const forms: Forms<ControlMessage> = {
   ping: form(3, { number: u32 }),
   pong: form(4, { number: u32 }),
   features: form(5, { names: list(text(featureNameBytesMax), featuresMax) }),
+  clock: form(6, { nowMs: u48 }),
+  certificate: form(7, { certificate: pem }),
 
+  rejoin: form(9, { certificate: pem, proof: signature }),
   join: form(10, { token: text(1024), publicKey, proof: signature }),
   renew: form(11, { publicKey }),
   joined: form(12, { certificate: pem, authority: pem, signingKey: pem }),

@@ -58,6 +58,10 @@ export const allFeatures = [
   "runtime-store",
   /** An agent reports its version and its problems to a supernode. */
   "condition",
+  /** A node gets a new certificate with `rejoin`, and shows it on its open links. */
+  "renewal",
+  /** An agent and a supernode tell each other their time. */
+  "clock",
 ] as const;
 
 export type Feature = (typeof allFeatures)[number];

@@ -3,11 +3,13 @@
 
 import type { Duplex } from "node:stream";
 import { assert, type Env, errorMessage, IoError, type Timer } from "@sampan/env";
+import type { CertifiedNode } from "../identity/certificate.ts";
 import { type ControlMessage, encode, encodeDataHead } from "./codec.ts";
 import { Decoder, type DecoderOptions } from "./decoder.ts";
 import { type Feature, featuresOf } from "./features.ts";
 import { FrameError } from "./fields.ts";
 import type { Link, NodeRole } from "./link.ts";
+import { LinkClocks } from "./link-clocks.ts";
 import {
   type Message,
   type MessageOf,
@@ -33,6 +35,14 @@ export const silenceMs = 15_000;
 /** Time allowed for queued messages to drain on close. */
 const closingMs = 2_000;
 
+/** Lets a link outlast the certificates of its handshake. */
+export interface Renewals {
+  /** Returns this node's certificate if the peer has not seen it yet. */
+  takeOwn(): string | null;
+  /** Returns null unless the cluster's CA issued the certificate. */
+  read(certificate: string): CertifiedNode | null;
+}
+
 export interface FramedLinkOptions {
   readonly node: NodeId;
   readonly role: NodeRole;
@@ -47,6 +57,7 @@ export interface FramedLinkOptions {
   readonly watched: boolean;
   /** Wall-clock expiry of the peer's certificate, which closes the link. Null for none. */
   readonly expiresMs: number | null;
+  readonly renewals?: Renewals;
   /** The message types that the peer may send. See DecoderOptions. */
   readonly only?: DecoderOptions["only"];
   /** Completes the peer's hello, such as an address without a host. */
@@ -63,6 +74,8 @@ export class FramedLink implements Link {
   readonly #stream: Duplex;
   readonly #options: FramedLinkOptions;
   readonly #decoder: Decoder;
+  readonly #clocks: LinkClocks;
+  #expiresMs: number | null;
   #hello: MessageOf<"hello"> | null = null;
   /** The features of both nodes, or null if the peer has announced none. */
   #features: ReadonlySet<Feature> | null = null;
@@ -86,6 +99,8 @@ export class FramedLink implements Link {
     this.#env = env;
     this.#stream = stream;
     this.#options = options;
+    this.#clocks = new LinkClocks(env.clock);
+    this.#expiresMs = options.expiresMs;
     this.#decoder = new Decoder(options.only === undefined ? {} : { only: options.only });
     this.closed = new Promise((resolve) => {
       stream.once("close", () => resolve(this.#onClose()));
@@ -113,6 +128,15 @@ export class FramedLink implements Link {
 
   supports(feature: Feature): boolean {
     return this.#features?.has(feature) === true;
+  }
+
+  get clockAheadMs(): number | null {
+    return this.#clocks.peerAheadMs;
+  }
+
+  shareClock(): void {
+    const nowMs = this.supports("clock") ? this.#clocks.takeReading() : null;
+    if (nowMs !== null) this.send({ type: "clock", nowMs });
   }
 
   get queuedBytes(): number {
@@ -251,8 +275,17 @@ export class FramedLink implements Link {
     } else if (message.type === "features") this.#onFeatures(message);
     else if (this.#hello === null) this.#onHello(message);
     else if (message.type === "ping") this.send({ type: "pong", number: message.number });
+    else if (message.type === "clock") this.#clocks.received(message.nowMs);
+    else if (message.type === "certificate") this.#onCertificate(message);
     else if (message.type === "renew" && this.#renew !== null) this.#renew(message);
     else if (message.type !== "pong") this.#handle?.(message);
+  }
+
+  #onCertificate({ certificate }: MessageOf<"certificate">): void {
+    const renewed = this.#options.renewals?.read(certificate);
+    if (renewed?.node !== this.node || renewed.role !== this.role) {
+      this.close("malformed: the certificate is not that of this link's node");
+    } else if (renewed.startsMs <= this.#env.clock.now()) this.#expiresMs = renewed.expiresMs;
   }
 
   #onFeatures({ names }: MessageOf<"features">): void {
@@ -287,8 +320,9 @@ export class FramedLink implements Link {
   }
 
   #checkAlive(): void {
-    const { expiresMs } = this.#options;
-    if (expiresMs !== null && this.#env.clock.now() > expiresMs) {
+    const certificate = this.supports("renewal") ? this.#options.renewals?.takeOwn() : null;
+    if (certificate) this.send({ type: "certificate", certificate });
+    if (this.#expiresMs !== null && this.#env.clock.now() > this.#expiresMs) {
       this.close("the certificate of the other side has expired");
       return;
     }
@@ -322,6 +356,7 @@ export const unauthenticatedMessages: ReadonlySet<MessageType> = new Set([
   "features",
   "hello",
   "join",
+  "rejoin",
   "bye",
   "pong",
 ]);

@@ -1,4 +1,4 @@
-// The join request, the only exchange open to a node without a certificate.
+// The join request, the only exchange open to a node without a valid certificate.
 
 import { X509Certificate } from "node:crypto";
 import { createSecureContext, type TLSSocket } from "node:tls";
@@ -9,6 +9,8 @@ import {
   isIssuedBy,
   readCertificate,
 } from "../identity/certificate.ts";
+import { dateFault } from "../identity/validity.ts";
+import { negotiatingProtocol } from "./features.ts";
 import type { MessageOf } from "./messages.ts";
 import { connectTls, readBytes } from "./tls-link.ts";
 import { linkOver, protocolOptions } from "./tls-peer.ts";
@@ -18,7 +20,7 @@ export interface JoinRequest {
   readonly address: string;
   /** The fingerprint of the CA that must have issued the supernode's certificate. */
   readonly authority: Uint8Array;
-  readonly join: MessageOf<"join">;
+  readonly join: MessageOf<"join" | "rejoin">;
   /** This node's host name, for display. */
   readonly name: string;
 }
@@ -34,17 +36,33 @@ export async function requestToJoin(
 ): Promise<MessageOf<"joined">> {
   const secureContext = createSecureContext(protocolOptions);
   const buffer = Buffer.allocUnsafeSlow(readBytes);
-  const options = { secureContext, buffer, rejectUnauthorized: false };
+  const options = { secureContext, buffer, ALPNProtocols: [negotiatingProtocol] };
   const { socket } = await connectTls(env, address, signal, options);
-  const supernode = supernodeOf(env, socket, authority);
+  const supernode = supernodeOf(socket, authority);
   if (supernode === null) {
     socket.destroy();
-    const what = `${address} is not a supernode of the cluster that issued the join token`;
-    throw new IoError("untrusted", what);
+    const issued = join.type === "join" ? "the join token" : "this node's certificate";
+    throw new IoError(
+      "untrusted",
+      `${address} is not a supernode of the cluster that issued ${issued}`,
+    );
+  }
+  // A new node may join before its clock is set. A member must not swap its certificate for one
+  // from a clock that is ahead.
+  const dates = join.type === "join" ? { ...supernode, startsMs: -Infinity } : supernode;
+  const fault = dateFault(dates, env.clock.now());
+  if (fault !== null) {
+    socket.destroy();
+    throw new IoError("untrusted", `cannot verify the identity of ${address}: ${fault}`);
   }
   const introduction = { name, address: "", zone: "" };
   const link = linkOver(env, socket, supernode, { dialed: true, introduction });
   await link.greet();
+  if (join.type === "rejoin" && !link.supports("renewal")) {
+    link.close("join finished");
+    const next = "upgrade it, or join again with a new token";
+    throw new IoError("version", `${address} renews only valid certificates: ${next}`);
+  }
   const joined = new Promise<MessageOf<"joined">>((resolve) => {
     link.receive((message) => {
       if (message.type === "joined") resolve(message);
@@ -63,7 +81,7 @@ export async function requestToJoin(
 }
 
 /** Returns null unless the peer has a supernode certificate from the CA with this fingerprint. */
-function supernodeOf(env: Env, socket: TLSSocket, fingerprint: Uint8Array): CertifiedNode | null {
+function supernodeOf(socket: TLSSocket, fingerprint: Uint8Array): CertifiedNode | null {
   const shown = socket.getPeerCertificate(true);
   const issuer = shown.issuerCertificate?.raw;
   if (issuer === undefined) return null;
@@ -71,5 +89,5 @@ function supernodeOf(env: Env, socket: TLSSocket, fingerprint: Uint8Array): Cert
   const certificate = new X509Certificate(shown.raw);
   if (!fingerprintOf(authority).equals(fingerprint)) return null;
   const node = isIssuedBy(certificate, authority) ? readCertificate(certificate) : null;
-  return node?.role === "supernode" && node.expiresMs > env.clock.now() ? node : null;
+  return node?.role === "supernode" ? node : null;
 }

@@ -21,6 +21,7 @@ import {
   linkOver,
   type Peer,
   peerOf,
+  renewalsOf,
   type TlsLinkOptions,
 } from "./tls-peer.ts";
 
@@ -29,7 +30,7 @@ export interface LinkServerDeps {
   readonly identity: () => NodeIdentity;
   readonly introduction: () => Introduction;
   readonly onLink: (link: Link) => void;
-  /** Handles `join` and `renew`. Only supernodes have one. */
+  /** Handles `join`, `rejoin` and `renew`. Only supernodes have one. */
   readonly registrar?: Registrar;
 }
 
@@ -154,7 +155,9 @@ class Acceptor {
   #welcome(socket: TLSSocket): void {
     const peer = this.#peerOf(socket);
     if (peer.type === "node") {
-      const link = linkOver(this.#env, socket, peer.node, this.#linkOptions());
+      // The certificate may have changed during the handshake, so it is always sent once.
+      const renewals = renewalsOf(this.#deps.identity);
+      const link = linkOver(this.#env, socket, peer.node, { ...this.#linkOptions(), renewals });
       void this.#greet(link, () => this.#open(link, remoteName(socket)));
       return;
     }
@@ -169,8 +172,8 @@ class Acceptor {
   }
 
   #peerOf(socket: TLSSocket): Peer {
-    const peer = peerOf(this.#env, socket);
-    if (peer.type !== "node") return peer;
+    const peer = peerOf(this.#env, socket, this.#identity);
+    if (peer.type === "stranger" || peer.node === undefined) return peer;
     const reason = this.#deps.registrar?.refusal(peer.node.node) ?? null;
     return reason === null ? peer : { type: "refused", reason };
   }
@@ -214,8 +217,8 @@ class Acceptor {
     );
     void link.closed.then(() => timer.cancel());
     link.receive((message) => {
-      if (message.type !== "join") return;
-      const joined = registrar.admit(message);
+      if (message.type !== "join" && message.type !== "rejoin") return;
+      const joined = message.type === "join" ? registrar.admit(message) : registrar.rejoin(message);
       if (joined.ok) link.send(joined.value);
       link.close(joined.ok ? "joined" : joined.error);
     });

@@ -44,6 +44,10 @@ export interface Link {
   readonly closed: Promise<string>;
   /** Wall-clock time at which data last arrived. Keepalives refresh it on an idle link. */
   readonly lastReceivedMs: number;
+  /** Tells the peer this node's time, unless it can still work that out. Call it regularly. */
+  shareClock(): void;
+  /** How far the peer's wall clock is ahead of this node's, or null if it has not shared it. */
+  readonly clockAheadMs: number | null;
   /** Bytes queued for sending, for debug pages. */
   readonly queuedBytes: number;
 }

@@ -2,7 +2,7 @@
 // simulated time advances and, in real time, other work can run.
 
 import { Duplex } from "node:stream";
-import { type Env, IoError } from "@sampan/env";
+import { type Clock, type Env, IoError } from "@sampan/env";
 import { FramedLink, type Introduction } from "./framed-link.ts";
 import type { Dialer, Link, LinkServer, NodeRole } from "./link.ts";
 import type { NodeId } from "./messages.ts";
@@ -10,6 +10,8 @@ import type { NodeId } from "./messages.ts";
 export interface MemoryNode extends Introduction {
   readonly node: NodeId;
   readonly role: NodeRole;
+  /** The node's wall clock, if it is not the network's. */
+  readonly now?: Clock["now"];
 }
 
 export interface MemoryLinkOptions {
@@ -95,7 +97,8 @@ interface Sides {
 
 function linkOver(env: Env, stream: Duplex, { own, other, dialed }: Sides): FramedLink {
   const { node, role } = other;
-  return new FramedLink(env, stream, {
+  const clock = own.now ? { ...env.clock, now: own.now } : env.clock;
+  return new FramedLink({ clock }, stream, {
     node,
     role,
     dialed,

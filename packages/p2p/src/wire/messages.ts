@@ -107,8 +107,12 @@ export type Message =
   | { readonly type: "pong"; readonly number: number }
   /** The sender's features. Precedes the hello if both nodes can negotiate (features.ts). */
   | { readonly type: "features"; readonly names: readonly string[] }
+  /** The sender's wall clock. */
+  | { readonly type: "clock"; readonly nowMs: number }
+  /** The sender's new certificate as PEM, which keeps the link open after the old one expires. */
+  | { readonly type: "certificate"; readonly certificate: string }
 
-  // The only request that a node without a certificate may send, to a supernode.
+  // The only two requests that a node without a certificate may send, to a supernode.
   | {
       readonly type: "join";
       readonly token: string;
@@ -117,6 +121,8 @@ export type Message =
       /** A signature that proves ownership of the private key. */
       readonly proof: Uint8Array;
     }
+  /** Like `join`, with the node's last certificate for a token. It may have expired. */
+  | { readonly type: "rejoin"; readonly certificate: string; readonly proof: Uint8Array }
   /** Requests a new certificate for the key that authenticated the connection. */
   | { readonly type: "renew"; readonly publicKey: Uint8Array }
   | {

@@ -170,8 +170,8 @@ test("a certificate counts between its first and its last moment", async (contex
     const dialer = createDialer(env, () => strange, introduction);
     await assert.rejects(dialer.dial(server.address, {}, signal), { code: "refused", message });
   };
-  await check(-weekMs - 60_000, /has expired: join again/);
-  await check(2 * 3_600_000, /check the clocks/);
+  await check(-weekMs - 60_000, /has expired/);
+  await check(25 * 3_600_000, /check the clocks/);
 });
 
 test("a link ends with the certificate of the other side", async (context) => {

@@ -10,6 +10,7 @@ import {
   type TLSSocket,
 } from "node:tls";
 import { errorCode, errorMessage, IoError } from "@sampan/env";
+import { dateFault } from "../identity/validity.ts";
 import { parseAddress } from "./address.ts";
 import { dataLinkProtocol, negotiatingProtocol } from "./features.ts";
 import type { FramedLink, Introduction } from "./framed-link.ts";
@@ -21,6 +22,7 @@ import {
   linkOver,
   type Peer,
   peerOf,
+  renewalsOf,
   type TlsIdentity,
 } from "./tls-peer.ts";
 
@@ -55,6 +57,7 @@ export function createDialer(
         dialed: true,
         introduction: introduction(),
         address,
+        renewals: renewalsOf(identity, shown),
       });
       inlet.take = (chunk) => link.take(chunk);
       await greet(link, address, signal);
@@ -73,7 +76,7 @@ interface CachedContext {
 /** Includes the authenticated peer, because a resumed session shows the client no certificate. */
 interface CachedSession {
   readonly session: Buffer;
-  readonly peer: Peer;
+  readonly peer: Extract<Peer, { type: "node" }>;
 }
 
 function createContext(identity: TlsIdentity): CachedContext {
@@ -91,9 +94,15 @@ interface SocketOptions {
 
 async function openSocket(
   env: LinkEnv,
-  { address, protocol, cached: { secureContext, sessions, buffer }, signal }: SocketOptions,
+  {
+    address,
+    protocol,
+    cached: { identity, secureContext, sessions, buffer },
+    signal,
+  }: SocketOptions,
 ): Promise<Connection & { readonly peer: Peer }> {
-  const known = sessions.get(address);
+  const last = sessions.get(address);
+  const known = last && dateFault(last.peer.node, env.clock.now()) === null ? last : undefined;
   const { socket, inlet } = await connectTls(env, address, signal, {
     secureContext,
     buffer,
@@ -102,8 +111,9 @@ async function openSocket(
   });
   const resumed = known !== undefined && socket.isSessionReused();
   if (resumed) env.log.mark("a session was resumed");
-  const peer = resumed ? known.peer : peerOf(env, socket);
+  const peer = resumed ? known.peer : peerOf(env, socket, identity);
   socket.on("session", (session: Buffer) => {
+    if (peer.type !== "node") return;
     // Transfer threads load this file, and BoundedCache would add a library to each of them.
     sessions.delete(address);
     const [oldest] = sessions.keys();
@@ -122,8 +132,6 @@ export interface TlsOptions {
   readonly secureContext: SecureContext;
   readonly session?: Buffer;
   readonly ALPNProtocols?: string[];
-  /** If false, the caller must verify the certificate itself. */
-  readonly rejectUnauthorized?: boolean;
 }
 
 /** The maximum size of a TLS record. */
@@ -140,7 +148,8 @@ export interface Connection {
 }
 
 /**
- * Resolves after the handshake. Throws IoError `unreachable` or `untrusted`, or the abort reason.
+ * Resolves after the handshake. The caller must verify the certificate before it sends anything.
+ * Throws IoError `unreachable`, or the abort reason.
  */
 export async function connectTls(
   env: LinkEnv,
@@ -161,6 +170,7 @@ export async function connectTls(
     port: endpoint.port,
     onread: { buffer, callback },
     ...secure,
+    rejectUnauthorized: false,
     // Nodes are identified by key. Certificates contain no host names or addresses.
     checkServerIdentity: () => undefined,
   };
@@ -200,9 +210,6 @@ function deliver(socket: TLSSocket, { take }: Inlet, chunk: Buffer): boolean {
   return true;
 }
 
-/** Matches OpenSSL's error codes for certificate verification failures. */
-const untrusted = /CERT|SIGNATURE|ISSUER/;
-
 function explained(address: string, error: unknown): IoError {
   if (error instanceof IoError) return error;
   const code = errorCode(error) ?? "";
@@ -210,10 +217,6 @@ function explained(address: string, error: unknown): IoError {
     const question = "check the port (the supernode's default is 8002)";
     const what = `${address} does not speak Sampan's P2P protocol: ${question}`;
     return new IoError("unreachable", what, error);
-  }
-  if (untrusted.test(code)) {
-    const what = `${address} does not belong to this cluster, or its certificate has expired`;
-    return new IoError("untrusted", `${what} (${code})`, error);
   }
   return new IoError("unreachable", `cannot reach ${address}: ${errorMessage(error)}`, error);
 }

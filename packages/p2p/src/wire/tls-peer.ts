@@ -2,11 +2,17 @@
 
 import type { SecureContextOptions, TLSSocket } from "node:tls";
 import type { Clock, Log } from "@sampan/env";
-import { type CertifiedNode, readCertificate } from "../identity/certificate.ts";
+import { type CertifiedNode, readCertificate, readIssued } from "../identity/certificate.ts";
 import type { NodeIdentity } from "../identity/identity.ts";
+import { authorityExpiresMs, dateFault } from "../identity/validity.ts";
 import { reachableAddress } from "./address.ts";
 import { dataLinkProtocol, negotiatingProtocol } from "./features.ts";
-import { FramedLink, type FramedLinkOptions, type Introduction } from "./framed-link.ts";
+import {
+  FramedLink,
+  type FramedLinkOptions,
+  type Introduction,
+  type Renewals,
+} from "./framed-link.ts";
 
 /** The part of Env that a link needs, which a worker thread can create cheaply. */
 export interface LinkEnv {
@@ -34,46 +40,60 @@ export type Peer =
   | { readonly type: "node"; readonly node: CertifiedNode }
   /** The peer presented no certificate. */
   | { readonly type: "stranger" }
-  /** The peer's certificate is invalid. `reason` is sent to the peer. */
-  | { readonly type: "refused"; readonly reason: string };
+  /** The peer's certificate is invalid. `reason` is sent to the peer. `node` is set if only its dates are. */
+  | { readonly type: "refused"; readonly reason: string; readonly node?: CertifiedNode };
+
+const dateErrors = ["CERT_HAS_EXPIRED", "CERT_NOT_YET_VALID"];
 
 /**
  * Returns the authenticated peer. On a server, a resumed session has its original certificate,
  * which is checked again because it may have expired. On a client it has none, and Node returns the
  * original only once.
  */
-export function peerOf(env: LinkEnv, socket: TLSSocket): Peer {
+export function peerOf(env: LinkEnv, socket: TLSSocket, own: TlsIdentity): Peer {
   // `authorized` is not enough: it is also true for a resumed session without a certificate.
   const certificate = socket.getPeerX509Certificate();
   if (certificate === undefined) return { type: "stranger" };
-  const fault = socket.authorized ? null : String(socket.authorizationError);
-  const node = readCertificate(certificate);
-  if (fault === "CERT_HAS_EXPIRED" || (node !== null && node.expiresMs < env.clock.now())) {
-    return {
-      type: "refused",
-      reason: "the node's certificate has expired: join again with a new token",
-    };
+  const nowMs = env.clock.now();
+  let node = socket.authorized ? readCertificate(certificate) : null;
+  if (dateErrors.includes(String(socket.authorizationError))) {
+    // OpenSSL also rejects a CA that was made under a wrong clock. It reports only its last error,
+    // so the signature is checked here.
+    if (authorityExpiresMs(own) < nowMs) {
+      return { type: "refused", reason: "the cluster's CA has expired, or a clock is wrong" };
+    }
+    node = readIssued(certificate.toString(), own.authority);
   }
-  if (fault === "CERT_NOT_YET_VALID") {
-    return {
-      type: "refused",
-      reason: "the node's certificate is not valid yet: check the clocks of both machines",
-    };
-  }
-  if (fault !== null || node === null) {
+  if (node === null) {
     return { type: "refused", reason: "the node's certificate does not belong to this cluster" };
   }
-  return { type: "node", node };
+  const reason = dateFault(node, nowMs);
+  return reason === null ? { type: "node", node } : { type: "refused", reason, node };
 }
 
-export interface TlsLinkOptions extends Pick<FramedLinkOptions, "dialed" | "only" | "address"> {
+/** `shown` is the identity of the handshake, if that is known. */
+export function renewalsOf(identity: () => TlsIdentity, shown?: TlsIdentity): Renewals {
+  let last = shown?.certificate;
+  return {
+    takeOwn() {
+      const { certificate } = identity();
+      if (certificate === last) return null;
+      last = certificate;
+      return certificate;
+    },
+    read: (certificate) => readIssued(certificate, identity().authority),
+  };
+}
+
+export interface TlsLinkOptions
+  extends Pick<FramedLinkOptions, "dialed" | "only" | "address" | "renewals"> {
   readonly introduction: Introduction;
 }
 
 export function linkOver(
   env: LinkEnv,
   socket: TLSSocket,
-  { node, role, expiresMs }: CertifiedNode,
+  { node, role, expiresMs }: Omit<CertifiedNode, "startsMs">,
   options: TlsLinkOptions,
 ): FramedLink {
   // Read the addresses now, because a closed socket no longer has them.

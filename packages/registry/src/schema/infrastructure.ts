@@ -115,6 +115,8 @@ const nodeConditionSchema = {
     cache_full: boolean,
     /** True if the node has recently read most layers from their registries. */
     bypassing: boolean,
+    /** Compared with the supernode's clock. Negative if it is behind. */
+    clock_ahead_seconds: { type: "integer" },
     /** Absent while the node is connected. */
     departure: { type: "string", enum: ["stopped", "lost", "evicted"] },
   },

@@ -10,16 +10,26 @@ export function viewOfAgent(clock: Clock, running: RunningAgent): SwarmView {
   const { agent, member, piecesListen } = running;
   const identity = member.identity();
   const { version, isBypassing, isCacheFull } = agent.condition();
+  const [aheadMs = 0] = agent.supernodes
+    .map(({ link }) => -(link?.clockAheadMs ?? 0))
+    .sort((a, b) => Math.abs(b) - Math.abs(a));
   const own = {
     id: identity.node,
     name: hostname(),
     address: piecesListen,
     connected: true,
     last_seen: new Date(clock.now()).toISOString(),
-    condition: { version, bypassing: isBypassing, cache_full: isCacheFull },
+    condition: {
+      version,
+      bypassing: isBypassing,
+      cache_full: isCacheFull,
+      clock_ahead_seconds: Math.trunc(aheadMs / 1000),
+    },
   };
   const readmit = `Run \`sampan swarm evict --undo ${identity.node}\` on the supernode, or stop this agent.`;
-  const rejoin = "Join again with the command that `sampan supernode token` prints.";
+  const rejoin =
+    "Start the supernode, and check both clocks. If it runs 0.4 or older, join again with the " +
+    "command that `sampan supernode token` prints.";
   const ifExpired = identity.expiresMs < clock.now() ? rejoin : undefined;
   const unreachable = agent.supernodes
     // Until the first dial ends, there is neither a link nor a failure.

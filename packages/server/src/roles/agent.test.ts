@@ -1,6 +1,7 @@
 // Agents with real components: TLS, files, a registry and its supernode, in one process.
 
 import { deepEqual, equal, match, ok } from "node:assert/strict";
+import { execFileSync } from "node:child_process";
 import { createHash } from "node:crypto";
 import { once } from "node:events";
 import { cp, mkdtemp, readdir, readFile, rm } from "node:fs/promises";
@@ -471,8 +472,10 @@ const findingsOf = ({ ready }: Started<AgentReady>) =>
 test("an old CA and an old agent are reported until they are replaced", async (context) => {
   const directory = await mkdtemp(join(tmpdir(), "sampan-agent-"));
   context.after(() => rm(directory, { recursive: true }));
-  const clock = { ...env.clock, now: () => Date.now() - 3_645 * 86_400_000 };
-  await createClusterKeys({ ...env, clock }, join(directory, "old"));
+  await createClusterKeys(env, join(directory, "old"));
+  const request = "req -x509 -config /dev/null -subj /CN=old -key authority.key -out authority.crt";
+  const options = "-days 5 -addext basicConstraints=CA:TRUE";
+  execFileSync("openssl", `${request} ${options}`.split(" "), { cwd: join(directory, "old") });
   await createClusterKeys(env, join(directory, "new"));
   const startWith = (keys: string) =>
     startWorld(context, directory, { listen: free, clusterKeys: join(directory, keys) });

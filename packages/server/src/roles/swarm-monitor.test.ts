@@ -106,3 +106,15 @@ test("a supernode reports another until it can reach it", () =>
     cluster.supernode("other");
     deepEqual(await after(minuteMs), []);
   }));
+
+test("a node's clock is reported while it differs by more than a minute", () =>
+  play(async (cluster) => {
+    const after = watch(cluster.world.env, cluster.supernode());
+    cluster.agent("node");
+    for (const byMs of [3 * minuteMs, -3 * minuteMs]) {
+      cluster.jumpWallClock("node", byMs);
+      deepEqual(await after(minuteMs), ["swarm-clock-skew clocks"]);
+      cluster.jumpWallClock("node", -0.9 * byMs);
+      deepEqual(await after(minuteMs), []);
+    }
+  }));

@@ -67,6 +67,7 @@ function conditionOf(node: NodeActivity, isEvicted: boolean): Pick<ApiP2pNode, "
     version: node.condition.version,
     cache_full: node.condition.isCacheFull,
     bypassing: node.condition.isBypassing,
+    clock_ahead_seconds: Math.trunc((node.clockAheadMs ?? 0) / 1000) || 0,
   };
   if (node.isConnected) return { condition: { ...reported } };
   const departure = node.hasStopped ? "stopped" : "lost";

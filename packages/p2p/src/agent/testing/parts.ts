@@ -73,7 +73,7 @@ export function runAgent(
   settings: AgentSettings & { readonly name: string },
 ): Running & { readonly agent: Agent } {
   const { keys, network, source } = cluster;
-  const self = nodeOf("agent", settings.name, `${settings.name}:4005`);
+  const self = nodeOf(env, "agent", settings.name, `${settings.name}:4005`);
   const dialer = network.dialer(self);
   const agent = createAgent(
     env,
@@ -108,7 +108,7 @@ export function runSupernode(
   cluster: Cluster,
   { name, others, upstreams = [], features, cache, cacheBytes = 256 * MiB }: SupernodeSettings,
 ): Running & { readonly supernode: Supernode; readonly pieces: MemoryPieces } {
-  const self = { ...nodeOf("supernode", name, `${name}:8002`), ...(features && { features }) };
+  const self = { ...nodeOf(env, "supernode", name, `${name}:8002`), ...(features && { features }) };
   const privateContent = cluster.privateContentOf?.(env, name);
   const pieces = cache ?? createMemoryPieces(env, { bytesMax: cacheBytes });
   const supernode = createSupernode(
@@ -174,7 +174,7 @@ function run(
   };
 }
 
-function nodeOf(role: MemoryNode["role"], name: string, address: string): MemoryNode {
+function nodeOf(env: Env, role: MemoryNode["role"], name: string, address: string): MemoryNode {
   const node = createHash("sha256").update(name).digest("hex").slice(0, 32) as NodeId;
-  return { node, role, name, address, zone: "" };
+  return { node, role, name, address, zone: "", now: () => env.clock.now() };
 }

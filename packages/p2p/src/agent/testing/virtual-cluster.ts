@@ -4,7 +4,11 @@
 import { createServer, type RequestOptions } from "node:http";
 import { Duplex, PassThrough } from "node:stream";
 import type { Clock } from "@sampan/env";
-import { createSimulatedWorld, type SimulatedWorld } from "@sampan/env/simulated";
+import {
+  createSimulatedWorld,
+  type SimulatedProcess,
+  type SimulatedWorld,
+} from "@sampan/env/simulated";
 import type { Digest } from "@sampan/oci/model";
 import type { UnsentPull } from "@sampan/oci/remote";
 import { createKeys } from "../../exchange/testing/keys.ts";
@@ -45,6 +49,7 @@ export class VirtualCluster {
   privateContentOf: Cluster["privateContentOf"];
   publicRecords: Cluster["publicRecords"];
   readonly #running = new Set<Running>();
+  readonly #latest = new Map<string, SimulatedProcess>();
   #processes = 0;
 
   constructor(world: SimulatedWorld) {
@@ -88,13 +93,19 @@ export class VirtualCluster {
     };
   }
 
+  jumpWallClock(name: string, byMs: number): void {
+    this.#latest.get(name)?.jumpWallClock(byMs);
+  }
+
   async stop(): Promise<void> {
     await Promise.all([...this.#running].map((running) => running.stop()));
   }
 
   #env(name: string) {
     this.#processes++;
-    return this.world.process(`${name} ${this.#processes}`).env;
+    const process = this.world.process(`${name} ${this.#processes}`);
+    this.#latest.set(name, process);
+    return process.env;
   }
 
   #track<Node extends Running>(running: Node): Node {

@@ -11,7 +11,8 @@ export interface TestServer extends LinkServer {
 
 export async function serveLinks(
   env: Env,
-  deps: Omit<LinkServerDeps, "introduction" | "onLink">,
+  deps: Omit<LinkServerDeps, "introduction" | "onLink"> &
+    Partial<Pick<LinkServerDeps, "introduction">>,
   options: Partial<LinkServerOptions> = {},
 ): Promise<TestServer> {
   const links: Link[] = [];
@@ -24,7 +25,7 @@ export async function serveLinks(
   const introduction = () => ({ name: "right", address: "", zone: "" });
   const server = await createLinkServer(
     env,
-    { ...deps, introduction, onLink },
+    { introduction, ...deps, onLink },
     { listen: "127.0.0.1:0", ...options },
   );
   const next = async (): Promise<Link> =>

@@ -1,7 +1,7 @@
 // The health checks of the swarm. Registries, supernodes and agents run them on their own view of it,
 // so this file must load nothing else of the registry.
 
-import type { Clock } from "@sampan/env";
+import { type Clock, skewMsMax } from "@sampan/env";
 import { countOf, type HealthCheck, roughDuration, shellWord } from "@sampan/env/health";
 import type { SwarmView, ViewedNode } from "./swarm-view.core.ts";
 
@@ -136,6 +136,27 @@ const cacheFull: SwarmCheck = {
   },
 };
 
+const clockSkew: SwarmCheck = {
+  name: "swarm-clock-skew",
+  severity: "warning",
+  description: "The clocks of an agent and a supernode differ by more than a minute.",
+  remedy: "Run `timedatectl set-ntp true` on the machine whose clock is wrong.",
+  isLocal: true,
+  async run({ view }) {
+    const skewed = (await view()).nodes.flatMap(({ connected, condition, name }) => {
+      const aheadMs = (condition?.clock_ahead_seconds ?? 0) * 1000;
+      if (!connected || Math.abs(aheadMs) <= skewMsMax) return [];
+      return `${name} is ${roughDuration(Math.abs(aheadMs))} ${aheadMs > 0 ? "ahead" : "behind"}`;
+    });
+    if (skewed.length === 0) return [];
+    // There is one finding, because a supernode's wrong clock differs from that of every node.
+    const nodes = countOf(skewed.length, "node");
+    const listed = skewed.sort().slice(0, namesMax).join(", ");
+    const message = `The clock differs from a supernode's on ${nodes}: ${listed}.`;
+    return [{ object: "clocks", message, remedy: clockSkew.remedy, page }];
+  },
+};
+
 const caExpiry: SwarmCheck = {
   name: "swarm-ca-expiry",
   severity: "error",
@@ -178,6 +199,7 @@ export const swarmChecks: readonly SwarmCheck[] = [
   nodeBypassing,
   oldVersion,
   cacheFull,
+  clockSkew,
   caExpiry,
   supernodeUnreachable,
 ];
