@@ -4,7 +4,6 @@ import {
   type ChannelCredentials,
   type ClientDuplexStream,
   Client as Connection,
-  connectivityState,
   credentials,
   logVerbosity,
   Metadata,
@@ -13,6 +12,7 @@ import {
 } from "@grpc/grpc-js";
 import type { Draft, Message } from "../proto/codec.ts";
 import type { Method, Service } from "../proto/service.ts";
+import { type CallSource, Channels } from "./channels.ts";
 import { drained } from "./drained.ts";
 import { plainError } from "./lost-connection.ts";
 import { methodsOf } from "./routes.ts";
@@ -49,6 +49,8 @@ export interface ConnectOptions {
    * the same object until the certificates are renewed. An established connection keeps the old ones.
    */
   readonly tls?: TlsIdentity | (() => TlsIdentity);
+  /** After this many calls, further ones use a new connection. */
+  readonly callsMax?: number;
 }
 
 /** Contents of PEM files. */
@@ -61,6 +63,8 @@ export interface TlsIdentity {
 
 /** TiKV does not limit its responses, and a message over this limit would break a shared stream. */
 const responseBytesMax = 2 ** 30;
+/** A quarter of a connection's stream IDs, so that the client moves before the server tells it to. */
+const callsMaxDefault = 2 ** 28;
 
 /** Connects on the first call, and reconnects whenever the connection is lost. */
 export function connectRpc(
@@ -70,31 +74,18 @@ export function connectRpc(
   // Everything that grpc-js logs is also thrown or returned here.
   setLogVerbosity(logVerbosity.NONE);
   const identity = () => (typeof options.tls === "function" ? options.tls() : options.tls);
-  const open = (tls: TlsIdentity | undefined) => ({
-    tls,
-    connection: new Connection(`${host}:${port}`, credentialsOf(tls), {
+  const open = (tls: TlsIdentity | undefined) =>
+    new Connection(`${host}:${port}`, credentialsOf(tls), {
       "grpc.max_receive_message_length": responseBytesMax,
       "grpc.enable_channelz": 0,
       ...reconnects,
       ...(options.gzip ? { "grpc.default_compression_algorithm": 2 } : {}),
-    }),
-  });
-  let current = open(identity());
-  const state = () => current.connection.getChannel().getConnectivityState(false);
-  // grpc-js would reconnect with the certificates that the channel was created with.
-  const connection = (): Connection => {
-    const tls = identity();
-    const { READY, SHUTDOWN } = connectivityState;
-    if (tls !== current.tls && state() !== READY && state() !== SHUTDOWN) {
-      current.connection.close();
-      current = open(tls);
-    }
-    return current.connection;
-  };
+    });
+  const channels = new Channels({ identity, open, callsMax: options.callsMax ?? callsMaxDefault });
   return {
-    client: (service) => clientOf(connection, service),
-    isConnecting: () => state() === connectivityState.CONNECTING,
-    close: () => current.connection.close(),
+    client: (service) => clientOf(channels, service),
+    isConnecting: () => channels.isConnecting(),
+    close: () => channels.close(),
   };
 }
 
@@ -124,29 +115,31 @@ function credentialsOf(tls: TlsIdentity | undefined): ChannelCredentials {
 }
 
 function clientOf<Methods extends object>(
-  connection: () => Connection,
+  channels: CallSource,
   service: Service<Methods>,
 ): Client<Methods> {
   const callers = methodsOf(service).map(({ name, path, method }) => {
     const call = method.streams ? callStream : callOne;
-    return [name, call(connection, path, method)];
+    return [name, call(channels, path, method)];
   });
   return Object.fromEntries(callers) as Client<Methods>;
 }
 
 type AnyMethod = Method<unknown, unknown>;
 
-function callOne(connection: () => Connection, path: string, { request, response }: AnyMethod) {
+function callOne(channels: CallSource, path: string, { request, response }: AnyMethod) {
   return (value: object, { signal }: CallOptions = {}): Promise<unknown> =>
     new Promise((resolve, reject) => {
       const cancel = () => call.cancel();
-      const call = connection().makeUnaryRequest(
+      const { connection, end } = channels.startCall();
+      const call = connection.makeUnaryRequest(
         path,
         (draft: object) => request.encode(draft),
         (bytes) => decode(response, bytes),
         value,
         new Metadata(),
         (error: ServiceError | null, answer?: unknown) => {
+          end();
           signal?.removeEventListener("abort", cancel);
           if (error === null) resolve(answer);
           else reject(plainError(error));
@@ -157,16 +150,18 @@ function callOne(connection: () => Connection, path: string, { request, response
     });
 }
 
-function callStream(connection: () => Connection, path: string, { request, response }: AnyMethod) {
+function callStream(channels: CallSource, path: string, { request, response }: AnyMethod) {
   return (
     requests: AsyncIterable<object>,
     { signal }: CallOptions = {},
   ): AsyncIterable<unknown> => {
-    const stream = connection().makeBidiStreamRequest(
+    const { connection, end } = channels.startCall();
+    const stream = connection.makeBidiStreamRequest(
       path,
       (draft: object) => request.encode(draft),
       (bytes) => decode(response, bytes),
     );
+    stream.once("status", end);
     void send(stream, requests);
     return receive(stream, signal);
   };

@@ -19,6 +19,13 @@ export { type Route, routes } from "./routes.ts";
  */
 const streamWindowBytes = 2 ** 20;
 const connectionWindowBytes = 4 * 2 ** 20;
+/** Half of the stream IDs that a client has on one connection (RFC 9113, section 5.1.1). */
+const callsMaxDefault = 2 ** 29;
+
+export interface ServeOptions extends PortOptions {
+  /** After this many calls, a connection gets GOAWAY. Its calls in flight continue. */
+  readonly callsMax?: number;
+}
 
 export interface RpcServer {
   /** The bound port, which is the assigned one if 0 was requested. */
@@ -39,7 +46,7 @@ export async function serveRpc(
   env: Env,
   routes: readonly Route[],
   address: RpcAddress,
-  options: PortOptions = {},
+  options: ServeOptions = {},
 ): Promise<RpcServer> {
   const byPath = new Map(routes.map((route) => [route.path, route]));
   const server = createServer({
@@ -57,7 +64,13 @@ export async function serveRpc(
       if (!session.destroyed) session.setLocalWindowSize(connectionWindowBytes);
     });
   });
-  server.on("stream", (stream, headers) => serveCall(env, byPath, stream, headers));
+  // A client's streams have the odd IDs.
+  const lastStreamId = 2 * (options.callsMax ?? callsMaxDefault) - 1;
+  server.on("stream", (stream, headers) => {
+    const { id = 0, session } = stream;
+    serveCall(env, byPath, stream, headers);
+    if (id >= lastStreamId) session?.close();
+  });
   const sockets = new Set<Socket>();
   const calls = (socket: Socket): void => {
     sockets.add(socket);

@@ -20,6 +20,7 @@ import {
 } from "@opentelemetry/resources";
 import { BasicTracerProvider, BatchSpanProcessor } from "@opentelemetry/sdk-trace-base";
 import { type Env, errorMessage, type Span, type SpanAttributes, type Tracer } from "@sampan/env";
+import { renewingExporter } from "./renewing-exporter.ts";
 
 const exporters = {
   "http/protobuf": () => import("@opentelemetry/exporter-trace-otlp-proto"),
@@ -53,7 +54,7 @@ export async function createTracer(
     resource: defaultResource()
       .merge(resourceFromAttributes(own))
       .merge(detectResources({ detectors: [hostDetector, envDetector] })),
-    spanProcessors: [new BatchSpanProcessor(new OTLPTraceExporter())],
+    spanProcessors: [new BatchSpanProcessor(renewingExporter(() => new OTLPTraceExporter()))],
   });
   let warnedMs = Number.NEGATIVE_INFINITY;
   const warn = (error: unknown): void => {
