@@ -36,6 +36,7 @@ const commands = {
   postgres: (args) => node(["test/dist/postgres/main.js", ...args]),
   stalls: (args) => node(["test/dist/stalls/main.js", ...args]),
   bench: (args) => node(["bench/dist/main.js", ...args]),
+  endurance: (args) => node(["bench/dist/endurance/main.js", ...args]),
   release: (args) => node(["tools/dist/release/main.js", ...args]),
 };
 
@@ -74,7 +75,8 @@ if (name === "prepare") {
 /** @returns {"local" | "release"} whose Node and RocksDB run the command. */
 function readRuntime() {
   if (name === "test" && args.includes("--release")) return "release";
-  const named = process.env.SAMPAN_RUNTIME || (name === "bench" ? "release" : "local");
+  const isMeasurement = name === "bench" || name === "endurance";
+  const named = process.env.SAMPAN_RUNTIME || (isMeasurement ? "release" : "local");
   if (named === "local" || named === "release") return args.includes("--help") ? "local" : named;
   return fail(`SAMPAN_RUNTIME must be local or release, not '${named}'`);
 }

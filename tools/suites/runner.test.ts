@@ -145,6 +145,7 @@ test("CI starts with npm test and leaves only the listed suites to soak", () => 
       "asan",
       "stalls",
       "stalls-logins",
+      "endurance",
       "tidb-sql",
       "tidb-sick",
       "tidb-faults",

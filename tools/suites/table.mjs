@@ -171,6 +171,15 @@ const suites = [
   // Slow clients and login storms must not delay other requests.
   { name: "stalls", command: "npm run --silent stalls", ...soakAlone },
   { name: "stalls-logins", command: "npm run --silent stalls -- logins", ...soakAlone },
+  // No process may keep growing under a steady load.
+  {
+    name: "endurance",
+    command: "npm run --silent endurance",
+    soak: "",
+    soakOnly: true,
+    runtime: "release",
+    after: [],
+  },
   // Building TiDB takes too long for CI, which replays recorded requests instead.
   ...[
     "sql gc bank",

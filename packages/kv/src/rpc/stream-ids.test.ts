@@ -62,7 +62,7 @@ async function setUp(context: TestContext, limited: "client" | "server") {
 }
 
 for (const side of ["client", "server"] as const) {
-  test(`at the ${side}'s limit, concurrent calls move to a new connection and each runs once`, async (context) => {
+  test(`at the ${side}'s limit, calls move to a new connection and each runs once`, async (context) => {
     const { call, served, closings } = await setUp(context, side);
     await Promise.all(Array.from({ length: 7 }, () => call(callsMax)));
     assert.equal(served.length, 7 * callsMax);

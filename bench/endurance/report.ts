@@ -1,0 +1,77 @@
+// Prints the progress and the verdict of a run, and saves its samples.
+
+import { mkdirSync, writeFileSync } from "node:fs";
+import { dirname } from "node:path";
+import { type Tally, wasServed } from "./pace.ts";
+import type { Sample } from "./servers.ts";
+import { type Measure, measures, trendsOf } from "./trend.ts";
+
+export interface Run {
+  readonly node: string;
+  readonly minutes: number;
+  readonly load: Tally[];
+  /** By the name of the process. */
+  readonly samples: Record<string, (Sample & { readonly atSeconds: number })[]>;
+}
+
+const labels = {
+  heapBytes: "heap",
+  rssBytes: "RSS",
+  descriptors: "descriptors",
+  storedBytes: "stored",
+};
+
+export function printProgress({ minutes, load, samples }: Run, atSeconds: number): void {
+  const done = load.map((tally) => `${tally.done} ${tally.name}`).join(", ");
+  console.log(`minute ${(atSeconds / 60).toFixed(1)} of ${minutes}: ${done}`);
+  for (const [name, series] of Object.entries(samples)) {
+    const cells = measures.map(
+      (each) => `${labels[each]} ${format(each, series.at(-1)?.[each] ?? 0)}`,
+    );
+    console.log(`  ${name.padEnd(10)} ${cells.join("   ")}`);
+  }
+}
+
+/** Prints and saves the verdict. Returns whether the run has passed. */
+export function conclude(run: Run, file: string): boolean {
+  const trends = Object.entries(run.samples).flatMap(([name, series]) =>
+    trendsOf(series).map((trend) => ({ name, ...trend })),
+  );
+  const verdicts: boolean[] = [];
+  const print = (isOk: boolean | null, name: string, text: string): void => {
+    if (isOk !== null) verdicts.push(isOk);
+    console.log(`${isOk === false ? "FAIL" : "    "} ${name.padEnd(10)} ${text}`);
+  };
+  console.log("\nGrowth in the second half:");
+  for (const { name, measure, middle, end, growthPercent, isLevel } of trends) {
+    const change = `${format(measure, middle)} to ${format(measure, end)}`;
+    print(
+      isLevel,
+      name,
+      `${labels[measure].padEnd(11)} ${change} ${growthPercent.toFixed(1).padStart(7)}%`,
+    );
+  }
+  console.log("\nLoad:");
+  for (const tally of run.load) {
+    const { name, done, skipped, failed, wrong } = tally;
+    print(
+      wasServed(tally),
+      name,
+      `${done} done, ${skipped} skipped, ${failed} failed, ${wrong} wrong`,
+    );
+  }
+  const failures = verdicts.filter((isOk) => !isOk).length;
+  save({ isPassed: failures === 0, trends, ...run }, file);
+  console.log(`\nThe samples are in ${file}`);
+  console.log(`${verdicts.length - failures} passed, ${failures} failed, 0 skipped`);
+  return failures === 0;
+}
+
+export function save(result: object, file: string): void {
+  mkdirSync(dirname(file), { recursive: true });
+  writeFileSync(file, `${JSON.stringify(result, null, 2)}\n`);
+}
+
+function format(measure: Measure, value: number): string {
+  return (measure === "descriptors" ? String(value) : `${(value / 1e6).toFixed(1)} MB`).padStart(9);
+}

@@ -1,0 +1,75 @@
+// Starts servers with the probe, and measures them.
+
+import { mkdirSync, readdirSync } from "node:fs";
+import { readlink } from "node:fs/promises";
+import { join } from "node:path";
+import { fileURLToPath } from "node:url";
+import { type Child, startDaemon, tryRun } from "#harness/command";
+import { type Command, cpuSeconds } from "../harness/process.ts";
+import type { Usage } from "./trend.ts";
+
+export type ServerCommand = Pick<Command, "name" | "args" | "env" | "url" | "readyPath">;
+
+export interface Server {
+  readonly name: string;
+  readonly url: string;
+  readonly data: string;
+  readonly child: Child;
+}
+
+/** The kinds of descriptors tell a leak of connections from a compaction that is not yet due. */
+export type Sample = Usage & { readonly sockets: number; readonly sstFiles: number };
+
+export interface Servers {
+  /** A server finds the data of an earlier one with the same name. */
+  start(command: ServerCommand): Promise<Server>;
+  killAll(): Promise<void>;
+}
+
+const probe = fileURLToPath(new URL("./probe.js", import.meta.url));
+/** A server that does not answer the probe for this long is killed, which fails the run. */
+const answerMsMax = 180_000;
+
+export function createServers(directory: string): Servers {
+  const children = new Map<string, Child>();
+  return {
+    async start({ name, args, env, url, readyPath }) {
+      const data = join(directory, name, "data");
+      mkdirSync(join(directory, name), { recursive: true });
+      // Unlike --import, --require leaves the thread pool unused until the program has sized it.
+      const child = startDaemon(process.execPath, ["--expose-gc", "--require", probe, ...args], {
+        environment: { ...env, SAMPAN_DATA: data, SAMPAN_LOG_LEVEL: "warn" },
+        logFile: join(directory, `${name}.log`),
+        ipc: true,
+      });
+      children.set(name, child);
+      const isReady = async () => (await fetch(url + readyPath)).status < 500;
+      await child.ready(isReady, { retryErrors: true, pollMs: 250 });
+      return { name, url, data, child };
+    },
+    async killAll() {
+      await Promise.all([...children.values()].map((child) => child.kill()));
+    },
+  };
+}
+
+/** The heap is that of the main thread. Other threads and buffers count only in the RSS. */
+export async function measure({ child, data }: Server): Promise<Sample> {
+  const late = setTimeout(() => void child.kill(), answerMsMax);
+  // If the server has ended, `nextMessage` reports that with its log.
+  child.process.send("measure", () => {});
+  const memory = await child.nextMessage<NodeJS.MemoryUsage>().finally(() => clearTimeout(late));
+  const { pid = 0 } = child.process;
+  const targetOf = (name: string) => readlink(`/proc/${pid}/fd/${name}`).catch(() => "closed");
+  const open = await Promise.all(readdirSync(`/proc/${pid}/fd`).map(targetOf));
+  return {
+    heapBytes: memory.heapUsed,
+    rssBytes: memory.rss,
+    descriptors: open.length,
+    sockets: open.filter((target) => target.startsWith("socket:")).length,
+    sstFiles: open.filter((target) => target.endsWith(".sst")).length,
+    cpuSeconds: cpuSeconds(pid),
+    // du prints the total even if it fails on a file that has just been deleted.
+    storedBytes: Number.parseInt((await tryRun("du", ["-sb", data])).stdout, 10),
+  };
+}
