@@ -190,8 +190,14 @@ export const areas: readonly Area[] = [
   },
   {
     path: "packages/kv/src/timestamps",
-    values: ["packages/kv/src/core", "packages/env"],
-    why: "the embedded store and PD share the oracle",
+    values: [
+      "packages/kv/src/core",
+      "packages/kv/src/engine",
+      "packages/kv/src/rpc",
+      "packages/env",
+    ],
+    types: ["packages/kv/src/proto"],
+    why: "the stores and PD share the sources of time",
   },
   {
     path: "packages/kv/src/embedded",
@@ -246,6 +252,7 @@ export const areas: readonly Area[] = [
     path: "packages/kv/src/store",
     values: [
       "packages/kv/src/core",
+      "packages/kv/src/timestamps",
       "packages/kv/src/engine",
       "packages/kv/src/proto",
       "packages/kv/src/multiraft",
@@ -294,6 +301,7 @@ export const areas: readonly Area[] = [
   {
     path: "packages/kv/src/backup",
     values: [
+      "packages/kv/src/timestamps/ask-time.ts",
       "packages/kv/src/client",
       "packages/kv/src/core",
       "packages/kv/src/proto",

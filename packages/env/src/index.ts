@@ -30,6 +30,7 @@ export {
   earliestTimeMs,
   isClockHistory,
   type Leap,
+  leapHoldMs,
   newHistory,
   skewMsMax,
   timesAgree,

@@ -142,6 +142,12 @@ export class Machine<Own extends Disk<Own>> {
     this.#startIn(downMs);
   }
 
+  /** Steps the wall clock to this far ahead of the true time. */
+  setClockError(errorMs: number): void {
+    this.#process.jumpWallClock(errorMs - this.#wallOffsetMs);
+    this.#wallOffsetMs = errorMs;
+  }
+
   /** Suspends the process. Its timers fire when it resumes. */
   pause(forMs: number): void {
     this.#process.pause(forMs);
@@ -171,8 +177,7 @@ export class Machine<Own extends Disk<Own>> {
         this.#engine.failNextWrite("busy");
         break;
       case "clock-jump":
-        this.#wallOffsetMs += fault.byMs;
-        this.#process.jumpWallClock(fault.byMs);
+        this.setClockError(this.#wallOffsetMs + fault.byMs);
         break;
       case "slow-disk":
         this.#engine.setDelay(fault.delayMsMax);

@@ -15,6 +15,7 @@ import type { CommitDeps } from "../client/txn/commit-plan.ts";
 import { LockResolver } from "../client/txn/lock-resolver.ts";
 import { Timestamps } from "../client/txn/timestamps.ts";
 import { restoreSource } from "../core/index.ts";
+import { askTime } from "../timestamps/ask-time.ts";
 import type { KeyspaceRecord } from "./records.ts";
 
 /** Long enough for an election or a store's restart, since starting over is expensive. */
@@ -29,6 +30,8 @@ export interface ClusterAccess {
   readonly placement: Placement;
   readonly transport: Transport;
   readonly retryTimeoutMs: number;
+  /** Returns the Unix time by which keys expire. Timestamps may be far ahead of it. */
+  nowMs(): Promise<number>;
   /** Returns none with API V1. */
   keyspaces(): Promise<KeyspaceRecord[]>;
   close(): Promise<void>;
@@ -65,6 +68,10 @@ export async function openClusterAccess(
       placement,
       transport,
       retryTimeoutMs,
+      async nowMs() {
+        const backoffer = new Backoffer(env, { forMs: retryTimeoutMs });
+        return (await placement.reach(backoffer, askTime)).nowMs;
+      },
       keyspaces: async () => (apiVersion === "v2" ? await listKeyspaces(env, placement) : []),
       async close() {
         await background.end();

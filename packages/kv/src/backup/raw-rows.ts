@@ -4,7 +4,6 @@ import { errorCode, errorMessage } from "@sampan/env";
 import type { WireRange } from "../client/key-space.ts";
 import { keyAfter } from "../client/keys.ts";
 import { scanRawRegion } from "../client/raw/raw-scan.ts";
-import { physicalMs } from "../core/index.ts";
 import type { KvPair } from "../proto/kvrpcpb.ts";
 import type { ClusterAccess } from "./cluster-access.ts";
 import { pageRowsMax, type RawFamily, type Row, rawFamilies } from "./records.ts";
@@ -138,6 +137,6 @@ function cfOf(kind: Row["kind"]): string {
   return kind === "default" ? "" : kind;
 }
 
-async function clusterSeconds({ txn }: ClusterAccess): Promise<bigint> {
-  return BigInt(Math.floor(physicalMs(await txn.timestamps.next()) / 1_000));
+async function clusterSeconds(access: ClusterAccess): Promise<bigint> {
+  return BigInt(Math.floor((await access.nowMs()) / 1_000));
 }

@@ -248,6 +248,7 @@ export {
   SafeTimestamps,
   transactionTooOldMessage,
 } from "./safe-timestamps.ts";
+export type { TimeReport } from "./time-report.ts";
 export {
   composeTimestamp,
   earliest,

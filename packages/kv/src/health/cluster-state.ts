@@ -27,6 +27,8 @@ export interface MemberState {
   readonly url: string;
   readonly isLeader: boolean;
   readonly isDown: boolean;
+  /** How far its clock is ahead of `nowMs`. It is known only for the leader. */
+  readonly skewMs?: number | null;
   readonly isSlow: boolean;
 }
 
@@ -37,6 +39,8 @@ export interface StoreState {
   readonly downMs: number | null;
   readonly isLeaving: boolean;
   readonly isSlow: boolean;
+  /** How far its clock is ahead of `nowMs`, if it has reported that. */
+  readonly skewMs?: number | null;
   /** The sizes are in bytes. Null if the store has not reported them. */
   readonly disk: {
     readonly capacity: number;

@@ -1,6 +1,6 @@
 // The health checks of a cluster. PD's leader, a registry and `sampan doctor --pd` all run these.
 
-import { type Clock, errorCode, errorMessage } from "@sampan/env";
+import { type Clock, errorCode, errorMessage, skewMsMax } from "@sampan/env";
 import {
   type CheckInfo,
   countOf,
@@ -116,6 +116,28 @@ const diskSlow = stateCheck(
         message: `${title} has a slow or hung disk.`,
         remedy: `Take other load off the disk. If it is failing, add a node and run ${removal(state, name)}.`,
       })),
+);
+
+const clockSkew = stateCheck(
+  {
+    name: "kv-clock-skew",
+    severity: "warning",
+    description: "The clock of a store or of PD's leader is over a minute from the cluster's time.",
+    remedy: "Synchronize the host's clock.",
+  },
+  (state) =>
+    runningNodes(state).flatMap(({ object, skewMs = null, title }) => {
+      if (skewMs === null || Math.abs(skewMs) <= skewMsMax) return [];
+      const skew = `${roughDuration(Math.abs(skewMs))} ${skewMs > 0 ? "ahead of" : "behind"}`;
+      const remedy =
+        "Synchronize that host's clock, for example with `timedatectl set-ntp true`. " +
+        "If all clocks are right, the cluster follows them within a day.";
+      return {
+        object,
+        message: `${title} has a clock that is ${skew} the cluster's time.`,
+        remedy,
+      };
+    }),
 );
 
 const storeSpace = stateCheck(
@@ -245,6 +267,7 @@ export const clusterChecks: readonly ClusterCheck[] = [
   memberDown,
   storeDown,
   diskSlow,
+  clockSkew,
   storeSpace,
   noLeader,
   shortOfReplicas,
@@ -259,13 +282,14 @@ interface ClusterNode {
   readonly title: string;
   readonly address: string;
   readonly isSlow: boolean;
+  readonly skewMs?: number | null;
 }
 
 function runningNodes({ members, stores }: ClusterState): ClusterNode[] {
   const nodes: ClusterNode[] = [];
-  for (const { isDown, isSlow, name, url } of members) {
+  for (const { isDown, isSlow, name, skewMs = null, url } of members) {
     const title = `The PD member ${name}`;
-    if (!isDown) nodes.push({ name, object: name, title, address: addressOf(url), isSlow });
+    if (!isDown) nodes.push({ name, object: name, title, address: addressOf(url), isSlow, skewMs });
   }
   for (const store of stores.filter(({ downMs }) => downMs === null)) {
     nodes.push({ ...store, name: `${store.id}`, object: objectOf(store), title: titleOf(store) });

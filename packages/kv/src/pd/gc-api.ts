@@ -1,6 +1,7 @@
 // The endpoints of pd-ctl's `service-gc-safepoint` (PD's server/api/service_gc_safepoint.go).
 
 import { restoreMarksOf } from "../core/index.ts";
+import type { ClusterTime } from "../timestamps/cluster-time.ts";
 import { collectorId, foreverSeconds } from "./gc-handlers.ts";
 import type { RouteTable } from "./route-table.ts";
 import type { SafePoints } from "./safe-points.ts";
@@ -8,13 +9,13 @@ import type { SafePoints } from "./safe-points.ts";
 export interface GcApiDeps {
   readonly safePoints: SafePoints;
   /** PD's time, in Unix milliseconds. */
-  readonly nowMs: () => number;
+  readonly time: ClusterTime;
 }
 
 /** The response of `GET gc/safepoint`. As in PD, the txn safe point is listed as a service. */
-export function safePointsPage({ nowMs, safePoints }: GcApiDeps) {
+export function safePointsPage({ time, safePoints }: GcApiDeps) {
   const collector = { id: collectorId, timestamp: safePoints.txn, expiresAtMs: null };
-  const services = [collector, ...safePoints.barriers(nowMs())].map((each) => ({
+  const services = [collector, ...safePoints.barriers(time.passedMs())].map((each) => ({
     service_id: each.id,
     expired_at: each.expiresAtMs === null ? foreverSeconds : Math.ceil(each.expiresAtMs / 1_000),
     safe_point: each.timestamp,

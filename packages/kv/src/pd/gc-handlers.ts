@@ -4,6 +4,7 @@ import type { Draft } from "../proto/codec.ts";
 import { ErrorType } from "../proto/pdpb/header.ts";
 import type { GCBarrierInfo, PD } from "../proto/pdpb.ts";
 import type { Handlers } from "../rpc/handlers.ts";
+import type { ClusterTime } from "../timestamps/cluster-time.ts";
 import type { Barrier } from "./barriers.ts";
 import type { Headers } from "./header.ts";
 import type { SafePoints } from "./safe-points.ts";
@@ -21,16 +22,16 @@ export interface GcDeps {
   readonly headers: Headers;
   readonly safePoints: SafePoints;
   /** Returns the Unix time. */
-  readonly nowMs: () => number;
+  readonly time: ClusterTime;
 }
 
-export function gcHandlers({ headers, safePoints, nowMs }: GcDeps) {
+export function gcHandlers({ headers, safePoints, time }: GcDeps) {
   const refused = (message: string) => headers.refused(ErrorType.unknown, message);
   const state = (excludeGcBarriers: boolean) => ({
     keyspaceScope: { keyspaceId: noKeyspace },
     txnSafePoint: safePoints.txn,
     gcSafePoint: safePoints.gc,
-    gcBarriers: excludeGcBarriers ? [] : safePoints.barriers(nowMs()).map(toMessage),
+    gcBarriers: excludeGcBarriers ? [] : safePoints.barriers(time.passedMs()).map(toMessage),
   });
 
   return {
@@ -40,7 +41,7 @@ export function gcHandlers({ headers, safePoints, nowMs }: GcDeps) {
     })),
 
     AdvanceTxnSafePoint: headers.checked(async ({ target }) => {
-      const { before, after, blocker } = await safePoints.advanceTxn(target, nowMs());
+      const { before, after, blocker } = await safePoints.advanceTxn(target, time.passedMs());
       if (target < before)
         return refused(`cannot move the txn safe point from ${before} to ${target}`);
       const blockerDescription = blocker === null ? "" : `barrier ${blocker.id}`;
@@ -56,7 +57,7 @@ export function gcHandlers({ headers, safePoints, nowMs }: GcDeps) {
     SetGCBarrier: headers.checked(async ({ barrierId, barrierTs, ttlSeconds }) => {
       if (isReserved(barrierId) || ttlSeconds <= 0n) return refused("invalid barrier");
       const barrier = newBarrier(barrierId, barrierTs, ttlSeconds);
-      const outcome = await safePoints.setBarrier(barrier, nowMs());
+      const outcome = await safePoints.setBarrier(barrier, time.passedMs());
       if (outcome !== "set") return refused(`barrier ${barrierId} at ${barrierTs}: ${outcome}`);
       return { newBarrierInfo: toMessage(barrier) };
     }),
@@ -69,15 +70,16 @@ export function gcHandlers({ headers, safePoints, nowMs }: GcDeps) {
     // The legacy API. Its clients send a lower value, even 0, to read the current one.
     GetGCSafePoint: headers.checked(() => ({ safePoint: safePoints.gc })),
     UpdateGCSafePoint: headers.checked(async ({ safePoint }) => {
-      return { newSafePoint: (await safePoints.advanceBoth(safePoint, nowMs())).after };
+      return { newSafePoint: (await safePoints.advanceBoth(safePoint, time.passedMs())).after };
     }),
     UpdateServiceGCSafePoint: headers.checked(async ({ serviceId, ttl, safePoint }) => {
       const id = Buffer.from(serviceId).toString();
       if (id === "") return refused("invalid service");
-      if (id === collectorId) await safePoints.advanceTxn(safePoint, nowMs());
+      if (id === collectorId) await safePoints.advanceTxn(safePoint, time.passedMs());
       else if (ttl <= 0n) await safePoints.deleteBarrier(id);
       else if (
-        (await safePoints.setBarrier(newBarrier(id, safePoint, ttl), nowMs())) === "too-many"
+        (await safePoints.setBarrier(newBarrier(id, safePoint, ttl), time.passedMs())) ===
+        "too-many"
       ) {
         return refused(`service ${id}: too-many`);
       }
@@ -89,12 +91,18 @@ export function gcHandlers({ headers, safePoints, nowMs }: GcDeps) {
 
   function newBarrier(id: string, timestamp: bigint, ttlSeconds: bigint): Barrier {
     const isForever = ttlSeconds >= foreverSecondsMin;
-    return { id, timestamp, expiresAtMs: isForever ? null : nowMs() + Number(ttlSeconds) * 1000 };
+    return {
+      id,
+      timestamp,
+      expiresAtMs: isForever ? null : time.expiryMs(Number(ttlSeconds) * 1000),
+    };
   }
 
   function toMessage({ id, timestamp, expiresAtMs }: Barrier): Draft<GCBarrierInfo> {
     const ttlSeconds =
-      expiresAtMs === null ? foreverSeconds : BigInt(Math.ceil((expiresAtMs - nowMs()) / 1000));
+      expiresAtMs === null
+        ? foreverSeconds
+        : BigInt(Math.ceil((expiresAtMs - time.passedMs()) / 1000));
     return { barrierId: id, barrierTs: timestamp, ttlSeconds };
   }
 }

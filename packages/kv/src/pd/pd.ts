@@ -12,6 +12,7 @@ import {
   restoreMarksOf,
   type StoreId,
   supportedFeatures,
+  type TimeReport,
   type Timestamp,
 } from "../core/index.ts";
 import type { Engine, WriteBatch } from "../engine/engine.ts";
@@ -21,7 +22,7 @@ import type { PD } from "../proto/pdpb.ts";
 import type { ResourceManager } from "../proto/resource-manager.ts";
 import { RecoveryCoordinator } from "../recovery/coordinator.ts";
 import type { Handlers } from "../rpc/handlers.ts";
-import { openTimestampOracle } from "../timestamps/timestamp-oracle.ts";
+import { openClocks } from "./clocks.ts";
 import { clusterHandlers } from "./cluster-handlers.ts";
 import { openClusterId } from "./cluster-id.ts";
 import { type Etcd, openEtcd } from "./etcd/etcd.ts";
@@ -37,7 +38,6 @@ import { keyspaceHandlers } from "./keyspace-handlers.ts";
 import { openKeyspaces } from "./keyspaces.ts";
 import { MinResolvedTs } from "./min-resolved-ts.ts";
 import { type PdMembers, standaloneMembers } from "./pd-members.ts";
-import { readNumber, timeBoundKey, writeNumber } from "./records.ts";
 import { regionHandlers } from "./region-handlers.ts";
 import { openRegions, type Regions } from "./regions.ts";
 import { handleResetTimestamp } from "./reset-timestamp.ts";
@@ -90,6 +90,7 @@ export interface LocalPlacementDriver {
   /** Created when the engine was first used. */
   readonly clusterId: bigint;
   timestamp(): Promise<Timestamp>;
+  exchangeTime(storeId: StoreId, wallMs: () => number): Promise<TimeReport>;
   allocateIds(count: number): Promise<readonly number[]>;
   safePoint(): Promise<Timestamp>;
   unfinishedRestore(): Promise<string | null>;
@@ -172,11 +173,7 @@ export async function createPlacementDriver(
   );
   const safePoints = await openSafePoints(engine);
   const keyspaces = await openKeyspaces(engine);
-  const oracle = await openTimestampOracle(
-    env,
-    (bound) => writeNumber(engine, timeBoundKey, bound),
-    (await readNumber(engine, timeBoundKey)) ?? 0n,
-  );
+  const { oracle, time, votes } = await openClocks(env, engine, stores);
 
   const commands = new Map<StoreId, Commands>();
   const split = splitAtLeader(env, regions, commands);
@@ -185,19 +182,19 @@ export async function createPlacementDriver(
       storeId,
       "applyOperator" in given ? given : { ...given, applyOperator: given.place },
     );
-  const nowMs = () => oracle.wallMs();
-  const parts = { commands, engine, features, ids, nowMs, regions, stores };
+  const nowMs = () => time.nowMs();
+  const parts = { commands, engine, features, ids, nowMs, regions, stores, time, votes };
   const isRecovering = (): boolean => recovery.lostStores.isRunning;
   const scheduling = await openScheduling(env, { ...parts, isRecovering }, placement);
   const { isStandalone, replicas, scheduler } = scheduling;
   const heardAtMs = ({ id }: Pick<StoreMessage, "id">) => {
     // Clients compare this with a timestamp, which may be ahead of the clock after a restore.
-    const latestMs = Math.max(nowMs(), physicalMs(oracle.last));
+    const latestMs = Math.max(oracle.wallMs(), physicalMs(oracle.last));
     return replicas === 1 ? null : latestMs - scheduler.silenceMs(Number(id));
   };
   const headers = new Headers(clusterId);
   const refusal = () => features.refusal("etcd");
-  const etcd = await openEtcd(env, { clusterId, members, engine, refusal, safePoints, nowMs });
+  const etcd = await openEtcd(env, { clusterId, members, engine, refusal, safePoints, time });
   const resolved = new MinResolvedTs(env.clock, stores);
   const recovering = { clusterId, etcd, headers, oracle, replaceRecords, scheduler };
   const recovery = new RecoveryCoordinator(env, { ...parts, ...recovering });
@@ -209,9 +206,10 @@ export async function createPlacementDriver(
       await oracle.catchUp();
       return oracle.next();
     },
+    exchangeTime: async (storeId, wallMs) => votes.exchange(storeId, wallMs()),
     allocateIds: (count) => ids.allocate(count),
     safePoint: async () => safePoints.gc,
-    unfinishedRestore: async () => backupBeingRestored(safePoints.barriers(nowMs())),
+    unfinishedRestore: async () => backupBeingRestored(safePoints.barriers(time.passedMs())),
     report: (reported, leader, leading) => regions.report(reported, leader, leading),
     reportSafeTs: async (storeId, safeTs) => resolved.report(storeId, safeTs),
     begin: (region, storeId) => regions.begin(region, storeId),
@@ -228,7 +226,7 @@ export async function createPlacementDriver(
     isEnabled: (feature) => features.isEnabled(feature),
     raiseGeneration: (storeId, generation) => stores.raiseGeneration(BigInt(storeId), generation),
     run: async (signal) => {
-      await Promise.all([scheduling.run(signal), etcd.run(signal)]);
+      await Promise.all([scheduling.run(signal), etcd.run(signal), time.run(signal)]);
     },
     register: async (store) => {
       await features.admit(BigInt(store.id), supportedFeatures, () =>
@@ -241,22 +239,13 @@ export async function createPlacementDriver(
         ...clusterHandlers({ headers, stores, oracle, members, heardAtMs }),
         ...regionHandlers({ headers, regions, scatters: scheduler.scatters, split }),
         ...externalTimestampHandlers({ engine, headers, oracle, refusal }),
-        ...gcHandlers({ headers, safePoints, nowMs }),
+        ...gcHandlers({ headers, safePoints, time }),
         SyncRecovery: (request) => recovery.sync(request),
         ReportMinResolvedTS: headers.checked(({ minResolvedTs, storeId }) => {
           resolved.report(Number(storeId), minResolvedTs);
           return {};
         }),
-        ...storeHandlers(env, {
-          headers,
-          ids,
-          regions,
-          stores,
-          scheduler,
-          features,
-          attach,
-          isStandalone,
-        }),
+        ...storeHandlers(env, { ...parts, headers, scheduler, attach, isStandalone }),
       },
       Keyspace: keyspaceHandlers(headers, keyspaces),
       ResourceManager: resourceHandlers(env.clock, new ResourceGroups(etcd.keys)),

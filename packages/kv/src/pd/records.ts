@@ -1,6 +1,7 @@
 // PD's records, in the raft column family. They can share an engine with a store, whose records
 // start with 01 01 to 01 03, 01 63 and 01 65. All numbers are big-endian u64. Keys:
 //
+//   01 70 43             the history of the leaders' wall clocks, as JSON
 //   01 70 45             the keys and leases of the etcd API; see etcd/records.ts
 //   01 70 4c store id    metapb.Store with only the ID and the labels that were set through the API
 //   01 70 4d             the mutes of health findings, as a JSON list
@@ -31,6 +32,7 @@ import type { Draft, Message } from "../proto/codec.ts";
 
 const numberBytes = 8;
 
+export const clockHistoryKey = localKey(0x43);
 export const etcdPrefix = localKey(0x45);
 export const storeLabelsPrefix = localKey(0x4c);
 export const mutesKey = localKey(0x4d);

@@ -19,6 +19,7 @@ import {
   type RegionHeartbeatResponse,
 } from "../proto/pdpb.ts";
 import { type Call, CallRefused, type Handlers } from "../rpc/handlers.ts";
+import type { ClockVotes } from "./clock-votes.ts";
 import type { Features } from "./features.ts";
 import type { Headers } from "./header.ts";
 import type { Ids } from "./ids.ts";
@@ -33,6 +34,7 @@ export interface StoreCallDeps {
   readonly regions: Regions;
   readonly stores: Stores;
   readonly scheduler: Pick<Scheduler, "heard" | "silenceMs">;
+  readonly votes: ClockVotes;
   readonly features: Features;
   readonly attach: (storeId: StoreId, commands: StoreCommands) => void;
   /** Returns true if a standalone store in this process owns all regions. */
@@ -84,6 +86,10 @@ export function storeHandlers(env: Env, deps: StoreCallDeps) {
       if (stats !== null) stores.reportDisk(stats.storeId, stats);
       if (stats !== null) stores.reportSlowScore(stats.storeId, Number(stats.slowScore));
       return { enabledFeatures: features.enabled };
+    }),
+    ExchangeTime: headers.checked(({ storeId, wallMs }) => {
+      const { isAgreed, nowMs } = deps.votes.exchange(Number(storeId), Number(wallMs));
+      return { isAgreed, nowMs: BigInt(nowMs) };
     }),
     // Not counted as a heartbeat: the regions of a store that fails every start must move
     // elsewhere.

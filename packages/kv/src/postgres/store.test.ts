@@ -256,3 +256,41 @@ test("with misleading statistics, requests still read only the rows they need", 
   const rows = Number(results[0]?.["rows"]);
   assert.ok(rows >= 20 && rows < 300, `${rows} rows were read`);
 });
+
+test("a leap of the database's clock collects nothing early, and collection outlasts its correction", {
+  skip,
+}, async (t) => {
+  const { url, count, shiftClock } = await newSchema();
+  const env = createTestEnv();
+  const { sleep: realSleep } = env.clock;
+  let rounds = 0;
+  env.clock.sleep = (ms, signal) => {
+    if (ms > 30_000) rounds += 1;
+    return realSleep(Math.min(ms, 5), signal);
+  };
+  const twoRounds = (from = rounds) => until(async () => rounds >= from + 2);
+  const collector = await openForTest(t, { url }, env);
+  const store = await openForTest(t, { url });
+  await commit(store, "a=1");
+  const long = await store.longSnapshot();
+  await commit(store, "a=2");
+  const stop = new AbortController();
+  const running = collector.run(stop.signal);
+  try {
+    await twoRounds();
+    await shiftClock(8_760 * hourMs);
+    await twoRounds();
+    assert.equal(await get(long, "a"), "1");
+    long.release();
+    await commit(store, "a=3");
+    await shiftClock(0);
+    await twoRounds();
+    await until(async () => {
+      env.skipMs(30_000);
+      return (await count("history")) === 0;
+    });
+  } finally {
+    stop.abort();
+    await running;
+  }
+});

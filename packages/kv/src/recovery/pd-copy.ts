@@ -4,6 +4,7 @@
 import { createHash } from "node:crypto";
 import type { Engine } from "../engine/engine.ts";
 import {
+  clockHistoryKey,
   etcdPrefix,
   generationPrefix,
   memberPrefix,
@@ -22,7 +23,14 @@ const etcdBytesMax = 4 * 2 ** 20;
 const tidbPrefixes = ["/tidb/", "tidb/", "resource_group/"].map((text) => Buffer.from(text));
 
 /** These are large or change all the time. The list is in key order. */
-const notCopied = [etcdPrefix, generationPrefix, memberPrefix, regionPrefix, timeBoundKey];
+const notCopied = [
+  clockHistoryKey,
+  etcdPrefix,
+  generationPrefix,
+  memberPrefix,
+  regionPrefix,
+  timeBoundKey,
+];
 
 export async function encodePdCopy(engine: Engine, etcd: readonly KeyValue[]): Promise<Buffer> {
   const tidbs: KeyValue[] = [];

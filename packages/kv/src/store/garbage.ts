@@ -33,6 +33,8 @@ export interface GarbageDeps extends LocalRows {
   readonly placement: Pick<PlacementDriver, "safePoint">;
   readonly applier: Pick<Applier, "expiry" | "locks" | "versions">;
   readonly apiVersion: ApiVersion;
+  /** Raw values that have expired by this Unix time may be deleted. */
+  readonly deletableMs: () => number;
   readonly mode: () => KeyMode;
   /** If true, GC stops at the oldest lock. Set it only if the store resolves abandoned locks. */
   readonly waitsForLocks: boolean;
@@ -61,7 +63,7 @@ export async function collectGarbage(
   const removeExpired = async () => {
     const began = clock.monotonic();
     if (began < resumeMs) return;
-    const removed = await deps.applier.expiry.remove(engine, signal);
+    const removed = await deps.applier.expiry.remove(engine, deps.deletableMs(), signal);
     const ended = clock.monotonic();
     resumeMs = ended + Math.min(expiryPauseMsMax, (ended - began) * expiryPauseShare);
     if (removed > 0) env.log.debug("expired values removed", { removed });

@@ -1,12 +1,22 @@
 // The store's interface to the placement driver (PD), which is either in the same process or
 // remote.
 
-import type { Feature, Leading, Region, RegionId, StoreId, Timestamp } from "../core/index.ts";
+import type {
+  Feature,
+  Leading,
+  Region,
+  RegionId,
+  StoreId,
+  TimeReport,
+  Timestamp,
+} from "../core/index.ts";
 
 export interface PlacementDriver {
   readonly clusterId: bigint;
   /** Returns a timestamp that is later than every one issued before, to any caller. */
   timestamp(): Promise<Timestamp>;
+  /** Reports the store's wall clock, which is read for each attempt, and returns the cluster's time. */
+  exchangeTime?(storeId: StoreId, wallMs: () => number): Promise<TimeReport>;
   /** Returns `count` IDs that are unique in the cluster. */
   allocateIds(count: number): Promise<readonly number[]>;
   /**

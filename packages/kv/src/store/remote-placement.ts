@@ -28,6 +28,7 @@ import {
   type RegionHeartbeatResponse,
 } from "../proto/pdpb.ts";
 import type { Client } from "../rpc/client.ts";
+import { askTime } from "../timestamps/ask-time.ts";
 import type { ClusterPlacement } from "./placement.ts";
 import { regionFromWire, regionToWire } from "./regions/region-message.ts";
 import { Subscription } from "./subscription.ts";
@@ -263,6 +264,11 @@ function pdCalls<Leader extends PdLeaderConnection>(
       );
       return composeTimestamp(Number(timestamp?.physical ?? 0n), Number(timestamp?.logical ?? 0n));
     },
+    exchangeTime: (id, wallMs) =>
+      reach((leader, signal) => {
+        const vote = { storeId: BigInt(id), wallMs: BigInt(Math.floor(wallMs())) };
+        return askTime(leader, signal, vote);
+      }),
     async safePoint(): Promise<Timestamp> {
       const answer = await reach(({ header, pd }, signal) => {
         return pd.GetGCSafePoint({ header }, { signal });

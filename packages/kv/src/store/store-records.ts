@@ -2,6 +2,7 @@
 //
 //   01 01                          the store record
 //   01 03 | region id (u64) | 01   a region, as metapb.Region
+//   01 43                          the history of the wall clock, as JSON
 //   01 52, 01 53                   the copy of PD's data (recovery/store-disk.ts)
 //   01 61                          the ID (u64) of the store's cluster
 //   01 62 | region id (u64)        a tombstone: the conf version (u64) at which the store left
@@ -52,6 +53,7 @@ const FrozenRecord = message<FrozenRecord>("sampan.FrozenRecord", frozenRecord);
 const storeKey = Buffer.of(0x01, 0x01);
 const regionsStart = Buffer.of(0x01, 0x03);
 const regionsEnd = Buffer.of(0x01, 0x04);
+export const clockHistoryKey = Buffer.of(0x01, 0x43);
 const clusterKey = Buffer.of(0x01, 0x61);
 const leftStart = Buffer.of(0x01, 0x62);
 const commitBoundKey = Buffer.of(0x01, 0x63);

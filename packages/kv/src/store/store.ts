@@ -51,6 +51,7 @@ import { measureRegions } from "./statistics/measure-regions.ts";
 import { claimCluster, firstBatch, readStoreRecord, type StoreRecord } from "./store-records.ts";
 import { StoreRegions } from "./store-regions.ts";
 import { createTikvService } from "./tikv-service.ts";
+import { openTimeSync } from "./time-sync.ts";
 import { TxnScheduler } from "./transactional/txn-scheduler.ts";
 import { writeBytesMaxDefault } from "./write-limits.ts";
 
@@ -183,7 +184,8 @@ export async function createStore(
   const changes = new RegionChanges({ engine, placement, regions, backend });
   const admission = new Admission({ ...backend, engine, regions, changes }, record);
   const kind = async () => ({ apiVersion, mode: await admission.modeOfData() });
-  const rows = new RawRows(env.clock, engine, apiVersion);
+  const timeSync = await openTimeSync(env.clock, parts, record);
+  const rows = new RawRows(timeSync.time, engine, apiVersion);
   const requests = new RawRequests({ admission, regions }, apiVersion);
   const raw = { proposer: backend.proposer, rows, requests, latches: new Latches() };
   const scheduler = new TxnScheduler(env, {
@@ -197,7 +199,12 @@ export async function createStore(
   await Promise.all([scheduler.safePoint.refresh(), gate.refresh()]);
   // A new leader's data may come from a snapshot that was collected, or from a restore.
   const syncMaxTs = async () => {
-    await Promise.all([scheduler.resyncMaxTs(), scheduler.safePoint.refresh(), gate.refresh()]);
+    await Promise.all([
+      scheduler.resyncMaxTs(),
+      scheduler.safePoint.refresh(),
+      gate.refresh(),
+      timeSync.ensure(),
+    ]);
   };
   const leader = backend.lead({ syncMaxTs, times: scheduler.times });
   const stale = new StaleReads(env, { storeId: record.id, backend, placement, scheduler });
@@ -234,12 +241,6 @@ export async function createStore(
     isDiskFull,
   });
   const service = { dispatcher, engine, regions, changes, admission, scheduler, stale };
-  const regionCount = env.metrics.gauge("sampan_kv_regions", {
-    help: "Number of regions on this store.",
-  });
-  const lockWaits = env.metrics.gauge("sampan_kv_lock_waits", {
-    help: "Number of transactions waiting for a lock.",
-  });
   return {
     id: record.id,
     run: async (signal, resolveLocks, lockGraceMs) => {
@@ -250,6 +251,7 @@ export async function createStore(
         applier,
         apiVersion,
         mode,
+        deletableMs: timeSync.deletableMs,
         waitsForLocks: resolveLocks != null,
       };
       const splits =
@@ -261,6 +263,7 @@ export async function createStore(
         collectGarbage(env, garbage, signal),
         splits,
         gate.run(signal),
+        timeSync.run(signal),
         applier.run(signal),
         importer.run(signal),
         backend.run(signal),
@@ -278,11 +281,7 @@ export async function createStore(
     slowScore: backend.slowScore,
     resign: backend.resign,
     untilCaughtUp: (signal) => backend.untilCaughtUp(signal),
-    refreshMetrics: () => {
-      dispatcher.counts.refresh();
-      regionCount.set(held.size);
-      lockWaits.set(scheduler.waits.count);
-    },
+    refreshMetrics: createMetricsRefresh(env, service),
     receive: (envelope) => {
       fullDisks.receive(envelope);
       if (!fullDisks.refuses(envelope)) backend.receive(envelope);
@@ -293,6 +292,23 @@ export async function createStore(
     backup: backup.handlers,
     importSst: importer.handlers,
     health: { Check: () => ({ status: ServingStatus.serving }) },
+  };
+}
+
+function createMetricsRefresh(
+  { metrics }: Env,
+  parts: { dispatcher: Dispatcher; regions: StoreRegions; scheduler: TxnScheduler },
+): () => void {
+  const regionCount = metrics.gauge("sampan_kv_regions", {
+    help: "Number of regions on this store.",
+  });
+  const lockWaits = metrics.gauge("sampan_kv_lock_waits", {
+    help: "Number of transactions waiting for a lock.",
+  });
+  return () => {
+    parts.dispatcher.counts.refresh();
+    regionCount.set(parts.regions.held.size);
+    lockWaits.set(parts.scheduler.waits.count);
   };
 }
 

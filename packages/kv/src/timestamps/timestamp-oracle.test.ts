@@ -142,27 +142,31 @@ test("a wall clock that jumps back is waited for, with a warning", async () => {
     oracle.next();
     const warnings = bench.world.lines.filter((line) => line.level === "warn");
     assert.equal(warnings.length, 2, "once in each life");
-    await sleep(bench, 7_200_000 + 2 * windowMs);
+    await sleep(bench, 21 * 7_200_000);
     oracle.next();
     await sleep(bench, 1);
     assert.equal(physicalMs(oracle.next()), wallMs(bench));
   });
 });
 
-test("time that is ahead of the clock advances more slowly", async () => {
-  const bench = newBench();
-  await run(bench, async () => {
-    const oracle = await open(bench);
-    const before = physicalMs(oracle.next());
-    bench.world.main.jumpWallClock(-86_400_000);
-    for (let second = 0; second < 10_000; second += 10) {
-      oracle.next();
-      await sleep(bench, 10);
-    }
-    const passedMs = physicalMs(oracle.next()) - before;
-    assert.ok(passedMs > 4_500 && passedMs <= 5_000, `${passedMs} ms have passed in 10,000`);
+for (const pauseMs of [10, 5_000]) {
+  test(`far ahead of the clock, time keeps its pace with a call every ${pauseMs} ms`, async () => {
+    const bench = newBench();
+    await run(bench, async () => {
+      const oracle = await open(bench);
+      const before = physicalMs(oracle.next());
+      bench.world.main.jumpWallClock(-86_400_000);
+      for (let ms = 0; ms < 10_000; ms += pauseMs) {
+        await sleep(bench, pauseMs);
+        await oracle.catchUp();
+        oracle.next();
+      }
+      const passedMs = physicalMs(oracle.last) - before;
+      assert.ok(passedMs > 9_000 && passedMs < 10_000, `${passedMs} ms have passed in 10,000`);
+      assert.ok(bench.persists < 10, `${bench.persists} writes`);
+    });
   });
-});
+}
 
 test("a leap forward that does not last is not followed", async () => {
   const bench = newBench();

@@ -7,19 +7,22 @@
 // stays below the old one and only the logical counter advances. `next` therefore never waits, and
 // an idle store writes nothing. Callers that need current physical time use `catchUp`.
 //
-// If the oracle is ahead of the clock, its time advances at half speed, whereas TiKV's stops until
-// the clock catches up. With time stopped, the locks of a crashed client would not expire for as
-// long as the clock had been wrong.
+// If the oracle is ahead of the clock, its time follows the monotonic clock a little more slowly,
+// whereas TiKV's stops until the clock catches up. With time stopped, the locks of a crashed client
+// would not expire, and GC would not advance, for as long as the clock had been wrong.
 
 import { assert, type Env, IoError } from "@sampan/env";
 import { composeTimestamp, logicalCount, physicalMs, type Timestamp } from "../core/index.ts";
-import { WallClock } from "./wall-clock.ts";
+import { type OtherClocks, WallClock } from "./wall-clock.ts";
 
 /** How far the bound runs ahead of the clock, and so how far a crash can move time ahead. */
 export const windowMs = 3000;
-/** The window while the oracle is ahead of the clock, so that repeated crashes add little. */
+/** A crash causes a lead up to this one. A larger lead comes from a wrong clock, and may last years. */
+const smallLeadMsMax = 2 * windowMs;
+/** The window during a small lead, so that repeated crashes add little. */
 const windowMsAhead = 100;
-const speedAhead = 0.5;
+const speedWithSmallLead = 0.5;
+const speedWithLargeLead = 0.95;
 /** A warning is logged if the wall clock is further behind than this. */
 const behindMsWarned = 60_000;
 
@@ -31,8 +34,9 @@ export async function openTimestampOracle(
   env: Env,
   persist: PersistBound,
   bound: Timestamp,
+  others?: OtherClocks,
 ): Promise<TimestampOracle> {
-  const oracle = new TimestampOracle(env, persist, bound);
+  const oracle = new TimestampOracle(env, persist, bound, others);
   await oracle.extend();
   return oracle;
 }
@@ -47,13 +51,15 @@ export class TimestampOracle {
   #boundMs: number;
   #extending: Promise<void> | null = null;
   #isBehind = false;
-  /** While ahead of the clock: the physical time and the monotonic time at which that began. */
-  #ahead: { readonly physicalMs: number; readonly sinceMs: number } | null = null;
+  /** What the physical time would be without the bound, as of the monotonic time `#pacedAtMs`. */
+  #pacedMs = 0;
+  #pacedAtMs: number;
 
-  constructor(env: Env, persist: PersistBound, bound: Timestamp) {
+  constructor(env: Env, persist: PersistBound, bound: Timestamp, others?: OtherClocks) {
     this.#env = env;
     this.#persist = persist;
-    this.#clock = new WallClock(env);
+    this.#clock = new WallClock(env, others);
+    this.#pacedAtMs = env.clock.monotonic();
     this.#boundMs = physicalMs(bound);
     this.#physicalMs = Math.max(this.#boundMs, this.#clock.nowMs());
   }
@@ -84,14 +90,14 @@ export class TimestampOracle {
       `cannot allocate ${count} timestamps in one millisecond`,
     );
     const wallMs = this.#clock.nowMs();
-    this.#advance(Math.min(this.#reachableMs(wallMs), this.#boundMs - 1), count);
+    const headMs = this.#reachableMs(wallMs);
+    this.#advance(Math.min(headMs, this.#boundMs - 1), count);
     if (this.#physicalMs >= this.#boundMs) {
       throw new IoError(
         "io",
         "cannot allocate a timestamp: the persisted upper bound is exhausted",
       );
     }
-    const headMs = Math.max(this.#physicalMs, wallMs);
     if (this.#boundMs - headMs < this.#windowMs(wallMs) / 2) void this.#extendInBackground();
     this.#warnWhenBehind(wallMs);
     return this.last;
@@ -103,13 +109,14 @@ export class TimestampOracle {
    * wait for it, because a lock's TTL counts from the transaction's start_ts.
    */
   catchUp(): Promise<void> | null {
-    return this.#clock.nowMs() < this.#boundMs ? null : this.#extendInBackground();
+    const headMs = this.#reachableMs(this.#clock.nowMs());
+    return headMs < this.#boundMs ? null : this.#extendInBackground();
   }
 
   /** Persists a new bound, one window ahead. */
   async extend(): Promise<void> {
     const wallMs = this.#clock.nowMs();
-    const boundMs = Math.max(this.#physicalMs, wallMs) + this.#windowMs(wallMs);
+    const boundMs = Math.max(this.#boundMs, this.#reachableMs(wallMs) + this.#windowMs(wallMs));
     await this.#persist(composeTimestamp(boundMs, 0));
     this.#boundMs = boundMs;
   }
@@ -123,7 +130,7 @@ export class TimestampOracle {
     const persisting = this.#persist(composeTimestamp(boundMs, 0)).then(() => {
       this.#boundMs = boundMs;
       this.#advance(targetMs, 1);
-      this.#ahead = null;
+      this.#pacedAtMs = this.#env.clock.monotonic();
     });
     this.#extending = persisting.catch(leaveBound).finally(() => {
       this.#extending = null;
@@ -141,14 +148,14 @@ export class TimestampOracle {
   }
 
   #reachableMs(wallMs: number): number {
-    if (wallMs >= this.#physicalMs) {
-      this.#ahead = null;
-      return wallMs;
-    }
     const nowMs = this.#env.clock.monotonic();
-    this.#ahead ??= { physicalMs: this.#physicalMs, sinceMs: nowMs };
-    const { physicalMs, sinceMs } = this.#ahead;
-    return Math.floor(physicalMs + (nowMs - sinceMs) * speedAhead);
+    const elapsedMs = nowMs - this.#pacedAtMs;
+    const fromMs = Math.max(this.#pacedMs, this.#physicalMs);
+    const isLarge = fromMs + elapsedMs - wallMs > smallLeadMsMax;
+    const speed = isLarge ? speedWithLargeLead : speedWithSmallLead;
+    this.#pacedMs = Math.max(wallMs, fromMs + elapsedMs * speed);
+    this.#pacedAtMs = nowMs;
+    return Math.floor(this.#pacedMs);
   }
 
   #advance(reachableMs: number, count: number): void {
@@ -164,7 +171,8 @@ export class TimestampOracle {
   }
 
   #windowMs(wallMs: number): number {
-    return this.#physicalMs > wallMs ? windowMsAhead : windowMs;
+    const leadMs = Math.floor(this.#pacedMs) - wallMs;
+    return leadMs > 0 && leadMs <= smallLeadMsMax ? windowMsAhead : windowMs;
   }
 
   /** If the write fails, the old bound remains. */

@@ -7,6 +7,7 @@ import { createRuleChanges } from "./rule-changes.ts";
 import { createSickMembers } from "./sick-members.ts";
 import { createSiteLoss } from "./site-loss.ts";
 import { createStaleBank } from "./stale-bank.ts";
+import { createWrongClocks } from "./wrong-clocks.ts";
 
 export const features: Readonly<Record<string, CreateFeature>> = {
   rules: createRuleChanges,
@@ -14,6 +15,7 @@ export const features: Readonly<Record<string, CreateFeature>> = {
   merges: createMerges,
   "long-locks": createLongLocks,
   "sick-members": createSickMembers,
+  "wrong-clocks": createWrongClocks,
   // This is last, because its check leaves a site cut off.
   "site-loss": createSiteLoss,
 };

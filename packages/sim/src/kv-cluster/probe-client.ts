@@ -1,12 +1,13 @@
 // A production client with which a check tests whether the cluster accepts writes.
 
-import { openClient } from "@sampan/kv/client";
+import { openClient, type RawClient } from "@sampan/kv/client";
 import { encodeRegionKey, keyCoding } from "@sampan/kv/core";
 import type { Host } from "../faults/outages.ts";
 import { prefixOf } from "../kv-node/target.ts";
 import type { SimulatedCluster } from "./feature.ts";
 
 export interface ProbeClient {
+  readonly raw: RawClient;
   /** Needs PD as well as the key's region. */
   write(key: string): Promise<void>;
   regionKeyOf(key: string): Uint8Array;
@@ -25,6 +26,7 @@ export async function openProbeClient(
   const client = await openClient(env, { transport }, { endpoints: pd.endpoints, ...keyspace });
   const isRaw = settings.keys === "raw";
   return {
+    raw: client.raw,
     async write(key) {
       const transaction = await client.begin();
       if (isRaw) await client.raw.put(key, "here");

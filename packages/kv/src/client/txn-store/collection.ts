@@ -11,6 +11,7 @@ import { type Env, errorMessage } from "@sampan/env";
 import { sleepUnlessAborted } from "@sampan/env/async";
 import { collectorServiceId } from "../../core/collector-service.ts";
 import { composeTimestamp, latest, physicalMs, type Timestamp } from "../../core/index.ts";
+import { watchLeaps } from "../../txn/recent-leaps.ts";
 import { snapshotAgeMsMax } from "../../txn/txn.ts";
 import { keyAfter } from "../keys.ts";
 import { Backoffer } from "../routing/backoffer.ts";
@@ -56,12 +57,14 @@ export async function runCollection(
 ): Promise<void> {
   const lifeTimeMs = Math.max(gcLifeTimeMs ?? 0, gcLifeTimeMsMin);
   const tidb = new TidbCollection(env, deps);
+  const leaptMs = watchLeaps(env.clock, lifeTimeMs);
   while (!signal.aborted) {
     // Jitter, so that processes that started together do not duplicate the work.
     const pauseMs = intervalMs * (0.5 + env.random.fraction());
     if (!(await sleepUnlessAborted(env.clock, pauseMs, signal))) return;
     try {
-      const targetMs = Math.max(0, physicalMs(await deps.timestamps.next()) - lifeTimeMs);
+      const nowMs = physicalMs(await deps.timestamps.next());
+      const targetMs = Math.max(0, nowMs - leaptMs(nowMs) - lifeTimeMs);
       const target = composeTimestamp(targetMs, 0);
       const current = await readSafePoint(env, deps);
       // PD ignores a service safe point below the current one.

@@ -2,8 +2,9 @@
 // API or the one before PD 9.
 
 import { type Env, IoError } from "@sampan/env";
-import type { Timestamp } from "../../core/index.ts";
+import { physicalMs, type Timestamp } from "../../core/index.ts";
 import { Backoffer } from "../routing/backoffer.ts";
+import type { Timestamps } from "../txn/timestamps.ts";
 import {
   readSavedSafePoint,
   type SafePointDeps,
@@ -58,7 +59,10 @@ const tidbServiceId = "gc_worker";
  * Before PD 9, the collector must respect the service safe points itself. PD's call returns only
  * their minimum, which stays 0 unless a client uses TiDB's service ID, so they are read from etcd.
  */
-export function createLegacySafePointApi(env: Env, deps: SafePointDeps): SafePointApi {
+export function createLegacySafePointApi(
+  env: Env,
+  deps: SafePointDeps & { readonly timestamps: Timestamps },
+): SafePointApi {
   const { placement, retryTimeoutMs } = deps;
   const backoffer = () => new Backoffer(env, { forMs: retryTimeoutMs });
 
@@ -69,11 +73,14 @@ export function createLegacySafePointApi(env: Env, deps: SafePointDeps): SafePoi
       const range = { key: Buffer.from(`${folder}/`), rangeEnd: Buffer.from(`${folder}0`) };
       return etcd.Range(range, { signal });
     });
+    // Either clock may be wrong, so both must have passed an expiry.
+    const pdMs = physicalMs(await deps.timestamps.next());
+    const passedMs = Math.min(env.clock.now(), pdMs) - clockSkewMsMax;
     let reached: Reached = { safePoint: target, blocker: "" };
     for (const { id, safePoint, expiresMs } of kvs.map(parseService)) {
       // A TiDB that runs GC saves a safe point, and never one above its service safe point.
       const isUnused = id === tidbServiceId && (saved === null || safePoint < saved);
-      if (isUnused || expiresMs < env.clock.now() - clockSkewMsMax) continue;
+      if (isUnused || expiresMs < passedMs) continue;
       if (safePoint < reached.safePoint) reached = { safePoint, blocker: `service ${id}` };
     }
     return reached;
@@ -101,7 +108,7 @@ export function createLegacySafePointApi(env: Env, deps: SafePointDeps): SafePoi
   };
 }
 
-/** A service safe point counts for this long after it has expired by the local clock. */
+/** A service safe point counts for this long after it has expired. */
 const clockSkewMsMax = 60_000;
 
 /** Parses PD's JSON record with patterns, because `JSON.parse` would round the timestamp. */

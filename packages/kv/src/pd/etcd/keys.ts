@@ -14,6 +14,7 @@ import {
   type TxnResponse,
 } from "../../proto/etcdserverpb.ts";
 import { CallRefused } from "../../rpc/handlers.ts";
+import type { ClusterTime } from "../../timestamps/cluster-time.ts";
 import type { SafePoints } from "../safe-points.ts";
 import { checkRequest, leavesOf } from "./checks.ts";
 import { etcdError } from "./errors.ts";
@@ -25,7 +26,7 @@ import { Transaction } from "./transaction.ts";
 export interface KeysDeps {
   readonly safePoints: SafePoints;
   /** Returns the Unix time. */
-  readonly nowMs: () => number;
+  readonly time: ClusterTime;
 }
 
 export const safePointName = "/tidb/store/gcworker/saved_safe_point";
@@ -115,7 +116,7 @@ export class Keys {
     if (prevKv) await this.publishSafePoint();
     const { state } = this.#store;
     const previous = prevKv ? state.get(safePointName) : null;
-    await this.#deps.safePoints.advanceTxn(BigInt(text), this.#deps.nowMs());
+    await this.#deps.safePoints.advanceTxn(BigInt(text), this.#deps.time.passedMs());
     await this.publishSafePoint();
     return { header: new Transaction(state).header, prevKv: previous };
   }

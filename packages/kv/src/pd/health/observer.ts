@@ -19,12 +19,15 @@ import type {
   StoreState,
 } from "../../health/cluster-state.ts";
 import { isSlowScore } from "../../multiraft/slow-score.ts";
+import type { ClockVotes } from "../clock-votes.ts";
 import type { GcApiDeps } from "../gc-api.ts";
 import type { PdMembers } from "../pd-members.ts";
 import type { RegionsApiDeps } from "../regions-api.ts";
 import type { StoreMessage } from "../stores.ts";
 
 export interface ObserverDeps extends GcApiDeps, RegionsApiDeps {
+  readonly nowMs: () => number;
+  readonly votes: ClockVotes;
   readonly members: () => PdMembers;
 }
 
@@ -41,7 +44,7 @@ export function createObserver(
 
   function gcState(): GcState | null {
     const { gc, txn } = safePoints;
-    const barriers = safePoints.barriers(nowMs());
+    const barriers = safePoints.barriers(deps.time.passedMs());
     if (txn === 0n && barriers.every(({ id }) => collectorLifeTimeMs(id) === null)) return null;
     if (seen?.safePoint !== gc) seen = { safePoint: gc, atMs: clock.monotonic() };
     return {
@@ -55,23 +58,27 @@ export function createObserver(
     const present = deps.stores.all().filter(({ id }) => !deps.stores.hasLeft(id));
     const stores = present.map((store) => storeState(deps, store));
     const up = new Set(stores.filter(({ downMs }) => downMs === null).map(({ id }) => id));
-    const members = memberStates(deps.members());
+    const members = memberStates(deps.members(), Math.round(clock.now() - nowMs()));
     return { nowMs: nowMs(), members, stores, regions: regionStates(deps, up), gc: gcState() };
   };
 }
 
-function memberStates({ absent, all, leader, slowScoreOf }: PdMembers): MemberState[] {
+function memberStates(
+  { absent, all, leader, slowScoreOf }: PdMembers,
+  leaderSkewMs: number,
+): MemberState[] {
   return all.map(({ clientUrls, memberId, name }) => ({
     name,
     url: clientUrls?.[0] ?? "",
     isLeader: memberId === leader?.memberId,
+    skewMs: memberId === leader?.memberId ? leaderSkewMs : null,
     isDown: absent.has(name),
     isSlow: isSlowScore(slowScoreOf?.(memberId) ?? 0),
   }));
 }
 
 function storeState(
-  { isStandalone, scheduler, stores }: ObserverDeps,
+  { isStandalone, scheduler, stores, votes }: ObserverDeps,
   store: StoreMessage,
 ): StoreState {
   const id = Number(store.id);
@@ -83,6 +90,7 @@ function storeState(
     downMs: silenceMs < downMsMin ? null : silenceMs,
     isLeaving: stores.isLeaving(id),
     isSlow: isSlowScore(stores.slowScoreOf(store.id)),
+    skewMs: votes.skewMsOf(store.id),
     disk: disk && {
       capacity: Number(disk.capacity),
       available: Number(disk.available),

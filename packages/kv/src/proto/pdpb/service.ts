@@ -78,6 +78,7 @@ import {
   StoreHeartbeatRequest,
   StoreHeartbeatResponse,
 } from "./store-calls.ts";
+import { TimeRequest, TimeResponse } from "./time.ts";
 
 export const PD = service("pdpb.PD", {
   GetClusterInfo: unary(GetClusterInfoRequest, GetClusterInfoResponse),
@@ -119,5 +120,6 @@ export const PD = service("pdpb.PD", {
   ReportMinResolvedTS: unary(ReportMinResolvedTsRequest, ReportMinResolvedTsResponse),
   // Sampan's extensions between its stores and its PD. TiKV's PD has no such calls.
   RaiseGeneration: unary(GenerationRequest, GenerationResponse),
+  ExchangeTime: unary(TimeRequest, TimeResponse),
   SyncRecovery: unary(RecoverySyncRequest, RecoverySyncResponse),
 });

@@ -1,5 +1,6 @@
 // Removes raw values whose TTL has expired. Each replica does so on its own disk, never through
 // Raft: reads already hide these values, and a raw key has no older version that could reappear.
+// The time comes from time-sync.ts, so that one wrong clock removes nothing.
 //
 // The same key may be put concurrently, by a client, a Raft entry or a snapshot, and the new value
 // must not be deleted with the old one. Puts are therefore tracked from before a row is read until
@@ -38,8 +39,8 @@ export class ExpiredRows {
   }
 
   /** Returns the number of values removed. All writes to `engine` must reach `note`. */
-  async remove(engine: Engine, signal: AbortSignal): Promise<number> {
-    const now = BigInt(Math.floor(this.#clock.now() / 1000));
+  async remove(engine: Engine, untilMs: number, signal: AbortSignal): Promise<number> {
+    const now = BigInt(Math.floor(untilMs / 1000));
     let total = 0;
     for (const [family, index] of this.#indexes) {
       await index.sweep({ engine, now, signal }, async (range, rowsMax) => {

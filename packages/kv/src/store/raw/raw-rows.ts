@@ -1,6 +1,6 @@
 // Raw keys and values in the engine. A key is stored as `z` plus its region key, without versions.
 
-import { assert, type Clock } from "@sampan/env";
+import { assert } from "@sampan/env";
 import {
   type ApiVersion,
   decodeRegionKey,
@@ -9,6 +9,7 @@ import {
   keyCoding,
 } from "../../core/index.ts";
 import type { EngineReader, Family, Maybe, WriteBatch } from "../../engine/engine.ts";
+import type { ClusterTime } from "../../timestamps/cluster-time.ts";
 import type { KeyRange } from "../regions/region-guard.ts";
 import { decodeRawValue, encodeRawValue, expiryMax, type RawValue } from "./raw-value.ts";
 
@@ -23,13 +24,13 @@ export interface RawScan {
 }
 
 export class RawRows {
-  readonly #clock: Clock;
+  readonly #time: ClusterTime;
   readonly #engine: EngineReader;
   readonly #version: ApiVersion;
   readonly #coding: KeyCoding;
 
-  constructor(clock: Clock, engine: EngineReader, version: ApiVersion) {
-    this.#clock = clock;
+  constructor(time: ClusterTime, engine: EngineReader, version: ApiVersion) {
+    this.#time = time;
     this.#engine = engine;
     this.#version = version;
     this.#coding = keyCoding(version, "raw");
@@ -80,8 +81,7 @@ export class RawRows {
     row: { readonly key: Uint8Array; readonly value: Uint8Array; readonly ttlSeconds: bigint },
   ): void {
     const { key, value, ttlSeconds } = row;
-    const expiry =
-      ttlSeconds === 0n ? 0 : Math.min(this.#nowSeconds() + Number(ttlSeconds), expiryMax);
+    const expiry = ttlSeconds === 0n ? 0 : this.#expiryOf(Number(ttlSeconds));
     batch.put(family, this.#rowKey(key), encodeRawValue(this.#version, value, expiry));
   }
 
@@ -108,8 +108,12 @@ export class RawRows {
     return row.expiry === 0 || row.expiry > this.#nowSeconds() ? row : null;
   }
 
+  #expiryOf(ttlSeconds: number): number {
+    return Math.min(Math.floor(this.#time.expiryMs(ttlSeconds * 1000) / 1000), expiryMax);
+  }
+
   #nowSeconds(): number {
-    return Math.floor(this.#clock.now() / 1000);
+    return Math.floor(this.#time.nowMs() / 1000);
   }
 
   #bounds({ start, end }: KeyRange): { readonly lower: Buffer; readonly upper: Buffer } {

@@ -1,0 +1,73 @@
+// Finds the time that the stores' wall clocks agree on. Each host has one vote, and an agreement needs
+// a majority of at least two. PD has no vote, because it often shares a store's host.
+
+import type { Clock } from "@sampan/env";
+import { hostOf, type StoreId, type TimeReport } from "../core/index.ts";
+import type { ClusterTime } from "../timestamps/cluster-time.ts";
+import { leapMsMax } from "../timestamps/wall-clock.ts";
+import type { StoreMessage, Stores } from "./stores.ts";
+
+/** A store votes every few seconds. */
+const voteAgeMsMax = 20_000;
+
+export class ClockVotes {
+  readonly #clock: Clock;
+  readonly #stores: Stores;
+  readonly #time: ClusterTime;
+  readonly #votes = new Map<bigint, { readonly wallMs: number; readonly monotonicMs: number }>();
+
+  constructor(clock: Clock, stores: Stores, time: ClusterTime) {
+    this.#clock = clock;
+    this.#stores = stores;
+    this.#time = time;
+  }
+
+  /** Returns true if there are enough hosts for an agreement. */
+  canAgree(): boolean {
+    return new Set(this.#voters().map(voterOf)).size > 1;
+  }
+
+  /** Counts the vote if the store is registered, and returns the cluster's time. */
+  exchange(storeId: StoreId, wallMs: number): TimeReport {
+    if (this.#stores.byId(BigInt(storeId)) !== null) {
+      this.#votes.set(BigInt(storeId), { wallMs, monotonicMs: this.#clock.monotonic() });
+      this.#count();
+    }
+    return { nowMs: this.#time.nowMs(), isAgreed: this.#time.agreedMs() !== null };
+  }
+
+  /** Returns how far a store's clock is ahead of the cluster's time, or null if that is unknown. */
+  skewMsOf(id: bigint): number | null {
+    const wallMs = this.#wallMsOf(id);
+    return wallMs === null ? null : Math.round(wallMs - this.#time.nowMs());
+  }
+
+  #count(): void {
+    const byHost = new Map<string, number>();
+    for (const store of this.#voters()) {
+      const wallMs = this.#wallMsOf(store.id);
+      if (wallMs !== null) byHost.set(voterOf(store), wallMs);
+    }
+    const times = [...byHost.values()].sort((a, b) => a - b);
+    const medianMs = times[Math.floor((times.length - 1) / 2)] ?? 0;
+    const agreeing = times.filter((ms) => Math.abs(ms - medianMs) <= leapMsMax).length;
+    if (agreeing > 1 && 2 * agreeing > times.length) this.#time.agree(medianMs);
+  }
+
+  #voters(): StoreMessage[] {
+    return this.#stores.all().filter(({ id }) => !this.#stores.hasLeft(id));
+  }
+
+  #wallMsOf(id: bigint): number | null {
+    const vote = this.#votes.get(id);
+    if (vote === undefined) return null;
+    const ageMs = this.#clock.monotonic() - vote.monotonicMs;
+    return ageMs < voteAgeMsMax ? vote.wallMs + ageMs : null;
+  }
+}
+
+/** Stores on loopback stand in for hosts, as they do for the placement of replicas. */
+function voterOf({ address = "", id, labels }: StoreMessage): string {
+  const name = address.replace(/:\d+$/, "");
+  return /^(|localhost|127\..*|\[::1\])$/.test(name) ? `${hostOf(Number(id), labels)}` : name;
+}

@@ -1,0 +1,50 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { createSimulatedWorld } from "@sampan/env/simulated";
+import { physicalMs } from "../core/index.ts";
+import { createMemoryEngine } from "../engine/memory.ts";
+import { PD } from "../proto/pdpb.ts";
+import { createPlacementDriver } from "./pd.ts";
+
+const yearMs = 365 * 86_400_000;
+
+for (const errorMs of [yearMs, -yearMs]) {
+  test(`a host that starts ${errorMs} ms off moves no timestamp and ends no service safe point`, () => {
+    const world = createSimulatedWorld(1);
+    const { clock } = world.env;
+    const options = { engine: createMemoryEngine(world.env, {}), clientUrls: [] };
+    const run = async () => {
+      const first = await createPlacementDriver(world.env, options);
+      const hosts = ["a:1", "a:2", "b:1", "c:1"];
+      for (const [at, address] of hosts.entries()) {
+        await first.register({ id: at + 1, address, statusAddress: "", labels: {} });
+      }
+      const stop = new AbortController();
+      const { request } = PD.methods.SetGCBarrier;
+      const header = { clusterId: first.clusterId };
+      const barrier = { header, barrierId: "backup", barrierTs: 1n, ttlSeconds: 100n };
+      const decoded = request.decode(request.encode(barrier));
+      assert.ok(decoded.ok);
+      await first.handlers.PD.SetGCBarrier?.(decoded.value, { signal: stop.signal });
+      clock.timer(1_000, () => stop.abort());
+      await first.run(stop.signal);
+
+      const wrong = world.process("wrong");
+      wrong.jumpWallClock(errorMs);
+      const pd = await createPlacementDriver(wrong.env, options);
+      const services = async () =>
+        (await pd.page({ method: "GET", path: "/pd/api/v1/gc/safepoint" })).body;
+      for (const id of [1, 2, 3, 4]) {
+        const { env } = id <= 2 ? wrong : world;
+        const { isAgreed } = await pd.exchangeTime(id, () => env.clock.now());
+        assert.equal(isAgreed, id === 4);
+        assert.ok(Math.abs(physicalMs(await pd.timestamp()) - clock.now()) < 5_000);
+        assert.match(await services(), /backup/);
+      }
+      await clock.sleep(120_000);
+      assert.equal(physicalMs(await pd.timestamp()), clock.now());
+      assert.doesNotMatch(await services(), /backup/);
+    };
+    return world.drive(run());
+  });
+}

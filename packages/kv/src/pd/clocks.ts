@@ -1,0 +1,28 @@
+// Opens PD's sources of time: the cluster's time for expiries, and the oracle for timestamps.
+
+import type { Env } from "@sampan/env";
+import { physicalMs } from "../core/index.ts";
+import type { Engine } from "../engine/engine.ts";
+import { ClusterTime } from "../timestamps/cluster-time.ts";
+import { openTimestampOracle, type TimestampOracle } from "../timestamps/timestamp-oracle.ts";
+import { ClockVotes } from "./clock-votes.ts";
+import { clockHistoryKey, readNumber, timeBoundKey, writeNumber } from "./records.ts";
+import type { Stores } from "./stores.ts";
+
+interface Clocks {
+  readonly time: ClusterTime;
+  readonly votes: ClockVotes;
+  readonly oracle: TimestampOracle;
+}
+
+export async function openClocks(env: Env, engine: Engine, stores: Stores): Promise<Clocks> {
+  const time = await ClusterTime.open(env.clock, engine, clockHistoryKey);
+  const votes = new ClockVotes(env.clock, stores, time);
+  const bound = (await readNumber(engine, timeBoundKey)) ?? 0n;
+  const persist = (next: bigint) => writeNumber(engine, timeBoundKey, next);
+  const oracle = await openTimestampOracle(env, persist, bound, {
+    agreedMs: () => time.agreedMs(),
+    previousMs: bound > 0n && votes.canAgree() ? physicalMs(bound) : null,
+  });
+  return { time, votes, oracle };
+}

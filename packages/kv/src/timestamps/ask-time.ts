@@ -1,0 +1,27 @@
+// Asks PD for the cluster's time.
+
+import type { TimeReport } from "../core/index.ts";
+import type { PD } from "../proto/pdpb.ts";
+import type { Client } from "../rpc/client.ts";
+import { statusCodes } from "../rpc/handlers.ts";
+
+interface Leader {
+  readonly pd: Client<typeof PD.methods>;
+  readonly header: { readonly clusterId: bigint };
+}
+
+/** A store passes its vote. If PD lacks the call, a timestamp stands in for its time. */
+export async function askTime(
+  { header, pd }: Leader,
+  signal: AbortSignal,
+  vote?: { readonly storeId: bigint; readonly wallMs: bigint },
+): Promise<TimeReport> {
+  try {
+    const { isAgreed, nowMs } = await pd.ExchangeTime({ header, ...vote }, { signal });
+    return { isAgreed, nowMs: Number(nowMs) };
+  } catch (error) {
+    if (Object(error).code !== statusCodes.unimplemented) throw error;
+    const { timestamp } = await pd.GetMinTS({ header }, { signal });
+    return { isAgreed: false, nowMs: Number(timestamp?.physical ?? 0n) };
+  }
+}

@@ -1,0 +1,158 @@
+// The time by which a store or PD sets and judges expiries.
+//
+// It is the time that the stores agree on (pd/clock-votes.ts), carried on by the monotonic clock. A node
+// that knows no such time uses its own clock without the leaps that are in doubt. The exception is the
+// time that it seems to have been off: that counts at once, but nothing is deleted because of it.
+// Timestamps cannot serve here, because they stay ahead once they have followed a wrong clock.
+
+import {
+  type Clock,
+  type ClockHistory,
+  earliestTimeMs,
+  IoError,
+  isClockHistory,
+  type Leap,
+  leapHoldMs,
+  skewMsMax,
+  type TrustedTime,
+  totalLeapMs,
+  trustedTime,
+} from "@sampan/env";
+import { runPeriodically } from "@sampan/env/async";
+import type { Engine } from "../engine/engine.ts";
+import { createWriteBatch } from "../engine/write-batch.ts";
+
+/** Short enough that a quick restart is no leap. */
+const saveIntervalMs = 30_000;
+/** A leap that has held this long will probably be accepted. */
+const leapLikelyMs = 3_600_000;
+/** For this long, a reading of the node's own clock is carried on by the monotonic clock. */
+const readingMsMax = 100;
+
+interface Reading {
+  readonly timeMs: number;
+  readonly monotonicMs: number;
+}
+
+export class ClusterTime {
+  readonly #clock: Clock;
+  readonly #engine: Engine;
+  readonly #key: Buffer;
+  readonly #own: TrustedTime;
+  #ownReading: Reading | null = null;
+  #agreed: Reading | null = null;
+
+  private constructor(clock: Clock, engine: Engine, key: Buffer) {
+    this.#clock = clock;
+    this.#engine = engine;
+    this.#key = key;
+    // A separate judge, because other parts of the process resume histories of their own.
+    this.#own = trustedTime({ now: () => clock.now(), monotonic: () => clock.monotonic() });
+  }
+
+  /** The clock's history is kept under `key` in the raft column family. */
+  static async open(clock: Clock, engine: Engine, key: Buffer): Promise<ClusterTime> {
+    const time = new ClusterTime(clock, engine, key);
+    const history = parseHistory(await engine.get("raft", key, null));
+    if (history !== null) time.#own.resume(history);
+    return time;
+  }
+
+  /** Records the time that the stores agree on at this moment. */
+  agree(timeMs: number): void {
+    this.#agreed = { timeMs, monotonicMs: this.#clock.monotonic() };
+  }
+
+  /** Returns null if there has been no agreement for a day. */
+  agreedMs(): number | null {
+    return this.#carried(this.#agreed, leapHoldMs);
+  }
+
+  // hot path
+  nowMs(): number {
+    const knownMs = this.agreedMs() ?? this.#carried(this.#ownReading, readingMsMax);
+    if (knownMs !== null) return knownMs;
+    const { leaps, seenMs } = this.#history();
+    const timeMs = seenMs - totalLeapMs(leaps.filter(isLeftOut));
+    this.#ownReading = { timeMs, monotonicMs: this.#clock.monotonic() };
+    return Math.floor(timeMs);
+  }
+
+  /** Returns the agreed time, or else the time that has surely been reached. */
+  passedMs(): number {
+    return this.agreedMs() ?? this.earliestMs();
+  }
+
+  /**
+   * Returns the time up to which keys may be deleted. An agreement does not end the doubt about a leap,
+   * because the stores may be containers that share one clock.
+   */
+  earliestMs(): number {
+    const { leaps, seenMs } = this.#history();
+    return Math.min(this.nowMs(), Math.floor(seenMs - totalLeapMs(leaps)));
+  }
+
+  /** Returns the end of a TTL that starts now. It allows for a leap that will be accepted before then. */
+  expiryMs(ttlMs: number): number {
+    const leaps = this.agreedMs() === null ? this.#history().leaps.filter(isLeftOut) : [];
+    const coming = leaps.filter(
+      ({ byMs, heldMs }) => byMs > 0 && heldMs >= leapLikelyMs && heldMs + ttlMs >= leapHoldMs,
+    );
+    return this.nowMs() + ttlMs + totalLeapMs(coming);
+  }
+
+  /** Saves the clock's history until the signal is aborted. */
+  run(signal: AbortSignal): Promise<void> {
+    const run = () => this.#save();
+    return runPeriodically(this.#clock, { intervalMs: saveIntervalMs, run }, signal);
+  }
+
+  async #save(): Promise<void> {
+    const batch = createWriteBatch();
+    batch.put("raft", this.#key, Buffer.from(JSON.stringify(this.#historyToSave())));
+    try {
+      await this.#engine.write(batch, { sync: false });
+    } catch (error) {
+      // With an older history, the next run only seems to have been off for longer.
+      if (!(error instanceof IoError)) throw error;
+    }
+  }
+
+  /** A clock that is ahead of the agreed time is in doubt in the next run, however long it has held. */
+  #historyToSave(): ClockHistory {
+    const history = this.#history();
+    const toMs = history.seenMs;
+    const byMs = toMs - (this.agreedMs() ?? toMs);
+    if (byMs <= skewMsMax) return history;
+    return { ...history, leaps: [{ toMs, byMs, heldMs: 0, isAtStart: false }] };
+  }
+
+  #history(): ClockHistory {
+    const history = this.#own.history();
+    const { leaps, seenMs } = history;
+    if (seenMs - totalLeapMs(leaps) >= earliestTimeMs || seenMs < earliestTimeMs) return history;
+    // The clock had not been set before it leapt.
+    this.#own.confirm();
+    return this.#own.history();
+  }
+
+  #carried(reading: Reading | null, ageMsMax: number): number | null {
+    if (reading === null) return null;
+    const ageMs = this.#clock.monotonic() - reading.monotonicMs;
+    return ageMs < ageMsMax ? Math.floor(reading.timeMs + ageMs) : null;
+  }
+}
+
+function isLeftOut({ byMs, isAtStart }: Leap): boolean {
+  return byMs < 0 || !isAtStart;
+}
+
+/** A damaged record counts as absent, so that it cannot stop the node. */
+function parseHistory(record: Buffer | null): ClockHistory | null {
+  try {
+    const history: unknown = JSON.parse(`${record}`);
+    return isClockHistory(history) ? history : null;
+  } catch {
+    return null;
+  }
+}
