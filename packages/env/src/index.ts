@@ -24,6 +24,7 @@ export {
   unreachable,
 } from "./errors.ts";
 export { err, ok, type Result } from "./result.ts";
+export { isDueAt, isFuture } from "./time/deadlines.core.ts";
 export {
   type ClockHistory,
   type Correction,

@@ -6,6 +6,7 @@
 // - whatever waits for a stored time asks `isDue`, which errs towards acting.
 
 import type { Clock } from "../env.ts";
+import { isDueAt } from "./deadlines.core.ts";
 import {
   type ClockHistory,
   earliestNow,
@@ -81,10 +82,7 @@ function createTrustedTime(clock: Clocks): TrustedTime {
         ? 0
         : Math.max(heldBack(earliestNow(now, writtenMs)) - writtenMs, 0);
     },
-    isDue(deadlineMs, waitMsMax) {
-      const leftMs = deadlineMs - clock.now();
-      return leftMs <= 0 || leftMs > waitMsMax + skewMsMax;
-    },
+    isDue: (deadlineMs, waitMsMax) => isDueAt(deadlineMs, waitMsMax, clock.now()),
     confirm() {
       known = { ...history(), leaps: [] };
     },

@@ -153,3 +153,41 @@ test("the status shows a running backup, the retry, and the last failure after a
   assert.deepEqual(await at(2.5), [false, 1, undefined, "22:16", "the destination is full"]);
   assert.deepEqual(await at(10), [false, 0, "22:16", "23:00", "the destination is full"]);
 });
+
+const yearMs = 365 * 24 * 60 * minuteMs;
+
+for (const byMs of [480 * minuteMs, yearMs, -53 * yearMs]) {
+  const error = `${byMs / minuteMs / 60} hours`;
+
+  test(`backups resume after a clock that was wrong by ${error}`, async () => {
+    const { start, started, until } = await setUp();
+    const { process } = start("a", lasting(1));
+    process.jumpWallClock(byMs);
+    await until(10);
+    process.jumpWallClock(-byMs);
+    await until(110);
+    assert.deepEqual(started.slice(-2), [46, 106]);
+  });
+
+  test(`clocks that differ by ${error} take no lease, and at most double the backups`, async () => {
+    const { start, started, aborted, until } = await setUp();
+    start("a", lasting(5));
+    start("b", lasting(5)).process.jumpWallClock(byMs);
+    await until(70);
+    assert.deepEqual(aborted, []);
+    assert.ok(started.includes(46) && started.length <= 4, String(started));
+  });
+}
+
+test("a success and a lease from the future hide no overdue backup, and failures back off", async () => {
+  const { world, start, started, until } = await setUp();
+  world.expectError(/scheduled backup failed/);
+  const { process } = start("ahead", lasting(5));
+  process.jumpWallClock(yearMs);
+  await until(48);
+  process.kill();
+  const { metric } = start("right", () => Promise.reject(new IoError("io", "the disk is full")));
+  await until(60);
+  assert.deepEqual(started, [0, 46, 48, 50, 54]);
+  assert.ok((metric("overdue_seconds") ?? 0) > 600);
+});

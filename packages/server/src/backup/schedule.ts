@@ -3,20 +3,14 @@
 
 import { type Env, errorCode, errorMessage, IoError, withAnySignal } from "@sampan/env";
 import { sleepUnlessAborted } from "@sampan/env/async";
-import { backoffMs } from "@sampan/env/backoff";
 import type { Store } from "@sampan/kv/txn";
 import type { CronExpression } from "@sampan/registry/jobs";
 import { changeBackupSchedule, type BackupScheduleState as State } from "@sampan/registry/meta";
 import { type ApiBackupSchedule, backupTextCharsMax } from "@sampan/registry/schema";
+import { BackupTiming, leaseMs, pollMs } from "./timing.ts";
 
-/** The time between reads of the shared state, and between renewals of the lease. */
-const pollMs = 20_000;
-const leaseMs = 180_000;
 /** A holder that cannot renew stops this long before its lease ends, in case clocks differ. */
 const leaseMarginMs = 60_000;
-/** The delay after a failure doubles from the first value to the second. */
-const retryMsMin = 60_000;
-const retryMsMax = 3_600_000;
 
 export interface ScheduleDeps {
   readonly store: Store;
@@ -44,18 +38,7 @@ export function createBackupSchedule(
   const { clock } = env;
   const log = env.log.with({ destination });
   const metrics = createMetrics(env);
-  const startedMs = clock.now();
-
-  /** The first backup to a destination is due at once, so that a wrong setting is noticed early. */
-  const dueMs = ({ createdMs, succeededMs }: State): number =>
-    succeededMs === null ? createdMs : (cron.next(succeededMs) ?? Number.POSITIVE_INFINITY);
-
-  /** A registry that started after the last failure retries at once: its settings may be new. */
-  const nextAttemptMs = (state: State): number => {
-    const { failedMs, failures } = state;
-    if (failedMs === null || failedMs < startedMs) return dueMs(state);
-    return failedMs + backoffMs({ firstMs: retryMsMin, maxMs: retryMsMax }, failures - 1);
-  };
+  const timing = new BackupTiming(clock, cron);
 
   async function update(change: (state: State, nowMs: number) => State): Promise<State> {
     const changed = await changeBackupSchedule(deps.store, destination, (state) => {
@@ -67,16 +50,17 @@ export function createBackupSchedule(
     const state = changed.value;
     metrics.lastSuccess.set((state.succeededMs ?? 0) / 1000);
     metrics.failing.set(state.failures);
-    metrics.overdue.set(Math.max(0, clock.now() - dueMs(state)) / 1000);
+    metrics.overdue.set(Math.max(0, clock.now() - timing.dueMs(state)) / 1000);
     return state;
   }
 
   function claim(holder: string): Promise<State> {
     return update((state, nowMs) => {
       const lease = { holder, untilMs: nowMs + leaseMs };
-      if (state.lease === null) return nowMs < nextAttemptMs(state) ? state : { ...state, lease };
+      if (state.lease === null)
+        return nowMs < timing.nextAttemptMs(state) ? state : { ...state, lease };
       // An expired lease means that its holder crashed or lost the store, which is a failure too.
-      if (nowMs < state.lease.untilMs) return state;
+      if (timing.isHeld(state)) return state;
       return {
         ...withFailure(state, nowMs, "the registry stopped or lost its store during the backup"),
         lease,
@@ -97,13 +81,14 @@ export function createBackupSchedule(
     let expiry = clock.timer(leaseMs - leaseMarginMs, lose);
     while (await sleepUnlessAborted(clock, pollMs, ended.signal)) {
       try {
+        const stopMs = clock.monotonic() + leaseMs - leaseMarginMs;
         const { lease } = await updateOwn(holder, (state, nowMs) => ({
           ...state,
           lease: { holder, untilMs: nowMs + leaseMs },
         }));
         expiry.cancel();
         if (lease?.holder !== holder) lose();
-        else expiry = clock.timer(lease.untilMs - leaseMarginMs - clock.now(), lose);
+        else expiry = clock.timer(Math.max(0, stopMs - clock.monotonic()), lose);
       } catch (error) {
         log.warn("cannot renew the lease of the scheduled backup", { error: errorMessage(error) });
       }
@@ -114,12 +99,15 @@ export function createBackupSchedule(
   /** Runs one backup under the lease, and returns the change that records its result. */
   async function attempt(holder: string, stopping: AbortSignal) {
     const beganMs = clock.now();
+    const sinceMs = clock.monotonic();
     const ended = new AbortController();
     const renewing = keepLease(holder, ended);
     log.info("scheduled backup started");
     try {
       const fields = await withAnySignal([stopping, ended.signal], deps.backUp);
-      log.info("scheduled backup finished", { ...fields, durationMs: clock.now() - beganMs });
+      const durationMs = Math.round(clock.monotonic() - sinceMs);
+      log.info("scheduled backup finished", { ...fields, durationMs });
+      timing.noteSuccess(sinceMs);
       const times = { succeededMs: beganMs, nextMs: cron.next(beganMs) };
       const warning = fields.warning?.slice(0, backupTextCharsMax);
       const lack = warning === undefined ? null : { startedMs: beganMs, warning };
@@ -141,11 +129,11 @@ export function createBackupSchedule(
   return {
     async status() {
       const state = await update((same) => same);
-      const { failures, lease, succeededMs, errorMs, error, lack } = state;
+      const { failures, succeededMs, errorMs, error, lack } = state;
       const warned = lack?.startedMs === succeededMs && { warning: lack.warning };
       const timeOf = (ms: number) => new Date(ms).toISOString();
-      const running = lease !== null && clock.now() < lease.untilMs;
-      const nextMs = Math.max(nextAttemptMs(state), clock.now());
+      const running = timing.isHeld(state);
+      const nextMs = Math.max(timing.nextAttemptMs(state), clock.now());
       return {
         ...shown,
         destination,
@@ -170,7 +158,8 @@ export function createBackupSchedule(
           record = null;
           const holder = env.random.uuid();
           const state = await claim(holder);
-          if (state.lease === null) waitMs = Math.min(pollMs, nextAttemptMs(state) - clock.now());
+          if (state.lease === null)
+            waitMs = Math.min(pollMs, timing.nextAttemptMs(state) - clock.now());
           if (state.lease?.holder !== holder) continue;
           const result = await attempt(holder, signal);
           record = () => updateOwn(holder, (held) => ({ ...result(held), lease: null }));

@@ -1,0 +1,13 @@
+// Recognizes the stored times of a clock that was ahead, for code that is given the present time.
+
+import { skewMsMax } from "./history.core.ts";
+
+/** True if a right clock cannot have shown this time yet. */
+export function isFuture(storedMs: number, nowMs: number): boolean {
+  return storedMs > nowMs + skewMsMax;
+}
+
+/** True if the deadline has passed, or is further away than any right clock can have set it. */
+export function isDueAt(deadlineMs: number, waitMsMax: number, nowMs: number): boolean {
+  return deadlineMs <= nowMs || isFuture(deadlineMs - waitMsMax, nowMs);
+}
