@@ -109,6 +109,21 @@ function putMoment(transaction: Transaction, schedule: Schedule): void {
   transaction.put(momentKey(schedule.nextMs, schedule.vendor), Buffer.alloc(0));
 }
 
+/** Sets the next run time, unless the schedule has changed since it was read. */
+export function moveSchedule(
+  store: Store,
+  read: Schedule,
+  nextMs: number,
+): Promise<Result<null, CommitFailure>> {
+  return runTransaction<null, never>(store, async (transaction) => {
+    const found = await findSchedule(transaction, read.vendor);
+    if (found?.changeTs !== read.changeTs || found.nextMs !== read.nextMs) return ok(null);
+    transaction.delete(momentKey(found.nextMs, found.vendor));
+    putMoment(transaction, { ...found, nextMs });
+    return ok(null);
+  });
+}
+
 /** Deletes the schedule. Executions that it started continue. */
 export function removeSchedule(
   store: Store,

@@ -15,6 +15,7 @@ import type { JobKind } from "./job-kind.ts";
 import { isFinal, judgeLease, type LeaseWatch } from "./jobs.core.ts";
 import { countedMax, type QueueStatus, queueStatus, stopWaiting } from "./queues.ts";
 import { type Execution, findExecution, type Lease } from "./records.ts";
+import { Rewinder } from "./rewinder.ts";
 import { runTask } from "./running.ts";
 import { claimTask, endRun, listLeases, type Run } from "./runs.ts";
 import { beginScheduled, listMoments } from "./schedules.ts";
@@ -77,6 +78,7 @@ class QueueWorker implements JobWorker {
   #nextPollMs = Number.NEGATIVE_INFINITY;
   #wasQueueUsed = false;
   readonly #alarm: Alarm;
+  readonly #rewinder: Rewinder;
   #failure: { readonly error: unknown } | null = null;
 
   constructor(
@@ -91,6 +93,7 @@ class QueueWorker implements JobWorker {
     this.owner = owner;
     this.startedMs = env.clock.now();
     this.kinds = deps.kinds.map(({ name }) => name);
+    this.#rewinder = new Rewinder(env.clock, deps.store, this.kinds);
     this.#ended = env.metrics.counter("sampan_job_runs_total", {
       help: "Job runs in this process, by outcome.",
       labels: ["job", "ending"],
@@ -169,6 +172,7 @@ class QueueWorker implements JobWorker {
       if (seen.moments.length === 0 && !seen.waiting.has(kind)) continue;
       for (let isStarted = true; isStarted; ) isStarted = await this.#begin(kind, signal);
     }
+    if (this.#wasQueueUsed && !signal.aborted) await this.#rewinder.runIfDue();
   }
 
   /** While the queue has entries, such as schedules, all its parts are read together. */
