@@ -42,6 +42,8 @@
 // 4. Send a tombstone even if the target lacks the tag, and delete tags before their manifest.
 // 5. Replicate a tag after the event `tag.version-raised` too. It reports a change of the version alone.
 // 6. To spare a tag from a newer tombstone, raise the tag to the tombstone's version.
+// 7. If a version is in the future, go by the push times (the registry's wrong-clocks.core.ts). A tombstone
+//    that is more than `tagVersionAheadMsMax` ahead refuses no push.
 // Every change raises a tag's state or lowers its push time, and a write that changes nothing emits no
 // event, so there is no loop.
 

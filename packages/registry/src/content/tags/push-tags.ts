@@ -2,7 +2,7 @@
 
 import type { Reader, Transaction } from "@sampan/kv/txn";
 import type { Digest, RepositoryName, Tag, TagState } from "@sampan/oci/model";
-import { isNewerTagState } from "@sampan/oci/model";
+import { isNewerTagState, tagVersionAheadMsMax } from "@sampan/oci/model";
 import { byPush, type Cause } from "../../core/cause.ts";
 import {
   readImmutableTags,
@@ -60,6 +60,8 @@ export function isPushSuperseded(push: TagsPush, stored: StoredTags): boolean {
   if (version === undefined) return false;
   return push.tags.some((_, index) => {
     const state = stateAt(stored, index);
+    // A tombstone from a clock that was ahead would refuse every push until that time.
+    if (state?.digest === null && state.version > push.nowMs + tagVersionAheadMsMax) return false;
     return state?.digest !== digest && !isNewerTagState({ version, digest }, state);
   });
 }

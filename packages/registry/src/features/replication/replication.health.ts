@@ -33,12 +33,12 @@ export const replicationStuck: HealthCheck<CheckDeps> = {
   run: ({ env, store }) =>
     checkPolicies(store, async (reader, policy) => {
       if (!hasEvents(policy)) return null;
-      const oldMs = env.clock.now() - stuckMs;
+      const nowMs = env.clock.now();
       const [blocked, failing] = await Promise.all([
-        findBlockage(reader, policy, oldMs),
+        findBlockage(reader, policy, nowMs),
         findOldest(reader, policy, "failing"),
       ]);
-      if (blocked !== null || !failing?.failure || failing.sinceMs > oldMs) return blocked;
+      if (blocked !== null || !failing?.failure || isRecent(failing.sinceMs, nowMs)) return blocked;
       const name = shellWord(policy.name);
       return {
         severity: "warning",
@@ -96,20 +96,21 @@ function checkPolicies(
 async function findBlockage(
   reader: Snapshot,
   policy: Policy,
-  oldMs: number,
+  nowMs: number,
 ): Promise<Fault | null> {
   const [oldest, comparison] = await Promise.all([
     findOldest(reader, policy, "pending"),
     findComparison(reader, policy.id),
   ]);
   const sinceMs = Math.min(...[oldest, comparison].flatMap((each) => each?.sinceMs ?? []));
-  if (sinceMs > oldMs || (await isQueuePaused(reader))) return null;
+  if (!Number.isFinite(sinceMs) || isRecent(sinceMs, nowMs) || (await isQueuePaused(reader)))
+    return null;
   const [lease, stopped] = await Promise.all([
     findLease(reader, policy.id),
     whyStopped(reader, policy),
   ]);
   const cause = stopped ?? lease?.error ?? "no registry is working on the policy";
-  if (cause === "" || (await hasCopiedSince(reader, policy, oldMs))) return null;
+  if (cause === "" || (await hasCopiedRecently(reader, policy, nowMs))) return null;
   return {
     message: `Changes are waiting, and none is being replicated: ${cause}.`,
     remedy:
@@ -119,11 +120,16 @@ async function findBlockage(
   };
 }
 
-async function hasCopiedSince(reader: Snapshot, policy: Policy, ms: number): Promise<boolean> {
+async function hasCopiedRecently(
+  reader: Snapshot,
+  policy: Policy,
+  nowMs: number,
+): Promise<boolean> {
   for (const { id, succeed, endMs } of await listExecutions(reader, policy.id, recent)) {
-    if (succeed === 0 || (endMs !== null && endMs <= ms)) continue;
+    if (succeed === 0 || (endMs !== null && !isRecent(endMs, nowMs))) continue;
     const tasks = await listTasks(reader, id);
-    if (tasks.some((task) => task.status === "Succeed" && (task.endMs ?? 0) > ms)) return true;
+    if (tasks.some((task) => task.status === "Succeed" && isRecent(task.endMs ?? 0, nowMs)))
+      return true;
   }
   return false;
 }
@@ -136,4 +142,9 @@ async function findOldest(reader: Snapshot, policy: Policy, queue: Queue): Promi
     if (++count === changesMax) break;
   }
   return oldest;
+}
+
+/** A time from a clock that was ahead must not hide a backlog. */
+function isRecent(sinceMs: number, nowMs: number): boolean {
+  return Math.abs(nowMs - sinceMs) < stuckMs;
 }

@@ -1,13 +1,14 @@
 // Replicates one deletion. It removes only the policy's own copies (ownership.core.ts), and nothing that an
 // image which stays at the destination still needs.
 
-import { ok } from "@sampan/env";
+import { isFuture, ok } from "@sampan/env";
 import type { Digest, Tag } from "@sampan/oci/model";
 import { isSuperseded, type RemoteRepository, referrersTag } from "@sampan/oci/remote";
 import { subjectOfTag } from "../policies/filters.core.ts";
 import type { Policy } from "../policies/policy.core.ts";
 import { type DeletionItem, isDigest, referenceOf } from "../transfer/item.core.ts";
 import { type Answer, lookUp, readManifest } from "../transfer/lookups.ts";
+import { isVersionRefused } from "../transfer/wrong-clocks.core.ts";
 import type { CopyRecords } from "./copy-records.ts";
 import { type CopyRecord, type Found, mayDelete } from "./ownership.core.ts";
 import type { Surveyed, TagSurvey } from "./tag-survey.ts";
@@ -18,6 +19,7 @@ export interface Deletion extends Surveyed {
   readonly records: CopyRecords;
   readonly survey: TagSurvey;
   readonly signal: AbortSignal;
+  readonly nowMs: number;
   /** When a manifest last arrived at the source, by its own clock. Null if it is not there. */
   arrivedMs(digest: Digest): Promise<number | null>;
 }
@@ -67,7 +69,7 @@ export async function replicateDeletion(
   }
   const isForced = record?.isForced === true && found.tagOrigin !== "local";
   const tagVersion = Math.max(item.version, isForced ? (found.tagVersion ?? 0) + 1 : 0);
-  const removed = await target.deleteManifest(referenceOf(reference), signal, { tagVersion });
+  const removed = await remove(deletion, { ...item, version: tagVersion }, found);
   if (!removed.ok && isSuperseded(removed.error)) {
     const cause = isDigest(reference) ? "a tag or an index that references it" : "a newer tag";
     if (record !== null && isDigest(reference)) await records.save(reference, null);
@@ -83,6 +85,19 @@ export async function replicateDeletion(
 }
 
 /** Sampan refuses to delete a referenced manifest, and deletes accessories with their subject. */
+/** If both clocks say that the version is in the future, the time of the deletion takes its place. */
+async function remove({ target, signal, nowMs }: Deletion, item: DeletionItem, found: Found) {
+  const send = (tagVersion: number | undefined) =>
+    target.deleteManifest(referenceOf(item.reference), signal, { tagVersion });
+  const removed = await send(item.version);
+  if (removed.ok || !isVersionRefused(removed.error) || !isFuture(item.version, nowMs))
+    return removed;
+  // No acceptable version is above one in the future, so only a deletion without a version removes that.
+  const { tagVersion = 0 } = found;
+  const isForced = isFuture(tagVersion, nowMs) && item.version > tagVersion;
+  return await send(isForced ? undefined : Math.min(item.deletedMs, nowMs));
+}
+
 const isSampan = (found: Found): boolean => found.pushedMs !== undefined;
 
 /** Deletes the reduced indexes that the destination has in place of the deleted one. */
@@ -126,7 +141,7 @@ async function finishMissing(
  * tag for ever, and two sites that replicate to each other would differ.
  */
 async function spareTag(
-  { target, records, signal }: Deletion,
+  { target, records, signal, nowMs }: Deletion,
   { reference, version }: DeletionItem,
   { digest, tagVersion, tagOrigin, pushedMs }: Found,
 ): Answer<unknown> {
@@ -138,7 +153,9 @@ async function spareTag(
   await records.save(reference, { digest, isForeign: true, sparedVersion: version });
   const options = { tagVersion: version, pushedMs };
   const put = await target.putManifest(referenceOf(reference), content.value, signal, options);
-  return !put.ok && isSuperseded(put.error) ? ok(null) : put;
+  // A tombstone in the future refuses nothing, so the tag does not need its version.
+  const isNeedless = !put.ok && isVersionRefused(put.error) && isFuture(version, nowMs);
+  return isNeedless || (!put.ok && isSuperseded(put.error)) ? ok(null) : put;
 }
 
 /** Returns why the reference has to stay at the destination, or null. */

@@ -14,7 +14,12 @@ import { byPushTime, type Item, nameOf } from "../transfer/item.core.ts";
 import { createSharingCheck, selectChange } from "../transfer/local-source.store.ts";
 import { transfersAtOnce } from "../transfer/transfer.ts";
 import type { Change, ChangeFailure, Comparison, NewChange } from "../workers/changes.store.ts";
-import { findComparison, queueChanges, settleChange } from "../workers/changes.store.ts";
+import {
+  findComparison,
+  queueChanges,
+  retryWaitMsMax,
+  settleChange,
+} from "../workers/changes.store.ts";
 import { addExecution, endExecution } from "./executions.store.ts";
 import type { ItemResult, PolicyContext } from "./tasks.ts";
 import { newTask, runItem, runTasks, TaskRun } from "./tasks.ts";
@@ -170,7 +175,7 @@ function failureOf(change: Change, cause: FailureClass, nowMs: number): ChangeFa
   const attempts = (change.failure?.attempts ?? 0) + 1;
   const waitMs = cause.retryable
     ? backoffMs({ firstMs: 1_000, maxMs: attempts <= 20 ? 30_000 : 300_000 }, attempts)
-    : backoffMs({ firstMs: 15_000, maxMs: 3_600_000 }, attempts);
+    : backoffMs({ firstMs: 15_000, maxMs: retryWaitMsMax }, attempts);
   return { message: cause.message.slice(0, 1_000), attempts, retryAtMs: nowMs + waitMs };
 }
 

@@ -16,6 +16,8 @@ export interface CopyItem extends Named {
   readonly root: Digest | null;
   /** When it was pushed at the source, or null if the source's list has no times. */
   readonly pushedMs: number | null;
+  /** An event asked for the copy, and not a comparison or a full run. */
+  readonly isForEvent?: boolean;
   /** Null if only its manifest can show this. */
   readonly isImage: boolean | null;
   /** The repository's accessory tags, if they are known. */

@@ -104,7 +104,8 @@ export async function selectChange(
   const { isImage } = artifact;
   const [pushedMs = null] = await readPushTimes(reader, repository, [reference]);
   const item = { operation: "copy", repository, reference, digest, root } as const;
-  return { ...item, pushedMs, isImage, accessoryTags, onlyAdds: change.onlyAdds };
+  const isForEvent = change.pushedMs === undefined;
+  return { ...item, pushedMs, isImage, isForEvent, accessoryTags, onlyAdds: change.onlyAdds };
 }
 
 async function readPushTimes(

@@ -13,6 +13,7 @@ import { modelFormatOf } from "../../../core/model-format.ts";
 import type { Found } from "../deletion/ownership.core.ts";
 import { type ArtifactKind, type Filters, isImageType } from "../policies/filters.core.ts";
 import { type CopyItem, nameOf, referenceOf } from "./item.core.ts";
+import { withPastVersion } from "./wrong-clocks.core.ts";
 
 /**
  * Reads the manifests that this registry already has from `local`. Docker Hub counts every GET of a
@@ -170,4 +171,15 @@ export function kindOfManifest(content: ManifestContent): ArtifactKind {
   const configType = manifest.type === "image" ? manifest.config.mediaType : null;
   const image = isImageType(manifest.artifactType ?? configType);
   return { image, model: modelFormatOf(manifest) !== null };
+}
+
+/** Reports no tag version that is in the future at `nowMs`. */
+export function withPastVersions(source: RemoteRepository, nowMs: number): RemoteRepository {
+  return {
+    ...source,
+    async getManifest(reference, signal) {
+      const found = await source.getManifest(reference, signal);
+      return found.ok ? ok(withPastVersion(found.value, nowMs)) : found;
+    },
+  };
 }

@@ -42,7 +42,14 @@ import { lookUp } from "./lookups.ts";
 import { type Choice, choose, hasOtherReduction, withChoice } from "./platform-choice.ts";
 import { PushOrder } from "./push-order.ts";
 import type { Attempted, Sides } from "./sides.ts";
-import { preferringLocal, selecting, withKnownReferrers, withUpstream } from "./sources.ts";
+import {
+  preferringLocal,
+  selecting,
+  withKnownReferrers,
+  withPastVersions,
+  withUpstream,
+} from "./sources.ts";
+import { isLaterWrite, isVersionRefused } from "./wrong-clocks.core.ts";
 
 export interface TransferRequest {
   readonly destination: RepositoryName;
@@ -414,8 +421,8 @@ export class Transfers {
       platforms: policy.platforms ?? [],
       signal,
     };
-    const copy = async (carryTagVersion: boolean): Attempted<Copied> => {
-      const chosen = await choose(choosing, item.reference);
+    const copy = async (carryTagVersion: boolean, from = source): Attempted<Copied> => {
+      const chosen = await choose({ ...choosing, source: from }, item.reference);
       if (!chosen.ok) return chosen;
       transfer.choice = chosen.value;
       const { type, content, digest } = chosen.value;
@@ -423,7 +430,7 @@ export class Transfers {
       if (reference.type === "tag") ends.read.set(item.reference, content);
       const copied = await copyArtifact(
         {
-          repository: withChoice(source, item.reference, chosen.value),
+          repository: withChoice(from, item.reference, chosen.value),
           reference,
           platform: null,
           referrers: true,
@@ -447,7 +454,11 @@ export class Transfers {
       }
       return copied;
     };
-    const copied = await copy(true);
+    const { clock } = this.#env;
+    let copied = await copy(true);
+    if (!copied.ok && isVersionRefused(copied.error)) {
+      copied = await copy(true, withPastVersions(source, clock.now()));
+    }
     const { choice } = transfer;
     if (!copied.ok || copied.value.outcome !== "kept" || !choice || choice.type === "skipped")
       return copied;
@@ -459,7 +470,17 @@ export class Transfers {
     const isForced =
       (overridesNewer && !choice.isReplica) ||
       (mayBeOutdated && (await hasOtherReduction(choosing, item.reference, choice)));
-    return isForced ? await copy(false) : copied;
+    if (isForced) return await copy(false);
+    if (!policy.override || item.isForEvent !== true) return copied;
+    const theirs = await lookUp(choosing.target, item.reference, signal);
+    if (!theirs.ok) return theirs;
+    const ours = {
+      ...choice.content,
+      tagOrigin: choice.isReplica ? "replicated" : "local",
+    } as const;
+    return theirs.value && isLaterWrite(ours, theirs.value, clock.now())
+      ? await copy(false)
+      : copied;
   }
 
   /**
@@ -538,6 +559,7 @@ export class Transfers {
       survey,
       listArtifacts:
         remote.registry.type === "harbor" ? () => remote.listArtifacts(destination, signal) : null,
+      nowMs: this.#env.clock.now(),
       arrivedMs: (digest: Digest) =>
         withSnapshot(store, (reader) => lastPushMs(reader, { repository, digest })),
       signal,

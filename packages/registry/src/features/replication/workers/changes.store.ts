@@ -2,6 +2,7 @@
 // and is not replicated yet. A record names no content. The worker copies the current state of the
 // reference, and deletes the record afterwards unless a newer change has touched it.
 
+import { isDueAt } from "@sampan/env";
 import type { Reader, Transaction } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
 import { activityKey, changeKey, comparisonKey } from "../keys.store.ts";
@@ -140,4 +141,11 @@ export interface Activity {
 export function signalWork(transaction: Transaction, policyId: number, dueMs = 0): void {
   const activity: Activity = { policyId, dueMs, stamp: String(transaction.startTs) };
   putRecord(transaction, activityKey(policyId), activity);
+}
+
+export const retryWaitMsMax = 3_600_000;
+
+/** Infinity stands for no retry. */
+export function isRetryDueAt(retryAtMs: number, nowMs: number): boolean {
+  return Number.isFinite(retryAtMs) && isDueAt(retryAtMs, retryWaitMsMax, nowMs);
 }

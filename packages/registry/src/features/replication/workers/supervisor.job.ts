@@ -16,7 +16,7 @@ import { listRecords } from "../records.store.ts";
 import { Retries } from "../transfer/retries.ts";
 import { type ReplicationDeps, Sides } from "../transfer/sides.ts";
 import { Transfers } from "../transfer/transfer.ts";
-import type { Activity } from "./changes.store.ts";
+import { type Activity, isRetryDueAt } from "./changes.store.ts";
 import { findLease, type PolicyLease, takeLease } from "./lease.ts";
 import { PolicyWorker } from "./worker.job.ts";
 
@@ -80,7 +80,8 @@ export class Supervisor {
     const all = await withSnapshot(store, (at) => listRecords<Activity>(at, activitiesRange()));
     const watches = new Map<number, LeaseWatch>();
     for (const { policyId, dueMs } of all) {
-      if (dueMs > clock.now() || this.#workers.has(policyId) || signal.aborted) continue;
+      if (!isRetryDueAt(dueMs, clock.now()) || this.#workers.has(policyId) || signal.aborted)
+        continue;
       const seen = await withSnapshot(store, (reader) => findLease(reader, policyId));
       if (seen !== null) {
         const observation = { lease: seen, nowMs: clock.monotonic() };

@@ -19,7 +19,7 @@ import { hasUnreadEvents } from "../policies/status.job.ts";
 import { findRecord, listRecords, scanRecords } from "../records.store.ts";
 import { isDigest, nameOf } from "../transfer/item.core.ts";
 import type { Activity, Change, Comparison } from "./changes.store.ts";
-import { findComparison, settleChange, signalWork } from "./changes.store.ts";
+import { findComparison, isRetryDueAt, settleChange, signalWork } from "./changes.store.ts";
 import { Oldest } from "./oldest.core.ts";
 import { isQueuePaused, type QueueStop } from "./queue.ts";
 
@@ -119,7 +119,7 @@ export class PolicyWorker {
   async #turn(reader: Reader): Promise<boolean> {
     const { env, sides, retries } = this.#context;
     const stamp = (await findRecord<Activity>(reader, activityKey(this.#id)))?.stamp ?? "";
-    const isRetryDue = env.clock.now() >= this.#retryAtMs && !this.#has("failing");
+    const isRetryDue = isRetryDueAt(this.#retryAtMs, env.clock.now()) && !this.#has("failing");
     if (stamp === this.#seenStamp && !isRetryDue) return true;
     this.#seenStamp = stamp;
     if ((await findPolicy(reader, this.#id))?.changeTs !== sides.policy.changeTs) return false;
@@ -243,8 +243,9 @@ export class PolicyWorker {
         (isDigest(change.reference) && change.deleted !== undefined && busy.has(change.repository));
       const dueMs = change.failure === null ? 0 : change.failure.retryAtMs;
       if (dueMs === null) continue;
-      if (dueMs <= nowMs && !isDigest(change.reference)) busy.add(change.repository);
-      if (dueMs > nowMs) retryAtMs = Math.min(retryAtMs, dueMs);
+      const isDue = isRetryDueAt(dueMs, nowMs);
+      if (isDue && !isDigest(change.reference)) busy.add(change.repository);
+      if (!isDue) retryAtMs = Math.min(retryAtMs, dueMs);
       else if (!isBlocked) picked.add(change);
       // It may become available before any run ends.
       else if (this.#active.get(nameOf(change))?.stamp !== change.stamp) this.#seenStamp = null;

@@ -1,0 +1,39 @@
+// Orders the writes to a tag whose version came from a wrong clock.
+//
+// A version never falls, so one from the future is inherited by every later write of the tag at that site.
+// The push time is not inherited, and takes the version's place.
+
+import { isFuture, skewMsMax } from "@sampan/env";
+import { distributionErrors } from "@sampan/oci/model";
+import type { Found } from "../deletion/ownership.core.ts";
+
+type Write = Omit<Found, "digest">;
+
+/** True if the destination's clock says that the version is in the future. */
+export function isVersionRefused(failure: {
+  readonly code: string;
+  readonly errors?: readonly { readonly code: string }[];
+}): boolean {
+  const { code } = distributionErrors["tag-version-invalid"];
+  return failure.errors?.some((each) => each.code === code) === true;
+}
+
+/** Replaces a version in the future. Use it only if the destination agrees, as this clock may be behind. */
+export function withPastVersion<Of extends Write>(write: Of, nowMs: number): Of {
+  if (!isFuture(write.tagVersion ?? 0, nowMs)) return write;
+  const pushedMs = Math.min(write.pushedMs ?? nowMs, nowMs);
+  return { ...write, tagVersion: pushedMs, pushedMs };
+}
+
+/** True if a write here must replace the destination's, whose version is higher only through a clock. */
+export function isLaterWrite(ours: Write, theirs: Write, nowMs: number): boolean {
+  if (ours.pushedMs === undefined || theirs.pushedMs === undefined) return false;
+  if (!isFuture(theirs.tagVersion ?? 0, nowMs) || isFuture(ours.pushedMs, nowMs)) return false;
+  if (ours.pushedMs > theirs.pushedMs) return true;
+  // A copy may be the echo of a write that the destination's user has replaced since.
+  if (ours.tagOrigin !== "local" && theirs.tagOrigin === "local") return false;
+  // Their push has happened, so a clock is wrong by at least this much. If that is more than the age of
+  // our push, the times say nothing about the order, and the write that arrives last wins.
+  const errorMs = theirs.pushedMs - nowMs;
+  return errorMs > Math.max(nowMs - ours.pushedMs, skewMsMax);
+}
