@@ -117,7 +117,7 @@ async function prepareRecords(run: Run, version: string | null): Promise<Prepare
     return prepareFull(run, version);
   }
   const isSameArchive = version !== null && version === since.version;
-  const isReloadDue = source.isLocal || nowMs - since.fullLoadMs >= fullLoadIntervalMs;
+  const isReloadDue = source.isLocal || Math.abs(nowMs - since.fullLoadMs) >= fullLoadIntervalMs;
   if (!isSameArchive && isReloadDue) return prepareFull(run, version);
 
   const query = { afterMs: since.newestMs - overlapMs, storedTimes: request.storedTimes };

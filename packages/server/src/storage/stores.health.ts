@@ -82,7 +82,7 @@ export const storesChecks: readonly HealthCheck<StoresDeps>[] = [
     isLocal: true,
     run({ clock, blobState: { name, writeFailures } }) {
       const failures = writeFailures();
-      if (failures === null || clock.now() - failures.lastMs >= failureShownMs) return [];
+      if (failures === null || Math.abs(clock.now() - failures.lastMs) >= failureShownMs) return [];
       const severity = failures.uploads < 3 ? "warning" : "error";
       const message = `The last upload to the bucket failed: ${failures.lastError}.`;
       const remedy =

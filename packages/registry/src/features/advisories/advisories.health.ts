@@ -67,7 +67,7 @@ export const advisoriesUpdate: HealthCheck<Deps> = {
     return [...states].flatMap(([name, { failure, updatedMs }]): Problem | [] => {
       if (failure === null || advisories.whyNotUpdated(name) !== null) return [];
       // A copy of the feed may leave out an ecosystem on purpose, and reports show that gap.
-      if (updatedMs === null ? failure.isMissing : clock.now() - updatedMs < failingMsMax)
+      if (updatedMs === null ? failure.isMissing : Math.abs(clock.now() - updatedMs) < failingMsMax)
         return [];
       return {
         object: name,

@@ -1,7 +1,7 @@
 // The position of audit log forwarding in the event log, and the lease that lets one process at a
 // time send, which keeps the entries in order. The cursor exists only while forwarding is on.
 
-import { ok } from "@sampan/env";
+import { isDueAt, ok } from "@sampan/env";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
 import { createCursor, deleteCursor, findCursor, putCursor } from "../../events/cursors.ts";
 import { runTransaction } from "../../meta/outcome.ts";
@@ -34,7 +34,12 @@ export async function takeLease(
 ): Promise<boolean> {
   const taken = await runTransaction<boolean, never>(store, async (transaction) => {
     const held = await findSetting<Lease>(transaction, leaseSetting);
-    if (held !== null && held.owner !== lease.owner && held.untilMs > nowMs) return ok(false);
+    if (
+      held !== null &&
+      held.owner !== lease.owner &&
+      !isDueAt(held.untilMs, lease.untilMs - nowMs, nowMs)
+    )
+      return ok(false);
     if ((await findForwarded(transaction)) !== after) return ok(false);
     putSetting(transaction, leaseSetting, lease);
     return ok(true);

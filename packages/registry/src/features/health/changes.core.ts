@@ -27,7 +27,11 @@ export function compareWithStored(
     const before = gone.get(found.object);
     gone.delete(found.object);
     // The stored time survives a restart.
-    const finding = { ...found, sinceMs: before?.sinceMs ?? found.sinceMs };
+    // A start after the one that is found now came from a wrong clock.
+    const finding = {
+      ...found,
+      sinceMs: Math.min(before?.sinceMs ?? found.sinceMs, found.sinceMs),
+    };
     const isNews = before?.announced !== finding.severity && mayAnnounce(finding);
     if (isNews) changes.push({ state: "raised", finding });
     return { ...finding, announced: isNews ? finding.severity : before?.announced };

@@ -2,7 +2,7 @@
 //
 //   featurePrefix("health", 2)   `{ mutes }` as JSON
 
-import { err, ok, type Result } from "@sampan/env";
+import { err, isDueAt, ok, type Result } from "@sampan/env";
 import type { Mute, MuteTarget } from "@sampan/env/health";
 import type { Reader, Store } from "@sampan/kv/txn";
 import { createOutbox } from "../../events/outbox.ts";
@@ -14,10 +14,15 @@ export const mutesMax = 200;
 const recordVersion = 1;
 const key = bytes(featurePrefix("health", 2));
 
-export async function readMutes(reader: Reader, nowMs: number): Promise<Mute[]> {
-  const decode = (value: Uint8Array): Mute[] =>
-    decodeJson<{ mutes: Mute[] }>(value, recordVersion).mutes;
-  return (readable(await reader.get(key), decode) ?? []).filter(({ untilMs }) => untilMs > nowMs);
+/** With its length, a mute from a clock that was ahead can be recognized. It ends with the correction. */
+type StoredMute = Mute & { readonly forMs: number };
+
+export async function readMutes(reader: Reader, nowMs: number): Promise<StoredMute[]> {
+  const decode = (value: Uint8Array): StoredMute[] =>
+    decodeJson<{ mutes: StoredMute[] }>(value, recordVersion).mutes;
+  return (readable(await reader.get(key), decode) ?? []).filter(
+    ({ untilMs, forMs }) => !isDueAt(untilMs, forMs, nowMs),
+  );
 }
 
 export interface MuteChange extends MuteTarget {
@@ -38,7 +43,7 @@ export function changeMute(
   return runTransaction<null, MuteFailure>(store, async (transaction, { mayBeDone }) => {
     const before = await readMutes(transaction, nowMs);
     const mutes = before.filter((each) => !isReplaced(each));
-    if (mute !== null) mutes.push({ check, object, actor, ...mute });
+    if (mute !== null) mutes.push({ check, object, actor, ...mute, forMs: mute.untilMs - nowMs });
     else if (!before.some(isReplaced)) return mayBeDone ? ok(null) : err({ code: "not-muted" });
     if (mutes.length > mutesMax) return err({ code: "too-many" });
     transaction.put(key, encodeJson(recordVersion, { mutes }));

@@ -26,9 +26,9 @@ export interface Session {
   readonly logoutHint?: string;
 }
 
-/** Returns true if the session has expired through inactivity. */
+/** Returns true if the session has expired through inactivity. A use in the future does not extend it. */
 export function isIdle({ usedMs }: Session, nowMs: number, idleMsMax: number): boolean {
-  return usedMs + idleMsMax <= nowMs;
+  return Math.abs(nowMs - usedMs) >= idleMsMax;
 }
 
 /** `name` is the hash of the session's secret. */

@@ -5,7 +5,7 @@
 // A grant is written only after the provider has authenticated the person, or by an import. A
 // refresh token may be valid only once, so a process takes the grant's lease before it uses the token.
 
-import { err, ok, type Result } from "@sampan/env";
+import { err, isDueAt, ok, type Result } from "@sampan/env";
 import type { Key, Reader, Snapshot, Store, Transaction } from "@sampan/kv/txn";
 import { computeDigest } from "@sampan/oci/model";
 import { digestSegment } from "../../meta/key-segments.ts";
@@ -123,7 +123,11 @@ export function leaseGrant(
     const grant = await findGrant(transaction, id);
     if (grant === null) return err({ code: "grant-unknown" });
     const held = grant.lease;
-    if (held !== null && held.id !== lease.id && held.untilMs > nowMs) {
+    if (
+      held !== null &&
+      held.id !== lease.id &&
+      !isDueAt(held.untilMs, lease.untilMs - nowMs, nowMs)
+    ) {
       return err({ code: "leased" });
     }
     const leased = { ...grant, lease };

@@ -32,7 +32,7 @@ export async function keepGrantsAlive(
   for await (const grant of allGrants(store)) {
     if (signal.aborted || failures >= failuresMax) return;
     const { issuer, subject } = grant;
-    const ageMs = env.clock.now() - grant.issuedMs;
+    const ageMs = Math.abs(env.clock.now() - grant.issuedMs);
     const user = await withSnapshot(store, (reader) =>
       findExternalUser(reader, { provider: "oidc", issuer, subject }),
     );

@@ -54,7 +54,7 @@ export function createPendingScans(
       const record = records[index] ?? null;
       if (record?.result) return [];
       const storedMs = (await stat(digest))?.pushedMs ?? 0;
-      const isExpected = record === null && env.clock.now() - storedMs < queuedWithinMs;
+      const isExpected = record === null && Math.abs(env.clock.now() - storedMs) < queuedWithinMs;
       return isExpected || isUnfinished(record) ? [storedMs] : [];
     });
     return (await Promise.all(times)).flat();
@@ -63,7 +63,8 @@ export function createPendingScans(
   async function poll(repository: RepositoryName, digest: Digest, signal: AbortSignal) {
     for (;;) {
       const times = await withSnapshot(store, (reader) => pendingSince(reader, repository, digest));
-      if (times.every((storedMs) => env.clock.now() - storedMs >= scanWaitMs)) return ok(null);
+      if (times.every((storedMs) => Math.abs(env.clock.now() - storedMs) >= scanWaitMs))
+        return ok(null);
       await env.clock.sleep(pollMs, signal);
     }
   }

@@ -15,7 +15,7 @@ import type { ArtifactContent } from "../artifacts/artifact-content.store.ts";
 import { clip } from "../vulnerability-policy/policy.core.ts";
 import type { EffectiveSigners } from "./signers.store.ts";
 import type { Attachment, CheckedSignature } from "./verdict.core.ts";
-import { selectSignatures, unverified } from "./verdict.core.ts";
+import { isFresh, rejectionMs, selectSignatures, unverified } from "./verdict.core.ts";
 
 export interface CheckRequest {
   readonly reader: Reader;
@@ -46,8 +46,6 @@ export interface AttachmentChecker {
 
 /** The cache holds this many results and signatures. The least recently used are evicted. */
 const cachedMax = 20_000;
-/** A rejection is checked again after this time, since a certificate may have become valid. */
-const rejectionMs = 10 * 60_000;
 /** Work that was cut short, or that could not read its content, is retried after this time. */
 const retryMs = 10_000;
 /** Verification lets other requests run after this time. */
@@ -156,7 +154,7 @@ export function createAttachmentChecker(env: Env, content: ArtifactContent): Att
       const { image, trust } = request;
       const key = `${trust.revision} ${image.digest} ${attachment.digest} ${attachment.isTagged}`;
       const cached = cache.get(key);
-      if (cached !== undefined && clock.now() < cached.untilMs) return cached;
+      if (cached !== undefined && isFresh(cached, clock.now())) return cached;
       const result = await compute(request, attachment, priority);
       if (result.isComplete) cache.set(key, result);
       return result;

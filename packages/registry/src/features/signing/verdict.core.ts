@@ -1,5 +1,6 @@
 // The stored verdict of an image, and how the pull gate reads it. Property names are stored names.
 
+import { isDueAt } from "@sampan/env";
 import type { Digest } from "@sampan/oci/model";
 import type { SignatureFormat, Verdict } from "@sampan/trust/model";
 
@@ -95,4 +96,17 @@ export function explainDenial(format: SignatureFormat, verdicts: readonly ImageV
   }
   const { reason, message } = closest.verdict;
   return `${reasonNames[reason]}: the image has no valid ${format} signature: ${message}${limit}`;
+}
+
+/** A rejection is checked again after this time, since a certificate may have become valid. */
+export const rejectionMs = 10 * 60_000;
+
+/** A rejection that lasts longer than usual came from a clock that was ahead, and is probably wrong. */
+export function isFresh(
+  { signatures, untilMs }: Pick<ImageVerdict, "signatures" | "untilMs">,
+  nowMs: number,
+): boolean {
+  if (untilMs === null || !Number.isFinite(untilMs)) return true;
+  const areValid = signatures.length > 0 && signatures.every(({ verdict }) => verdict.valid);
+  return areValid ? nowMs < untilMs : !isDueAt(untilMs, rejectionMs, nowMs);
 }

@@ -8,7 +8,7 @@ import type { BlobStore } from "../../blobs/blobs.ts";
 import { isStoreFailure, runTransaction } from "../../meta/outcome.ts";
 import { createArtifactContent } from "../artifacts/artifact-content.ts";
 import { type CheckRequest, createAttachmentChecker, hashOf } from "./attachment-checker.ts";
-import { type Attachment, type ImageVerdict, selectSignatures } from "./verdict.core.ts";
+import { type Attachment, type ImageVerdict, isFresh, selectSignatures } from "./verdict.core.ts";
 import { findVerdict, isAttached, listAttachments, putVerdict } from "./verdicts.store.ts";
 
 export interface Verdicts {
@@ -60,7 +60,7 @@ export function createVerdicts(
 
   function storedIfCurrent({ trust }: CheckRequest, { stored, hash }: Inputs): ImageVerdict | null {
     if (stored?.revision !== trust.revision || stored.attachments !== hash) return null;
-    return stored.untilMs === null || env.clock.now() < stored.untilMs ? stored : null;
+    return isFresh(stored, env.clock.now()) ? stored : null;
   }
 
   async function compute(

@@ -1,5 +1,6 @@
 // Deliveries, and the rules that decide whether one is retried or given up.
 
+import { isDueAt, isFuture, type TrustedTime } from "@sampan/env";
 import { backoffMs } from "@sampan/env/backoff";
 import type { WebhookEventType } from "../../schema/webhook.ts";
 import type { Format } from "./policy.core.ts";
@@ -20,6 +21,8 @@ export const attemptMsMax = 10_000;
 
 const backoff = { firstMs: 1_000, maxMs: 300_000, jitter: 0.5 };
 const retryAfterMsMax = 3_600_000;
+/** This many failures in a row take at least `waitMsMax`. */
+const failuresMax = waitMsMax / (backoff.maxMs * backoff.jitter) + 10;
 const logLinesMax = 10;
 
 /** One event for one target. */
@@ -40,6 +43,8 @@ export interface Delivery {
   /** The last attempts. */
   readonly log: readonly string[];
   readonly createdMs: number;
+  /** The same moment by the store's clock, in case the registry's was behind. */
+  readonly storedMs?: number;
   readonly updatedMs: number;
 }
 
@@ -49,6 +54,8 @@ export interface Progress {
   readonly done: number;
   /** No attempt is made before this wall-clock time. */
   readonly dueMs: number;
+  /** How far away `dueMs` was when it was set. */
+  readonly waitMs?: number;
   /** Failed attempts since the last finished delivery. */
   readonly failures: number;
   /** Why the last attempt failed, or empty. */
@@ -67,6 +74,13 @@ export const noProgress: Progress = {
   isRejecting: false,
   claim: null,
 };
+
+export function isAttemptDue(
+  { dueMs, waitMs = retryAfterMsMax }: Progress,
+  nowMs: number,
+): boolean {
+  return isDueAt(dueMs, waitMs, nowMs);
+}
 
 export interface Attempt {
   /** `rejected`: the target works but refuses the request. `unavailable`: it may accept it later. */
@@ -110,16 +124,35 @@ export function afterAttempt(
   const waitMs = Math.max(pauseMs, Math.min(retryAfterMs, retryAfterMsMax));
   const dueMs = nowMs + Math.round(waitMs);
   const failures = progress.failures + 1;
-  return { delivery: after, progress: { ...progress, dueMs, failures, error, claim: null } };
+  return {
+    delivery: after,
+    progress: { ...progress, dueMs, waitMs, failures, error, claim: null },
+  };
+}
+
+export interface Present {
+  readonly nowMs: number;
+  readonly time: Pick<TrustedTime, "ageOf" | "believe">;
 }
 
 /**
  * Returns the delivery as failed if it has waited too long, and otherwise unchanged. `acceptedMs` is when a
  * rate-limited target last accepted a message: waiting for its limit does not count.
  */
-export function unlessExpired(delivery: Delivery, nowMs: number, acceptedMs: number): Delivery {
-  const waitedMs = nowMs - Math.max(delivery.createdMs, acceptedMs);
-  if (delivery.status !== "Pending" || waitedMs < waitMsMax) return delivery;
+export function unlessExpired(
+  delivery: Delivery,
+  { acceptedMs, failures }: { readonly acceptedMs: number; readonly failures: number },
+  { nowMs, time }: Present,
+): Delivery {
+  const isBelieved = (ms: number) => ms > 0 && time.believe(ms) !== null;
+  const { createdMs, storedMs = 0 } = delivery;
+  const starts = [isFuture(storedMs, createdMs) ? storedMs : 0, createdMs, acceptedMs].filter(
+    isBelieved,
+  );
+  const isExpired = isBelieved(createdMs)
+    ? starts.every((ms) => time.ageOf(ms) >= waitMsMax)
+    : failures >= failuresMax;
+  if (delivery.status !== "Pending" || !isExpired) return delivery;
   const message = ["not delivered within 7 days", delivery.message].filter(Boolean).join(": ");
   return { ...delivery, status: "Error", message, updatedMs: nowMs };
 }

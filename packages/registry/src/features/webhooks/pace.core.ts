@@ -1,5 +1,6 @@
 // Spaces the requests to one chat URL. All targets with that URL share its state, and take turns.
 
+import { isFuture } from "@sampan/env";
 import type { RateLimit } from "./chat.core.ts";
 import { attemptMsMax } from "./delivery.core.ts";
 
@@ -23,10 +24,12 @@ const lineMax = 1_000;
 
 /** Starts a request and returns a null `dueMs`, or puts the target in line until `dueMs`. */
 export function askToSend(
-  pace: Pace,
+  stored: Pace,
   { gapMs, windows }: RateLimit,
   { targetId, nowMs }: { readonly targetId: number; readonly nowMs: number },
 ): { readonly pace: Pace; readonly dueMs: number | null } {
+  // The times of a clock that was ahead would close the URL until then.
+  const pace = stored.sentMs.some((ms) => isFuture(ms, nowMs)) ? noPace : stored;
   const { sentMs, line } = pace;
   const isInLine = line.includes(targetId);
   const ahead = isInLine ? line.indexOf(targetId) : line.length;

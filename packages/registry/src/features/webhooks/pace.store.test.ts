@@ -13,6 +13,7 @@ import { paceKey } from "./keys.store.ts";
 import { findPolicy, savePolicy } from "./policies.store.ts";
 import { parsePolicy } from "./policy-request.api.ts";
 import { enqueue, readQueue } from "./queues.store.ts";
+import { presentAt } from "./testing/present.ts";
 import { type TurnRequest, takeTurn } from "./turns.store.ts";
 
 const by = { actor: "admin", nowMs };
@@ -44,7 +45,12 @@ async function openQueue(
   });
   const base = { policy, targetId: target.id, expectedRun: null, made: null, jitter: 1 };
   async function turn(atMs: number, given: Partial<TurnRequest> = {}) {
-    const request = { ...base, nowMs: nowMs + atMs, claim: { owner: name, run: 1 }, ...given };
+    const request = {
+      ...base,
+      ...presentAt(nowMs + atMs),
+      claim: { owner: name, run: 1 },
+      ...given,
+    };
     return (await write((each) => takeTurn(each, request))).type;
   }
   const answer = (atMs: number, attempt = accepted) =>

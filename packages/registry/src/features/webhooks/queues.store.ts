@@ -7,6 +7,7 @@ import { scanPages } from "../../meta/scan-pages.ts";
 import { nextNumber } from "../../meta/settings.ts";
 import { oneSnapshot } from "../../meta/snapshot.ts";
 import type { WebhookEventType } from "../../schema/webhook.ts";
+import { millisecondsOf } from "../backup/origin.store.ts";
 import { findRecord, putRecord } from "../replication/records.store.ts";
 import {
   backlogMax,
@@ -132,6 +133,7 @@ export async function enqueue(
     rejections: 0,
     log: [],
     createdMs: nowMs,
+    storedMs: millisecondsOf(transaction.startTs),
     updatedMs: nowMs,
   });
   return id;

@@ -4,7 +4,14 @@
 // A process claims a queue for one attempt. An attempt ends long before the takeover time of a
 // lease (jobs/jobs.core.ts), so a claim is never renewed.
 
-import { AssertionError, type Counter, type Env, errorMessage, type Gauge } from "@sampan/env";
+import {
+  AssertionError,
+  type Counter,
+  type Env,
+  errorMessage,
+  type Gauge,
+  trustedTime,
+} from "@sampan/env";
 import { onTicks } from "@sampan/env/async";
 import type { Reader, Store } from "@sampan/kv/txn";
 import type { IsWithin } from "../../http/networks.ts";
@@ -15,7 +22,7 @@ import { withSnapshot } from "../../meta/snapshot.ts";
 import { readConfiguration } from "../configuration/configuration.store.ts";
 import { openSecret } from "../registries/sealed-secrets.ts";
 import { listRecords } from "../replication/records.store.ts";
-import type { Attempt } from "./delivery.core.ts";
+import { type Attempt, isAttemptDue } from "./delivery.core.ts";
 import { bodyOf, contentTypeOf } from "./formats.core.ts";
 import { activeRange } from "./keys.store.ts";
 import { findPolicy } from "./policies.store.ts";
@@ -92,9 +99,9 @@ export class Sender {
       const { targetId } = queue;
       const { claim, dueMs } = progress;
       if (isPaused || this.#workers.has(targetId) || signal.aborted) continue;
-      const leftMs = dueMs - clock.now();
-      if (leftMs > 0) {
-        waitMs = Math.min(waitMs, leftMs);
+      const nowMs = clock.now();
+      if (!isAttemptDue(progress, nowMs)) {
+        waitMs = Math.min(waitMs, dueMs - nowMs);
         continue;
       }
       if (claim !== null) {
@@ -134,7 +141,7 @@ export class Sender {
       const run = Math.floor(random.fraction() * 2 ** 48);
       // A process that is shutting down gives up its claim, so that another need not wait.
       const claim = signal.aborted ? null : { owner: this.#owner, run };
-      const now = { nowMs: clock.now(), jitter: random.fraction() };
+      const now = { nowMs: clock.now(), time: trustedTime(clock), jitter: random.fraction() };
       const request: TurnRequest = { ...queue, ...now, expectedRun, made, claim };
       const outcome = await this.#deps.store.transact((each) => takeTurn(each, request));
       // If this commit took effect after all, the next turn finds another claim and does nothing.

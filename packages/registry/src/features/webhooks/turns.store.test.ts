@@ -2,7 +2,7 @@
 
 import { deepEqual, equal } from "node:assert/strict";
 import test from "node:test";
-import { ok } from "@sampan/env";
+import { ok, trustedTime } from "@sampan/env";
 import type { Transaction } from "@sampan/kv/txn";
 import type { ProjectName } from "../../core/project-name.ts";
 import { featurePrefix, under } from "../../meta/keys.ts";
@@ -17,6 +17,7 @@ import { progressKey, tailKey } from "./keys.store.ts";
 import { deletePolicy, findPolicy, savePolicy } from "./policies.store.ts";
 import { parsePolicy } from "./policy-request.api.ts";
 import { enqueue, findDelivery, readQueue } from "./queues.store.ts";
+import { presentAt } from "./testing/present.ts";
 import { type TurnRequest, takeTurn } from "./turns.store.ts";
 
 const by = { actor: "admin", nowMs };
@@ -40,9 +41,16 @@ async function openQueue({ calm: store, read }: MetaWorld) {
     write((each) =>
       enqueue(each, { policy, target }, { uuid, payload }, { trigger: "EVENT", nowMs }),
     );
-  const base = { policy, targetId: target.id, expectedRun: null, made: null, nowMs, jitter: 1 };
+  const base = { policy, targetId: target.id, expectedRun: null, made: null, jitter: 1 };
   const turn = (given: Partial<TurnRequest> = {}) =>
-    write((each) => takeTurn(each, { ...base, claim: { owner: "a", run: 1 }, ...given }));
+    write((each) =>
+      takeTurn(each, {
+        ...base,
+        ...presentAt(given.nowMs ?? nowMs),
+        claim: { owner: "a", run: 1 },
+        ...given,
+      }),
+    );
   const state = () => read((reader) => readQueue(reader, target.id));
   /** Makes the next attempt as soon as it is due, and returns the id of its message. */
   async function answer(outcome: Attempt["outcome"]): Promise<string> {
@@ -74,7 +82,7 @@ check("an outage holds the queue with backoff, until a delivery expires", async 
     lastMs = dueMs;
   }
   deepEqual(waits, [1, 2, 4, 8, 16, 32, 64, 128, 256, 300, 300]);
-  equal((await queue.turn()).type, "done");
+  equal((await queue.turn({ nowMs: (await queue.state()).progress.dueMs - 1 })).type, "done");
   equal((await queue.turn({ nowMs: nowMs + waitMsMax })).type, "expired");
   deepEqual([await queue.statusOf(1), await queue.answer("success")], ["Error", "b"]);
 });
@@ -145,3 +153,21 @@ check("a deleted policy leaves no record", async (queue) => {
   const all = under(featurePrefix("webhooks", 1).slice(0, -1));
   deepEqual(await queue.read((reader) => reader.scan(all, { limit: 10 })), []);
 });
+
+check(
+  "a leap of the clock expires no delivery, and its retry follows the correction",
+  async (queue) => {
+    let wallMs = nowMs;
+    const time = trustedTime({ now: () => wallMs, monotonic: () => 0 });
+    await queue.add("a");
+    wallMs += 52 * waitMsMax;
+    equal((await queue.turn({ nowMs: wallMs, time })).type, "send");
+    const made = {
+      attempt: { outcome: "unavailable", message: "down" },
+      target: queue.target,
+    } as const;
+    equal((await queue.turn({ nowMs: wallMs, time, made, expectedRun: 1 })).type, "done");
+    wallMs = nowMs;
+    equal((await queue.turn({ time })).type, "send");
+  },
+);

@@ -11,6 +11,8 @@ import {
   afterAttempt,
   type Delivery,
   historyMax,
+  isAttemptDue,
+  type Present,
   type Progress,
   unlessExpired,
 } from "./delivery.core.ts";
@@ -32,14 +34,13 @@ import { findAt, findMessage, putDelivery, type QueueRef, readProgress } from ".
 /** Deliveries that one transaction deletes, with three keys each. */
 const purgedTogether = 500;
 
-export interface TurnRequest extends QueueRef {
+export interface TurnRequest extends QueueRef, Present {
   /** The turn does nothing unless the stored claim has this `run`: the caller's, or a dead one. */
   readonly expectedRun: number | null;
   /** The attempt that the caller made under that claim. */
   readonly made: { readonly attempt: Attempt; readonly target: Target } | null;
   /** The claim for the next attempt, or null to make none. */
   readonly claim: Progress["claim"];
-  readonly nowMs: number;
   readonly jitter: number;
 }
 
@@ -79,17 +80,17 @@ export async function takeTurn(transaction: Transaction, request: TurnRequest): 
     return end({ type: "done" });
   }
   const { acceptedMs } = await readPace(transaction, target);
-  const delivery = unlessExpired(first, nowMs, acceptedMs);
+  const delivery = unlessExpired(first, { acceptedMs, failures: progress.failures }, request);
   if (delivery.status !== "Pending") {
     await save(transaction, request, delivery);
     progress = { ...progress, done: delivery.position };
     return end({ type: delivery === first ? "again" : "expired" });
   }
   const isOn = (await readConfiguration(transaction)).notification_enable;
-  if (claim === null || !isOn || progress.dueMs > nowMs) return end({ type: "done" });
+  if (claim === null || !isOn || !isAttemptDue(progress, nowMs)) return end({ type: "done" });
   const dueMs = await askForTurn(transaction, target, nowMs);
   if (dueMs !== null) {
-    progress = { ...progress, dueMs };
+    progress = { ...progress, dueMs, waitMs: dueMs - nowMs };
     return end({ type: "done" });
   }
   const message = await findMessage(transaction, ref, delivery.id);

@@ -43,7 +43,9 @@ export const webhookStuck: HealthCheck<CheckDeps> = {
       );
       // Waiting for a chat's rate limit, or for the policy to be enabled, is no fault.
       const heldMs = progress.error === "" ? Math.max(progress.dueMs, policy.updatedMs) : 0;
-      if (env.clock.now() - Math.max(sinceMs, heldMs) < stuckMs) return null;
+      const ageMs = env.clock.now() - Math.max(sinceMs, heldMs);
+      // A time from a clock that was ahead must not hide a target that fails.
+      if ((progress.error === "" ? ageMs : Math.abs(ageMs)) < stuckMs) return null;
       const update = command("update", policy, `--target ${number} --address URL`);
       return {
         message: `Deliveries are waiting, and target ${number} accepts none${statusIn(progress.error)}.`,
@@ -62,7 +64,8 @@ export const webhookDropped: HealthCheck<CheckDeps> = {
   run: ({ env, store }) =>
     checkQueues(store, async (reader, queue) => {
       const { policy, number, tail, progress } = queue;
-      if ((tail.droppedMs ?? 0) > Math.max(policy.updatedMs, env.clock.now() - droppedShownMs)) {
+      const { droppedMs = 0 } = tail;
+      if (droppedMs > policy.updatedMs && Math.abs(env.clock.now() - droppedMs) < droppedShownMs) {
         return {
           message: `Events were lost because the queue of target ${number} was full.`,
           remedy:

@@ -1,7 +1,7 @@
 // The lease that lets one registry process at a time recompute outdated scan results. It only avoids
 // repeated work: two processes that recompute one result store the same thing.
 
-import { ok } from "@sampan/env";
+import { isDueAt, ok } from "@sampan/env";
 import type { Reader, Store } from "@sampan/kv/txn";
 import { runTransaction } from "../../../meta/outcome.ts";
 import { decodeJson, encodeJson } from "../../../meta/record-bytes.ts";
@@ -19,7 +19,7 @@ interface Lease {
 export async function readHolder(reader: Reader, nowMs: number): Promise<string | null> {
   const value = await reader.get(recomputeLeaseKey());
   const lease = value === null ? null : decodeJson<Lease>(value, recordVersion);
-  return lease !== null && nowMs < lease.untilMs ? lease.token : null;
+  return lease !== null && !isDueAt(lease.untilMs, leaseMs, nowMs) ? lease.token : null;
 }
 
 /** Takes or renews the lease. Returns false if another process holds it, or if the commit fails. */

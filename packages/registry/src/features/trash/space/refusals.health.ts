@@ -15,7 +15,7 @@ export const uploadRefused: HealthCheck<{ readonly env: Env; readonly guard: Dis
   isLocal: true,
   async run({ env, guard }) {
     const refusal = await guard.lastRefusal();
-    if (refusal === null || env.clock.now() - refusal.atMs >= shownMs) return [];
+    if (refusal === null || Math.abs(env.clock.now() - refusal.atMs) >= shownMs) return [];
     const message = `An upload of at least ${formatBytes(refusal.bytes)} did not fit on the disk.`;
     const remedy = `${uploadRefused.remedy} \`sampan trash status\` shows what the recycle bin holds.`;
     return [{ object: "blob store", message, remedy, sinceMs: refusal.atMs, page: "/admin/trash" }];
