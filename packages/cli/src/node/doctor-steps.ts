@@ -181,7 +181,7 @@ function checkCertificate({ certificateUntil, node }: AgentStatus): Line {
     check: "cluster",
     good: false,
     says: `${as}; the certificate expired at ${certificateUntil}`,
-    next: "check the supernode and both clocks; if it runs 0.4 or older, join again with `sampan supernode token`",
+    next: "check the supernode and both clocks, or join again with `sampan supernode token`",
   };
 }
 

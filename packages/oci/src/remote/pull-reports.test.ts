@@ -1,7 +1,8 @@
-// A cache's reports survive a burst of pulls.
+// A cache's reports survive a burst of pulls and a wrong clock.
 
-import { equal } from "node:assert/strict";
+import { deepEqual, equal } from "node:assert/strict";
 import { test } from "node:test";
+import { trustedTime } from "@sampan/env";
 import { createSimulatedWorld } from "@sampan/env/simulated";
 import { PullReports } from "./pull-reports.ts";
 
@@ -20,4 +21,19 @@ test("reports are sent early if the buffer fills up", async () => {
   }
   await world.drive(world.env.clock.sleep(2_000));
   equal(sent, 52_000);
+});
+
+test("a saved report keeps its age when the next start is a year ahead", async () => {
+  const world = createSimulatedWorld(1);
+  const saved = { repository: "a", digest: "1", pulledMs: world.env.clock.now() - 5_000 };
+  const next = world.process("next");
+  next.jumpWallClock(365 * 86_400_000);
+  trustedTime(next.env.clock).resume(trustedTime(world.env.clock).history());
+  const ages: number[] = [];
+  new PullReports(next.env, new AbortController().signal).restore([saved], () => async (agoMs) => {
+    ages.push(agoMs);
+    return ages.length === 1 ? { status: 503, message: "down" } : null;
+  });
+  await world.drive(world.env.clock.sleep(60_000));
+  deepEqual(ages, [6_000, 16_000]);
 });
