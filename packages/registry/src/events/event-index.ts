@@ -7,9 +7,10 @@
 import type { Reader, Transaction } from "@sampan/kv/txn";
 import type { ProjectName } from "../core/project-name.ts";
 import { projectOf } from "../core/project-name.ts";
-import { type EventTerm, eventTermKey, projectStartKey } from "../meta/keys.ts";
+import { type EventTerm, eventTermKey, eventTermRange, projectStartKey } from "../meta/keys.ts";
 import { RecordReader, RecordWriter } from "../meta/record-bytes.ts";
 import { auditTermsOf } from "./audit-terms.ts";
+import { lowestCursor } from "./cursors.ts";
 import type { LogEvent, OutboxEvent } from "./event.ts";
 import { isExcluded } from "./exclusions.ts";
 
@@ -62,6 +63,22 @@ export function endProjectLog(
 /** Call it in the transaction that purges the event. */
 export function unindexEvent(transaction: Transaction, event: LogEvent): void {
   for (const term of termsOf(event)) transaction.delete(eventTermKey(term, event.seq));
+}
+
+/** Forgets where a project's log starts, once the purge of these events has left none before it. */
+export async function dropProjectStarts(
+  transaction: Transaction,
+  purged: readonly LogEvent[],
+): Promise<void> {
+  const projects = new Set(purged.flatMap((event) => projectOfEvent(event) ?? []));
+  if (projects.size === 0) return;
+  for (const [word, start] of await firstSeqsOf(transaction, [...projects])) {
+    if (start === 1) continue;
+    const earlier = eventTermRange({ kind: "project", word }, { first: 1, last: start - 1 });
+    if ((await transaction.scan(earlier, { limit: 1, keysOnly: true })).length > 0) continue;
+    // An excluded event is not in the index, and must not reach the webhooks of a later project.
+    if ((await lowestCursor(transaction)) >= start - 1) transaction.delete(projectStartKey(word));
+  }
 }
 
 /**

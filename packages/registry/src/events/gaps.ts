@@ -25,10 +25,16 @@ async function findGap(reader: Reader, seq: number): Promise<Gap | null> {
   return { first, last: { seq: Number(readKey(entry.key).u64()), hash: record.rest() } };
 }
 
-/** Returns true if any event from `first` to `last`, inclusive, was purged. */
-export async function hasGapIn(reader: Reader, first: number, last: number): Promise<boolean> {
-  const gap = await findGap(reader, first);
-  return gap !== null && gap.first <= last;
+/** Returns where the last run without a gap starts, among the events from `first` to `last`. */
+export async function findDenseStart(reader: Reader, first: number, last: number): Promise<number> {
+  // A binary search whose first probe settles the case without gaps.
+  let [low, high] = [first, last + 1];
+  for (let probe = first; low < high; probe = Math.floor((low + high) / 2)) {
+    const gap = await findGap(reader, probe);
+    if (gap === null || gap.first > last) high = probe;
+    else low = gap.last.seq + 1;
+  }
+  return high;
 }
 
 /** Returns the end of the gap that starts right after `link`, or `link` if there is no such gap. */

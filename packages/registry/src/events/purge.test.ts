@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { strictStorm } from "@sampan/kv/txn/strict";
 import type { ProjectName } from "../core/project-name.ts";
+import { deleteProject } from "../features/projects/project-removal.store.ts";
 import { createProject } from "../features/projects/projects.store.ts";
 import { eventGapKey, eventKey, keyPrefixes } from "../meta/keys.ts";
 import { entriesOf } from "../meta/testing/invariants.ts";
@@ -11,6 +12,7 @@ import { type MetaWorld, persist, value, withMeta } from "../meta/testing/meta-w
 import type { LogEvent } from "./event.ts";
 import { chainStart, readEvents, verifyEvents } from "./log.ts";
 import { type EventPurge, purgeEventsBefore } from "./purge.ts";
+import { searchEvents } from "./search.ts";
 import { createSequencer } from "./sequencer.ts";
 
 const { signal } = new AbortController();
@@ -78,6 +80,10 @@ for (const rates of [undefined, strictStorm]) {
         await purge(meta, 0, { isMeant });
         const left = before.filter((event) => !isMeant(event));
         assert.deepEqual(await eventsOf(meta), left);
+        const everything = { terms: [], fromMs: null, toMs: null, holds: null, before: null };
+        const page = { ...everything, skip: round, limit: 5 };
+        const { events, total } = await meta.read((reader) => searchEvents(reader, page));
+        assert.deepEqual([events, total], [left.toReversed().slice(round, round + 5), left.length]);
         assert.equal(await checkChain(meta), "intact to 41");
       }
       await purge(meta, 0);
@@ -100,4 +106,16 @@ test("a hole that no purge has made shows", () =>
     assert.equal(await checkChain(meta), "broken at 9");
     await change(eventGapKey(6));
     assert.equal(await checkChain(meta), "broken at 1");
+  }));
+
+test("the start of a reused project name's log goes with the last event before it", () =>
+  withMeta({}, async (meta) => {
+    await addEvents(meta, 1);
+    value(await deleteProject(meta.env, meta.calm, { name: "p0" as ProjectName, actor: "ann" }));
+    await addEvents(meta, 1);
+    const starts = () => meta.read((reader) => entriesOf(reader, keyPrefixes.projectStart));
+    await purge(meta, 0, { isMeant: ({ type }) => type === "project.deleted" });
+    assert.equal((await starts()).length, 1);
+    await purge(meta, 0, { isMeant: ({ seq }) => seq === 2 });
+    assert.deepEqual(await starts(), []);
   }));

@@ -1,4 +1,4 @@
-// Purges the event log by age. Each page of events is deleted in one transaction that also writes
+// Purges the event log. Each page of events is deleted in one transaction that also writes
 // its gap records, so the log can be verified at any time.
 
 import type { Env } from "@sampan/env";
@@ -7,13 +7,13 @@ import type { Entry, Store, Transaction } from "@sampan/kv/txn";
 import { eventsRange } from "../meta/keys.ts";
 import { runTransaction } from "../meta/outcome.ts";
 import type { ChainLink, LogEvent } from "./event.ts";
-import { unindexEvent } from "./event-index.ts";
+import { dropProjectStarts, unindexEvent } from "./event-index.ts";
 import { type Gap, putGap } from "./gaps.ts";
 import { decodeEntry, readEntry } from "./log.ts";
 
 export interface EventPurge {
-  /** Only events before this wall-clock time (milliseconds since the epoch) are purged. */
-  readonly beforeMs: number;
+  /** Limits the purge to events with an earlier time. To purge by age, use a span of ages.ts. */
+  readonly beforeMs?: number;
   /** Limits the purge to these sequence numbers. */
   readonly span?: { readonly after: number; readonly last: number };
   /** Selects which of those events to purge. */
@@ -23,9 +23,9 @@ export interface EventPurge {
 }
 
 /** Events per transaction. Each event has up to six keys, and a gap adds one more. */
-const pageEvents = 500;
+export const pageEvents = 500;
 /** The pause between pages, which lets requests run. */
-const breathMs = 5;
+export const breathMs = 5;
 
 /** Purges the matching events. If it is aborted, the pages already purged stay purged. */
 export async function purgeEventsBefore(
@@ -59,7 +59,7 @@ async function purgePage(
   store: Store,
   purge: EventPurge & { readonly after: number; readonly signal: AbortSignal },
 ): Promise<Page> {
-  const { after, signal } = purge;
+  const { after, signal, beforeMs = Number.POSITIVE_INFINITY } = purge;
   const last = purge.span?.last ?? Number.POSITIVE_INFINITY;
   // Collected across attempts: a retry does not see what an undetermined commit already deleted.
   const gone = new Set<number>();
@@ -67,14 +67,13 @@ async function purgePage(
     const result = await runTransaction<Page, never>(store, async (transaction) => {
       const entries = await transaction.scan(eventsRange(after), { limit: pageEvents });
       const events = entries.map(({ key, value }) => readEntry(key, value));
-      const old = events.filter(
-        ({ seq, occurredMs }) => seq <= last && occurredMs < purge.beforeMs,
-      );
+      const old = events.filter(({ seq, occurredMs }) => seq <= last && occurredMs < beforeMs);
       const meant = new Set(old.filter((event) => purge.isMeant(event)));
       for (const { seq } of meant) gone.add(seq);
       if (!purge.dryRun) await remove(transaction, { entries, events, meant });
-      const isLast = entries.length < pageEvents || old.length === 0;
-      return ok({ purged: gone.size, after: events.at(-1)?.seq ?? after, isLast });
+      const reached = events.at(-1)?.seq ?? after;
+      const isLast = entries.length < pageEvents || old.length === 0 || reached >= last;
+      return ok({ purged: gone.size, after: reached, isLast });
     });
     if (result.ok) return result.value;
     signal.throwIfAborted();
@@ -98,6 +97,7 @@ async function remove(
     unindexEvent(transaction, event);
   }
   for (const gap of gapsOf(gone)) await putGap(transaction, gap);
+  await dropProjectStarts(transaction, [...page.meant]);
 }
 
 /** Merges consecutive events into one gap. */

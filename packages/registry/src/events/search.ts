@@ -9,7 +9,7 @@ import { type EventTerm, eventKey, eventsRange, eventTermRange, readKey } from "
 import type { LogEvent } from "./event.ts";
 import { firstSeqsOf, listedTerm, termsOf } from "./event-index.ts";
 import { findListingStart } from "./exclusions.ts";
-import { hasGapIn } from "./gaps.ts";
+import { findDenseStart } from "./gaps.ts";
 import { readEntry, readHead } from "./log.ts";
 
 /** The maximum number of events that one search reads and filters. */
@@ -146,24 +146,24 @@ async function listedNumbersAt(
   return { total: newer.total + older.total, numbers: [...newer.numbers, ...older.numbers] };
 }
 
-/** Consecutive numbers are computed without a scan. If a purge left gaps, the keys are counted. */
+/** The numbers after the last gap are computed without a scan. The keys before it are counted. */
 async function eventNumbersAt(
   reader: Snapshot,
   { first, last }: Span,
   { skip, limit }: { readonly skip: number; readonly limit: number },
 ): Promise<Numbers> {
-  const isDense = !(await hasGapIn(reader, first, last));
-  const range: Range = { start: eventKey(first), end: eventKey(last + 1) };
-  const total = isDense
-    ? last - first + 1
-    : (await reader.count(range, { skip: 0, limit: 0 })).total;
+  const denseStart = await findDenseStart(reader, first, last);
+  const dense = last - denseStart + 1;
+  const range: Range = { start: eventKey(first), end: eventKey(denseStart) };
+  const sparse =
+    denseStart === first ? 0 : (await reader.count(range, { skip: 0, limit: 0 })).total;
+  const total = dense + sparse;
   const count = Math.max(0, Math.min(limit, total - skip));
-  if (isDense) return { total, numbers: Array.from({ length: count }, (_, i) => last - skip - i) };
-  const { keys } = await reader.count(range, {
-    skip: Math.max(0, total - skip - count),
-    limit: count,
-  });
-  return { total, numbers: keys.map((key) => Number(readKey(key).u64())).reverse() };
+  const length = Math.max(0, Math.min(count, dense - skip));
+  const newer = Array.from({ length }, (_, i) => last - skip - i);
+  if (length === count) return { total, numbers: newer };
+  const { keys } = await reader.count(range, { skip: total - skip - count, limit: count - length });
+  return { total, numbers: [...newer, ...keys.map((key) => Number(readKey(key).u64())).reverse()] };
 }
 
 /** Reads the events, skipping those that were purged. */

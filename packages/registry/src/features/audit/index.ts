@@ -6,14 +6,19 @@ import type { Store } from "@sampan/kv/txn";
 import type { Feature } from "../../management/feature.ts";
 import { withDeps } from "../../management/route.ts";
 import { createStallWatch } from "../../meta/health.ts";
+import { createSweepLoop } from "../../meta/sweep-loop.ts";
 import { auditRoutes } from "./audit.api.ts";
 import { apiEvent } from "./event.api.ts";
 import { createEventStreams } from "./event-stream.api.ts";
-import { runExcludedSweeps } from "./excluded-events.job.ts";
+import { sweepExcluded } from "./excluded-events.job.ts";
 import { auditForwardingStuck } from "./forwarding.health.ts";
 import { createAuditForwarder } from "./forwarding.job.ts";
+import { auditPullsUnlimited } from "./pull-retention.health.ts";
+import { sweepPulls } from "./pull-retention.job.ts";
 import { purgeAuditRoutes } from "./purge-audit.api.ts";
 import { createPurgeAuditLog } from "./purge-audit-log.job.ts";
+
+const intervalMs = 10 * 60_000;
 
 export function createAuditFeature(env: Env, deps: { readonly store: Store }): Feature {
   const streams = createEventStreams(env, deps);
@@ -22,10 +27,20 @@ export function createAuditFeature(env: Env, deps: { readonly store: Store }): F
     jobKinds: [createPurgeAuditLog(deps)],
     healthChecks: bindChecks({ env, store: deps.store, findStalls: createStallWatch(env) }, [
       auditForwardingStuck,
+      auditPullsUnlimited,
     ]),
     loops: [
       createAuditForwarder(env, { store: deps.store, entryOf: apiEvent }),
-      { run: (signal) => runExcludedSweeps(env, deps.store, signal) },
+      createSweepLoop(env, {
+        of: "excluded audit events",
+        intervalMs,
+        sweep: (signal) => sweepExcluded(env, deps.store, signal),
+      }),
+      createSweepLoop(env, {
+        of: "old pull events",
+        intervalMs,
+        sweep: (signal) => sweepPulls(env, deps.store, signal),
+      }),
     ],
     endStreams: () => streams.end(),
   };

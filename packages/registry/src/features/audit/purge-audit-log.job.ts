@@ -1,6 +1,7 @@
 // The PURGE_AUDIT_LOG job: deletes events of the given types after the retention period.
 
 import type { Store } from "@sampan/kv/txn";
+import { oldSpans } from "../../events/ages.ts";
 import { eventTypeOf, parseEventTypes } from "../../events/audit-terms.ts";
 import type { LogEvent } from "../../events/event.ts";
 import { purgeEventsBefore } from "../../events/purge.ts";
@@ -8,12 +9,9 @@ import type { JobKind } from "../../jobs/job-kind.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { isReadOnly } from "../configuration/configuration.store.ts";
 import { findForwarded } from "./forwarding.store.ts";
-
-export const purgeAuditLog = "PURGE_AUDIT_LOG";
+import { purgeAuditLog } from "./pull-retention.store.ts";
 
 const hourMs = 3_600_000;
-/** An event that is not yet forwarded stays this much longer. A dead syslog server cannot fill the store. */
-const forwardingGraceMs = 30 * 24 * hourMs;
 
 export function createPurgeAuditLog({ store }: { readonly store: Store }): JobKind {
   return {
@@ -35,16 +33,13 @@ export function createPurgeAuditLog({ store }: { readonly store: Store }): JobKi
         log.warn("the registry is in read-only mode; no entries are purged");
         return;
       }
-      const beforeMs = env.clock.now() - hours * hourMs;
-      const forwarded = (await withSnapshot(store, findForwarded)) ?? Number.POSITIVE_INFINITY;
-      const purge = {
-        beforeMs,
-        isMeant: (event: LogEvent) =>
-          isNamed(names, eventTypeOf(event)) &&
-          (event.seq <= forwarded || event.occurredMs < beforeMs - forwardingGraceMs),
-        dryRun,
-      };
-      const { purged } = await purgeEventsBefore(env, store, purge, signal);
+      const lastRead = (await withSnapshot(store, findForwarded)) ?? Number.POSITIVE_INFINITY;
+      const age = { after: 0, keptMs: hours * hourMs, lastRead };
+      const isMeant = (event: LogEvent) => isNamed(names, eventTypeOf(event));
+      let purged = 0;
+      for await (const span of oldSpans(env, store, age, signal)) {
+        purged += (await purgeEventsBefore(env, store, { span, isMeant, dryRun }, signal)).purged;
+      }
       log.info(`${dryRun ? "would purge" : "purged"} ${purged} events`);
       report({ purged_events: purged });
     },

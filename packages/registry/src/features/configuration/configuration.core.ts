@@ -3,6 +3,7 @@
 
 import type { Result } from "@sampan/env";
 import { normalizeTrashSetting, parseTrashPeriod } from "../../core/trash-period.ts";
+import { parsePullRetention } from "../audit/pull-retention.core.ts";
 import { parseSyslogEndpoint } from "../audit/syslog.core.ts";
 import { parseHostAliases } from "../routing/hosts.core.ts";
 import { parseScrubInterval, parseScrubRate } from "../storage/scrub/scrub.core.ts";
@@ -139,6 +140,19 @@ export const configurationItems = {
     default: "",
     means: "Event types to leave out of the audit log, such as pull_artifact,login_user",
     refuse: atMost(2_048),
+  },
+  audit_pull_retention: {
+    default: "default",
+    means:
+      "How long pulls stay in the audit log, such as 30d or forever; 90d in a new installation",
+    refuse: (value) =>
+      atMost(64)(value) ??
+      (parsePullRetention(String(value)) === null
+        ? "must be a duration from 1d to 10000d such as 90d, forever, or default"
+        : null),
+    trimmed: true,
+    isAdded: true,
+    isExtra: true,
   },
   scanner_skip_update_pulltime: {
     default: false,

@@ -10,6 +10,7 @@ import { formatKey } from "../../meta/keys.ts";
 import type { CommitFailure } from "../../meta/outcome.ts";
 import { runTransaction } from "../../meta/outcome.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
+import { installPullRetention } from "../audit/pull-retention.store.ts";
 import { addProject } from "../projects/projects.store.ts";
 import { requireDeclaredHosts } from "../routing/names.store.ts";
 import { overridesMigratedKey } from "../routing/overrides.store.ts";
@@ -83,6 +84,7 @@ export function install(
     transaction.put(formatKey(), Uint8Array.of(formatVersion));
     transaction.put(overridesMigratedKey(), Buffer.alloc(0));
     requireDeclaredHosts(transaction);
+    installPullRetention(transaction);
     const person = { name: adminName, email: "", realName: "", comment: "", admin: true };
     const passwordHash = options.adminPasswordHash;
     const { id } = await addUser(transaction, { ...person, passwordHash, ...by });

@@ -21,6 +21,7 @@ const ownFields: Readonly<Record<string, readonly string[]>> = {
     "scrub_interval",
     "scrub_rate",
     "scrub_depth",
+    "audit_pull_retention",
     "host_aliases",
     "ldap_start_tls",
     "ldap_nested_groups",

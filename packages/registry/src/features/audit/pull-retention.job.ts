@@ -1,0 +1,39 @@
+// Deletes the pulls that have been in the audit log for their retention period. Each sweep continues
+// where the last one stopped, so the entries that stay are not read again.
+
+import { type Env, ok } from "@sampan/env";
+import type { Store } from "@sampan/kv/txn";
+import { oldSpans } from "../../events/ages.ts";
+import { lowestCursor } from "../../events/cursors.ts";
+import type { LogEvent } from "../../events/event.ts";
+import { purgeEventsBefore } from "../../events/purge.ts";
+import { runTransaction } from "../../meta/outcome.ts";
+import { findSetting, putSetting } from "../../meta/settings.ts";
+import { withSnapshot } from "../../meta/snapshot.ts";
+import { isReadOnly } from "../configuration/configuration.store.ts";
+import { readPullRetention } from "./pull-retention.store.ts";
+
+const sweepSetting = "audit-pull-sweep";
+
+export async function sweepPulls(env: Env, store: Store, signal: AbortSignal): Promise<void> {
+  const readKeptMs = () => withSnapshot(store, readPullRetention);
+  const keptMs = await readKeptMs();
+  if (keptMs === null || !Number.isFinite(keptMs)) return;
+  const [sweep, lastRead] = await withSnapshot(store, (reader) =>
+    Promise.all([
+      findSetting<{ readonly last: number }>(reader, sweepSetting),
+      lowestCursor(reader),
+    ]),
+  );
+  const isMeant = ({ type }: LogEvent) => type === "artifact.pulled";
+  const age = { after: sweep?.last ?? 0, keptMs, lastRead };
+  for await (const span of oldSpans(env, store, age, signal)) {
+    // The first sweep of a large log takes hours, and must obey a change of the settings.
+    if ((await isReadOnly(store)) || (await readKeptMs()) !== keptMs) return;
+    await purgeEventsBefore(env, store, { span, isMeant, dryRun: false }, signal);
+    await runTransaction<null, never>(store, async (transaction) => {
+      putSetting(transaction, sweepSetting, { last: span.last });
+      return ok(null);
+    });
+  }
+}
