@@ -238,7 +238,7 @@ export function createApiFeatures(env: Env, deps: FeatureDeps, options: FeatureO
     createLoginsFeature(),
     createOidcFeature(env, deps),
     createProjectsFeature(env, deps),
-    createRoutingFeature(deps),
+    createRoutingFeature(env, deps),
     createSystemPolicyFeature(),
     createMembersFeature(),
     createRolesFeature(),

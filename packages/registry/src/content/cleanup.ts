@@ -14,6 +14,7 @@ import { removeProjectScanner } from "../features/scanners/registrations.store.t
 import { removeScanOf } from "../features/scanning/records/scan-records.store.ts";
 import { removeProjectSigners } from "../features/signing/signers.store.ts";
 import { removeVerdictOf } from "../features/signing/verdicts.store.ts";
+import { removeHorizon } from "../features/tag-history/horizon.store.ts";
 import { removeRestoredOf } from "../features/trash/restore/restored.store.ts";
 import { removeVexDocuments } from "../features/vulnerability-policy/vex.store.ts";
 import { removeProjectWebhooks } from "../features/webhooks/policies.store.ts";
@@ -62,4 +63,6 @@ export const deferredProjectCleanups: readonly ProjectCleanup[] = [
   removeVexDocuments,
   // Trusted signers
   removeProjectSigners,
+  // Since when the tag history is complete
+  removeHorizon,
 ];

@@ -70,7 +70,7 @@ export async function findChanges(read: Read, withOutbox: boolean): Promise<Chan
       const event = unlessUnreadable(() => readEntry(key, value));
       if (event === null) continue;
       events += 1;
-      if (event.type === "artifact.deleted") deletions += 1;
+      if (event.type.endsWith(".deleted")) deletions += 1;
       hasPurge ||= isPurgeByUser(event);
       add(event);
       if (events >= eventsMax) seq = event.seq;

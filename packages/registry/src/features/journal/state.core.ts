@@ -27,7 +27,7 @@ export interface JournalState extends TimelineIndex {
   readonly lastRun: number;
   /** A fill with a higher run number is needed. */
   readonly fillAfter: number;
-  /** Deleted artifacts since the last fill. */
+  /** Deletions since the last fill. */
   readonly deletions: number;
 }
 

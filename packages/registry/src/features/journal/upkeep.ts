@@ -1,7 +1,7 @@
 // The long tasks of the journal. Each yields often, so that new changes are written meanwhile.
 
 import { isDeepStrictEqual } from "node:util";
-import { IoError } from "@sampan/env";
+import { IoError, trustedTime } from "@sampan/env";
 import { parseBlobLocation } from "../../blobs/location.ts";
 import { readEpoch } from "../../meta/epoch.ts";
 import { locationKey } from "../../meta/keys.ts";
@@ -11,7 +11,7 @@ import { indexName, partsIn, partsOf, runOf, timelineOf } from "./format.ts";
 import { noteForJournal } from "./notes.store.ts";
 import { type JournalFault, merge, readFile, readParts } from "./reader.ts";
 import { scanEntries } from "./records.store.ts";
-import { needsFill, runsToMerge } from "./state.core.ts";
+import { needsFill, runsToMerge, withFillRequest } from "./state.core.ts";
 import {
   asRows,
   changeState,
@@ -119,6 +119,17 @@ export async function* verify(timeline: Timeline): Steps {
     if (faults[0] !== undefined) return reportFault(timeline, faults[0]);
     yield;
   }
+}
+
+/** Only a fill drops old deletions, and a quiet registry would take years to need one. */
+export async function expireDeletions(timeline: Timeline): Promise<void> {
+  const { fill, deletions } = await readState(timeline);
+  if (fill === null || deletions === 0) return;
+  const isDue = trustedTime(timeline.env.clock).isDue(
+    fill.startedMs + deletionKeptMs,
+    deletionKeptMs,
+  );
+  if (isDue) await changeState(timeline, withFillRequest);
 }
 
 export function earlierFiles({ files, name }: Timeline): string[] {

@@ -19,7 +19,7 @@ import {
   writeIndex,
   writeRun,
 } from "./timeline.ts";
-import { compact, retire, type Steps, verify } from "./upkeep.ts";
+import { compact, expireDeletions, retire, type Steps, verify } from "./upkeep.ts";
 
 const pollMs = 5_000;
 const flushMs = 20_000;
@@ -152,7 +152,9 @@ class Writer implements JournalWriter {
 
   private async *maintain(): Steps {
     if (this.shouldVerify()) {
-      yield* verify(await openTimeline(this.deps));
+      const timeline = await openTimeline(this.deps);
+      yield* verify(timeline);
+      await expireDeletions(timeline);
       this.postpone("verify", verifyMs);
       this.mayVerify = this.deps.blobs.isRemote !== true;
     }

@@ -3,6 +3,8 @@
 import type { Env } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
 import type { Feature } from "../../management/feature.ts";
+import { createSweepLoop } from "../../meta/sweep-loop.ts";
+import { sweepRepositories } from "./condemned-repositories.store.ts";
 import { metadataRoutes } from "./metadatas.api.ts";
 import { createProjectDeletionLoop } from "./project-deletions.job.ts";
 import { projectSummaryRoutes } from "./project-summary.api.ts";
@@ -11,6 +13,12 @@ import { projectRoutes } from "./projects.api.ts";
 export function createProjectsFeature(env: Env, { store }: { readonly store: Store }): Feature {
   return {
     routes: [...projectRoutes, ...projectSummaryRoutes, ...metadataRoutes],
-    loops: [createProjectDeletionLoop(env, store)],
+    loops: [
+      createProjectDeletionLoop(env, store),
+      createSweepLoop(env, {
+        of: "the records of deleted repositories",
+        sweep: (signal) => sweepRepositories(store, signal),
+      }),
+    ],
   };
 }

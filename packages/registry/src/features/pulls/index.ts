@@ -3,7 +3,13 @@
 import type { Env } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
 import type { Feature } from "../../management/feature.ts";
+import { withSnapshot } from "../../meta/snapshot.ts";
+import { createSweepLoop } from "../../meta/sweep-loop.ts";
+import { listCounters } from "./counters.store.ts";
 import { createPullCounter, type PullCounter, type PullCounterOptions } from "./pulls.job.ts";
+
+/** A crashed process leaves its record. Beyond this many, a flush removes those that do not answer. */
+const uncheckedCountersMax = 8;
 
 export interface PullsFeature extends Feature {
   /** The /v2/ handlers report each pull to this. */
@@ -16,5 +22,12 @@ export function createPullsFeature(
   options: PullCounterOptions,
 ): PullsFeature {
   const counter = createPullCounter(env, deps, options);
-  return { routes: [], loops: [counter], counter };
+  const sweeps = createSweepLoop(env, {
+    of: "the records of crashed registries",
+    async sweep() {
+      const { length } = await withSnapshot(deps.store, listCounters);
+      if (length > uncheckedCountersMax) await counter.flushAll(env.clock.monotonic());
+    },
+  });
+  return { routes: [], loops: [counter, sweeps], counter };
 }

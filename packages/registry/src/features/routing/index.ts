@@ -1,18 +1,30 @@
 // Mirrors and virtual projects: names that stand for the repositories of other projects.
 
+import type { Env } from "@sampan/env";
 import { bindChecks } from "@sampan/env/health";
 import type { Store } from "@sampan/kv/txn";
 import type { Feature } from "../../management/feature.ts";
+import { createSweepLoop } from "../../meta/sweep-loop.ts";
 import { overrideRoutes } from "./overrides.api.ts";
 import { releaseRoute } from "./release.api.ts";
 import { reservedHostRoutes } from "./reserved-hosts.api.ts";
 import { mirrorAnswersAnyHost, mirrorSharesName } from "./routing.health.ts";
+import { sweepUnusedNames } from "./unused-names.store.ts";
 
 export { createNameRouting } from "./resolver.api.ts";
 
-export function createRoutingFeature({ store }: { readonly store: Store }): Feature {
+const intervalMs = 7 * 24 * 3_600_000;
+
+export function createRoutingFeature(env: Env, { store }: { readonly store: Store }): Feature {
   return {
     routes: [releaseRoute, ...overrideRoutes, ...reservedHostRoutes],
+    loops: [
+      createSweepLoop(env, {
+        of: "unused names",
+        intervalMs,
+        sweep: (signal) => sweepUnusedNames(env, store, signal),
+      }),
+    ],
     healthChecks: bindChecks(store, [mirrorAnswersAnyHost, mirrorSharesName]),
   };
 }

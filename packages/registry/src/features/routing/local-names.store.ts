@@ -6,7 +6,9 @@
 
 import type { Key, Reader, Transaction } from "@sampan/kv/txn";
 import { textSegment } from "../../meta/key-segments.ts";
-import { bytes, featurePrefix } from "../../meta/keys.ts";
+import { bytes, featurePrefix, readFeatureKey, under } from "../../meta/keys.ts";
+import { scanPages } from "../../meta/scan-pages.ts";
+import { oneSnapshot } from "../../meta/snapshot.ts";
 
 /** `routed` is the name of a deleted proxy cache or virtual project. */
 type LocalName = "ordinary" | "routed";
@@ -17,7 +19,10 @@ type LocalName = "ordinary" | "routed";
  */
 export const sharedProject = "library";
 
-const keyOf = (project: string): Key => bytes(featurePrefix("routing", 7) + textSegment(project));
+const prefix = featurePrefix("routing", 7);
+const pageNames = 1_000;
+
+const keyOf = (project: string): Key => bytes(prefix + textSegment(project));
 
 /** Takes the name of a project, or of a repository in it. */
 export async function findLocalName(reader: Reader, name: string): Promise<LocalName | null> {
@@ -35,4 +40,11 @@ export async function setLocalName(
   if (project === sharedProject) return;
   if (kind !== null) transaction.put(keyOf(project), Buffer.from(kind));
   else if (await findLocalName(transaction, project)) transaction.delete(keyOf(project));
+}
+
+export async function* routedNames(reader: Reader): AsyncGenerator<string> {
+  for await (const page of scanPages(oneSnapshot(reader), under(prefix), { limit: pageNames })) {
+    const routed = page.filter(({ value }) => Buffer.from(value).toString() === "routed");
+    yield* routed.map(({ key }) => readFeatureKey(key).text());
+  }
 }

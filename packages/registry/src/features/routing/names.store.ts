@@ -6,11 +6,12 @@
 //   routing 2  name:text   (empty), or 1 if the name is VIRTUAL/PROJECT and stands for a former member
 //   routing 5  host:text   (empty) the host is held
 //   routing 6              (empty) hosts must be declared
+//   routing 8  name:text   since when a reserved name is known to be unused (unused-names.store.ts)
 //
 // A host is held from when its mirror is turned on or off until it is released, because its clients may
 // still send their pulls here. The host of a mirror that 0.4.0 or earlier turned on is not held.
 
-import type { Key, Reader, Transaction } from "@sampan/kv/txn";
+import type { Key, Range, Reader, Transaction } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
 import type { ProjectName } from "../../core/project-name.ts";
 import { textSegment } from "../../meta/key-segments.ts";
@@ -26,6 +27,11 @@ const heldPrefix = featurePrefix("routing", 5);
 const mirrorKey = (host: string): Key => bytes(mirrorsPrefix + textSegment(host));
 
 export const reservedNameKey = (name: string): Key => bytes(reservedPrefix + textSegment(name));
+
+export const reservedNamesRange = (): Range => under(reservedPrefix);
+
+export const unusedSinceKey = (name: string): Key =>
+  bytes(featurePrefix("routing", 8) + textSegment(name));
 
 export const heldHostKey = (host: string): Key => bytes(heldPrefix + textSegment(host));
 
@@ -55,6 +61,12 @@ export async function listReservedHosts(reader: Reader): Promise<string[]> {
 export async function hasMirrorClients(reader: Reader, host: string): Promise<boolean> {
   const values = await reader.getMany([mirrorKey(host), heldHostKey(host)]);
   return values.some((value) => value !== null);
+}
+
+/** Like `hasMirrorClients`, for any host. */
+export async function hasMirrorHosts(reader: Reader): Promise<boolean> {
+  const scans = [mirrorsPrefix, heldPrefix].map((each) => reader.scan(under(each), { limit: 1 }));
+  return (await Promise.all(scans)).flat().length > 0;
 }
 
 /** Returns true for an installation from 0.4.0 or earlier that has never set `host_aliases`. */
@@ -101,6 +113,12 @@ export async function moveMirror(
 
 export function reserveName(transaction: Transaction, name: string): void {
   transaction.put(reservedNameKey(name), Buffer.alloc(0));
+  transaction.delete(unusedSinceKey(name));
+}
+
+export function unreserveName(transaction: Transaction, name: string): void {
+  transaction.delete(reservedNameKey(name));
+  transaction.delete(unusedSinceKey(name));
 }
 
 /** The value tells the member from a deleted repository of an earlier project named like `virtual`. */

@@ -14,7 +14,7 @@ import { noteForJournal } from "../journal/notes.store.ts";
 import { findProject } from "../projects/projects.store.ts";
 import { parseMirrorHost } from "./hosts.core.ts";
 import { findLocalName, setLocalName } from "./local-names.store.ts";
-import { findMirror, heldHostKey, isHeldHost, isReserved, reservedNameKey } from "./names.store.ts";
+import { findMirror, heldHostKey, isHeldHost, isReserved, unreserveName } from "./names.store.ts";
 import { auditName, invalidName, type NameRequest, nameQuery } from "./overrides.api.ts";
 import { isOverridden, overrideKey } from "./overrides.store.ts";
 
@@ -75,7 +75,7 @@ async function releaseName(transaction: Transaction, name: RepositoryName): Prom
     await setLocalName(transaction, project, null);
     noteForJournal(transaction, { type: "project", project });
   }
-  transaction.delete(reservedNameKey(name));
+  unreserveName(transaction, name);
   transaction.delete(overrideKey(name));
   return true;
 }

@@ -5,6 +5,8 @@ import type { Reader, Transaction } from "@sampan/kv/txn";
 import { u32Segment } from "../../meta/key-segments.ts";
 import { bytes, featurePrefix } from "../../meta/keys.ts";
 import { decodeJson, encodeJson } from "../../meta/record-bytes.ts";
+import { projectIdKey } from "../projects/project-keys.store.ts";
+import { deletedProjectKey } from "../trash/restore/keys.store.ts";
 
 const horizonVersion = 1;
 const allProjects = 0;
@@ -26,7 +28,19 @@ export async function raiseHorizon(
   sinceMs: number,
 ): Promise<void> {
   if (sinceMs <= (await completeSinceMs(transaction, projectId))) return;
+  if (projectId !== allProjects) {
+    // The changes of a project may expire after it is gone for good.
+    const records = await transaction.getMany([
+      projectIdKey(projectId),
+      deletedProjectKey(projectId),
+    ]);
+    if (records.every((record) => record === null)) return;
+  }
   transaction.put(horizonKey(projectId), encodeJson(horizonVersion, { sinceMs }));
+}
+
+export function removeHorizon(transaction: Transaction, { id }: { readonly id: number }): void {
+  transaction.delete(horizonKey(id));
 }
 
 /** Records the first start of a release that keeps a history. */

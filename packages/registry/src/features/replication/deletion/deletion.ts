@@ -63,8 +63,9 @@ export async function replicateDeletion(
   const need = await findNeed(deletion, item, found);
   if (!need.ok) return need;
   if (need.value !== null) {
-    // The deletion of an accessory's subject may follow, and then needs the record.
-    if (record !== null && !need.value.mayBeAccessory) await records.save(reference, null);
+    // The deletion of an accessory's subject may follow, and then needs the record, except at a Sampan.
+    const isNeeded = need.value.mayBeAccessory && !isSampan(found);
+    if (record !== null && !isNeeded) await records.save(reference, null);
     return ok(`skipped: ${need.value.reason}`);
   }
   const isForced = record?.isForced === true && found.tagOrigin !== "local";
