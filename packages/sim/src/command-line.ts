@@ -40,6 +40,7 @@ export function usage(): string {
     "                      [--json FILE] [--without CHECK] [--faults N,…] [--log]",
     "",
     ...names,
+    "  growth     stored bytes over years of churn; for its options, see growth --help",
     "  swarm      P2P distribution of one blob; for its options, see swarm --help",
     "",
     "  --seed N         first seed (default: random)",

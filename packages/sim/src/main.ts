@@ -6,6 +6,7 @@ import { randomInt } from "node:crypto";
 import { writeFileSync } from "node:fs";
 import { type CommandLine, parseCommandLine, repeatedAs, seedMax, usage } from "./command-line.ts";
 import { shrinkFaults } from "./faults/shrink.ts";
+import { growthMain } from "./growth/main.ts";
 import { renderNeeded, renderSeed, renderSummary, SummaryBuilder } from "./report.ts";
 import type { SeedResult } from "./run-seed.ts";
 import { runSeeds, SeedWorker } from "./seed-workers.ts";
@@ -18,6 +19,7 @@ const shrinkingRunsMax = 100;
 
 async function main(args: readonly string[]): Promise<number> {
   if (args[0] === "swarm") return swarmMain(args.slice(1), currentCommit());
+  if (args[0] === "growth") return growthMain(args.slice(1));
   const parsed = parseCommandLine(args);
   if (parsed.type === "help") {
     console.log(usage());

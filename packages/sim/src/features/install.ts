@@ -101,12 +101,12 @@ function addRetention(create: Create, ref: number, list: readonly object[]): Pro
   });
 }
 
-function retain(template: string, amount: number | null, selected: object): object {
+export function retain(template: string, amount: number | null, selected: object): object {
   const params = amount === null ? {} : { [template]: amount };
   return { action: "retain", template, params, ...selected };
 }
 
-function selectors(repository: string, tag: string): object {
+export function selectors(repository: string, tag: string): object {
   const kind = "doublestar";
   return {
     tag_selectors: [{ kind, decoration: "matches", pattern: tag, extras: '{"untagged":false}' }],

@@ -63,7 +63,7 @@ async function runRecovery(
 }
 
 /** The first request to the management API loads modules, which takes real time. */
-async function loadApi(store: Store): Promise<void> {
+export async function loadApi(store: Store): Promise<void> {
   const { env } = createSimulatedWorld(0);
   const registry = createRegistry(env, { store, blobs: createMemoryBlobs(env) }, registryOptions);
   await sendToApi(registry, "POST", "labels", { name: "first", scope: "g" });

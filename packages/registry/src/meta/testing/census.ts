@@ -1,0 +1,77 @@
+// Counts what a registry stores, by kind, for the simulation of growth.
+
+import type { Entry, Store } from "@sampan/kv/txn";
+import type { BlobStore } from "../../blobs/blobs.ts";
+import { readEntry } from "../../events/log.ts";
+import type { Row } from "../../features/journal/entries.core.ts";
+import { readFile } from "../../features/journal/reader.ts";
+import { featureBytes, keyPrefixes, readKey } from "../keys.ts";
+import { withSnapshot } from "../snapshot.ts";
+import { entriesOf } from "./invariants.ts";
+
+export { createSession } from "../../features/logins/sessions.store.ts";
+export { logPulls } from "../../features/pulls/pulls.store.ts";
+
+export type Census = ReadonlyMap<string, { readonly records: number; readonly bytes: number }>;
+
+const namesOf = (table: object) =>
+  new Map<unknown, string>(Object.entries(table).map(([name, value]) => [value, name]));
+const [prefixNames, featureNames] = [namesOf(keyPrefixes), namesOf(featureBytes)];
+
+export async function takeCensus({
+  store,
+  blobs,
+}: {
+  readonly store: Store;
+  readonly blobs: BlobStore;
+}): Promise<Census> {
+  const census = new Map<string, { records: number; bytes: number }>();
+  const add = (kind: string, bytes: number, records = 1) => {
+    const sum = census.get(kind) ?? { records: 0, bytes: 0 };
+    census.set(kind, { records: sum.records + records, bytes: sum.bytes + bytes });
+  };
+  // An event's keys in the index sort after it, and count as part of it.
+  const eventKinds = new Map<number, string>();
+  for (const { key, value } of await withSnapshot(store, (reader) => entriesOf(reader, "S"))) {
+    const [kind, bytes] = [kindOf(key), key.length + value.length];
+    if (kind.startsWith(keyPrefixes.event)) {
+      const { seq, type } = readEntry(key, value);
+      const eventKind = type === "artifact.pulled" ? "audit pulls" : "audit entries";
+      eventKinds.set(seq, eventKind);
+      add(eventKind, bytes);
+    } else if (kind.startsWith(keyPrefixes.eventTerm)) {
+      add(eventKinds.get(indexedSeq(key)) ?? kind, bytes, 0);
+    } else add(kind, bytes);
+  }
+  for (const location of await blobs.list(null, 100_000))
+    add("blobs", (await blobs.stat(location))?.bytes ?? 0);
+  const { sideFiles } = blobs;
+  for (const folder of ["epochs", "journal", "numbers"] as const) {
+    for (const name of await sideFiles.list(folder)) {
+      add(`files ${folder}`, name.length + ((await sideFiles.read(folder, name))?.length ?? 0));
+      if (folder !== "journal") continue;
+      for (const row of await readFile<Partial<Row>>({ sideFiles, onFault: () => {} }, name)) {
+        if (row.entry?.type === "deletion")
+          add("journal deletions, unpacked", JSON.stringify(row).length);
+      }
+    }
+  }
+  return census;
+}
+
+function kindOf(key: Entry["key"]): string {
+  const prefix = String.fromCharCode(...key.subarray(0, 2));
+  if (prefix === keyPrefixes.feature) {
+    const kind = `SV ${featureNames.get(key[2])} ${key[3]}`;
+    return kind === "SV replication 3" ? `${kind} ${key[8]}` : kind;
+  }
+  const hasParts = prefix === keyPrefixes.job || prefix === keyPrefixes.jobQueue;
+  return `${prefix} ${prefixNames.get(prefix)}${hasParts ? ` ${key[2]}` : ""}`;
+}
+
+function indexedSeq(key: Entry["key"]): number {
+  const segments = readKey(key);
+  segments.u8();
+  segments.text();
+  return segments.falling();
+}

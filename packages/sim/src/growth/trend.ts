@@ -1,0 +1,70 @@
+// Judges whether stored bytes level off, and prints them by year.
+
+import type { Census } from "@sampan/registry/growth/testing";
+
+type Years = readonly (readonly Census[])[];
+
+/** Numbers gain digits, and sweeps do not keep step with the years. */
+const slack = { share: 0.1, records: 2 };
+
+/** These have at most one record for each audit entry that is meant to stay. */
+const auditKinds = ["audit entries", "SO eventGap", "SZ projectStart"];
+
+/** These are limited by count, so they may grow until they have this many records under this workload. */
+const recordLimits: readonly (readonly [RegExp, number])[] = [
+  // The tombstones of one project's tags
+  [/^SV tagVersions 1$/, 65_536],
+  // 1,000 deliveries for each webhook
+  [/^SV webhooks [567]$/, 1_050],
+  // 50 executions for each policy, and their tasks
+  [/^SV replication (3 6|4)$/, 70],
+  [/^SV replication 5$/, 250],
+  // 10 to 50 executions for each job
+  [/^Sj job [1-4]$/, 120],
+  [/^SV retention [23]$/, 60],
+  // The marks of the last 64 processes
+  [/^(SV epoch 2|files epochs)$/, 70],
+  [/^SV pulls 1$/, 9],
+  [/^SS session$/, 20],
+];
+
+function kindsIn(years: Years): string[] {
+  return [...new Set(years.flat().flatMap((census) => [...census.keys()]))].sort();
+}
+
+function peak(rounds: readonly Census[], kind: string, unit: "bytes" | "records"): number {
+  return Math.max(0, ...rounds.map((census) => census.get(kind)?.[unit] ?? 0));
+}
+
+/** Compares the last year with the first half of the years, in which every period of retention ends. */
+export function findGrowth(years: Years): string[] {
+  const early = years.slice(0, Math.ceil(years.length / 2)).flat();
+  const late = years.at(-1) ?? [];
+  const entries = peak(late, "audit entries", "records");
+  return kindsIn(years).flatMap((kind) => {
+    const records = peak(late, kind, "records");
+    const limit = auditKinds.includes(kind)
+      ? entries
+      : recordLimits.find(([kinds]) => kinds.test(kind))?.[1];
+    if (limit !== undefined) return records > limit ? `${kind} has over ${limit} records` : [];
+    const [before, after] = [peak(early, kind, "bytes"), peak(late, kind, "bytes")];
+    const spare = Math.min((slack.records * after) / Math.max(records, 1), 1_000);
+    return after > before * (1 + slack.share) + spare
+      ? `${kind} grew from ${before} to ${after} bytes`
+      : [];
+  });
+}
+
+export function renderTrend(years: Years): string {
+  const line = (name: string, cells: readonly (number | string)[]) =>
+    name.padEnd(28) + cells.map((cell) => String(cell).padStart(10)).join("");
+  const rows = kindsIn(years).map((kind) =>
+    line(kind, [
+      ...years.map((year) => peak(year, kind, "bytes")),
+      peak(years.flat(), kind, "records"),
+    ]),
+  );
+  return [line("peak bytes", [...years.map((_, at) => `year ${at + 1}`), "records"]), ...rows].join(
+    "\n",
+  );
+}
