@@ -66,7 +66,7 @@ class Fixture {
     const deps = { engine, safePoints, clusterId: 7n, members: standaloneMembers([]) };
     const etcd = await openEtcd(
       env,
-      { ...deps, nowMs: () => 0, refusal: () => this.refusal },
+      { ...deps, time: { passedMs: () => 0 }, refusal: () => this.refusal },
       { ...etcdLimitsDefault, ...limits },
     );
     void etcd.run(this.#over.signal);

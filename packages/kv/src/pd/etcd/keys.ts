@@ -26,7 +26,7 @@ import { Transaction } from "./transaction.ts";
 export interface KeysDeps {
   readonly safePoints: SafePoints;
   /** Returns the Unix time. */
-  readonly time: ClusterTime;
+  readonly time: Pick<ClusterTime, "passedMs">;
 }
 
 export const safePointName = "/tidb/store/gcworker/saved_safe_point";
