@@ -2,7 +2,7 @@
 
 import { open, readdir, readFile, rename, rm, stat } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import type { Env } from "@sampan/env";
+import { type Env, trustedTime } from "@sampan/env";
 import { descriptorCallsFor, syncDirectory } from "./descriptors.ts";
 import { absentAsNull, explained, makeDirectory } from "./file-errors.ts";
 import { isSideFileName, type SideFiles, sideFilePath, sideFolderPath } from "./side-files.ts";
@@ -30,7 +30,7 @@ export function createDirectorySideFiles(env: Env, directory: string): SideFiles
     await syncDirectory(calls, folder);
     if (prepared.has(folder)) return;
     for (const parent of [directory, dirname(directory)]) await syncDirectory(calls, parent);
-    await removeTemporaryFiles(folder, env.clock.now() - temporaryAgeMsMax);
+    await removeTemporaryFiles(folder, trustedTime(env.clock).earliestNow() - temporaryAgeMsMax);
     prepared.add(folder);
   }
 

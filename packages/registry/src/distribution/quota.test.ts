@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { mock } from "node:test";
+import { trustedTime } from "@sampan/env";
 import { computeDigest } from "@sampan/oci/model";
 import type { ProjectName } from "../core/project-name.ts";
 import { createProject } from "../features/projects/projects.store.ts";
@@ -135,6 +136,7 @@ worldTest("idle uploads make way when the allowance is used up", {}, async (worl
   assert.equal((await post(world, chunk)).status, 429);
   const laterMs = world.env.clock.now() + evictionIdleMs + 1_000;
   mock.method(world.env.clock, "now", () => laterMs);
+  trustedTime(world.env.clock).confirm();
   assert.equal((await post(world, chunk)).status, 201);
   for (const upload of idle) await world.expect(404, "GET", upload);
 });

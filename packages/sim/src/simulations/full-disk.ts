@@ -2,6 +2,7 @@
 // that was deleted less than a day ago, must keep its bytes. Older deletions must make room for pushes,
 // but not for an upload in chunks that can never fit.
 
+import { trustedTime } from "@sampan/env";
 import type { SimulatedWorld } from "@sampan/env/simulated";
 import type { MemoryEngine } from "@sampan/kv/engine/memory";
 import { computeDigest } from "@sampan/oci/model";
@@ -41,6 +42,10 @@ async function runFullDisk(
   let skippedMs = 0;
   const now = () => clock.now() + skippedMs;
   const env = { ...world.env, clock: overriding(clock, { now }) };
+  const skip = (ms: number) => {
+    skippedMs += ms;
+    trustedTime(env.clock).confirm();
+  };
   const disk = createDisk(world);
   const store = await openSimulatedStore(
     env,
@@ -79,9 +84,9 @@ async function runFullDisk(
       if (now() < untilMs && ![config, ...layers].every(({ digest }) => stored.has(digest)))
         problems.push(`${manifest.digest} lost a blob within a day of its deletion`);
     }
-    skippedMs += random.int(dayMs / 2);
+    skip(random.int(dayMs / 2));
   }
-  skippedMs += dayMs;
+  skip(dayMs);
   disk.setForeignBytes(0);
   await clock.sleep(settleMs);
   const before = await disk.digests();

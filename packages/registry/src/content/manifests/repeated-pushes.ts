@@ -5,8 +5,9 @@
 //
 //   repush   version ‖ atMs:varint
 
-import { ok } from "@sampan/env";
+import { ok, skewMsMax } from "@sampan/env";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
+import { forgetSightings } from "../../meta/ages/ages.ts";
 import { manifestKey, manifestTagsRange } from "../../meta/keys.ts";
 import { isStoreFailure, runTransaction } from "../../meta/outcome.ts";
 import { ignoreUnreadable, RecordReader, RecordWriter } from "../../meta/record-bytes.ts";
@@ -41,8 +42,12 @@ export async function recordRepush(
   nowMs: number,
 ): Promise<void> {
   const lastMs = await lastPushMs(transaction, of).catch((error) => ignoreUnreadable(error) ?? 0);
-  if (lastMs === null || nowMs - lastMs < resolutionMs) return;
-  putRepush(transaction, of, nowMs);
+  if (lastMs === null) return;
+  if (nowMs - lastMs >= resolutionMs) return putRepush(transaction, of, nowMs);
+  if (lastMs <= nowMs + skewMsMax) return;
+  // Either clock may be the wrong one, so the time does not go back, but its age counts anew.
+  putRepush(transaction, of, lastMs + 1);
+  await forgetSightings(transaction, [lastMs + 1]);
 }
 
 export function putRepush(transaction: Transaction, of: ManifestOf, nowMs: number): void {

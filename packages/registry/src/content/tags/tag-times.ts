@@ -42,6 +42,7 @@ export async function putTagPulls(
     readonly repository: RepositoryName;
     readonly tags?: ReadonlyMap<Tag, TagPull>;
   }[],
+  isWrong: (storedMs: number) => boolean = () => false,
 ): Promise<void> {
   const pulls = repositories.flatMap(({ repository, tags }) =>
     [...(tags ?? [])].map(([tag, { digest, pulledMs }]) => ({
@@ -57,7 +58,8 @@ export async function putTagPulls(
     const row = values[2 * index + 1] ?? null;
     if (record === null || row === null) continue;
     // Another registry may have written a later pull already.
-    if ((readable(row, decodeTagTimes)?.pulledMs ?? 0) >= pulledMs) continue;
+    const storedMs = readable(row, decodeTagTimes)?.pulledMs ?? 0;
+    if (storedMs >= pulledMs && !isWrong(storedMs)) continue;
     const writer = new RecordWriter(pulledVersion);
     writer.varint(record.pushedMs);
     writer.varint(pulledMs);

@@ -8,9 +8,9 @@ import type { Upload } from "../../content/uploads/uploads.ts";
 import type { ProjectName } from "../../core/project-name.ts";
 import type { GrantRefusal, GrantRequest } from "../../features/quotas/upload-allowance.core.ts";
 import { grantUploadBytes } from "../../features/quotas/upload-allowance.store.ts";
+import { readAge } from "../../meta/ages/ages.ts";
 import type { CommitFailure } from "../../meta/outcome.ts";
 import type { RequestBody, TakeChunk } from "../request.ts";
-import { isAbandoned } from "./upload.core.ts";
 import { statUpload, tryDiscard } from "./upload-files.ts";
 
 /** If the allowance is used up, uploads that received nothing for this long expire early. */
@@ -76,12 +76,12 @@ export class UploadAllowance {
 
   /** Returns whether any upload was discarded. */
   async #evictIdle(uploads: readonly Upload[]): Promise<boolean> {
-    const { env, blobs } = this.#deps;
+    const { env, store, blobs } = this.#deps;
     let hasEvicted = false;
     for (const upload of uploads.slice(0, evictionChecksMax)) {
-      const modifiedMs = (await statUpload(blobs, upload))?.modifiedMs ?? null;
-      const age = { startedMs: upload.startedMs, modifiedMs };
-      if (!isAbandoned(age, env.clock.now(), evictionIdleMs)) continue;
+      const modifiedMs = (await statUpload(blobs, upload))?.modifiedMs ?? upload.startedMs;
+      const idleMs = await readAge(env.clock, store, [upload.startedMs, modifiedMs]);
+      if (idleMs <= evictionIdleMs) continue;
       if (await tryDiscard(env, this.#deps, upload)) hasEvicted = true;
     }
     return hasEvicted;

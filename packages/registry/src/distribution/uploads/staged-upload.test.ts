@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 import { mock, type TestContext, test } from "node:test";
+import { trustedTime } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
 import { computeDigest } from "@sampan/oci/model";
 import { S3Objects } from "@sampan/oci/s3";
@@ -142,6 +143,7 @@ test("cancelling, a wrong digest and expiry remove a staged upload without a req
     [45, 0],
   ] as const) {
     now.mock.mockImplementation(() => startMs + hours * 3_600_000);
+    trustedTime(world.env.clock).confirm();
     await world.parts.sweep.pass(new AbortController().signal);
     assert.equal((await uploadsOf(world)).length, count);
   }

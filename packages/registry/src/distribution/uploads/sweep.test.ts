@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { trustedTime } from "@sampan/env";
 import { createSimulatedWorld, type SimulatedWorld } from "@sampan/env/simulated";
 import { openTestStore } from "@sampan/kv/client/testing";
 import { createMemoryEngine } from "@sampan/kv/engine/memory";
@@ -154,7 +155,10 @@ check("it runs until it is told to stop, and a failure does not end it", async (
 });
 
 const endsOfKeeping: Record<string, (scene: Scene) => unknown> = {
-  "it is 30 days old": ({ world }) => world.main.jumpWallClock(30 * 24 * hourMs),
+  "it is 30 days old": ({ world }) => {
+    world.main.jumpWallClock(30 * 24 * hourMs);
+    trustedTime(world.env.clock).confirm();
+  },
   "an administrator gives it up": (scene) => settleLoss(scene.world.env, scene),
   "the disk is nearly full": ({ blobs }) =>
     Object.assign(blobs, { space: async () => ({ totalBytes: 100, freeBytes: 1 }) }),

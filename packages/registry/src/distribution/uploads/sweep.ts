@@ -11,9 +11,9 @@ import { listUploadsOlder, type Upload, type UploadPage } from "../../content/up
 import { isReadOnly } from "../../features/configuration/configuration.store.ts";
 import { mayBeUnwitnessed, predatesLoss } from "../../features/lost-commits/kept-blobs.ts";
 import type { Reclaimable } from "../../features/storage/reclaimable.ts";
+import { readAge } from "../../meta/ages/ages.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import type { UploadSessions } from "./sessions.ts";
-import { isAbandoned } from "./upload.core.ts";
 import { statUpload, tryDiscard } from "./upload-files.ts";
 
 export interface SweepOptions {
@@ -96,8 +96,8 @@ export async function* listIdleUploads(
     if (isGone) env.log.info("deleted an expired upload", { repository: upload.repository });
     return isGone;
   }
-  const nowMs = env.clock.now();
-  const beforeMs = nowMs - expiryMs;
+  const isExpired = async (ms: number) => (await readAge(env.clock, deps.store, [ms])) > expiryMs;
+  const beforeMs = Number.POSITIVE_INFINITY;
   let after: string | null = null;
   while (!signal.aborted) {
     const from: string | null = after;
@@ -105,9 +105,10 @@ export async function* listIdleUploads(
       listUploadsOlder(reader, { beforeMs, after: from, limit: uploadsPage }),
     );
     for (const upload of page.uploads) {
+      if (!(await isExpired(upload.startedMs))) continue;
       const stat = await statUpload(deps.blobs, upload);
-      const age = { startedMs: upload.startedMs, modifiedMs: stat?.modifiedMs ?? null };
-      if (isAbandoned(age, nowMs, expiryMs) && !(await predatesLoss(deps, upload.location)))
+      if (stat !== null && !(await isExpired(stat.modifiedMs))) continue;
+      if (!(await predatesLoss(env.clock, deps, upload.location)))
         yield { bytes: stat?.bytes ?? 0, remove: () => remove(upload) };
     }
     after = page.next;
@@ -142,8 +143,8 @@ async function sweepBytes(
       if (owners[index] !== null || seen.size >= watchedMax) continue;
       const sinceMs = unnamed.get(location) ?? nowMs;
       if (nowMs - sinceMs >= unnamedGraceMs) {
-        if (await predatesLoss(deps, location)) continue;
-        if (await mayBeUnwitnessed(deps, location, { startedMs, nowMs: env.clock.now() })) continue;
+        if (await predatesLoss(env.clock, deps, location)) continue;
+        if (await mayBeUnwitnessed(env.clock, deps, location, startedMs)) continue;
         await deps.blobs.delete(location);
         env.log.info("deleted an orphaned blob file", { location });
         continue;

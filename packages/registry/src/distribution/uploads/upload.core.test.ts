@@ -1,12 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import {
-  blobBytesMax,
-  decideChunk,
-  decideReceived,
-  decideTooMuch,
-  isAbandoned,
-} from "./upload.core.ts";
+import { blobBytesMax, decideChunk, decideReceived, decideTooMuch } from "./upload.core.ts";
 
 function check(
   name: string,
@@ -66,12 +60,4 @@ test("no more is taken than was announced, or than a blob may have", () => {
   assert.equal(bounds(null), blobBytesMax - 5);
   assert.match(decideTooMuch(5).message, /expected 5 bytes, but received more/);
   assert.match(decideTooMuch(null).message, /a blob must have at most/);
-});
-
-test("an upload is abandoned when nothing came for the time, whatever the clock does", () => {
-  const age = { startedMs: 1_000, modifiedMs: 5_000 };
-  assert.equal(isAbandoned(age, 5_100, 100), false);
-  assert.equal(isAbandoned(age, 5_101, 100), true);
-  assert.equal(isAbandoned({ startedMs: 1_000, modifiedMs: null }, 1_101, 100), true);
-  assert.equal(isAbandoned(age, 0, 100), false);
 });

@@ -82,21 +82,6 @@ function tooLarge(): ChunkRefusal {
   return refuse("size-invalid", `a blob must have at most ${blobBytesMax} bytes`);
 }
 
-export interface UploadAge {
-  /** Wall clock, milliseconds since the epoch. */
-  readonly startedMs: number;
-  /** When the last byte arrived, or null if the upload's bytes are gone. */
-  readonly modifiedMs: number | null;
-}
-
-/**
- * An upload is abandoned if it received nothing for `expiryMs`. A backward clock jump only delays
- * this.
- */
-export function isAbandoned(age: UploadAge, nowMs: number, expiryMs: number): boolean {
-  return nowMs - Math.max(age.startedMs, age.modifiedMs ?? 0) > expiryMs;
-}
-
 function refuse(error: DistributionError, message: string): ChunkRefusal {
   return { type: "refuse", error, message };
 }

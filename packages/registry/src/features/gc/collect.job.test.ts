@@ -347,10 +347,7 @@ for (const [name, offMs] of [
       await upload(world, repo, image.blobs);
       await world.pass(2 * graceMs + 10 * secondMs);
       for (const digest of image.blobs) assert.ok(!(await isThere(world, repo, digest)));
-      const left = (await world.blobs.list(null, 1_000)).length;
-      assert.equal(left, wrongNotes, "theirs wait for their time");
-      if (offMs === yearMs) return;
-      await world.pass(offMs + 10 * secondMs);
+      await world.pass(3 * graceMs + 10 * secondMs);
       await assertEmpty(world);
     }));
 }

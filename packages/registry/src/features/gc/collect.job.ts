@@ -8,7 +8,7 @@
 // Any number of processes may run it: their transactions conflict, and one of them commits. It pauses
 // in read-only mode.
 
-import { type Counter, type Env, errorMessage } from "@sampan/env";
+import { type Counter, type Env, errorMessage, trustedTime } from "@sampan/env";
 import { Mutex, onTicks, sleepUnlessAborted } from "@sampan/env/async";
 import type { Reader, Store } from "@sampan/kv/txn";
 import { transactionGoneMs } from "@sampan/kv/txn";
@@ -16,6 +16,7 @@ import type { BlobStore } from "../../blobs/blobs.ts";
 import { listWork, listWorkKeys, readWork, type WorkRow } from "../../content/gc/work-queue.ts";
 import { bottom, fullScanMs, raiseFloor } from "../../events/sequencing.core.ts";
 import { isPaused } from "../../jobs/queues.ts";
+import { Ages } from "../../meta/ages/ages.ts";
 import { readEpoch } from "../../meta/epoch.ts";
 import { collectionKey } from "../../meta/keys.ts";
 import { isStoreFailure } from "../../meta/outcome.ts";
@@ -26,7 +27,6 @@ import { listPendingDeletions } from "../artifacts/deletion/pending-deletions.st
 import { isReadOnly } from "../configuration/configuration.store.ts";
 import { unlistedRange } from "../trash/entries/keys.store.ts";
 import { removeUnlistedEntries } from "../trash/entries/removal.store.ts";
-import { isRipe } from "./collection.core.ts";
 import { CollectionAgenda } from "./collection-agenda.core.ts";
 import { itemsTogetherMax } from "./collection-items.store.ts";
 import { deleteCondemned } from "./delete-phase.store.ts";
@@ -113,6 +113,7 @@ interface SeenRow {
 
 class QueueCollector implements Collector {
   readonly #env: Env;
+  readonly #ages: Ages;
   readonly #store: Store;
   readonly #disposal: Disposal;
   readonly #graceMs: number;
@@ -139,6 +140,7 @@ class QueueCollector implements Collector {
     graceMs: number,
   ) {
     this.#env = env;
+    this.#ages = new Ages(env.clock);
     this.#store = deps.store;
     this.#disposal = new Disposal(env.clock, deps.blobs);
     this.#graceMs = graceMs;
@@ -209,7 +211,7 @@ class QueueCollector implements Collector {
   /** Freed rows are due immediately, regardless of the clock of the process that queued them. */
   #sort(stage: "freed" | "linked", rows: WorkRow[]): Sorted {
     if (stage === "freed") return { due: rows, waitMs: Number.POSITIVE_INFINITY };
-    return sortRows(rows, this.#env.clock.now(), this.#graceMs);
+    return sortRows(rows, this.#ages, this.#graceMs);
   }
 
   async #round(signal: AbortSignal): Promise<boolean> {
@@ -219,6 +221,7 @@ class QueueCollector implements Collector {
     const freed = await this.#markPhase("freed", signal);
     const linked = await this.#markPhase("linked", signal);
     const condemned = await this.#deletePhase(signal);
+    await this.#ages.save(this.#store);
     return freed || linked || condemned;
   }
 
@@ -227,7 +230,8 @@ class QueueCollector implements Collector {
     const startMs = this.#env.clock.monotonic();
     if (startMs < this.#resumeAtMs) return;
     this.#resumeAtMs = startMs + resumeEveryMs;
-    if (await removeUnlistedEntries(this.#store, this.#env.clock.now())) this.#resumeAtMs = startMs;
+    const nowMs = trustedTime(this.#env.clock).earliestNow();
+    if (await removeUnlistedEntries(this.#store, nowMs)) this.#resumeAtMs = startMs;
     for (const pending of await withSnapshot(this.#store, (reader) =>
       listPendingDeletions(reader, rowsPage),
     )) {
@@ -287,7 +291,7 @@ class QueueCollector implements Collector {
         const rows = await withSnapshot(this.#store, (reader) =>
           readWork(reader, "condemned", page),
         );
-        const { due } = sortRows(rows, this.#env.clock.now(), this.#graceMs);
+        const { due } = sortRows(rows, this.#ages, this.#graceMs);
         this.#rememberDue(page, rows);
         rowsDue += due.length;
         await this.#inTransactions(due, signal, async (group) => {
@@ -338,7 +342,7 @@ class QueueCollector implements Collector {
 
   /** A row that is due now is retried after `retryMs` if it conflicts; other rows go first. */
   #waitOf(row: WorkRow): number {
-    const { due, waitMs } = sortRows([row], this.#env.clock.now(), this.#graceMs);
+    const { due, waitMs } = sortRows([row], this.#ages, this.#graceMs);
     if (due.length === 0) return waitMs;
     return row.items.length > this.#itemsMax ? 0 : retryMs;
   }
@@ -439,12 +443,13 @@ interface Sorted {
  * The wait is capped at the grace period: a wrong clock may be corrected, and a row that is
  * committed late must be found when it is due.
  */
-function sortRows(rows: readonly WorkRow[], nowMs: number, graceMs: number): Sorted {
+function sortRows(rows: readonly WorkRow[], ages: Ages, graceMs: number): Sorted {
   const due: WorkRow[] = [];
   let waitMs = Number.POSITIVE_INFINITY;
   for (const row of rows) {
-    if (row.isUrgent === true || isRipe(row.atMs, nowMs, graceMs)) due.push(row);
-    else waitMs = Math.min(waitMs, row.atMs + graceMs - nowMs, graceMs);
+    const leftMs = row.isUrgent === true ? 0 : graceMs - ages.ageOf(row.atMs);
+    if (leftMs <= 0) due.push(row);
+    else waitMs = Math.min(waitMs, leftMs);
   }
   return { due, waitMs };
 }

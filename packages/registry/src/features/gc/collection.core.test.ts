@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { decideDeletion, isRipe, shouldCondemn } from "./collection.core.ts";
+import { decideDeletion, shouldCondemn } from "./collection.core.ts";
 
 test("only what is live, not needed and not young is condemned", () => {
   for (const state of ["live", "condemned"] as const) {
@@ -21,10 +21,4 @@ test("the delete phase deletes only what its own mark phase condemned and is not
   check({ state: "condemned", isSame: false, isNeeded: false }, "leave");
   check({ state: "condemned", isSame: false, isNeeded: true }, "leave");
   check({ state: "live", isSame: true, isNeeded: false }, "leave");
-});
-
-test("work is ripe when the grace time is over, to the millisecond", () => {
-  assert.equal(isRipe(1_000, 60_999, 60_000), false);
-  assert.equal(isRipe(1_000, 61_000, 60_000), true);
-  assert.equal(isRipe(1_000, 0, 60_000), false);
 });

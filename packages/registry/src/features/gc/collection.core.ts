@@ -34,8 +34,3 @@ export function decideDeletion(
   if (found.state === "live" || !found.isSame) return "leave";
   return found.isNeeded ? "revive" : "delete";
 }
-
-/** Returns true if the grace period of a row queued at `atMs` is over. Times are wall clock. */
-export function isRipe(atMs: number, nowMs: number, graceMs: number): boolean {
-  return nowMs - atMs >= graceMs;
-}

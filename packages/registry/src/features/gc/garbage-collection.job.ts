@@ -6,6 +6,7 @@ import type { Env } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
 import type { JobContext, JobKind } from "../../jobs/job-kind.ts";
 import type { Attributes } from "../../jobs/records.ts";
+import { cutoffMs } from "../../meta/ages/ages.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { isReadOnly } from "../configuration/configuration.store.ts";
 import { listOldestEntries } from "../trash/entries/search.store.ts";
@@ -43,7 +44,7 @@ export function createGarbageCollection(
       log.info(`delete untagged images: ${untagged}, dry run: ${dryRun}`);
       const walk = {
         // A manifest pushed within the grace period may be about to be tagged.
-        sinceMs: env.clock.now() - options.graceMs,
+        sinceMs: cutoffMs(env.clock, options.graceMs),
         actor: garbageCollection,
         cause: { type: "gc", executionId: context.execution } as const,
         found: (manifest: Parameters<typeof manifestName>[0]) =>

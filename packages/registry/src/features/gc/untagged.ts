@@ -10,6 +10,7 @@ import type { RepositoryCursor } from "../../content/repositories/repositories.t
 import { listRepositoryNames } from "../../content/repositories/repositories.ts";
 import type { Cause } from "../../core/cause.ts";
 import { FinalJobError } from "../../jobs/job-kind.ts";
+import { Ages, isFuture, readAge } from "../../meta/ages/ages.ts";
 import { ignoreUnreadable, isUnreadable } from "../../meta/record-bytes.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { deleteArtifact, immutableIn } from "../artifacts/deletion/artifact-removal.store.ts";
@@ -17,7 +18,8 @@ import { planDeletion } from "../artifacts/deletion/dependants.store.ts";
 import { isReadOnly } from "../configuration/configuration.store.ts";
 import { readImmutableTags } from "../immutability/immutable-tags.store.ts";
 import { hasTrash } from "../trash/entries/capture.store.ts";
-import { readSparedUntil } from "../trash/restore/restored.store.ts";
+import { readSparedUntil, sparedMs } from "../trash/restore/restored.store.ts";
+import { restampPushes } from "./future-pushes.store.ts";
 import {
   isManifestNeeded,
   type ManifestSet,
@@ -49,7 +51,7 @@ interface UntaggedDeps {
 
 export async function deleteUntagged(deps: UntaggedDeps, walk: UntaggedWalk): Promise<void> {
   const { env, store } = deps;
-  const criteria = { sinceMs: walk.sinceMs, gone: new Set<string>() };
+  const criteria = { sinceMs: walk.sinceMs, gone: new Set<string>(), restamps: true };
   await eachRepository(deps, (repository) =>
     eachUnneeded(deps, { ...criteria, repository }, async (manifest) => {
       if (await isReadOnly(store)) {
@@ -78,7 +80,8 @@ async function isSpared(
   const [untilMs = 0] = await withSnapshot(store, (reader) =>
     readSparedUntil(reader, of.repository, [of.digest]),
   );
-  if (untilMs <= env.clock.now()) return false;
+  if (untilMs === 0 || (await readAge(env.clock, store, [untilMs - sparedMs])) >= sparedMs)
+    return false;
   walk.spared?.(of, untilMs);
   return true;
 }
@@ -163,23 +166,31 @@ async function eachUnneeded(
     readonly repository: RepositoryName;
     readonly sinceMs: number;
     readonly gone: ManifestSet;
+    readonly restamps?: boolean;
   },
   visit: (manifest: ManifestOf) => Promise<void>,
 ): Promise<void> {
   const { repository } = of;
+  const ages = new Ages(env.clock);
   let after: Digest | null = null;
   for (;;) {
     const cursor: { after: Digest | null; limit: number } = { after, limit: manifestsPage };
     const page = await withSnapshot(store, async (reader) => {
       const { manifests, more } = await listManifests(reader, repository, cursor);
-      const old = manifests.filter(({ pushedMs }) => pushedMs < of.sinceMs);
-      const unneeded = await unneededOf(reader, await mayBeUntagged(reader, repository, old), of);
-      return { unneeded, last: manifests.at(-1)?.digest ?? null, more };
+      if (cursor.after === null) await ages.load(reader);
+      const old = manifests.filter(
+        ({ pushedMs }) => isFuture(env.clock, pushedMs) || ages.latestMs(pushedMs) < of.sinceMs,
+      );
+      const untagged = await mayBeUntagged(reader, repository, old);
+      const unneeded = await unneededOf(reader, untagged, of);
+      return { untagged, unneeded, last: manifests.at(-1)?.digest ?? null, more };
     });
     for (const manifest of page.unneeded) {
       signal.throwIfAborted();
       await visit(manifest).catch(ignoreUnreadable);
     }
+    if (of.restamps) await restampPushes(env.clock, store, { ...of, manifests: page.untagged });
+    await ages.save(store);
     after = page.last;
     if (!page.more) return;
     await env.clock.sleep(breathMs, signal);

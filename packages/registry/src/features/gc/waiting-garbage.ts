@@ -7,6 +7,7 @@ import type { BlobStore } from "../../blobs/blobs.ts";
 import { isBlobNeeded } from "../../content/blobs/blob-uses.ts";
 import { addWork, listWork, type WorkItem, type WorkRow } from "../../content/gc/work-queue.ts";
 import { listUploadsOlder, type UploadPage } from "../../content/uploads/uploads.ts";
+import { cutoffMs, readAge } from "../../meta/ages/ages.ts";
 import { runTransaction } from "../../meta/outcome.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import type { Reclaimable } from "../storage/reclaimable.ts";
@@ -32,7 +33,11 @@ export async function* listWaitingGarbage(
   for (const stage of ["freed", "condemned", "linked"] as const) {
     const busy = stage === "linked" ? await findRunningPushes(env, deps, signal) : null;
     for await (const row of listRows(env, store, stage, signal)) {
-      if (row.isUrgent || (stage === "linked" && env.clock.now() - row.atMs < pushMsMax)) continue;
+      if (
+        row.isUrgent ||
+        (stage === "linked" && (await readAge(env.clock, store, [row.atMs])) < pushMsMax)
+      )
+        continue;
       const idle = row.items.filter((item) => item.kind !== "link" || !busy?.has(item.repository));
       const { items, bytes } = await withSnapshot(store, (reader) =>
         findGarbage(reader, { ...row, items: idle }),
@@ -63,7 +68,7 @@ async function findRunningPushes(
   { store, blobs }: GarbageDeps,
   signal: AbortSignal,
 ): Promise<Set<RepositoryName>> {
-  const sinceMs = env.clock.now() - pauseMsMax;
+  const sinceMs = cutoffMs(env.clock, pauseMsMax);
   const busy = new Set<RepositoryName>();
   let after: string | null = null;
   do {

@@ -139,10 +139,11 @@ function subjectOf(entry: Exclude<LiveEntry, BlobEntry>): Subject {
  * Combines the rows of one object in two timelines. The later one counts, but it may have inherited
  * an object, a deletion or a location from before the lost commits.
  */
-export function acrossTimelines(earlier: Row, later: Row): Row {
+export function acrossTimelines(earlier: Row, later: Row, futureMs: number): Row {
   const [was, is] = [earlier.entry, later.entry];
   if (is.type === "unreadable") return earlier;
-  if (is.type === "deletion") return madeMs(was) > is.deletedMs ? earlier : later;
+  if (is.type === "deletion")
+    return isDeletedAfter(is.deletedMs, madeMs(was), futureMs) ? later : earlier;
   if (was.type === "tag" && is.type === "tag" && was.tagVersion > is.tagVersion) return earlier;
   if (is.type === "tag" || is.type === "manifest") {
     const wasDeleted =
@@ -155,6 +156,16 @@ export function acrossTimelines(earlier: Row, later: Row): Row {
   const known = [was.location, ...(was.otherLocations ?? [])];
   const otherLocations = known.filter((location) => location !== is.location);
   return otherLocations.length === 0 ? later : { ...later, entry: { ...is, otherLocations } };
+}
+
+/**
+ * Returns true if a deletion came after a creation. A time beyond `futureMs` is from a wrong clock, and
+ * does not show that it follows a right one, so the object then stays.
+ */
+export function isDeletedAfter(deletedMs: number, createdMs: number, futureMs: number): boolean {
+  return (
+    deletedMs >= createdMs && (deletedMs <= futureMs || createdMs > futureMs || createdMs === 0)
+  );
 }
 
 function madeMs(entry: StoredEntry): number {

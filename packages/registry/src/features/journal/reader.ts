@@ -53,7 +53,10 @@ export async function listJournal(sideFiles: SideFiles): Promise<string[]> {
 }
 
 /** Reads all timelines. A failure of the storage throws. */
-export async function openJournal(sideFiles: SideFiles): Promise<Journal> {
+export async function openJournal(
+  sideFiles: SideFiles,
+  futureMs = Number.POSITIVE_INFINITY,
+): Promise<Journal> {
   const files = await listJournal(sideFiles);
   const faults = new Map<string, JournalFault>();
   const source: Source = { sideFiles, onFault: (fault) => faults.set(fault.file, fault) };
@@ -90,7 +93,7 @@ export async function openJournal(sideFiles: SideFiles): Promise<Journal> {
     faults: () => [...faults.values()],
     async *entries(keep = () => true) {
       const streams = timelines.map((each, at) => readTimeline(each, (entry) => keep(entry, at)));
-      for await (const { entry } of merge(streams, acrossTimelines)) {
+      for await (const { entry } of merge(streams, (a, b) => acrossTimelines(a, b, futureMs))) {
         if (entry.type !== "unreadable") yield entry;
       }
     },

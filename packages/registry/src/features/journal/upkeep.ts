@@ -3,6 +3,7 @@
 import { isDeepStrictEqual } from "node:util";
 import { IoError, trustedTime } from "@sampan/env";
 import { parseBlobLocation } from "../../blobs/location.ts";
+import { cutoffMs } from "../../meta/ages/ages.ts";
 import { readEpoch } from "../../meta/epoch.ts";
 import { locationKey } from "../../meta/keys.ts";
 import { snapshotPerRead, withSnapshot } from "../../meta/snapshot.ts";
@@ -72,7 +73,8 @@ async function* filled(
   const entries = scanEntries(snapshotPerRead(timeline.store), fill.startedMs);
   const current = asRows(entries, fill.run);
   // A deletion also hides the object in earlier timelines.
-  const expiredMs = earlierFiles(timeline).length > 0 ? 0 : fill.startedMs - deletionKeptMs;
+  const expiredMs =
+    earlierFiles(timeline).length > 0 ? 0 : cutoffMs(timeline.env.clock, deletionKeptMs);
   // A tag may have moved to a manifest that the scan had already passed. It keeps its entry here, and
   // the next run writes it together with that manifest.
   const moved: Subject[] = [];

@@ -38,6 +38,7 @@ import { removeCopy } from "./removal.ts";
 import { attachCopy } from "./testing/attach-copy.ts";
 import { listUnusedCopies } from "./unused-copies.ts";
 
+const longAgoMs = Date.UTC(2020, 0);
 const repository = "/projects/library/repositories/app";
 const artifacts = `${repository}/artifacts`;
 const digestsOf = (all: readonly { digest: Digest }[]) => all.map(({ digest }) => digest).sort();
@@ -50,7 +51,7 @@ const listed = async ({ must }: BinApi) => digestsOf(await must(`GET ${artifacts
 const lazy = async (store: Store, tag: string) =>
   (await withSnapshot(store, (at) => resolveLazyTag(at, app, `${tag}-esgz` as Tag)))?.copy;
 
-async function pushConverted(store: Store, name: string, tags = [name], nowMs = 1_000) {
+async function pushConverted(store: Store, name: string, tags = [name], nowMs = longAgoMs + 1_000) {
   const image = testImage(name);
   await pushAt(store, image, { repository: app, tags, nowMs });
   return { image, copy: await attachCopy(store, app, image) };
@@ -89,7 +90,7 @@ checkApi(
     const [first, second] = [testIndex([tagged, shared, own]), testIndex([shared])];
     const pushes = [[tagged, "child"], [shared], [own], [first, "v1"], [second, "v2"]] as const;
     for (const [image, ...tags] of pushes)
-      await pushAt(store, image, { repository: app, tags, nowMs: 1 });
+      await pushAt(store, image, { repository: app, tags, nowMs: longAgoMs + 1 });
     const { children } = await attachCopy(store, app, first);
     const other = await attachCopy(store, app, second);
     await must(`DELETE ${artifacts}/v1`);
@@ -124,7 +125,7 @@ checkApi(
 checkApi("a restore leaves the copy that the original has got since", async ({ store, must }) => {
   const { image, copy } = await pushConverted(store, "v1");
   await must(`DELETE ${artifacts}/v1`);
-  await pushAt(store, image, { repository: app, tags: [], nowMs: 2_000 });
+  await pushAt(store, image, { repository: app, tags: [], nowMs: longAgoMs + 2_000 });
   const newer = await attachCopy(store, app, image, "newer");
   const [entry] = await entriesIn(store);
   await must("POST /projects/library/trash/restore", { id: entry?.id });
@@ -135,11 +136,17 @@ checkApi("a restore leaves the copy that the original has got since", async ({ s
 checkApi("a restore leaves out the copies that the quota has no room for", async (api) => {
   const { store, must, undo, mark } = api;
   const limit = (hardBytes: number) =>
-    setQuota(store, { project: library, hardBytes, estimateBytes: 0, actor: "ann", nowMs: 1 });
+    setQuota(store, {
+      project: library,
+      hardBytes,
+      estimateBytes: 0,
+      actor: "ann",
+      nowMs: longAgoMs + 1,
+    });
   await limit(1_000_000);
   const images = ["v1", "v2", "v3"].map((name) => testImage(name));
   for (const [at, image] of images.entries())
-    await pushAt(store, image, { repository: app, tags: [`v${at + 1}`], nowMs: 1_000 });
+    await pushAt(store, image, { repository: app, tags: [`v${at + 1}`], nowMs: longAgoMs + 1_000 });
   const { usedBytes } =
     (await withSnapshot(store, (at) => findQuota(at, library))) ?? assert.fail();
   const restores = [
@@ -165,14 +172,15 @@ checkApi("removing a copy loses nothing that a user has attached to it", async (
   const child = testImage("child");
   const index = testIndex([child]);
   const push = (image: typeof child) =>
-    pushAt(store, image, { repository: app, tags: [], nowMs: 1 });
+    pushAt(store, image, { repository: app, tags: [], nowMs: longAgoMs + 1 });
   for (const image of [child, index]) await push(image);
   const [copy = assert.fail()] = (await attachCopy(store, app, index)).children;
   const subject = { ...child, ...copy };
   const signature = testImage("signature", { subject, artifactType: "text/x-sig" });
   await push(signature);
   const remove = async ({ digest }: typeof child) =>
-    value(await removeCopy(store, { repository: app, digest, actor: "ann", nowMs: 2 })).outcome;
+    value(await removeCopy(store, { repository: app, digest, actor: "ann", nowMs: longAgoMs + 2 }))
+      .outcome;
   assert.deepEqual([await remove(index), await remove(child)], ["removed", "kept"]);
   assert.deepEqual(await stored(store), digestsOf([child, index, copy, signature]));
 });
@@ -191,8 +199,8 @@ checkApi(
     const { env, store, must } = api;
     await pushConverted(store, "v1");
     const kept = [
-      await pushConverted(store, "v2", ["v2"], 2_000),
-      await pushConverted(store, "v3", ["v3"], 3_000),
+      await pushConverted(store, "v2", ["v2"], longAgoMs + 2_000),
+      await pushConverted(store, "v3", ["v3"], longAgoMs + 3_000),
     ];
     await must(`POST ${artifacts}/${kept[0]?.copy.digest}/tags`, { name: "mine" });
     await setPolicy({ env, calm: store }, [ruleOf("latestPushedK", 2, { tags: "v*" })]);

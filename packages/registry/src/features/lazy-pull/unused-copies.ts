@@ -5,6 +5,7 @@ import type { Env } from "@sampan/env";
 import type { Reader, Store } from "@sampan/kv/txn";
 import { findCopy, listOriginals } from "../../content/manifests/lazy-copies.ts";
 import { decodeManifest, type ManifestOf } from "../../content/manifests/manifest-records.ts";
+import { readAge } from "../../meta/ages/ages.ts";
 import { manifestKey } from "../../meta/keys.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { deletionBytes } from "../artifacts/deletion/deletion-size.store.ts";
@@ -27,7 +28,8 @@ export async function* listUnusedCopies(
     const { repository } = original;
     const link = await reader.get(manifestKey(repository, original.digest));
     const record = link && decodeManifest(link);
-    if (record === null || env.clock.now() - record.pushedMs < newMs) return null;
+    if (record === null || (await readAge(env.clock, store, [record.pushedMs])) < newMs)
+      return null;
     const [pulledMs] = await readLastPulls(reader, repository, [{ ...record, ...original }]);
     const digest = pulledMs === 0 ? await findCopy(reader, original) : null;
     return digest === null ? null : { repository, digest };

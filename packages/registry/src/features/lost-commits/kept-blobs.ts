@@ -1,8 +1,9 @@
 // Keeps the blobs that lost commits may have referenced.
 
-import type { Env } from "@sampan/env";
+import type { Clock, Env } from "@sampan/env";
 import type { BlobLocation, BlobStore } from "../../blobs/blobs.ts";
 import { overriding } from "../../blobs/overriding.ts";
+import { Ages, readAge } from "../../meta/ages/ages.ts";
 import { readEpoch } from "../../meta/epoch.ts";
 import { isStoreFailure } from "../../meta/outcome.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
@@ -54,11 +55,17 @@ export function keepingBlobs(env: Env, { store, blobs }: Stores, watch: EpochWat
 }
 
 /** Returns true if the bytes of an orphan or an upload predate a possible loss of commits. */
-export async function predatesLoss(stores: Stores, location: BlobLocation): Promise<boolean> {
+export async function predatesLoss(
+  clock: Clock,
+  stores: Stores,
+  location: BlobLocation,
+): Promise<boolean> {
   const { keepsBeforeMs } = await withSnapshot(stores.store, readEpoch);
   if (keepsBeforeMs === undefined) return false;
   const stat = await stores.blobs.stat(location);
-  return stat !== null && stat.modifiedMs < keepsBeforeMs + clockSkewMsMax;
+  const ages = new Ages(clock);
+  const lostMs = Math.max(keepsBeforeMs, ages.latestMs(keepsBeforeMs));
+  return stat !== null && ages.earliestMs(stat.modifiedMs) < lostMs + clockSkewMsMax;
 }
 
 /**
@@ -66,15 +73,19 @@ export async function predatesLoss(stores: Stores, location: BlobLocation): Prom
  * of a crashed registry, so the store may have lost its record unnoticed.
  */
 export async function mayBeUnwitnessed(
+  clock: Clock,
   { store, blobs }: Stores,
   location: BlobLocation,
-  { startedMs, nowMs }: { readonly startedMs: number; readonly nowMs: number },
+  startedMs: number,
 ): Promise<boolean> {
   const stat = await blobs.stat(location);
   const skewMs = blobs.isRemote === true ? clockSkewMsMax : 0;
-  if (stat === null || stat.modifiedMs >= startedMs + skewMs) return false;
+  if (stat === null) return false;
+  const ages = new Ages(clock);
+  if (ages.earliestMs(stat.modifiedMs) >= ages.latestMs(startedMs) + skewMs) return false;
   const { settledMs = 0 } = await withSnapshot(store, readEpoch);
-  if (stat.modifiedMs <= Math.max(settledMs, nowMs - unwitnessedKeptMs)) return false;
+  if (ages.latestMs(stat.modifiedMs) <= ages.earliestMs(settledMs)) return false;
+  if ((await readAge(clock, store, [stat.modifiedMs])) >= unwitnessedKeptMs) return false;
   const space = await blobs.space();
   return space === null || space.freeBytes >= space.totalBytes * freeShareMin;
 }

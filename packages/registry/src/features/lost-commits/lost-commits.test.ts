@@ -137,8 +137,8 @@ check(
     await first.runFor(6_000);
     assert.deepEqual([next.steps, first.steps, await scene.findings()], [["begin"], ["change"], 0]);
     await scene.env.clock.sleep(3_600_000);
-    assert.equal(await predatesLoss(next, orphan), true);
-    assert.equal(await predatesLoss(next, await addBlob(scene.disk)), false);
+    assert.equal(await predatesLoss(scene.env.clock, next, orphan), true);
+    assert.equal(await predatesLoss(scene.env.clock, next, await addBlob(scene.disk)), false);
   },
 );
 

@@ -15,6 +15,7 @@ import {
   listRepositoryNames,
   type RepositoryCursor,
 } from "../../content/repositories/repositories.ts";
+import { Ages } from "../../meta/ages/ages.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { deleteArtifact } from "../artifacts/deletion/artifact-removal.store.ts";
 import { deletionBytes } from "../artifacts/deletion/deletion-size.store.ts";
@@ -22,6 +23,7 @@ import { isReadOnly, readConfiguration } from "../configuration/configuration.st
 import { findProjectById, findProjects, type Project } from "../projects/projects.store.ts";
 import { readQuota } from "../quotas/quotas.store.ts";
 import { countUsage } from "../quotas/usage-count.store.ts";
+import { atLatest } from "../retention/candidate-times.ts";
 import { type CandidatePage, hasChanged, listCandidates } from "../retention/candidates.store.ts";
 import type { Candidate } from "../retention/evaluation.core.ts";
 import { lockPulls } from "../retention/pull-times.store.ts";
@@ -96,6 +98,8 @@ export function createEviction(env: Env, { store, flushPulls }: EvictionDeps): E
     project: Project,
     beforeMs: number,
   ): Promise<{ oversized: Victim[]; victims: Victim[] }> {
+    const ages = new Ages(env.clock);
+    await withSnapshot(store, (reader) => ages.load(reader));
     const oversized: Victim[] = [];
     let victims: Victim[] = [];
     const oldest = () => victims.sort((a, b) => a.usedMs - b.usedMs).slice(0, victimsMax);
@@ -107,7 +111,8 @@ export function createEviction(env: Env, { store, flushPulls }: EvictionDeps): E
           listCandidates(reader, repository, from),
         );
         const all = page.candidates.map((candidate) => {
-          const usedMs = Math.max(candidate.repushedMs, candidate.pulledMs);
+          const { repushedMs, pulledMs } = atLatest(ages, candidate);
+          const usedMs = Math.max(repushedMs, pulledMs);
           return { repository, digest: candidate.digest, candidate, usedMs };
         });
         const large = await withSnapshot(store, (reader) =>
@@ -119,6 +124,7 @@ export function createEviction(env: Env, { store, flushPulls }: EvictionDeps): E
         after = page.next;
       } while (after !== null);
     }
+    await ages.save(store);
     return { oversized, victims: oldest() };
   }
 

@@ -4,6 +4,7 @@
 
 import { ok, type Result } from "@sampan/env";
 import type { Key, Reader, Store, Transaction } from "@sampan/kv/txn";
+import { forgetSightings } from "../../meta/ages/ages.ts";
 import { allManifestsRange } from "../../meta/keys.ts";
 import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
 import { decodeJson, encodeJson } from "../../meta/record-bytes.ts";
@@ -81,6 +82,7 @@ export async function putLoss(
   transaction.put(earlierLossesKey(), encodeJson(version, { times }));
   const loss = { untilMs: Math.max(untilMs, last?.untilMs ?? 0), reason };
   transaction.put(pullLossKey(), encodeJson(version, loss));
+  if (loss.untilMs > untilMs) await forgetSightings(transaction, [loss.untilMs]);
 }
 
 async function readCounter(reader: Reader, key: Key): Promise<CounterRecord | null> {

@@ -35,7 +35,7 @@ export class EarlyWrites {
   /** Returns true for the first pull of an idle manifest. Hot path. */
   activate(repository: RepositoryName, digest: Digest, pushedMs: number | undefined): boolean {
     const nowMs = this.#env.clock.now();
-    if (pushedMs === undefined || nowMs - pushedMs < idleMs) return false;
+    if (pushedMs === undefined || Math.abs(nowMs - pushedMs) < idleMs) return false;
     const key = repository + digest;
     if (Math.abs(nowMs - (this.#active.get(key) ?? 0)) < idleMs) return false;
     this.#active.set(key, nowMs);

@@ -136,7 +136,7 @@ export function createPullCounter(
       const pages = buffer.takePages();
       if (pages.length > 0) record = { ...record, writes: record.writes + 1 };
       try {
-        await writePages(store, buffer, pages);
+        await writePages(env, store, buffer, pages);
         await writeCaches(store, buffer, env.clock.now());
         if (request !== 0 && request !== record.request) record = { ...record, request };
         await writeRecord(isLast);
@@ -253,6 +253,7 @@ async function writeCaches(store: Store, buffer: PullBuffer, nowMs: number): Pro
 
 /** After a failure, the unwritten pages go back to the buffer. */
 async function writePages(
+  env: Env,
   store: Store,
   buffer: PullBuffer,
   pages: readonly RepositoryPulls[][],
@@ -265,7 +266,7 @@ async function writePages(
       return outcome;
     };
     try {
-      committed(await addPulls({ transact }, page));
+      committed(await addPulls({ transact }, page, env.clock));
     } catch (error) {
       for (const left of pages.slice(index)) buffer.putBack(left, left === page && mayBeWritten);
       throw error;

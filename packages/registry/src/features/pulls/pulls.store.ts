@@ -5,7 +5,7 @@
 //   pull of a manifest      version ‖ pulledMs:varint
 //   pull of a tag           see content/tags/tag-times.ts
 
-import { ok, type Result } from "@sampan/env";
+import { type Clock, ok, type Result, trustedTime } from "@sampan/env";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
 import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
 import { type Listed, movePullRows } from "../../content/manifests/list-rows.ts";
@@ -15,11 +15,13 @@ import { decodeRepository } from "../../content/repositories/repositories.ts";
 import { putTagPulls, type TagPull } from "../../content/tags/tag-times.ts";
 import type { OutboxEvent } from "../../events/event.ts";
 import { addEvents } from "../../events/outbox.ts";
+import { forgetSightings, isFuture, wasAhead } from "../../meta/ages/ages.ts";
 import { getGroups } from "../../meta/groups.ts";
 import { manifestKey, repositoryKey } from "../../meta/keys.ts";
 import type { CommitFailure } from "../../meta/outcome.ts";
 import { runTransaction } from "../../meta/outcome.ts";
 import { readable } from "../../meta/record-bytes.ts";
+import { millisecondsOf } from "../backup/origin.store.ts";
 import { manifestPullKey, repositoryPullsKey } from "./pull-keys.store.ts";
 import { decodeNumber, parseNumber, putNumber } from "./pull-records.store.ts";
 
@@ -35,14 +37,21 @@ export interface RepositoryPulls {
 export const pullsTogetherMax = 1_500;
 
 /**
- * Adds the pulls, skipping deleted repositories and manifests. A pull time never goes back, so it can
- * be written twice. After an undetermined commit the counts may be lost, but are never added twice.
+ * Adds the pulls, skipping deleted repositories and manifests. A pull time can be written twice. After
+ * an undetermined commit the counts may be lost, but are never added twice.
+ *
+ * A pull time goes back only if `clock` is known to have written it wrongly. Any other time in the future
+ * may be right, so a pull only raises it, which makes its age count anew.
  */
 export function addPulls(
   store: Pick<Store, "transact">,
   pulls: readonly RepositoryPulls[],
+  clock?: Clock,
 ): Promise<Result<null, CommitFailure>> {
   const counted = pulls.map(({ repository }) => repositoryPullsKey(repository));
+  const isAhead = (ms: number) => clock !== undefined && isFuture(clock, ms);
+  const isSettled = clock !== undefined && trustedTime(clock).history().leaps.length === 0;
+  const isWrong = (ms: number) => isSettled && isAhead(ms) && wasAhead(clock, ms);
   return runTransaction<null, never>(store, async (transaction, attempt) => {
     if (attempt.isRetry) {
       await transaction.lock(counted.toSorted(Buffer.compare), { hot: true });
@@ -68,11 +77,18 @@ export function addPulls(
       if (isAdded) putNumber(transaction, repositoryPullsKey(repository), before + count);
       for (const [digest, atMs] of pulledMs) {
         const [link = null, pull = null] = [links.next().value, times.next().value];
-        if (link === null || atMs <= decodeNumber(pull)) continue;
-        later.push({ repository, digest, link: describeManifest(link), pull, pulledMs: atMs });
+        const storedMs = decodeNumber(pull);
+        if (link === null || (atMs <= storedMs && !isAhead(storedMs))) continue;
+        const nextMs =
+          atMs > storedMs || isWrong(storedMs)
+            ? atMs
+            : Math.max(storedMs + 1, millisecondsOf(transaction.startTs));
+        later.push({ repository, digest, link: describeManifest(link), pull, pulledMs: nextMs });
       }
     }
-    await Promise.all([putPullTimes(transaction, later), putTagPulls(transaction, pulls)]);
+    const ahead = later.map(({ pulledMs }) => pulledMs).filter(isAhead);
+    if (ahead.length > 0) await forgetSightings(transaction, ahead);
+    await Promise.all([putPullTimes(transaction, later), putTagPulls(transaction, pulls, isWrong)]);
     return ok(null);
   });
 }

@@ -8,12 +8,17 @@ import { decodeEvent } from "../../events/outbox.ts";
 import { eventsRange, outboxRange } from "../../meta/keys.ts";
 import { scanPages } from "../../meta/scan-pages.ts";
 import type { Read } from "../../meta/snapshot.ts";
-import { keyOf, type Subject } from "../journal/entries.core.ts";
+import { isDeletedAfter, keyOf, type Subject } from "../journal/entries.core.ts";
 import { journalCursor } from "../journal/state.store.ts";
 import { projectIn } from "./owners.core.ts";
 
 export class Deletions {
   readonly #times = new Map<string, number>();
+  readonly #futureMs: number;
+
+  constructor(futureMs: number) {
+    this.#futureMs = futureMs;
+  }
 
   add(subject: Subject, deletedMs: number): void {
     const key = keyOf(subject);
@@ -27,12 +32,14 @@ export class Deletions {
     const scopes: Subject[] = [subject, { type: "project", project }];
     if ("repository" in subject)
       scopes.push({ type: "repository", repository: subject.repository });
-    return scopes.some((scope) => (this.#times.get(keyOf(scope)) ?? -1) >= madeMs);
+    return scopes.some((scope) =>
+      isDeletedAfter(this.#times.get(keyOf(scope)) ?? -1, madeMs, this.#futureMs),
+    );
   }
 }
 
-export async function readRecentDeletions(read: Read): Promise<Deletions> {
-  const deletions = new Deletions();
+export async function readRecentDeletions(read: Read, futureMs: number): Promise<Deletions> {
+  const deletions = new Deletions(futureMs);
   const note = (event: OutboxEvent) => {
     for (const subject of deletedBy(event)) deletions.add(subject, event.occurredMs);
   };

@@ -5,7 +5,7 @@
 // Every step can be repeated, so an interrupted rebuild resumes when it is run again. It deletes no blob,
 // and leaves a loss of commits undecided, because the journal may lack the last minute.
 
-import type { Env } from "@sampan/env";
+import { type Env, skewMsMax } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
 import type { BlobStore } from "../../blobs/blobs.ts";
 import { readable } from "../../meta/record-bytes.ts";
@@ -78,7 +78,8 @@ async function addJournal(
   options: RebuildOptions,
 ): Promise<Rebuilt> {
   const report = emptyReport();
-  const journal = await openJournal(blobs.sideFiles);
+  const futureMs = clock.now() + skewMsMax;
+  const journal = await openJournal(blobs.sideFiles, futureMs);
   const owners = await readOwners(journal, target);
   const libraryMs = owners.firstEntry(library)?.createdMs ?? (wasEmpty ? unknownMs : null);
   if (
@@ -88,7 +89,7 @@ async function addJournal(
     owners.addStored(library, libraryMs);
     report.added.projects += 1;
   }
-  const deletions = await readRecentDeletions(target.read);
+  const deletions = await readRecentDeletions(target.read, futureMs);
   const table = new BlobTable();
   const deps = {
     ...options,

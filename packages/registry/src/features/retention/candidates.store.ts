@@ -29,7 +29,7 @@ import { scanPages } from "../../meta/scan-pages.ts";
 import { oneSnapshot } from "../../meta/snapshot.ts";
 import { readSparedUntil } from "../trash/restore/restored.store.ts";
 import type { Candidate } from "./evaluation.core.ts";
-import { type PushedManifest, readLastPulls } from "./pull-times.store.ts";
+import { type PushedManifest, readPulls } from "./pull-times.store.ts";
 
 /** Each costs six reads, which the embedded store may answer without yielding to requests. */
 const manifestsPage = 100;
@@ -123,7 +123,7 @@ async function readCandidates(
     reader.getMany(digests.map(outlineKey)),
     reader.getMany(manifests.map((each) => pushTimeKey(repository, each.pushedMs, each.digest))),
     reader.getMany(digests.map((digest) => repushKey(repository, digest))),
-    readLastPulls(reader, repository, manifests),
+    readPulls(reader, repository, manifests),
     readSparedUntil(reader, repository, digests),
   ]);
   const candidates: Candidate[] = [];
@@ -133,11 +133,16 @@ async function readCandidates(
     const own = tags.get(digest) ?? [];
     if (readable(outlines[index], decodeOutline) === null || own.some((each) => each.isDamaged))
       continue;
+    const { counted = [], beforePush = [] } = pulls[index] ?? {};
+    const times = new Set([...counted, ...own.map((each) => each.pulledMs)]);
+    const [pulledMs = 0, ...earlierPullsMs] = [...times].filter(Boolean).sort((a, b) => b - a);
     const candidate = {
       digest,
       createdMs: pushedMs,
       repushedMs: repush === null ? pushedMs : decodeRepush(repush),
-      pulledMs: own.reduce((latest, each) => Math.max(latest, each.pulledMs), pulls[index] ?? 0),
+      pulledMs,
+      ...(earlierPullsMs.length > 0 && { earlierPullsMs }),
+      ...(beforePush.length > 0 && { childPulledMs: Math.max(...beforePush) }),
       sparedUntilMs: spared[index] ?? 0,
       tags: own,
     };
@@ -217,6 +222,8 @@ export async function hasChanged(
   if (now === undefined || now.repushedMs !== before.repushedMs) return true;
   if ((now.sparedUntilMs ?? 0) > (before.sparedUntilMs ?? 0)) return true;
   if (pullsCount && now.pulledMs > before.pulledMs) return true;
+  const pulls = new Set([before.pulledMs, ...(before.earlierPullsMs ?? [])]);
+  if (pullsCount && now.earlierPullsMs?.some((ms) => !pulls.has(ms))) return true;
   // The deletion of an artifact with many tags first removes some of them itself.
   if (now.tags.length < before.tags.length && before.tags.length <= tagsTogetherMax) return true;
   const pushedMs = new Map(before.tags.map((each) => [each.tag, each.pushedMs]));

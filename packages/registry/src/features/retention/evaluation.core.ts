@@ -12,15 +12,23 @@ import { contendersAmong, highestOf, rangeTestOf, versionBy } from "./versions.c
 export interface Candidate {
   readonly digest: Digest;
   readonly createdMs: number;
+  /** The earliest moment that `createdMs` can stand for. */
+  readonly createdFromMs?: number;
   /** When it was last pushed by digest, or else `createdMs`. */
   readonly repushedMs: number;
   /** Its last pull, by any tag, by digest or of a child; 0 if it was never pulled. */
   readonly pulledMs: number;
+  /** The pull times of its tags and children that `pulledMs` exceeds, perhaps by a wrong clock. */
+  readonly earlierPullsMs?: readonly number[];
+  /** The last pull of a child before `createdMs`. It counts if that time came from a wrong clock. */
+  readonly childPulledMs?: number;
   /** It was restored, and stays until then whatever the rules retain. */
   readonly sparedUntilMs?: number;
   readonly tags: readonly { readonly tag: Tag; readonly pushedMs: number }[];
   /** The names of its labels. They are read only if a rule selects by label. */
   readonly labels?: readonly string[];
+  /** The artifact as it was read, if these times allow for a wrong clock. */
+  readonly stored?: Candidate;
 }
 
 /** An expiry that cannot be read never comes. */
@@ -93,7 +101,10 @@ export function selectorOf(rule: Rule): (item: Item) => boolean {
 const dayMs = 24 * 60 * 60 * 1_000;
 
 export interface Circumstances {
+  /** The present without the leaps of the clock that are in doubt. */
   readonly nowMs: number;
+  /** What the clock shows, if that may be later. */
+  readonly clockMs?: number;
   /** True if the items come from only a part of the repository. */
   readonly isPartial: boolean;
   readonly loss: PullLoss | null;
@@ -127,7 +138,7 @@ export class Ranking {
     this.rule = rule;
     this.#given = given;
     const caches = dependsOnPulls(rule) && rule.amount > 0 ? (given.caches ?? []) : [];
-    this.#silentCaches = silentCachesFor(rule, caches, given.nowMs);
+    this.#silentCaches = silentCachesFor(rule, caches, given);
     this.#versionsOf = versionsBy(rule);
   }
 
@@ -176,7 +187,7 @@ export class Ranking {
     const { loss, nowMs } = this.#given;
     if (loss === null || !dependsOnPulls(rule) || nowMs > lossEndsMs(rule, loss)) return false;
     if (rule.template !== "nDaysSinceLastPull" && this.#afterLoss >= rule.amount) return false;
-    if (candidate.createdMs > loss.untilMs) return false;
+    if ((candidate.createdFromMs ?? candidate.createdMs) > loss.untilMs) return false;
     // Repeated crashes must not keep an unused artifact for ever, so one that has been idle for two
     // windows gets only one postponement. A pull of an idle artifact is written before the response.
     const windowMs = lossEndsMs(rule, loss) - loss.untilMs;
@@ -187,7 +198,10 @@ export class Ranking {
 
   /** Returns a silent cache whose unreported pulls might make the rule retain the item. */
   silentCacheOf({ candidate }: Item): KnownCache | undefined {
-    return this.#silentCaches.find((cache) => mayStillServe(this.rule, cache, candidate));
+    const { createdFromMs: createdMs = candidate.createdMs, pulledMs } = candidate;
+    return this.#silentCaches.find((cache) =>
+      mayStillServe(this.rule, cache, { createdMs, pulledMs }),
+    );
   }
 
   /** An item without a version cannot be ranked, so it stays. */

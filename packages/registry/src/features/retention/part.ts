@@ -1,13 +1,15 @@
 // Evaluates the rules on one part of a repository. The artifacts are read from one snapshot and packed.
 // A first pass shows them to each rule's ranking, and a second decides on them, both a page at a time.
 
-import type { Env } from "@sampan/env";
+import { type Env, trustedTime } from "@sampan/env";
 import type { Reader } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
+import { Ages } from "../../meta/ages/ages.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { readImmutableTags } from "../immutability/immutable-tags.store.ts";
 import { listKnownCaches } from "../pulls/caches.store.ts";
 import { readPullLoss } from "../pulls/counters.store.ts";
+import { atEarliest, atLatest } from "./candidate-times.ts";
 import { listCandidates } from "./candidates.store.ts";
 import {
   type Candidate,
@@ -44,6 +46,7 @@ export interface Evaluator extends Pick<Removal, "store" | "localRepository" | "
 
 export interface Part extends Pick<Removal, "immutable" | "related" | "loss" | "evaluated"> {
   readonly nowMs: number;
+  readonly ages: Ages;
   /** The digest after which the next part starts, or null if this is the last. */
   readonly next: Digest | null;
   /** Yields the items in order, with the verdicts of those that the rules and minimums keep. */
@@ -68,11 +71,22 @@ export async function evaluatePart(
   const { candidates, caches, ...part } = await withSnapshot(run.store, (at) =>
     readPart(at, run, { repository, labelsCount }, after),
   );
-  const nowMs = run.env.clock.now();
+  const { ages } = part;
+  const nowMs = trustedTime(run.env.clock).earliestNow();
   const isPartial = after !== null || part.next !== null;
-  const expiryOf = expiryReader(run, repository);
-  const rankings = (of: readonly Rule[]) =>
-    of.map((rule) => new Ranking(rule, { nowMs, isPartial, loss: part.loss, caches }));
+  const expiryOf = expiryReader(run, repository, ages);
+  const given = {
+    nowMs,
+    clockMs: run.env.clock.now(),
+    isPartial,
+    loss: part.loss && { ...part.loss, untilMs: ages.latestUseMs(part.loss.untilMs) },
+    caches: caches.map((cache) => ({
+      ...cache,
+      pulledMs: ages.latestUseMs(cache.pulledMs),
+      lastSeenMs: ages.latestUseMs(cache.lastSeenMs),
+    })),
+  };
+  const rankings = (of: readonly Rule[]) => of.map((rule) => new Ranking(rule, given));
   const own = createJudge(run, rankings(rules), { nowMs, expiryOf });
   const minimums = createJudge(run, rankings(rulesFor(run.minimums, repository)), {
     nowMs,
@@ -82,13 +96,15 @@ export async function evaluatePart(
   const wholesOf = (page: readonly Candidate[]) =>
     new Map(page.map((each) => [each, itemsOf(each, "artifact")[0] as Item]));
 
-  for (const page of candidates) {
+  for (const stored of candidates) {
+    const page = stored.map((each) => atEarliest(ages, each));
     await own.rank(page.flatMap((each) => itemsOf(each, run.unit)));
     await minimums.rank([...wholesOf(page).values()]);
   }
 
   async function* pages() {
-    for (const page of candidates) {
+    for (const stored of candidates) {
+      const page = stored.map((each) => atLatest(ages, each));
       const items = page.flatMap((each) => itemsOf(each, run.unit));
       const kept = await own.decide(items);
       const wholes = wholesOf(page);
@@ -100,8 +116,12 @@ export async function evaluatePart(
         kept.set(item, verdict);
         item.reason = whole.reason ?? "";
       }
+      // The log shows the stored times, and a deletion checks that they are unchanged.
+      for (const [index, item] of stored.flatMap((each) => itemsOf(each, run.unit)).entries())
+        Object.assign(items[index] as Item, item);
       yield { items, kept };
     }
+    await ages.save(run.store);
   }
   return { ...part, nowMs, pages };
 }
@@ -114,9 +134,11 @@ async function readPart(
 ) {
   const { repository, labelsCount } = of;
   const immutable = await readImmutableTags(reader, repository);
+  const ages = new Ages(run.env.clock);
   const [loss, caches] = await Promise.all([
     readPullLoss(reader),
     listKnownCaches(reader, repository),
+    ages.load(reader),
   ]);
   const candidates = new PackedPages<Candidate>();
   /** The digests of each page, in order and joined, which takes far less memory than a set. */
@@ -141,6 +163,7 @@ async function readPart(
     if (next === null || size >= run.partSizeMax) {
       const isKnown = next === null && after === null && related.size <= relatedMax;
       return {
+        ages,
         candidates,
         evaluated,
         next,
@@ -216,12 +239,13 @@ function createJudge(
 }
 
 /** Reads the expiry of each artifact at most once, so both passes see the same. */
-function expiryReader(run: Evaluator, repository: RepositoryName): ExpiryOf {
+function expiryReader(run: Evaluator, repository: RepositoryName, ages: Ages): ExpiryOf {
   const known = new Map<Digest, number | null>();
   return async (candidate) => {
     const { digest } = candidate;
     if (!known.has(digest)) {
-      known.set(digest, await readExpiry(run.localRepository(repository, run.actor), candidate));
+      const latest = atLatest(ages, candidate.stored ?? candidate);
+      known.set(digest, await readExpiry(run.localRepository(repository, run.actor), latest));
       if (known.size % readsTogether === 0) await run.pause();
     }
     return known.get(digest) ?? null;

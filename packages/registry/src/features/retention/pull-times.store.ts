@@ -22,14 +22,29 @@ export async function readLastPulls(
   repository: RepositoryName,
   manifests: readonly PushedManifest[],
 ): Promise<number[]> {
+  return (await readPulls(reader, repository, manifests)).map(({ counted }) =>
+    Math.max(...counted),
+  );
+}
+
+/** Returns the pull times of each manifest and its children. */
+export async function readPulls(
+  reader: Reader,
+  repository: RepositoryName,
+  manifests: readonly PushedManifest[],
+): Promise<{ counted: number[]; beforePush: number[] }[]> {
   const digests = manifests.map(({ digest }) => digest);
-  const times = (await readKnownPulls(reader, repository, digests)).map((each) => each ?? 0);
+  const times = (await readKnownPulls(reader, repository, digests)).map((each) => ({
+    counted: [each ?? 0],
+    beforePush: [] as number[],
+  }));
   for (const [index, { digest, mediaType, pushedMs }] of manifests.entries()) {
     if (mediaType !== mediaTypes.ociIndex && mediaType !== mediaTypes.dockerManifestList) continue;
     const children = await countedChildren(reader, digest);
     const ofChildren = await readKnownPulls(reader, repository, children);
-    const sincePush = ofChildren.flatMap((each) => (each !== null && each >= pushedMs ? each : []));
-    times[index] = Math.max(times[index] ?? 0, ...sincePush);
+    for (const each of ofChildren) {
+      if (each !== null) times[index]?.[each >= pushedMs ? "counted" : "beforePush"].push(each);
+    }
   }
   return times;
 }

@@ -16,6 +16,7 @@ import { lastPushMs } from "../../content/manifests/repeated-pushes.ts";
 import type { OpenLocalRepository } from "../../content/repositories/local-repository.ts";
 import type { Cause } from "../../core/cause.ts";
 import { FinalJobError } from "../../jobs/job-kind.ts";
+import { Ages } from "../../meta/ages/ages.ts";
 import { manifestKey, tagKey } from "../../meta/keys.ts";
 import { readable } from "../../meta/record-bytes.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
@@ -144,7 +145,10 @@ function childKeeper({ env, graceMs, evaluated }: Removal, index: Candidate): Is
   return async (reader, child) => {
     if (evaluated.has(child.digest)) return true;
     const pushedMs = (await lastPushMs(reader, child)) ?? 0;
-    return pushedMs > Math.max(index.createdMs, env.clock.now() - graceMs);
+    const ages = new Ages(env.clock);
+    return (
+      ages.latestMs(pushedMs) > ages.earliestMs(index.createdMs) && ages.ageOf(pushedMs) < graceMs
+    );
   };
 }
 
@@ -199,7 +203,7 @@ export async function removeTag(removal: Removal, item: Item): Promise<Verdict> 
     const record = await transaction.get(tagKey(repository, tag));
     if (readable(record, decodeTag)?.pushedMs !== item.pushedMs) return true;
     const [sparedMs = 0] = await readSparedUntil(transaction, repository, [digest]);
-    if (sparedMs > env.clock.now()) return true;
+    if (sparedMs > (item.candidate.sparedUntilMs ?? 0)) return true;
     if (await hasOtherLabels(transaction, repository, item.candidate)) return true;
     if (!pullsCount) return false;
     if (await hasLostPulls(transaction, removal)) return true;

@@ -9,6 +9,7 @@ import type { Cause } from "../../core/cause.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { markNow } from "../gc/mark-phase.store.ts";
 import { hasTrash } from "../trash/entries/capture.store.ts";
+import { youthOf } from "./candidate-times.ts";
 import {
   type Candidate,
   dependsOnPulls,
@@ -140,14 +141,8 @@ function lossWarning(rules: readonly Rule[], loss: PullLoss, nowMs: number): str
 }
 
 /** Returns the reason why an item that no rule retains stays anyway, or null. */
-function protection(
-  { graceMs }: Run,
-  { tags, candidate }: Item,
-  { immutable, nowMs }: Part,
-): Verdict | null {
-  if (tags.some((tag) => immutable.has(tag))) return "IMMUTABLE";
-  if ((candidate.sparedUntilMs ?? 0) > nowMs) return "RESTORED";
-  return tags.length === 0 && candidate.repushedMs > nowMs - graceMs ? "RECENT" : null;
+function protection({ graceMs }: Run, item: Item, { immutable, ages }: Part): Verdict | null {
+  return item.tags.some((tag) => immutable.has(tag)) ? "IMMUTABLE" : youthOf(ages, item, graceMs);
 }
 
 async function removeAll(

@@ -33,12 +33,12 @@ export function isSilent({ lastSeenMs }: Pick<KnownCache, "lastSeenMs">, nowMs: 
 export function silentCachesFor(
   rule: Rule,
   caches: readonly KnownCache[],
-  nowMs: number,
+  { nowMs, clockMs = nowMs }: { readonly nowMs: number; readonly clockMs?: number },
 ): KnownCache[] {
   const windowMs = windowMsOf(rule);
   return caches.filter(
     ({ pulledMs, lastSeenMs }) =>
-      isSilent({ lastSeenMs }, nowMs) &&
+      isSilent({ lastSeenMs }, clockMs) &&
       nowMs - lastSeenMs <= windowMs + goneAfterMs &&
       pulledMs >= lastSeenMs - windowMs,
   );

@@ -109,12 +109,12 @@ check("a requester retains ten exports, for a day", async (api) => {
   const { store, env } = api;
   let id = 0;
   for (let count = 0; count < 11; count += 1) ({ id } = await exported(api));
-  await deleteExpiredExports(store, env.clock.now());
+  await deleteExpiredExports(store, env.clock);
   assert.deepEqual([await countKeys(store, 1), await countKeys(store, 2)], [10, 10]);
   api.pass(exportLifetimeMs);
   assert.equal((await api.call(`GET ${base}/execution/${id}`)).json.file_present, false);
   assert.equal(codeOf(await api.call(`GET ${base}/download/${id}`)), "404 NOT_FOUND");
-  await deleteExpiredExports(store, env.clock.now());
+  await deleteExpiredExports(store, env.clock);
   assert.deepEqual([await countKeys(store, 1), await countKeys(store, 2)], [0, 0]);
 });
 

@@ -1,11 +1,12 @@
 // The SCAN_DATA_EXPORT job, which writes a project's findings to a CSV file, and the loop that
 // deletes expired files.
 
-import { assert, type Env, errorMessage } from "@sampan/env";
+import { assert, type Clock, type Env, errorMessage } from "@sampan/env";
 import { runPeriodically } from "@sampan/env/async";
 import type { Store } from "@sampan/kv/txn";
 import { filterOf } from "../../core/repository-limit.ts";
 import type { JobKind } from "../../jobs/job-kind.ts";
+import { readAge } from "../../meta/ages/ages.ts";
 import { isStoreFailure } from "../../meta/outcome.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { findProjectById } from "../projects/projects.store.ts";
@@ -162,9 +163,10 @@ async function deleteOldest(store: Store, owner: string): Promise<void> {
   for (const { id } of own.slice(retainedMax - 1)) await deleteExportFile(store, id);
 }
 
-export async function deleteExpiredExports(store: Store, nowMs: number): Promise<void> {
+export async function deleteExpiredExports(store: Store, clock: Clock): Promise<void> {
   for await (const file of exportFiles(store)) {
-    if (isExpired(file, nowMs)) await deleteExportFile(store, file.id);
+    const ageMs = await readAge(clock, store, [file.createdMs]);
+    if (isExpired(file, file.createdMs + ageMs)) await deleteExportFile(store, file.id);
   }
 }
 
@@ -173,7 +175,7 @@ export function createExportCleanup(
   store: Store,
 ): { run(signal: AbortSignal): Promise<void> } {
   const run = () =>
-    deleteExpiredExports(store, env.clock.now()).catch((error: unknown) => {
+    deleteExpiredExports(store, env.clock).catch((error: unknown) => {
       if (!isStoreFailure(error)) throw error;
       env.log.warn("cannot delete expired exports; retrying later", { error: errorMessage(error) });
     });

@@ -156,11 +156,15 @@ test("retention and garbage collection keep a damaged image, and delete the othe
   for (const name of ["link", "outline", "tag-times", "pull"]) {
     await withMeta({}, async (meta) => {
       const { env, calm: store } = meta;
-      const bad = await pushSigned(store, "bad");
+      const bad = await pushSigned(store, "bad", { nowMs: Date.UTC(2020, 0) });
       const [old, loose] = [testImage("old"), testImage("loose")];
-      await pushAt(store, old, { repository: app, tags: ["old"], nowMs: 2_000 });
-      await pushAt(store, testImage("new"), { repository: app, tags: ["new"], nowMs: 3_000 });
-      await pushAt(store, loose, { repository: app, tags: [], nowMs: 1_000 });
+      await pushAt(store, old, { repository: app, tags: ["old"], nowMs: Date.UTC(2021, 0) });
+      await pushAt(store, testImage("new"), {
+        repository: app,
+        tags: ["new"],
+        nowMs: Date.UTC(2022, 0),
+      });
+      await pushAt(store, loose, { repository: app, tags: [], nowMs: Date.UTC(2020, 0) });
       const undo = await damage(store, records[name]?.(app, bad) as Key);
       const walk = { sinceMs: 9_000, actor: "gc", found() {} };
       await deleteUntagged({ env, store, signal: new AbortController().signal }, walk);
@@ -202,7 +206,7 @@ checkApi("an image is deleted completely without its outline and its content", a
 
 checkApi("a damaged entry of the recycle bin is reported, listed and purged", async (api) => {
   const { store, must } = api;
-  await pushSigned(store, "bad");
+  await pushSigned(store, "bad", { nowMs: Date.UTC(2020, 0) });
   await must("DELETE /projects/library/repositories/app/artifacts/bad");
   const [entry] = await entriesIn(store);
   ok(entry);

@@ -1,12 +1,14 @@
 // Limits the history of each tag by age and by count. The newest change beyond a limit stays as the start
 // of the history, because its state may have lasted into the period that is retained.
 
-import { type Env, errorMessage, ok } from "@sampan/env";
+import { type Clock, type Env, errorMessage, ok } from "@sampan/env";
 import { runPeriodically } from "@sampan/env/async";
 import type { Key, Reader, Store, Transaction } from "@sampan/kv/txn";
 import { trashPeriodMsMax } from "../../core/trash-period.ts";
+import { Ages } from "../../meta/ages/ages.ts";
 import { under } from "../../meta/keys.ts";
 import { isStoreFailure, runTransaction } from "../../meta/outcome.ts";
+import { withSnapshot } from "../../meta/snapshot.ts";
 import { millisecondsOf } from "../backup/origin.store.ts";
 import { isReadOnly } from "../configuration/configuration.store.ts";
 import { findProjectById } from "../projects/projects.store.ts";
@@ -27,7 +29,7 @@ const delayMs = 15 * 60_000;
 /** A change within the period of the project's recycle bin stays regardless of age and count. */
 export const historyLimits = { ageMs: 90 * dayMs, changesPerTag: 1_000, changesPerStep: 500 };
 
-type Expiry = typeof historyLimits & { readonly nowMs: number };
+type Expiry = typeof historyLimits & { readonly clock: Clock };
 
 export async function runExpiry(env: Env, store: Store, signal: AbortSignal): Promise<void> {
   const startedMs = env.clock.now();
@@ -37,7 +39,7 @@ export async function runExpiry(env: Env, store: Store, signal: AbortSignal): Pr
     if (!isStoreFailure(error)) throw error;
     env.log.warn("cannot maintain the tag history", { error: errorMessage(error) });
   };
-  const expire = () => expireHistory(store, { ...historyLimits, nowMs: env.clock.now() }, signal);
+  const expire = () => expireHistory(store, { ...historyLimits, clock: env.clock }, signal);
   const run = () => begin().then(expire).catch(warn);
   await begin().catch(warn);
   await runPeriodically(env.clock, { delayMs, intervalMs: dayMs, run }, signal);
@@ -58,21 +60,25 @@ export async function expireHistory(
   expiry: Expiry,
   signal: AbortSignal,
 ): Promise<void> {
+  const ages = new Ages(expiry.clock);
+  await withSnapshot(store, (reader) => ages.load(reader));
   let position: Position = { end: under(changesPrefix).end, tag: "", kept: 0, start: null };
   while (position.end !== null && !signal.aborted && !(await isReadOnly(store))) {
     const step = await runTransaction<Position, never>(store, async (transaction) =>
-      ok(await expirePage(transaction, expiry, position)),
+      ok(await expirePage(transaction, expiry, position, ages)),
     );
     // A conflict means that another registry is doing the same work.
     if (!step.ok) return;
     position = step.value;
   }
+  await ages.save(store);
 }
 
 async function expirePage(
   transaction: Transaction,
-  { nowMs, ageMs, changesPerTag, changesPerStep: limit }: Expiry,
+  { ageMs, changesPerTag, changesPerStep: limit }: Expiry,
   position: Position,
+  ages: Ages,
 ): Promise<Position> {
   const range = { ...under(changesPrefix), end: position.end };
   const entries = await transaction.scan(range, { limit, reverse: true });
@@ -96,7 +102,8 @@ async function expirePage(
     }
     kept += 1;
     // The store's time protects a change from a registry whose clock was behind.
-    const age = nowMs - Math.max(change.atMs, millisecondsOf(change.startTs));
+    const committedMs = millisecondsOf(change.startTs);
+    const age = ages.ageOf(committedMs, Math.max(change.atMs, committedMs));
     if (age <= ageMs && kept < changesPerTag) continue;
     const { projectId } = change;
     const periodMs = periods.get(projectId) ?? (await trashPeriodOf(transaction, projectId));

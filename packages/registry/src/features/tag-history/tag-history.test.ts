@@ -215,8 +215,8 @@ check("changes expire by count and by age, but not within the bin's period", asy
   value(await saveTrashSettings(store, { retentionMs: 7 * dayMs }));
   const expire = async (days: number) => {
     const limits = { ...historyLimits, changesPerTag: 2, changesPerStep: 1 };
-    const nowMs = env.clock.now() + days * dayMs;
-    await expireHistory(store, { ...limits, nowMs }, new AbortController().signal);
+    const clock = { ...env.clock, now: () => env.clock.now() + days * dayMs };
+    await expireHistory(store, { ...limits, clock }, new AbortController().signal);
     return (await rowsOf(store, changesPrefix)).length;
   };
   assert.equal(await expire(6), 6);

@@ -35,7 +35,7 @@ import { findLabels } from "../../labels/labels.store.ts";
 import type { Project } from "../../projects/projects.store.ts";
 import {
   keptMsOf,
-  keptSinceMs,
+  keptSince,
   keptUntilMs,
   readMinAgeMs,
   readTrashPeriod,
@@ -283,7 +283,7 @@ async function apiEntries(
       pull_time: entry.pulledMs === null ? null : isoTime(entry.pulledMs),
       deletion_time: isoTime(entry.deletedMs),
       guaranteed_time: isoTime(
-        keptSinceMs(period, entry.deletedMs) +
+        Math.max(...keptSince(period, entry.deletedMs)) +
           Math.min(minAgeMs, keptMsOf(period, entry.deletedMs)),
       ),
       expiry_time: isoTime(keptUntilMs(period, entry.deletedMs)),

@@ -17,7 +17,7 @@
 // An entry holds its blobs and manifests with ordinary references (`Sf` in meta/keys.ts), from a
 // repository `~PROJECT/ID` that no request can name. Every release's garbage collection respects them.
 
-import type { Key, Range } from "@sampan/kv/txn";
+import type { Key, Range, Timestamp } from "@sampan/kv/txn";
 import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
 import { digestSegment, textSegment, u32Segment, u64Segment } from "../../../meta/key-segments.ts";
 import { bytes, featurePrefix, referenceKey, referencesRange, under } from "../../../meta/keys.ts";
@@ -45,6 +45,10 @@ export function idPrefixAt(ms: number): string {
 
 export function deletedMsIn(id: string): number {
   return Number.parseInt(id.slice(0, 12), 16);
+}
+
+export function startTsIn(id: string): Timestamp {
+  return BigInt(`0x${id.slice(12, 28)}`);
 }
 
 /** Reads the ID from a key that ends with one. */

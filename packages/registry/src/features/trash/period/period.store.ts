@@ -96,13 +96,13 @@ export function keptMsOf({ periodMs, source, former }: TrashPeriod, deletedMs: n
   return former && deletedMs < former.untilMs ? Math.max(keptMs, former.periodMs) : keptMs;
 }
 
-/** Returns the time from which an entry's period and minimum age count. */
-export function keptSinceMs({ restoredMs = 0 }: TrashPeriod, deletedMs: number): number {
-  return Math.max(deletedMs, restoredMs);
+/** An entry's period and minimum age count from the last of these times. */
+export function keptSince({ restoredMs }: TrashPeriod, deletedMs: number): number[] {
+  return restoredMs === undefined ? [deletedMs] : [deletedMs, restoredMs];
 }
 
 export function keptUntilMs(period: TrashPeriod, deletedMs: number): number {
-  return keptSinceMs(period, deletedMs) + keptMsOf(period, deletedMs);
+  return Math.max(...keptSince(period, deletedMs)) + keptMsOf(period, deletedMs);
 }
 
 /** Runs in the transaction that finishes the restore of a backup. */

@@ -2,10 +2,11 @@
 // of the same name has none of them. The trusted signers and VEX documents are keyed by ID and may be
 // large, so they stay where they are.
 
-import { ok, type Result } from "@sampan/env";
+import { type Clock, ok, type Result } from "@sampan/env";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
 import { deferredProjectCleanups } from "../../../content/cleanup.ts";
 import type { ProjectName } from "../../../core/project-name.ts";
+import { readAge } from "../../../meta/ages/ages.ts";
 import { type CommitFailure, runTransaction } from "../../../meta/outcome.ts";
 import { ignoreUnreadable, readable } from "../../../meta/record-bytes.ts";
 import { isSequenceNumber } from "../../../meta/settings.ts";
@@ -30,8 +31,9 @@ import { findPolicy } from "../../retention/records.store.ts";
 import { choiceKey } from "../../scanners/registrations.store.ts";
 import { listPolicies as listWebhooks } from "../../webhooks/policies.store.ts";
 import type { Policy as Webhook } from "../../webhooks/policy.core.ts";
+import { entriesRange } from "../entries/keys.store.ts";
 import { decodeRecord, findRecord, putRecord, rowsIn } from "../entries/records.store.ts";
-import { keptUntilMs, readTrashPeriod } from "../period/period.store.ts";
+import { keptMsOf, keptSince, keptUntilMs, readTrashPeriod } from "../period/period.store.ts";
 import {
   deletedProjectKey,
   deletedProjectsRange,
@@ -157,11 +159,19 @@ export async function forgetProject(
 }
 
 /** A commit that fails is left to the next call. */
-export function expireDeletedProjects(store: Store, nowMs: number): Promise<void> {
+export function expireDeletedProjects(store: Store, clock: Clock): Promise<void> {
   return withSnapshot(store, async (reader) => {
+    async function isDue({ project, deletedMs }: DeletedProject): Promise<boolean> {
+      const period = await readTrashPeriod(reader, project);
+      const ageMs = await readAge(clock, store, keptSince(period, deletedMs));
+      if (ageMs < keptMsOf(period, deletedMs)) return false;
+      // An entry needs its project, and outlasts it if the project was deleted by a late clock.
+      const [entry] = await reader.scan(entriesRange(project.id), { limit: 1 });
+      return readable(entry?.value, decodeRecord) === null;
+    }
     for await (const deleted of deletedProjects(reader)) {
-      const isDue = deleted.isForgotten || (await expiryMsOf(reader, deleted)) <= nowMs;
-      if (isDue) await forgetProject(store, deleted.project.id);
+      if (deleted.isForgotten || (await isDue(deleted)))
+        await forgetProject(store, deleted.project.id);
     }
   });
 }

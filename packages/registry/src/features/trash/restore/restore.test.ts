@@ -192,8 +192,8 @@ checkBin(
 
 checkBin("retention and garbage collection spare a restored image for a week", async (world) => {
   const { env, calm, restore } = world;
-  const old = await pushSigned(calm, "old", { tags: [] });
-  const newer = await pushSigned(calm, "newer", { nowMs: 2_000 });
+  const old = await pushSigned(calm, "old", { tags: [], nowMs: Date.UTC(2020, 0) });
+  const newer = await pushSigned(calm, "newer", { nowMs: Date.UTC(2021, 0) });
   await setPolicy(world, [ruleOf("latestPushedK", 1)]);
   await runPolicy(env, { store: calm });
   value(await restore());
@@ -466,7 +466,7 @@ checkApi(
       [0, 1],
       [dayMs, 0],
     ] as const) {
-      await expireDeletedProjects(store, env.clock.now() + afterMs);
+      await expireDeletedProjects(store, { ...env.clock, now: () => env.clock.now() + afterMs });
       assert.equal((await must("GET /trash/projects")).length, left);
     }
   },

@@ -1,7 +1,8 @@
 // Removes the entries and the deleted projects whose period is over. Any number of processes may do so.
 
-import { type Env, errorMessage } from "@sampan/env";
+import { type Env, errorMessage, skewMsMax } from "@sampan/env";
 import type { Entry, Key, Reader, Store } from "@sampan/kv/txn";
+import { readAge } from "../../../meta/ages/ages.ts";
 import { keyAfter } from "../../../meta/keys.ts";
 import { isUnreadable } from "../../../meta/record-bytes.ts";
 import { withSnapshot } from "../../../meta/snapshot.ts";
@@ -10,7 +11,8 @@ import { findProjectById } from "../../projects/projects.store.ts";
 import { entriesRange, entryKey, idPrefixAt } from "../entries/keys.store.ts";
 import { entryIn } from "../entries/records.store.ts";
 import { removeEntry } from "../entries/removal.store.ts";
-import { keptUntilMs, readTrashPeriod } from "../period/period.store.ts";
+import { isInOrder, readEntryAge } from "../period/entry-age.ts";
+import { keptMsOf, readTrashPeriod } from "../period/period.store.ts";
 import { expireDeletedProjects, findDeletedProject } from "../projects/deleted.store.ts";
 
 /** Returns the number of entries removed. It reads only the oldest entry of a project with none due. */
@@ -27,15 +29,23 @@ export async function expireTrash(
     const { projectId, deletedMs } = entry;
     const period = await withSnapshot(store, (reader) => periodOf(reader, projectId));
     const nowMs = env.clock.now();
-    if (period !== null && nowMs < keptUntilMs(period, deletedMs)) {
-      const untilMs = period.former?.untilMs ?? 0;
-      if (deletedMs >= untilMs) return entriesRange(projectId + 1).start;
-      return entryKey({ projectId, id: idPrefixAt(untilMs) });
+    if (period !== null) {
+      const keptMs = keptMsOf(period, deletedMs);
+      if ((await readEntryAge(env.clock, store, period, entry.id)) < keptMs) {
+        if (!isInOrder(env.clock, period, entry.id, keptMs)) return null;
+        // Entries with a shorter period, or with a time in the future, may still be due.
+        const untilMs = period.former?.untilMs ?? 0;
+        const nextMs = nowMs + skewMsMax;
+        return entryKey({
+          projectId,
+          id: idPrefixAt(deletedMs < untilMs ? Math.min(untilMs, nextMs) : nextMs),
+        });
+      }
     }
     // The time in the bin counts as the grace period of garbage collection.
     const result = await removeEntry(store, entry, {
       nowMs,
-      isUrgent: nowMs - deletedMs >= graceMs,
+      isUrgent: (await readAge(env.clock, store, [deletedMs])) >= graceMs,
     });
     if (result.ok && result.value) removed += 1;
     return null;
@@ -45,7 +55,7 @@ export async function expireTrash(
   while (!signal.aborted && !(await isReadOnly(store))) {
     const [row] = await withSnapshot(store, (reader) => reader.scan(range, { limit: 1 }));
     if (row === undefined) {
-      await expireDeletedProjects(store, env.clock.now());
+      await expireDeletedProjects(store, env.clock);
       break;
     }
     const next = await expire(row).catch(skipUnreadable(env));

@@ -1,14 +1,15 @@
 // Works out what purging the oldest entries of the recycle bins would free, before any is purged.
 
-import type { Env } from "@sampan/env";
+import { type Env, skewMsMax } from "@sampan/env";
 import type { Reader, Store } from "@sampan/kv/txn";
 import type { Digest } from "@sampan/oci/model";
 import { readBlobUses } from "../../../content/blobs/blob-uses.ts";
 import { locateBlobs } from "../../../content/manifests/batch-lookups.ts";
 import { withSnapshot } from "../../../meta/snapshot.ts";
-import { deletedMsIn, type EntryOf } from "../entries/keys.store.ts";
+import { type EntryOf, idPrefixAt } from "../entries/keys.store.ts";
 import { findEntry, membersOf } from "../entries/records.store.ts";
-import { keptSinceMs, readMinAgeMs, readTrashPeriod } from "../period/period.store.ts";
+import { isInOrder, readEntryAge } from "../period/entry-age.ts";
+import { readMinAgeMs, readTrashPeriod } from "../period/period.store.ts";
 import { listByAge } from "./eviction.store.ts";
 import { skipUnreadable } from "./expiry.ts";
 import { listSoleHolders } from "./usage.store.ts";
@@ -28,30 +29,40 @@ export async function planPurge(
   store: Store,
   wantedBytes: number,
 ): Promise<{ steps: PurgeStep[]; bytes: number }> {
-  const untilMs = env.clock.now() - (await withSnapshot(store, readMinAgeMs));
+  const minAgeMs = await withSnapshot(store, readMinAgeMs);
   const period = await withSnapshot(store, (reader) => readTrashPeriod(reader, null));
   const plan = { steps: [] as PurgeStep[], bytes: 0 };
+  const isYoung = async ({ id }: EntryOf) =>
+    (await readEntryAge(env.clock, store, period, id)) < minAgeMs;
   let planned = 0;
+  let hasSkipped = false;
   for (let after: EntryOf | null = null; ; await env.clock.sleep(0)) {
     const entries: EntryOf[] = await withSnapshot(store, (reader) => listByAge(reader, after));
     if (entries.length === 0) return plan;
     for (const entry of entries) {
-      const isYoung = keptSinceMs(period, deletedMsIn(entry.id)) > untilMs;
-      if (plan.bytes >= wantedBytes || planned >= plannedMax || isYoung) return plan;
+      if (plan.bytes >= wantedBytes || planned >= plannedMax) return plan;
+      after = entry;
+      if (await isYoung(entry)) {
+        hasSkipped = true;
+        if (!isInOrder(env.clock, period, entry.id, minAgeMs)) continue;
+        // Only entries with a time in the future can still be old enough.
+        after = { projectId: 0, id: idPrefixAt(env.clock.now() + skewMsMax + 1) };
+        break;
+      }
       const steps = await withSnapshot(store, (reader) => stepsOf(reader, entry)).catch(
         skipUnreadable(env),
       );
       for (const step of steps ?? []) {
+        if (hasSkipped && (await Promise.all(step.entries.map(isYoung))).includes(true)) continue;
         plan.steps.push(step);
         plan.bytes += step.bytes;
         planned += step.entries.length;
       }
-      after = entry;
     }
   }
 }
 
-/** A blob counts for the newest entry that holds it, so no step names an entry that is too young. */
+/** A blob counts for the last entry that holds it, so a step names only entries up to this one. */
 async function stepsOf(reader: Reader, entry: EntryOf): Promise<PurgeStep[]> {
   if ((await findEntry(reader, entry)) === null) return [];
   const digests = new Set<Digest>();
