@@ -184,12 +184,10 @@ for (const [name, contents, says, passphrase] of unsuitable) {
   });
 }
 
-test("a backup from the future is refused, and the target stays usable", async (t) => {
+test("a backup from the future is restored", async (t) => {
   const timestamp = String(BigInt(Date.now() + 86_400_000) << 18n);
   const future = await backupOf(t, { records, origin: { timestamp } });
-  assertRefused(await restore(future.directory, future.data), /clock is \d+ s behind the backup/);
-  const { directory } = await backupOf(t, { records });
-  assert.equal((await restore(directory, future.data)).code, 0);
+  assert.equal((await restore(future.directory, future.data)).code, 0);
 });
 
 test("the records of an older release are migrated at the first start", async (t) => {

@@ -237,6 +237,11 @@ class OpenStore implements EmbeddedStore {
     return snapshot;
   }
 
+  async advancePast(timestamp: Timestamp): Promise<void> {
+    this.#checkOpen();
+    await this.#parts.oracle.advancePast(timestamp);
+  }
+
   /** All transactions run in this process, so this waits only until the current ones have ended. */
   async outlive(): Promise<void> {
     this.#checkOpen();

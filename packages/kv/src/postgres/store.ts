@@ -146,6 +146,10 @@ export function createPostgresStore(
         if (holds.has(hold)) void hold.release().finally(() => holds.delete(hold));
       });
     },
+    async advancePast(timestamp) {
+      checkOpen();
+      await timestamps.tick(physicalMs(timestamp) + 1);
+    },
     async outlive() {
       checkOpen();
       const startMs = physicalMs(await timestamps.now());

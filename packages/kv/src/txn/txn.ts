@@ -53,6 +53,9 @@ export interface Store {
    */
   outlive(): Promise<void>;
 
+  /** Makes all later timestamps greater than this one. Absent if other applications share them. */
+  readonly advancePast?: ((timestamp: Timestamp) => Promise<void>) | undefined;
+
   /**
    * Waits for the transactions in flight, up to their maximum age. One that runs longer commits
    * nothing. Later calls fail with `closed`. Is idempotent.

@@ -179,12 +179,15 @@ async function checkRecords(
       );
     }
     const timestamp = BigInt(reader.origin.timestamp);
+    // After a clock was ahead, timestamps stay in the future, also those of later backups.
+    await store.advancePast?.(timestamp);
     const behindMs = await waitForTimestamp(env, store, { timestamp, signal });
     if (behindMs === 0) return marker;
     throw new IoError(
       "refused",
       `the store's clock is ${Math.ceil(behindMs / 1000)} s behind the backup, taken at ` +
-        `${new Date(reader.origin.timeMs).toISOString()}; correct the clock, or retry after that time`,
+        `${new Date(reader.origin.timeMs).toISOString()}; correct the clock, or move the cluster's ` +
+        `timestamps past ${timestamp} with PD's POST /pd/api/v1/admin/reset-ts`,
     );
   } catch (error) {
     // A new directory must not stay bound to a shared store that was refused.

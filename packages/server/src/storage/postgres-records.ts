@@ -93,6 +93,7 @@ function asRecordStore(store: PostgresStore): RecordStore {
     transact: (fn) => store.transact(fn),
     snapshot: (at, options) => store.snapshot(at, options),
     longSnapshot: () => store.longSnapshot(),
+    advancePast: store.advancePast?.bind(store),
     outlive: () => store.outlive(),
     close: () => store.close(),
     run: (signal) => store.run(signal),
