@@ -389,8 +389,8 @@ test("items condemned by a collector with a wrong clock do not delay the delete 
       value(await condemnUnneeded(world.store, await freed(), look));
     }
     await world.pass(graceMs + 20 * secondMs);
-    assert.equal((await world.blobs.list(null, 1_000)).length, 2 * wrongNotes);
-    assert.equal(await keysOf(world, keyPrefixes.content), wrongNotes);
+    assert.equal((await world.blobs.list(null, 1_000)).length, 0);
+    assert.equal(await keysOf(world, keyPrefixes.content), 0);
   }));
 
 const listAllWork = (reader: Reader, stage: "freed") =>
