@@ -51,7 +51,7 @@ test("three agents get a blob over TLS, byte for byte, and one of them dies on t
         await agent.connect(supernode.address);
         const { node } = agent.identity;
         const trust = { opening: 1, isSure: true };
-        const expiresMs = env.clock.now() + 60_000;
+        const expiresMs = env.clock.now() + 600_000;
         const ticket = { ...trust, digest: digest.value, node, expiresMs };
         const held = await agent.pieces.open(digest.value, bytes);
         const signed = keys.cluster.signer.ticket(ticket);
