@@ -32,7 +32,7 @@ const p2pParts = ["core", "wire", "identity", "pieces", "source", "files", "exch
 
 const p2pFolders: readonly Area[] = [
   p2pFolder("wire", {
-    values: ["identity/certificate.ts", "source/registry-location.ts"],
+    values: ["identity/certificate.ts", "identity/validity.ts", "source/registry-location.ts"],
     types: ["core", "identity"],
     why: "a link carries messages without acting on them",
   }),

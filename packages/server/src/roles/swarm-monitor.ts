@@ -21,10 +21,10 @@ export interface SwarmMonitor {
 
 export function createSwarmMonitor(env: Env, view: () => SwarmView, version: string): SwarmMonitor {
   const { clock } = env;
-  const monitor = createHealthMonitor(
-    clock,
-    bindChecks({ clock, version, view }, [...swarmChecks, clockLeap]),
-  );
+  const monitor = createHealthMonitor(clock, [
+    ...bindChecks({ clock, version, view }, swarmChecks),
+    ...bindChecks({ clock }, [clockLeap]),
+  ]);
   const publish = createHealthReporter(env);
   const refresh = async (which: "all" | "due"): Promise<void> => {
     await monitor.refresh(which);

@@ -30,7 +30,7 @@ import {
   leapsInDoubt,
   type Peer,
   slowestTime,
-} from "./peers.core.ts";
+} from "./peers.ts";
 
 type Self = Pick<Reading, "instance" | "name">;
 

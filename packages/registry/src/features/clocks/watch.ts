@@ -5,7 +5,7 @@ import { onTicks, runPeriodically, SingleFlight, sleepUnlessAborted } from "@sam
 import { bindChecks, type HealthCheck } from "@sampan/env/health";
 import type { Store } from "@sampan/kv/txn";
 import { clockSkew, type OtherClock } from "./clocks.health.ts";
-import { isRunning, shownBy } from "./peers.core.ts";
+import { isRunning, shownBy } from "./peers.ts";
 import { type ReferenceClock, ReferenceWatch } from "./reference.ts";
 import { SharedHistory } from "./shared-history.ts";
 
@@ -71,13 +71,11 @@ export function watchClocks(
 
   function others(): OtherClock[] {
     return [
-      ...shared.peers
-        .filter(isRunning)
-        .map((peer) => ({
-          name: peer.name,
-          aheadMs: shownBy(peer) - clock.now(),
-          isRegistry: true,
-        })),
+      ...shared.peers.filter(isRunning).map((peer) => ({
+        name: peer.name,
+        aheadMs: shownBy(peer) - clock.now(),
+        isRegistry: true,
+      })),
       ...watches.map(({ reference, aheadMs }) => ({
         name: reference.name,
         aheadMs,
