@@ -42,10 +42,12 @@ export class Installation {
   /** The bodies that the webhook's target has received. */
   readonly deliveries: string[] = [];
   isReplicaReachable = true;
+  isWebhookReachable = true;
   readonly #world: SimulatedWorld;
   readonly #parts: InstallationParts;
   readonly #replica: Site;
   readonly #lives = new Map<RegistryName, Life>();
+  readonly #clockErrorsMs = new Map<string, number>();
   #starts = 0;
 
   constructor(world: SimulatedWorld, parts: InstallationParts) {
@@ -58,7 +60,7 @@ export class Installation {
     this.#replica = new Site(world, { ...parts, ...replica });
   }
 
-  async setUp(): Promise<void> {
+  async setUp(replicationPolicy: object = {}): Promise<void> {
     const { env } = this.database.process;
     await this.database.start(this.#parts.installed.openCheckpoint(installedName, env, {}));
     this.#replica.machine.start();
@@ -71,6 +73,7 @@ export class Installation {
       trigger: { type: "event_based" },
       enabled: true,
       override: true,
+      ...replicationPolicy,
     });
     await this.create("projects/library/webhook/policies", {
       name: "pushes",
@@ -83,6 +86,7 @@ export class Installation {
   start(name: RegistryName): void {
     this.#starts += 1;
     const process = this.#world.process(`${name}-${this.#starts}`);
+    process.jumpWallClock(this.#clockErrorsMs.get(name) ?? 0);
     const env = { ...process.env, network: this.#network(process.env, name) };
     const store = this.database.connect();
     const deps = plant(this.#parts.without, { store, blobs: this.blobs });
@@ -103,6 +107,14 @@ export class Installation {
     life?.process.kill();
     life?.onKill(null);
     await life?.store.close();
+  }
+
+  /** The step outlasts a restart. */
+  stepClock(host: RegistryName | "replica", byMs: number): void {
+    const errorMs = (this.#clockErrorsMs.get(host) ?? 0) + byMs;
+    this.#clockErrorsMs.set(host, errorMs);
+    if (host === "replica") this.#replica.machine.setClockError(errorMs);
+    else this.#lives.get(host)?.process.jumpWallClock(byMs);
   }
 
   /** Lets time pass with all processes suspended, which costs no work. */
@@ -167,6 +179,7 @@ export class Installation {
           if (this.isReplicaReachable) return toReplica.send(request);
           throw new IoError("unreachable", "the replica is down");
         }
+        if (!this.isWebhookReachable) throw new IoError("unreachable", "the target is down");
         for await (const body of request.body?.open() ?? []) this.deliveries.push(String(body));
         return responseOf({ status: 200, header: () => null, body: Buffer.alloc(0) });
       },

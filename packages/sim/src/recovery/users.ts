@@ -27,8 +27,12 @@ export class Users {
     this.#images = new Images(env.random);
   }
 
+  newImage(): Image {
+    return this.#images.image("v");
+  }
+
   async push(): Promise<Image> {
-    const image = this.#images.image("v");
+    const image = this.newImage();
     await this.installation.client("any").push(image, image.name);
     this.tags.set(image.name, image);
     this.operations.add("push");

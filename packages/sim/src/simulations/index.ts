@@ -1,6 +1,7 @@
 // The simulations by name.
 
 import type { Simulation } from "../simulation.ts";
+import { clocks } from "./clocks.ts";
 import { features } from "./features.ts";
 import { fullDisk } from "./full-disk.ts";
 import { jobs } from "./jobs.ts";
@@ -25,6 +26,7 @@ export const simulations: readonly Simulation[] = [
   replication,
   features,
   recovery,
+  clocks,
 ];
 
 export function findSimulation(name: string): Simulation | null {

@@ -20,8 +20,7 @@ export const recovery: Simulation = {
   summary: "two registries whose store loses commits, and whose blobs are lost or altered",
   checks: plantedFaults,
   prepare: async (without) => {
-    const installed = await installRegistry();
-    await installRegistry(loadApi);
+    const installed = await installWithApi();
     return (world, faults) => runRecovery(world, { installed, without, faults });
   },
 };
@@ -60,6 +59,12 @@ async function runRecovery(
   }
   problems.push(...(await installation.database.read(brokenInvariants)));
   return { operations: users.operations.tally, problems };
+}
+
+export async function installWithApi(): Promise<InstallationParts["installed"]> {
+  const installed = await installRegistry();
+  await installRegistry(loadApi);
+  return installed;
 }
 
 /** The first request to the management API loads modules, which takes real time. */
