@@ -345,6 +345,7 @@ export const areas: readonly Area[] = [
       "packages/env/src/parse",
       "packages/env/src/backoff.ts",
       "packages/env/src/cache.ts",
+      "packages/env/src/time/deadlines.core.ts",
     ],
     types: ["packages/env", "packages/registry", "packages/scanner", "packages/trust"],
     why: pureNote,

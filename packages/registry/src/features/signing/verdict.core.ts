@@ -1,6 +1,6 @@
 // The stored verdict of an image, and how the pull gate reads it. Property names are stored names.
 
-import { isDueAt } from "@sampan/env";
+import { isDueAt } from "@sampan/env/deadlines";
 import type { Digest } from "@sampan/oci/model";
 import type { SignatureFormat, Verdict } from "@sampan/trust/model";
 

@@ -1,7 +1,8 @@
 // Deliveries, and the rules that decide whether one is retried or given up.
 
-import { isDueAt, isFuture, type TrustedTime } from "@sampan/env";
+import type { TrustedTime } from "@sampan/env";
 import { backoffMs } from "@sampan/env/backoff";
+import { isDueAt, isFuture } from "@sampan/env/deadlines";
 import type { WebhookEventType } from "../../schema/webhook.ts";
 import type { Format } from "./policy.core.ts";
 

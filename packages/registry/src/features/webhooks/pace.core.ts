@@ -1,6 +1,6 @@
 // Spaces the requests to one chat URL. All targets with that URL share its state, and take turns.
 
-import { isFuture } from "@sampan/env";
+import { isFuture } from "@sampan/env/deadlines";
 import type { RateLimit } from "./chat.core.ts";
 import { attemptMsMax } from "./delivery.core.ts";
 

@@ -3,7 +3,7 @@
 // A version never falls, so one from the future is inherited by every later write of the tag at that site.
 // The push time is not inherited, and takes the version's place.
 
-import { isFuture, skewMsMax } from "@sampan/env";
+import { isFuture } from "@sampan/env/deadlines";
 import { distributionErrors } from "@sampan/oci/model";
 import type { Found } from "../deletion/ownership.core.ts";
 
@@ -35,5 +35,5 @@ export function isLaterWrite(ours: Write, theirs: Write, nowMs: number): boolean
   // Their push has happened, so a clock is wrong by at least this much. If that is more than the age of
   // our push, the times say nothing about the order, and the write that arrives last wins.
   const errorMs = theirs.pushedMs - nowMs;
-  return errorMs > Math.max(nowMs - ours.pushedMs, skewMsMax);
+  return isFuture(theirs.pushedMs, nowMs) && errorMs > nowMs - ours.pushedMs;
 }
