@@ -9,7 +9,7 @@ import { findGrowth, renderTrend } from "./trend.ts";
 const usage = `usage: npm run sim -- growth [OPTIONS]
 
   --years N    how long the registry runs (default 5)
-  --rounds N   rounds of work in each year (default 12)
+  --rounds N   rounds of work in each year (default 6)
   --seed N     (default 1)`;
 
 export async function growthMain(args: readonly string[]): Promise<number> {
@@ -33,7 +33,7 @@ export async function growthMain(args: readonly string[]): Promise<number> {
 
 function parseSettings(args: readonly string[]): GrowthSettings {
   const option = (value: string) => ({ type: "string", default: value }) as const;
-  const options = { years: option("5"), rounds: option("12"), seed: option("1") };
+  const options = { years: option("5"), rounds: option("6"), seed: option("1") };
   const { values } = parseArgs({ args: [...args], options });
   const whole = (name: keyof typeof options, min: number, max: number) => {
     const value = Number(values[name]);
