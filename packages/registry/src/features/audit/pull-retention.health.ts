@@ -5,7 +5,7 @@ import { readHead } from "../../events/log.ts";
 import type { CheckDeps } from "../../meta/health.ts";
 import { eventTermRange } from "../../meta/keys.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
-import { readPullRetention } from "./pull-retention.store.ts";
+import { readPullRetention } from "./pull-retention.ts";
 
 export const auditPullsUnlimited: HealthCheck<CheckDeps> = {
   name: "audit-pulls-unlimited",

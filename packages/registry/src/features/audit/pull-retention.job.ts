@@ -11,7 +11,7 @@ import { runTransaction } from "../../meta/outcome.ts";
 import { findSetting, putSetting } from "../../meta/settings.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { isReadOnly } from "../configuration/configuration.store.ts";
-import { readPullRetention } from "./pull-retention.store.ts";
+import { readPullRetention } from "./pull-retention.ts";
 
 const sweepSetting = "audit-pull-sweep";
 

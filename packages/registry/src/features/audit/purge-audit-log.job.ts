@@ -9,7 +9,8 @@ import type { JobKind } from "../../jobs/job-kind.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { isReadOnly } from "../configuration/configuration.store.ts";
 import { findForwarded } from "./forwarding.store.ts";
-import { purgeAuditLog } from "./pull-retention.store.ts";
+
+export const purgeAuditLog = "PURGE_AUDIT_LOG";
 
 const hourMs = 3_600_000;
 

@@ -1,0 +1,29 @@
+// Decides how long the audit log keeps pulls.
+
+import type { Reader } from "@sampan/kv/txn";
+import { parseEventTypes } from "../../events/audit-terms.ts";
+import { findSchedule } from "../../jobs/records.ts";
+import { readFullConfiguration } from "../configuration/configuration.store.ts";
+import { parsePullRetention } from "./pull-retention.core.ts";
+import { findPullDefault } from "./pull-retention.store.ts";
+import { purgeAuditLog } from "./purge-audit-log.job.ts";
+
+/**
+ * Returns milliseconds, or infinity if an administrator keeps pulls or has scheduled their purge.
+ * Returns null if nobody has decided, in an installation from 0.4.0 or earlier.
+ */
+export async function readPullRetention(reader: Reader): Promise<number | null> {
+  const [configuration, installed, schedule] = await Promise.all([
+    readFullConfiguration(reader),
+    findPullDefault(reader),
+    findSchedule(reader, { type: purgeAuditLog, id: 0 }),
+  ]);
+  const chosen = parsePullRetention(configuration.audit_pull_retention);
+  if (chosen !== "default") return chosen;
+  const { audit_retention_hour, include_event_types, dry_run } = schedule?.parameters ?? {};
+  const isScheduled =
+    Number(audit_retention_hour) > 0 &&
+    dry_run !== true &&
+    parseEventTypes(include_event_types).has("pull_artifact");
+  return isScheduled ? Number.POSITIVE_INFINITY : installed;
+}
