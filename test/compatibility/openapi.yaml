@@ -18873,6 +18873,33 @@ paths:
           description: Error.
       security:
         - password: []
+  /api/v2.0/system/clock/confirm:
+    post:
+      description: Requires system permission `configuration:update`.
+      operationId: sampanConfirmClock
+      requestBody:
+        content:
+          application/json:
+            schema:
+              properties:
+                time:
+                  maxLength: 64
+                  type: string
+              required:
+                - time
+              type: object
+        required: true
+      responses:
+        2XX:
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
   /api/v2.0/system/connection:
     get:
       description: Requires no login.
@@ -20585,6 +20612,8 @@ paths:
                           type: boolean
                         cache_full:
                           type: boolean
+                        clock_ahead_seconds:
+                          type: integer
                         departure:
                           enum:
                             - stopped

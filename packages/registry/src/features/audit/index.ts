@@ -22,10 +22,11 @@ const intervalMs = 10 * 60_000;
 
 export function createAuditFeature(env: Env, deps: { readonly store: Store }): Feature {
   const streams = createEventStreams(env, deps);
+  const checkDeps = { env, store: deps.store, findStalls: createStallWatch(env) };
   return {
     routes: [...withDeps({ streams }, auditRoutes), ...purgeAuditRoutes],
     jobKinds: [createPurgeAuditLog(deps)],
-    healthChecks: bindChecks({ env, store: deps.store, findStalls: createStallWatch(env) }, [
+    healthChecks: bindChecks<typeof checkDeps>(checkDeps, [
       auditForwardingStuck,
       auditPullsUnlimited,
     ]),
