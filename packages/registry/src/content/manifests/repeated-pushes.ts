@@ -45,7 +45,7 @@ export async function recordRepush(
   if (lastMs === null) return;
   if (nowMs - lastMs >= resolutionMs) return putRepush(transaction, of, nowMs);
   if (lastMs <= nowMs + skewMsMax) return;
-  // Either clock may be the wrong one, so the time does not go back, but its age counts anew.
+  // Either clock may be the wrong one, so the time does not go back, but its age counts again.
   putRepush(transaction, of, lastMs + 1);
   await forgetSightings(transaction, [lastMs + 1]);
 }

@@ -41,7 +41,7 @@ export const pullsTogetherMax = 1_500;
  * an undetermined commit the counts may be lost, but are never added twice.
  *
  * A pull time goes back only if `clock` is known to have written it wrongly. Any other time in the future
- * may be right, so a pull only raises it, which makes its age count anew.
+ * may be right, so a pull only raises it, which makes its age count again.
  */
 export function addPulls(
   store: Pick<Store, "transact">,
