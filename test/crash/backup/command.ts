@@ -22,5 +22,8 @@ export function startCommand(...args: string[]): Child {
 export function filesIn(directory: string): string[] {
   if (!existsSync(directory)) return [];
   const entries = readdirSync(directory, { recursive: true, withFileTypes: true });
-  return entries.filter((entry) => entry.isFile()).map((entry) => entry.name);
+  // A restore writes its claim before it begins.
+  return entries
+    .filter((entry) => entry.isFile() && !entry.parentPath.endsWith("sampan.claims"))
+    .map((entry) => entry.name);
 }

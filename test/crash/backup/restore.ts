@@ -34,9 +34,7 @@ export async function interruptRestore(backup: Backup, data: string): Promise<nu
   const manifests = [...backup.expected.manifests.values()];
   const required = manifests.filter(({ present }) => present.certain === true);
   const requiredBlobs = new Set(required.flatMap(({ blobs }) => blobs)).size;
-  // The claim in `sampan.claims` is written before the restore begins.
-  const written = () =>
-    filesIn(join(data, "blobs")).filter((path) => !path.includes("sampan.claims")).length;
+  const written = () => filesIn(join(data, "blobs")).length;
   for (let kills = 0; kills < killsMax; kills += 1) {
     rmSync(data, { recursive: true, force: true });
     const restore = startRestore(backup, data);
