@@ -9,7 +9,7 @@ export const skewMsMax = 60_000;
 export const leapHoldMs = 24 * 3_600_000;
 /** No installation is older. A clock that shows an earlier time has not been set. */
 export const earliestTimeMs = Date.UTC(2023, 0, 1);
-/** Beyond this, the two oldest leaps are merged, and the oldest correction is forgotten. */
+/** Beyond this, two old leaps are merged, and an old correction is forgotten. */
 const entriesMax = 32;
 
 export interface Leap {
@@ -94,9 +94,10 @@ export function withReading(
 function withLeap(leaps: readonly Leap[], leap: Leap): readonly Leap[] {
   const last = leaps.at(-1);
   if (last === undefined || last.byMs > 0 === leap.byMs > 0) {
-    const [first, second, ...rest] = leaps;
-    if (leaps.length < entriesMax || !first || !second) return [...leaps, leap];
-    return [{ ...second, byMs: first.byMs + second.byMs }, ...rest, leap];
+    const [first, second, third, ...rest] = leaps;
+    if (leaps.length < entriesMax || !first || !second || !third) return [...leaps, leap];
+    // A merged leap is as young as its later part, so the oldest stays apart until it has held.
+    return [first, { ...third, byMs: second.byMs + third.byMs }, ...rest, leap];
   }
   const byMs = last.byMs + leap.byMs;
   const earlier = leaps.slice(0, -1);
@@ -138,6 +139,17 @@ function covers({ startMs, endMs }: Correction, ms: number): boolean {
   return startMs - skewMsMax <= ms && ms <= endMs + skewMsMax;
 }
 
+/** Forgets the smallest error of the older half. A clock that was not set shows in its times anyway. */
+function withRoom(all: readonly Correction[]): readonly Correction[] {
+  if (all.length < entriesMax) return all;
+  const errorsMs = all
+    .slice(0, entriesMax / 2)
+    .map((each) =>
+      Math.min(each.atMs, each.endMs) < earliestTimeMs ? 0 : Math.abs(lateMsOf(each)),
+    );
+  return all.toSpliced(errorsMs.indexOf(Math.min(...errorsMs)), 1);
+}
+
 /** Merges it with one of the same error, so that a lasting error or many witnesses need one entry. */
 export function withCorrection(
   all: readonly Correction[],
@@ -151,7 +163,7 @@ export function withCorrection(
         ? covers(each, added.startMs) || covers(added, each.startMs)
         : each.startMs === added.startMs),
   );
-  if (same === undefined) return [...all, added].slice(-entriesMax);
+  if (same === undefined) return [...withRoom(all), added];
   const startMs = Math.min(same.startMs, added.startMs);
   const endMs = Math.max(same.endMs, added.endMs);
   const atMs = Math.max(same.atMs, added.atMs);

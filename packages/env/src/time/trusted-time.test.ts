@@ -115,3 +115,25 @@ test("a leap that was taken back affects no time that it skipped", () => {
   switchOff(2 * hour);
   assert.equal(time.believe(start + day), start + day);
 });
+
+test("a machine that runs for minutes at a time still counts the time that it was off", () => {
+  const { time, run, switchOff } = machine();
+  for (let hours = 0; hours < 100 * 24; hours += 1) {
+    run(hour / 4);
+    switchOff((3 * hour) / 4);
+  }
+  const days = time.ageOf(start) / day;
+  assert.ok(90 <= days && days <= 97, `the age is ${days} days`);
+});
+
+test("many small corrections do not displace a large one", () => {
+  const { time, now, run, step } = machine();
+  step(-year);
+  const during = now();
+  step(year);
+  for (let days = 0; days < 50; days += 1) {
+    run(day);
+    step(-hour / 30);
+  }
+  assert.equal(Math.round(time.ageOf(during) / day), 50);
+});
