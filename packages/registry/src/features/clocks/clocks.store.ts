@@ -7,12 +7,15 @@ import {
   type Correction,
   earliestTimeMs,
   isClockHistory,
+  isFuture,
   newHistory,
 } from "@sampan/env";
 import type { Reader, Transaction } from "@sampan/kv/txn";
 import { readEvents, readHead } from "../../events/log.ts";
 import { bytes, featurePrefix } from "../../meta/keys.ts";
 import { decodeJson, encodeJson, ignoreUnreadable, readable } from "../../meta/record-bytes.ts";
+import { adminId } from "../system/installation.store.ts";
+import { findUserById } from "../users/users.store.ts";
 
 const recordVersion = 1;
 const prefix = featurePrefix("clocks", 1);
@@ -55,5 +58,11 @@ export async function estimateHistory(reader: Reader): Promise<ClockHistory | nu
   if (head?.seq === 0) return null;
   const page =
     head && (await readEvents(reader, { after: head.seq - 1, limit: 1 }).catch(ignoreUnreadable));
-  return newHistory(page?.events[0]?.occurredMs ?? earliestTimeMs);
+  const lastMs = page?.events[0]?.occurredMs;
+  if (lastMs === undefined) return newHistory(earliestTimeMs);
+  const installedMs = (await findUserById(reader, adminId).catch(ignoreUnreadable))?.createdMs ?? 0;
+  if (!isFuture(installedMs, Math.max(lastMs, earliestTimeMs))) return newHistory(lastMs);
+  // The event predates the installation, so the clock went back, by an unknown amount.
+  const stepBack = { startMs: earliestTimeMs, endMs: installedMs, atMs: earliestTimeMs };
+  return { ...newHistory(lastMs), corrections: [stepBack] };
 }

@@ -56,6 +56,21 @@ function check(name: string, body: (site: ReturnType<typeof createSite>) => Prom
   );
 }
 
+async function logEvent(calm: MetaWorld["calm"], occurredMs: number): Promise<void> {
+  const event = encodeEvent({
+    type: "managed",
+    resource: "health-mute",
+    operation: "create",
+    name: "x",
+    project: null,
+    actor: "admin",
+    occurredMs,
+  });
+  await calm.transact(async (transaction) =>
+    appendEvents(transaction, await readHead(transaction), [event]),
+  );
+}
+
 function assertYoung(ageMs: number, atLeastMs = 0): void {
   assert.ok(atLeastMs <= ageMs && ageMs < 10 * minute, `the age is ${ageMs} ms`);
 }
@@ -147,18 +162,7 @@ check(
   "without a record, the last event shows a leap, which a separate clock confirms",
   async ({ start, clock, calm }) => {
     const occurredMs = clock.now();
-    const event = encodeEvent({
-      type: "managed",
-      resource: "health-mute",
-      operation: "create",
-      name: "x",
-      project: null,
-      actor: "admin",
-      occurredMs,
-    });
-    await calm.transact(async (transaction) =>
-      appendEvents(transaction, await readHead(transaction), [event]),
-    );
+    await logEvent(calm, occurredMs);
     const first = await start(year);
     assertYoung(first.time.ageOf(occurredMs));
     await first.stop();
@@ -166,5 +170,19 @@ check(
       { name: "s3", isSeparate: true, read: async () => clock.now() + year },
     ]);
     assert.ok(second.time.ageOf(occurredMs) > year);
+  },
+);
+
+check(
+  "without a record, an event from before the installation shows a late clock",
+  async ({ start, clock, calm, env }) => {
+    const lateMs = env.clock.now() - 100 * hour;
+    const errorMs = clock.now() - lateMs;
+    await logEvent(calm, lateMs);
+    const { step, time, stamp } = await start(-errorMs);
+    const stamps = [lateMs - hour, await stamp()];
+    step(errorMs);
+    time.confirm();
+    assertYoung(Math.max(...stamps.map(time.ageOf)));
   },
 );
