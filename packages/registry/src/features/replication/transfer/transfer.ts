@@ -12,7 +12,7 @@ import {
   type Tag,
   verifyDigest,
 } from "@sampan/oci/model";
-import type { CopyReport, RemoteRepository, UploadSessionStore } from "@sampan/oci/remote";
+import type { RemoteRepository, UploadSessionStore } from "@sampan/oci/remote";
 import { copyArtifact, createMountCache } from "@sampan/oci/remote";
 import { hasCopies } from "../../../content/manifests/lazy-copies.ts";
 import { lastPushMs } from "../../../content/manifests/repeated-pushes.ts";
@@ -29,6 +29,7 @@ import { destinationOf } from "../policies/filters.core.ts";
 import { findRecord, putRecord } from "../records.store.ts";
 import type { PolicyLease } from "../workers/lease.ts";
 import { isQueuePaused } from "../workers/queue.ts";
+import { type Copied, nothingCopied, summaryOf } from "./copied.ts";
 import {
   type CopyItem,
   type DeletionItem,
@@ -74,14 +75,6 @@ interface TransferDeps {
   /** The IDs of the remote registries that were last seen to store push times. */
   readonly storingPushTimes: Set<number>;
 }
-
-type Copied = Pick<CopyReport, "outcome" | "digest" | "blobs" | "bytes">;
-
-const nothingCopied = {
-  outcome: "kept",
-  blobs: { copied: 0, mounted: 0, present: 0 },
-  bytes: 0,
-} as const;
 
 /** One attempt to transfer an item. */
 interface Transfer extends TransferRequest {
@@ -589,21 +582,5 @@ export class Transfers {
         lease.write((transaction) => putRecord(transaction, keyOf(digest), { registry, location })),
       remove: (digest) => lease.write((transaction) => transaction.delete(keyOf(digest))),
     };
-  }
-}
-
-function summaryOf({ outcome, digest, blobs, bytes }: Copied, overrides: boolean): string {
-  switch (outcome) {
-    case "copied":
-      return (
-        `copied ${digest} (${bytes} bytes; ` +
-        `blobs: ${blobs.copied} sent, ${blobs.mounted} mounted, ${blobs.present} present)`
-      );
-    case "present":
-      return `skipped: the destination already has ${digest}`;
-    case "kept":
-      return overrides
-        ? "skipped: the destination has a newer tag"
-        : "skipped: the destination has another digest, and the policy does not override";
   }
 }
