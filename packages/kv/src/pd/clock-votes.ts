@@ -14,17 +14,19 @@ export class ClockVotes {
   readonly #clock: Clock;
   readonly #stores: Stores;
   readonly #time: ClusterTime;
+  readonly #startedMs: number;
   readonly #votes = new Map<bigint, { readonly wallMs: number; readonly monotonicMs: number }>();
 
   constructor(clock: Clock, stores: Stores, time: ClusterTime) {
     this.#clock = clock;
     this.#stores = stores;
     this.#time = time;
+    this.#startedMs = clock.monotonic();
   }
 
   /** Returns true if there are enough hosts for an agreement. */
   canAgree(): boolean {
-    return new Set(this.#voters().map(voterOf)).size > 1;
+    return this.#hosts() > 1;
   }
 
   /** Counts the vote if the store is registered, and returns the cluster's time. */
@@ -51,7 +53,14 @@ export class ClockVotes {
     const times = [...byHost.values()].sort((a, b) => a - b);
     const medianMs = times[Math.floor((times.length - 1) / 2)] ?? 0;
     const agreeing = times.filter((ms) => Math.abs(ms - medianMs) <= leapMsMax).length;
-    if (agreeing > 1 && 2 * agreeing > times.length) this.#time.agree(medianMs);
+    // The first hosts to reach a new leader may be a minority, so the others get time to vote.
+    const isEarly = this.#clock.monotonic() - this.#startedMs < voteAgeMsMax;
+    const hosts = isEarly ? this.#hosts() : times.length;
+    if (agreeing > 1 && 2 * agreeing > hosts) this.#time.agree(medianMs);
+  }
+
+  #hosts(): number {
+    return new Set(this.#voters().map(voterOf)).size;
   }
 
   #voters(): StoreMessage[] {

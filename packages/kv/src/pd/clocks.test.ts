@@ -48,3 +48,21 @@ for (const errorMs of [yearMs, -yearMs]) {
     return world.drive(run());
   });
 }
+
+test("two wrong hosts of five do not set the time by voting first", () => {
+  const world = createSimulatedWorld(1);
+  const { env } = world;
+  const run = async () => {
+    const engine = createMemoryEngine(env, {});
+    const pd = await createPlacementDriver(env, { engine, clientUrls: [] });
+    const ids = [1, 2, 3, 4, 5];
+    for (const id of ids) {
+      await pd.register({ id, address: `host${id}:1`, statusAddress: "", labels: {} });
+    }
+    for (const id of ids) {
+      const report = await pd.exchangeTime(id, () => env.clock.now() + (id <= 2 ? yearMs : 0));
+      assert.deepEqual(report, { isAgreed: id === 5, nowMs: env.clock.now() });
+    }
+  };
+  return world.drive(run());
+});
