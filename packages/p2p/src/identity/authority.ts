@@ -5,12 +5,13 @@
 import { generateKeyPair, type KeyObject, X509Certificate } from "node:crypto";
 import { mkdir } from "node:fs/promises";
 import { promisify } from "node:util";
-import { type Env, err, errorMessage, IoError, ok, type Result } from "@sampan/env";
+import { type Env, earliestTimeMs, err, errorMessage, IoError, ok, type Result } from "@sampan/env";
 import { Reloadable } from "@sampan/env/async";
 import type { MessageOf, NodeId } from "../wire/messages.ts";
 import { fingerprintOf, isIssuedBy, nodeIdOf, publicKeyBytes, readIssued } from "./certificate.ts";
 import { evictionReason, readEvicted } from "./evictions.ts";
 import type { NodeIdentity, Registrar, Signer, Verifier } from "./identity.ts";
+import { drawIssuerId, hasIssuerId } from "./issuer-id.ts";
 import { type JoinToken, joinKeyBytes, tokenFault, writeJoinToken } from "./join-token.ts";
 import { createDirectory, type Files, readFiles } from "./key-files.ts";
 import {
@@ -27,6 +28,8 @@ import { authorityValidity, certificateLifeMs, isRenewalDue, nodeValidity } from
 /** Poll interval of the eviction list. */
 const evictionPollMs = 1_000;
 const unproven = "the node did not prove that it has its private key";
+const unknown =
+  "the node's certificate has expired, and this supernode has no record of issuing it: join again with a new token";
 
 export interface Cluster extends Registrar {
   readonly signer: Signer;
@@ -49,7 +52,11 @@ type ClusterFiles = Files<(typeof fileNames)[number]>;
  * Opens the cluster, or creates one if the directory is missing or empty. Throws IoError
  * `incomplete` or `corrupt`, without changing anything, if its files are invalid.
  */
-export async function openCluster(env: Env, directory: string): Promise<Cluster> {
+export async function openCluster(
+  env: Env,
+  directory: string,
+  issuerId: Buffer = drawIssuerId(env),
+): Promise<Cluster> {
   let files = await readCluster(directory);
   if (files === null) {
     const drawn = await drawCluster(env);
@@ -59,7 +66,7 @@ export async function openCluster(env: Env, directory: string): Promise<Cluster>
   }
   if (files === null)
     throw new IoError("incomplete", `cannot create a cluster in ${directory}: it is not empty`);
-  return await openWith(env, readClusterKeys(directory, files), directory);
+  return await openWith(env, readClusterKeys(directory, files), directory, issuerId);
 }
 
 /**
@@ -70,6 +77,7 @@ export async function openExistingCluster(
   env: Env,
   keys: string,
   directory: string,
+  issuerId: Buffer = drawIssuerId(env),
 ): Promise<Cluster> {
   const files = await readFiles(keys, fileNames);
   if (files === null) {
@@ -78,7 +86,7 @@ export async function openExistingCluster(
   }
   const read = readClusterKeys(keys, files);
   await mkdir(directory, { recursive: true, mode: 0o700 });
-  return await openWith(env, read, directory);
+  return await openWith(env, read, directory, issuerId);
 }
 
 /** Writes the keys of a new cluster. Returns false, and writes nothing, if `directory` has files. */
@@ -86,11 +94,16 @@ export async function createClusterKeys(env: Env, directory: string): Promise<bo
   return await createDirectory(env, directory, await drawCluster(env));
 }
 
-async function openWith(env: Env, keys: ClusterKeys, directory: string): Promise<Cluster> {
+async function openWith(
+  env: Env,
+  keys: ClusterKeys,
+  directory: string,
+  issuerId: Buffer,
+): Promise<Cluster> {
   const { writeCertificate } = await import("./certificate-writer.ts");
   const evicted = await readEvicted(directory);
   const ownKey = await createNodeKey();
-  return new OpenCluster(env, { ...keys, writeCertificate, ownKey, directory, evicted });
+  return new OpenCluster(env, { ...keys, writeCertificate, ownKey, directory, evicted, issuerId });
 }
 
 async function readCluster(directory: string): Promise<ClusterFiles | null> {
@@ -180,6 +193,7 @@ interface OpenClusterDeps extends ClusterKeys {
   readonly writeCertificate: WriteCertificate;
   readonly ownKey: KeyPair;
   readonly directory: string;
+  readonly issuerId: Buffer;
   readonly evicted: ReadonlySet<NodeId>;
 }
 
@@ -237,11 +251,14 @@ class OpenCluster implements Cluster {
     const known = readIssued(certificate, this.#deps.authorityPem);
     if (known?.role !== "agent")
       return err("the certificate is not that of an agent of this cluster");
-    const { publicKey } = new X509Certificate(certificate);
+    const { publicKey, serialNumber } = new X509Certificate(certificate);
     if (!provesKey({ token: certificate, proof }, publicKey)) return err(unproven);
     const refusal = this.refusal(known.node);
     if (refusal !== null) return err(refusal);
-    if (known.expiresMs < this.#env.clock.now()) {
+    const nowMs = this.#env.clock.now();
+    // A clock that is not set cannot tell whether a certificate has expired.
+    if (known.expiresMs < nowMs || nowMs < Math.min(earliestTimeMs, known.startsMs)) {
+      if (!hasIssuerId(serialNumber, this.#deps.issuerId)) return err(unknown);
       this.#env.log.info("a node returned after its certificate expired", { node: known.node });
     }
     return ok(this.#joined(publicKey));
@@ -312,6 +329,7 @@ class OpenCluster implements Cluster {
       publicKey,
       issuerKeys: authority,
       use: "node",
+      serialSuffix: this.#deps.issuerId,
     });
   }
 }

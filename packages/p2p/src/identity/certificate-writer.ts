@@ -20,6 +20,8 @@ export interface CertificateOptions {
   readonly issuerKeys: { readonly publicKey: KeyObject; readonly privateKey: KeyObject };
   /** An `authority` signs certificates. A `node` is a TLS client and server. */
   readonly use: "authority" | "node";
+  /** Replaces the last bytes of the random serial number. */
+  readonly serialSuffix?: Uint8Array;
 }
 
 export const ecdsaWithSha256 = "1.2.840.10045.4.3.2";
@@ -33,7 +35,7 @@ export function writeCertificate(random: Random, options: CertificateOptions): s
   const issuer = issuerOf(options);
   const tbsCertificate = new x509.TBSCertificate({
     version: x509.Version.v3,
-    serialNumber: serialNumber(random),
+    serialNumber: serialNumber(random, options.serialSuffix),
     signature: signatureAlgorithm,
     issuer: issuer.name,
     validity: new x509.Validity({
@@ -63,9 +65,10 @@ export function signCertificate(tbsCertificate: x509.TBSCertificate, key: KeyObj
 }
 
 /** Returns a positive 16-byte random number without a leading zero. */
-export function serialNumber(random: Random): ArrayBuffer {
+export function serialNumber(random: Random, suffix: ArrayLike<number> = []): ArrayBuffer {
   const number = Uint8Array.from(random.bytes(16));
   number[0] = ((number[0] ?? 0) & 0x7f) | 0x40;
+  number.set(suffix, number.length - suffix.length);
   return number.buffer;
 }
 

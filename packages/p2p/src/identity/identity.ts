@@ -98,7 +98,7 @@ export interface Registrar {
   refusal(node: NodeId): string | null;
   /** Idempotent for the same token and key, because the first response may have been lost. */
   admit(join: MessageOf<"join">): Result<MessageOf<"joined">, string>;
-  /** Renews an agent's certificate whatever its dates, so only an eviction ends a membership. */
+  /** Renews an agent's certificate. An expired one must be from this supernode (issuer-id.ts). */
   rejoin(rejoin: MessageOf<"rejoin">): Result<MessageOf<"joined">, string>;
   /** `node` is the ID that the connection authenticated. */
   renew(node: NodeId, renew: MessageOf<"renew">): Result<MessageOf<"joined">, string>;

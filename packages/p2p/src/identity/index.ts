@@ -4,6 +4,7 @@ export { type Cluster, createClusterKeys, openCluster, openExistingCluster } fro
 export { nodeIdOf } from "./certificate.ts";
 export { evictNode, isNodeId, readEvicted, readmitNode } from "./evictions.ts";
 export * from "./identity.ts";
+export { openIssuerId } from "./issuer-id.ts";
 export { type ClusterMember, type JoinOptions, joinCluster } from "./join-cluster.ts";
 export type { JoinToken } from "./join-token.ts";
 export { authorityExpiresMs } from "./validity.ts";

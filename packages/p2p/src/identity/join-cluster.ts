@@ -116,7 +116,7 @@ async function readSavedIdentity(directory: string, key: KeyPair): Promise<NodeI
 
 /**
  * A valid token of another cluster moves the node there. An operator's token also replaces an
- * expired certificate, which a supernode without the feature `renewal` does not renew.
+ * expired certificate, which only its issuer renews, and only with the feature `renewal`.
  */
 function mustJoin(
   env: Env,
@@ -272,7 +272,7 @@ class Member implements ClusterMember {
       if (isValid(this.#env, this.#identity)) {
         if (errorCode(error) === "version") return await this.#renewOverLink(address, signal);
       } else if (joinKeys !== undefined && errorCode(error) !== "unreachable") {
-        // The supernode is an older one, or the cluster's keys were replaced.
+        // The supernode is an older one, did not issue the certificate, or has new keys.
         const token = await tokenFromJoinKeys(this.#env, joinKeys);
         return await join(this.#env, { address, directory, key, token }, signal);
       }

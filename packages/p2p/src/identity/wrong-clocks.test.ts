@@ -14,6 +14,7 @@ import { createDialer } from "../wire/tls-link.ts";
 import { openCluster } from "./authority.ts";
 import { writeCertificate } from "./certificate-writer.ts";
 import { evictNode } from "./evictions.ts";
+import { openIssuerId } from "./issuer-id.ts";
 import { type ClusterMember, joinCluster } from "./join-cluster.ts";
 import { createNodeKey, readKeyPair, writeRejoin } from "./node-key.ts";
 import { createTestCluster } from "./testing/test-cluster.ts";
@@ -66,7 +67,7 @@ async function start(context: TestContext, { byMs = 0, hasDatedCa, without }: St
     const pem = writeCertificate(env.random, { ...parts, ...dates, use: "authority" });
     await writeFile(join(directory, "authority.crt"), pem);
   }
-  const cluster = await openCluster(hub, directory);
+  const cluster = await openCluster(hub, directory, await openIssuerId(hub, dirname(directory)));
   const features = allFeatures.filter((feature) => feature !== without);
   const introduction = () => ({ name: "", address: "", zone: "", features });
   const identity = () => cluster.identity();
@@ -154,6 +155,20 @@ test("only an agent of the cluster that has its key and is not evicted returns",
   const certificate = foreign.certificate + foreign.authority;
   const identity = () => ({ ...foreign, certificate, authority: own.authority });
   await rejects(world.dial({ identity }), /does not belong to this cluster/);
+});
+
+test("only its issuer renews an expired certificate, also after a restart", async (context) => {
+  const { directory, hub, member } = await start(context);
+  const { certificate, key } = member.identity();
+  const request = writeRejoin(certificate, readKeyPair(key));
+  const open = async (data: string) => openCluster(hub, directory, await openIssuerId(hub, data));
+  const restarted = await open(dirname(directory));
+  const other = await open(join(dirname(directory), "other"));
+  for (const byMs of [2 * dayMs, 8 * dayMs, 900 * dayMs, steps["in 1970"]]) {
+    hub.byMs = byMs;
+    equal(restarted.rejoin(request).ok, true);
+    equal(other.rejoin(request).ok, byMs === 2 * dayMs);
+  }
 });
 
 test("a link outlasts the certificates of its handshake", async (context) => {

@@ -28,7 +28,7 @@ export function viewOfAgent(clock: Clock, running: RunningAgent): SwarmView {
   };
   const readmit = `Run \`sampan swarm evict --undo ${identity.node}\` on the supernode, or stop this agent.`;
   const rejoin =
-    "Start the supernode, and check both clocks. If it runs 0.4 or older, join again with the " +
+    "Start the supernode, and check both clocks. If it still refuses, join again with the " +
     "command that `sampan supernode token` prints.";
   const ifExpired = identity.expiresMs < clock.now() ? rejoin : undefined;
   const unreachable = agent.supernodes

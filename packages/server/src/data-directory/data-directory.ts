@@ -18,6 +18,7 @@
 //     checkpoints/  copies of kv/ from before each migration; may be deleted
 //     STORE         the metadata cluster, if the metadata is not in kv/ (storage/cluster-note.ts)
 //     cluster/      the P2P cluster's keys (@sampan/p2p/identity)
+//     issuer-id     marks the certificates that this supernode issued (@sampan/p2p/identity)
 //     supernode     the supernode's advertised HOST:PORT; for an agent, those of all supernodes
 //     pieces/       the piece cache of a supernode or agent; may be deleted
 //     handover.sock where the next agent waits for this one (agent/restart/handover.ts)

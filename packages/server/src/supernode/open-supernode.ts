@@ -9,6 +9,7 @@ import {
   isNodeId,
   openCluster,
   openExistingCluster,
+  openIssuerId,
 } from "@sampan/p2p/identity";
 import type { PieceStore } from "@sampan/p2p/pieces";
 import {
@@ -68,10 +69,11 @@ export async function openSupernode(
   closers: Closers,
 ): Promise<RunningSupernode> {
   const { compose, config, directory } = parts;
+  const issuerId = await openIssuerId(env, directory.path);
   const cluster =
     config.clusterKeys === null
-      ? await openCluster(env, directory.cluster)
-      : await openExistingCluster(env, config.clusterKeys, directory.cluster);
+      ? await openCluster(env, directory.cluster, issuerId)
+      : await openExistingCluster(env, config.clusterKeys, directory.cluster, issuerId);
   const cacheOptions = { config, directory: directory.pieces, bytesMax: config.supernodeCache };
   const cache = await openNodeCache(env, cacheOptions, closers);
   const { followRemovals, pieces, privateContent, publicContent, unsentPulls } = cache;
