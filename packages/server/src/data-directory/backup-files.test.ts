@@ -15,6 +15,10 @@ test("a backup has the cluster's keys and evictions, but no temporary files", as
   for (const name of [...names, "join.key.new"]) await writeFile(join(cluster, name), name);
   assert.deepEqual(
     await readBackupFiles({ cluster }),
-    names.map((name) => ({ type: "file", path: `cluster/${name}`, content: Buffer.from(name) })),
+    names.map((name) => ({
+      type: "file",
+      path: `cluster/${name}`,
+      content: Buffer.from(name === "0a.evicted" ? "" : name),
+    })),
   );
 });

@@ -17,7 +17,10 @@ export async function readBackupFiles({
   try {
     const names = (await readdir(cluster).catch(unlessMissing)) ?? [];
     for (const name of names.filter((each) => namePattern.test(each)).sort()) {
-      const content = await readFile(join(cluster, name)).catch(unlessMissing);
+      // An eviction is an empty file, which is unreadable if root wrote it.
+      const content = name.endsWith(".evicted")
+        ? Buffer.alloc(0)
+        : await readFile(join(cluster, name)).catch(unlessMissing);
       if (content !== null) files.push({ type: "file", path: `cluster/${name}`, content });
     }
   } catch (error) {
