@@ -29,7 +29,7 @@ import { authorityValidity, certificateLifeMs, isRenewalDue, nodeValidity } from
 const evictionPollMs = 1_000;
 const unproven = "the node did not prove that it has its private key";
 const unknown =
-  "the node's certificate has expired, and this supernode has no record of issuing it: join again with a new token";
+  "this supernode has no record of issuing the node's expired certificate: join again with a new token";
 
 export interface Cluster extends Registrar {
   readonly signer: Signer;
