@@ -28,7 +28,8 @@ export const clockLeap: HealthCheck<{ readonly clock: Clock; readonly canConfirm
     const unusual = leaps.filter(isUnusual);
     const last = unusual.at(-1);
     if (last === undefined) return [];
-    const by = roughDuration(Math.abs(totalLeapMs(unusual)));
+    // A step of 8 hours may be measured a millisecond short, and must not read "7 hours".
+    const by = roughDuration(1_000 * Math.round(Math.abs(totalLeapMs(unusual)) / 1_000));
     const message =
       last.byMs < 0
         ? `The clock went back by ${by}.`

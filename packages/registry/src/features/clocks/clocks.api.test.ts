@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { mock } from "node:test";
 import { newHistory, trustedTime } from "@sampan/env";
 import { check } from "../../management/testing/api-world.ts";
 
@@ -16,4 +17,14 @@ check("only a confirmation of the registry's own time ends a leap", async ({ env
     const { text } = await call("GET /api/v2.0/system/health?refresh=true");
     assert.equal(text.includes("sampan clock confirm"), status !== 200);
   }
+});
+
+check("a clock that is not set cannot be confirmed", async ({ env, call }) => {
+  const now = mock.method(env.clock, "now", () => 100_000);
+  const body = { time: new Date(env.clock.now()).toISOString() };
+  const reply = await call("POST /api/v2.0/system/clock/confirm", { body });
+  now.mock.restore();
+  assert.equal(reply.status, 409);
+  assert.match(reply.text, /shows 1970-.*set it first/);
+  assert.deepEqual(trustedTime(env.clock).history().leaps, []);
 });

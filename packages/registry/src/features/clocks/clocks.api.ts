@@ -1,7 +1,7 @@
 // The administrator's confirmation that the clock is right. Registries whose clocks agree with this
 // one take it over from its next reading.
 
-import { timesAgree, trustedTime } from "@sampan/env";
+import { earliestTimeMs, timesAgree, trustedTime } from "@sampan/env";
 import { actorOf } from "../../auth/identity.ts";
 import { failed } from "../../management/failure.ts";
 import { type ApiRequest, type Route, reply } from "../../management/route.ts";
@@ -30,6 +30,8 @@ export const clocksRoutes: readonly Route[] = [
       if (Number.isNaN(givenMs))
         return failed("bad-request", "time must have the form 2027-01-31T12:00:00Z");
       const nowMs = env.clock.now();
+      if (nowMs < earliestTimeMs)
+        return failed("conflict", `the registry's clock shows ${isoTime(nowMs)}; set it first`);
       if (!timesAgree(givenMs, nowMs)) {
         const times = `${isoTime(nowMs)}, not ${isoTime(givenMs)}`;
         return failed("conflict", `the registry's clock shows ${times}; correct the wrong clock`);
