@@ -2,6 +2,7 @@
 
 import { printJson } from "../output.ts";
 import { api } from "./client/paths.ts";
+import { confirm, yesOption } from "./client/results.ts";
 import { type Call, type Noun, verb } from "./client/verb.ts";
 
 export const clockNoun: Noun = {
@@ -14,7 +15,10 @@ export const clockNoun: Noun = {
         "Confirm that the registry's clock is right. Deletions by age then count the time that " +
         "it skipped, without waiting for a day. Requires an administrator.",
       notes: "It fails if the registry's clock differs from the given time by over a minute.",
-      options: [{ flags: "--time <time>", means: "the right time (default: this machine's)" }],
+      options: [
+        { flags: "--time <time>", means: "the right time (default: this machine's)" },
+        yesOption,
+      ],
       examples: ["sampan clock confirm", "sampan clock confirm --time 2027-01-31T12:00:00Z"],
       run: confirmClock,
     }),
@@ -25,7 +29,11 @@ async function confirmClock({
   options,
   server,
   terminal,
-}: Call<{ readonly time?: string }>): Promise<void> {
+}: Call<{ readonly time?: string; readonly yes?: boolean }>): Promise<void> {
+  // On the registry's own host, this machine's clock is the one in doubt.
+  if (options.time === undefined) {
+    await confirm({ options, terminal }, `You confirm that it is ${new Date().toUTCString()}.`);
+  }
   const time = options.time ?? new Date().toISOString();
   await server.demand("POST", api`/system/clock/confirm`, { time });
   if (options.json === true) printJson(terminal, { confirmed: time });

@@ -88,10 +88,6 @@ and dates in the arguments of other commands have the same forms.
 The configuration file (at most 1 MiB) and PEM files (at most 16 MiB) may be UTF-8, with or without a
 BOM, or UTF-16 with a BOM, and may have any line ending. In the configuration file, YAML anchors and
 aliases work, and \`~\` or \`null\` selects the default.
-
-Version 0.1.0 stored a trailing newline or BOM of \`SAMPAN_ADMIN_PASSWORD\` as part of the password.
-An upgrade does not change that password. To replace it, stop the server and run
-\`sampan user reset-password admin\`.
 `;
 
 function sections(table: SettingsTable): string[] {
