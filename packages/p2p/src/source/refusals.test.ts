@@ -158,7 +158,7 @@ test("a bare 404 to a HEAD is confirmed with a GET only if the image is recorded
 async function startWithGrants(context: TestContext) {
   const { connect, registry, state } = await startRegistry(context);
   const time = { nowMs: 1_000_000 };
-  const clock = Object.assign(Object.create(env.clock), { now: () => time.nowMs });
+  const clock = { ...env.clock, now: () => time.nowMs, monotonic: () => time.nowMs };
   const timed = { ...env, clock };
   const grants = new LoginGrants(timed, null, {
     maxAgeMs: 600_000,

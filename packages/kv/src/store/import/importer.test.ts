@@ -274,7 +274,7 @@ test("staged files are bounded, expire, and are cleared after a restart", async 
     await files.append(id, Buffer.alloc(10));
     await assert.rejects(files.append(id, Buffer.alloc(1)), /exceed 10 bytes/);
     await assert.rejects(files.create(), /already waiting/);
-    await env.clock.sleep(1_000);
+    await env.clock.sleep(1_001);
     await files.append(await files.create(), Buffer.alloc(10));
     await assert.rejects(files.read(id).next(), /expired/);
     await new StagedFiles(env.clock, engine, limits).expire();

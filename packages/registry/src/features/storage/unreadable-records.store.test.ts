@@ -166,7 +166,7 @@ test("retention and garbage collection keep a damaged image, and delete the othe
       });
       await pushAt(store, loose, { repository: app, tags: [], nowMs: Date.UTC(2020, 0) });
       const undo = await damage(store, records[name]?.(app, bad) as Key);
-      const walk = { sinceMs: 9_000, actor: "gc", found() {} };
+      const walk = { sinceMs: Date.UTC(2023, 0), actor: "gc", found() {} };
       await deleteUntagged({ env, store, signal: new AbortController().signal }, walk);
       equal(await exists(store, app, loose), false, name);
       await setPolicy(meta, [ruleOf("latestPushedK", 1)]);
