@@ -290,10 +290,16 @@ const suites = [
   { name: "sim-kv", command: `${sim} kv`, ...seeds(4, 40) },
   { name: "sim-jobs", command: `${sim} jobs`, ...seeds(2, 40) },
   { name: "sim-full-disk", command: `${sim} full-disk`, ...seeds(1, 10) },
-  { name: "sim-growth", command: `${sim} growth`, ci: "--years 4 --rounds 2", soak: "", after: [] },
+  {
+    name: "sim-growth",
+    command: `${sim} growth --seed 1`,
+    ci: "--years 4 --rounds 2",
+    soak: "",
+    after: [],
+  },
   { name: "sim-quota", command: `${sim} quota`, ...seeds(1, 10) },
-  { name: "sim-clocks", command: `${sim} clocks`, ...seeds(1, 56) },
-  { name: "sim-recovery", command: `${sim} recovery`, ...seeds(2, 90) },
+  { name: "sim-clocks", command: `${sim} clocks --seed 1`, ...seeds(1, 56) },
+  { name: "sim-recovery", command: `${sim} recovery --seed 1`, ...seeds(2, 90) },
   { name: "check", command: "npm run --silent check", runtime: "local", after: [] },
 ];
 
