@@ -3,6 +3,7 @@
 
 import { IoError } from "@sampan/env";
 import {
+  attemptsMax,
   type Key,
   type LongSnapshots,
   type Outcome,
@@ -29,7 +30,8 @@ export interface Gate {
   readonly generation: number;
   /** The commits that have passed the gate and have no result yet. */
   readonly commits: Set<Promise<void>>;
-  /** Returns null if the store can be used at once. */
+  isClosedFor(use: "read" | "write"): boolean;
+  /** Returns null if the store can be used at once. It uses the store, so no transaction may call it. */
   wait(use: "read" | "write"): Promise<void> | null;
   onFailure(error: unknown): void;
   onCommit(receipt: Receipt): void;
@@ -72,7 +74,34 @@ async function call<T>(gate: Gate, generation: number, send: () => Promise<T>): 
   }
 }
 
+/** Rolls a transaction back, so that it holds no lock while the store is checked. */
+class GateClosed extends IoError {
+  readonly use: "read" | "write";
+
+  constructor(use: "read" | "write") {
+    super("unavailable", "the metadata store is being checked for lost commits; retry the request");
+    this.use = use;
+  }
+}
+
 async function transact<T>(
+  store: Store,
+  gate: Gate,
+  body: (transaction: Transaction) => Promise<T>,
+): Promise<Outcome<T>> {
+  const { generation } = gate;
+  for (let attempt = 1; ; attempt += 1) {
+    try {
+      return await transactOnce(store, gate, body);
+    } catch (error) {
+      if (!(error instanceof GateClosed) || attempt === attemptsMax) throw error;
+      await gate.wait(error.use);
+      checkGeneration(gate, generation);
+    }
+  }
+}
+
+async function transactOnce<T>(
   store: Store,
   gate: Gate,
   body: (transaction: Transaction) => Promise<T>,
@@ -85,8 +114,8 @@ async function transact<T>(
       const transaction = new ObservedTransaction(inner);
       const value = await body(transaction);
       last.write = transaction.write;
-      const waiting = gate.wait(last.write === null ? "read" : "write");
-      if (waiting !== null) await waiting;
+      const use = last.write === null ? "read" : "write";
+      if (gate.isClosedFor(use)) throw new GateClosed(use);
       checkGeneration(gate, generation);
       const commit = new Promise<void>((resolve) => {
         last.end = () => {

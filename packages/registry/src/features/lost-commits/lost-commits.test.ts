@@ -233,3 +233,16 @@ check("old marks are deleted without a false alarm, and hide no later loss", asy
   await scene.start().read();
   assert.equal(await scene.findings(), 1);
 });
+
+check("a transaction that meets an outage runs again after the check", async ({ start }) => {
+  const { store, watch } = start();
+  let hasFailed = false;
+  const outcome = await store.transact(async (transaction) => {
+    transaction.put(settingKey("example"), Buffer.from("value"));
+    if (hasFailed) return "again";
+    hasFailed = true;
+    watch.onFailure(new IoError("unavailable", "another request failed"));
+    return "first";
+  });
+  assert.equal(outcome.type === "committed" && outcome.value, "again");
+});

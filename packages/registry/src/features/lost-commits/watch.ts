@@ -53,9 +53,14 @@ export class EpochWatch implements Gate, Epochs {
   readonly onBegin: Epochs["onBegin"] = (step) => void this.#beginSteps.push(step);
   readonly onChange: Epochs["onChange"] = (step) => void this.#changeSteps.push(step);
 
+  isClosedFor(use: "read" | "write"): boolean {
+    // An empty store has no epoch until it is installed.
+    if (this.#known === null) return false;
+    return this.#state === "read-only" ? use === "write" : this.#state === "closed";
+  }
+
   wait(use: "read" | "write"): Promise<void> | null {
-    const mayPass = this.#state === "read-only" ? use === "read" : this.#state !== "closed";
-    if (mayPass) return null;
+    if (this.#known !== null && !this.isClosedFor(use)) return null;
     return this.#checkOnce().catch((error: unknown) => {
       if (use === "write" || this.#state !== "read-only") throw error;
     });
