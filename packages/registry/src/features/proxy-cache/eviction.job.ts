@@ -93,41 +93,6 @@ export function createEviction(env: Env, { store, flushPulls }: EvictionDeps): E
     labels: ["project"],
   });
 
-  /** Returns the oversized artifacts, and the others that are not in use, least recently used first. */
-  async function listVictims(
-    project: Project,
-    beforeMs: number,
-  ): Promise<{ oversized: Victim[]; victims: Victim[] }> {
-    const ages = new Ages(env.clock);
-    await withSnapshot(store, (reader) => ages.load(reader));
-    const oversized: Victim[] = [];
-    let victims: Victim[] = [];
-    const oldest = () => victims.sort((a, b) => a.usedMs - b.usedMs).slice(0, victimsMax);
-    for await (const repository of repositoriesOf(store, project)) {
-      let after: Digest | null = null;
-      do {
-        const from: Digest | null = after;
-        const page: CandidatePage = await withSnapshot(store, (reader) =>
-          listCandidates(reader, repository, from),
-        );
-        const all = page.candidates.map((candidate) => {
-          const { repushedMs, pulledMs } = atLatest(ages, candidate);
-          const usedMs = Math.max(repushedMs, pulledMs);
-          return { repository, digest: candidate.digest, candidate, usedMs };
-        });
-        const large = await withSnapshot(store, (reader) =>
-          findOversized(reader, all, sizeLimitOf(project)),
-        );
-        oversized.push(...large.slice(0, victimsMax - oversized.length));
-        victims.push(...all.filter((each) => each.usedMs < beforeMs && !large.includes(each)));
-        if (victims.length > 2 * victimsMax) victims = oldest();
-        after = page.next;
-      } while (after !== null);
-    }
-    await ages.save(store);
-    return { oversized, victims: oldest() };
-  }
-
   /** Returns the most that was freed, or null if another process has deleted the artifact. */
   async function remove(
     project: Project,
@@ -160,7 +125,7 @@ export function createEviction(env: Env, { store, flushPulls }: EvictionDeps): E
   async function shrink(project: Project, signal: AbortSignal): Promise<boolean> {
     const beforeMs = env.clock.now() - inUseMs;
     await flushPulls(env.clock.monotonic());
-    const { oversized, victims } = await listVictims(project, beforeMs);
+    const { oversized, victims } = await listVictims(env, store, project, beforeMs);
     for (const victim of oversized.filter(({ usedMs }) => usedMs < beforeMs)) {
       if (signal.aborted || (await isReadOnly(store))) return false;
       if (!(await remove(project, victim))) continue;
@@ -198,7 +163,7 @@ export function createEviction(env: Env, { store, flushPulls }: EvictionDeps): E
     let oldest: (Victim & { readonly project: Project })[] = [];
     for (const project of await listCaches()) {
       if (keepsDeleted(project) || mustStay(project.name)) continue;
-      const { victims } = await listVictims(project, env.clock.now() - inUseMs);
+      const { victims } = await listVictims(env, store, project, env.clock.now() - inUseMs);
       oldest.push(...victims.map((victim) => ({ ...victim, project })));
       oldest = oldest.sort((a, b) => a.usedMs - b.usedMs).slice(0, victimsMax);
     }
@@ -249,4 +214,41 @@ export function createEviction(env: Env, { store, flushPulls }: EvictionDeps): E
       }
     },
   };
+}
+
+/** Returns the oversized artifacts, and the others that are not in use, least recently used first. */
+async function listVictims(
+  env: Env,
+  store: Store,
+  project: Project,
+  beforeMs: number,
+): Promise<{ oversized: Victim[]; victims: Victim[] }> {
+  const ages = new Ages(env.clock);
+  await withSnapshot(store, (reader) => ages.load(reader));
+  const oversized: Victim[] = [];
+  let victims: Victim[] = [];
+  const oldest = () => victims.sort((a, b) => a.usedMs - b.usedMs).slice(0, victimsMax);
+  for await (const repository of repositoriesOf(store, project)) {
+    let after: Digest | null = null;
+    do {
+      const from: Digest | null = after;
+      const page: CandidatePage = await withSnapshot(store, (reader) =>
+        listCandidates(reader, repository, from),
+      );
+      const all = page.candidates.map((candidate) => {
+        const { repushedMs, pulledMs } = atLatest(ages, candidate);
+        const usedMs = Math.max(repushedMs, pulledMs);
+        return { repository, digest: candidate.digest, candidate, usedMs };
+      });
+      const large = await withSnapshot(store, (reader) =>
+        findOversized(reader, all, sizeLimitOf(project)),
+      );
+      oversized.push(...large.slice(0, victimsMax - oversized.length));
+      victims.push(...all.filter((each) => each.usedMs < beforeMs && !large.includes(each)));
+      if (victims.length > 2 * victimsMax) victims = oldest();
+      after = page.next;
+    } while (after !== null);
+  }
+  await ages.save(store);
+  return { oversized, victims: oldest() };
 }
