@@ -75,7 +75,8 @@ check(
       await makeOutdated(world, intact);
     });
     await world.settle(intact, ({ severity }) => severity === "High");
-    await waitFor(world.env, async () => world.reads(other) === 2);
+    // After the failure, the check for damage reads the layer too.
+    await waitFor(world.env, async () => world.reads(other) >= 2);
     const kept = await world.overview(lost);
     assert.deepEqual([kept?.scan_status, kept?.scanner?.version], ["Success", "0.2.0"]);
   },
