@@ -28,7 +28,9 @@ export async function growthMain(args: readonly string[]): Promise<number> {
   console.log(renderTrend(growth.years));
   const problems = [...growth.problems, ...findGrowth(growth.years)];
   for (const problem of problems) console.error(problem);
-  return problems.length > 0 ? 1 : 0;
+  const failed = problems.length > 0 ? 1 : 0;
+  console.log(`${1 - failed} passed, ${failed} failed, 0 skipped`);
+  return failed;
 }
 
 function parseSettings(args: readonly string[]): GrowthSettings {
