@@ -1,5 +1,5 @@
 // The agents that have pulled through this supernode and are no longer connected. They may be cut off and
-// still serve images, so registries are told, for their retention rules.
+// still serve images, so they are reported to the registries for retention.
 
 import { join } from "node:path";
 import type { Clock, Log } from "@sampan/env";

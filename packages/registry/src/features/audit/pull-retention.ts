@@ -10,7 +10,7 @@ import { purgeAuditLog } from "./purge-audit-log.job.ts";
 
 /**
  * Returns milliseconds, or infinity if an administrator keeps pulls or has scheduled their purge.
- * Returns null if nobody has decided, in an installation from 0.4.0 or earlier.
+ * Returns null if it was never set, in an installation from 0.4.0 or earlier.
  */
 export async function readPullRetention(reader: Reader): Promise<number | null> {
   const [configuration, installed, schedule] = await Promise.all([

@@ -124,7 +124,7 @@ check("one lost commit is noticed although another registry has written since", 
 });
 
 check(
-  "a failover that lost only housekeeping keeps old orphans, and needs nobody",
+  "a failover that lost only housekeeping keeps old orphans, and raises no finding",
   async (scene) => {
     const first = scene.start();
     await first.runFor(2_000);
@@ -198,7 +198,7 @@ check("an unreadable epoch counts as a loss", async ({ start, server, findings }
   );
 });
 
-check("the loss of a mark alone needs nobody", async ({ start, server, findings }) => {
+check("the loss of a mark alone raises no finding", async ({ start, server, findings }) => {
   const first = start();
   await change(first.store);
   await first.runFor(0);
