@@ -143,20 +143,27 @@ async function match(
 
   for (let start = 0; start < uncached.length; start += packagesPerRead) {
     const batch = uncached.slice(start, start + packagesPerRead);
+    // An image can hold hundreds of copies of a package, and matching each would block requests.
+    const distinct = [...new Map(batch.map((each) => [each.identity, each])).values()];
     const byKey = await readAdvisories(
       reader,
-      batch.flatMap(({ keys }) => keys.filter(isCovered)),
+      distinct.flatMap(({ keys }) => keys.filter(isCovered)),
     );
-    const started = batch.map((candidate) => {
+    const started = distinct.map((candidate) => {
       const advisories = joinAdvisories(candidate.keys.flatMap((key) => byKey.get(key) ?? []));
       return { candidate, ...library.startMatch(candidate.installed, distribution, advisories) };
     });
     const wanted = new Set(started.flatMap(({ ratingKeys }) => ratingKeys));
     const ratings = await readRatings(reader, [...wanted], ecosystems);
+    const results = new Map<string, PackageResult>();
     for (const { candidate, ratingKeys, finish } of started) {
       const result = { findings: finish(ratings), ratingKeys };
       generation.results.set(candidate.identity, result);
-      add(candidate, result);
+      results.set(candidate.identity, result);
+    }
+    for (const candidate of batch) {
+      const result = results.get(candidate.identity);
+      if (result !== undefined) add(candidate, result);
     }
   }
   const feed = { reader, coverage: generation.coverage, advisories: source.advisories };

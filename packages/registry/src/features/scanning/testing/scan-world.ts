@@ -173,7 +173,9 @@ async function start(
   });
   await registry.ready();
   // The client shares this thread, which a large match can hold for a long time on a busy machine.
-  const server = createHttpServer(env, registry, { stallMs: 600_000 }).listen(0, "127.0.0.1");
+  const server = createHttpServer(env, registry, { stallMs: 600_000, headMs: 600_000 });
+  server.keepAliveTimeout = 0;
+  server.listen(0, "127.0.0.1");
   await once(server, "listening");
   const end = new AbortController();
   setMaxListeners(0, end.signal);
