@@ -393,3 +393,27 @@ scenario("a purged manifest leaves the files", async (scene) => {
   });
   assert.equal(await isStored(), false);
 });
+
+scenario(
+  "a new timeline is set up at the start, and the first pushes share one run",
+  async (scene) => {
+    const { sideFiles } = scene.blobs;
+    const requests: string[] = [];
+    const counted = new Proxy(sideFiles, {
+      get(files, name) {
+        requests.push(String(name));
+        return Reflect.get(files, name);
+      },
+    });
+    scene.start("one", counted);
+    await scene.pass(2);
+    requests.length = 0;
+    for (const name of ["a", "b", "c", "d"]) {
+      await scene.push(name);
+      await scene.pass(3);
+    }
+    await scene.pass(15);
+    assert.deepEqual(requests, ["list", "write", "write"]);
+    await scene.assertCurrent();
+  },
+);

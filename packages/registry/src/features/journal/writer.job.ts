@@ -75,12 +75,12 @@ class Writer implements JournalWriter {
   async run(signal: AbortSignal): Promise<void> {
     const { clock } = this.deps.env;
     this.hasRun = true;
-    for (;;) {
-      if (this.upkeep === null) await sleepUnlessAborted(onTicks(clock), pollMs, signal);
-      else await sleepUnlessAborted(clock, breathMs, signal);
-      if (signal.aborted) return;
+    // The first turn comes at once, so that a new timeline is set up before clients arrive.
+    while (!signal.aborted) {
       if (this.isDue("flush")) await this.attempt("flush", () => this.takeTurn());
       if (this.upkeep !== null) await this.attempt("upkeep", () => this.step());
+      if (this.upkeep === null) await sleepUnlessAborted(onTicks(clock), pollMs, signal);
+      else await sleepUnlessAborted(clock, breathMs, signal);
     }
   }
 
