@@ -56,6 +56,8 @@ export interface BlobStore {
    * nothing. Absent if the store has only one user.
    */
   mayDelete?(): Promise<boolean>;
+  /** Returns true if a commit that the metadata store has lost may have made a blob of this upload. */
+  mayBeAcknowledged?(location: BlobLocation): Promise<boolean>;
   /** Returns true unless this installation holds the only claim. It is one reason not to delete. */
   isContested?(): Promise<boolean>;
   /** Returns true if the claims are gone, as with an unmounted volume. A missing blob then proves nothing. */

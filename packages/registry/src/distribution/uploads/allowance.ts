@@ -11,7 +11,7 @@ import { grantUploadBytes } from "../../features/quotas/upload-allowance.store.t
 import { readAge } from "../../meta/ages/ages.ts";
 import type { CommitFailure } from "../../meta/outcome.ts";
 import type { RequestBody, TakeChunk } from "../request.ts";
-import { statUpload, tryDiscard } from "./upload-files.ts";
+import { discardIdle, statUpload } from "./upload-files.ts";
 
 /** If the allowance is used up, uploads that received nothing for this long expire early. */
 export const evictionIdleMs = 10 * 60_000;
@@ -82,7 +82,7 @@ export class UploadAllowance {
       const modifiedMs = (await statUpload(blobs, upload))?.modifiedMs ?? upload.startedMs;
       const idleMs = await readAge(env.clock, store, [upload.startedMs, modifiedMs]);
       if (idleMs <= evictionIdleMs) continue;
-      if (await tryDiscard(env, this.#deps, upload)) hasEvicted = true;
+      if (await discardIdle(env, this.#deps, upload)) hasEvicted = true;
     }
     return hasEvicted;
   }

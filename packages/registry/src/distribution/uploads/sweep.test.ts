@@ -10,6 +10,7 @@ import type { BlobLocation } from "../../blobs/blobs.ts";
 import { createMemoryBlobs, type MemoryBlobs } from "../../blobs/memory.ts";
 import { createUpload, findUpload } from "../../content/uploads/uploads.ts";
 import { settleLoss } from "../../features/lost-commits/decision.ts";
+import { watchStores } from "../../features/lost-commits/index.ts";
 import { install } from "../../features/system/installation.store.ts";
 import { HashPool } from "./hash-pool.ts";
 import { UploadSessions } from "./sessions.ts";
@@ -165,22 +166,27 @@ const endsOfKeeping: Record<string, (scene: Scene) => unknown> = {
 };
 
 for (const [name, end] of Object.entries(endsOfKeeping)) {
-  check(`an orphan from before the start is kept until ${name}`, async (scene) => {
-    const { env } = scene.world;
-    const orphan = await scene.blobs.create();
-    await orphan.commit();
-    await env.clock.sleep(1_000);
-    const sessions = new UploadSessions(env, new HashPool(env, { workersMax: 0 }));
-    const sweep = createSweep(env, { ...scene, sessions }, { uploadExpiryMs });
-    async function sweepTwice(): Promise<BlobLocation[]> {
-      for (let passes = 0; passes < 2; passes += 1) {
-        await env.clock.sleep(hourMs);
-        await sweep.pass(never);
+  check(
+    `an orphan and an expired upload from before the start are kept until ${name}`,
+    async (scene) => {
+      const { env } = scene.world;
+      const orphan = await scene.blobs.create();
+      await orphan.commit();
+      const upload = await begin(scene);
+      await env.clock.sleep(uploadExpiryMs);
+      const sessions = new UploadSessions(env, new HashPool(env, { workersMax: 0 }));
+      const sweep = createSweep(env, { ...watchStores(env, scene), sessions }, { uploadExpiryMs });
+      async function sweepTwice(): Promise<BlobLocation[]> {
+        for (let passes = 0; passes < 2; passes += 1) {
+          await env.clock.sleep(hourMs);
+          await sweep.pass(never);
+        }
+        return scene.blobs.list(null, 9);
       }
-      return scene.blobs.list(null, 9);
-    }
-    assert.deepEqual(await sweepTwice(), [orphan.location]);
-    await end(scene);
-    assert.deepEqual(await sweepTwice(), []);
-  });
+      assert.deepEqual(await sweepTwice(), [orphan.location, upload.at].sort());
+      assert.equal(await isThere(scene, upload.id), false);
+      await end(scene);
+      assert.deepEqual(await sweepTwice(), []);
+    },
+  );
 }

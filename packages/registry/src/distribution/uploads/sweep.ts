@@ -14,7 +14,7 @@ import type { Reclaimable } from "../../features/storage/reclaimable.ts";
 import { readAge } from "../../meta/ages/ages.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import type { UploadSessions } from "./sessions.ts";
-import { statUpload, tryDiscard } from "./upload-files.ts";
+import { discardIdle, statUpload } from "./upload-files.ts";
 
 export interface SweepOptions {
   /** An upload that receives no data for this long is discarded. */
@@ -92,7 +92,7 @@ export async function* listIdleUploads(
   }: { readonly expiryMs?: number; readonly signal: AbortSignal },
 ): AsyncGenerator<Reclaimable> {
   async function remove(upload: Upload): Promise<boolean> {
-    const isGone = await tryDiscard(env, deps, upload);
+    const isGone = await discardIdle(env, deps, upload);
     if (isGone) env.log.info("deleted an expired upload", { repository: upload.repository });
     return isGone;
   }

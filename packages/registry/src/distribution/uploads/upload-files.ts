@@ -132,6 +132,18 @@ export async function tryDiscard(env: Env, deps: DiscardDeps, upload: Upload): P
 }
 
 /**
+ * Discards an upload whose client has gone. If that client may have finished it, only the record is
+ * deleted, and the sweep treats the bytes like any other orphan.
+ */
+export async function discardIdle(env: Env, deps: DiscardDeps, upload: Upload): Promise<boolean> {
+  const { repository, id, location, staged } = upload;
+  if (staged === undefined && (await deps.blobs.mayBeAcknowledged?.(location))) {
+    return (await deleteUpload(deps.store, { repository, id })).ok;
+  }
+  return await tryDiscard(env, deps, upload);
+}
+
+/**
  * These failures are caused by the client, so the stored bytes are valid and the upload can resume.
  */
 const bodyFailures: readonly string[] = ["aborted", "stalled", "too-large"];

@@ -38,6 +38,8 @@ export interface Gathered {
 const receiptsMax = 8;
 const gatherMsMax = 3_000;
 const remoteWitnessEveryMs = 10_000;
+/** A mark is raised one tick before its witness is due. */
+const markLeadMs = 1_000;
 /** With more witnesses than this, a process replaces them with its own. */
 const witnessesKeptMax = 16;
 
@@ -95,8 +97,24 @@ export class Evidence {
     };
   }
 
+  /** A pinned server cannot go back unnoticed, so it needs no more marks than there are witnesses. */
+  async raiseMarkIfDue(): Promise<boolean> {
+    const { store, blobs } = this.#stores;
+    const canWait = blobs.isRemote === true && store.history?.pin !== undefined;
+    const dueMs = this.#witnessed.atMs + remoteWitnessEveryMs - markLeadMs;
+    return (canWait && this.#env.clock.monotonic() < dueMs) || (await this.raiseMark());
+  }
+
+  async updateWitnessIfDue(): Promise<void> {
+    const isRecent = this.#env.clock.monotonic() - this.#witnessed.atMs < remoteWitnessEveryMs;
+    if (this.#stores.blobs.isRemote !== true || !isRecent) await this.updateWitness();
+  }
+
   /** Returns false, and writes nothing, if the store lacks the previous mark or a recent change. */
-  async raiseMark(): Promise<boolean> {
+  readonly raiseMark = oneAtATime(() => this.#raiseMark());
+  readonly updateWitness = oneAtATime(() => this.#updateWitness());
+
+  async #raiseMark(): Promise<boolean> {
     if (!this.#needsMark) return true;
     const { store } = this.#stores;
     const last = this.#changes.at(-1);
@@ -117,13 +135,12 @@ export class Evidence {
     return true;
   }
 
-  async updateWitness({ isLast }: { readonly isLast: boolean }): Promise<void> {
-    const { sideFiles, isRemote } = this.#stores.blobs;
+  async #updateWitness(): Promise<void> {
+    const { sideFiles } = this.#stores.blobs;
     const mark = this.#mark;
-    const { count, atMs } = this.#witnessed;
+    const { count } = this.#witnessed;
     const nowMs = this.#env.clock.monotonic();
     if (mark === null || mark.count === count) return;
-    if (isRemote === true && !isLast && nowMs - atMs < remoteWitnessEveryMs) return;
     const older = this.#witnesses;
     await writeWitness(sideFiles, mark);
     this.#witnessed = { count: mark.count, atMs: nowMs };
@@ -141,6 +158,20 @@ export class Evidence {
     });
     return (await waitAtMost(this.#env, gatherMsMax, read)) ?? null;
   }
+}
+
+/** Runs never overlap. The calls that arrive during one run share the next. */
+function oneAtATime<T>(task: () => Promise<T>): () => Promise<T> {
+  let previous: Promise<unknown> = Promise.resolve();
+  let next: Promise<T> | null = null;
+  return () => {
+    next ??= previous.then(() => {
+      next = null;
+      return task();
+    });
+    previous = next.catch(() => undefined);
+    return next;
+  };
 }
 
 function hashOf(value: Uint8Array | null): string {

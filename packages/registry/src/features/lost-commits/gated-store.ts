@@ -13,15 +13,19 @@ import {
   type Timestamp,
   type Transaction,
 } from "@sampan/kv/txn";
-import { keyPrefixes } from "../../meta/keys.ts";
+import { keyPrefixes, settingKey } from "../../meta/keys.ts";
+import { sequences } from "../../meta/settings.ts";
 import { hasPrefix } from "../backup/backup-keys.store.ts";
+import { fastCounters } from "../numbers/numbers.core.ts";
+
+const idKeys = sequences.filter((name) => !fastCounters.has(name)).map((name) => settingKey(name));
 
 /** One write of a commit, by which the commit can be looked up later. */
 export interface Receipt {
   readonly commitTs: Timestamp;
   readonly key: Key;
   readonly value: Uint8Array | null;
-  /** The commit stored an event or a blob. Others, such as the renewal of a lease, are housekeeping. */
+  /** The commit stored an event, a blob or an ID. Others, such as lease renewals, are housekeeping. */
   readonly isChange: boolean;
 }
 
@@ -35,6 +39,8 @@ export interface Gate {
   wait(use: "read" | "write"): Promise<void> | null;
   onFailure(error: unknown): void;
   onCommit(receipt: Receipt): void;
+  /** Records the commits so far beside the blobs, so that their loss is noticed even after a crash. */
+  witness(): Promise<void>;
 }
 
 type FullStore = Store & Partial<LongSnapshots>;
@@ -108,12 +114,14 @@ async function transactOnce<T>(
 ): Promise<Outcome<T>> {
   const { generation, commits } = gate;
   const last: { write: ObservedTransaction["write"]; end?: () => void } = { write: null };
+  let takesId = false;
   try {
     const outcome = await store.transact(async (inner) => {
       last.end?.();
       const transaction = new ObservedTransaction(inner);
       const value = await body(transaction);
       last.write = transaction.write;
+      takesId = transaction.takesId;
       const use = last.write === null ? "read" : "write";
       if (gate.isClosedFor(use)) throw new GateClosed(use);
       checkGeneration(gate, generation);
@@ -133,6 +141,9 @@ async function transactOnce<T>(
       const { key, value, isChange } = last.write;
       const copies = { key: Buffer.from(key), value: value && Buffer.from(value) };
       gate.onCommit({ ...copies, isChange, commitTs: outcome.commitTs });
+      last.end?.();
+      // Tokens and clients refer to an ID, so it must never be given to another object.
+      if (takesId) await gate.witness();
     }
     return outcome;
   } finally {
@@ -141,8 +152,9 @@ async function transactOnce<T>(
 }
 
 class ObservedTransaction implements Transaction {
-  /** The last write of an event or a location, or else the last write. */
+  /** The last write of an event, a location or an ID, or else the last write. */
   write: Omit<Receipt, "commitTs"> | null = null;
+  takesId = false;
   readonly #inner: Transaction;
 
   constructor(inner: Transaction) {
@@ -160,7 +172,12 @@ class ObservedTransaction implements Transaction {
 
   put(key: Key, value: Uint8Array): void {
     this.#inner.put(key, value);
-    const isChange = hasPrefix(key, keyPrefixes.outbox) || hasPrefix(key, keyPrefixes.location);
+    const isId = idKeys.some(
+      (each) => each.length === key.length && Buffer.compare(each, key) === 0,
+    );
+    this.takesId ||= isId;
+    const isChange =
+      isId || hasPrefix(key, keyPrefixes.outbox) || hasPrefix(key, keyPrefixes.location);
     if (isChange || this.write?.isChange !== true) this.write = { key, value, isChange };
   }
 

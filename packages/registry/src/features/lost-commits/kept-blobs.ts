@@ -25,6 +25,7 @@ export function keepingBlobs(env: Env, { store, blobs }: Stores, watch: EpochWat
   /** These began in this epoch, so a failed upload can give its space back. */
   const ownUploads = new Set<BlobLocation>();
   watch.onChange(() => ownUploads.clear());
+  const startedMs = env.clock.now();
 
   async function isSettled(): Promise<boolean> {
     try {
@@ -43,6 +44,10 @@ export function keepingBlobs(env: Env, { store, blobs }: Stores, watch: EpochWat
       return upload;
     },
     mayDelete: async () => (await isSettled()) && (await blobs.mayDelete?.()) !== false,
+    mayBeAcknowledged: async (location) =>
+      !ownUploads.has(location) &&
+      ((await predatesLoss(env.clock, { store, blobs }, location)) ||
+        (await mayBeUnwitnessed(env.clock, { store, blobs }, location, startedMs))),
     async delete(location) {
       if (ownUploads.delete(location) || (await isSettled())) await blobs.delete(location);
     },
@@ -69,8 +74,8 @@ export async function predatesLoss(
 }
 
 /**
- * Returns true for a recent orphan from before this process started. No witness covers the last commits
- * of a crashed registry, so the store may have lost its record unnoticed.
+ * Returns true for recent bytes from before this process started. No witness covers the last commits
+ * of a crashed registry, so the store may have lost their record unnoticed.
  */
 export async function mayBeUnwitnessed(
   clock: Clock,

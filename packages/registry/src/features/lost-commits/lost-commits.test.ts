@@ -10,6 +10,7 @@ import { createMemoryBlobs } from "../../blobs/memory.ts";
 import { overriding } from "../../blobs/overriding.ts";
 import { epochKey, readEpoch } from "../../meta/epoch.ts";
 import { featurePrefix, outboxKey, settingKey, under } from "../../meta/keys.ts";
+import { nextNumber } from "../../meta/settings.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { type MetaWorld, withMeta } from "../../meta/testing/meta-world.ts";
 import { settleLoss } from "./decision.ts";
@@ -170,7 +171,12 @@ check("witnesses that cannot be read stop only deletions", async ({ start, disk 
 
 check("a bucket gets a witness every 10 s under load, and none when idle", async (scene) => {
   let writes = 0;
-  const sideFiles = { ...scene.disk.sideFiles, write: async () => void writes++ };
+  let marks = 0;
+  async function write(_folder: string, _name: string, content: Uint8Array): Promise<void> {
+    writes += 1;
+    marks = Number.parseInt(Buffer.from(content).toString(), 10);
+  }
+  const sideFiles = { ...scene.disk.sideFiles, write };
   const { store, runFor } = scene.start(overriding(scene.disk, { sideFiles, isRemote: true }));
   const running = runFor(120_000);
   for (let second = 0; second < 25; second += 1) {
@@ -178,6 +184,7 @@ check("a bucket gets a witness every 10 s under load, and none when idle", async
   }
   await running;
   assert.equal(writes, 4);
+  assert.ok(marks <= 2 * writes, `${marks} marks`);
 });
 
 check("the witnesses of earlier processes do not pile up", async ({ start, disk }) => {
@@ -245,4 +252,22 @@ check("a transaction that meets an outage runs again after the check", async ({ 
     return "first";
   });
   assert.equal(outcome.type === "committed" && outcome.value, "again");
+});
+
+check("the loss of an ID is noticed although its registry crashed at once", async (scene) => {
+  const { store } = scene.start(overriding(scene.disk, { isRemote: true }));
+  const take = (name: "user-id" | "robot-id") => store.transact((it) => nextNumber(it, name));
+  await Promise.all([take("user-id"), take("robot-id")]);
+  const goBack = await scene.copy();
+  await take("user-id");
+  goBack();
+  const { read, steps } = scene.start();
+  await read();
+  assert.deepEqual([steps, await scene.findings()], [["begin"], 1]);
+});
+
+check("a blob store that hangs does not prevent a new ID", async ({ start, disk }) => {
+  const sideFiles = { ...disk.sideFiles, write: () => new Promise<void>(() => undefined) };
+  const { store } = start(overriding(disk, { sideFiles }));
+  assert.equal((await store.transact((it) => nextNumber(it, "user-id"))).type, "committed");
 });

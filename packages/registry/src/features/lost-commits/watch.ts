@@ -19,7 +19,8 @@ const pollMs = 5_000;
 const alertMs = 30_000;
 /** A cluster can be recovered without failing a request. This is well within the grace of orphans. */
 const identifyMs = 60_000;
-const closeMsMax = 2_000;
+/** A blob store that hangs delays a stop or a new ID by this much. */
+const witnessMsMax = 2_000;
 
 export class EpochWatch implements Gate, Epochs {
   generation = 0;
@@ -93,13 +94,17 @@ export class EpochWatch implements Gate, Epochs {
     // A blob store that hangs must not delay the ticks.
     await Promise.all([
       repeat(() => this.#tick()),
-      repeat(() => this.#evidence.updateWitness({ isLast: false })),
+      repeat(() => this.#evidence.updateWitnessIfDue()),
     ]);
-    const last = this.#try(async () => {
+    await this.witness();
+  }
+
+  async witness(): Promise<void> {
+    const writing = this.#try(async () => {
       if (this.#state === "open") await this.#evidence.raiseMark();
-      await this.#evidence.updateWitness({ isLast: true });
+      await this.#evidence.updateWitness();
     });
-    await waitAtMost(this.#env, closeMsMax, last);
+    await waitAtMost(this.#env, witnessMsMax, writing);
   }
 
   async #try(task: () => Promise<void>): Promise<void> {
@@ -116,7 +121,7 @@ export class EpochWatch implements Gate, Epochs {
     try {
       if (this.#state !== "open") await this.#checkOnce();
       if (this.#known === null) return;
-      if ((await this.#poll()) && (await this.#evidence.raiseMark())) return;
+      if ((await this.#poll()) && (await this.#evidence.raiseMarkIfDue())) return;
       this.#state = "closed";
       await this.#checkOnce();
     } catch (error) {

@@ -10,7 +10,7 @@ const uint32Max = 2 ** 32 - 1;
 const marginMin = 1_000;
 
 /** These count work, which comes much faster than new users or policies. */
-const fastCounters = new Set([
+export const fastCounters: ReadonlySet<string> = new Set([
   "events",
   "executions",
   "tasks",
