@@ -11,7 +11,7 @@ import { parseLimit } from "./admin/client/sizes.ts";
 import { parseTime } from "./admin/client/times.ts";
 import { parseHostPort, readAll, readPem } from "./input.ts";
 import { showBytes } from "./kv/text.ts";
-import { withHubMirror } from "./node/daemon-json.ts";
+import { withHubMirror } from "./node/docker/daemon-json.ts";
 import { createDirectory } from "./testing/running-server.ts";
 import { created, done, scriptedApi } from "./testing/scripted-api.ts";
 import { createTestTerminal } from "./testing/terminal.ts";

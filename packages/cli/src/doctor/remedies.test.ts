@@ -8,7 +8,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { freeAddress } from "@sampan/env/testing/ports";
 import type { ApiHealthReport } from "@sampan/registry/schema";
 import { main } from "../main.ts";
-import type { Line } from "../node/doctor-steps.ts";
+import type { Line } from "../node/doctor/steps.ts";
 import { pushImage, startAdminSession } from "../testing/admin-session.ts";
 import { createDirectory, password, run, up } from "../testing/running-server.ts";
 import { createTestTerminal } from "../testing/terminal.ts";

@@ -3,7 +3,7 @@
 import type { Command } from "commander";
 import type { Terminal } from "../terminal.ts";
 import { addCache } from "./cache.ts";
-import { addDoctor } from "./doctor.ts";
+import { addDoctor } from "./doctor/doctor.ts";
 import { addJoin } from "./join.ts";
 import { addSetup } from "./setup.ts";
 

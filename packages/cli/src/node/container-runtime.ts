@@ -2,7 +2,7 @@
 // settings of a container runtime.
 
 import type { Terminal } from "../terminal.ts";
-import type { FilePlan } from "./managed-file.ts";
+import type { FilePlan } from "./config-files/managed-file.ts";
 
 export interface SetupRequest {
   /** The `host:port` of the agent's mirror. */

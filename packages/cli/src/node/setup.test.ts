@@ -8,8 +8,8 @@ import { type TestContext, test } from "node:test";
 import { lockInKernel } from "@sampan/server/kernel-lock";
 import { main } from "../main.ts";
 import { createTestTerminal } from "../testing/terminal.ts";
-import { withHubMirror } from "./daemon-json.ts";
-import { isOnContainerd } from "./docker-daemon.ts";
+import { isOnContainerd } from "./docker/daemon.ts";
+import { withHubMirror } from "./docker/daemon-json.ts";
 
 interface World {
   readonly folder: string;

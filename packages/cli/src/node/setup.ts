@@ -6,12 +6,12 @@ import { CommandFailure } from "../failure.ts";
 import { warnUnused } from "../ignored-flags.ts";
 import { parseHostPort, rejectUnused } from "../input.ts";
 import type { Terminal } from "../terminal.ts";
+import { composeFile, restoreFile, writeManagedFile } from "./config-files/managed-file.ts";
 import type { ContainerRuntime, SetupRequest } from "./container-runtime.ts";
-import { containerd } from "./containerd-setup.ts";
-import { docker } from "./docker-setup.ts";
-import { composeFile, restoreFile, writeManagedFile } from "./managed-file.ts";
-import { podman } from "./podman-setup.ts";
-import { stargz } from "./stargz-setup.ts";
+import { containerd } from "./containerd/setup.ts";
+import { docker } from "./docker/setup.ts";
+import { podman } from "./podman/setup.ts";
+import { stargz } from "./stargz/setup.ts";
 
 export const runtimes: Readonly<Record<string, ContainerRuntime>> = {
   containerd,

@@ -15,7 +15,7 @@ import {
   readWritten,
   restoreFile,
   writeManagedFile,
-} from "./managed-file.ts";
+} from "./config-files/managed-file.ts";
 
 const pollMs = 500;
 

@@ -8,13 +8,13 @@ export {
   createAgent,
   type ExchangeOwner,
 } from "./agent.ts";
-export type { Download } from "./download.ts";
-export type { HttpHandler } from "./mirror.ts";
-export { openPulledNames, type PulledNameStore } from "./pulled-names.ts";
-export type { ContainerRuntime } from "./runtime-pulls.ts";
+export type { Download } from "./downloads/download.ts";
+export type { HttpHandler } from "./mirror/mirror.ts";
+export { openPulledNames, type PulledNameStore } from "./mirror/pulled-names.ts";
+export type { ContainerRuntime } from "./preheat/runtime-pulls.ts";
 export type {
   SupernodeConnection,
   /** @deprecated Use `SupernodeConnection`. */
   SupernodeConnection as SupernodeLine,
-} from "./supernode-connection.ts";
-export type { UpstreamListStore, UpstreamLists } from "./supernode-upstreams.ts";
+} from "./supernodes/connection.ts";
+export type { UpstreamListStore, UpstreamLists } from "./supernodes/upstreams.ts";

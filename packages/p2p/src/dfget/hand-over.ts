@@ -1,5 +1,5 @@
 // Takes a file from the agent's cache instead of its socket: as a hard link, a clone or a copy. This
-// process writes the output, with its own permissions. agent/hand-over.ts is the other end.
+// process writes the output, with its own permissions. agent/files/hand-over.ts is the other end.
 
 import { constants, fstatSync } from "node:fs";
 import { type FileHandle, link, lstat, mkdir, open, rm, stat } from "node:fs/promises";

@@ -1,5 +1,5 @@
 // Keeps an agent's view of the runtime's store current, and lists its layers to the supernodes.
-// supernode/holders.ts is the other end.
+// supernode/swarms/holders.ts is the other end.
 
 import type { Env } from "@sampan/env";
 import { runPeriodically } from "@sampan/env/async";

@@ -1,6 +1,5 @@
 // Public API of the supernode.
 
-export { openAgentPulls } from "./lost-agents.ts";
 export type {
   Preheater,
   PreheatFile,
@@ -11,8 +10,9 @@ export type {
   PreheatScope,
   PreheatState,
   PreheatStatus,
-} from "./preheat.ts";
-export { openStartFiles } from "./start-records.ts";
+} from "./preheat/preheat.ts";
+export { openStartFiles } from "./requests/start-records.ts";
+export { openAgentPulls } from "./status/lost-agents.ts";
 export type {
   LinkedNode,
   NodeActivity,
@@ -20,7 +20,7 @@ export type {
   SupernodeActivity,
   SupernodeStatus,
   SwarmStatus,
-} from "./status.ts";
+} from "./status/status.ts";
 export {
   createSupernode,
   type Supernode,

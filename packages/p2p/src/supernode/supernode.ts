@@ -29,20 +29,20 @@ import type { Upstream } from "../source/registry-location.ts";
 import type { Source } from "../source/source.ts";
 import type { Dialer, Link } from "../wire/link.ts";
 import { type NodeId, upstreamsMax } from "../wire/messages.ts";
-import { Activity } from "./activity.ts";
-import { AgentRequests } from "./agent-requests.ts";
-import { HeldLayers } from "./held-layers.ts";
-import { Holders } from "./holders.ts";
-import { type AgentPullStore, LostAgents } from "./lost-agents.ts";
-import { createBlockRelay } from "./offline-logins.ts";
-import type { Preheater } from "./preheat.ts";
-import { PreheatJobs } from "./preheat-jobs.ts";
-import { createSupernodeLoader } from "./preheat-loader.ts";
+import { createBlockRelay } from "./access/offline-logins.ts";
+import type { OriginHooks } from "./fetch/source-fetch.ts";
+import { PreheatJobs } from "./preheat/jobs.ts";
+import { createSupernodeLoader } from "./preheat/loader.ts";
+import type { Preheater } from "./preheat/preheat.ts";
+import { AgentRequests } from "./requests/agent-requests.ts";
+import { StartRecords, type StartRecordsDeps } from "./requests/start-records.ts";
 import { Roster } from "./roster.ts";
-import type { OriginHooks } from "./source-fetch.ts";
-import { StartRecords, type StartRecordsDeps } from "./start-records.ts";
-import type { LinkedNode, SupernodeActivity, SupernodeStatus } from "./status.ts";
-import { Swarms } from "./swarms.ts";
+import { Activity } from "./status/activity.ts";
+import { type AgentPullStore, LostAgents } from "./status/lost-agents.ts";
+import type { LinkedNode, SupernodeActivity, SupernodeStatus } from "./status/status.ts";
+import { HeldLayers } from "./swarms/held-layers.ts";
+import { Holders } from "./swarms/holders.ts";
+import { Swarms } from "./swarms/swarms.ts";
 
 export interface Supernode {
   /** Takes over an inbound link. */

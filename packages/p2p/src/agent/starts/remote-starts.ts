@@ -6,7 +6,7 @@ import { unlessAborted } from "@sampan/env/async";
 import type { Link } from "../../wire/link.ts";
 import type { BlobRequest, Message, MessageOf, RequestNumber } from "../../wire/messages.ts";
 import type { FoundStart, RecordedStart } from "../../wire/start-messages.ts";
-import type { Supernodes } from "../supernodes.ts";
+import type { Supernodes } from "../supernodes/supernodes.ts";
 
 /** A layer, and this node's ticket for it. */
 export type TicketedLayer = Omit<BlobRequest, "credential"> & { readonly ticket: Uint8Array };

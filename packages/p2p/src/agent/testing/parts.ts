@@ -21,9 +21,9 @@ import {
 import { createSupernode, type Supernode } from "../../supernode/index.ts";
 import type { Feature, MemoryNetwork, MemoryNode, NodeId } from "../../wire/index.ts";
 import { type Agent, createAgent } from "../agent.ts";
-import type { PulledNameStore } from "../pulled-names.ts";
-import type { ContainerRuntime } from "../runtime-pulls.ts";
-import type { UpstreamListStore } from "../supernode-upstreams.ts";
+import type { PulledNameStore } from "../mirror/pulled-names.ts";
+import type { ContainerRuntime } from "../preheat/runtime-pulls.ts";
+import type { UpstreamListStore } from "../supernodes/upstreams.ts";
 
 export const MiB = 1024 * 1024;
 

@@ -17,8 +17,8 @@ import { createMemoryPieces, type MemoryPieces } from "../../pieces/index.ts";
 import { createMemorySource } from "../../source/index.ts";
 import { createMemoryNetwork, type Feature } from "../../wire/index.ts";
 import type { Agent } from "../agent.ts";
-import type { ContainerRuntime } from "../runtime-pulls.ts";
-import type { UpstreamLists } from "../supernode-upstreams.ts";
+import type { ContainerRuntime } from "../preheat/runtime-pulls.ts";
+import type { UpstreamLists } from "../supernodes/upstreams.ts";
 import { type Got, get } from "./node.ts";
 import { type Cluster, MiB, type Running, runAgent, runSupernode } from "./parts.ts";
 

@@ -1,0 +1,92 @@
+// `agent setup podman` never hides a rule of another configuration file.
+
+import { deepEqual, equal, match } from "node:assert/strict";
+import { existsSync } from "node:fs";
+import { mkdir, readFile, writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import { type TestContext, test } from "node:test";
+import { main } from "../../main.ts";
+import { createDirectory } from "../../testing/running-server.ts";
+import { createTestTerminal } from "../../testing/terminal.ts";
+import { podman } from "./setup.ts";
+
+const registry = "r.example:5000";
+const wildcardBlock = '[[registry]]\nprefix = "*.example"\nblocked = true\n';
+
+async function createHost(context: TestContext) {
+  const environment = { HOME: await createDirectory(context) };
+  const folder = join(environment.HOME, ".config", "containers");
+  await mkdir(join(folder, "registries.conf.d"), { recursive: true });
+  const write = (name: string, text: string) => writeFile(join(folder, name), text);
+  await write("registries.conf", "");
+  await write("policy.json", "{}");
+  const request = { mirror: "127.0.0.1:4001", registries: [registry], config: null, user: true };
+  return {
+    folder,
+    write,
+    dropIn: join(folder, "registries.conf.d", "50-sampan.conf"),
+    check: () => podman.checkMirror({ ...request, environment, root: environment.HOME }),
+    setup: async (...more: string[]) => {
+      const terminal = createTestTerminal({ environment });
+      const words = ["agent", "setup", "podman", "--user", "--registry", registry, ...more];
+      const code = await main(words, terminal);
+      return { code, text: terminal.output() + terminal.errors() };
+    },
+  };
+}
+
+test("a registry is skipped, with the reason, if another rule applies to it", async (context) => {
+  const conf = "registries.conf";
+  const table = `[[registry]]\nprefix = "${registry}"\n`;
+  const signed = { transports: { docker: { [`${registry}/team`]: [{ type: "signedBy" }] } } };
+  const cases = [
+    [conf, wildcardBlock, /blocks \*\.example/],
+    ["registries.conf.d/99-z.conf", wildcardBlock, /99-z\.conf blocks/],
+    [conf, "\ufeffregistry = [{ Location = 'r.example/', Blocked = true }]", /blocks r\.example/],
+    [conf, `[registries.block]\nregistries = [\n"${registry}",\n]`, /blocks r\.example:5000/],
+    [conf, `[registries.insecure]\nregistries = ["${registry}"]`, /version 1 format/],
+    [conf, `${table}location = "m.example/hub"`, /to m\.example\/hub, which the agent would/],
+    [conf, `${table}[[registry.mirror]]\nlocation = "m.example"`, /to m\.example, which/],
+    [conf, '[[registry]]\nprefix = "*.example"\ninsecure = true', /5000"\n {2}insecure = true/],
+    [conf, "[[registry]\n", /registries\.conf: it is not valid TOML \(line 1/],
+    [conf, `${table}blocked = "yes"`, /blocked must be true or false/],
+    ["policy.json", JSON.stringify(signed), /policy\.json requires signatures/],
+  ] as const;
+  for (const [name, content, reason] of cases) {
+    const { dropIn, setup, write } = await createHost(context);
+    await write(name, content);
+    const { code, text } = await setup();
+    match(text, reason);
+    deepEqual([code, existsSync(dropIn)], [1, false]);
+  }
+});
+
+test("rules that the drop-in does not hide are no obstacle", async (context) => {
+  for (const content of [
+    `[[registry]]\nlocation = "${registry}/team"\nblocked = true`,
+    '[[registry]]\nprefix = "*.r.example"\nblocked = true',
+    '[registries.search]\nregistries = ["docker.io"]',
+  ]) {
+    const { check, setup, write } = await createHost(context);
+    await write("registries.conf", content);
+    equal((await setup()).code, 0);
+    equal(await check(), null);
+  }
+});
+
+test("a drop-in that hides a block is reported, and the next run repairs it", async (context) => {
+  const { check, dropIn, setup, write } = await createHost(context);
+  await setup();
+  await write("registries.conf", wildcardBlock);
+  match((await check()) ?? "", /50-sampan\.conf overrides the table for \*\.example in /);
+  match((await setup()).text, /No registry uses the agent/);
+  equal((await readFile(dropIn, "utf8")).includes(registry), false);
+});
+
+test("--config names the main file, which must exist", async (context) => {
+  const { folder, setup, write } = await createHost(context);
+  const config = ["--config", join(folder, "my.conf")];
+  match((await setup(...config)).text, /my\.conf: it does not exist/);
+  await write("my.conf", wildcardBlock);
+  match((await setup(...config)).text, /my\.conf blocks \*\.example/);
+});

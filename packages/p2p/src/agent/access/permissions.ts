@@ -1,0 +1,62 @@
+// The agent's short-lived, in-memory cache of read permissions.
+
+import { createHash } from "node:crypto";
+import type { Env } from "@sampan/env";
+import { BoundedCache } from "@sampan/env/cache";
+import type { BlobRequest } from "../../wire/messages.ts";
+
+export interface Permission {
+  readonly bytes: number;
+  /** The ticket to show to peers. Null if no supernode responded or the blob is in `content`. */
+  readonly ticket: Uint8Array | null;
+  /** The content of a small blob, or null if the blob must be downloaded. */
+  readonly content: Uint8Array | null;
+  /** True if the supernode has no room for the whole blob, and gives tickets only for segments. */
+  readonly isInSegments?: boolean;
+}
+
+/** Lifetime of a grant from the source. Revoked access keeps working for this long. */
+const rememberMs = 60_000;
+/** Lifetime of a grant from a supernode, which caches it too, or from the records in an outage. */
+const supernodeRememberMs = 5_000;
+/** The client of an evicted entry is authorized again. */
+const rememberedMax = 4_096;
+/** Limit on the total size of the small blobs cached with their grants. */
+const contentBytesMax = 8 * 1024 * 1024;
+
+export class Permissions {
+  /** Keyed by client and blob. */
+  readonly #remembered: BoundedCache<string, Permission>;
+
+  constructor(env: Env) {
+    this.#remembered = new BoundedCache({
+      clock: env.clock,
+      max: contentBytesMax,
+      // The minimum size limits the number of entries.
+      sizeOf: ({ content }) => Math.max(content?.length ?? 0, contentBytesMax / rememberedMax),
+    });
+  }
+
+  add(wanted: BlobRequest, permission: Permission, from: "supernode" | "source" | "records"): void {
+    const lifeMs = from === "source" ? rememberMs : supernodeRememberMs;
+    this.#remembered.set(callerKey(wanted), permission, lifeMs);
+  }
+
+  /** Returns null if the client must be authorized again. */
+  find(wanted: BlobRequest): Permission | null {
+    // Entries expire in about the order in which they were added, so a read keeps that order.
+    return this.#remembered.peek(callerKey(wanted)) ?? null;
+  }
+}
+
+/** Returns the cache key. The credential is hashed so that the cache holds no secrets. */
+export function callerKey(wanted: BlobRequest): string {
+  const caller = createHash("sha256").update(wanted.credential).digest("base64");
+  // A supernode grants a whole layer, a part and the size differently.
+  const need = wanted.isHead ? "size" : wanted.isPart ? "part" : "whole";
+  return `${caller} ${need} ${blobName(wanted)}`;
+}
+
+function blobName({ registry, repository, digest }: BlobRequest): string {
+  return `${registry}/${repository}@${digest}`;
+}

@@ -1,0 +1,166 @@
+// The agent's periodic tasks: renew tickets, stop downloads without readers, report progress to the
+// supernodes, seed cached blobs after startup, and keep the disk's reserve free.
+
+import { setMaxListeners } from "node:events";
+import { type Env, errorMessage } from "@sampan/env";
+import type { Digest } from "@sampan/oci/model";
+import { ticketLifeMs } from "../../identity/identity.ts";
+import type { PieceStore } from "../../pieces/piece-store.ts";
+import { runShrinking } from "../../pieces/shrinking.ts";
+import { isFileId } from "../../wire/file-id.ts";
+import type { Access } from "../access/access.ts";
+import { verifyingMs } from "../ranges/piece-lists.ts";
+import type { Supernodes } from "../supernodes/supernodes.ts";
+import type { Download } from "./download.ts";
+import { type Downloads, offeredMax } from "./downloads.ts";
+import type { Segments } from "./segments.ts";
+
+export interface UpkeepDeps {
+  readonly downloads: Downloads;
+  readonly store: Pick<PieceStore, "list" | "shrink">;
+  readonly access: Pick<Access, "renew">;
+  readonly segments: Pick<Segments, "renew">;
+  readonly supernodes: Pick<Supernodes, "connections" | "reachable">;
+}
+
+const tickMs = 1_000;
+/** How long a download without readers continues, in case the runtime reconnects. */
+const lingerMs = 10_000;
+/** A download missing at most this fraction gets `finishMs` to complete for later readers. */
+const finishShare = 0.25;
+const finishMs = 120_000;
+/** Retry interval for a failed ticket request. */
+const retryMs = 5_000;
+/** Seeding starts at a random time in this window, because agents may all boot together. */
+const offerSpreadMs = 5_000;
+const offersPerTick = 50;
+
+/** Runs until the signal aborts. */
+export async function runUpkeep(env: Env, deps: UpkeepDeps, signal: AbortSignal): Promise<void> {
+  // Each stalled download has a request for a ticket that listens.
+  setMaxListeners(0, signal);
+  await Promise.all([
+    runTicks(env, deps, signal),
+    seedCachedBlobs(env, deps, signal),
+    runShrinking(env, deps.store, (digest) => deps.downloads.release(digest), signal),
+  ]);
+}
+
+async function runTicks(env: Env, deps: UpkeepDeps, signal: AbortSignal): Promise<void> {
+  while (await sleeps(env, tickMs, signal)) {
+    const now = env.clock.monotonic();
+    for (const download of deps.downloads) {
+      if (isAbandoned(download, now)) {
+        deps.downloads.leave(download);
+        // A layer that was read in ranges stays shared, without its demands and reserved space.
+        if (download.notes !== null) void offer(env, deps, download.membership.held.digest);
+      } else {
+        const moves = report(deps, download);
+        if (isTicketDue(deps, { download, moves }, now)) {
+          void renewTicket(env, deps, download, signal);
+        }
+      }
+    }
+    deps.downloads.trim();
+  }
+}
+
+function isAbandoned(download: Download, now: number): boolean {
+  if (download.isComplete || download.readers > 0) return false;
+  if (download.isPartial) {
+    const { held, pendingPieces } = download.membership;
+    return now - download.idleSince > lingerMs && (pendingPieces > 0 || held.have.count === 0);
+  }
+  if (download.isVerifying) return now - download.idleSince > verifyingMs;
+  const isNear = download.missingBytes <= download.bytes * finishShare;
+  const idleTimeoutMs = isNear ? finishMs : lingerMs;
+  return now - download.idleSince > idleTimeoutMs;
+}
+
+interface Seen {
+  readonly download: Download;
+  /** True if there was traffic since the last tick. */
+  readonly moves: boolean;
+}
+
+/**
+ * A ticket is also due if a reader is stalled. The request detects a hung supernode, and the agent
+ * then goes back to source immediately.
+ */
+function isTicketDue({ supernodes }: UpkeepDeps, { download, moves }: Seen, now: number): boolean {
+  if (download.isComplete || !supernodes.reachable) return false;
+  if (download.isPartial && download.readers === 0) {
+    // One more ticket is a proven one if the supernode has verified the digest since.
+    const activeMs = download.membership.isProvisional ? ticketLifeMs : lingerMs;
+    if (now - download.idleSince > activeMs) return false;
+  }
+  if (now >= download.renewAt) return true;
+  return !moves && download.readers > 0 && now >= download.askedAt + retryMs;
+}
+
+async function renewTicket(
+  env: Env,
+  { access, downloads, segments }: UpkeepDeps,
+  download: Download,
+  signal: AbortSignal,
+): Promise<void> {
+  const { wanted } = download;
+  if (wanted === null) return;
+  download.askedAt = env.clock.monotonic();
+  download.renewAt = download.askedAt + retryMs;
+  try {
+    if (isFileId(wanted.digest)) {
+      const ticket = await segments.renew(wanted, signal);
+      // The missing pieces of a changed file will never arrive.
+      if (ticket === "changed") downloads.discard(download);
+      else if (ticket !== null) download.takeTicket(ticket);
+      return;
+    }
+    const answer = await access.renew({ ...wanted, isPart: download.isPartial }, signal);
+    if (answer.ok) downloads.takePermission(download, answer.value);
+  } catch (error) {
+    env.log.debug("cannot renew the ticket", {
+      digest: wanted.digest,
+      reason: errorMessage(error),
+    });
+  }
+}
+
+/** Reports progress for `sampan swarm status`. Returns false if nothing has changed. */
+function report({ supernodes }: UpkeepDeps, download: Download): boolean {
+  const { peer, sent, source, supernode } = download.membership.traffic;
+  const moved = peer + sent + source + supernode;
+  if (moved === download.reportedBytes) return false;
+  download.reportedBytes = moved;
+  const trackerMessage = { fromPeers: peer, fromSupernode: supernode, fromSource: source, sent };
+  for (const { link } of supernodes.connections) {
+    if (link !== null) download.membership.send(link, { type: "progress", ...trackerMessage });
+  }
+  return true;
+}
+
+/** Seeds the most recently used blobs first, since peers are most likely to need those. */
+async function seedCachedBlobs(env: Env, deps: UpkeepDeps, signal: AbortSignal): Promise<void> {
+  const cached = deps.store
+    .list()
+    .filter(({ digest, pieces, proved }) => proved || (pieces > 0 && !isFileId(digest)))
+    .filter(({ inUse, isBorrowed }) => !inUse && !isBorrowed);
+  if (!(await sleeps(env, env.random.int(offerSpreadMs), signal))) return;
+  const offered = cached.slice(-offeredMax).reverse();
+  for (const [index, { digest }] of offered.entries()) {
+    if (index % offersPerTick === offersPerTick - 1 && !(await sleeps(env, tickMs, signal))) return;
+    await offer(env, deps, digest);
+  }
+}
+
+async function offer({ log }: Env, { downloads }: UpkeepDeps, digest: Digest): Promise<void> {
+  await downloads.offer(digest).catch((error: unknown) => {
+    log.warn("cannot seed a cached blob", { digest, reason: errorMessage(error) });
+  });
+}
+
+/** Returns false if the signal aborted. */
+async function sleeps(env: Env, ms: number, signal: AbortSignal): Promise<boolean> {
+  await env.clock.sleep(ms, signal).catch(() => undefined);
+  return !signal.aborted;
+}

@@ -1,0 +1,103 @@
+// One reader's range of a file or segment in the cache, and where its bytes came from.
+
+import type { Env } from "@sampan/env";
+import { type ByteRange, pieceIndexAt, pieceRange } from "@sampan/oci/model";
+import type { ByteCounts } from "../../files/agent-events.ts";
+import { isFileCaller } from "../../files/file-caller.ts";
+import type { BlobRequest } from "../../wire/messages.ts";
+import type { Download } from "../downloads/download.ts";
+import type { Downloads } from "../downloads/downloads.ts";
+import { verifyCached } from "../ranges/range-reads.ts";
+
+export type { ByteCounts };
+
+export interface Part {
+  readonly download: Download;
+  /** Offsets in the download. */
+  readonly range: ByteRange;
+  /** Waits for the byte at `start`, and returns the end of the stored pieces from there. */
+  ready(start: number, signal: AbortSignal): Promise<number>;
+  chunks(signal: AbortSignal): AsyncIterable<Uint8Array>;
+  /** Covers the bytes that `ready` and `chunks` have returned. */
+  counts(): ByteCounts;
+  close(): void;
+}
+
+export interface PartDeps {
+  readonly downloads: Pick<Downloads, "open" | "close">;
+  readonly hasSupernode: () => boolean;
+}
+
+export interface PartRequest {
+  readonly wanted: BlobRequest;
+  readonly bytes: number;
+  readonly ticket: Uint8Array;
+  readonly range: ByteRange;
+}
+
+const chunkBytes = 256 * 1024;
+/** If no data arrives for this long, the swarm has failed. A supernode's source may be slow. */
+const stallMs = 5_000;
+const supernodeStallMs = 20_000;
+
+/** Throws the errors of `Downloads.open`. */
+export async function openPart(
+  { clock }: Env,
+  { downloads, hasSupernode }: PartDeps,
+  { wanted, bytes, ticket, range }: PartRequest,
+): Promise<Part> {
+  // If the origin supports no ranges, the supernode can read the file only in order.
+  const inOrder = isFileCaller(wanted) && !wanted.info.ranges;
+  const permission = { bytes, ticket, content: null };
+  const download = await downloads.open(wanted, permission, inOrder ? undefined : { range });
+  const { membership } = download;
+  const { have } = membership.held;
+  const before = { ...membership.traffic };
+  const cached: ByteRange[] = [];
+  const last = pieceIndexAt(bytes, range.end - 1);
+  for (let piece = pieceIndexAt(bytes, range.start); piece <= last; piece++) {
+    if (have.has(piece)) cached.push(pieceRange(bytes, piece));
+  }
+  const returned = { start: range.end, end: range.start };
+
+  const read = async (start: number, into: Uint8Array, signal: AbortSignal) => {
+    signal.throwIfAborted();
+    const given = { into, stallMs: hasSupernode() ? supernodeStallMs : stallMs };
+    const chunk = await download.read({ start, end: range.end }, given, signal);
+    returned.start = Math.min(returned.start, start);
+    returned.end = start + chunk.length;
+    return chunk;
+  };
+
+  return {
+    download,
+    range,
+    async ready(start, signal) {
+      const piece = pieceIndexAt(bytes, start);
+      if (!have.has(piece)) await read(start, new Uint8Array(1), signal);
+      returned.start = Math.min(returned.start, start);
+      returned.end = Math.min(pieceRange(bytes, have.firstMissing(piece) - 1).end, range.end);
+      return returned.end;
+    },
+    async *chunks(signal) {
+      if (membership.isOnDemand)
+        await verifyCached(clock, membership, { range, timeoutMs: supernodeStallMs }, signal);
+      for (let { start } = range; start < range.end; start = returned.end) {
+        yield read(start, Buffer.allocUnsafe(Math.min(chunkBytes, range.end - start)), signal);
+      }
+    },
+    counts() {
+      const overlap = ({ start, end }: ByteRange): number =>
+        Math.max(Math.min(end, returned.end) - Math.max(start, returned.start), 0);
+      const fromPeers = membership.traffic.peer - before.peer;
+      const received = fromPeers + membership.traffic.supernode - before.supernode;
+      const total = overlap(range);
+      // The traffic of a whole read is exact, also after repairs. A range gets its share of it.
+      const stored = total === bytes ? 0 : cached.reduce((sum, piece) => sum + overlap(piece), 0);
+      const fetched = Math.min(total - stored, received);
+      const peer = received === 0 ? 0 : Math.round(fetched * (fromPeers / received));
+      return { cache: total - fetched, peer, supernode: fetched - peer, source: 0 };
+    },
+    close: () => downloads.close(download),
+  };
+}

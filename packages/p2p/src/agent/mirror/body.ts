@@ -1,0 +1,405 @@
+// Streams a blob to a container runtime: from the supernode's inline content, or from the piece
+// store as pieces arrive, or from the upstream registry if that fails. The fallback resumes at the
+// current offset, so the runtime sees one continuous stream. This is a hot path.
+//
+// The last chunk of a whole blob is sent only after the digest is verified, so a response with
+// wrong content never completes. The client of a closed range cannot check the digest, so it gets
+// only verified bytes (ADR 0048).
+
+import { createHash } from "node:crypto";
+import { type Env, errorCode, IoError } from "@sampan/env";
+import { unlessAborted } from "@sampan/env/async";
+import {
+  type ByteRange,
+  createDigester,
+  type Digest,
+  digestAlgorithm,
+  pieceRange,
+} from "@sampan/oci/model";
+import type { PieceIndex } from "../../core/index.ts";
+import { piecesOf } from "../../core/runs.ts";
+import type { Membership } from "../../exchange/exchange.ts";
+import { isListed } from "../../exchange/signed-hashes.ts";
+import { SourceWait, waitOf } from "../../files/waits.ts";
+import type { PieceStore } from "../../pieces/piece-store.ts";
+import type { Refusal, Source } from "../../source/source.ts";
+import type { BlobRequest } from "../../wire/messages.ts";
+import type { Permission } from "../access/permissions.ts";
+import type { Download } from "../downloads/download.ts";
+import type { Downloads } from "../downloads/downloads.ts";
+import type { Segments } from "../downloads/segments.ts";
+import type { RawLayer } from "../ranges/piece-lists.ts";
+import { lazyRun, type RangeRead, runOf, verifyCached } from "../ranges/range-reads.ts";
+
+export interface BodyDeps {
+  readonly downloads: Pick<
+    Downloads,
+    "open" | "close" | "discard" | "findList" | "lists" | "verifyWhole"
+  >;
+  readonly segments: Pick<Segments, "parts" | "reportMismatch">;
+  readonly source: Pick<Source, "read">;
+  readonly store: Pick<PieceStore, "find">;
+  readonly hasSupernode: () => boolean;
+}
+
+type ReadRaw = RawLayer["read"];
+
+export interface BodyRequest extends RangeRead {
+  readonly wanted: BlobRequest;
+  readonly permission: Permission;
+}
+
+/** The registry has refused to send a blob that it had authorized, as after a token has expired. */
+export class RefusedRead extends IoError {
+  readonly refusal: Refusal;
+
+  constructor(refusal: Refusal) {
+    super("refused", refusal.message);
+    this.refusal = refusal;
+  }
+}
+
+const chunkBytes = 256 * 1024;
+/** Large chunks cost less CPU time but more memory, so only a blob's first long reads get them. */
+const large = { chunkBytes: 1024 * 1024, rangeBytesMin: 32 * 1024 * 1024, readersMax: 2 };
+/**
+ * A closed range up to this size is fetched before its response begins. A snapshotter repeats a request
+ * that gets no response, but fails the container's read if the agent dies in the middle of a body.
+ */
+const atOnceBytesMax = 8 * 1024 * 1024;
+/** If no data arrives for this long, the agent bypasses the swarm and reads the source. */
+const stallMs = 5_000;
+/**
+ * The stall timeout while a supernode responds. It is longer because the source may be slow, and
+ * all agents falling back at once would slow it further.
+ */
+const supernodeStallMs = 15_000;
+/** Maximum consecutive source reads that return no data. */
+const vainReadsMax = 2;
+/** The blob was deleted during the read, so the rest would not match the bytes already sent. */
+const spoiltCodes: ReadonlySet<string> = new Set(["spoilt", "forgotten"]);
+const fallbackMessage =
+  "P2P download failed; reading the rest of the blob from the upstream registry";
+
+/**
+ * Throws IoError if the source also fails. Two buffers alternate: a chunk stays valid until the
+ * second chunk after it is requested, so the caller can send one while the next is read.
+ */
+export async function* readBody(
+  env: Env,
+  deps: BodyDeps,
+  request: BodyRequest,
+  signal: AbortSignal,
+): AsyncGenerator<Uint8Array> {
+  const { permission, range, wanted } = request;
+  if (permission.content !== null) {
+    yield permission.content.subarray(range.start, range.end);
+    return;
+  }
+  // A layer is assembled from its start, which a reader of a range should not wait for.
+  const isPart = !isWhole(request) || isClosed(request);
+  const segments: ReadRaw = (part, until) =>
+    readSegments(env, deps, { ...request, range: part }, until);
+  if (permission.isInSegments && isPart && !(await isCached(deps, wanted.digest))) {
+    return yield* checkIfClosed(deps, request, segments, signal);
+  }
+  let position = range.start;
+  try {
+    for await (const chunk of readStored(env, deps, request, signal)) {
+      position += chunk.length;
+      yield chunk;
+    }
+    return;
+  } catch (error) {
+    if (signal.aborted || !(error instanceof IoError)) throw error;
+    const hasSegments = permission.ticket !== null || permission.isInSegments;
+    if (error.code === "disk-full" && position === range.start && hasSegments) {
+      const all = checkIfClosed(deps, request, segments, signal);
+      const onMismatch = (): void => deps.segments.reportMismatch(wanted);
+      return yield* isPart ? all : verifyRest(deps, request, { sent: 0, onMismatch }, all);
+    }
+    const fields = { digest: wanted.digest, position, code: error.code, reason: error.message };
+    // The pieces of a range were verified one by one, so they stand if a full disk deletes the layer.
+    const isSpoilt = isClosed(request) ? error.code === "spoilt" : spoiltCodes.has(error.code);
+    if (position > range.start && isSpoilt) {
+      env.log.warn(
+        "aborting a blob response: the bytes already sent do not match the digest",
+        fields,
+      );
+      throw error;
+    }
+    env.log.warn(fallbackMessage, fields);
+  }
+  const direct: ReadRaw = (part, until) =>
+    readDirect(deps, { ...request, range: part }, part.start, until);
+  const unsent = { start: position, end: range.end };
+  // The rest of a whole blob looks like a closed range, but the digest verifies it.
+  const rest = isClosed(request)
+    ? checkIfClosed(deps, { ...request, range: unsent }, direct, signal)
+    : direct(unsent, signal);
+  yield* isPart ? rest : verifyRest(deps, request, { sent: position }, rest);
+}
+
+/** Reads a range from outside the layer's swarm. */
+async function* checkIfClosed(
+  { downloads }: BodyDeps,
+  request: BodyRequest,
+  read: ReadRaw,
+  signal: AbortSignal,
+): AsyncGenerator<Uint8Array> {
+  const { permission, range, wanted } = request;
+  if (!isClosed(request)) return yield* read(range, signal);
+  const layer = { wanted, bytes: permission.bytes, read };
+  const hashes =
+    (await findList(downloads, request, signal)) ?? (await downloads.lists.compute(layer, signal));
+  yield* downloads.lists.read(layer, { hashes, range }, signal);
+}
+
+/** Returns null if the whole layer must be read. In an outage, other nodes may still supply it. */
+async function findList(
+  downloads: BodyDeps["downloads"],
+  { permission, wanted }: BodyRequest,
+  signal: AbortSignal,
+): Promise<Uint8Array | null> {
+  const found = await downloads
+    .findList(wanted, permission.bytes, signal)
+    .catch((error: unknown) => {
+      const hasSwarm = permission.ticket !== null || permission.isInSegments === true;
+      if (signal.aborted || !hasSwarm || errorCode(error) === "spoilt") throw error;
+      return null;
+    });
+  if (found?.ok === false) throw waitOf(found.error) ?? new RefusedRead(found.error);
+  return found?.value ?? null;
+}
+
+/** Waits until a list or the digest can verify the range. Throws like `Download.read`. */
+async function requireProof(
+  { downloads, hasSupernode }: BodyDeps,
+  { download, request }: { readonly download: Download; readonly request: BodyRequest },
+  signal: AbortSignal,
+): Promise<void> {
+  const { permission, wanted } = request;
+  const isKnown = (): boolean => download.isComplete || download.listFor(wanted) !== null;
+  if (isKnown()) return;
+  const ask = (): boolean =>
+    permission.ticket !== null && hasSupernode() && download.membership.askList();
+  await download
+    .waitForProof(wanted, { goesOn: ask, stallMs: supernodeStallMs }, signal)
+    .catch((error: unknown) => {
+      if (errorCode(error) !== "stalled" || signal.aborted) throw error;
+    });
+  if (isKnown()) return;
+  await findList(downloads, request, signal);
+  if (isKnown()) return;
+  await downloads.verifyWhole(download);
+  // A fallback would read the whole layer again, so the longer timeout applies.
+  await download.waitForProof(wanted, { goesOn: () => true, stallMs: supernodeStallMs }, signal);
+}
+
+/** Throws IoError `unproved` unless the list confirms the stored pieces of a range. */
+async function requireListed(
+  { downloads }: BodyDeps,
+  download: Download,
+  { range, wanted }: Pick<BodyRequest, "range" | "wanted">,
+): Promise<void> {
+  const { membership } = download;
+  const { held } = membership;
+  const hashOf = async (piece: PieceIndex): Promise<Uint8Array> => {
+    const { start, end } = pieceRange(held.bytes, piece);
+    return createHash("sha256")
+      .update(await held.read(start, end))
+      .digest();
+  };
+  for (const piece of piecesOf(runOf(held.bytes, range))) {
+    if (download.isComplete) return;
+    const hashes = download.listFor(wanted);
+    if (hashes?.length === 0 && !membership.isWithheld(piece)) continue;
+    if (hashes?.length) {
+      if (isListed(hashes, piece, held.hash(piece) ?? (await hashOf(piece)))) continue;
+      if (download.isPartial) downloads.discard(download);
+    }
+    throw new IoError("unproved", `cannot verify piece ${piece} of ${held.digest}`);
+  }
+}
+
+function isWhole({ range, permission }: BodyRequest): boolean {
+  return range.end - range.start === permission.bytes;
+}
+
+/** Also true for a closed range that is the whole layer, since its client may use each chunk at once. */
+function isClosed(request: BodyRequest): boolean {
+  return request.wanted.isPart === true || isLazy(request);
+}
+
+function isLazy(request: BodyRequest): boolean {
+  return (
+    lazyRun({ bytes: request.permission.bytes, digest: request.wanted.digest }, request) !== null
+  );
+}
+
+async function isCached({ store }: BodyDeps, digest: Digest): Promise<boolean> {
+  const held = await store.find(digest).catch(() => null);
+  held?.release();
+  return held?.proved === true;
+}
+
+function mismatch(digest: Digest): IoError {
+  return new IoError("spoilt", `digest mismatch: the content does not match ${digest}`);
+}
+
+/** Verifies a response whose first `sent` bytes came from the piece store. */
+async function* verifyRest(
+  { store }: BodyDeps,
+  { range, wanted: { digest } }: BodyRequest,
+  { sent, onMismatch }: { readonly sent: number; onMismatch?(): void },
+  rest: AsyncIterable<Uint8Array>,
+): AsyncGenerator<Uint8Array> {
+  const digester = createDigester(digestAlgorithm(digest));
+  if (sent > 0) {
+    const held = await store.find(digest);
+    try {
+      if (held?.bytes !== range.end) throw new IoError("forgotten", `${digest} left the cache`);
+      const buffer = Buffer.allocUnsafe(chunkBytes);
+      for (let at = 0; at < sent; at += chunkBytes) {
+        digester.update(await held.read(at, Math.min(at + chunkBytes, sent), buffer));
+      }
+    } finally {
+      held?.release();
+    }
+  }
+  let position = sent;
+  for await (const chunk of rest) {
+    digester.update(chunk);
+    position += chunk.length;
+    if (position === range.end && digester.finish() !== digest) {
+      onMismatch?.();
+      throw mismatch(digest);
+    }
+    yield chunk;
+  }
+}
+
+async function requireVerified({ complete, held }: Membership): Promise<void> {
+  if (!(await complete)) throw new IoError("spoilt", `cannot verify the digest of ${held.digest}`);
+  // `complete` settles only once, and a piece may have been replaced since.
+  if (!(await held.prove())) throw mismatch(held.digest);
+}
+
+/** A whole download stores a supernode's pieces without hashes, so only the digest can confirm those. */
+function requireHashes({ held }: Membership, range: ByteRange): void {
+  const isUnhashed = (piece: PieceIndex): boolean =>
+    held.have.has(piece) && held.hash(piece) === null;
+  if (!piecesOf(runOf(held.bytes, range)).some(isUnhashed)) return;
+  throw new IoError("unproved", `cached pieces of ${held.digest} may be from another registry`);
+}
+
+async function* readStored(
+  { clock }: Env,
+  deps: BodyDeps,
+  request: BodyRequest,
+  signal: AbortSignal,
+): AsyncGenerator<Uint8Array> {
+  const { downloads, hasSupernode } = deps;
+  const { permission, range, wanted } = request;
+  const download = await downloads.open(wanted, permission, request);
+  const patienceMs = (): number => (hasSupernode() ? supernodeStallMs : stallMs);
+  const isPart = isClosed(request);
+  const verify = async (part: ByteRange): Promise<void> => {
+    if (!isPart || download.isComplete) return;
+    if (download.isMixed) requireHashes(download.membership, part);
+    const hasSigner = permission.ticket !== null && hasSupernode();
+    const hasList = Boolean(download.listFor(wanted)?.length);
+    // A piece needs its signed hash if the list is empty, or if it may be from another registry.
+    if (!download.isMixed && (hasList || !hasSigner)) return;
+    const timeoutMs = hasSigner ? stallMs : 0;
+    await verifyCached(clock, download.membership, { range: part, timeoutMs }, signal);
+  };
+  try {
+    const rangeBytes = range.end - range.start;
+    if (isPart) await requireProof(deps, { download, request }, signal);
+    if (rangeBytes <= atOnceBytesMax && isPart) await download.fetch(range, patienceMs(), signal);
+    await verify(range);
+    const isLarge = rangeBytes >= large.rangeBytesMin && download.readers <= large.readersMax;
+    const bufferBytes = isLarge ? large.chunkBytes : Math.min(chunkBytes, rangeBytes);
+    let into = Buffer.allocUnsafe(bufferBytes);
+    let other = Buffer.allocUnsafe(bufferBytes);
+    for (let start = range.start; start < range.end; ) {
+      const chunk = await download.read(
+        { start, end: range.end },
+        { into, stallMs: patienceMs() },
+        signal,
+      );
+      if (isPart && !download.isComplete) {
+        const part = { start, end: start + chunk.length };
+        // The read may have repaired a piece of a complete layer, which must then be verified again.
+        await requireProof(deps, { download, request }, signal);
+        await verify(part);
+        await requireListed(deps, download, { range: part, wanted });
+      }
+      // Another registry may have supplied the blob since, while this client's has proved nothing.
+      if (!download.verifiedSources.has(wanted.registry.toLowerCase())) {
+        throw new IoError(
+          "unproved",
+          `${wanted.registry} did not prove that it has ${wanted.digest}`,
+        );
+      }
+      start += chunk.length;
+      if (start === range.end && isWhole(request)) {
+        await unlessAborted(requireVerified(download.membership), signal);
+      }
+      yield chunk;
+      [into, other] = [other, into];
+    }
+  } finally {
+    downloads.close(download);
+  }
+}
+
+/** Reads a blob that does not fit in the cache. */
+async function* readSegments(
+  env: Env,
+  deps: BodyDeps,
+  request: BodyRequest,
+  signal: AbortSignal,
+): AsyncGenerator<Uint8Array> {
+  const { permission, range, wanted } = request;
+  let position = range.start;
+  try {
+    for await (const part of deps.segments.parts(wanted, { ...permission, range }, signal)) {
+      for await (const chunk of part.chunks(signal)) {
+        position += chunk.length;
+        yield chunk;
+      }
+    }
+  } catch (error) {
+    if (signal.aborted || !(error instanceof IoError)) throw error;
+    const { code, message: reason } = error;
+    env.log.warn(fallbackMessage, { digest: wanted.digest, position, code, reason });
+    yield* readDirect(deps, request, position, signal);
+  }
+}
+
+async function* readDirect(
+  deps: BodyDeps,
+  request: BodyRequest,
+  position: number,
+  signal: AbortSignal,
+): AsyncGenerator<Uint8Array> {
+  const { range, wanted } = request;
+  let start = position;
+  for (let vainReads = 0; start < range.end; ) {
+    const before = start;
+    try {
+      const read = await deps.source.read(wanted, { start, end: range.end }, signal);
+      if (!read.ok) throw waitOf(read.error) ?? new RefusedRead(read.error);
+      for await (const chunk of read.value) {
+        start += chunk.length;
+        yield chunk;
+      }
+    } catch (error) {
+      vainReads = start > before ? 0 : vainReads + 1;
+      const isFinal = errorCode(error) === "refused" || vainReads === vainReadsMax;
+      if (signal.aborted || isFinal || error instanceof SourceWait) throw error;
+    }
+  }
+}

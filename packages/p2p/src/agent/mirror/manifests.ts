@@ -1,0 +1,69 @@
+// Gets manifests from the supernode, which caches them, or from the source if none responds.
+// While the registry is down, they come from the node's own records. The supernode reports the
+// pulls that it answers to the registry, and the agent reports the others.
+
+import { type Env, IoError, ok, type Result } from "@sampan/env";
+import { SingleFlight } from "@sampan/env/async";
+import { parseDigest, verifyDigest } from "@sampan/oci/model";
+import { type Records, recordedManifest } from "../../source/outage.ts";
+import { createOutageNotices } from "../../source/outage-notices.ts";
+import { isCountedPull, PullReports, type UnsentPulls } from "../../source/pull-reports.ts";
+import type { FoundManifest, ManifestRequest, Refusal, Source } from "../../source/source.ts";
+import type { Supernodes } from "../supernodes/supernodes.ts";
+
+/** `find` throws the source's IoError if neither a supernode nor the source is reachable. */
+export interface Manifests {
+  find(wanted: ManifestRequest, signal: AbortSignal): Promise<Result<FoundManifest, Refusal>>;
+}
+
+export interface ManifestsDeps extends Records {
+  readonly supernodes: Pick<Supernodes, "manifest">;
+  readonly source: Pick<Source, "manifest">;
+  readonly unsentPulls?: UnsentPulls | undefined;
+}
+
+/** `stopped` aborts when the agent stops. */
+export function createManifests(env: Env, deps: ManifestsDeps, stopped: AbortSignal): Manifests {
+  const manifest: Source["manifest"] = (wanted, signal) => ask(deps, wanted, signal);
+  const reports = new PullReports(env, { ...deps, source: { manifest } }, stopped);
+  const noteOutage = createOutageNotices(env);
+  const flights = new SingleFlight<string, Result<FoundManifest, Refusal>>();
+  return {
+    find: (wanted, signal) => {
+      // The key contains the credential, but stays in memory only while the request is in flight.
+      const { accept, credential, head, isPreheat, reference, registry, repository } = wanted;
+      const key = [registry, repository, reference, head, accept, credential, isPreheat];
+      return flights.runUnlessAborted(JSON.stringify(key), signal, async (until) => {
+        const request = isPreheat ? wanted : { ...wanted, pulledAgoMs: 0 };
+        const found = await recordedManifest(deps, request, (one) => manifest(one, until));
+        if (found.ok) noteOutage(wanted, found.value);
+        if (found.ok && !isPreheat) reports.note(wanted, found.value, isCountedPull(found.value));
+        return found;
+      });
+    },
+  };
+}
+
+async function ask(
+  { source, supernodes }: ManifestsDeps,
+  wanted: ManifestRequest,
+  signal: AbortSignal,
+): Promise<Result<FoundManifest, Refusal>> {
+  const answer = await supernodes.manifest(wanted, signal);
+  if (answer === null) return await source.manifest(wanted, signal);
+  if (!answer.ok) return answer;
+  const { bytes, digest, mediaType, isReported } = answer.value;
+  const pull = isReported ? "counted" : "unreported";
+  if (wanted.head) return ok({ bytes, digest, mediaType, content: null, pull });
+  // Copy the content, so that the result does not depend on the frame's buffer.
+  const content = Uint8Array.from(answer.value.content);
+  const named = parseDigest(wanted.reference);
+  const isSound = !named.ok || named.value === digest;
+  if (!isSound || !verifyDigest(digest, content)) {
+    throw new IoError(
+      "corrupt",
+      `digest mismatch: the manifest sent by the supernode does not match ${digest}`,
+    );
+  }
+  return ok({ bytes, digest, mediaType, content, pull });
+}

@@ -1,0 +1,171 @@
+// Reads ranges of a layer outside its swarm. Their client cannot check the digest, so each piece is checked
+// against a list of hashes: one that this node has, the registry's, or one from a read of the whole layer.
+
+import { createHash } from "node:crypto";
+import { type Clock, IoError, ok, type Result } from "@sampan/env";
+import { SingleFlight, unlessAborted } from "@sampan/env/async";
+import { BoundedCache } from "@sampan/env/cache";
+import {
+  type ByteRange,
+  createDigester,
+  createPieceHasher,
+  digestAlgorithm,
+  pieceIndexAt,
+  pieceRange,
+} from "@sampan/oci/model";
+import { isListed } from "../../exchange/signed-hashes.ts";
+import { pendingMsMax, type Refusal, type Source } from "../../source/source.ts";
+import type { BlobRequest } from "../../wire/messages.ts";
+import { callerKey } from "../access/permissions.ts";
+
+/** The unchecked bytes of one layer. */
+export interface RawLayer {
+  readonly wanted: BlobRequest;
+  readonly bytes: number;
+  read(range: ByteRange, signal: AbortSignal): AsyncIterable<Uint8Array>;
+}
+
+type Known = Uint8Array | "none" | "wrong";
+
+/** The least recently used lists are dropped first. */
+const listBytesMax = 8 * 1024 * 1024;
+const listsMax = 4_096;
+/** A registry is asked again after this time, since it may have computed or repaired the hashes. */
+const rememberMs = 300_000;
+const askEveryMs = 1_000;
+/** How long a read that verifies a layer outlasts its last client, which may ask again. */
+export const verifyingMs = 120_000;
+
+export class PieceLists {
+  readonly #clock: Clock;
+  readonly #source: Pick<Source, "find" | "pieceHashes">;
+  readonly #lists: BoundedCache<string, Known>;
+  /** When the wait for each pending list ends. A client that hangs up and asks again continues it. */
+  readonly #deadlines: BoundedCache<string, number>;
+  readonly #asking = new SingleFlight<string, Result<Uint8Array | null, Refusal>>();
+  readonly #computing = new SingleFlight<string, Uint8Array>();
+
+  constructor(clock: Clock, source: Pick<Source, "find" | "pieceHashes">) {
+    this.#clock = clock;
+    this.#source = source;
+    this.#deadlines = new BoundedCache<string, number>({ clock, max: listsMax });
+    this.#lists = new BoundedCache<string, Known>({
+      clock,
+      max: listBytesMax,
+      sizeOf: ({ length }) => Math.max(length, listBytesMax / listsMax),
+    });
+  }
+
+  add(wanted: BlobRequest, hashes: Uint8Array): void {
+    this.#lists.set(keyOf(wanted), hashes);
+  }
+
+  /** Returns the list that this node or the registry has, or null. */
+  async find(
+    wanted: BlobRequest,
+    bytes: number,
+    signal: AbortSignal,
+  ): Promise<Result<Uint8Array | null, Refusal>> {
+    const key = keyOf(wanted);
+    const known = this.#lists.get(key);
+    if (known === "wrong") throw mismatch(wanted);
+    if (known !== undefined) return ok(known === "none" ? null : known);
+    return await this.#asking.runUnlessAborted(callerKey(wanted), signal, async (until) => {
+      const found = await this.#source.find(wanted, until);
+      if (!found.ok) return found;
+      const isOffered = found.value.hasPieceHashes === true && found.value.bytes === bytes;
+      for (; ; await this.#clock.sleep(askEveryMs, until)) {
+        const hashes = isOffered
+          ? await this.#source.pieceHashes?.(wanted, { bytes }, until)
+          : null;
+        if (hashes === "pending" && this.#mayWait(key, bytes)) continue;
+        this.#deadlines.delete(key);
+        const list = hashes === "pending" ? null : (hashes ?? null);
+        if (!this.#lists.has(key)) this.#lists.set(key, list ?? "none", rememberMs);
+        return ok(list);
+      }
+    });
+  }
+
+  #mayWait(key: string, bytes: number): boolean {
+    const now = this.#clock.monotonic();
+    const deadline = this.#deadlines.get(key);
+    if (deadline !== undefined) return now < deadline;
+    const waitMs = pendingMsMax(bytes);
+    this.#deadlines.set(key, now + waitMs, waitMs + rememberMs);
+    return true;
+  }
+
+  /** Streams the layer once for all callers. Throws IoError `spoilt` if it does not match its digest. */
+  compute(layer: RawLayer, signal: AbortSignal): Promise<Uint8Array> {
+    const { bytes, wanted } = layer;
+    const key = keyOf(wanted);
+    const stream = async (until: AbortSignal): Promise<Uint8Array> => {
+      const digester = createDigester(digestAlgorithm(wanted.digest));
+      const hasher = createPieceHasher(bytes);
+      for await (const chunk of layer.read({ start: 0, end: bytes }, until)) {
+        digester.update(chunk);
+        hasher.update(chunk);
+      }
+      if (digester.finish() !== wanted.digest) {
+        this.#lists.set(key, "wrong", rememberMs);
+        throw mismatch(wanted);
+      }
+      const hashes = hasher.finish();
+      this.add(wanted, hashes);
+      return hashes;
+    };
+    const late = new AbortController();
+    const computing = this.#computing.runUnlessAborted(key, late.signal, stream);
+    return unlessAborted(computing, signal).finally(() => {
+      if (!signal.aborted) return;
+      const timer = this.#clock.timer(verifyingMs, () => late.abort());
+      void computing.catch(() => undefined).then(() => timer.cancel());
+    });
+  }
+
+  /** Yields a range, after checking the pieces that contain it. Throws IoError `spoilt`. */
+  async *read(
+    { bytes, read, wanted }: RawLayer,
+    { hashes, range }: { readonly hashes: Uint8Array; readonly range: ByteRange },
+    signal: AbortSignal,
+  ): AsyncGenerator<Uint8Array> {
+    let piece = pieceAt(bytes, range.start);
+    let content = Buffer.allocUnsafe(piece.end - piece.start);
+    let filled = 0;
+    const pieces = { start: piece.start, end: pieceAt(bytes, range.end - 1).end };
+    for await (const chunk of read(pieces, signal)) {
+      for (let at = 0; at < chunk.length; ) {
+        const part = chunk.subarray(at, at + content.length - filled);
+        content.set(part, filled);
+        at += part.length;
+        filled += part.length;
+        if (filled < content.length) break;
+        if (!isListed(hashes, piece.index, createHash("sha256").update(content).digest())) {
+          const what = `piece ${piece.index} of ${wanted.digest}`;
+          throw new IoError("spoilt", `${what} from ${wanted.registry} does not match its hash`);
+        }
+        yield content.subarray(Math.max(range.start - piece.start, 0), range.end - piece.start);
+        if (piece.end >= range.end) return;
+        piece = pieceAt(bytes, piece.end);
+        content = Buffer.allocUnsafe(piece.end - piece.start);
+        filled = 0;
+      }
+    }
+    const message = `the upstream response ended in the middle of piece ${piece.index}`;
+    throw new IoError("interrupted", message);
+  }
+}
+
+function keyOf({ digest, registry }: BlobRequest): string {
+  return `${registry.toLowerCase()} ${digest}`;
+}
+
+function mismatch({ digest, registry }: BlobRequest): IoError {
+  return new IoError("spoilt", `digest mismatch: ${registry} served wrong content for ${digest}`);
+}
+
+function pieceAt(bytes: number, position: number): ByteRange & { readonly index: number } {
+  const index = pieceIndexAt(bytes, position);
+  return { index, ...pieceRange(bytes, index) };
+}

@@ -1,0 +1,197 @@
+// The client of a closed range cannot check the digest, so it must get only verified bytes.
+
+import { equal, ok } from "node:assert/strict";
+import { randomBytes } from "node:crypto";
+import { test } from "node:test";
+import type { Clock } from "@sampan/env";
+import { computeDigest, pieceBytes } from "@sampan/oci/model";
+import type { Membership } from "../../exchange/exchange.ts";
+import { allFeatures } from "../../wire/features.ts";
+import { Download } from "../downloads/download.ts";
+import { MiB } from "../testing/parts.ts";
+import { play, type VirtualAgent, type VirtualCluster } from "../testing/virtual-cluster.ts";
+
+const size = MiB / 2;
+const content = randomBytes(size);
+const digest = computeDigest(content);
+const piece = pieceBytes(size);
+const lie = Buffer.alloc(size, "forged");
+
+function ask(agent: VirtualAgent, ranges: string, signal?: AbortSignal) {
+  return agent.get(digest, { headers: { range: `bytes=${ranges}` }, signal });
+}
+
+async function read(agent: VirtualAgent, index: number, signal?: AbortSignal): Promise<void> {
+  const start = index * piece;
+  const { body } = await ask(agent, `${start}-${start + 99}`, signal);
+  ok(body.equals(content.subarray(start, start + 100)), `wrong piece ${index}`);
+}
+
+/** Hangs up after ten seconds and asks again, like a snapshotter. */
+async function readImpatiently(agent: VirtualAgent, clock: Clock): Promise<void> {
+  for (let attempts = 1; ; attempts++) {
+    const leaving = new AbortController();
+    const timer = clock.timer(10_000, () => leaving.abort());
+    const failure = await read(agent, 5, leaving.signal).catch((error: unknown) => error);
+    timer.cancel();
+    if (failure === undefined) break;
+    ok(leaving.signal.aborted && attempts < 5, String(failure));
+    await clock.sleep(15_000);
+  }
+}
+
+/** Makes the whole layer take this long. */
+function slowDown({ source }: VirtualCluster, clock: Clock, ms: number): void {
+  const { read: readNow } = source;
+  async function* slowly(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+    for await (const chunk of chunks)
+      yield await clock.sleep((chunk.length / size) * ms).then(() => chunk);
+  }
+  source.read = async (...args) => {
+    const given = await readNow(...args);
+    return given.ok ? { ...given, value: slowly(given.value) } : given;
+  };
+}
+
+const older = allFeatures.filter((name) => name !== "piece-list" && name !== "find-part");
+const setups: Record<string, (cluster: VirtualCluster) => VirtualAgent> = {
+  "a supernode": (cluster) => {
+    cluster.supernode();
+    return cluster.agent("a");
+  },
+  "a supernode without room": (cluster) => {
+    cluster.supernode("supernode", [], allFeatures, size / 2);
+    return cluster.agent("a");
+  },
+  "an older supernode": (cluster) => {
+    cluster.supernode("supernode", [], older);
+    return cluster.agent("a");
+  },
+  "no supernode": (cluster) => {
+    cluster.supernodes = [];
+    return cluster.agent("a");
+  },
+  "no supernode and no room": (cluster) => {
+    cluster.supernodes = [];
+    return cluster.agent("a", undefined, size / 2);
+  },
+};
+
+for (const [name, setUp] of Object.entries(setups)) {
+  test(`with ${name}, no range gets a byte from a lying registry`, async () => {
+    for (const ranges of ["0-99", "-100", `0-9,${piece}-${piece + 9}`, `0-${size - 1}`]) {
+      await play(async (cluster, clock) => {
+        cluster.source.putFalseBlob("library/app", digest, lie);
+        slowDown(cluster, clock, 1_000);
+        const { body, status } = await ask(setUp(cluster), ranges);
+        equal(status, 502, ranges);
+        ok(!body.includes("forged"));
+      });
+    }
+  });
+
+  test(`with ${name}, one slow read serves a client that hangs up every ten seconds`, () =>
+    play(async (cluster, clock) => {
+      cluster.source.putBlob("library/app", content);
+      slowDown(cluster, clock, 60_000);
+      const agent = setUp(cluster);
+      await readImpatiently(agent, clock);
+      ok(cluster.source.sentBytes <= size + 2 * piece, `${cluster.source.sentBytes} bytes`);
+    }));
+}
+
+for (const name of ["a supernode", "no supernode"]) {
+  test(`with ${name}, a list that stays pending gives way to the digest`, () =>
+    play(async (cluster, clock) => {
+      cluster.source.putBlob("library/app", content);
+      cluster.source.hasPieceHashes = true;
+      cluster.source.pieceHashes = async () => "pending";
+      const agent = setups[name]?.(cluster);
+      ok(agent !== undefined);
+      await readImpatiently(agent, clock);
+    }));
+}
+
+test("a whole pull of a partly read layer does not ask for a list", () =>
+  play(async (cluster, clock) => {
+    const { source } = cluster;
+    source.putBlob("library/app", content);
+    source.hasPieceHashes = true;
+    source.pieceHashes = async () => "pending";
+    const supernode = cluster.supernode();
+    const agent = cluster.agent("a");
+    const reading = read(agent, 5);
+    await clock.sleep(1_000);
+    const before = clock.monotonic();
+    const pull = supernode.stop().then(() => agent.get(digest));
+    ok((await pull).body.equals(content));
+    equal([...agent.agent.downloads()][0]?.isComplete, true);
+    ok(clock.monotonic() - before < 10_000);
+    await reading;
+  }));
+
+test("a range of a complete layer with a damaged piece costs only that piece", () =>
+  play(async (cluster) => {
+    cluster.source.putBlob("library/app", content);
+    cluster.supernodes = [];
+    const first = cluster.agent("a");
+    await first.get(digest);
+    await first.stop();
+    first.pieces.damage(digest, 3 * piece);
+    await read(cluster.agent("a", first.pieces), 3);
+    ok(cluster.source.sentBytes < 2 * size, `${cluster.source.sentBytes} bytes`);
+  }));
+
+test("an empty list verifies nothing under an unproven ticket", () =>
+  play(async ({ world }) => {
+    const trust = { opening: 1, isSure: true };
+    const membership = { complete: new Promise(() => undefined), trust } as unknown as Membership;
+    const download = new Download(world.env, membership, () => undefined);
+    const wanted = { registry: "registry.example", repository: "app", digest, credential: "" };
+    download.setList({ hashes: new Uint8Array(), registry: "" });
+    equal(download.listFor(wanted)?.length, 0);
+    trust.isSure = false;
+    equal(download.listFor(wanted), null);
+  }));
+
+test("a range waits for the digest while a whole pull streams the same pieces", () =>
+  play(async (cluster, clock) => {
+    cluster.source.putFalseBlob("library/app", digest, lie);
+    slowDown(cluster, clock, 4_000);
+    cluster.supernode();
+    const agent = cluster.agent("a");
+    const pull = agent.get(digest).catch(() => null);
+    await clock.sleep(2_000);
+    ok(agent.agent.received().supernode > 0);
+    equal((await ask(agent, "0-99")).status, 502);
+    await pull;
+  }));
+
+test("with the registry's hashes, a range does not wait for a whole pull", () =>
+  play(async (cluster, clock) => {
+    cluster.source.putBlob("library/app", content);
+    cluster.source.hasPieceHashes = true;
+    slowDown(cluster, clock, 8_000);
+    cluster.supernode();
+    const pull = cluster.agent("a").get(digest);
+    await clock.sleep(100);
+    await read(cluster.agent("b"), 7);
+    ok(cluster.source.sentBytes < size);
+    await pull;
+  }));
+
+test("an agent that restarts without its supernode still verifies single pieces", () =>
+  play(async (cluster, clock) => {
+    const { source } = cluster;
+    source.putBlob("library/app", content);
+    const supernode = cluster.supernode();
+    const first = cluster.agent("a");
+    await read(first, 3);
+    await Promise.all([first.stop(), supernode.stop()]);
+    const again = cluster.agent("a", first.pieces);
+    await clock.sleep(6_000);
+    for (const index of [3, 7]) await read(again, index);
+    equal(source.sentBytes, size + piece);
+    source.putFalseBlob("library/app", digest, lie);
+    equal((await ask(again, "0-99")).status, 502);
+  }));

@@ -1,0 +1,240 @@
+// Routes each request to the supernode that owns its subject by rendezvous hashing, and fails over
+// to the next one that responds.
+
+import { type Env, err, ok, type Result } from "@sampan/env";
+import { unlessAborted } from "@sampan/env/async";
+import { rankByRendezvous } from "../../core/index.ts";
+import type { ManifestRequest, ReferrersRequest, Refusal } from "../../source/source.ts";
+import type { Feature } from "../../wire/features.ts";
+import type { Link } from "../../wire/link.ts";
+import type { BlobRequest, Message, MessageOf } from "../../wire/messages.ts";
+import type { SupernodeConnection, SupernodeRequest } from "./connection.ts";
+import { SupernodeConnections, type SupernodeConnectionsDeps } from "./connections.ts";
+import { SupernodeUpstreams, type UpstreamListStore } from "./upstreams.ts";
+
+type ReplyType = "found" | "manifest-found" | "file-found" | "segment-found" | "referrers-found";
+
+/** Null means that no supernode responded, so the caller must query the source. */
+export type Answer<Type extends ReplyType> = Result<MessageOf<Type>, Refusal> | null;
+
+/** `isReported` is true if the supernode reports the pull to the registry. */
+type ManifestAnswer = Result<
+  MessageOf<"manifest-found"> & { readonly isReported: boolean },
+  Refusal
+> | null;
+
+interface Question<Type extends ReplyType> {
+  readonly query: SupernodeRequest;
+  readonly expected: Type;
+  /** Supernodes without this feature are skipped. */
+  readonly needs?: Feature | undefined;
+  /** Called with the link of the supernode that has answered. */
+  readonly onAnswer?: (link: Link | null) => void;
+}
+
+export type FileQuery = Omit<MessageOf<"find-file">, "type" | "request">;
+
+export interface Supernodes {
+  /** Skips supernodes that do not support files. `subject` is the same for all callers of a file. */
+  findFile(subject: string, wanted: FileQuery, signal: AbortSignal): Promise<Answer<"file-found">>;
+  findSegment(
+    subject: string,
+    wanted: Omit<MessageOf<"find-segment">, "type" | "request">,
+    signal: AbortSignal,
+  ): Promise<Answer<"segment-found">>;
+  find(wanted: BlobRequest, signal: AbortSignal): Promise<Answer<"found">>;
+  /** A report of an earlier pull skips supernodes that would not pass it on. */
+  manifest(wanted: ManifestRequest, signal: AbortSignal): Promise<ManifestAnswer>;
+  /** Skips supernodes of releases that do not read referrers. */
+  referrers(wanted: ReferrersRequest, signal: AbortSignal): Promise<Answer<"referrers-found">>;
+  /** Returns the host whose tokens clients get through supernodes, or null if it is unknown. */
+  tokenHost(registry: string): string | null;
+  /** Returns true if this supernode reads the registry from another host, and so gets no credential. */
+  readsOtherHost(link: Link, registry: string): boolean;
+  /** Handles a message. Returns false if it is not a supernode's response or announcement. */
+  take(link: Link, message: Message): boolean;
+  /** Records that the supernode on `link` is alive. */
+  hear(link: Link): void;
+  /** True if at least one supernode is connected and responding. */
+  readonly reachable: boolean;
+  /** True if a supernode has only just stopped responding, and may be merely overloaded. */
+  readonly mayRecover: boolean;
+  readonly connections: readonly SupernodeConnection[];
+  /** Resolves when the first dials are over, so that requests may be sent. */
+  readonly opened: Promise<void>;
+  /** Maintains the links until the signal aborts, then closes them. */
+  run(signal: AbortSignal): Promise<void>;
+}
+
+export interface SupernodesOptions {
+  /** Supernodes known at startup, as `host:port`. If empty, the agent uses only the source. */
+  readonly addresses: readonly string[];
+}
+
+const retryMs = 1_000;
+const retriesMax = 15;
+
+export function createSupernodes(
+  env: Env,
+  deps: SupernodeConnectionsDeps & { readonly upstreamLists?: UpstreamListStore | undefined },
+  options: SupernodesOptions,
+): Supernodes {
+  const connections = new SupernodeConnections(env, deps, options.addresses);
+  const opened = untilOpened(env, connections.all);
+  const upstreams = new SupernodeUpstreams(env.clock, deps.upstreamLists);
+
+  const ask = async <Type extends ReplyType>(
+    subject: string,
+    about: Question<Type>,
+    signal: AbortSignal,
+  ): Promise<Answer<Type>> => {
+    await unlessAborted(opened, signal);
+    for (const connection of rankConnections(connections.all, subject)) {
+      if (about.needs !== undefined && !connection.link?.supports(about.needs)) continue;
+      const query = supportedBy(connection, about.query);
+      // A supernode that reads another host gets no credential, and its challenges reach no client.
+      const { link } = connection;
+      const differs =
+        "credential" in query && link !== null && upstreams.differs(link, query.registry);
+      const withholds = differs && query.credential !== "";
+      const reply = await connection.ask(withholds ? { ...query, credential: "" } : query, signal);
+      if (reply !== "late" && reply?.type === "refused" && differs) {
+        if (withholds || reply.status === 401) continue;
+      }
+      if (reply === "late") return err(lateRefusal);
+      if (reply?.type === "delayed" && !withholds) {
+        const { message, retryAfterMs, status } = reply;
+        return err({ status, challenge: null, message, retryAfterMs });
+      }
+      if (reply?.type === "refused") return err(refusalOf(reply));
+      if (reply?.type !== about.expected) continue;
+      about.onAnswer?.(link);
+      return ok(reply as MessageOf<Type>);
+    }
+    return null;
+  };
+
+  const mayRecover = (): boolean => connections.all.some((connection) => connection.mayRecover);
+
+  /** Waits for an overloaded supernode, since agents cannot share a file that they read themselves. */
+  const askOrWait: typeof ask = async (subject, about, signal) => {
+    for (let retries = 0; ; retries++) {
+      const answer = await ask(subject, about, signal);
+      if (answer !== null || !mayRecover() || retries === retriesMax) return answer;
+      await env.clock.sleep(retryMs, signal);
+    }
+  };
+
+  return {
+    find: ({ isHead, isPart, ...wanted }, signal) => {
+      const type = isHead ? "find-size" : isPart ? "find-part" : "find";
+      const query = { ...wanted, type } as const;
+      return ask(wanted.digest, { query, expected: "found" }, signal);
+    },
+    findFile: (subject, wanted, signal) => {
+      const query = { type: "find-file", ...wanted } as const;
+      return askOrWait(subject, { query, expected: "file-found", needs: "files" }, signal);
+    },
+    findSegment: (subject, wanted, signal) => {
+      const query = { type: "find-segment", ...wanted } as const;
+      return askOrWait(subject, { query, expected: "segment-found", needs: "segments" }, signal);
+    },
+    manifest: async ({ isPreheat, pulledAgoMs = 0, ...wanted }, signal) => {
+      const subject = `${wanted.registry}/${wanted.repository}:${wanted.reference}`;
+      const query = { type: isPreheat ? "preheat-manifest" : "manifest", ...wanted } as const;
+      const needs = pulledAgoMs > 0 ? "pull-reports" : undefined;
+      let isReported = false;
+      const onAnswer = (link: Link | null): void => {
+        isReported = link?.supports("pull-reports") === true;
+      };
+      const expected = "manifest-found";
+      const answer = await ask(subject, { query, expected, needs, onAnswer }, signal);
+      return answer?.ok ? ok({ ...answer.value, isReported }) : answer;
+    },
+    referrers: (wanted, signal) => {
+      const query = { type: "referrers", ...wanted } as const;
+      return ask(wanted.digest, { query, expected: "referrers-found", needs: "referrers" }, signal);
+    },
+    opened,
+    readsOtherHost: (link, registry) => upstreams.differs(link, registry),
+    tokenHost: (registry) => upstreams.tokenHost(registry),
+    take(link, message) {
+      if (message.type === "upstreams" && link.role === "supernode") {
+        upstreams.announce(link, message.upstreams);
+        return true;
+      }
+      const isTold = message.type === "supernodes" && link.role === "supernode";
+      if (isTold) connections.follow(message.addresses);
+      return isTold || connections.all.some((connection) => connection.take(link, message));
+    },
+    hear(link) {
+      for (const connection of connections.all) connection.hear(link);
+    },
+    get reachable() {
+      return connections.all.some((connection) => connection.answers);
+    },
+    get mayRecover() {
+      return mayRecover();
+    },
+    get connections() {
+      return connections.all;
+    },
+    run: (signal) => connections.run(signal),
+  };
+}
+
+function supportedBy({ link }: SupernodeConnection, query: SupernodeRequest): SupernodeRequest {
+  if (query.type === "find-part" || query.type === "find-size") {
+    return link?.supports("find-part") ? query : { ...query, type: "find" };
+  }
+  const isUnknown = query.type === "preheat-manifest" && !link?.supports(query.type);
+  return isUnknown ? { ...query, type: "manifest" } : query;
+}
+
+/** Time for the other supernodes to connect, so that each request goes to its owner. */
+const othersMs = 250;
+
+/**
+ * Delays the first requests, because containers start at boot together with the agent. Resolves
+ * shortly after the first link is up, or when every first dial has finished.
+ */
+function untilOpened(env: Env, connections: readonly SupernodeConnection[]): Promise<void> {
+  if (connections.length === 0) return Promise.resolve();
+  return new Promise((resolve) => {
+    let untried = connections.length;
+    for (const connection of connections) {
+      void connection.tried.then(() => {
+        untried--;
+        if (untried === 0) resolve();
+        else if (connection.answers) env.clock.timer(othersMs, resolve);
+      });
+    }
+  });
+}
+
+/**
+ * Returns the responding supernodes, the subject's owner first. They are ranked by advertised
+ * address, which is the same for all agents and survives a restart, as the cache does.
+ */
+function rankConnections(
+  connections: readonly SupernodeConnection[],
+  subject: string,
+): SupernodeConnection[] {
+  const answering = new Map<string, SupernodeConnection>();
+  for (const connection of connections) {
+    if (!connection.answers || connection.link === null) continue;
+    answering.set(connection.link.hello.address || connection.link.node, connection);
+  }
+  const ranked = rankByRendezvous([...answering.keys()], subject);
+  return ranked.flatMap((node) => answering.get(node) ?? []);
+}
+
+const lateRefusal: Refusal = {
+  status: 504,
+  challenge: null,
+  message: "timeout: the supernode is still waiting for the upstream registry",
+};
+
+function refusalOf({ status, challenge, message }: MessageOf<"refused">): Refusal {
+  return { status, challenge: challenge === "" ? null : challenge, message };
+}

@@ -1,0 +1,388 @@
+// Handles agents' requests outside swarms: authorization and manifest lookups. Every request gets
+// a response, if only an error.
+
+import {
+  type Env,
+  err,
+  errorCode,
+  errorMessage,
+  IoError,
+  inSpan,
+  ok,
+  type Result,
+  type Span,
+} from "@sampan/env";
+import { type Digest, formatCacheIdentity, parseDigest, verifyDigest } from "@sampan/oci/model";
+import { redactUrl, refusal } from "../../files/file-request.ts";
+import type { Trust } from "../../identity/identity.ts";
+import type { PrivateContent } from "../../source/private-content.ts";
+import type { UnsentPulls } from "../../source/pull-reports.ts";
+import { askForReferrers } from "../../source/referrers.ts";
+import { declinedText } from "../../source/refusals.ts";
+import { isLoopbackName } from "../../source/registry-location.ts";
+import type { FoundBlob, Refusal, Source } from "../../source/source.ts";
+import type { Link } from "../../wire/link.ts";
+import {
+  type BlobRequest,
+  frameBytesMax,
+  inlineBytesMax,
+  type Message,
+  type MessageOf,
+  type NodeId,
+} from "../../wire/messages.ts";
+import { relayedReferrersBytesMax } from "../../wire/referrers-messages.ts";
+import { Leases } from "../access/leases.ts";
+import { answerLogin } from "../access/offline-logins.ts";
+import { Permissions } from "../access/permissions.ts";
+import { FileRequests, type FileRequestsDeps } from "../files/file-requests.ts";
+import type { SegmentedFileDeps } from "../files/segmented-file.ts";
+import type { LostAgents } from "../status/lost-agents.ts";
+import { Manifests } from "./manifests.ts";
+import { ResponseCache } from "./response-cache.ts";
+import { SharedContents } from "./shared-contents.ts";
+
+/** TTL of a grant. Revoked access ends when the last ticket issued from it expires. */
+const yesMs = 60_000;
+/** TTL of a denial: long enough for a burst, short enough to find a blob pushed just after. */
+const noMs = 1_000;
+const blobsMax = 100_000;
+/** Maximum requests in flight per agent, across all its links. Further ones get a 503. */
+const requestsMax = 256;
+/** Keepalive interval. Several fit in the time after which an agent marks a supernode silent. */
+const waitsMs = 1_000;
+const smallBytesMax = 32 * 1024 * 1024;
+/** Larger manifests do not fit in a frame and must come from the registry. */
+const manifestBytesMax = frameBytesMax - 8 * 1024;
+const challengeCharsMax = 8 * 1024;
+const messageCharsMax = 1_000;
+
+export interface AgentRequestsDeps extends FileRequestsDeps, SegmentedFileDeps {
+  readonly pieces: FileRequestsDeps["pieces"] & SegmentedFileDeps["pieces"];
+  readonly source: Source;
+  readonly lostAgents: LostAgents;
+  readonly unsentPulls?: UnsentPulls | undefined;
+  readonly privateContent?: PrivateContent | undefined;
+  readonly createTicket: (digest: Digest, link: Link, trust: Trust) => Uint8Array;
+}
+
+type AgentRequest =
+  | MessageOf<"find-file" | "find-segment" | "login" | "referrers">
+  | BlobQuery
+  | ManifestQuery;
+type BlobQuery = MessageOf<"find" | "find-part" | "find-size">;
+type ManifestQuery = MessageOf<"manifest" | "preheat-manifest">;
+type Reply = MessageOf<
+  "found" | "manifest-found" | "file-found" | "segment-found" | "login-verdict" | "referrers-found"
+>;
+
+const requestTypes: ReadonlySet<string> = new Set<AgentRequest["type"]>([
+  "find",
+  "find-part",
+  "find-size",
+  "find-file",
+  "find-segment",
+  "login",
+  "manifest",
+  "preheat-manifest",
+  "referrers",
+]);
+
+export class AgentRequests {
+  readonly files: FileRequests;
+  readonly #env: Env;
+  readonly #deps: AgentRequestsDeps;
+  readonly #signal: AbortSignal;
+  readonly #permissions: Permissions;
+  readonly #leases: Leases;
+  readonly #blobs: ResponseCache<Result<FoundBlob, Refusal>>;
+  readonly #manifests: Manifests;
+  readonly #small: SharedContents;
+  readonly #open = new Map<NodeId, number>();
+  /** The last `trace` message on each link. */
+  readonly #traces = new WeakMap<Link, MessageOf<"trace">>();
+  /** The requests that are waiting for their source. */
+  readonly #atSource = new Set<AgentRequest>();
+  readonly #answered;
+
+  /** `signal` aborts when the supernode stops. */
+  constructor(env: Env, deps: AgentRequestsDeps, signal: AbortSignal) {
+    this.#env = env;
+    this.#deps = deps;
+    this.#signal = signal;
+    this.files = new FileRequests(env, deps, signal);
+    this.#leases = new Leases(env, deps, signal);
+    this.#permissions = new Permissions(env, deps.source);
+    const lifeMs = (answer: Result<FoundBlob, Refusal>) => (answer.ok ? yesMs : noMs);
+    this.#blobs = new ResponseCache(env, { entriesMax: blobsMax, lifeMs });
+    const manifest: Source["manifest"] = (wanted, until) => {
+      const identity = { id: deps.lostAgents.id, lostMs: deps.lostAgents.lostMs() };
+      const cache = formatCacheIdentity(identity, env.clock.now());
+      return deps.source.manifest({ ...wanted, cache }, until);
+    };
+    this.#manifests = new Manifests(
+      env,
+      { ...deps, source: { manifest }, permissions: this.#permissions },
+      signal,
+    );
+    this.#small = new SharedContents({ bytesMax: smallBytesMax });
+    this.#answered = env.metrics.counter("sampan_supernode_questions_total", {
+      help: "Requests from agents, by request type and result (yes, or an HTTP error status).",
+      labels: ["about", "answer"],
+    });
+  }
+
+  handleMessage(link: Link, message: Message): void {
+    if (message.type === "read-position") this.#leases.report(link.node, message);
+    if (message.type === "digest-mismatch") this.#leases.revoke(link.node, message);
+    if (message.type === "trace") this.#traces.set(link, message);
+    if (!isRequest(message)) return;
+    const open = this.#open.get(link.node) ?? 0;
+    if (open >= requestsMax) {
+      const busy = `${declinedText.busy} ${requestsMax} in flight`;
+      this.#refuse(link, message, { status: 503, challenge: null, message: busy });
+      return;
+    }
+    this.#open.set(link.node, open + 1);
+    void this.#answer(link, message);
+  }
+
+  /** Sends `waits` every second until the response, so that the agent does not fail over. */
+  #holdOn(link: Link, query: AgentRequest): { cancel(): void } {
+    const tell = (): void => {
+      const isAtSource = this.#atSource.has(query) && link.supports("source-waits");
+      link.send({ type: isAtSource ? "request-waits" : "waits", request: query.request });
+      timer = this.#env.clock.timer(waitsMs, tell);
+    };
+    let timer = this.#env.clock.timer(waitsMs, tell);
+    return { cancel: () => timer.cancel() };
+  }
+
+  #fromSource<Value>(query: AgentRequest, asking: Promise<Value>): Promise<Value> {
+    this.#atSource.add(query);
+    return asking.finally(() => this.#atSource.delete(query));
+  }
+
+  /** A failure is returned to the requesting agent and affects nothing else. */
+  async #answer(link: Link, query: AgentRequest): Promise<void> {
+    const holdingOn = this.#holdOn(link, query);
+    try {
+      const host = query.type === "find-file" ? hostOf(query.url) : query.registry;
+      const reply =
+        query.type !== "find-segment" && isElsewhere(host, link)
+          ? err(elsewhere(host))
+          : await inSpan(this.#startSpan(link, query), () => this.#replyTo(link, query));
+      if (!reply.ok) this.#refuse(link, query, reply.error);
+      else {
+        this.#answered.add(1, { about: query.type, answer: "yes" });
+        link.send(reply.value);
+      }
+    } catch (error) {
+      const code = errorCode(error);
+      if (!(error instanceof IoError) && !this.#signal.aborted) {
+        this.#env.log.error("cannot handle an agent's request", { about: query.type, error });
+      }
+      if (!this.#signal.aborted) this.#logFailure(query, errorMessage(error));
+      const status = code === "stalled" ? 504 : 502;
+      this.#refuse(link, query, { status, challenge: null, message: errorMessage(error) });
+    } finally {
+      holdingOn.cancel();
+      const open = this.#open.get(link.node) ?? 0;
+      if (open > 1) this.#open.set(link.node, open - 1);
+      else this.#open.delete(link.node);
+    }
+  }
+
+  #startSpan(link: Link, { request, type }: AgentRequest): Span | undefined {
+    const trace = this.#traces.get(link);
+    const parent = trace?.request === request ? trace.traceparent : null;
+    return this.#env.tracer?.startServer(`supernode ${type}`, parent, { "sampan.node": link.node });
+  }
+
+  #logFailure(query: AgentRequest, error: string): void {
+    const { log } = this.#env;
+    if (query.type === "find-file") {
+      log.info("request to the source of a file failed", { url: redactUrl(query.url), error });
+      return;
+    }
+    if (query.type === "find-segment") {
+      log.info("cannot open a segment", { id: query.id, error });
+      return;
+    }
+    const { registry, repository } = query;
+    log.info("request to the upstream registry failed", { registry, repository, error });
+  }
+
+  async #replyTo(link: Link, query: AgentRequest): Promise<Result<Reply, Refusal>> {
+    if (query.type === "find-file") return await this.#file(link, query);
+    if (query.type === "find-segment") return await this.#segment(link, query);
+    if (query.type === "login") {
+      return ok(await answerLogin(this.#env, this.#deps.privateContent?.grants, query));
+    }
+    if (query.type === "referrers") return await this.#fromSource(query, this.#referrers(query));
+    if (query.type === "manifest" || query.type === "preheat-manifest") {
+      this.#deps.lostAgents.pulled(link);
+      return await this.#fromSource(query, this.#manifest(query));
+    }
+    const { source } = this.#deps;
+    const asking = this.#permissions.ask({
+      caller: query,
+      subject: query.digest,
+      answers: this.#blobs,
+      ask: (credential) => source.find({ ...query, credential }, this.#signal),
+    });
+    const found = await this.#fromSource(query, asking);
+    if (!found.ok) return found;
+    const { bytes } = found.value;
+    const { request } = query;
+    const reply = { type: "found", request, bytes } as const;
+    if (query.type === "find-size") {
+      return ok({ ...reply, ticket: new Uint8Array(), content: new Uint8Array() });
+    }
+    if (bytes <= inlineBytesMax) {
+      const reading = this.#small.get(query, () => this.#read(query, bytes));
+      const content = await this.#fromSource(query, reading);
+      if (!content.ok) return content;
+      return ok({ ...reply, ticket: new Uint8Array(), content: content.value });
+    }
+    const ticket = await this.#admit(link, query, found.value);
+    return ticket.ok ? ok({ ...reply, ticket: ticket.value, content: new Uint8Array() }) : ticket;
+  }
+
+  /** Returns the ticket for a blob, which is empty if the agent must read it in segments. */
+  async #admit(
+    link: Link,
+    caller: BlobQuery,
+    found: FoundBlob,
+  ): Promise<Result<Uint8Array, Refusal>> {
+    const { bytes } = found;
+    const mayUseSegments = link.supports("layer-segments");
+    const part = caller.type === "find-part" ? found : undefined;
+    const isPart = part?.ranges === true;
+    if (isPart || !(mayUseSegments && this.#leases.isInSegments(caller, bytes))) {
+      const admitted = await this.#deps.swarms.admit(caller, bytes, { node: link.node, part });
+      if (admitted.ok) {
+        this.#leases.grant(link.node, caller, bytes);
+        return ok(this.#deps.createTicket(caller.digest, link, admitted.value));
+      }
+      if (!(mayUseSegments && admitted.error.isFull)) return admitted;
+    }
+    this.#leases.grant(link.node, caller, bytes).useWindow(found);
+    return ok(new Uint8Array());
+  }
+
+  async #file(link: Link, query: MessageOf<"find-file">): Promise<Result<Reply, Refusal>> {
+    const { filteredQueryParams, request, url } = query;
+    const sent = query.headers.map(({ name, value }) => [name, value] as const);
+    const file = { url, headers: sent, filteredQueryParams };
+    const caller = await this.#fromSource(query, this.files.authorize(file, query.version));
+    if (!caller.ok) return caller;
+    const { digest: id, info } = caller.value;
+    const { bytes, ranges, version } = info;
+    const headers = Object.entries(info.headers).map(([name, value]) => ({ name, value }));
+    const reply = { type: "file-found", request, id, bytes, version, ranges, headers } as const;
+    if (query.version !== version || bytes === 0) return ok({ ...reply, ticket: new Uint8Array() });
+    const whole = await this.#leases.grant(link.node, caller.value, bytes).whole(caller.value);
+    if (whole !== null) {
+      return ok({ ...reply, ticket: this.#deps.createTicket(id, link, whole.swarm.trust) });
+    }
+    if (link.supports("segments")) return ok({ ...reply, ticket: new Uint8Array() });
+    return err(refusal(503, "the file does not fit in the supernode's cache; upgrade the agent"));
+  }
+
+  async #segment(link: Link, query: MessageOf<"find-segment">): Promise<Result<Reply, Refusal>> {
+    const segment = await this.#leases.segment(link.node, query);
+    if (!segment.ok) return segment;
+    const { start, swarm } = segment.value;
+    const { bytes, digest: id } = swarm.membership.held;
+    const ticket = this.#deps.createTicket(id, link, swarm.trust);
+    return ok({ type: "segment-found", request: query.request, id, start, bytes, ticket });
+  }
+
+  /** Reads a small blob. A body that pauses is read again, as that of a large blob is. */
+  async #read(
+    caller: BlobRequest,
+    bytes: number,
+    retries = 2,
+  ): Promise<Result<Uint8Array, Refusal>> {
+    const read = await this.#deps.source.read(caller, { start: 0, end: bytes }, this.#signal);
+    if (!read.ok) return read;
+    const parts: Uint8Array[] = [];
+    try {
+      for await (const part of read.value) parts.push(part);
+    } catch (error) {
+      if (errorCode(error) !== "stalled" || retries === 0) throw error;
+      return await this.#read(caller, bytes, retries - 1);
+    }
+    const content = Buffer.concat(parts);
+    if (verifyDigest(caller.digest, content)) return ok(content);
+    const what = `digest mismatch: ${caller.registry} served wrong content for ${caller.digest}`;
+    throw new IoError("corrupt", what);
+  }
+
+  async #manifest(query: ManifestQuery): Promise<Result<Reply, Refusal>> {
+    const found = await this.#manifests.find({ ...query, isPreheat: query.type !== "manifest" });
+    if (!found.ok) return found;
+    const { bytes, content, mediaType } = found.value;
+    const digest = parseDigest(found.value.digest);
+    if (!digest.ok)
+      throw new IoError("protocol", `${query.registry} returned no valid manifest digest`);
+    if ((content?.length ?? 0) > manifestBytesMax) {
+      const large = `${declinedText.tooLarge} (${bytes} bytes); pull it from the upstream registry`;
+      return err({ status: 502, challenge: null, message: large });
+    }
+    return ok({
+      type: "manifest-found",
+      request: query.request,
+      mediaType,
+      digest: digest.value,
+      bytes,
+      content: content ?? new Uint8Array(),
+    });
+  }
+
+  /** A list is not cached or shared, because it changes, and a registry may show each login another. */
+  async #referrers(query: MessageOf<"referrers">): Promise<Result<Reply, Refusal>> {
+    const found = await askForReferrers(this.#deps.source, query, this.#signal);
+    if (!found.ok) return found;
+    const { length } = found.value.content;
+    if (length <= relayedReferrersBytesMax) {
+      return ok({ type: "referrers-found", request: query.request, ...found.value });
+    }
+    return err({
+      status: 502,
+      challenge: null,
+      message: `${declinedText.tooLarge} (${length} bytes)`,
+    });
+  }
+
+  #refuse(link: Link, { request, type }: AgentRequest, refusal: Refusal): void {
+    this.#answered.add(1, { about: type, answer: String(refusal.status) });
+    const { retryAfterMs, status } = refusal;
+    const reply = { request, status, message: refusal.message.slice(0, messageCharsMax) };
+    const challenge = (refusal.challenge ?? "").slice(0, challengeCharsMax);
+    if (retryAfterMs !== undefined && link.supports("delayed")) {
+      link.send({ type: "delayed", ...reply, retryAfterMs });
+    } else link.send({ type: "refused", ...reply, challenge });
+  }
+}
+
+function isRequest(message: Message): message is AgentRequest {
+  return requestTypes.has(message.type);
+}
+
+/**
+ * A loopback registry is on the agent's machine. The supernode can reach it only if the agent's
+ * address shows that they share a machine.
+ */
+function isElsewhere(registry: string, { hello }: Link): boolean {
+  return isLoopbackName(registry) && !isLoopbackName(hello.address);
+}
+
+function hostOf(url: string): string {
+  return URL.canParse(url) ? new URL(url).host : "";
+}
+
+function elsewhere(registry: string): Refusal {
+  const message = `the supernode cannot reach ${registry} on the agent's machine; ${declinedText.elsewhere}`;
+  return { status: 502, challenge: null, message };
+}

@@ -1,0 +1,515 @@
+// All swarms of a supernode. One opens at the first authorized request and closes when unused.
+
+import { type Env, err, errorCode, errorMessage, IoError, ok, type Result } from "@sampan/env";
+import { BoundedCache } from "@sampan/env/cache";
+import type { Digest } from "@sampan/oci/model";
+import type { Exchange, Membership, TrackerMessage } from "../../exchange/exchange.ts";
+import type { FileSource } from "../../files/file-source.ts";
+import { clockSkewMs, type Signer, type Trust, ticketLifeMs } from "../../identity/identity.ts";
+import type { HeldBlob, PieceStore } from "../../pieces/piece-store.ts";
+import type { FoundBlob, Refusal, Source } from "../../source/source.ts";
+import { SourceDenylist } from "../../source/source-denylist.ts";
+import { isFileId } from "../../wire/file-id.ts";
+import type { Link } from "../../wire/link.ts";
+import type { BlobRequest, NodeId } from "../../wire/messages.ts";
+import { createReadPools, type ReadPools } from "../fetch/source-fetch.ts";
+import { createFileReads } from "../files/file-reads.ts";
+import type { SwarmStatus } from "../status/status.ts";
+import type { HeldLayers } from "./held-layers.ts";
+import type { Holders } from "./holders.ts";
+import { isFromSource, noteSource, PartOpenings } from "./part-openings.ts";
+import { type CheckDeps, type PartDeps, Swarm, type SwarmDeps } from "./swarm.ts";
+
+/** If this many are active, further ones are rejected and their pulls go to the registry. */
+const swarmsMax = 2_048;
+/** Files get only a part of them, so that a large directory of files cannot displace images. */
+const fileSwarmsMax = 1_024;
+/**
+ * A swarm without a request for this long has no downloaders. It is closed when its last member
+ * leaves or its capacity is needed, and the blob may then be evicted.
+ */
+const idleMs = ticketLifeMs + clockSkewMs;
+const sweepMs = 2_000;
+/** A node that was admitted reports its progress within this time. */
+const startMs = 10_000;
+/** Members enter a swarm again within this time after the supernode has left it. */
+const reenterMs = 1_250;
+/** How long a blob that nodes already have waits for space, since its segments would cost a copy. */
+const spaceMs = 5_000;
+const pollMs = 100;
+
+/** `isFull` is set if the client cannot get the blob whole now, as when it does not fit in the cache. */
+export type Admission = Result<Trust, Refusal & { readonly isFull?: boolean }>;
+
+export interface SwarmsDeps extends Pick<SwarmDeps, "onReceived" | "origin"> {
+  readonly source: Source;
+  readonly signer: Pick<Signer, "keyedHash">;
+  readonly files?: FileSource;
+  readonly pieces: PieceStore;
+  readonly exchange: Pick<Exchange, "enter" | "isClaimed">;
+  readonly holders: Pick<Holders, "has" | "copy" | "invite">;
+  readonly heldLayers: Pick<HeldLayers, "behind">;
+  readonly createTicket: (digest: Digest, trust: Trust) => Uint8Array;
+}
+
+export interface AdmitOptions {
+  readonly node?: NodeId;
+  /** The source's answer, if the client reads only a part. Nothing is then read until it is wanted. */
+  readonly part?: FoundBlob | undefined;
+}
+
+/** A client that reads only a part of a layer. */
+interface PartReader {
+  readonly caller: BlobRequest;
+  readonly found: FoundBlob;
+}
+
+interface OpenOptions {
+  readonly segment?: SegmentOptions | undefined;
+  readonly reader?: PartReader | undefined;
+}
+
+/** An open blob. If it is sparse, only its stored pieces take space. */
+interface Holding {
+  readonly held: HeldBlob;
+  readonly isSparse: boolean;
+  /** True if the reader's registry is accepted without a look at the members. */
+  readonly isSoleSource?: boolean;
+}
+
+/** What sets the swarm of a segment apart. */
+export interface SegmentOptions {
+  source(onChanged: () => void): Source;
+  /** True if the source is another swarm. */
+  readonly isCopy: boolean;
+  readonly isWaiting?: SwarmDeps["isWaiting"];
+  /** A segment that no reader needs is closed as soon as its space is. */
+  isNeeded(): boolean;
+  readonly overdraftBytes: number;
+}
+
+export class Swarms {
+  readonly #env: Env;
+  readonly #deps: SwarmsDeps;
+  readonly #reads: ReadPools;
+  readonly #opening = new Map<Digest, Promise<Swarm>>();
+  readonly #open = new Map<Digest, Swarm>();
+  readonly #segments = new WeakMap<Swarm, SegmentOptions>();
+  readonly #denylist: SourceDenylist;
+  readonly #parts: PartOpenings;
+  /** Swarms that have just made room for others, and the monotonic time when members are back. */
+  readonly #displaced: BoundedCache<Digest, number>;
+
+  constructor(env: Env, deps: SwarmsDeps) {
+    this.#env = env;
+    this.#deps = deps;
+    this.#reads = createReadPools(env.clock);
+    this.#denylist = new SourceDenylist(env.clock);
+    this.#parts = new PartOpenings(deps.signer);
+    this.#displaced = new BoundedCache({ clock: env.clock, max: swarmsMax });
+  }
+
+  /** Admits a client that the source has authorized. Any error comes from the supernode itself. */
+  async admit(caller: BlobRequest, bytes: number, options: AdmitOptions = {}): Promise<Admission> {
+    const { node, part } = options;
+    const { digest, registry } = caller;
+    if (this.#denylist.has(registry, digest)) {
+      return err(
+        refusal(502, `digest mismatch: ${registry} recently served wrong content for ${digest}`),
+      );
+    }
+    let swarm: Swarm;
+    try {
+      swarm = await this.#opened(digest, bytes, { reader: part && { caller, found: part } });
+    } catch (error) {
+      if (errorCode(error) === null) throw error;
+      const isFull = errorCode(error) === "disk-full";
+      const fields = { digest, error: errorMessage(error) };
+      if (isFull) this.#env.log.info("a blob does not fit in the cache", fields);
+      else this.#env.log.warn("cannot open a swarm", fields);
+      return err({ ...refusal(503, errorMessage(error)), isFull });
+    }
+    const { held } = swarm.membership;
+    const isAdmitted = held.bytes === bytes && (await swarm.admit(caller, node));
+    swarm.isContested ||= !isAdmitted && !held.proved;
+    // A second registry can be accepted only after the digest is verified.
+    const needsAll = isAdmitted ? part === undefined : !held.proved;
+    if (needsAll && !(await swarm.readAll())) {
+      return err({ ...refusal(503, `${digest} does not fit in the cache`), isFull: true });
+    }
+    if (!isAdmitted && swarm.isSparse && !held.proved) {
+      // The read has only just begun, so this registry's clients get segments of their own meanwhile.
+      return err({
+        ...refusal(503, `${digest} is being verified for another registry`),
+        isFull: true,
+      });
+    }
+    if (isAdmitted) {
+      // Without the note, the pieces are only read again after a restart.
+      if (part !== undefined && !swarm.trust.isSure)
+        noteSource(held, caller).catch(() => undefined);
+      if (part !== undefined) swarm.addCheck(this.#checkOf({ caller, found: part }, () => swarm));
+      if (swarm.isPartial) return ok(swarm.trust);
+      void swarm.membership.complete.then((isWhole) => {
+        if (isWhole) this.#deps.source.markProved?.(caller);
+      });
+      if (this.#deps.holders.has(digest)) {
+        const inviting = this.#deps.holders.invite(swarm.membership);
+        const invited = inviting.then(() => swarm.refreshMembers());
+        if (part === undefined) await invited;
+      }
+      return ok(swarm.trust);
+    }
+    this.#env.log.warn("a registry failed the proof of possession for a blob", {
+      digest,
+      registry,
+    });
+    return err(refusal(502, `${registry} did not prove that it has ${digest}`));
+  }
+
+  /** Opens a swarm and admits no client. Returns null if the cache has no space for it. */
+  async open(digest: Digest, bytes: number, segment?: SegmentOptions): Promise<Swarm | null> {
+    try {
+      const swarm = await this.#opened(digest, bytes, { segment });
+      if (segment !== undefined) this.#segments.set(swarm, segment);
+      return swarm;
+    } catch (error) {
+      if (errorCode(error) === "disk-full") return null;
+      throw error;
+    }
+  }
+
+  get(digest: Digest): Swarm | undefined {
+    return this.#open.get(digest);
+  }
+
+  /** Returns true if a node has or downloads the blob, even if its swarm is closed here. */
+  isClaimed(digest: Digest): boolean {
+    return this.#deps.exchange.isClaimed(digest) || this.#displaced.peek(digest) !== undefined;
+  }
+
+  handleMessage(membership: Membership, link: Link, trackerMessage: TrackerMessage): void {
+    this.#open.get(membership.held.digest)?.handleMessage(link, trackerMessage);
+  }
+
+  /** Closes the blob's swarm. Returns false if it is opening or a member is downloading. */
+  release(digest: Digest): boolean {
+    const swarm = this.#open.get(digest);
+    if (swarm === undefined) return !this.#opening.has(digest);
+    if (swarm.status().downloading > 0) return false;
+    this.close(swarm);
+    return true;
+  }
+
+  /** Like `release`, for a full disk. It also spares a swarm that a node is about to read. */
+  releaseIdle(digest: Digest): boolean {
+    const swarm = this.#open.get(digest);
+    if (swarm === undefined || this.#segments.get(swarm)?.isNeeded()) return false;
+    return this.#env.clock.monotonic() - swarm.wantedAt >= startMs && this.release(digest);
+  }
+
+  gone(link: Link): void {
+    for (const swarm of this.#open.values()) swarm.gone(link);
+  }
+
+  async run(signal: AbortSignal): Promise<void> {
+    const { metrics } = this.#env;
+    const swarms = metrics.gauge("sampan_supernode_swarms", {
+      help: "Open swarms, one for each blob being distributed.",
+    });
+    const moved = metrics.counter("sampan_supernode_bytes_total", {
+      help: "Blob bytes by direction: read from upstream registries, or sent to nodes.",
+      labels: ["way"],
+    });
+    while (!signal.aborted) {
+      await this.#env.clock.sleep(sweepMs, signal).catch(() => undefined);
+      for (const swarm of this.#open.values()) {
+        const { read, sent } = swarm.sweep();
+        moved.add(read, { way: "read" });
+        moved.add(sent, { way: "sent" });
+      }
+      for (const swarm of [...this.#open.values()]) {
+        // Idle members must not reserve a layer for a registry that has proved nothing.
+        const isBlocking = swarm.isContested && !swarm.membership.held.proved;
+        const isInUse = !isBlocking && (swarm.hasMembers || swarm.isVerifying);
+        if (isInUse || this.#isWanted(swarm)) continue;
+        if (!this.#segments.get(swarm)?.isNeeded()) this.close(swarm);
+      }
+      swarms.set(this.#open.size);
+    }
+    for (const swarm of [...this.#open.values()]) this.close(swarm);
+  }
+
+  status(): SwarmStatus[] {
+    const swarms = [...this.#open.values()].map((swarm) => swarm.status());
+    return swarms.sort((a, b) => b.members - a.members || b.bytes - a.bytes);
+  }
+
+  /** Concurrent callers share one open operation. */
+  #opened(digest: Digest, bytes: number, options: OpenOptions): Promise<Swarm> {
+    const known = this.#opening.get(digest);
+    if (known !== undefined) return known;
+    if (this.#opening.size >= swarmsMax && !this.#closeUnwanted()) {
+      return Promise.reject(new IoError("busy", `too many swarms: the limit is ${swarmsMax}`));
+    }
+    if (isFileId(digest) && this.#fileSwarms >= fileSwarmsMax && !this.#closeUnwanted(isFileId)) {
+      return Promise.reject(new IoError("busy", `too many files: the limit is ${fileSwarmsMax}`));
+    }
+    const opening = this.#enter(digest, bytes, options);
+    this.#opening.set(digest, opening);
+    opening.catch(() => this.#opening.delete(digest));
+    return opening;
+  }
+
+  get #fileSwarms(): number {
+    return [...this.#opening.keys()].filter(isFileId).length;
+  }
+
+  async #enter(digest: Digest, bytes: number, options: OpenOptions): Promise<Swarm> {
+    const { reader, segment } = options;
+    // Without its members, the blob would be read from the source again.
+    const waitMs = (this.#displaced.peek(digest) ?? 0) - this.#env.clock.monotonic();
+    if (waitMs > 0) await this.#env.clock.sleep(waitMs);
+    const holding = await (reader === undefined
+      ? this.#holdWhole(digest, bytes, segment?.overdraftBytes ?? 0)
+      : this.#holdForPart(reader));
+    const { held } = holding;
+    const { createTicket, exchange, onReceived } = this.#deps;
+    const lasting = reader && holding.isSoleSource ? this.#parts.openingOf(reader.caller) : null;
+    const provenOpening = 1 + this.#env.random.int(2 ** 32 - 1);
+    const opening = lasting ?? provenOpening;
+    const membership = exchange.enter({ held, ticket: null, opening, shared: true });
+    const onChanged = (): void => this.#discard(swarm);
+    const swarm: Swarm = new Swarm(this.#env, {
+      source: segment?.source(onChanged) ?? this.#sourceOf(held, onChanged),
+      part: reader === undefined ? null : this.#partOf(reader, holding, () => swarm),
+      membership,
+      opening,
+      provenOpening,
+      onReceived,
+      origin: this.#deps.origin,
+      // A copy waits for the read of its source, so it must not take that read's slot.
+      reads: segment?.isCopy ? createReadPools(this.#env.clock) : this.#reads,
+      isWaiting: segment?.isWaiting,
+      createTicket: (trust) => createTicket(digest, trust),
+    });
+    this.#open.set(digest, swarm);
+    void membership.complete.then((isProved) => {
+      if (isProved || this.#open.get(digest) !== swarm) return;
+      if (held.have.isFull) {
+        this.#denySources(swarm.readFrom, digest);
+        this.#parts.revoke(opening);
+      }
+      // The next client starts a new swarm.
+      this.close(swarm);
+    });
+    return swarm;
+  }
+
+  #checkOf({ caller, found }: PartReader, swarm: () => Swarm): CheckDeps {
+    return {
+      isOffered: found.hasPieceHashes === true,
+      known: this.#parts.findList(caller),
+      registry: caller.registry.toLowerCase(),
+      onVerified: (verified) => this.#parts.addList(caller, verified),
+      onWrong: (isServed) => this.#revoke(swarm(), isServed ? caller.registry : null),
+    };
+  }
+
+  #partOf(reader: PartReader, holding: Holding, swarm: () => Swarm): PartDeps {
+    const { held, isSoleSource, isSparse } = holding;
+    const { caller, found } = reader;
+    const sparse: PartDeps["sparse"] = {
+      reserve: (piece) => this.#reservePiece(swarm(), found, piece),
+      reserveAll: () => this.#reserveAll(held),
+    };
+    // A verified blob that lacks pieces is one of the co-located registry.
+    const isChecked = isSparse || (held.proved && !held.have.isFull);
+    return {
+      hasRanges: found.ranges,
+      soleSource: isSoleSource ? caller.registry : undefined,
+      check: isChecked ? this.#checkOf(reader, swarm) : null,
+      sparse: isSparse ? sparse : null,
+    };
+  }
+
+  /** Deletes a partly read layer here and on its members. `registry` has served it wrong as a whole. */
+  #revoke(swarm: Swarm, registry: string | null): void {
+    const { digest } = swarm.membership.held;
+    if (registry !== null) this.#denySources(new Set([registry]), digest);
+    else this.#env.log.warn("pieces read from upstream do not belong to their layer", { digest });
+    this.#parts.revoke(swarm.trust.opening);
+    swarm.membership.revoke();
+    this.close(swarm);
+  }
+
+  #sourceOf({ bytes, digest }: HeldBlob, onChanged: () => void): Source {
+    const { files, heldLayers, source } = this.#deps;
+    if (!isFileId(digest)) return heldLayers.behind(source, bytes);
+    return files !== undefined ? createFileReads(files, onChanged) : source;
+  }
+
+  /** Deletes a file that changed at its origin before it was complete. */
+  #discard(swarm: Swarm): void {
+    const { held } = swarm.membership;
+    this.#env.log.info("a file changed at its source during the download", { id: held.digest });
+    held.forget();
+    this.close(swarm);
+  }
+
+  /** Handles a complete blob that does not match its digest. */
+  #denySources(registries: ReadonlySet<string>, digest: Digest): void {
+    const given = { digest, registries: [...registries].join(" ") };
+    this.#env.log.warn("digest mismatch in a blob read from upstream", given);
+    this.#denylist.add(registries, digest);
+  }
+
+  async #holdWhole(digest: Digest, bytes: number, overdraftBytes: number): Promise<Holding> {
+    const { holders } = this.#deps;
+    const held = await this.#hold(digest, bytes, overdraftBytes);
+    if (held.proved || !holders.has(digest) || (await holders.copy(held))) {
+      return { held, isSparse: false };
+    }
+    held.forget();
+    held.release();
+    return { held: await this.#hold(digest, bytes, overdraftBytes), isSparse: false };
+  }
+
+  /** A layer that must be read whole to verify its parts is also stored whole, if it fits. */
+  async #holdForPart({ caller, found }: PartReader): Promise<Holding> {
+    const { digest } = caller;
+    const { bytes, hasPieceHashes, ranges } = found;
+    const open = () => this.#makeRoom(digest, () => this.#deps.pieces.openPart(digest, bytes, []));
+    const hasList = ranges && (hasPieceHashes === true || this.#parts.findList(caller) !== null);
+    const held = await open();
+    if (held.proved) return { held, isSparse: false };
+    if (isFromSource(held, caller)) {
+      const isSparse = hasList || !(await this.#reserveAll(held));
+      if (ranges || !isSparse) return { held, isSparse, isSoleSource: true };
+    } else if (hasList && isBlank(held)) return { held, isSparse: true, isSoleSource: true };
+    if (!isBlank(held)) held.forget();
+    held.release();
+    try {
+      if (!hasList) return await this.#holdWhole(digest, bytes, 0);
+    } catch (error) {
+      if (errorCode(error) !== "disk-full" || !ranges) throw error;
+    }
+    return { held: await open(), isSparse: true, isSoleSource: true };
+  }
+
+  /** A layer whose parts have filled the cache starts again without them. Its tickets stay valid. */
+  async #reservePiece(swarm: Swarm, part: FoundBlob, piece: number): Promise<void> {
+    const { held } = swarm.membership;
+    const { bytes, digest } = held;
+    if (this.#open.get(digest) !== swarm) throw new IoError("left", "the swarm has closed");
+    const open = () => this.#deps.pieces.openPart(digest, bytes, [piece]);
+    try {
+      (await this.#makeRoom(digest, open)).release();
+    } catch (error) {
+      const { caller } = swarm;
+      const isFull = errorCode(error) === "disk-full" && held.have.count > 0;
+      if (isFull && caller !== null && this.#open.get(digest) === swarm) {
+        held.forget();
+        this.close(swarm);
+        this.admit(caller, bytes, { part }).catch((cause: unknown) => {
+          this.#env.log.warn("cannot open a swarm", { digest, error: errorMessage(cause) });
+        });
+      }
+      throw error;
+    }
+  }
+
+  async #reserveAll({ bytes, digest }: HeldBlob): Promise<boolean> {
+    const { pieces } = this.#deps;
+    if (bytes > pieces.usage.bytesMax) return false;
+    try {
+      (await this.#makeRoom(digest, () => pieces.open(digest, bytes))).release();
+      return true;
+    } catch (error) {
+      this.#env.log.info("a blob does not fit in the cache", {
+        digest,
+        error: errorMessage(error),
+      });
+      return false;
+    }
+  }
+
+  /** Closes the idle swarms of other blobs until `open` finds space. */
+  async #makeRoom(digest: Digest, open: () => Promise<HeldBlob>): Promise<HeldBlob> {
+    for (;;) {
+      try {
+        return await open();
+      } catch (error) {
+        const isFull = errorCode(error) === "disk-full";
+        if (!isFull || !this.#closeUnwanted((other) => other !== digest)) throw error;
+      }
+    }
+  }
+
+  /** Opens the blob in the piece store, closing idle swarms if space is needed. */
+  async #hold(digest: Digest, bytes: number, overdraftBytes: number): Promise<HeldBlob> {
+    const { clock } = this.#env;
+    const deadline = clock.monotonic() + spaceMs;
+    for (;;) {
+      try {
+        const held = await this.#deps.pieces.open(digest, bytes);
+        if (held.proved || isBlank(held) || isFileId(digest)) return held;
+        // Discard an unverified partial blob: if wrong, it would make honest registries fail.
+        held.forget();
+        held.release();
+      } catch (error) {
+        if (errorCode(error) !== "disk-full") throw error;
+        const canFit = bytes <= this.#deps.pieces.usage.bytesMax + overdraftBytes;
+        if (canFit && this.#closeUnwanted()) continue;
+        if (overdraftBytes > 0) return await this.#deps.pieces.open(digest, bytes, overdraftBytes);
+        const mayWait = canFit && !isFileId(digest) && this.isClaimed(digest);
+        if (!mayWait || clock.monotonic() >= deadline) throw error;
+        await clock.sleep(pollMs);
+      }
+    }
+  }
+
+  /** Closes the swarm that has been idle longest. Returns false if all are active. */
+  #closeUnwanted(mayClose: (digest: Digest) => boolean = () => true): boolean {
+    let oldest: Swarm | null = null;
+    for (const swarm of this.#open.values()) {
+      if (!mayClose(swarm.membership.held.digest)) continue;
+      if (oldest !== null && swarm.wantedAt >= oldest.wantedAt) continue;
+      if (!this.#isNeeded(swarm)) oldest = swarm;
+    }
+    if (oldest === null) return false;
+    const { digest } = oldest.membership.held;
+    if ([...oldest.membership.neighbours()].length > 0) {
+      this.#displaced.set(digest, this.#env.clock.monotonic() + reenterMs, reenterMs);
+    }
+    this.close(oldest);
+    return true;
+  }
+
+  /** A layer that its members have is not needed, because they can supply it again. */
+  #isNeeded(swarm: Swarm): boolean {
+    const segment = this.#segments.get(swarm);
+    if (segment !== undefined) return segment.isNeeded();
+    return this.#isWanted(swarm) && (isFileId(swarm.membership.held.digest) || !swarm.isDelivered);
+  }
+
+  #isWanted({ wantedAt }: Swarm): boolean {
+    return this.#env.clock.monotonic() - wantedAt < idleMs;
+  }
+
+  close(swarm: Swarm): void {
+    const { digest } = swarm.membership.held;
+    if (this.#open.get(digest) !== swarm) return;
+    this.#open.delete(digest);
+    this.#opening.delete(digest);
+    swarm.end();
+  }
+}
+
+function isBlank({ have, notes = [] }: HeldBlob): boolean {
+  return have.count === 0 && notes.length === 0;
+}
+
+export function refusal(status: number, message: string): Refusal {
+  return { status, challenge: null, message };
+}
