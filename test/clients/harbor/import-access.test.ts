@@ -103,17 +103,9 @@ test("a run without the database says what it cannot see", async (t) => {
   match(messageOf(report, "untagged accessories"), /--database/);
 });
 
-test("a user's project gets a shared name, which is decided only once", async (t) => {
-  const { sampan, edit, run } = await startReplay(t);
-  const giveToUser = (name: string) =>
-    edit("/projects?with_detail", `"${name}","owner_id":1`, `"${name}","owner_id":99`);
-  for (const name of ["acme-open", "acme-team"]) {
-    giveToUser(name);
-    deepEqual(failuresOf(await run()), []);
-    const projects = await sampan.api.read<{ name: string; shared_name?: true }[]>("/projects");
-    deepEqual(
-      projects.filter((each) => each.shared_name).map((each) => each.name),
-      ["acme-open"],
-    );
-  }
+test("an administrator's project gets a shared name, as replication may have made it", async (t) => {
+  const { sampan, run } = await startReplay(t);
+  deepEqual(failuresOf(await run()), []);
+  const project = await sampan.api.read<{ shared_name?: true }>("/projects/acme-open");
+  deepEqual(project.shared_name, true);
 });

@@ -1,27 +1,11 @@
-// An administrator runs the import, but did not choose the names of the users' projects. Those must not
-// become local names, which would take pulls from a mirror of Docker Hub.
+// Imported projects get no local name, which would take pulls from a mirror of Docker Hub. Harbor does not
+// record who chose a name: an administrator also owns the projects that replication creates.
 
-import type { ApiProject } from "@sampan/registry/schema";
 import type { Document } from "../document/document.ts";
-import type { Accounts } from "./accounts/index.ts";
 
-const initialAdminId = 1;
-
-/** An owner who was deleted or could not be read counts as an ordinary user. */
-export function withSharedNames(
-  document: Document,
-  owned: readonly ApiProject[],
-  { source, users }: Accounts,
-): Document {
-  const admins = new Set([
-    source + initialAdminId,
-    ...users.filter((user) => user.sysadmin_flag).map((user) => user.origin),
-  ]);
-  const chosen = new Set(
-    owned.filter((each) => admins.has(source + each.owner_id)).map(({ name }) => name),
-  );
+export function withSharedNames(document: Document): Document {
   const projects = document.projects?.map((each) =>
-    chosen.has(each.name) || each.proxy_cache !== undefined ? each : { ...each, shared_name: true },
+    each.proxy_cache !== undefined ? each : { ...each, shared_name: true },
   );
   return { ...document, projects };
 }

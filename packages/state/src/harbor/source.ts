@@ -113,7 +113,7 @@ export async function readSource(
   for (const { type, subject, message } of [...accounts.findings, ...findings])
     report(type, subject, message);
   return {
-    document: withSharedNames(document, projects, accounts),
+    document: withSharedNames(document),
     accounts,
     gaps,
     objects,
