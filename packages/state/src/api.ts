@@ -96,7 +96,8 @@ export async function listIfSupported<Item>(api: Api, path: string): Promise<Ite
   try {
     return await list<Item>(api, path);
   } catch (error) {
-    if (error instanceof ApiError && error.status === 404) return [];
+    // An earlier release answers 405 if it has the path only for other methods.
+    if (error instanceof ApiError && [404, 405].includes(error.status)) return [];
     throw error;
   }
 }

@@ -24,6 +24,7 @@ import { project, projectMetadata, quota } from "./kinds/projects.ts";
 import { registry } from "./kinds/registries.ts";
 import { replicationPolicy } from "./kinds/replication.ts";
 import { reservedHosts } from "./kinds/reserved-hosts.ts";
+import { reservedNames } from "./kinds/reserved-names.ts";
 import { retentionPolicy } from "./kinds/retention.ts";
 import { projectRobot, projectWorkloadIdentity, robot } from "./kinds/robots.ts";
 import { customRole } from "./kinds/roles.ts";
@@ -75,6 +76,7 @@ const needs = new Map<Kind, Needs>([
   [preheatInstance, byAction("/preheat-instance")],
   [override, always("/project:create")],
   [reservedHosts, always("/project:create")],
+  [reservedNames, always("/project:create")],
   [project, needsOfProject],
   [quota, always("/quota:list", "/quota:update")],
   [projectScanner, always("scanner:create")],

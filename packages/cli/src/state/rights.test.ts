@@ -193,3 +193,35 @@ projects:
   await sampan("apply -f -", /applied 2/, { input });
   equal(await sampan("export"), input);
 });
+
+test("a rebuilt registry keeps the names of deleted projects and former members", async (context) => {
+  const old = await startAdminSession(context);
+  const { sampan } = await startAdminSession(context);
+  await old.sampan("apply -f -", /applied/, {
+    input: `registries: [{name: up, url: "http://${await startEndpoint(context)}"}]
+projects:
+  - {name: cache, proxy_cache: up}
+  - {name: gone}
+  - {name: left}
+  - {name: all, virtual_members: [gone, left, library]}`,
+  });
+  await old.sampan("apply -f -", /applied/, {
+    input: "projects: [{name: all, virtual_members: [gone, library]}]",
+  });
+  for (const name of ["cache", "gone"]) await old.sampan(`project delete ${name} --yes`);
+  const input = await old.sampan("export --json");
+  deepEqual(JSON.parse(input).reserved_names, {
+    deleted: ["gone"],
+    members: ["all/gone", "all/left"],
+    local: ["gone"],
+    routed: ["cache"],
+  });
+  for (const expected of [/applied/, unchanged]) await sampan("apply -f -", expected, { input });
+  await sampan("apply -f - --prune", unchanged, { input: "reserved_names: {}" });
+  equal(await sampan("export --json"), input);
+  await sampan("apply -f -", /applied/, { input: "reserved_names: {deleted: library/app}" });
+  for (const name of ["library/app", "all/gone", "all/left", "gone", "cache"])
+    await sampan(`project release ${name}`);
+  doesNotMatch(await sampan("export"), /reserved_names/);
+  await sampan("apply -f -", /VIRTUAL/, { input: "reserved_names: {members: all}", code: 2 });
+});

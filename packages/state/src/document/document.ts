@@ -431,6 +431,19 @@ const override = object(
   ["name"],
 );
 
+const reservedMax = 1_000_000;
+const formerMember = name(255, (given) =>
+  checks.parseRepositoryName(given).ok && given.split("/").length === 2
+    ? null
+    : "must be VIRTUAL/PROJECT",
+);
+const reservedNames = object({
+  deleted: about("Deleted projects and repositories", setOf(overriddenName, reservedMax)),
+  members: about("Former members, as VIRTUAL/PROJECT", setOf(formerMember, reservedMax)),
+  local: about("Deleted projects that had a local name", setOf(projectName, reservedMax)),
+  routed: about("Deleted proxy caches and virtual projects", setOf(projectName, reservedMax)),
+});
+
 const immutability = listOf(object({ ...selection, enabled }), checks.immutableRulesMax);
 
 const systemPolicy = {
@@ -511,6 +524,7 @@ export const documentField = object({
   groups: section(group),
   roles: section(customRole, customRolesMax),
   overrides: section(override, overridesMax),
+  reserved_names: about("Only sampan project release frees these names", reservedNames, {}),
   reserved_hosts: about(
     "The hosts of former mirrors; only sampan project release frees them",
     setOf(mirrorHost, 10_000),

@@ -11,6 +11,7 @@ import { project, projectMetadata, quota } from "./projects.ts";
 import { registry } from "./registries.ts";
 import { replicationPolicy } from "./replication.ts";
 import { reservedHosts } from "./reserved-hosts.ts";
+import { reservedNames } from "./reserved-names.ts";
 import { retentionPolicy } from "./retention.ts";
 import { projectRobot, projectWorkloadIdentity, robot, workloadIdentity } from "./robots.ts";
 import { customRole } from "./roles.ts";
@@ -40,6 +41,7 @@ export const kinds: readonly Kind[] = [
   ...Object.values(defaults),
   ...Object.values(minimums),
   override,
+  reservedNames,
   project,
   quota,
   projectScanner,

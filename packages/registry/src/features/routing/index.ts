@@ -8,6 +8,7 @@ import { createSweepLoop } from "../../meta/sweep-loop.ts";
 import { overrideRoutes } from "./overrides.api.ts";
 import { releaseRoute } from "./release.api.ts";
 import { reservedHostRoutes } from "./reserved-hosts.api.ts";
+import { reservedNameRoutes } from "./reserved-names.api.ts";
 import { mirrorAnswersAnyHost, mirrorSharesName } from "./routing.health.ts";
 import { sweepUnusedNames } from "./unused-names.store.ts";
 
@@ -17,7 +18,7 @@ const intervalMs = 7 * 24 * 3_600_000;
 
 export function createRoutingFeature(env: Env, { store }: { readonly store: Store }): Feature {
   return {
-    routes: [releaseRoute, ...overrideRoutes, ...reservedHostRoutes],
+    routes: [releaseRoute, ...overrideRoutes, ...reservedHostRoutes, ...reservedNameRoutes],
     loops: [
       createSweepLoop(env, {
         of: "unused names",

@@ -42,9 +42,9 @@ export async function setLocalName(
   else if (await findLocalName(transaction, project)) transaction.delete(keyOf(project));
 }
 
-export async function* routedNames(reader: Reader): AsyncGenerator<string> {
+export async function* localNamesOf(reader: Reader, kind: LocalName): AsyncGenerator<string> {
   for await (const page of scanPages(oneSnapshot(reader), under(prefix), { limit: pageNames })) {
-    const routed = page.filter(({ value }) => Buffer.from(value).toString() === "routed");
-    yield* routed.map(({ key }) => readFeatureKey(key).text());
+    const found = page.filter(({ value }) => Buffer.from(value).toString() === kind);
+    yield* found.map(({ key }) => readFeatureKey(key).text());
   }
 }

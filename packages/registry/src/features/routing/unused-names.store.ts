@@ -12,7 +12,7 @@ import { scanPages } from "../../meta/scan-pages.ts";
 import { snapshotPerRead, withSnapshot } from "../../meta/snapshot.ts";
 import { isReadOnly } from "../configuration/configuration.store.ts";
 import { projectKey, projectsRange } from "../projects/project-keys.store.ts";
-import { findLocalName, routedNames, setLocalName } from "./local-names.store.ts";
+import { findLocalName, localNamesOf, setLocalName } from "./local-names.store.ts";
 import {
   hasMirrorHosts,
   reservedNameKey,
@@ -52,7 +52,8 @@ async function hasUpstreams(reader: Snapshot): Promise<boolean> {
   for await (const { virtualOf } of allProjects(reader)) if (!virtualOf) maybeVirtual -= 1;
   if (maybeVirtual > 0) return true;
   // A deleted virtual project, which leaves an override, may be restored or created again.
-  for await (const name of routedNames(reader)) if (await isOverridden(reader, name)) return true;
+  for await (const name of localNamesOf(reader, "routed"))
+    if (await isOverridden(reader, name)) return true;
   return false;
 }
 

@@ -51,6 +51,7 @@ const samples: Readonly<Record<string, (targets: Targets) => Sample>> = {
   sampanAddOverride: () => ({ query: "name=overridden" }),
   sampanRemoveOverride: () => ({ query: "name=unknown" }),
   sampanReserveHost: () => ({ query: "name=former.example" }),
+  sampanReserveName: () => ({ query: "kind=deleted&name=former/app" }),
   sampanReleaseName: () => ({ query: "name=unknown" }),
   sampanRollbackTag: () => ({ body: { expected_digest: "" } }),
   pingOIDC: () => ({ body: {} }),

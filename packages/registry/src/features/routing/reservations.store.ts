@@ -1,0 +1,72 @@
+// Lists and restores the names that deletions leave behind, so that an export can carry them.
+
+import type { Snapshot, Transaction } from "@sampan/kv/txn";
+import type { ProjectName } from "../../core/project-name.ts";
+import { readFeatureKey } from "../../meta/keys.ts";
+import { scanPages } from "../../meta/scan-pages.ts";
+import { oneSnapshot } from "../../meta/snapshot.ts";
+import { projectIdKey, projectKey } from "../projects/project-keys.store.ts";
+import { findLocalName, localNamesOf, setLocalName } from "./local-names.store.ts";
+import {
+  isReserved,
+  reservedNameKey,
+  reservedNamesRange,
+  reserveMember,
+  reserveName,
+} from "./names.store.ts";
+import { allProjects } from "./sources.store.ts";
+
+export const reservationKinds = ["deleted", "members", "local", "routed"] as const;
+const localKinds = { local: "ordinary", routed: "routed" } as const;
+const pageNames = 1_000;
+
+export interface Reservation {
+  readonly kind: (typeof reservationKinds)[number];
+  readonly name: string;
+}
+
+export async function listReservations(reader: Snapshot): Promise<Reservation[]> {
+  const kinds = new Map<string, Reservation["kind"]>();
+  for await (const page of scanPages(oneSnapshot(reader), reservedNamesRange(), {
+    limit: pageNames,
+  })) {
+    for (const { key, value } of page)
+      kinds.set(readFeatureKey(key).text(), value.length > 0 ? "members" : "deleted");
+  }
+  // A deleted member stays in its virtual project's record, but the API no longer lists it there.
+  for await (const { name: virtual, virtualOf = [] } of allProjects(reader)) {
+    for (const { id, name } of virtualOf) {
+      if (kinds.has(name) && (await reader.get(projectIdKey(id))) === null)
+        kinds.set(`${virtual}/${name}`, "members");
+    }
+  }
+  const found = [...kinds].map(([name, kind]) => ({ kind, name }));
+  for (const kind of ["local", "routed"] as const) {
+    for await (const name of localNamesOf(reader, localKinds[kind])) {
+      if ((await reader.get(projectKey(name as ProjectName))) === null) found.push({ kind, name });
+    }
+  }
+  return found;
+}
+
+/** Returns false if nothing changed. Never weakens a reservation, or makes a project's shared name local. */
+export async function addReservation(
+  transaction: Transaction,
+  { kind, name }: Reservation,
+): Promise<boolean> {
+  const [project, member] = name.split("/") as [ProjectName, ProjectName];
+  if (kind === "deleted") {
+    if (await isReserved(transaction, name)) return false;
+    reserveName(transaction, name);
+  } else if (kind === "members") {
+    if ((await transaction.get(reservedNameKey(name)))?.length) return false;
+    reserveMember(transaction, project, member);
+  } else {
+    await transaction.lock([projectKey(project)]);
+    if ((await transaction.get(projectKey(project))) !== null) return false;
+    const before = await findLocalName(transaction, project);
+    if (before === "routed" || before === localKinds[kind]) return false;
+    await setLocalName(transaction, project, localKinds[kind]);
+  }
+  return true;
+}

@@ -1,0 +1,70 @@
+// The names that deletions leave behind: /api/v2.0/reserved-names. release.api.ts releases them.
+
+import { ok } from "@sampan/env";
+import { parseRepositoryName } from "@sampan/oci/model";
+import { actorOf } from "../../auth/auth.ts";
+import { parseProjectName } from "../../core/project-name.ts";
+import { commitFailed, failed } from "../../management/failure.ts";
+import { type PageQuery, pagedReply, pageOf } from "../../management/paging.ts";
+import type { ApiReply, ApiRequest, Context, Route } from "../../management/route.ts";
+import { read, reply } from "../../management/route.ts";
+import { runTransaction } from "../../meta/outcome.ts";
+import { arrayOf } from "../../schema/index.ts";
+import { auditName, invalidName, listQuery, nameQuery } from "./overrides.api.ts";
+import {
+  addReservation,
+  listReservations,
+  type Reservation,
+  reservationKinds,
+} from "./reservations.store.ts";
+
+const common = { path: "/api/v2.0/reserved-names", access: { system: "project:create" } } as const;
+const reservation = {
+  type: "object",
+  required: ["kind", "name"],
+  properties: { kind: { type: "string", enum: reservationKinds }, ...nameQuery.properties },
+} as const;
+
+export const reservedNameRoutes: readonly Route[] = [
+  {
+    ...common,
+    operation: "sampanListReservedNames",
+    method: "GET",
+    schema: { query: listQuery, reply: arrayOf(reservation) },
+    handle: list,
+  },
+  {
+    ...common,
+    operation: "sampanReserveName",
+    method: "PUT",
+    schema: { query: reservation },
+    handle: reserve,
+  },
+];
+
+async function list(
+  context: Context,
+  { url, query }: ApiRequest<unknown, PageQuery>,
+): Promise<ApiReply> {
+  const names = await read(context, listReservations);
+  return pagedReply(url, query, { total: names.length, body: pageOf(names, query) });
+}
+
+async function reserve(
+  context: Context,
+  { query, identity }: ApiRequest<unknown, Reservation>,
+): Promise<ApiReply> {
+  const { kind, name } = query;
+  if (!parseRepositoryName(name).ok) return invalidName();
+  if (kind === "members" && name.split("/").length !== 2)
+    return failed("bad-request", "name must have the form VIRTUAL/PROJECT");
+  if ((kind === "local" || kind === "routed") && parseProjectName(name) === null)
+    return failed("bad-request", "name must be the name of a project");
+  const by = { actor: actorOf(identity), occurredMs: context.env.clock.now() };
+  const added = await runTransaction<null, never>(context.store, async (transaction) => {
+    if (await addReservation(transaction, query))
+      auditName(transaction, by, `${name}: name reserved`);
+    return ok(null);
+  });
+  return added.ok ? reply(200, null) : commitFailed(added.error);
+}
