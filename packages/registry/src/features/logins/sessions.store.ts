@@ -53,8 +53,11 @@ export function createSession(
   { name, session, user, idleMsMax }: SessionCreation,
 ): Promise<Result<null, CommitFailure>> {
   return runTransaction<null, never>(store, async (transaction) => {
-    const others = await transaction.scan(sessionsRange(name), { limit: neighbours });
-    for (const { key, value } of others) {
+    const next = await transaction.scan(sessionsRange(name), { limit: neighbours });
+    // The order wraps around, or the sessions with the lowest names would hardly ever be checked.
+    const limit = neighbours - next.length;
+    const first = limit > 0 ? await transaction.scan(sessionsRange(""), { limit }) : [];
+    for (const { key, value } of [...next, ...first]) {
       const other = decodeJson<Session>(value, sessionVersion);
       if (isIdle(other, session.createdMs, idleMsMax)) transaction.delete(key);
     }
