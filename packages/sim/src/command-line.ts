@@ -34,14 +34,14 @@ const options = ["seed", "count", "minutes", "processes", "json", "without", "fa
 type Option = (typeof options)[number];
 
 export function usage(): string {
-  const names = simulations.map(({ name, summary }) => `  ${name.padEnd(10)} ${summary}`);
+  const names = simulations.map(({ name, summary }) => `  ${name.padEnd(12)} ${summary}`);
   return [
     "usage: npm run sim -- NAME [--seed N] [--count N] [--minutes M] [--processes N]",
     "                      [--json FILE] [--without CHECK] [--faults N,…] [--log]",
     "",
     ...names,
-    "  growth     stored bytes over years of churn; for its options, see growth --help",
-    "  swarm      P2P distribution of one blob; for its options, see swarm --help",
+    "  growth       stored bytes over years of churn; for its options, see growth --help",
+    "  swarm        P2P distribution of one blob; for its options, see swarm --help",
     "",
     "  --seed N         first seed (default: random)",
     `  --count N        number of seeds (default: 1 with --seed, otherwise ${countDefault})`,

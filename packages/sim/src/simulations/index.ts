@@ -13,6 +13,7 @@ import { quota } from "./quota.ts";
 import { recovery } from "./recovery.ts";
 import { registry } from "./registry.ts";
 import { replication } from "./replication.ts";
+import { swarmClocks } from "./swarm-clocks.ts";
 
 export const simulations: readonly Simulation[] = [
   kv,
@@ -27,6 +28,7 @@ export const simulations: readonly Simulation[] = [
   features,
   recovery,
   clocks,
+  swarmClocks,
 ];
 
 export function findSimulation(name: string): Simulation | null {
