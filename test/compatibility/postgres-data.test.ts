@@ -9,7 +9,10 @@ import { registryReleases } from "./registry-releases.ts";
 
 const skip = process.env["SAMPAN_TEST_POSTGRES"] !== "1" && "needs npm run postgres";
 
-for (const { version, check, downtimeMs } of registryReleases) {
+/** full-registry.test.ts always reads the records of every release, on the embedded store. */
+const releases = process.env["SAMPAN_SOAK"] === "1" ? registryReleases : registryReleases.slice(-1);
+
+for (const { version, check, downtimeMs } of releases) {
   const name = `a PostgreSQL schema of release ${version} opens with all its data`;
   test(name, { skip }, async (context) => {
     const fixture = await openFixture(context, `postgres-${version}`, downtimeMs);

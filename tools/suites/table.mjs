@@ -37,6 +37,20 @@ const storeDependentTests = [
   "registry/src/features/tag-history",
 ].join(" ");
 
+/** These use RocksDB, or Node's HTTP/2, worker threads or test runner. */
+const runtimeDependentTests = [
+  "packages/rocksdb/",
+  "kv/src/engine/",
+  "kv/src/rpc/",
+  "kv/src/multiraft/store-links",
+  "kv/src/store/coprocessor/",
+  "kv/src/store/import/",
+  "kv/src/store/transactional/hot-rows",
+  "kv/src/store/transactional/snapshot-reader",
+  "roles/kv.test",
+  "tools/test-runner/",
+].join(" ");
+
 /** @type {(...names: string[]) => string} */
 const except = (...names) => names.map((name) => `--except ${name}`).join(" ");
 /** @type {(ci: number, soak: number) => Pick<Suite, "ci" | "soak">} */
@@ -109,13 +123,14 @@ const suites = [
     ci: shortClients,
     soak: "",
   })),
+  ...(buildsRelease ? [releaseFiles] : []),
   // Installs from a tarball and from git, outside the clone.
   {
     name: "clients-package",
     command: "npm run --silent clients -- package",
     ci: "--short",
     soak: "--global-git",
-    runtime: "local",
+    ...usesRelease,
   },
   {
     name: "clients-kv",
@@ -130,14 +145,14 @@ const suites = [
     ci: "registry/src/distribution/races registry/src/features/tag-history",
     soak: "packages/registry",
     // Also runs releases 0.3.0 and 0.4.0 beside this code, on one database and one bucket.
-    soakEnvironment: { SAMPAN_TEST_UPGRADE: "1" },
+    soakEnvironment: { SAMPAN_TEST_UPGRADE: "1", SAMPAN_SOAK: "1" },
   },
   // On the release's Node and RocksDB. Skipped without micromamba.
   {
     name: "test-on-release",
     command: "npm test -- --release",
     // In CI, the suite slow-tests has the same runtime.
-    ci: "--no-slow packages/rocksdb/ packages/kv/ roles/kv.test tools/test-runner/",
+    ci: `--no-slow ${runtimeDependentTests}`,
     soak: "",
     runtime: "release",
     slots: 2,
@@ -148,7 +163,6 @@ const suites = [
     ...soakAlone,
     runtime: "release",
   },
-  ...(buildsRelease ? [releaseFiles] : []),
   // Pushes and pulls with the release in a root that has no Node, also through an agent.
   {
     name: "release",
@@ -236,9 +250,9 @@ const suites = [
   },
   // The suite fails unless a kill interrupts a job, which fewer rounds would leave to chance.
   { name: "crash-jobs", command: `${crash} jobs`, ...soakRounds(10) },
-  { name: "crash-registry", command: `${crash} registry`, ...rounds(3, 8) },
+  { name: "crash-registry", command: `${crash} registry`, ...rounds(2, 8) },
   { name: "crash-registry-power-loss", command: `${crash} registry --power-loss`, ...rounds(2, 6) },
-  { name: "crash-kv", command: `${crash} kv`, ...rounds(3, 8) },
+  { name: "crash-kv", command: `${crash} kv`, ...rounds(2, 8) },
   { name: "crash-kv-power-loss", command: `${crash} kv --power-loss`, ...rounds(2, 5) },
   // A target is down during 1,000 pushes and two kills.
   { name: "crash-webhooks", command: `${crash} webhooks`, ...soakRounds(2) },
@@ -283,11 +297,11 @@ const suites = [
   })),
 
   { name: "sim-kv-cluster", command: `${sim} kv-cluster --seed 1`, ...seeds(2, 800) },
-  { name: "sim-features", command: `${sim} features --seed 1`, ...seeds(3, 300) },
+  { name: "sim-features", command: `${sim} features --seed 1`, ...seeds(2, 300) },
   { name: "sim-registry", command: `${sim} registry`, ...seeds(2, 500) },
   { name: "sim-replication", command: `${sim} replication --seed 1`, ...seeds(1, 300) },
-  { name: "sim-kv-node", command: `${sim} kv-node`, ...seeds(4, 60) },
-  { name: "sim-kv", command: `${sim} kv`, ...seeds(4, 40) },
+  { name: "sim-kv-node", command: `${sim} kv-node`, ...seeds(2, 60) },
+  { name: "sim-kv", command: `${sim} kv`, ...seeds(2, 40) },
   { name: "sim-jobs", command: `${sim} jobs`, ...seeds(2, 40) },
   { name: "sim-full-disk", command: `${sim} full-disk`, ...seeds(1, 10) },
   {
@@ -299,6 +313,7 @@ const suites = [
   },
   { name: "sim-quota", command: `${sim} quota`, ...seeds(1, 10) },
   { name: "sim-clocks", command: `${sim} clocks --seed 1`, ...seeds(1, 56) },
+  { name: "sim-swarm-clocks", command: `${sim} swarm-clocks --seed 1`, ...seeds(1, 100) },
   { name: "sim-recovery", command: `${sim} recovery --seed 1`, ...seeds(2, 90) },
   { name: "check", command: "npm run --silent check", runtime: "local", after: [] },
 ];

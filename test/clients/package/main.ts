@@ -1,12 +1,13 @@
 // `npm run clients -- package`: packs a clean clone, installs the package in temporary directories
 // outside it, and uses it there. Prints one line for each check, and the counts on the last line.
 
-import { chmod, mkdtemp, realpath, rm } from "node:fs/promises";
+import { chmod, mkdtemp, readFile, realpath, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { join, resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { errorMessage } from "@sampan/env";
 import { interruptions, run } from "../../harness/command.ts";
+import { root } from "../../harness/root.ts";
 import * as addon from "./addon.ts";
 import * as contents from "./contents.ts";
 import * as installing from "./installing.ts";
@@ -16,7 +17,7 @@ import { checkPushAndPull, checkWithoutAddon } from "./servers.ts";
 
 const usage = `usage: npm run clients -- package [--short | --global-git]
 
-  --short       test only the tarball, which saves a second build from git
+  --short       test only the tarball: that in the folder CLIENTS_RELEASE, or else a new one
   --global-git  also test a global install from git, which takes about a minute more
 `;
 
@@ -31,6 +32,22 @@ const folder = await realpath(await mkdtemp(join(tmpdir(), "sampan-package-")));
 try {
   // One check runs as another user.
   await chmod(folder, 0o755);
+  const release = process.env["CLIENTS_RELEASE"];
+  if (options.short && release) await fromRelease(release);
+  else await fromCleanClone();
+} finally {
+  await run("chmod", ["-R", "u+w", folder]);
+  await rm(folder, { recursive: true });
+}
+console.log(`${score.passed} passed, ${score.failed} failed, ${score.skipped} skipped`);
+process.exitCode = score.failed === 0 && !isInterrupted ? 0 : 1;
+
+async function fromRelease(release: string): Promise<void> {
+  const { version } = JSON.parse(await readFile(join(root, "package.json"), "utf8"));
+  await fromTarball(resolve(release, `sampan-${version}.tgz`));
+}
+
+async function fromCleanClone(): Promise<void> {
   const repository = await installing.snapshotRepository(folder);
   const packing = check("npm pack works in a clean clone", () =>
     installing.pack(folder, repository),
@@ -40,12 +57,7 @@ try {
     options.short ? null : intoProject(`git+file://${repository}`),
   ]);
   if (options["global-git"]) await globallyFromGit(repository);
-} finally {
-  await run("chmod", ["-R", "u+w", folder]);
-  await rm(folder, { recursive: true });
 }
-console.log(`${score.passed} passed, ${score.failed} failed, ${score.skipped} skipped`);
-process.exitCode = score.failed === 0 && !isInterrupted ? 0 : 1;
 
 /** A global install without install scripts. The addon does not exist until two checks build it. */
 async function fromTarball(tarball: string | null): Promise<void> {
