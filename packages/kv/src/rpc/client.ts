@@ -65,6 +65,11 @@ export interface TlsIdentity {
 const responseBytesMax = 2 ** 30;
 /** A quarter of a connection's stream IDs, so that the client moves before the server tells it to. */
 const callsMaxDefault = 2 ** 28;
+/**
+ * Until the server responds, grpc-js keeps this much of a call to resend it. A Raft stream gets no
+ * response, and its small messages take many times their size in memory.
+ */
+const retryBytesMax = 16 * 1024;
 
 /** Connects on the first call, and reconnects whenever the connection is lost. */
 export function connectRpc(
@@ -78,6 +83,7 @@ export function connectRpc(
     new Connection(`${host}:${port}`, credentialsOf(tls), {
       "grpc.max_receive_message_length": responseBytesMax,
       "grpc.enable_channelz": 0,
+      "grpc.per_rpc_retry_buffer_size": retryBytesMax,
       ...reconnects,
       ...(options.gzip ? { "grpc.default_compression_algorithm": 2 } : {}),
     });
