@@ -175,7 +175,7 @@ export class LogStorage implements Storage {
     if (first === undefined) return;
     assert(first.index <= this.lastIndex + 1, `the Raft log has a gap before entry ${first.index}`);
     const replaced = this.#entries.splice(first.index - this.firstIndex);
-    for (const entry of entries) this.#entries.push(entry);
+    for (const entry of entries) this.#entries.push(withOwnMemory(entry));
     this.#bytes += entriesBytes(entries) - entriesBytes(replaced);
   }
 
@@ -207,6 +207,21 @@ export class LogStorage implements Storage {
   #has({ index, term }: EntryId): boolean {
     return this.term(index) === term;
   }
+}
+
+/** A cached entry may keep a buffer of at most this many times its size alive. */
+const sharedFactorMax = 8;
+
+/**
+ * A small entry is usually a view of a network chunk or of Node's buffer pool. It would keep all of
+ * that in memory until the log is compacted, while only its own bytes count towards the log's limit.
+ */
+function withOwnMemory(entry: Entry): Entry {
+  const { data } = entry;
+  if (data.buffer.byteLength <= data.length * sharedFactorMax) return entry;
+  const copy = Buffer.allocUnsafeSlow(data.length);
+  copy.set(data);
+  return { ...entry, data: copy };
 }
 
 interface Found {
