@@ -3,7 +3,7 @@
 
 import { type FSWatcher, watch } from "node:fs";
 import { dirname } from "node:path";
-import { type Env, errorMessage } from "@sampan/env";
+import { type Env, errorMessage, withAnySignal } from "@sampan/env";
 import { type Reloadable, sleepUnlessAborted } from "@sampan/env/async";
 import type { Closers } from "./closers.ts";
 
@@ -27,8 +27,9 @@ export async function watchFiles(
   const watchers = watchDirectories(env, paths, () => wake.abort());
   try {
     while (!signal.aborted) {
-      const either = AbortSignal.any([signal, wake.signal]);
-      await sleepUnlessAborted(env.clock, pollMs, either);
+      await withAnySignal([signal, wake.signal], (either) =>
+        sleepUnlessAborted(env.clock, pollMs, either),
+      );
       if (wake.signal.aborted) await sleepUnlessAborted(env.clock, quietMs, signal);
       wake = new AbortController();
       if (!signal.aborted) await credential.latest();

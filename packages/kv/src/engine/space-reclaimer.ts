@@ -4,7 +4,7 @@
 // range tombstones away however little that frees, because they slow the reads within their ranges.
 
 import { type Env, errorMessage, IoError } from "@sampan/env";
-import { sleepUnlessAborted } from "@sampan/env/async";
+import { sleepUnlessAborted, unlessAborted } from "@sampan/env/async";
 import { type EngineBounds, type Family, families } from "./engine.ts";
 import { createWriteBatch, decodeWriteBatch, eachDeletion } from "./write-batch.ts";
 
@@ -104,15 +104,17 @@ export class SpaceReclaimer {
   async run(options: ReclaimOptions, signal: AbortSignal): Promise<void> {
     const { isDiskFull, intervalMs = intervalMsDefault } = options;
     const { clock } = this.#env;
-    const aborted = new Promise((resolve) => signal.addEventListener("abort", resolve));
+    const attempt = (work: () => Promise<void>): Promise<void> =>
+      unlessAborted(this.#attempt(work), signal).catch((error: unknown) => {
+        if (error !== signal.reason) throw error;
+      });
     await this.#attempt(() => this.#findTombstones());
     let examined = { count: -1, isFull: false };
     let lastCount = 0;
     let postponed = 0;
     let resumeMs = 0;
     while (await sleepUnlessAborted(clock, intervalMs, signal)) {
-      if (this.#unflushed.size > 0)
-        await Promise.race([this.#attempt(() => this.#flushRanges()), aborted]);
+      if (this.#unflushed.size > 0) await attempt(() => this.#flushRanges());
       const isFull = isDiskFull();
       const isBusy = this.#count !== lastCount;
       lastCount = this.#count;
@@ -122,7 +124,7 @@ export class SpaceReclaimer {
       if (!isFull && (began < resumeMs || (isBusy && postponed < postponedMax))) continue;
       postponed = 0;
       examined = { count: lastCount, isFull };
-      await Promise.race([this.#attempt(() => this.#reclaim(isFull, signal)), aborted]);
+      await attempt(() => this.#reclaim(isFull, signal));
       resumeMs = clock.monotonic() + (clock.monotonic() - began) * pauseShare;
     }
   }
