@@ -83,3 +83,20 @@ test("a clock that was always ahead of the others is not believed after a restar
   await runBriefly(time);
   near((await open()).nowMs(), realMs());
 });
+
+for (const lateMs of [year / 12, year, newNode().realMs()]) {
+  test(`correcting a shared clock by ${Math.round(lateMs / hour)} hours deletes no key for a day`, async () => {
+    const { open, pass, realMs, step } = newNode();
+    step(-lateMs);
+    const time = await open();
+    time.agree(realMs() - lateMs);
+    const expiryMs = time.expiryMs(48 * hour);
+    step(lateMs);
+    time.agree(realMs());
+    near(time.earliestMs(), realMs() - lateMs);
+    await pass(23 * hour);
+    assert.ok(time.earliestMs() < expiryMs);
+    await pass(2 * hour);
+    near(time.earliestMs(), realMs());
+  });
+}

@@ -131,9 +131,10 @@ export class ClusterTime {
     const history = this.#own.history();
     const { leaps, seenMs } = history;
     if (seenMs - totalLeapMs(leaps) >= earliestTimeMs || seenMs < earliestTimeMs) return history;
-    // The clock had not been set before it leapt.
-    this.#own.confirm();
-    return this.#own.history();
+    // The clock had not been set before it leapt. Like time off, that counts at once but deletes nothing.
+    const asTimeOff = (leap: Leap): Leap =>
+      leap.toMs - leap.byMs < earliestTimeMs ? { ...leap, isAtStart: true } : leap;
+    return { ...history, leaps: leaps.map(asTimeOff) };
   }
 
   #carried(reading: Reading | null, ageMsMax: number): number | null {
