@@ -2,7 +2,9 @@ import assert from "node:assert/strict";
 import test from "node:test";
 import type { Clock } from "../env.ts";
 import { createSimulatedWorld } from "../simulated/index.ts";
+import { trustedTime } from "../time/trusted-time.ts";
 import type { Finding, HealthCheck } from "./check.ts";
+import { clockLeap } from "./clock.health.ts";
 import { findingsPerCheckMax } from "./findings.ts";
 import { checkTimeoutMs, createHealthMonitor, runChecks } from "./monitor.ts";
 import { roughDuration, shellWord } from "./text.ts";
@@ -92,3 +94,50 @@ test("durations are rounded down, and names stay one word in a shell", () => {
   const words = ["team/app:1", "robot$ci", "it's"].map(shellWord);
   assert.deepEqual(words, ["team/app:1", "'robot$ci'", "'it'\\''s'"]);
 });
+
+simulate("a finding's start follows the correction of a clock that was not set", async (base) => {
+  let originMs = 0;
+  const clock = { ...base, now: () => originMs + base.monotonic() };
+  const monitor = createHealthMonitor(clock, [
+    checkOf("disk", () => [problem("a"), { ...problem("b"), sinceMs: 5 }]),
+    checkOf("throws", () => assert.fail("a bug")),
+  ]);
+  await monitor.refresh("all");
+  originMs = Date.UTC(2027, 0, 1);
+  const startMs = clock.now();
+  await clock.sleep(600_000);
+  await monitor.refresh("all");
+  assert.deepEqual(
+    monitor.findings().map(({ sinceMs }) => sinceMs),
+    [startMs, startMs, startMs],
+  );
+});
+
+for (const isAtStart of [true, false]) {
+  const when = isAtStart ? "between runs" : "while running";
+  simulate(
+    `correcting an always late clock ${when} delays ageing, with a finding`,
+    async (base) => {
+      const hourMs = 3_600_000;
+      let originMs = Date.UTC(2026, 0, 1);
+      const clock = { ...base, now: () => originMs + base.monotonic() };
+      const time = trustedTime(clock);
+      const stored = time.history();
+      const state = async () => [
+        Math.round(time.ageOf(stored.seenMs) / hourMs),
+        names(
+          await runChecks(clock, [
+            checkOf("leap", (_, signal) => clockLeap.run({ clock }, signal)),
+          ]),
+        ),
+      ];
+      originMs = Date.UTC(2027, 0, 1);
+      if (isAtStart) time.resume(stored);
+      assert.deepEqual(await state(), [0, ["leap clock"]]);
+      await clock.sleep(23 * hourMs);
+      assert.deepEqual(await state(), [23, ["leap clock"]]);
+      await clock.sleep(hourMs);
+      assert.deepEqual(await state(), [366 * 24, []]);
+    },
+  );
+}

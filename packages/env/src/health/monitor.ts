@@ -3,6 +3,7 @@
 
 import type { Clock } from "../env.ts";
 import { errorMessage } from "../errors.ts";
+import { earliestTimeMs, timesAgree } from "../time/history.core.ts";
 import type { Finding, HealthCheck, Problem } from "./check.ts";
 import { compareFindings, limitFindings } from "./findings.ts";
 import { checkFailed } from "./monitor.health.ts";
@@ -80,6 +81,7 @@ class CheckRunner {
   readonly #clock: Clock;
   #inFlight: Run | null = null;
   #dueMs = Number.NEGATIVE_INFINITY;
+  #firstFailed: Moment | null = null;
   #firstSeen = new Map<string, Moment>();
 
   constructor(clock: Clock, check: HealthCheck) {
@@ -125,7 +127,7 @@ class CheckRunner {
 
   #accept(problems: readonly Problem[]): void {
     const { name: check, severity, forMs = 0, isLocal = false } = this.check;
-    const now = { wallMs: this.#clock.now(), monotonicMs: this.#clock.monotonic() };
+    const now = this.#now();
     const firstSeen = new Map<string, Moment>();
     const findings: Finding[] = [];
     for (const problem of problems) {
@@ -133,22 +135,39 @@ class CheckRunner {
       const first = this.#firstSeen.get(problem.object) ?? now;
       firstSeen.set(problem.object, first);
       if (now.monotonicMs - first.monotonicMs < forMs) continue;
-      const sinceMs = Math.min(problem.sinceMs ?? first.wallMs, now.wallMs);
+      const givenMs = problem.sinceMs ?? 0;
+      const sinceMs = Math.min(
+        givenMs < earliestTimeMs ? wallMsOf(first, now) : givenMs,
+        now.wallMs,
+      );
       findings.push({ ...problem, check, severity: problem.severity ?? severity, sinceMs });
     }
     this.#firstSeen = firstSeen;
     this.result = { check, isLocal, findings: limitFindings(findings) };
     this.failure = null;
+    this.#firstFailed = null;
+  }
+
+  #now(): Moment {
+    return { wallMs: this.#clock.now(), monotonicMs: this.#clock.monotonic() };
   }
 
   #fail(error: unknown): void {
+    const now = this.#now();
+    this.#firstFailed ??= now;
     this.failure = {
       check: checkFailed.name,
       severity: checkFailed.severity,
       object: this.check.name,
       message: `The check ${this.check.name} failed: ${errorMessage(error)}.`,
       remedy: checkFailed.remedy,
-      sinceMs: this.failure?.sinceMs ?? this.#clock.now(),
+      sinceMs: wallMsOf(this.#firstFailed, now),
     };
   }
+}
+
+/** Dates a past moment by the present clock, which may have been corrected since. */
+function wallMsOf(past: Moment, now: Moment): number {
+  const wallMs = Math.round(now.wallMs - (now.monotonicMs - past.monotonicMs));
+  return timesAgree(wallMs, past.wallMs) ? past.wallMs : wallMs;
 }

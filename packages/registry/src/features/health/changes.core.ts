@@ -1,5 +1,6 @@
 // Compares the findings of a check with the stored ones, and decides what webhooks must be sent.
 
+import { earliestStart } from "@sampan/env/deadlines";
 import type { Finding, Severity } from "@sampan/env/health";
 
 export interface StoredFinding extends Finding {
@@ -30,7 +31,7 @@ export function compareWithStored(
     // A start after the one that is found now came from a wrong clock.
     const finding = {
       ...found,
-      sinceMs: Math.min(before?.sinceMs ?? found.sinceMs, found.sinceMs),
+      sinceMs: earliestStart(before?.sinceMs ?? found.sinceMs, found.sinceMs),
     };
     const isNews = before?.announced !== finding.severity && mayAnnounce(finding);
     if (isNews) changes.push({ state: "raised", finding });
