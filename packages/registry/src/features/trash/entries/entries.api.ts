@@ -19,6 +19,7 @@ import {
   reply,
 } from "../../../management/route.ts";
 import { isoTime } from "../../../management/time.ts";
+import { Ages } from "../../../meta/ages/ages.ts";
 import { manifestKey } from "../../../meta/keys.ts";
 import { readable } from "../../../meta/record-bytes.ts";
 import { arrayOf } from "../../../schema/api.ts";
@@ -33,13 +34,8 @@ import {
 } from "../../../schema/trash.ts";
 import { findLabels } from "../../labels/labels.store.ts";
 import type { Project } from "../../projects/projects.store.ts";
-import {
-  keptMsOf,
-  keptSince,
-  keptUntilMs,
-  readMinAgeMs,
-  readTrashPeriod,
-} from "../period/period.store.ts";
+import { periodStartMs } from "../period/entry-age.ts";
+import { keptMsOf, readMinAgeMs, readTrashPeriod } from "../period/period.store.ts";
 import { entriesRange, entryTagsRange } from "./keys.store.ts";
 import { purgeAccess, purgeReply } from "./permanent.api.ts";
 import { entriesToPurge } from "./purge.store.ts";
@@ -132,7 +128,10 @@ function list(
     const { entries, total } = query.purge
       ? await pageIn(entriesToPurge(context.store, filter.value, { project: project.name }), query)
       : await readPage(reader, filter.value, query);
-    return pagedReply(url, query, { total, body: await apiEntries(reader, project, entries) });
+    return pagedReply(url, query, {
+      total,
+      body: await apiEntries(context, reader, project, entries),
+    });
   });
 }
 
@@ -166,7 +165,10 @@ function show(context: Context, request: EntryRequest): Promise<ApiReply> {
   return read(context, async (reader) => {
     const entry = await entryAt(reader, request);
     if (!entry.ok) return entry.error;
-    return reply(200, (await apiEntries(reader, projectIn(request), [entry.value]))[0] ?? null);
+    return reply(
+      200,
+      (await apiEntries(context, reader, projectIn(request), [entry.value]))[0] ?? null,
+    );
   });
 }
 
@@ -251,12 +253,15 @@ async function filterOf(
 }
 
 async function apiEntries(
+  { env }: Context,
   reader: Reader,
   project: Project,
   entries: readonly TrashEntry[],
 ): Promise<ApiTrashEntry[]> {
   const minAgeMs = await readMinAgeMs(reader);
   const period = await readTrashPeriod(reader, project);
+  const ages = new Ages(env.clock);
+  await ages.load(reader);
   const shown: ApiTrashEntry[] = [];
   for (const entry of entries) {
     const repository = repositoryOf(project, entry);
@@ -265,6 +270,8 @@ async function apiEntries(
       findLabels(reader, entry.labelIds),
       reader.get(manifestKey(repository, entry.digest)),
     ]);
+    const startMs = periodStartMs(ages, period, entry.deletedMs);
+    const keptMs = keptMsOf(period, entry.deletedMs);
     shown.push({
       id: entry.id,
       kind: entry.kind,
@@ -282,11 +289,8 @@ async function apiEntries(
       push_time: isoTime(entry.pushedMs),
       pull_time: entry.pulledMs === null ? null : isoTime(entry.pulledMs),
       deletion_time: isoTime(entry.deletedMs),
-      guaranteed_time: isoTime(
-        Math.max(...keptSince(period, entry.deletedMs)) +
-          Math.min(minAgeMs, keptMsOf(period, entry.deletedMs)),
-      ),
-      expiry_time: isoTime(keptUntilMs(period, entry.deletedMs)),
+      guaranteed_time: isoTime(startMs + Math.min(minAgeMs, keptMs)),
+      expiry_time: isoTime(startMs + keptMs),
       user: entry.actor,
       cause: changeCauseOf(entry.cause),
       present: link !== null,

@@ -101,10 +101,6 @@ export function keptSince({ restoredMs }: TrashPeriod, deletedMs: number): numbe
   return restoredMs === undefined ? [deletedMs] : [deletedMs, restoredMs];
 }
 
-export function keptUntilMs(period: TrashPeriod, deletedMs: number): number {
-  return Math.max(...keptSince(period, deletedMs)) + keptMsOf(period, deletedMs);
-}
-
 /** Runs in the transaction that finishes the restore of a backup. */
 export async function restartTrashPeriods(
   transaction: Transaction,

@@ -6,7 +6,7 @@ import { type Clock, ok, type Result } from "@sampan/env";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
 import { deferredProjectCleanups } from "../../../content/cleanup.ts";
 import type { ProjectName } from "../../../core/project-name.ts";
-import { readAge } from "../../../meta/ages/ages.ts";
+import { Ages, readAge } from "../../../meta/ages/ages.ts";
 import { type CommitFailure, runTransaction } from "../../../meta/outcome.ts";
 import { ignoreUnreadable, readable } from "../../../meta/record-bytes.ts";
 import { isSequenceNumber } from "../../../meta/settings.ts";
@@ -33,7 +33,8 @@ import { listPolicies as listWebhooks } from "../../webhooks/policies.store.ts";
 import type { Policy as Webhook } from "../../webhooks/policy.core.ts";
 import { entriesRange } from "../entries/keys.store.ts";
 import { decodeRecord, findRecord, putRecord, rowsIn } from "../entries/records.store.ts";
-import { keptMsOf, keptSince, keptUntilMs, readTrashPeriod } from "../period/period.store.ts";
+import { periodStartMs } from "../period/entry-age.ts";
+import { keptMsOf, keptSince, readTrashPeriod } from "../period/period.store.ts";
 import {
   deletedProjectKey,
   deletedProjectsRange,
@@ -126,8 +127,15 @@ export async function keptGroupIds(reader: Reader): Promise<Set<number>> {
   return ids;
 }
 
-export async function expiryMsOf(reader: Reader, deleted: DeletedProject): Promise<number> {
-  return keptUntilMs(await readTrashPeriod(reader, deleted.project), deleted.deletedMs);
+export async function expiryMsOf(
+  clock: Clock,
+  reader: Reader,
+  deleted: DeletedProject,
+): Promise<number> {
+  const period = await readTrashPeriod(reader, deleted.project);
+  const ages = new Ages(clock);
+  await ages.load(reader);
+  return periodStartMs(ages, period, deleted.deletedMs) + keptMsOf(period, deleted.deletedMs);
 }
 
 /** Removes the project's settings for good. It does nothing if the project has been restored. */

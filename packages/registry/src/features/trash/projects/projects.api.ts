@@ -83,7 +83,7 @@ function list(context: Context, request: ApiRequest<unknown, PageQuery>): Promis
         name,
         deleted_by: deleted.actor,
         deletion_time: isoTime(deleted.deletedMs),
-        expiry_time: isoTime(await expiryMsOf(reader, deleted)),
+        expiry_time: isoTime(await expiryMsOf(context.env.clock, reader, deleted)),
         name_taken: (await findProject(reader, name)) !== null,
       });
     }
