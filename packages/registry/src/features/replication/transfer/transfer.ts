@@ -1,7 +1,7 @@
 // Makes one reference at the destination match the source, by a copy or a deletion. The rules for
 // tag versions are in @sampan/oci, remote/tag-versions.ts.
 
-import { type Env, err, ok } from "@sampan/env";
+import { type Env, err, ok, trustedTime } from "@sampan/env";
 import { RateLimiter, Semaphore } from "@sampan/env/async";
 import { BoundedCache } from "@sampan/env/cache";
 import type { Store } from "@sampan/kv/txn";
@@ -471,7 +471,8 @@ export class Transfers {
       ...choice.content,
       tagOrigin: choice.isReplica ? "replicated" : "local",
     } as const;
-    return theirs.value && isLaterWrite(ours, theirs.value, clock.now())
+    const past = { ...trustedTime(clock).history(), policyCreatedMs: policy.createdMs };
+    return theirs.value && isLaterWrite(ours, theirs.value, clock.now(), past)
       ? await copy(false)
       : copied;
   }

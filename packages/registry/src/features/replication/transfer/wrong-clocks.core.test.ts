@@ -21,3 +21,18 @@ for (const [name, ours, theirs, isLater] of [
 ] as const) {
   test(name, () => assert.equal(isLaterWrite(ours, theirs, nowMs), isLater));
 }
+
+for (const lateMinutes of [480, 525_600, nowMs / 60_000 - 60]) {
+  test(`a push from a clock that was ${lateMinutes} minutes late counts by its real time`, () => {
+    const endMs = nowMs - lateMinutes * 60_000;
+    const corrections = [{ startMs: endMs - 3_600_000, endMs, atMs: nowMs }];
+    const pushed = -lateMinutes - 10;
+    const wins = (ours: ReturnType<typeof write>, theirs: number, policyCreatedMs = 0) =>
+      isLaterWrite(ours, write(theirs, theirs), nowMs, { corrections, policyCreatedMs });
+    assert.equal(wins(write(-90, pushed), -20), true);
+    assert.equal(wins(write(pushed, pushed), -20, nowMs - 7_200_000), true);
+    assert.equal(wins(write(-90, pushed), -5), false);
+    assert.equal(wins(write(-90, pushed, "replicated"), -20), false);
+    assert.equal(wins(write(pushed, pushed), -20), false, "the push may really be that old");
+  });
+}

@@ -3,6 +3,7 @@
 // A version never falls, so one from the future is inherited by every later write of the tag at that site.
 // The push time is not inherited, and takes the version's place.
 
+import type { ClockHistory } from "@sampan/env";
 import { isFuture } from "@sampan/env/deadlines";
 import { distributionErrors } from "@sampan/oci/model";
 import type { Found } from "../deletion/ownership.core.ts";
@@ -25,9 +26,26 @@ export function withPastVersion<Of extends Write>(write: Of, nowMs: number): Of 
   return { ...write, tagVersion: pushedMs, pushedMs };
 }
 
+interface Past extends Pick<ClockHistory, "corrections"> {
+  readonly policyCreatedMs: number;
+}
+
+/** Returns the real time of a user's push under a late clock that has been corrected, or else 0. */
+function correctedPushMs({ pushedMs = 0, tagVersion = 0, tagOrigin }: Write, past: Past): number {
+  // A clock that went back shows some times twice, so the push must seem to predate what it followed.
+  const isLate = isFuture(Math.max(tagVersion, past.policyCreatedMs), pushedMs);
+  if (tagOrigin !== "local" || !isLate) return 0;
+  const errorsMs = past.corrections
+    .filter(({ startMs, endMs, atMs }) => startMs <= pushedMs && pushedMs <= endMs && endMs < atMs)
+    .map(({ endMs, atMs }) => atMs - endMs);
+  return errorsMs.length === 0 ? 0 : pushedMs + Math.min(...errorsMs);
+}
+
 /** True if a write here must replace the destination's, whose version is higher only through a clock. */
-export function isLaterWrite(ours: Write, theirs: Write, nowMs: number): boolean {
+export function isLaterWrite(ours: Write, theirs: Write, nowMs: number, past?: Past): boolean {
   if (ours.pushedMs === undefined || theirs.pushedMs === undefined) return false;
+  const theirsMs = Math.max(theirs.pushedMs, theirs.tagVersion ?? 0);
+  if (past !== undefined && correctedPushMs(ours, past) > theirsMs) return true;
   if (!isFuture(theirs.tagVersion ?? 0, nowMs) || isFuture(ours.pushedMs, nowMs)) return false;
   if (ours.pushedMs > theirs.pushedMs) return true;
   // A copy may be the echo of a write that the destination's user has replaced since.
