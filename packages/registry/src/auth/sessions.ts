@@ -5,7 +5,7 @@
 
 import { createHash, timingSafeEqual } from "node:crypto";
 import type { Env, Result } from "@sampan/env";
-import { err, ok } from "@sampan/env";
+import { err, ok, trustedTime } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
 import {
   createSession,
@@ -74,7 +74,13 @@ export function createSessions(
       const session: Session = { userId, stamp, createdMs: nowMs, usedMs: nowMs, ...hint };
       const idleMsMax = (await idleMs()) * (1 + unwrittenShare);
       const name = nameOf(secret);
-      const created = await createSession(store, { name, session, user: user.name, idleMsMax });
+      const created = await createSession(store, {
+        name,
+        session,
+        user: user.name,
+        idleMsMax,
+        time: trustedTime(env.clock),
+      });
       return created.ok ? ok(secret) : created;
     },
     async identify(secret, isUse) {

@@ -1,6 +1,6 @@
 // The users' work. Each round creates objects under new names, and deletes those of the round before.
 
-import { assert, type Env } from "@sampan/env";
+import { assert, type Env, trustedTime } from "@sampan/env";
 import type { RepositoryName } from "@sampan/oci/model";
 import { createSession, logPulls } from "@sampan/registry/growth/testing";
 import { createUser } from "@sampan/registry/meta";
@@ -152,6 +152,7 @@ export class Churn {
       session,
       user: name,
       idleMsMax: 3_600_000,
+      time: trustedTime(this.#env.clock),
     });
     assert(login.ok, "the login succeeds");
     return user.value.id;

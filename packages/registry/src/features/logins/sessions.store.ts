@@ -1,8 +1,8 @@
 // Browser sessions. They are in the store, so every registry process sees them. Creating a session
-// checks the next few in the order of their random names and deletes those that have expired.
+// checks the next few in the order of their random names and deletes those that have surely expired.
 // Expired sessions therefore do not accumulate, and no sweep is needed.
 
-import type { Result } from "@sampan/env";
+import type { Result, TrustedTime } from "@sampan/env";
 import { ok } from "@sampan/env";
 import type { Reader, Store } from "@sampan/kv/txn";
 import { createOutbox } from "../../events/outbox.ts";
@@ -43,6 +43,7 @@ export interface SessionCreation {
   /** The user name, for the audit log. */
   readonly user: string;
   readonly idleMsMax: number;
+  readonly time: TrustedTime;
 }
 
 /** Sessions checked per login. The total stops growing once one in this many has expired. */
@@ -50,7 +51,7 @@ const neighbours = 10;
 
 export function createSession(
   store: Store,
-  { name, session, user, idleMsMax }: SessionCreation,
+  { name, session, user, idleMsMax, time }: SessionCreation,
 ): Promise<Result<null, CommitFailure>> {
   return runTransaction<null, never>(store, async (transaction) => {
     const next = await transaction.scan(sessionsRange(name), { limit: neighbours });
@@ -59,7 +60,7 @@ export function createSession(
     const first = limit > 0 ? await transaction.scan(sessionsRange(""), { limit }) : [];
     for (const { key, value } of [...next, ...first]) {
       const other = decodeJson<Session>(value, sessionVersion);
-      if (isIdle(other, session.createdMs, idleMsMax)) transaction.delete(key);
+      if (time.ageOf(other.usedMs) >= idleMsMax) transaction.delete(key);
     }
     transaction.put(sessionKey(name), encodeJson(sessionVersion, session));
     const outbox = createOutbox(transaction, { actor: user, occurredMs: session.createdMs });
