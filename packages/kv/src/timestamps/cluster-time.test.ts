@@ -85,7 +85,7 @@ test("a clock that was always ahead of the others is not believed after a restar
 });
 
 for (const lateMs of [year / 12, year, newNode().realMs()]) {
-  test(`correcting a shared clock by ${Math.round(lateMs / hour)} hours deletes no key for a day`, async () => {
+  test(`a shared correction of ${Math.round(lateMs / hour)} hours deletes no key for a day`, async () => {
     const { open, pass, realMs, step } = newNode();
     step(-lateMs);
     const time = await open();

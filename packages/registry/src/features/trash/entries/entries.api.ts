@@ -34,8 +34,7 @@ import {
 } from "../../../schema/trash.ts";
 import { findLabels } from "../../labels/labels.store.ts";
 import type { Project } from "../../projects/projects.store.ts";
-import { periodStartMs } from "../period/entry-age.ts";
-import { keptMsOf, readMinAgeMs, readTrashPeriod } from "../period/period.store.ts";
+import { keptMsOf, periodStartMs, readMinAgeMs, readTrashPeriod } from "../period/period.store.ts";
 import { entriesRange, entryTagsRange } from "./keys.store.ts";
 import { purgeAccess, purgeReply } from "./permanent.api.ts";
 import { entriesToPurge } from "./purge.store.ts";

@@ -2,7 +2,7 @@
 
 import { type Clock, trustedTime } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import { type Ages, isFuture, readAge } from "../../../meta/ages/ages.ts";
+import { isFuture, readAge } from "../../../meta/ages/ages.ts";
 import { millisecondsOf } from "../../backup/origin.store.ts";
 import { deletedMsIn, startTsIn } from "../entries/keys.store.ts";
 import { keptSince, type TrashPeriod } from "./period.store.ts";
@@ -23,9 +23,4 @@ export function readEntryAge(
 export function isInOrder(clock: Clock, period: TrashPeriod, id: string, limitMs: number): boolean {
   const sinceMs = Math.max(...keptSince(period, deletedMsIn(id)));
   return !isFuture(clock, sinceMs) && trustedTime(clock).earliestNow() - sinceMs < limitMs;
-}
-
-/** Returns when a deletion's period began, allowing for a wrong clock at the deletion. */
-export function periodStartMs(ages: Ages, period: TrashPeriod, deletedMs: number): number {
-  return Math.max(...keptSince(period, deletedMs).map((ms) => ages.latestMs(ms)));
 }

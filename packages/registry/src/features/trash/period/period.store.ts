@@ -12,6 +12,7 @@ import {
   parseTrashPeriod,
   trashPeriodMsMax,
 } from "../../../core/trash-period.ts";
+import type { Ages } from "../../../meta/ages/ages.ts";
 import { type CommitFailure, runTransaction } from "../../../meta/outcome.ts";
 import { findSetting, putSetting } from "../../../meta/settings.ts";
 import type { TrashPeriodSource } from "../../../schema/trash-status.ts";
@@ -134,4 +135,9 @@ export function saveTrashSettings(
     putSetting(transaction, settingName, { ...stored, retentionMs, setsGcGrace, former });
     return ok(null);
   });
+}
+
+/** Returns when a deletion's period began, allowing for a wrong clock at the deletion. */
+export function periodStartMs(ages: Ages, period: TrashPeriod, deletedMs: number): number {
+  return Math.max(...keptSince(period, deletedMs).map((ms) => ages.latestMs(ms)));
 }

@@ -33,8 +33,7 @@ import { listPolicies as listWebhooks } from "../../webhooks/policies.store.ts";
 import type { Policy as Webhook } from "../../webhooks/policy.core.ts";
 import { entriesRange } from "../entries/keys.store.ts";
 import { decodeRecord, findRecord, putRecord, rowsIn } from "../entries/records.store.ts";
-import { periodStartMs } from "../period/entry-age.ts";
-import { keptMsOf, keptSince, readTrashPeriod } from "../period/period.store.ts";
+import { keptMsOf, keptSince, periodStartMs, readTrashPeriod } from "../period/period.store.ts";
 import {
   deletedProjectKey,
   deletedProjectsRange,
