@@ -4,7 +4,11 @@
 import { type Env, err, ok, type Result } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
 import type { Configuration } from "../../features/configuration/configuration.core.ts";
-import { noteDirectory, withoutOtherIssuers } from "../../features/groups/group-issuers.store.ts";
+import {
+  type DirectoryAnswer,
+  noteDirectory,
+  withoutOtherIssuers,
+} from "../../features/groups/group-issuers.store.ts";
 import { ensureGroups } from "../../features/groups/groups.store.ts";
 import {
   type Confirmation,
@@ -21,6 +25,7 @@ import type { CurrentConfiguration } from "../current-configuration.ts";
 import type { Identity, UserDisabled } from "../identity.ts";
 import type { Passwords } from "../passwords/passwords.ts";
 import { userIdentity } from "../verification/revalidation.ts";
+import { judgeDirectory } from "./directory-proof.ts";
 import type { ExternalProfile, LoginProvider, ProviderName } from "./login-provider.ts";
 
 /** No account can be created for the profile. `message` is for the person who tried. */
@@ -186,20 +191,25 @@ export function newNameProblem(
 export async function confirmationOf(
   env: Env,
   store: Store,
-  { provider, configuration }: ActiveProvider,
+  current: ActiveProvider,
   { profile, actor }: { readonly profile: ExternalProfile; readonly actor: string },
 ): Promise<Result<Confirmation, CommitFailure>> {
+  const { provider, configuration } = current;
   const nowMs = env.clock.now();
   const groupIds = await ensureGroups(store, profile.groups, { actor, nowMs });
   if (!groupIds.ok) return groupIds;
   const { admin, entry } = profile;
-  const reported = { groupIds: groupIds.value, admin };
-  const directory = await noteDirectory(store, profile.directory ?? [], configuration, {
-    actor,
-    nowMs,
-  });
+  const directory =
+    profile.directory === undefined
+      ? ok([])
+      : await noteDirectory(store, answerOf(store, current, profile), configuration, {
+          actor,
+          nowMs,
+        });
   if (!directory.ok) return directory;
-  const source = { type: provider.name, directory: directory.value };
+  const reported =
+    directory.value === null ? { groupIds: [], admin: false } : { groupIds: groupIds.value, admin };
+  const source = { type: provider.name, directory: directory.value ?? [] };
   const granted = await withSnapshot(store, (reader) =>
     withoutOtherIssuers(reader, reported, configuration, source),
   );
@@ -209,6 +219,25 @@ export async function confirmationOf(
     nowMs,
     ...(entry && { entry }),
   });
+}
+
+function answerOf(
+  store: Store,
+  current: ActiveProvider,
+  profile: ExternalProfile,
+): DirectoryAnswer {
+  const { subject, entry, directory = [] } = profile;
+  const id = { ...sourceOf(current), subject, ...(entry && { entry }) };
+  return {
+    entries: directory,
+    judge: (known, seen) =>
+      judgeDirectory(store, known, seen, {
+        profile,
+        baseDn: current.configuration.ldap_base_dn,
+        findOwn: () => withSnapshot(store, (reader) => findAccount(reader, id, profile)),
+        recheck: (user) => current.provider.recheck(current.configuration, user),
+      }),
+  };
 }
 
 function refused(field: AccountRefused["field"], message: string): AccountRefused {

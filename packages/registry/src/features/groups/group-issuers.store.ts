@@ -11,11 +11,20 @@ import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
 import { findSetting, putSetting } from "../../meta/settings.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import type { Configuration } from "../configuration/configuration.core.ts";
+import { parseServerUrls } from "../ldap/servers.core.ts";
 import { listGroupMemberships } from "../members/members.store.ts";
 import { issuerName } from "../oidc/issuer-url.core.ts";
 import { keptGroupIds } from "../trash/projects/deleted.store.ts";
 import { scanExternalUsers } from "../users/external-users.store.ts";
-import { compareDirectories, type DirectoryIdentity, namesOf } from "./directory-identity.core.ts";
+import {
+  type DirectoryIdentity,
+  type KnownDirectory,
+  mergeDirectories,
+  namesOf,
+  replacedName,
+  type SeenDirectory,
+  type Verdict,
+} from "./directory-identity.core.ts";
 import type { GroupFields, GroupType } from "./group.core.ts";
 import { findGroup, findGroupsById, type Group, listGroups } from "./group-records.store.ts";
 import { ensureGroups, type GroupActor, groupEvent, putGroup } from "./groups.store.ts";
@@ -24,7 +33,10 @@ import { ensureGroups, type GroupActor, groupEvent, putGroup } from "./groups.st
 const changedTogetherMax = 250;
 const directorySetting = "ldap-directory";
 
-type Settings = Pick<Configuration, "oidc_endpoint" | "oidc_admin_group" | "ldap_group_admin_dn">;
+type Settings = Pick<
+  Configuration,
+  "oidc_endpoint" | "oidc_admin_group" | "ldap_url" | "ldap_group_admin_dn"
+>;
 
 /** Returns the names of the issuer in use. A directory has one for each identifier of its top entries. */
 export async function issuersInUse(
@@ -34,7 +46,7 @@ export async function issuersInUse(
 ): Promise<string[]> {
   return type === "oidc"
     ? [issuerName(settings.oidc_endpoint)]
-    : namesOf(await findDirectory(reader));
+    : namesOf((await findDirectory(reader)).entries);
 }
 
 export function isOfOtherIssuer(group: Group | null, inUse: readonly string[]): boolean {
@@ -54,8 +66,7 @@ export async function withoutOtherIssuers(
   settings: Settings,
   { type, directory }: { readonly type: GroupType; readonly directory: DirectoryIdentity },
 ): Promise<typeof reported> {
-  const inUse =
-    directory.length > 0 ? namesOf(directory) : await issuersInUse(reader, type, settings);
+  const inUse = type === "ldap" ? namesOf(directory) : await issuersInUse(reader, type, settings);
   const [groups, adminGroup] = await Promise.all([
     findGroupsById(reader, reported.groupIds),
     reported.admin ? findGroup(reader, adminGroupOf(type, settings)) : null,
@@ -75,38 +86,65 @@ export async function tieGroups(
   { before, after }: { readonly before: Settings; readonly after: Settings },
   by: GroupActor,
 ): Promise<Result<null, CommitFailure>> {
+  if (before.ldap_url !== after.ldap_url) {
+    const noted = await noteServers(store, before);
+    if (!noted.ok) return noted;
+  }
   const issuer = issuerName(before.oidc_endpoint);
   if (issuer === issuerName(after.oidc_endpoint) || !(await hasAccounts(store, issuer)))
     return ok(null);
   return tieTo(store, issuer, adminGroupOf("oidc", before), by);
 }
 
-async function findDirectory(reader: Reader): Promise<DirectoryIdentity> {
-  const stored = await findSetting<{ entries: DirectoryIdentity }>(reader, directorySetting);
-  return stored?.entries ?? [];
+async function findDirectory(reader: Reader): Promise<KnownDirectory> {
+  return (await findSetting<KnownDirectory>(reader, directorySetting)) ?? { entries: [] };
+}
+
+function serversOf({ ldap_url }: Settings): string[] {
+  return (parseServerUrls(ldap_url) ?? []).map(({ href }) => href);
+}
+
+/** Records the servers that the accounts came from, if no login has done so yet. */
+async function noteServers(store: Store, settings: Settings): Promise<Result<null, CommitFailure>> {
+  const servers = serversOf(settings);
+  if (servers.length === 0 || (await scanExternalUsers(store, "ldap").next()).done) return ok(null);
+  return runTransaction<null, never>(store, async (transaction) => {
+    putSetting(transaction, directorySetting, { servers, ...(await findDirectory(transaction)) });
+    return ok(null);
+  });
+}
+
+export interface DirectoryAnswer {
+  readonly entries: DirectoryIdentity;
+  judge(known: KnownDirectory, seen: SeenDirectory): Promise<Verdict>;
 }
 
 /**
- * Records the directory that has answered, and returns all that is known of it. If it replaces another,
- * the groups are tied first, so that the next login completes an interrupted change.
+ * Records the directory that has answered, and returns all that is known of it, or null without a verdict.
+ * If it replaces another, the groups are tied first, so that the next login completes an interrupted change.
  */
 export async function noteDirectory(
   store: Store,
-  seen: DirectoryIdentity,
+  { entries, judge }: DirectoryAnswer,
   settings: Settings,
   by: GroupActor,
-): Promise<Result<DirectoryIdentity, CommitFailure>> {
-  if (seen.length === 0) return ok(seen);
+): Promise<Result<DirectoryIdentity | null, CommitFailure>> {
   const known = await withSnapshot(store, findDirectory);
-  const { entries, replaced } = compareDirectories(known, seen);
-  if (isDeepStrictEqual(entries, known)) return ok(known);
-  if (replaced !== undefined) {
-    const tied = await tieTo(store, replaced, adminGroupOf("ldap", settings), by);
+  const seen = { entries, servers: serversOf(settings) };
+  const verdict = await judge(known, seen);
+  if (verdict === "undecided") return ok(null);
+  if (verdict === "other") {
+    const tied = await tieTo(store, replacedName(known, seen), adminGroupOf("ldap", settings), by);
     if (!tied.ok) return tied;
   }
-  return runTransaction<DirectoryIdentity, never>(store, async (transaction) => {
-    putSetting(transaction, directorySetting, { entries });
-    return ok(entries);
+  const next = verdict === "same" ? mergeDirectories(known, seen) : { ...seen, sinceMs: by.nowMs };
+  if (isDeepStrictEqual(next, known)) return ok(known.entries);
+  return runTransaction<DirectoryIdentity | null, never>(store, async (transaction) => {
+    // A concurrent login may have recorded another directory, whose accounts must not prove the old one.
+    const current = await findDirectory(transaction);
+    if (current.sinceMs !== known.sinceMs) return ok(verdict === "other" ? entries : null);
+    putSetting(transaction, directorySetting, next);
+    return ok(next.entries);
   });
 }
 

@@ -12,6 +12,7 @@ import { basic } from "../../auth/testing/auth-world.ts";
 import { type Api, check, codeOf } from "../../management/testing/api-world.ts";
 import { findingsOf } from "../../management/testing/findings.ts";
 import { findSetting } from "../../meta/settings.ts";
+import { putSetting } from "../../meta/settings.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { findUser } from "../users/users.store.ts";
 import { createUseDirectory } from "./access.ts";
@@ -389,7 +390,8 @@ check("groups keep their roles on a replica, but not in another directory", (api
       await expectRoles("old", "ann", true);
       await configure(api, second.url);
       await expectRoles("old", "ben", true);
-      await expectRoles("hidden", "cleo", true);
+      await expectRoles("hidden", "cleo", false);
+      await expectRoles("old", "cleo", true);
       await expectRoles("new", "dora", false);
       await expectRoles("hidden", "emma", false);
       await expectRoles("old", "finn", true);
@@ -402,3 +404,56 @@ check("groups keep their roles on a replica, but not in another directory", (api
     }),
   );
 });
+
+// A directory is written as the identifier of its top entry and the prefix of its users' identifiers.
+for (const [before, after, change, hasRoles] of [
+  ["/", "/", "nothing", true],
+  ["/", "/", "release", true],
+  ["/", "/", "URL", false],
+  ["/", "/", "release and URL", false],
+  ["/a", "/a", "URL", true],
+  ["/a", "/b", "nothing", false],
+  ["a/a", "/a", "URL", true],
+  ["a/a", "/", "URL", false],
+  ["a/a", "a/a", "release and URL", true],
+  ["a/a", "b/b", "release", false],
+  ["a/a", "/", "release", false],
+] as const) {
+  const outcome = hasRoles ? "keeps its roles" : "needs confirmation";
+  check(`directory ${after} after ${before} and a change of ${change} ${outcome}`, (api) => {
+    const ops = "cn=ops,dc=x";
+    let shown: string = before;
+    const respond: Respond = (socket, id, request) => {
+      const [top, prefix] = shown.split("/");
+      const cn = ["anna", "bert", "cleo"].find((name) => request.includes(name));
+      if (cn !== undefined) {
+        const ids = prefix ? { entryUUID: prefix + cn } : {};
+        socket.write(entry(id, `cn=${cn},dc=x`, { cn, memberOf: ops, ...ids }));
+      } else if (request.includes(ops)) socket.write(entry(id, ops, { cn: "ops" }));
+      else if (top) socket.write(entry(id, "dc=x", { entryUUID: top }));
+      nothing(socket, id, request);
+    };
+    async function expectRoles(user: string, expected: boolean) {
+      await api.call(`POST ${base}/users/import`, { body: { ldap_uid_list: [user] } });
+      const found = await withSnapshot(api.store, (snapshot) => findUser(snapshot, user));
+      deepEqual([found?.external?.admin, found?.groupIds ?? []], [expected, expected ? [1] : []]);
+    }
+    return withServer(respond, (first) =>
+      withServer(respond, async (second) => {
+        await configure(api, first.url, { auth_mode: "ldap_auth", ldap_group_admin_dn: ops });
+        await expectRoles("anna", true);
+        // Release 0.4.0 records nothing about the directory.
+        if (change.includes("release"))
+          await api.store.transact(async (at) => putSetting(at, "ldap-directory", { entries: [] }));
+        if (change.includes("URL")) await configure(api, second.url);
+        shown = after;
+        await api.pass(1);
+        for (const user of ["bert", "bert", "cleo"]) await expectRoles(user, hasRoles);
+        equal(/group adopt/.test(await findingsOf(api, "groups-of-other-issuer")), !hasRoles);
+        const body = { group_name: "ops", sampan_issuer: "" };
+        await api.call("PUT /api/v2.0/usergroups/1", { body });
+        await expectRoles("bert", true);
+      }),
+    );
+  });
+}
