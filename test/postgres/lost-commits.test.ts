@@ -3,21 +3,15 @@
 
 import { deepEqual, equal, notEqual, ok } from "node:assert/strict";
 import { once } from "node:events";
-import { symlinkSync } from "node:fs";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
-import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { startPostgres, startRelay, type TestPostgres } from "@sampan/kv/postgres/testing";
-import { randomImage, seededRandom } from "@sampan/oci/testing";
-import type { ApiHealthReport } from "@sampan/registry/schema";
-import { type Call, createClient } from "../crash/registry/client.ts";
 import { waitFor } from "../harness/wait.ts";
-import { adminPassword, newFolder, spawnRegistry, type Variables } from "./registry-process.ts";
+import { startRegistry } from "./registry-client.ts";
+import { adminPassword, newFolder } from "./registry-process.ts";
 
 const skip = process.env["SAMPAN_TEST_POSTGRES"] !== "1" && "needs npm run postgres";
-const repository = "/v2/library/app";
-const random = seededRandom(1);
 
 test("two registries keep working through failovers", { skip }, async (t) => {
   const database = await startDatabase(t);
@@ -129,61 +123,4 @@ async function startWebhook(t: TestContext) {
   t.after(() => server.close());
   const { port } = server.address() as AddressInfo;
   return { url: `http://127.0.0.1:${port}`, received: () => received };
-}
-
-async function startRegistry(t: TestContext, variables: Variables, blobs = newFolder()) {
-  const data = newFolder();
-  symlinkSync(blobs, join(data, "blobs"));
-  const running = await spawnRegistry(t, data, { ...variables, SAMPAN_LOG_LEVEL: "info" });
-  await running.ready();
-  const url = `http://${running.listen}`;
-  const client = createClient(url, adminPassword);
-  t.after(() => client.close());
-  async function send(call: Call, statuses = [200, 201]) {
-    const what = `${call.method} ${call.path}`;
-    const answer = await waitFor(what, () => client.send(call), {
-      until: ({ status }) => status !== 503,
-    });
-    ok(statuses.includes(answer.status), `${what}: ${answer.body}\n${running.log()}`);
-    return answer;
-  }
-  function post(path: string, json: object) {
-    const headers = { "content-type": "application/json" };
-    const body = Buffer.from(JSON.stringify(json));
-    return send({ method: "POST", path: `/api/v2.0/${path}`, headers, body });
-  }
-  return {
-    url,
-    post,
-    stop: running.stop,
-    /** Returns the ID of the new object. */
-    async create(path: string, json: object): Promise<number> {
-      return Number(
-        String((await post(path, json)).headers["location"])
-          .split("/")
-          .at(-1),
-      );
-    },
-    /** Returns the digest of a new image. */
-    async push(tag: string): Promise<string> {
-      const { layers, config, manifest } = randomImage(random, { layers: 1, layerBytes: 10_000 });
-      for (const { digest, bytes } of [...layers, config]) {
-        const path = `${repository}/blobs/uploads/?digest=${digest}`;
-        await send({ method: "POST", path, body: Buffer.from(bytes) });
-      }
-      const headers = { "content-type": manifest.mediaType };
-      const path = `${repository}/manifests/${tag}`;
-      await send({ method: "PUT", path, headers, body: Buffer.from(manifest.bytes) });
-      return manifest.digest;
-    },
-    async resolve(tag: string): Promise<string | null> {
-      const path = `${repository}/manifests/${tag}`;
-      const { status, headers } = await send({ method: "HEAD", path }, [200, 404]);
-      return status === 200 ? String(headers["docker-content-digest"]) : null;
-    },
-    async findings(): Promise<string[]> {
-      const { body } = await send({ method: "GET", path: "/api/v2.0/system/health?refresh=true" });
-      return (JSON.parse(String(body)) as ApiHealthReport).findings.map(({ check }) => check);
-    },
-  };
 }
