@@ -7,6 +7,7 @@ import { type MeshEvent, type PeerNumber, PieceSet } from "../core/index.ts";
 import { isFileId } from "../wire/file-id.ts";
 import type { Link } from "../wire/link.ts";
 import type { Message, MessageOf, NodeId, PeerAddress } from "../wire/messages.ts";
+import { Announcer } from "./announcer.ts";
 import { Claims } from "./claims.ts";
 import type { ExchangeDeps } from "./exchange.ts";
 import type { Swarm } from "./membership.ts";
@@ -41,6 +42,7 @@ export class Peers {
   readonly #env: Env;
   readonly #deps: PeersDeps;
   readonly #dialing: NeighbourDialing;
+  readonly #announcer: Announcer;
   readonly #claims = new Claims();
   readonly #peers = new Map<PeerNumber, Peer>();
   readonly #byNode = new Map<NodeId, Peer>();
@@ -56,6 +58,10 @@ export class Peers {
   constructor(env: Env, deps: PeersDeps) {
     this.#env = env;
     this.#deps = deps;
+    this.#announcer = new Announcer({
+      swarms: deps.swarms,
+      enter: (swarm, peer) => this.#enter(swarm, peer),
+    });
     this.#dialing = new NeighbourDialing(env, {
       dialer: deps.dialer,
       dialed: (link) => this.attach(link),
@@ -80,7 +86,7 @@ export class Peers {
       if (!peer.gone) this.#deps.handle(peer, message);
     });
     this.#shareClock(link);
-    if (link.role === "supernode") this.#enterAll(peer);
+    if (link.role === "supernode") this.#announcer.connected(peer);
     for (const swarm of this.#pendingSwarms.get(link.node) ?? []) {
       if (this.#deps.swarms.get(swarm.held.digest) === swarm) this.#enter(swarm, peer);
     }
@@ -126,7 +132,7 @@ export class Peers {
   /** Announces a new swarm to the supernodes and to the peers that entered it earlier. */
   announce(swarm: Swarm): void {
     for (const claim of this.#claims.of(swarm.held.digest)) this.#join(swarm, claim);
-    for (const peer of this.#supernodes()) this.#enter(swarm, peer);
+    this.#announcer.announce(swarm);
   }
 
   addPeers(swarm: Swarm, addresses: readonly PeerAddress[]): void {
@@ -229,7 +235,7 @@ export class Peers {
         if (session.claim !== null) this.#updateRight(session, session.claim);
       }
     }
-    for (const peer of this.#supernodes()) this.#enterAll(peer);
+    this.#announcer.sweep();
     for (const peer of this.#peers.values()) {
       this.#shareClock(peer.link);
       const isNeighbour = peer.link.role === "agent" && this.#deps.signer === null;
@@ -261,14 +267,6 @@ export class Peers {
   /** Agents have no use for each other's time. */
   #shareClock(link: Link): void {
     if (link.role === "supernode" || this.#deps.signer !== null) link.shareClock();
-  }
-
-  *#supernodes(): Generator<Peer> {
-    for (const peer of this.#peers.values()) if (peer.link.role === "supernode") yield peer;
-  }
-
-  #enterAll(peer: Peer): void {
-    for (const swarm of this.#deps.swarms.values()) this.#enter(swarm, peer);
   }
 
   #enterOnConnect(swarm: Swarm, node: NodeId): void {
@@ -375,7 +373,9 @@ export class Peers {
     }
     const { clock } = this.#env;
     const isIssuer = this.#deps.signer !== null;
-    const aheadMs = isIssuer ? [0] : [...this.#supernodes()].map(({ link }) => link.clockAheadMs);
+    const aheadMs = isIssuer
+      ? [0]
+      : this.#announcer.supernodes.map(({ link }) => link.clockAheadMs);
     const leftMs = ticketLeftMs(checked.value.expiresMs - clock.now(), aheadMs);
     // Expired tickets are normal: a seeder still sends the one it downloaded with.
     if (leftMs === 0) return none;
@@ -406,6 +406,7 @@ export class Peers {
     peer.dataLink?.close(reason);
     const { node } = peer.link;
     this.#peers.delete(peer.number);
+    this.#announcer.disconnected(peer);
     if (this.#byNode.get(node) === peer) this.#byNode.delete(node);
     const other = this.#byNode.get(node);
     for (const swarm of this.#deps.swarms.values()) {
