@@ -2,7 +2,12 @@
 
 import { assert, type Env, trustedTime } from "@sampan/env";
 import type { RepositoryName } from "@sampan/oci/model";
-import { createSession, logPulls } from "@sampan/registry/growth/testing";
+import {
+  createSession,
+  fillLimits,
+  logPulls,
+  tagInFullBucket,
+} from "@sampan/registry/growth/testing";
 import { createUser } from "@sampan/registry/meta";
 import { Images } from "../features/images.ts";
 import { retain, selectors } from "../features/install.ts";
@@ -16,8 +21,11 @@ export class Churn {
   /** The API's paths of what the last round created. */
   #created: string[] = [];
   readonly #images: Images;
+  readonly #readers: readonly string[];
 
-  constructor(env: Env, host: Host) {
+  /** Each of the `readers` pulls every image, and each pull is a webhook delivery. */
+  constructor(env: Env, host: Host, readers: number) {
+    this.#readers = Array.from({ length: readers }, (_, at) => `reader-${at}`);
     this.#env = env;
     this.#host = host;
     // A constant draw gives every image the same shape, so that the content has a constant size.
@@ -25,6 +33,7 @@ export class Churn {
   }
 
   async setUp(): Promise<void> {
+    await fillLimits(this.#host.store, this.#host.blobs.sideFiles);
     await this.#addPolicies("library", 1);
     await this.#addReplication("lasting", "library/{app,branch-*}");
     const parameters = { delete_untagged: true };
@@ -48,9 +57,12 @@ export class Churn {
     });
     await this.#addRobot(project, id);
     const label = await host.create("labels", { name: `label-${id}`, scope: "g" });
+    const build = tagInFullBucket("library/app", `build-${id}`);
+    const release = tagInFullBucket("library/app", `release-${id}`);
+    const branch = `library/branch-${id}`;
     this.#created = [
       ...(await this.#addReplication(`passing-${id}`, "library/branch-*")),
-      `projects/library/repositories/app/artifacts/latest/tags/build-${id}`,
+      `projects/library/repositories/app/artifacts/latest/tags/${build}`,
       `projects/library/repositories/branch-${id}`,
       `projects/${project}/repositories/app`,
       `projects/${project}`,
@@ -58,8 +70,8 @@ export class Churn {
       `users/${userId}`,
       `labels/${label}`,
     ];
-    await this.#pushAndPull("library/app", ["latest", `build-${id}`, `release-${id}`]);
-    await this.#pushAndPull(`library/branch-${id}`, ["latest"]);
+    await this.#pushAndPull("library/app", ["latest", build, release]);
+    await this.#pushAndPull(branch, [tagInFullBucket(branch, "head")]);
     await this.#pushAndPull(`${project}/app`, ["latest"]);
     await host.api("POST", "projects/library/repositories/app/artifacts/latest/labels", {
       id: label,
@@ -68,13 +80,13 @@ export class Churn {
     await host.client(`${project}/app`).send("POST", "blobs/uploads/");
   }
 
-  async #pushAndPull(repository: string, tags: readonly string[]): Promise<void> {
+  async #pushAndPull(repository: string, tags: readonly [string, ...string[]]): Promise<void> {
     const client = this.#host.client(repository);
     const image = this.#images.image("");
     for (const tag of tags) await client.push(image, tag);
     const signature = this.#images.signature(image.root, "referrer");
     await client.push(signature, signature.digest);
-    assert((await client.fetchAll("GET", "latest", image)) === null, "a new image can be pulled");
+    assert((await client.fetchAll("GET", tags[0], image)) === null, "a new image can be pulled");
     // The client is anonymous, and the audit log has only the pulls of accounts.
     const pull = {
       type: "artifact.pulled",
@@ -85,7 +97,7 @@ export class Churn {
     } as const;
     const logged = await logPulls(
       this.#host.store,
-      ["ann", "bob"].map((actor) => ({ ...pull, actor })),
+      this.#readers.map((actor) => ({ ...pull, actor })),
     );
     assert(logged.ok, "the pulls are logged");
   }

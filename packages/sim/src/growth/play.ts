@@ -11,6 +11,7 @@ import { responseOf } from "../replication/network.ts";
 import { loadApi } from "../simulations/recovery.ts";
 import { Churn } from "./churn.ts";
 import { Host } from "./host.ts";
+import { roundsToLevel } from "./trend.ts";
 
 export interface GrowthSettings {
   readonly seed: number;
@@ -29,6 +30,8 @@ const yearMs = 365 * 24 * 3_600_000;
 const wakesPerRound = 3;
 const awakeMs = 12_000;
 const roundsPerRestart = 3;
+/** Their pulls fill the history of a webhook in the first half of a long run. */
+const readersToFillHistory = 26;
 /** Nothing ages until a registry has run long enough to see that the last instance is gone. */
 const afterRestartMs = 135_000;
 
@@ -60,12 +63,13 @@ async function play(
   };
   const replica: Host = await Host.open(world, { name: "replica", installed, network });
   const host = await Host.open(world, { name: "registry", installed, network });
-  const churn = new Churn(env, host);
+  const rounds = settings.years * settings.roundsPerYear;
+  const churn = new Churn(env, host, rounds < roundsToLevel ? 2 : readersToFillHistory);
   await churn.setUp();
   const idleMs = Math.round(yearMs / settings.roundsPerYear / wakesPerRound);
   const years: Census[][] = [];
   const problems: string[] = [];
-  for (let round = 0; round < settings.years * settings.roundsPerYear; round += 1) {
+  for (let round = 0; round < rounds; round += 1) {
     if (round % settings.roundsPerYear === 0) years.push([]);
     Object.assign(seen, { deliveries: 0, copies: 0 });
     await churn.round(round);

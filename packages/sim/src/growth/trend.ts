@@ -10,22 +10,34 @@ const slack = { share: 0.1, records: 2 };
 /** These have at most one record for each audit entry that is meant to stay. */
 const auditKinds = ["audit entries", "SO eventGap", "SZ projectStart"];
 
-/** These are limited by count, so they may grow until they have this many records under this workload. */
-const recordLimits: readonly (readonly [RegExp, number])[] = [
-  // The tombstones of one project's tags
-  [/^SV tagVersions 1$/, 65_536],
+/** These gain a record with each start or crash, so only their limits are checked. */
+const processKinds = ["SV epoch 2", "SV pulls 1", "files epochs"];
+
+type Limits = readonly (readonly [kinds: RegExp, records: number])[];
+
+/** In a run of this many rounds, the histories fill up in the first half. */
+export const roundsToLevel = 30;
+
+/** These may grow in a shorter run, up to this many records under this workload. */
+const historyLimits: Limits = [
   // 1,000 deliveries for each webhook
-  [/^SV webhooks [567]$/, 1_050],
+  [/^SV webhooks [567]$/, 1_100],
   // 50 executions for each policy, and their tasks
   [/^SV replication (3 6|4)$/, 70],
   [/^SV replication 5$/, 250],
   // 10 to 50 executions for each job
   [/^Sj job [1-4]$/, 120],
   [/^SV retention [23]$/, 60],
-  // The marks of the last 64 processes
-  [/^(SV epoch 2|files epochs)$/, 70],
   [/^SV pulls 1$/, 9],
-  [/^SS session$/, 20],
+];
+
+/** These start at their limits, so even a short run exceeds them unless records are deleted. */
+const reachedLimits: Limits = [
+  // One bucket of tombstones
+  [/^SV tagVersions 1$/, 64],
+  [/^SV epoch 2$/, 64],
+  [/^files epochs$/, 18],
+  [/^SS session$/, 1],
 ];
 
 function kindsIn(years: Years): string[] {
@@ -40,13 +52,16 @@ function peak(rounds: readonly Census[], kind: string, unit: "bytes" | "records"
 export function findGrowth(years: Years): string[] {
   const early = years.slice(0, Math.ceil(years.length / 2)).flat();
   const late = years.at(-1) ?? [];
+  const isShort = years.flat().length < roundsToLevel;
   const entries = peak(late, "audit entries", "records");
   return kindsIn(years).flatMap((kind) => {
     const records = peak(late, kind, "records");
-    const limit = auditKinds.includes(kind)
-      ? entries
-      : recordLimits.find(([kinds]) => kinds.test(kind))?.[1];
-    if (limit !== undefined) return records > limit ? `${kind} has over ${limit} records` : [];
+    const limitIn = (limits: Limits) => limits.find(([kinds]) => kinds.test(kind))?.[1];
+    const isAudit = auditKinds.includes(kind);
+    const limit = isAudit ? entries : limitIn([...historyLimits, ...reachedLimits]);
+    if (limit !== undefined && records > limit) return `${kind} has over ${limit} records`;
+    if (isAudit || processKinds.includes(kind)) return [];
+    if (isShort && limitIn(historyLimits) !== undefined) return [];
     const [before, after] = [peak(early, kind, "bytes"), peak(late, kind, "bytes")];
     const spare = Math.min((slack.records * after) / Math.max(records, 1), 1_000);
     return after > before * (1 + slack.share) + spare

@@ -11,6 +11,7 @@ import { entriesOf } from "./invariants.ts";
 
 export { createSession } from "../../features/logins/sessions.store.ts";
 export { logPulls } from "../../features/pulls/pulls.store.ts";
+export { fillLimits, tagInFullBucket } from "./limits.ts";
 
 export type Census = ReadonlyMap<string, { readonly records: number; readonly bytes: number }>;
 

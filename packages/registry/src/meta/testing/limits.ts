@@ -1,0 +1,47 @@
+// Brings records that are limited by count to their limits, which a simulation would take too long to do.
+
+import { assert, ok } from "@sampan/env";
+import type { Store } from "@sampan/kv/txn";
+import type { RepositoryName, Tag } from "@sampan/oci/model";
+import type { SideFiles } from "../../blobs/side-files.ts";
+import {
+  bucketTombstonesMax,
+  putTombstones,
+  type TagName,
+  tombstoneKey,
+} from "../../content/tags/tag-versions.ts";
+import { marksMax, putMark, writeWitness } from "../../features/lost-commits/marks.ts";
+import { readFeatureKey } from "../keys.ts";
+import { runTransaction } from "../outcome.ts";
+
+/** Returns a tag that starts with `stem`, and whose tombstone goes to the bucket that `fillLimits` fills. */
+export function tagInFullBucket(repository: string, stem: string): Tag {
+  for (let suffix = 10_000; ; suffix += 1) {
+    const name = { repository, tag: `${stem}-${suffix}` } as TagName;
+    const segments = readFeatureKey(tombstoneKey(name));
+    segments.text();
+    if (segments.u32() === 0) return name.tag;
+  }
+}
+
+/** Stores one bucket of tombstones in the project `library`, and the marks of earlier processes. */
+export async function fillLimits(store: Store, files: SideFiles): Promise<void> {
+  const repository = "library/earlier" as RepositoryName;
+  const tombstones = Array.from({ length: bucketTombstonesMax }, (_, at) => ({
+    repository,
+    tag: tagInFullBucket(repository, `long-deleted-tag-${at}`),
+    version: 1,
+    deletedMs: at,
+  }));
+  const marks = Array.from({ length: marksMax - 1 }, (_, at) => ({
+    process: String(at).padStart(32, "0"),
+    count: 1,
+  }));
+  const stored = await runTransaction<null, never>(store, async (transaction) => {
+    await putTombstones(transaction, tombstones);
+    for (const mark of marks) putMark(transaction, mark);
+    return ok(null);
+  });
+  assert(stored.ok, "the records are stored");
+  for (const mark of marks) await writeWitness(files, mark);
+}
