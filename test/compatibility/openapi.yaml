@@ -13932,6 +13932,85 @@ paths:
           description: Error.
       security:
         - password: []
+    get:
+      description: Requires system permission `project:create`.
+      operationId: sampanListReservedNames
+      parameters:
+        - in: query
+          name: page
+          required: false
+          schema:
+            default: 1
+            type: integer
+        - in: query
+          name: page_size
+          required: false
+          schema:
+            default: 10
+            maximum: 100
+            type: integer
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                items:
+                  properties:
+                    kind:
+                      enum:
+                        - deleted
+                        - members
+                        - local
+                        - routed
+                      type: string
+                    name:
+                      maxLength: 255
+                      type: string
+                  required:
+                    - kind
+                    - name
+                  type: object
+                type: array
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+    put:
+      description: Requires system permission `project:create`.
+      operationId: sampanReserveName
+      parameters:
+        - in: query
+          name: kind
+          required: true
+          schema:
+            enum:
+              - deleted
+              - members
+              - local
+              - routed
+            type: string
+        - in: query
+          name: name
+          required: true
+          schema:
+            maxLength: 255
+            type: string
+      responses:
+        2XX:
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
   /api/v2.0/restores:
     get:
       description: Requires system permission `configuration:update`, or project permission `repository:push` for a project's resource.
