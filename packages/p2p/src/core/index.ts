@@ -13,6 +13,7 @@ export type {
   PieceRun,
   SwarmNumber,
 } from "./mesh.ts";
+export { Neighbourhood, type NeighbourhoodAction, neighboursMax } from "./neighbourhood.ts";
 export { type PieceIndex, PieceSet } from "./piece-set.ts";
 export { rankByRendezvous } from "./rendezvous.ts";
 export { SourceBudget } from "./source-budget.ts";
