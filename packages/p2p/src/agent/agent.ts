@@ -172,7 +172,7 @@ export function createAgent(env: Env, deps: AgentDeps, options: AgentOptions): A
     source,
     hasSupernode,
     hasFileSupernode,
-    assemble: (download) => assemble(env, { downloads, segments }, download),
+    assemble: (download, signal) => void assemble(env, { downloads, segments }, download, signal),
   });
   const access = createAccess(env, { ...routes, ...records, downloads, store });
   const { unsentPulls } = deps;

@@ -166,7 +166,7 @@ export interface Membership {
    * Prioritizes the piece and those after it, and resolves when it is stored. Rejects with the
    * signal's reason, the piece store's error, or one of these IoErrors:
    * - `left`: the membership ended.
-   * - `spoilt`: the pieces do not match the digest.
+   * - `digest-mismatch`: the pieces do not match the digest.
    * - `stalled`: the source read failed and no neighbour has the piece.
    *
    * With `isAhead`, no client needs the piece yet, so it gets no priority.

@@ -278,7 +278,9 @@ export class Swarm implements Membership, TransferHost {
   revoke(): void {
     this.#revoke();
     this.held.forget();
-    this.#close(new IoError("spoilt", `stored pieces do not belong to ${this.held.digest}`));
+    this.#close(
+      new IoError("digest-mismatch", `stored pieces do not belong to ${this.held.digest}`),
+    );
   }
 
   // Actions of the mesh.
@@ -361,7 +363,7 @@ export class Swarm implements Membership, TransferHost {
     this.held.forget();
     this.#close(
       new IoError(
-        "spoilt",
+        "digest-mismatch",
         `digest mismatch: the supernode revoked its pieces of ${this.held.digest}`,
       ),
     );
@@ -427,7 +429,7 @@ export class Swarm implements Membership, TransferHost {
     }
     const message = `stored pieces of ${this.held.digest} do not match their signed hashes; blob deleted`;
     this.held.forget();
-    this.#close(new IoError("spoilt", message));
+    this.#close(new IoError("digest-mismatch", message));
   }
 
   #share(confirmed: readonly PieceIndex[]): void {
@@ -474,7 +476,7 @@ export class Swarm implements Membership, TransferHost {
     if (!proved) {
       if (this.#deps.signer !== null) this.#revoke();
       const message = `digest mismatch: the pieces do not add up to ${this.held.digest}; blob deleted`;
-      this.#close(new IoError("spoilt", message));
+      this.#close(new IoError("digest-mismatch", message));
       return;
     }
     this.#share(this.verifier.releaseAll());

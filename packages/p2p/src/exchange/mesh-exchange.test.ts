@@ -449,5 +449,5 @@ test("a reader that was not waiting when its blob was found corrupt gets that er
     await membership.fromSource(0, Buffer.alloc(KiB));
     assert.equal(await membership.complete, false);
     // After the error `left`, a response would continue from the source.
-    await assert.rejects(membership.wait(0, signal), { code: "spoilt" });
+    await assert.rejects(membership.wait(0, signal), { code: "digest-mismatch" });
   }));

@@ -34,7 +34,7 @@ const restoreMs = 3_600_000;
 const verificationsMax = 2;
 
 /** An open and verified file of the store. */
-interface Loan {
+interface OpenLayer {
   readonly blob: StoredBlob;
   readonly file: StoreFile;
   uses: number;
@@ -46,7 +46,7 @@ interface Loan {
 interface Use {
   readonly handle: Handle;
   inner: HeldBlob;
-  loan: Loan | null;
+  layer: OpenLayer | null;
 }
 
 export class RuntimeStore implements PieceStore {
@@ -54,7 +54,7 @@ export class RuntimeStore implements PieceStore {
   readonly #cache: PieceStore;
   readonly #options: RuntimeStoreOptions;
   readonly #listing: Listing;
-  readonly #loans = new Map<Digest, Loan>();
+  readonly #openLayers = new Map<Digest, OpenLayer>();
   readonly #uses = new Set<Use>();
   readonly #verifying = new SingleFlight<Digest, void>();
   readonly #verifications = new Semaphore(verificationsMax);
@@ -88,7 +88,7 @@ export class RuntimeStore implements PieceStore {
     const proved = new Set(own.filter((blob) => blob.proved).map(({ digest }) => digest));
     const borrowed = [...this.#listing.layers].flatMap(([digest, { bytes }]) => {
       if (proved.has(digest)) return [];
-      const inUse = this.#loans.has(digest);
+      const inUse = this.#openLayers.has(digest);
       return [{ digest, bytes, pieces: pieceCount(bytes), proved: true, inUse, isBorrowed: true }];
     });
     return [...borrowed, ...own];
@@ -102,7 +102,7 @@ export class RuntimeStore implements PieceStore {
     const inCache = (): Promise<HeldBlob> => this.#cache.openPart(digest, bytes, pieces);
     // An open copy only grows. Borrowing would verify the runtime's file for every range.
     const isOpen = [...this.#uses].some(
-      ({ inner, loan }) => loan === null && inner.digest === digest,
+      ({ inner, layer }) => layer === null && inner.digest === digest,
     );
     if (isOpen) return inCache().then((held) => this.#track(held, null));
     return this.#open(digest, bytes, inCache);
@@ -119,8 +119,10 @@ export class RuntimeStore implements PieceStore {
   async find(digest: Digest): Promise<HeldBlob | null> {
     const own = await this.#cache.find(digest);
     if (own !== null) return this.#track(own, null);
-    const loan = this.#loans.get(digest);
-    return loan === undefined ? await this.#borrow(digest) : this.#track(this.#lend(loan), loan);
+    const layer = this.#openLayers.get(digest);
+    return layer === undefined
+      ? await this.#borrow(digest)
+      : this.#track(this.#handleOf(layer), layer);
   }
 
   shrink(release: (digest: Digest) => boolean): Promise<void> {
@@ -130,12 +132,12 @@ export class RuntimeStore implements PieceStore {
   /** Lists the store again, and closes the files that are deleted or damaged. See `shrink`. */
   async scan(release: (digest: Digest) => boolean): Promise<void> {
     await this.#listing.scan();
-    for (const [digest, loan] of [...this.#loans]) {
-      const { file } = loan;
-      if (this.#loans.get(digest) !== loan || !(file.isDeleted || file.isDamaged)) continue;
+    for (const [digest, layer] of [...this.#openLayers]) {
+      const { file } = layer;
+      if (this.#openLayers.get(digest) !== layer || !(file.isDeleted || file.isDamaged)) continue;
       if (file.isDamaged) await this.#listing.reject(digest);
-      else if (this.#env.clock.monotonic() < loan.restoreUntil) await this.#restore(loan);
-      if (this.#loans.get(digest) === loan) release(digest);
+      else if (this.#env.clock.monotonic() < layer.restoreUntil) await this.#restore(layer);
+      if (this.#openLayers.get(digest) === layer) release(digest);
     }
   }
 
@@ -154,18 +156,19 @@ export class RuntimeStore implements PieceStore {
 
   async close(): Promise<void> {
     this.#closing.abort(new IoError("forgotten", "the piece store is closed"));
-    await Promise.all([...this.#loans.values()].map((loan) => this.#end(loan)));
+    await Promise.all([...this.#openLayers.values()].map((layer) => this.#end(layer)));
   }
 
   /** Returns null if the store has no intact copy. */
   async #borrow(digest: Digest): Promise<HeldBlob | null> {
-    if (!this.#loans.has(digest)) await this.#verifying.run(digest, () => this.#verify(digest));
-    const loan = this.#loans.get(digest);
-    if (loan === undefined || loan.file.isDamaged || loan.file.isDeleted) {
-      if (loan?.uses === 0) await this.#end(loan);
+    if (!this.#openLayers.has(digest))
+      await this.#verifying.run(digest, () => this.#verify(digest));
+    const layer = this.#openLayers.get(digest);
+    if (layer === undefined || layer.file.isDamaged || layer.file.isDeleted) {
+      if (layer?.uses === 0) await this.#end(layer);
       return null;
     }
-    return this.#track(this.#lend(loan), loan);
+    return this.#track(this.#handleOf(layer), layer);
   }
 
   async #verify(digest: Digest): Promise<void> {
@@ -178,7 +181,13 @@ export class RuntimeStore implements PieceStore {
       const file = await this.#verifications.run(1, open);
       const blob = new StoredBlob(this.#env.log, file, { digest, bytes });
       if (signal.aborted) await blob.close();
-      else this.#loans.set(digest, { blob, file, uses: 0, restoreUntil: Number.NEGATIVE_INFINITY });
+      else
+        this.#openLayers.set(digest, {
+          blob,
+          file,
+          uses: 0,
+          restoreUntil: Number.NEGATIVE_INFINITY,
+        });
     } catch (error) {
       if (signal.aborted) return;
       const reason = errorMessage(error);
@@ -187,26 +196,26 @@ export class RuntimeStore implements PieceStore {
     }
   }
 
-  #lend(loan: Loan): HeldBlob {
-    loan.uses += 1;
+  #handleOf(layer: OpenLayer): HeldBlob {
+    layer.uses += 1;
     const release = (): void => {
-      if (--loan.uses === 0) void this.#end(loan);
+      if (--layer.uses === 0) void this.#end(layer);
     };
     // Only the runtime deletes its files.
-    return new Handle(loan.blob, { release, forget: () => undefined });
+    return new Handle(layer.blob, { release, forget: () => undefined });
   }
 
-  async #end(loan: Loan): Promise<void> {
-    const { digest } = loan.blob;
-    if (this.#loans.get(digest) !== loan) return;
-    this.#loans.delete(digest);
-    if (loan.file.isDamaged) await this.#listing.reject(digest);
-    await loan.blob.close().catch((error: unknown) => {
+  async #end(layer: OpenLayer): Promise<void> {
+    const { digest } = layer.blob;
+    if (this.#openLayers.get(digest) !== layer) return;
+    this.#openLayers.delete(digest);
+    if (layer.file.isDamaged) await this.#listing.reject(digest);
+    await layer.blob.close().catch((error: unknown) => {
       this.#env.log.warn("cannot close a layer", { digest, reason: errorMessage(error) });
     });
   }
 
-  #track(inner: HeldBlob, loan: Loan | null): HeldBlob {
+  #track(inner: HeldBlob, layer: OpenLayer | null): HeldBlob {
     const handle = new Handle(inner, {
       release: () => {
         this.#uses.delete(use);
@@ -214,16 +223,16 @@ export class RuntimeStore implements PieceStore {
       },
       forget: () => use.inner.forget(),
     });
-    const use: Use = { handle, inner, loan };
+    const use: Use = { handle, inner, layer };
     this.#uses.add(use);
     return handle;
   }
 
-  #move(use: Use, inner: HeldBlob, loan: Loan | null): void {
+  #move(use: Use, inner: HeldBlob, layer: OpenLayer | null): void {
     use.handle.moveTo(inner);
     use.inner.release();
     use.inner = inner;
-    use.loan = loan;
+    use.layer = layer;
   }
 
   async #drop(digest: Digest): Promise<void> {
@@ -233,12 +242,14 @@ export class RuntimeStore implements PieceStore {
       borrowed.release();
       throw error;
     });
-    const loan = this.#loans.get(digest);
-    const users = [...this.#uses].filter((use) => use.loan === null && use.inner.digest === digest);
+    const layer = this.#openLayers.get(digest);
+    const users = [...this.#uses].filter(
+      (use) => use.layer === null && use.inner.digest === digest,
+    );
     // A download or a repair may have begun during the verification.
-    if (own !== null && loan !== undefined && users.every(({ inner }) => inner.proved)) {
-      for (const use of users) this.#move(use, this.#lend(loan), loan);
-      loan.restoreUntil = this.#env.clock.monotonic() + restoreMs;
+    if (own !== null && layer !== undefined && users.every(({ inner }) => inner.proved)) {
+      for (const use of users) this.#move(use, this.#handleOf(layer), layer);
+      layer.restoreUntil = this.#env.clock.monotonic() + restoreMs;
       own.forget();
     }
     own?.release();
@@ -246,10 +257,10 @@ export class RuntimeStore implements PieceStore {
   }
 
   /** Copies a deleted file, which is still open, to the cache. It is tried once. */
-  async #restore(loan: Loan): Promise<void> {
-    const { bytes, digest } = loan.blob;
-    loan.restoreUntil = Number.NEGATIVE_INFINITY;
-    const borrowed = this.#lend(loan);
+  async #restore(layer: OpenLayer): Promise<void> {
+    const { bytes, digest } = layer.blob;
+    layer.restoreUntil = Number.NEGATIVE_INFINITY;
+    const borrowed = this.#handleOf(layer);
     let own: HeldBlob | undefined;
     try {
       own = await this.#cache.open(digest, bytes);
@@ -260,7 +271,7 @@ export class RuntimeStore implements PieceStore {
       }
       if (!(await own.prove())) return;
       for (const use of this.#uses) {
-        if (use.loan !== loan) continue;
+        if (use.layer !== layer) continue;
         const inner = await this.#cache.find(digest);
         if (inner !== null && this.#uses.has(use)) this.#move(use, inner, null);
         else inner?.release();

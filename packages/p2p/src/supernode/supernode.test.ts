@@ -328,9 +328,9 @@ scenario(
     cluster.source.putFalseBlob("evil/app", digest, world.env.random.bytes(4 * MiB));
     const evil = { ...wantedAs("", digest), registry: "evil.example", repository: "evil/app" };
     const thief = await cluster.node("thief");
-    const spoilt = await thief.enter(evil);
+    const forged = await thief.enter(evil);
     await world.env.clock.sleep(1_000);
-    spoilt.leave();
+    forged.leave();
     const friend = await cluster.node("friend");
     const membership = await friend.enter(wantedAs(good, digest));
     equal(await membership.complete, true);

@@ -113,7 +113,7 @@ export class FileUpload implements BlobUpload {
         await this.#file.datasync();
         await this.#deps.syncNames(this.location);
       } finally {
-        await this.#letGo();
+        await this.#release();
       }
     });
   }
@@ -126,7 +126,7 @@ export class FileUpload implements BlobUpload {
     if (this.#failure === null && this.bytes > this.#deps.bytes) {
       await this.#checkLength().catch((error: unknown) => this.#fail("close", error));
     }
-    await this.#letGo();
+    await this.#release();
     if (this.#failure !== null) throw this.#failure;
   }
 
@@ -150,7 +150,7 @@ export class FileUpload implements BlobUpload {
     await work;
   }
 
-  async #letGo(): Promise<void> {
+  async #release(): Promise<void> {
     this.#closed = true;
     await this.#writeBack;
     await explained(`close blob ${this.location}`, async () => {

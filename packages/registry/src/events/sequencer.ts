@@ -102,7 +102,7 @@ async function runSequencer(state: SequencerState, signal: AbortSignal): Promise
     }
     if (waitMs > 0) await sleepUnlessAborted(onTicks(env.clock), waitMs, signal);
   }
-  await letGo(state);
+  await release(state);
 }
 
 /** Returns true if more rows may be waiting. */
@@ -238,7 +238,7 @@ function putOwner(transaction: Transaction, owner: string): void {
  * Releases the lease so that another process continues at once. If this fails, the other process
  * waits for the takeover timeout.
  */
-async function letGo({ env, store, owner }: SequencerState): Promise<void> {
+async function release({ env, store, owner }: SequencerState): Promise<void> {
   try {
     await store.transact(async (transaction) => {
       if ((await readOwner(transaction)) === owner) transaction.delete(sequencerLeaseKey());

@@ -15,33 +15,32 @@ export interface AssemblyDeps {
   readonly segments: Pick<Segments, "parts" | "reportMismatch">;
 }
 
-/** Starts the assembly unless it is running. What it leaves missing comes from the registry. */
-export function assemble({ log }: Env, deps: AssemblyDeps, layer: Download): void {
+/** Copies segments until the signal aborts. What it leaves missing comes from the registry. */
+export async function assemble(
+  { log }: Env,
+  deps: AssemblyDeps,
+  layer: Download,
+  signal: AbortSignal,
+): Promise<void> {
   const { membership, wanted } = layer;
   const { have, digest } = membership.held;
-  if (wanted === null || have.isFull) return;
-  if (layer.assembly !== null) {
-    if (layer.assembly.signal.aborted) membership.allowSource(Number.POSITIVE_INFINITY);
-    return;
-  }
-  const assembly = new AbortController();
-  layer.assembly = assembly;
-  layer.readFrom.add(wanted.registry);
-  void membership.complete.then((isWhole) => {
-    assembly.abort();
-    if (!isWhole && have.isFull) deps.segments.reportMismatch(wanted);
-  });
-  void copySegments(deps, layer, wanted, assembly.signal)
-    .catch((error: unknown) => {
-      if (assembly.signal.aborted) return;
+  let hasFailed = false;
+  if (wanted !== null && !have.isFull) {
+    layer.dispatch({ type: "source-read", registry: wanted.registry });
+    void membership.complete.then((isWhole) => {
+      if (!isWhole && have.isFull) deps.segments.reportMismatch(wanted);
+    });
+    await copySegments(deps, layer, wanted, signal).catch((error: unknown) => {
+      if (signal.aborted) return;
+      hasFailed = true;
       const fields = { digest, reason: errorMessage(error) };
       log.warn(
         "cannot get a segment; reading the rest of the blob from the upstream registry",
         fields,
       );
-      membership.allowSource(Number.POSITIVE_INFINITY);
-    })
-    .finally(() => assembly.abort());
+    });
+  }
+  if (!signal.aborted) layer.dispatch({ type: "segments-ended", hasFailed });
 }
 
 async function copySegments(

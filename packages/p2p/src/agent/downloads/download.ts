@@ -1,5 +1,7 @@
-// One blob on this agent: downloaded once for all local readers, then seeded to peers.
+// One blob on this agent: downloaded once for all local readers, then seeded to peers. This class holds
+// the state of core/blob-state.ts, performs its actions, and reads the stored bytes.
 
+import assert from "node:assert/strict";
 import { type Env, errorCode, errorMessage, IoError } from "@sampan/env";
 import { unlessAborted } from "@sampan/env/async";
 import {
@@ -9,17 +11,23 @@ import {
   pieceIndexAt,
   pieceRange,
 } from "@sampan/oci/model";
+import { hashesFor, mayServe, type Verdict } from "../../core/blob-access.ts";
+import {
+  type BlobAction,
+  type BlobEvent,
+  type BlobState,
+  initialState,
+  type PieceList,
+  type StoredState,
+  step,
+} from "../../core/blob-state.ts";
 import type { PieceIndex } from "../../core/index.ts";
 import type { Membership } from "../../exchange/exchange.ts";
 import { ticketLifeMs } from "../../identity/identity.ts";
-import { type BlobRequest, sourceWaitMs } from "../../wire/messages.ts";
-import type { PartialNotes, PieceList } from "../ranges/partial-notes.ts";
-import { follow } from "../signals.ts";
+import type { BlobRequest } from "../../wire/messages.ts";
+import type { PartialNotes } from "../ranges/partial-notes.ts";
+import { StallWatch, stallCheckMs } from "./stall-watch.ts";
 
-/** Interval between stall checks. */
-const stallCheckMs = 500;
-/** The stall timeout is this many times longer if other agents are receiving pieces. */
-const busySwarmFactor = 3;
 /** How often one read downloads a corrupt piece again before it fails. */
 const repairsMax = 3;
 
@@ -28,79 +36,143 @@ export interface ReadRange {
   readonly end: number;
 }
 
+export interface DownloadOwner {
+  hasSupernode(): boolean;
+  /** Called when a stored piece turns out to be corrupt. */
+  damaged(download: Download): void;
+  saveNotes(download: Download): void;
+  copySegments(download: Download, signal: AbortSignal): void;
+}
+
+export interface DownloadStart {
+  readonly membership: Membership;
+  readonly stored: StoredState;
+  readonly notes: PartialNotes | null;
+}
+
 export class Download {
   readonly membership: Membership;
-  /** The latest client request, whose credential is used upstream. Null if there was none. */
-  wanted: BlobRequest | null = null;
-  /** Monotonic time at which the next ticket is due. */
-  renewAt = 0;
-  /** Monotonic time of the last ticket request. */
-  askedAt = 0;
-  /** Monotonic time at which the last read ended. */
-  idleSince: number;
-  /** Registries that supplied part of the blob. */
-  readonly readFrom = new Set<string>();
-  /** Registries, in lower case, that are accepted as having this exact blob. */
-  readonly verifiedSources = new Set<string>();
-  /** Those of them that had a proven ticket. */
-  readonly provenSources = new Set<string>();
-  /** False if every piece was read for one and the same registry. */
-  isMixed = false;
-  /** The repositories whose proof is recorded once the blob is complete. */
-  readonly awaitingProof = new Set<string>();
   /** Set for a layer that was opened for a range, even if it is downloaded whole by now. */
-  notes: PartialNotes | null = null;
-  /** True once the layer is downloaded whole because nothing else can verify its ranges. */
-  isVerifying = false;
-  list: PieceList | null = null;
+  readonly notes: PartialNotes | null;
+  readonly #env: Env;
+  readonly #owner: DownloadOwner;
+  readonly #stalls: StallWatch;
+  #state: BlobState;
+  /** This has a credential, so it is no part of the state. */
+  #wanted: BlobRequest | null = null;
+  #segmentCopy: AbortController | null = null;
   /** The parts of a supernode's list that have arrived. */
   #listParts: Uint8Array[] = [];
   /** Wake the readers in `waitForProof`. */
   readonly #proofWaiters = new Set<() => void>();
   /** The value of `membership.complete`, or null until it settles. */
   #wasComplete: boolean | null = null;
-  /** How often a supernode has said that the list is getting nearer. */
-  #listSteps = 0;
-  /** True while the source supplies a partly read layer, because its reader has no ticket. */
-  isAlone = false;
-  /** True if a registry returned bytes that differ from the stored ones. */
-  isLiedAbout = false;
-  readers = 0;
-  /** Set if the blob comes in segments (assembly.ts). It is aborted once they have ended. */
-  assembly: AbortController | null = null;
-  /** For a segment: the layer that now stores its bytes. */
-  storedIn: Download | null = null;
-  /** The total traffic last reported to the supernodes. */
-  reportedBytes = 0;
-  /** How often a supernode has said that it is waiting for the source. */
-  #sourceWaits = 0;
-  #ticket: Uint8Array | null = null;
-  /** A snapshotter hangs up and asks again before the stall timeout, so the next wait continues the last. */
-  #stall = { received: 0, ms: 0 };
-  readonly #env: Env;
-  readonly #damaged: (download: Download) => void;
 
-  /** `damaged` is called when a stored piece turns out to be corrupt. */
-  constructor(env: Env, membership: Membership, damaged: (download: Download) => void) {
+  constructor(env: Env, owner: DownloadOwner, { membership, notes, stored }: DownloadStart) {
     this.#env = env;
-    this.#damaged = damaged;
+    this.#owner = owner;
     this.membership = membership;
-    this.idleSince = env.clock.monotonic();
+    this.notes = notes;
+    this.#stalls = new StallWatch(env.clock, this);
+    this.#state = initialState(notes !== null, stored, env.clock.monotonic());
     // One listener serves all readers, because this never settles for a partly read layer.
     void membership.complete.then((isWhole) => {
       this.#wasComplete = isWhole;
-      for (const wake of this.#proofWaiters) wake();
+      this.dispatch({ type: "segments-ended", hasFailed: false });
+      this.#perform("wake-readers");
     });
   }
 
-  /** True if all bytes are stored and the digest is verified. */
-  get isComplete(): boolean {
-    return this.membership.held.proved;
+  /**
+   * Any user of the cache can verify the blob or find it corrupt, and the exchange downloads all of it if a
+   * supernode cannot send parts. These changes become events here, so no decision uses a stale phase.
+   */
+  get state(): BlobState {
+    const { held, isOnDemand } = this.membership;
+    const { type } = this.#state.phase;
+    if (held.proved) {
+      if (type !== "complete") this.#step({ type: "verified" });
+    } else if (type === "complete") {
+      this.#step({ type: "damaged", isOnDemand: isOnDemand && this.notes !== null });
+    } else if (type === "ranges" && !isOnDemand) this.#step({ type: "all-wanted" });
+    return this.#state;
   }
 
-  /** True for a layer of which only the requested pieces are downloaded, and have space in the cache. */
+  dispatch(event: BlobEvent): void {
+    this.#step(event, this.state);
+  }
+
+  #step(event: BlobEvent, from = this.#state): void {
+    const { blob, actions } = step(from, event);
+    this.#state = blob;
+    for (const action of actions) this.#perform(action);
+  }
+
+  #perform(action: BlobAction): void {
+    const { membership } = this;
+    switch (action) {
+      case "allow-source":
+        membership.allowSource(Number.POSITIVE_INFINITY);
+        break;
+      case "limit-source":
+        membership.allowSource(0);
+        break;
+      case "want-all":
+        membership.wantAll();
+        break;
+      case "show-ticket":
+        assert(this.#state.ticket.last !== null);
+        membership.renew(this.#state.ticket.last);
+        break;
+      case "copy-segments":
+        this.#segmentCopy = new AbortController();
+        this.#owner.copySegments(this, this.#segmentCopy.signal);
+        break;
+      case "stop-segments":
+        this.#segmentCopy?.abort();
+        break;
+      case "save-notes":
+        this.#owner.saveNotes(this);
+        break;
+      case "wake-readers":
+        for (const wake of this.#proofWaiters) wake();
+    }
+  }
+
+  /** The latest client request, whose credential is used upstream. Null if there was none. */
+  get wanted(): BlobRequest | null {
+    return this.#wanted;
+  }
+
+  useRequest(wanted: BlobRequest): void {
+    this.#wanted = wanted;
+  }
+
+  get isComplete(): boolean {
+    return this.state.phase.type === "complete";
+  }
+
   get isPartial(): boolean {
-    return this.notes !== null && this.membership.isOnDemand && !this.isComplete;
+    return this.state.phase.type === "ranges";
+  }
+
+  get readers(): number {
+    return this.#state.readers;
+  }
+
+  /** The monotonic time at which the last read ended. */
+  get idleSince(): number {
+    return this.#state.idleSinceMs;
+  }
+
+  /** The registries, in lower case, that are accepted as having this exact blob. */
+  get verifiedSources(): ReadonlySet<string> {
+    return this.#state.registries.accepted;
+  }
+
+  /** The registries that supplied part of the blob. */
+  get readFrom(): ReadonlySet<string> {
+    return this.#state.readFrom;
   }
 
   get bytes(): number {
@@ -119,28 +191,30 @@ export class Download {
   }
 
   noteSourceWait(): void {
-    this.#sourceWaits++;
+    this.#stalls.noteSourceWait();
   }
 
   noteListStep(): void {
-    this.#listSteps++;
+    this.#stalls.noteListStep();
   }
 
-  /** Returns the hashes that verify the ranges of this registry's clients, or null. */
+  mayServe({ registry }: BlobRequest, isClosedRange: boolean): Verdict {
+    const hasProvenTicket = isClosedRange && this.membership.trust.isSure;
+    return mayServe(this.state, {
+      registry: registry.toLowerCase(),
+      isClosedRange,
+      hasProvenTicket,
+    });
+  }
+
+  /** Returns the hashes of all pieces that apply to this registry's clients, or null. */
   listFor({ registry }: BlobRequest): Uint8Array | null {
-    const { list } = this;
-    const applies = list?.registry === "" || list?.registry === registry.toLowerCase();
-    if (list === null || !applies) return null;
-    // An empty list relies on signed hashes, which under an unproven ticket are of unverified pieces.
-    return list.hashes.length > 0 || this.membership.trust.isSure ? list.hashes : null;
+    const hashes = hashesFor(this.#state, registry.toLowerCase());
+    return hashes?.length ? hashes : null;
   }
 
   setList(list: PieceList): void {
-    const known = this.list;
-    if (known?.registry === list.registry && Buffer.compare(known.hashes, list.hashes) === 0)
-      return;
-    this.list = list;
-    for (const wake of this.#proofWaiters) wake();
+    this.dispatch({ type: "list", list });
   }
 
   takeListPart({ first, hashes, registry }: PieceList & { readonly first: PieceIndex }): void {
@@ -165,7 +239,7 @@ export class Download {
     let wake = (): void => undefined;
     const waiter = (): void => wake();
     const wait = async (until: AbortSignal): Promise<void> => {
-      while (!this.isComplete && this.listFor(wanted) === null) {
+      while (this.mayServe(wanted, true).type === "wait") {
         if (this.#wasComplete === false)
           throw new IoError("left", `the download of ${wanted.digest} has ended`);
         const { have } = this.membership.held;
@@ -183,20 +257,14 @@ export class Download {
       }
     };
     this.#proofWaiters.add(waiter);
-    await this.#unlessStalled(wait, stallMs, signal).finally(() =>
-      this.#proofWaiters.delete(waiter),
-    );
+    await this.#stalls
+      .unlessStalled(wait, stallMs, signal)
+      .finally(() => this.#proofWaiters.delete(waiter));
   }
 
   takeTicket(ticket: Uint8Array): void {
-    // The swarm of the whole blob takes over.
-    this.assembly?.abort();
-    this.assembly = null;
-    // Many ranges are read with one ticket, and every neighbour would check it each time.
-    if (ticket === this.#ticket && this.renewAt > 0) return;
-    this.#ticket = ticket;
-    this.renewAt = this.#env.clock.monotonic() + (ticketLifeMs * 2) / 3;
-    if (!this.isComplete) this.membership.renew(ticket);
+    const renewAtMs = this.#env.clock.monotonic() + (ticketLifeMs * 2) / 3;
+    this.dispatch({ type: "ticket", ticket, renewAtMs, hasSupernode: this.#owner.hasSupernode() });
   }
 
   /** Waits until all pieces of a range are stored. Throws like `read`. */
@@ -231,8 +299,8 @@ export class Download {
           digest: held.digest,
           reason,
         });
-        this.renewAt = 0;
-        this.#damaged(this);
+        this.dispatch({ type: "ticket-needed" });
+        this.#owner.damaged(this);
       }
     }
   }
@@ -246,68 +314,15 @@ export class Download {
   }
 
   #wait(piece: PieceIndex, stallMs: number, signal: AbortSignal): Promise<void> {
-    return this.#unlessStalled((until) => this.membership.wait(piece, until), stallMs, signal);
-  }
-
-  get #progress(): number {
-    return this.receivedBytes + this.#listSteps;
-  }
-
-  /**
-   * The arrival of any piece resets the stall timeout, and so does a step towards the list. A supernode that
-   * is waiting for the source does so for up to `sourceWaitMs`.
-   */
-  async #unlessStalled(
-    wait: (signal: AbortSignal) => Promise<void>,
-    stallMs: number,
-    signal: AbortSignal,
-  ): Promise<void> {
-    const { clock } = this.#env;
-    const giveUp = new AbortController();
-    const following = follow(giveUp, signal);
-    let received = this.#progress;
-    // Counting checks leaves out the time in which this process did not run.
-    let stalledMs = this.isPartial && this.#stall.received === received ? this.#stall.ms : 0;
-    let excused = { ms: 0, waits: this.#sourceWaits };
-    let peerPieces = Number.POSITIVE_INFINITY;
-    const check = (): void => {
-      stalledMs = this.#progress === received ? stalledMs + stallCheckMs : 0;
-      // Segments have their own timeouts.
-      if (this.assembly?.signal.aborted === false) stalledMs = 0;
-      received = this.#progress;
-      if (stalledMs === 0 || excused.waits !== this.#sourceWaits) {
-        excused = { ms: Math.min(stalledMs, sourceWaitMs - stallMs), waits: this.#sourceWaits };
-      }
-      if (stalledMs <= stallMs / 2) peerPieces = this.#peerPieces;
-      const ownMs = this.#peerPieces > peerPieces ? busySwarmFactor * stallMs : stallMs;
-      const limitMs = excused.ms + ownMs;
-      if (stalledMs < limitMs) timer = clock.timer(stallCheckMs, check);
-      else {
-        const message = `download stalled: no data received for ${limitMs} ms`;
-        giveUp.abort(new IoError("stalled", message));
-      }
-    };
-    let timer = clock.timer(stallCheckMs, check);
-    try {
-      await wait(giveUp.signal);
-    } finally {
-      this.#stall = { received, ms: Math.max(stalledMs - excused.ms, 0) };
-      timer.cancel();
-      following.stop();
-    }
-  }
-
-  /** The sum of the pieces that the neighbouring agents have announced. */
-  get #peerPieces(): number {
-    let pieces = 0;
-    for (const { link, have } of this.membership.neighbours()) {
-      if (link.role === "agent") pieces += have.count;
-    }
-    return pieces;
+    return this.#stalls.unlessStalled(
+      (until) => this.membership.wait(piece, until),
+      stallMs,
+      signal,
+    );
   }
 
   /** @deprecated Use `verifiedSources`. */
   get believed(): Set<string> {
-    return this.verifiedSources;
+    return new Set(this.verifiedSources);
   }
 }

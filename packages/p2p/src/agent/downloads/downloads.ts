@@ -5,6 +5,7 @@
 import { type Env, errorCode, errorMessage, IoError, ok, type Result } from "@sampan/env";
 import { SingleFlight } from "@sampan/env/async";
 import { type ByteRange, type Digest, pieceBytes, pieceRange } from "@sampan/oci/model";
+import { isCopyingSegments, type StoredState } from "../../core/blob-state.ts";
 import type { PieceIndex, PieceRun } from "../../core/index.ts";
 import { piecesOf } from "../../core/runs.ts";
 import type {
@@ -17,8 +18,6 @@ import type {
 import { overdraftBytes, segmentBytesMin } from "../../files/segments.ts";
 import type { HeldBlob, PieceStore } from "../../pieces/piece-store.ts";
 import { cutIntoPieces } from "../../source/piece-cutter.ts";
-import { canonicalName } from "../../source/registry-location.ts";
-import { givesSameParts } from "../../source/same-parts.ts";
 import type { Refusal, Source } from "../../source/source.ts";
 import { SourceDenylist } from "../../source/source-denylist.ts";
 import { isFileId } from "../../wire/file-id.ts";
@@ -27,7 +26,8 @@ import type { Permission } from "../access/permissions.ts";
 import { PartialNotes, type PartialState, parseNotes } from "../ranges/partial-notes.ts";
 import { PieceLists } from "../ranges/piece-lists.ts";
 import { isMostlyNeeded, lazyRun, planRead, type RangeRead } from "../ranges/range-reads.ts";
-import { Download } from "./download.ts";
+import { Admissions } from "./admissions.ts";
+import { Download, type DownloadOwner } from "./download.ts";
 
 export interface DownloadsDeps {
   readonly exchange: Pick<Exchange, "enter">;
@@ -38,7 +38,7 @@ export interface DownloadsDeps {
   /** Also counts an overloaded supernode, because every agent would read a whole file without it. */
   readonly hasFileSupernode?: () => boolean;
   /** Fills a download for which the supernode has only segments. */
-  readonly assemble?: (download: Download) => void;
+  readonly assemble: (download: Download, signal: AbortSignal) => void;
 }
 
 type Pieces = "all" | readonly PieceIndex[];
@@ -56,6 +56,15 @@ export class Downloads {
   readonly #all = new Map<Digest, Download>();
   readonly #opening = new SingleFlight<Digest, Download>();
   readonly #denylist: SourceDenylist;
+  readonly #admissions: Admissions;
+  /** The layer that now stores each segment's bytes. */
+  readonly #storedIn = new WeakMap<Download, Download>();
+  readonly #owner: DownloadOwner = {
+    hasSupernode: () => this.#deps.hasSupernode(),
+    damaged: (download) => this.#allowSourceIfAlone(download),
+    saveNotes: (download) => this.#note(download),
+    copySegments: (download, signal) => this.#deps.assemble(download, signal),
+  };
   /** Traffic of swarms that this node has left. */
   readonly #past: Record<PieceOrigin, number> = { peer: 0, source: 0, supernode: 0 };
 
@@ -63,6 +72,7 @@ export class Downloads {
     this.#env = env;
     this.#deps = deps;
     this.#denylist = new SourceDenylist(env.clock);
+    this.#admissions = new Admissions(env, deps.source);
     this.lists = new PieceLists(env.clock, deps.source);
   }
 
@@ -72,14 +82,14 @@ export class Downloads {
 
   /**
    * Opens the blob for one reader, until `close`. Throws IoError `disk-full` if it does not fit,
-   * `spoilt` if the registry is denylisted for this digest, `unproved` if the registry fails the
+   * `digest-mismatch` if the registry is denylisted for this digest, `unproved` if the registry fails the
    * proof of possession, or an error of the piece store or the source.
    */
   async open(wanted: BlobRequest, permission: Permission, part?: RangeRead): Promise<Download> {
     const { digest, registry } = wanted;
     if (this.#denylist.has(registry, digest)) {
       throw new IoError(
-        "spoilt",
+        "digest-mismatch",
         `digest mismatch: ${registry} recently served wrong content for ${digest}`,
       );
     }
@@ -94,13 +104,12 @@ export class Downloads {
         `size mismatch for ${digest}: ${download.bytes} bytes locally, ${permission.bytes} upstream`,
       );
     }
-    download.readers++;
+    download.dispatch({ type: "opened" });
     try {
-      await this.#requireProof(download, wanted, permission);
-      this.#recordProof(download, wanted);
-      download.wanted = wanted;
+      await this.#admissions.admit(download, wanted, permission);
+      download.useRequest(wanted);
       // A ticket for a part does not mean that the supernode has room for the whole.
-      const isAssembling = download.assembly?.signal.aborted === false;
+      const isAssembling = isCopyingSegments(download.state);
       if (!(wanted.isPart && isAssembling)) this.takePermission(download, permission);
       await this.#plan(download, permission, part);
     } catch (error) {
@@ -151,18 +160,14 @@ export class Downloads {
     const run = lazyRun(membership.held, part);
     if (run === null && download.isPartial) {
       await this.#reserve(download, "all");
-      membership.wantAll();
-      if (permission.isInSegments) this.#deps.assemble?.(download);
+      download.dispatch({ type: "all-wanted" });
+      if (permission.isInSegments) download.dispatch({ type: "segments-offered" });
     }
     if (run === null || !download.isPartial) {
       planRead(membership, { part: part ?? null, hasTicket, readers: download.readers });
       return;
     }
-    // The ticket may have expired, and a supernode that has just returned would not serve this node.
-    if (!hasTicket) {
-      download.isAlone = true;
-      membership.allowSource(Number.POSITIVE_INFINITY);
-    }
+    if (!hasTicket) download.dispatch({ type: "range-without-ticket" });
     await this.want(download, [run]).catch((error: unknown) => {
       // A layer that has filled the cache starts again, or no further range of it would be cached.
       const storedBytes = membership.held.have.count * pieceBytes(download.bytes);
@@ -182,45 +187,24 @@ export class Downloads {
     if (store.usage.bytes + download.missingBytes > store.usage.bytesMax) return;
     const held = await store.open(digest, bytes).catch(() => null);
     held?.release();
-    if (held !== null) download.membership.wantAll();
+    if (held !== null) download.dispatch({ type: "all-wanted" });
   }
 
   async #reserve(download: Download, pieces: Pieces): Promise<void> {
     (await this.#hold(download.membership.held, pieces)).release();
   }
 
-  #recordProof(
-    { awaitingProof, membership, verifiedSources }: Download,
-    wanted: BlobRequest,
-  ): void {
-    const name = canonicalName(wanted);
-    if (awaitingProof.has(name)) return;
-    awaitingProof.add(name);
-    void membership.complete.then((isWhole) => {
-      awaitingProof.delete(name);
-      const isAccepted = verifiedSources.has(wanted.registry.toLowerCase());
-      if (isWhole && isAccepted) this.#deps.source.markProved?.(wanted);
-    });
-  }
-
   takePermission(download: Download, { ticket, isInSegments }: Permission): void {
-    if (ticket === null) {
-      if (isInSegments && !download.isPartial) this.#deps.assemble?.(download);
-      return;
-    }
-    download.takeTicket(ticket);
-    this.#note(download);
-    if (!download.isAlone || !this.#deps.hasSupernode()) return;
-    download.isAlone = false;
-    download.membership.allowSource(0);
+    if (ticket !== null) download.takeTicket(ticket);
+    else if (isInSegments) download.dispatch({ type: "segments-offered" });
   }
 
   /** Frees the space of a segment that a layer has at `offset`, and seeds it from there. */
   storeIn(layer: Download, segment: Download, offset: number): void {
     const { held } = segment.membership;
     if (!this.#isOpen(layer) || !this.#isOpen(segment) || !segment.isComplete) return;
-    if (held.redirect === undefined || segment.storedIn !== null) return;
-    segment.storedIn = layer;
+    if (held.redirect === undefined || this.#storedIn.has(segment)) return;
+    this.#storedIn.set(segment, layer);
     held.redirect((start, end, into) =>
       layer.membership.held.read(offset + start, offset + end, into).catch((error: unknown) => {
         if (this.#isOpen(segment)) this.leave(segment);
@@ -233,52 +217,10 @@ export class Downloads {
     return this.#all.get(download.membership.held.digest) === download;
   }
 
-  /**
-   * Requires proof of possession. An attacker can run a registry that authorizes everything, and
-   * its clients must not get content from other registries. A ticket shows that the supernode has
-   * made this check, unless the supernode knew of no copy to compare with.
-   */
-  async #requireProof(
-    download: Download,
-    caller: BlobRequest,
-    { ticket }: Permission,
-  ): Promise<void> {
-    const { provenSources, verifiedSources, membership } = download;
-    const { held } = membership;
-    const registry = caller.registry.toLowerCase();
-    const isNew = (): boolean =>
-      verifiedSources.size === 0 && held.have.count === 0 && !held.proved;
-    const isGranted = ticket !== null && membership.isGrantedBy(ticket);
-    if (!isGranted && !verifiedSources.has(registry) && !isNew()) {
-      const mayCompare = (): boolean => held.proved || verifiedSources.size === 0;
-      const mayShow = !download.isLiedAbout && mayCompare();
-      const comparison = { caller, held, source: this.#deps.source };
-      const { signal } = new AbortController();
-      const areSame = mayShow && (await givesSameParts(this.#env.random, comparison, signal));
-      // The comparison drops corrupt pieces, and another registry may be accepted meanwhile.
-      const isAccepted = verifiedSources.has(registry) || (areSame ? mayCompare() : isNew());
-      if (!isAccepted) {
-        download.isLiedAbout ||= mayShow && !areSame;
-        throw new IoError("unproved", `${registry} did not prove that it has ${held.digest}`);
-      }
-    }
-    download.isMixed ||= verifiedSources.size > 0 && !verifiedSources.has(registry);
-    if (isGranted) provenSources.add(registry);
-    // Peers will supply the rest, so registries accepted without proof lose access.
-    if (ticket !== null && !held.proved) {
-      for (const other of verifiedSources)
-        if (!provenSources.has(other)) verifiedSources.delete(other);
-    }
-    verifiedSources.add(registry);
-    this.#note(download);
-  }
-
   close(download: Download): void {
-    download.readers--;
-    download.idleSince = this.#env.clock.monotonic();
+    download.dispatch({ type: "closed", nowMs: this.#env.clock.monotonic() });
     const { digest } = download.membership.held;
     if (this.#all.get(digest) !== download) return;
-    this.#note(download);
     this.#all.delete(digest);
     this.#all.set(digest, download);
   }
@@ -292,7 +234,7 @@ export class Downloads {
     const restored = held.proved || held.have.count === 0 ? null : parseNotes(held.notes ?? []);
     if (isActive() || (!held.proved && restored === null)) held.release();
     else if (restored !== null) this.#enterPartial(held, restored);
-    else this.#enter({ held, ticket: null, shared: true }, null);
+    else this.#enter({ held, ticket: null, shared: true }, {});
   }
 
   /** Returns true if this node has pieces of a partly read layer that this registry's clients may read. */
@@ -335,40 +277,34 @@ export class Downloads {
   /** Downloads the whole layer, so that its digest verifies a range. Throws IoError `disk-full`. */
   async verifyWhole(download: Download): Promise<void> {
     if (download.isPartial) await this.#reserve(download, "all");
-    download.isVerifying = true;
-    download.membership.wantAll();
+    download.dispatch({ type: "digest-needed" });
   }
 
   /** With a supernode, back-to-source reads need its grant. Without one, they are unlimited. */
   setHasSupernode(hasSupernode: boolean): void {
     for (const download of this.#all.values()) {
       if (!hasSupernode) this.#allowSourceIfAlone(download);
-      else if (!download.isComplete) {
-        download.isAlone = false;
-        download.membership.allowSource(0);
-        download.renewAt = 0;
-      }
+      else download.dispatch({ type: "supernode-returned" });
     }
   }
 
   /** Without a supernode, lets the source supply missing pieces, including corrupt ones. */
   #allowSourceIfAlone(download: Download): void {
-    if (download.isComplete || this.#deps.hasSupernode()) return;
+    if (this.#deps.hasSupernode()) return;
     if (isFileId(download.membership.held.digest) && this.#deps.hasFileSupernode?.()) return;
-    download.membership.allowSource(Number.POSITIVE_INFINITY);
+    download.dispatch({ type: "supernode-lost" });
   }
 
   /** A layer whose notes are lost could be served to the wrong clients after a restart. */
   #note(download: Download): void {
-    const { isComplete, isMixed, notes, verifiedSources } = download;
+    const { isComplete, notes, state } = download;
+    const { accepted, isMixed } = state.registries;
     if (isComplete || !this.#isOpen(download)) return;
-    notes
-      ?.update({ isMixed, registries: [...verifiedSources] }, download.list)
-      .catch((error: unknown) => {
-        const fields = { digest: download.membership.held.digest, reason: errorMessage(error) };
-        this.#env.log.warn("cannot record a partly read layer; deleting it", fields);
-        this.discard(download);
-      });
+    notes?.update({ isMixed, registries: [...accepted] }, state.list).catch((error: unknown) => {
+      const fields = { digest: download.membership.held.digest, reason: errorMessage(error) };
+      this.#env.log.warn("cannot record a partly read layer; deleting it", fields);
+      this.discard(download);
+    });
   }
 
   leave(download: Download): void {
@@ -423,7 +359,7 @@ export class Downloads {
     async function* read(range: ByteRange): AsyncGenerator<Uint8Array> {
       const response = await source.read(caller, range, signal);
       if (!response.ok) throw new IoError("refused", response.error.message);
-      download?.readFrom.add(caller.registry);
+      download?.dispatch({ type: "source-read", registry: caller.registry });
       yield* response.value;
     }
     // The digest verifies a whole download, so it does not wait for the registry's list.
@@ -457,9 +393,9 @@ export class Downloads {
       if (isLazy && !held.proved) return this.#enterPartial(held, null, ticket);
       const download = this.#enter(
         { held, ticket, shared: held.proved },
-        isInterrupted ? null : wanted,
+        { isMixed: isInterrupted },
       );
-      download.isMixed = isInterrupted;
+      if (!isInterrupted) download.useRequest(wanted);
       return download;
     });
   }
@@ -470,15 +406,8 @@ export class Downloads {
     ticket = restored?.ticket ?? null,
   ): Download {
     const signedHashes = restored?.signedHashes ?? [];
-    const download = this.#enter(
-      { held, ticket, shared: false, isOnDemand: true, signedHashes },
-      null,
-    );
-    download.notes = new PartialNotes(download.membership, restored);
-    download.list = restored?.list ?? null;
-    download.isMixed = restored?.isMixed ?? held.have.count > 0;
-    for (const registry of restored?.registries ?? []) download.verifiedSources.add(registry);
-    return download;
+    const blob = { held, ticket, shared: false, isOnDemand: true, signedHashes };
+    return this.#enter(blob, { isMixed: held.have.count > 0, ...restored }, restored);
   }
 
   /** Seeded blobs are in use and cannot be evicted, so this stops seeding until the pieces fit. */
@@ -500,8 +429,8 @@ export class Downloads {
         const borrowed = new Set(
           store.list().flatMap((blob) => (blob.isBorrowed ? blob.digest : [])),
         );
-        const takesSpace = ({ membership, storedIn }: Download): boolean =>
-          storedIn === null && !borrowed.has(membership.held.digest);
+        const takesSpace = (download: Download): boolean =>
+          !this.#storedIn.has(download) && !borrowed.has(download.membership.held.digest);
         if (canFit && this.#giveUpOffer(takesSpace)) continue;
         if (!isSegment) throw error;
         return await store.open(digest, bytes, overdraftBytes);
@@ -519,13 +448,11 @@ export class Downloads {
     return false;
   }
 
-  #enter(blob: SwarmBlob, wanted: BlobRequest | null): Download {
+  #enter(blob: SwarmBlob, stored: StoredState, noted: PartialState | null = null): Download {
     const { digest } = blob.held;
     const membership = this.#deps.exchange.enter(blob);
-    const download = new Download(this.#env, membership, (damaged) =>
-      this.#allowSourceIfAlone(damaged),
-    );
-    download.wanted = wanted;
+    const notes = blob.isOnDemand ? new PartialNotes(membership, noted) : null;
+    const download = new Download(this.#env, this.#owner, { membership, notes, stored });
     this.#all.set(digest, download);
     void download.membership.complete.then((isWhole) => {
       if (isWhole || this.#all.get(digest) !== download) return;
@@ -549,12 +476,13 @@ export class Downloads {
     const { wanted } = download;
     const hashes = wanted && !download.isComplete ? download.listFor(wanted) : null;
     // A running container goes on reading a layer that has lost its place in the cache.
-    if (wanted && hashes?.length && download.list?.registry === "") this.lists.add(wanted, hashes);
+    if (wanted && hashes?.length && download.state.list?.registry === "")
+      this.lists.add(wanted, hashes);
     this.#all.delete(download.membership.held.digest);
     addTo(this.#past, download.membership.traffic);
     if (isFileId(download.membership.held.digest)) return;
     for (const segment of this.#all.values())
-      if (segment.storedIn === download) this.leave(segment);
+      if (this.#storedIn.get(segment) === download) this.leave(segment);
   }
 }
 

@@ -47,6 +47,8 @@ export async function runUpkeep(env: Env, deps: UpkeepDeps, signal: AbortSignal)
 }
 
 async function runTicks(env: Env, deps: UpkeepDeps, signal: AbortSignal): Promise<void> {
+  /** The total traffic of each download that the supernodes have been sent. */
+  const reported = new WeakMap<Download, number>();
   while (await sleeps(env, tickMs, signal)) {
     const now = env.clock.monotonic();
     for (const download of deps.downloads) {
@@ -55,7 +57,7 @@ async function runTicks(env: Env, deps: UpkeepDeps, signal: AbortSignal): Promis
         // A layer that was read in ranges stays shared, without its demands and reserved space.
         if (download.notes !== null) void offer(env, deps, download.membership.held.digest);
       } else {
-        const moves = report(deps, download);
+        const moves = report(deps, download, reported);
         if (isTicketDue(deps, { download, moves }, now)) {
           void renewTicket(env, deps, download, signal);
         }
@@ -66,12 +68,13 @@ async function runTicks(env: Env, deps: UpkeepDeps, signal: AbortSignal): Promis
 }
 
 function isAbandoned(download: Download, now: number): boolean {
-  if (download.isComplete || download.readers > 0) return false;
-  if (download.isPartial) {
+  const { phase, readers } = download.state;
+  if (phase.type === "complete" || readers > 0) return false;
+  if (phase.type === "ranges") {
     const { held, pendingPieces } = download.membership;
     return now - download.idleSince > lingerMs && (pendingPieces > 0 || held.have.count === 0);
   }
-  if (download.isVerifying) return now - download.idleSince > verifyingMs;
+  if (phase.purpose === "verify") return now - download.idleSince > verifyingMs;
   const isNear = download.missingBytes <= download.bytes * finishShare;
   const idleTimeoutMs = isNear ? finishMs : lingerMs;
   return now - download.idleSince > idleTimeoutMs;
@@ -94,8 +97,9 @@ function isTicketDue({ supernodes }: UpkeepDeps, { download, moves }: Seen, now:
     const activeMs = download.membership.isProvisional ? ticketLifeMs : lingerMs;
     if (now - download.idleSince > activeMs) return false;
   }
-  if (now >= download.renewAt) return true;
-  return !moves && download.readers > 0 && now >= download.askedAt + retryMs;
+  const { askedAtMs, renewAtMs } = download.state.ticket;
+  if (now >= renewAtMs) return true;
+  return !moves && download.readers > 0 && now >= askedAtMs + retryMs;
 }
 
 async function renewTicket(
@@ -106,8 +110,7 @@ async function renewTicket(
 ): Promise<void> {
   const { wanted } = download;
   if (wanted === null) return;
-  download.askedAt = env.clock.monotonic();
-  download.renewAt = download.askedAt + retryMs;
+  download.dispatch({ type: "ticket-asked", nowMs: env.clock.monotonic(), retryMs });
   try {
     if (isFileId(wanted.digest)) {
       const ticket = await segments.renew(wanted, signal);
@@ -127,11 +130,15 @@ async function renewTicket(
 }
 
 /** Reports progress for `sampan swarm status`. Returns false if nothing has changed. */
-function report({ supernodes }: UpkeepDeps, download: Download): boolean {
+function report(
+  { supernodes }: UpkeepDeps,
+  download: Download,
+  reported: WeakMap<Download, number>,
+): boolean {
   const { peer, sent, source, supernode } = download.membership.traffic;
   const moved = peer + sent + source + supernode;
-  if (moved === download.reportedBytes) return false;
-  download.reportedBytes = moved;
+  if (moved === (reported.get(download) ?? 0)) return false;
+  reported.set(download, moved);
   const trackerMessage = { fromPeers: peer, fromSupernode: supernode, fromSource: source, sent };
   for (const { link } of supernodes.connections) {
     if (link !== null) download.membership.send(link, { type: "progress", ...trackerMessage });

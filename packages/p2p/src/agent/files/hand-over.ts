@@ -40,7 +40,7 @@ export async function* handOver(
     } catch (error) {
       if (errorCode(error) !== "corrupt" || ++repairs > repairsMax) throw error;
       // The repair needs a ticket.
-      source.download.renewAt = 0;
+      source.download.dispatch({ type: "ticket-needed" });
       continue;
     }
     const { file, have } = held;

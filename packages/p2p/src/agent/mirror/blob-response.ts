@@ -27,7 +27,7 @@ import { type BodyDeps, RefusedRead, readBody } from "./body.ts";
 import type { EarlyHeaders } from "./early-headers.ts";
 import { sendFailure, sendRefusal } from "./replies.ts";
 
-export interface Visit {
+export interface MirrorRequest {
   readonly request: IncomingMessage;
   readonly response: ServerResponse;
   /** Aborted when the container runtime disconnects. */
@@ -55,10 +55,10 @@ export type Candidates = readonly [BlobRequest, ...BlobRequest[]];
 export async function sendBlob(
   env: Env,
   deps: BlobResponseDeps,
-  visit: Visit,
+  incoming: MirrorRequest,
   candidates: Candidates,
 ): Promise<void> {
-  const { request, response, signal } = visit;
+  const { request, response, signal } = incoming;
   const [{ digest }] = candidates;
   // The reference has only a query, because the client may be using the mirror as its HTTP proxy.
   if (isOllama(request.headers["user-agent"]))
@@ -76,14 +76,15 @@ export async function sendBlob(
     response.flushHeaders();
   });
   const deadlineMs = deps.earlyHeaders.deadlineMs(request, digest);
-  const send = (given: Visit): Promise<void> => respond(env, deps, given, { candidates, head });
+  const send = (given: MirrorRequest): Promise<void> =>
+    respond(env, deps, given, { candidates, head });
   try {
-    await (deadlineMs === null ? send(visit) : beginWithin(env, deadlineMs, visit, send));
+    await (deadlineMs === null ? send(incoming) : beginWithin(env, deadlineMs, incoming, send));
   } catch (error) {
     // Only a challenge makes a snapshotter replace its token.
     if (!(error instanceof RefusedRead) || error.refusal.status !== 401 || response.headersSent)
       throw error;
-    sendRefusal(response, visit.present(error.refusal), "blob-unknown");
+    sendRefusal(response, incoming.present(error.refusal), "blob-unknown");
   } finally {
     early?.cancel();
     if (isEarly && !response.writableEnded && !signal.aborted) deps.earlyHeaders.failed(digest);
@@ -94,18 +95,18 @@ export async function sendBlob(
 async function beginWithin(
   env: Env,
   ms: number,
-  visit: Visit,
-  send: (visit: Visit) => Promise<void>,
+  incoming: MirrorRequest,
+  send: (incoming: MirrorRequest) => Promise<void>,
 ): Promise<void> {
   const late = new AbortController();
   const timer = env.clock.timer(ms, () => {
-    if (visit.response.headersSent) return;
+    if (incoming.response.headersSent) return;
     late.abort(
       new IoError("stalled", `the blob has just failed, and did not begin within ${ms} ms`),
     );
   });
   try {
-    await withAnySignal([visit.signal, late.signal], (signal) => send({ ...visit, signal }));
+    await withAnySignal([incoming.signal, late.signal], (signal) => send({ ...incoming, signal }));
   } catch (error) {
     throw late.signal.aborted ? late.signal.reason : error;
   } finally {
@@ -116,20 +117,23 @@ async function beginWithin(
 async function respond(
   env: Env,
   deps: BlobResponseDeps,
-  visit: Visit,
+  incoming: MirrorRequest,
   { candidates, head }: { readonly candidates: Candidates; readonly head: Head },
 ): Promise<void> {
-  const { request, response, signal } = visit;
+  const { request, response, signal } = incoming;
   const found = await findFirst(deps.access, withNeed(candidates, request), signal);
   if (!found.ok) {
-    sendRefusal(response, visit.present(found.error), "blob-unknown");
+    sendRefusal(response, incoming.present(found.error), "blob-unknown");
     return;
   }
   const { permission, wanted } = found.value;
   const { digest, registry } = wanted;
   const { bytes } = permission;
   if (bytes === 0 && digest !== computeDigest(new Uint8Array(0), digestAlgorithm(digest))) {
-    throw new IoError("spoilt", `digest mismatch: ${registry} has no content for ${digest}`);
+    throw new IoError(
+      "digest-mismatch",
+      `digest mismatch: ${registry} has no content for ${digest}`,
+    );
   }
   const rangeHeader = rangeHeaderOf(request, digest);
   const parsed = parseRanges(rangeHeader, bytes);
@@ -169,7 +173,7 @@ async function respond(
       parsed.type === "multipart" ? parsed.ranges : parsed.type === "partial" ? [parsed.range] : [];
     const watched = { headers: request.headers, wanted, permission };
     const ended = deps.starts.watch({ ...watched, ranges: isOpenEnded ? [] : ranges });
-    await sendBody(visit, writeHead, body).finally(ended);
+    await sendBody(incoming, writeHead, body).finally(ended);
   }
   response.end();
 }
@@ -223,7 +227,7 @@ function headersOf(digest: Digest): Record<string, string | number> {
 
 /** Delays the headers until the first chunk, so an early failure can still set the status. */
 async function sendBody(
-  { response, signal }: Visit,
+  { response, signal }: MirrorRequest,
   writeHead: () => void,
   body: AsyncIterable<Uint8Array>,
 ): Promise<void> {

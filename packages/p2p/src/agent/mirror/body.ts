@@ -16,6 +16,7 @@ import {
   digestAlgorithm,
   pieceRange,
 } from "@sampan/oci/model";
+import type { Verdict } from "../../core/blob-access.ts";
 import type { PieceIndex } from "../../core/index.ts";
 import { piecesOf } from "../../core/runs.ts";
 import type { Membership } from "../../exchange/exchange.ts";
@@ -25,6 +26,7 @@ import type { PieceStore } from "../../pieces/piece-store.ts";
 import type { Refusal, Source } from "../../source/source.ts";
 import type { BlobRequest } from "../../wire/messages.ts";
 import type { Permission } from "../access/permissions.ts";
+import { unproved } from "../downloads/admissions.ts";
 import type { Download } from "../downloads/download.ts";
 import type { Downloads } from "../downloads/downloads.ts";
 import type { Segments } from "../downloads/segments.ts";
@@ -77,7 +79,7 @@ const supernodeStallMs = 15_000;
 /** Maximum consecutive source reads that return no data. */
 const vainReadsMax = 2;
 /** The blob was deleted during the read, so the rest would not match the bytes already sent. */
-const spoiltCodes: ReadonlySet<string> = new Set(["spoilt", "forgotten"]);
+const deletedCodes: ReadonlySet<string> = new Set(["digest-mismatch", "forgotten"]);
 const fallbackMessage =
   "P2P download failed; reading the rest of the blob from the upstream registry";
 
@@ -120,8 +122,10 @@ export async function* readBody(
     }
     const fields = { digest: wanted.digest, position, code: error.code, reason: error.message };
     // The pieces of a range were verified one by one, so they stand if a full disk deletes the layer.
-    const isSpoilt = isClosed(request) ? error.code === "spoilt" : spoiltCodes.has(error.code);
-    if (position > range.start && isSpoilt) {
+    const isMismatch = isClosed(request)
+      ? error.code === "digest-mismatch"
+      : deletedCodes.has(error.code);
+    if (position > range.start && isMismatch) {
       env.log.warn(
         "aborting a blob response: the bytes already sent do not match the digest",
         fields,
@@ -165,7 +169,7 @@ async function findList(
     .findList(wanted, permission.bytes, signal)
     .catch((error: unknown) => {
       const hasSwarm = permission.ticket !== null || permission.isInSegments === true;
-      if (signal.aborted || !hasSwarm || errorCode(error) === "spoilt") throw error;
+      if (signal.aborted || !hasSwarm || errorCode(error) === "digest-mismatch") throw error;
       return null;
     });
   if (found?.ok === false) throw waitOf(found.error) ?? new RefusedRead(found.error);
@@ -179,7 +183,7 @@ async function requireProof(
   signal: AbortSignal,
 ): Promise<void> {
   const { permission, wanted } = request;
-  const isKnown = (): boolean => download.isComplete || download.listFor(wanted) !== null;
+  const isKnown = (): boolean => download.mayServe(wanted, true).type !== "wait";
   if (isKnown()) return;
   const ask = (): boolean =>
     permission.ticket !== null && hasSupernode() && download.membership.askList();
@@ -196,11 +200,43 @@ async function requireProof(
   await download.waitForProof(wanted, { goesOn: () => true, stallMs: supernodeStallMs }, signal);
 }
 
-/** Throws IoError `unproved` unless the list confirms the stored pieces of a range. */
+/** Resolves once the client may get these stored bytes. Throws IoError `unproved`, or like `Download.read`. */
+async function requireServable(
+  { clock }: Env,
+  deps: BodyDeps,
+  {
+    download,
+    request,
+    range,
+  }: { readonly download: Download; readonly request: BodyRequest; readonly range: ByteRange },
+  signal: AbortSignal,
+): Promise<void> {
+  const { permission, wanted } = request;
+  const { membership } = download;
+  const decide = (): Verdict => download.mayServe(wanted, isClosed(request));
+  // A read may have repaired a piece of a complete layer, which must then be verified again.
+  if (decide().type === "wait") await requireProof(deps, { download, request }, signal);
+  let verdict = decide();
+  if (verdict.type === "verify-first" && verdict.needsSignature) {
+    if (download.state.registries.isMixed) requireHashes(membership, range);
+    const timeoutMs = permission.ticket !== null && deps.hasSupernode() ? stallMs : 0;
+    await verifyCached(clock, membership, { range, timeoutMs }, signal);
+    verdict = decide();
+  }
+  if (verdict.type === "verify-first") {
+    await requireListed(deps, download, range, verdict.hashes);
+    verdict = decide();
+  }
+  // Another registry may have supplied the blob since, while this client's has proved nothing.
+  if (verdict.type === "no" || verdict.type === "wait") throw unproved(wanted);
+}
+
+/** Throws IoError `unproved` unless the list, or else signed hashes, confirm the pieces of a range. */
 async function requireListed(
   { downloads }: BodyDeps,
   download: Download,
-  { range, wanted }: Pick<BodyRequest, "range" | "wanted">,
+  range: ByteRange,
+  hashes: Uint8Array | null,
 ): Promise<void> {
   const { membership } = download;
   const { held } = membership;
@@ -211,10 +247,8 @@ async function requireListed(
       .digest();
   };
   for (const piece of piecesOf(runOf(held.bytes, range))) {
-    if (download.isComplete) return;
-    const hashes = download.listFor(wanted);
-    if (hashes?.length === 0 && !membership.isWithheld(piece)) continue;
-    if (hashes?.length) {
+    if (hashes === null && !membership.isWithheld(piece)) continue;
+    if (hashes !== null) {
       if (isListed(hashes, piece, held.hash(piece) ?? (await hashOf(piece)))) continue;
       if (download.isPartial) downloads.discard(download);
     }
@@ -244,7 +278,7 @@ async function isCached({ store }: BodyDeps, digest: Digest): Promise<boolean> {
 }
 
 function mismatch(digest: Digest): IoError {
-  return new IoError("spoilt", `digest mismatch: the content does not match ${digest}`);
+  return new IoError("digest-mismatch", `digest mismatch: the content does not match ${digest}`);
 }
 
 /** Verifies a response whose first `sent` bytes came from the piece store. */
@@ -280,7 +314,8 @@ async function* verifyRest(
 }
 
 async function requireVerified({ complete, held }: Membership): Promise<void> {
-  if (!(await complete)) throw new IoError("spoilt", `cannot verify the digest of ${held.digest}`);
+  if (!(await complete))
+    throw new IoError("digest-mismatch", `cannot verify the digest of ${held.digest}`);
   // `complete` settles only once, and a piece may have been replaced since.
   if (!(await held.prove())) throw mismatch(held.digest);
 }
@@ -294,7 +329,7 @@ function requireHashes({ held }: Membership, range: ByteRange): void {
 }
 
 async function* readStored(
-  { clock }: Env,
+  env: Env,
   deps: BodyDeps,
   request: BodyRequest,
   signal: AbortSignal,
@@ -304,21 +339,13 @@ async function* readStored(
   const download = await downloads.open(wanted, permission, request);
   const patienceMs = (): number => (hasSupernode() ? supernodeStallMs : stallMs);
   const isPart = isClosed(request);
-  const verify = async (part: ByteRange): Promise<void> => {
-    if (!isPart || download.isComplete) return;
-    if (download.isMixed) requireHashes(download.membership, part);
-    const hasSigner = permission.ticket !== null && hasSupernode();
-    const hasList = Boolean(download.listFor(wanted)?.length);
-    // A piece needs its signed hash if the list is empty, or if it may be from another registry.
-    if (!download.isMixed && (hasList || !hasSigner)) return;
-    const timeoutMs = hasSigner ? stallMs : 0;
-    await verifyCached(clock, download.membership, { range: part, timeoutMs }, signal);
-  };
   try {
     const rangeBytes = range.end - range.start;
     if (isPart) await requireProof(deps, { download, request }, signal);
-    if (rangeBytes <= atOnceBytesMax && isPart) await download.fetch(range, patienceMs(), signal);
-    await verify(range);
+    if (rangeBytes <= atOnceBytesMax && isPart) {
+      await download.fetch(range, patienceMs(), signal);
+      await requireServable(env, deps, { download, request, range }, signal);
+    }
     const isLarge = rangeBytes >= large.rangeBytesMin && download.readers <= large.readersMax;
     const bufferBytes = isLarge ? large.chunkBytes : Math.min(chunkBytes, rangeBytes);
     let into = Buffer.allocUnsafe(bufferBytes);
@@ -329,20 +356,8 @@ async function* readStored(
         { into, stallMs: patienceMs() },
         signal,
       );
-      if (isPart && !download.isComplete) {
-        const part = { start, end: start + chunk.length };
-        // The read may have repaired a piece of a complete layer, which must then be verified again.
-        await requireProof(deps, { download, request }, signal);
-        await verify(part);
-        await requireListed(deps, download, { range: part, wanted });
-      }
-      // Another registry may have supplied the blob since, while this client's has proved nothing.
-      if (!download.verifiedSources.has(wanted.registry.toLowerCase())) {
-        throw new IoError(
-          "unproved",
-          `${wanted.registry} did not prove that it has ${wanted.digest}`,
-        );
-      }
+      const part = { start, end: start + chunk.length };
+      await requireServable(env, deps, { download, request, range: part }, signal);
       start += chunk.length;
       if (start === range.end && isWhole(request)) {
         await unlessAborted(requireVerified(download.membership), signal);

@@ -19,7 +19,7 @@ import {
 } from "../access/logins.ts";
 import type { Routes } from "../access/token-routes.ts";
 import type { RuntimePulls } from "../preheat/runtime-pulls.ts";
-import { type BlobResponseDeps, sendBlob, type Visit } from "./blob-response.ts";
+import { type BlobResponseDeps, type MirrorRequest, sendBlob } from "./blob-response.ts";
 import { EarlyHeaders } from "./early-headers.ts";
 import type { Manifests } from "./manifests.ts";
 import type { PulledNames } from "./pulled-names.ts";
@@ -91,8 +91,8 @@ export function createMirror(
       }
       return options.asksForLogins ? withOwnChallenge(request, registry, refusal) : refusal;
     };
-    const visit = { request, response, signal: gone.signal, present };
-    answer(env, deps, visit, target).catch((error: unknown) => {
+    const incoming = { request, response, signal: gone.signal, present };
+    answer(env, deps, incoming, target).catch((error: unknown) => {
       if (gone.signal.aborted) return;
       // An error without a code is a bug and ends the process.
       if (errorCode(error) === null) throw error;
@@ -121,10 +121,10 @@ export function createMirror(
 async function answer(
   env: Env,
   deps: MirrorDeps,
-  visit: Visit,
+  incoming: MirrorRequest,
   target: ReturnType<typeof parseTarget>,
 ): Promise<void> {
-  const { request, response } = visit;
+  const { request, response } = incoming;
   const isRead = request.method === "GET" || request.method === "HEAD";
   if (isTokenRequest(request) && (isRead || request.method === "POST"))
     await sendToken(request, response);
@@ -138,36 +138,37 @@ async function answer(
   else if (!deps.runtimePulls.authorize(request, target.value)) {
     const headers = { "www-authenticate": 'Basic realm="sampan-agent"' };
     sendFailure(response, { error: "unauthorized", headers });
-  } else if (target.value.type === "manifest") await sendManifest(deps, visit, target.value);
-  else if (target.value.type === "referrers") await sendReferrers(deps.routes, visit, target.value);
-  else await sendNamedOrInferredBlob(env, deps, visit, target.value);
+  } else if (target.value.type === "manifest") await sendManifest(deps, incoming, target.value);
+  else if (target.value.type === "referrers")
+    await sendReferrers(deps.routes, incoming, target.value);
+  else await sendNamedOrInferredBlob(env, deps, incoming, target.value);
 }
 
 async function sendNamedOrInferredBlob(
   env: Env,
   deps: MirrorDeps,
-  visit: Visit,
+  incoming: MirrorRequest,
   { digest, registry, repository }: Extract<Target, { type: "blob" }>,
 ): Promise<void> {
-  const { request } = visit;
+  const { request } = incoming;
   const parsed = { registry, repository, digest, credential: credentialOf(request) };
   const inferred = namesRegistry(request)
     ? null
     : await deps.pulledNames.infer(requestedName(request), parsed);
-  if (inferred === null) return await sendBlob(env, deps, visit, [parsed]);
+  if (inferred === null) return await sendBlob(env, deps, incoming, [parsed]);
   const present = (refusal: Refusal): Refusal => {
-    const shown = withoutRegistryChallenge(request, visit.present(refusal));
+    const shown = withoutRegistryChallenge(request, incoming.present(refusal));
     // stargz-snapshotter reports only the status.
     if (shown.status === 403)
       env.log.warn("mirror request refused", { path: request.url, reason: shown.message });
     return shown;
   };
-  await sendBlob(env, deps, { ...visit, present }, inferred);
+  await sendBlob(env, deps, { ...incoming, present }, inferred);
 }
 
 async function sendManifest(
   { manifests, pulledNames }: MirrorDeps,
-  { present, request, response, signal }: Visit,
+  { present, request, response, signal }: MirrorRequest,
   { reference, registry, repository }: Extract<Target, { type: "manifest" }>,
 ): Promise<void> {
   const { accept = "" } = request.headers;

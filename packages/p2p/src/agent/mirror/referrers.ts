@@ -8,14 +8,14 @@ import { declinedText } from "../../source/refusals.ts";
 import type { FoundReferrers, ReferrersRequest, Refusal } from "../../source/source.ts";
 import { credentialOf } from "../access/logins.ts";
 import type { Routes } from "../access/token-routes.ts";
-import type { Visit } from "./blob-response.ts";
+import type { MirrorRequest } from "./blob-response.ts";
 import { sendRefusal } from "./replies.ts";
 import type { Target } from "./target.ts";
 
 /** Throws the source's IoError if neither a supernode nor the source is reachable. */
 export async function sendReferrers(
   routes: Routes,
-  { present, request, response, signal }: Visit,
+  { present, request, response, signal }: MirrorRequest,
   { digest, query, registry, repository }: Extract<Target, { type: "referrers" }>,
 ): Promise<void> {
   const wanted = { registry, repository, digest, query, credential: credentialOf(request) };

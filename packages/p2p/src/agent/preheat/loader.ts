@@ -74,7 +74,7 @@ export function createAgentLoader(env: Env, deps: AgentLoaderDeps): Loader {
       signal.throwIfAborted();
       const piece = pieces[index] ?? 0;
       // Tickets are renewed with this credential, which may have been replaced.
-      download.wanted = request();
+      download.useRequest(request());
       try {
         // Reading one byte waits for the piece, and repairs it if the stored copy is corrupt.
         const { start } = pieceRange(download.bytes, piece);

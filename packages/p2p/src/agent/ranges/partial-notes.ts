@@ -4,6 +4,7 @@
 // A change of registries is noted before any piece that follows from it is stored. Otherwise the clients
 // of an earlier registry could read that piece after a crash.
 
+import type { PieceList } from "../../core/blob-state.ts";
 import type { Membership } from "../../exchange/exchange.ts";
 import type { HashBatch } from "../../exchange/signed-hashes.ts";
 
@@ -12,12 +13,6 @@ export interface Origins {
   readonly registries: readonly string[];
   /** False if every piece was read for one and the same registry. */
   readonly isMixed: boolean;
-}
-
-/** The hashes that verify the ranges of a layer. See the `piece-list` message. */
-export interface PieceList {
-  readonly hashes: Uint8Array;
-  readonly registry: string;
 }
 
 export interface PartialState extends Origins {

@@ -96,7 +96,7 @@ export class PieceLists {
     return true;
   }
 
-  /** Streams the layer once for all callers. Throws IoError `spoilt` if it does not match its digest. */
+  /** Streams the layer once for all callers. Throws IoError `digest-mismatch` if it does not match its digest. */
   compute(layer: RawLayer, signal: AbortSignal): Promise<Uint8Array> {
     const { bytes, wanted } = layer;
     const key = keyOf(wanted);
@@ -124,7 +124,7 @@ export class PieceLists {
     });
   }
 
-  /** Yields a range, after checking the pieces that contain it. Throws IoError `spoilt`. */
+  /** Yields a range, after checking the pieces that contain it. Throws IoError `digest-mismatch`. */
   async *read(
     { bytes, read, wanted }: RawLayer,
     { hashes, range }: { readonly hashes: Uint8Array; readonly range: ByteRange },
@@ -143,7 +143,10 @@ export class PieceLists {
         if (filled < content.length) break;
         if (!isListed(hashes, piece.index, createHash("sha256").update(content).digest())) {
           const what = `piece ${piece.index} of ${wanted.digest}`;
-          throw new IoError("spoilt", `${what} from ${wanted.registry} does not match its hash`);
+          throw new IoError(
+            "digest-mismatch",
+            `${what} from ${wanted.registry} does not match its hash`,
+          );
         }
         yield content.subarray(Math.max(range.start - piece.start, 0), range.end - piece.start);
         if (piece.end >= range.end) return;
@@ -162,7 +165,10 @@ function keyOf({ digest, registry }: BlobRequest): string {
 }
 
 function mismatch({ digest, registry }: BlobRequest): IoError {
-  return new IoError("spoilt", `digest mismatch: ${registry} served wrong content for ${digest}`);
+  return new IoError(
+    "digest-mismatch",
+    `digest mismatch: ${registry} served wrong content for ${digest}`,
+  );
 }
 
 function pieceAt(bytes: number, position: number): ByteRange & { readonly index: number } {

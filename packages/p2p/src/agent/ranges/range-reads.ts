@@ -78,7 +78,7 @@ export interface Verification {
 
 /**
  * A read of a range does not wait for the whole digest, so its cached pieces must first
- * match their signed hashes. Throws IoError `stalled` after `timeoutMs`, or `spoilt` on a mismatch.
+ * match their signed hashes. Throws IoError `stalled` after `timeoutMs`, or `digest-mismatch` on a mismatch.
  */
 export async function verifyCached(
   clock: Clock,

@@ -5,9 +5,7 @@ import { randomBytes } from "node:crypto";
 import { test } from "node:test";
 import type { Clock } from "@sampan/env";
 import { computeDigest, pieceBytes } from "@sampan/oci/model";
-import type { Membership } from "../../exchange/exchange.ts";
 import { allFeatures } from "../../wire/features.ts";
-import { Download } from "../downloads/download.ts";
 import { MiB } from "../testing/parts.ts";
 import { play, type VirtualAgent, type VirtualCluster } from "../testing/virtual-cluster.ts";
 
@@ -140,18 +138,6 @@ test("a range of a complete layer with a damaged piece costs only that piece", (
     first.pieces.damage(digest, 3 * piece);
     await read(cluster.agent("a", first.pieces), 3);
     ok(cluster.source.sentBytes < 2 * size, `${cluster.source.sentBytes} bytes`);
-  }));
-
-test("an empty list verifies nothing under an unproven ticket", () =>
-  play(async ({ world }) => {
-    const trust = { opening: 1, isSure: true };
-    const membership = { complete: new Promise(() => undefined), trust } as unknown as Membership;
-    const download = new Download(world.env, membership, () => undefined);
-    const wanted = { registry: "registry.example", repository: "app", digest, credential: "" };
-    download.setList({ hashes: new Uint8Array(), registry: "" });
-    equal(download.listFor(wanted)?.length, 0);
-    trust.isSure = false;
-    equal(download.listFor(wanted), null);
   }));
 
 test("a range waits for the digest while a whole pull streams the same pieces", () =>

@@ -206,7 +206,7 @@ export class SourceFetch {
   }
 
   /** Reads these pieces ahead of the others. `isPart` if their reader takes no others. */
-  hurry(run: PieceRun, isPart: boolean): void {
+  prioritize(run: PieceRun, isPart: boolean): void {
     this.#hasPartReaders ||= isPart;
     this.wanted.add(run);
   }

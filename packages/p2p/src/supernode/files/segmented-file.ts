@@ -160,7 +160,7 @@ export class SegmentedFile {
     if (offset > held.start && this.#readerBefore(offset) === null) {
       const { bytes, have } = held.swarm.membership.held;
       const first = pieceIndexAt(bytes, segmentAt(offset, bytesMax, bytes).start - held.start);
-      held.swarm.hurry({ first, count: have.length - first });
+      held.swarm.prioritize({ first, count: have.length - first });
     }
     for (const size of segmentSizes.filter((each) => each <= bytesMax)) {
       const copy = await this.#copy(caller, held, offset, size);

@@ -98,7 +98,7 @@ export function createSupernodeLoader(env: Env, deps: SupernodeLoaderDeps): Load
       const missing = new Set(wanted);
       const admit = async (): Promise<Digest> => {
         granted(await swarms.admit(request(), bytes, { part }), subject);
-        for (const run of runsOf(missing)) swarms.get(digest)?.hurry(run);
+        for (const run of runsOf(missing)) swarms.get(digest)?.prioritize(run);
         return digest;
       };
       const isDone = ({ have }: HeldBlob): boolean => {

@@ -95,5 +95,5 @@ async function verified({ bytes, digest }: Layer, read: ReadHeld): Promise<Diges
 }
 
 function mismatch(): IoError {
-  return new IoError("spoilt", "digest mismatch in the node's content");
+  return new IoError("digest-mismatch", "digest mismatch in the node's content");
 }

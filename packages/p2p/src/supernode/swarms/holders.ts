@@ -33,7 +33,7 @@ const trialMs = 3_000;
 /** Replaces both timeouts if no other node and no registry can supply the layer. */
 const lastResortMs = 60_000;
 /** How long a holder is passed over: for one layer after a stall, and for all after wrong content. */
-const pauseMs = { stalled: 60_000, spoilt: 600_000 };
+const pauseMs = { stalled: 60_000, mismatch: 600_000 };
 /** Holders are invited to a swarm with fewer members than this. */
 const seedersAim = 4;
 const inviteWaitMs = 1_000;
@@ -121,7 +121,7 @@ export class Holders {
 
   /**
    * Runs `work` with one node after another until it succeeds, and returns null if it never does.
-   * Nodes that stall get a second, longer try. `work` throws IoError `spoilt` for wrong content.
+   * Nodes that stall get a second, longer try. `work` throws IoError `digest-mismatch` for wrong content.
    */
   async fromAny<Value>(
     layer: Layer,
@@ -188,9 +188,13 @@ export class Holders {
     if (!(error instanceof IoError)) throw error;
     const code = errorCode(error);
     if (code === "stalled") this.#stalls.set(stallKey(holder, digest), true, pauseMs.stalled);
-    if (code === "spoilt") holder.pausedUntil = this.#env.clock.monotonic() + pauseMs.spoilt;
+    if (code === "digest-mismatch")
+      holder.pausedUntil = this.#env.clock.monotonic() + pauseMs.mismatch;
     const fields = { digest, node: holder.link.node, reason: error.message };
-    this.#env.log[code === "spoilt" ? "warn" : "info"]("cannot copy a layer from a node", fields);
+    this.#env.log[code === "digest-mismatch" ? "warn" : "info"](
+      "cannot copy a layer from a node",
+      fields,
+    );
   }
 
   async #copyFrom(holder: Holder, held: HeldBlob, deadline: number): Promise<void> {
@@ -215,7 +219,8 @@ export class Holders {
     for (const result of await Promise.allSettled(Array.from({ length: piecesMax }, work))) {
       if (result.status === "rejected") throw result.reason;
     }
-    if (!(await held.prove())) throw new IoError("spoilt", "digest mismatch in the node's content");
+    if (!(await held.prove()))
+      throw new IoError("digest-mismatch", "digest mismatch in the node's content");
   }
 
   async #copyPiece(holder: Holder, held: HeldBlob, piece: PieceIndex, deadline: number) {

@@ -284,7 +284,7 @@ export class Swarm {
       this.membership.send(link, { type: "grant-source", pieces });
     } else if (trackerMessage.type === "want") {
       if (!trackerMessage.only) void this.readAll();
-      this.hurry(trackerMessage, trackerMessage.only, link.supports("piece-list"));
+      this.prioritize(trackerMessage, trackerMessage.only, link.supports("piece-list"));
     } else if (trackerMessage.type === "ask-list") {
       this.#lists.add(link);
       this.#beginCheck();
@@ -297,10 +297,10 @@ export class Swarm {
    * Reads these pieces from the source ahead of the others, which are read only if they must be.
    * `knowsLists` is false for an older agent, which serves a range as soon as it has the pieces.
    */
-  hurry(run: PieceRun, isPart = !this.#sourceFetch.isWhole, knowsLists = true): void {
+  prioritize(run: PieceRun, isPart = !this.#sourceFetch.isWhole, knowsLists = true): void {
     if (run.count === 0) return;
     const check = this.#check;
-    const read = (): void => this.#sourceFetch.hurry(run, isPart);
+    const read = (): void => this.#sourceFetch.prioritize(run, isPart);
     if (isPart) this.#beginCheck();
     const { digest, proved } = this.membership.held;
     const needsList = isPart && knowsLists && !proved && !isFileId(digest);

@@ -134,7 +134,7 @@ export class S3Upload implements BlobUpload {
         await this.#deleteLeftovers();
       });
     } finally {
-      await this.#letGo();
+      await this.#release();
     }
   }
 
@@ -152,12 +152,12 @@ export class S3Upload implements BlobUpload {
     } catch (error) {
       this.#fail("close", error);
     } finally {
-      await this.#letGo();
+      await this.#release();
     }
     if (this.#failure !== null) throw this.#failure;
   }
 
-  async #letGo(): Promise<void> {
+  async #release(): Promise<void> {
     this.#closed = true;
     await Promise.all(this.#onTheWay);
     this.#outside.onClose();
