@@ -1,4 +1,5 @@
-import { ok } from "node:assert/strict";
+import { equal, ok } from "node:assert/strict";
+import { execFileSync } from "node:child_process";
 import { test } from "node:test";
 import { setImmediate } from "node:timers/promises";
 import { limitHeap, semiSpaceBytes, trimOnGrowth } from "./heap.ts";
@@ -15,6 +16,29 @@ test("the young generation stops growing at its limit while objects survive", as
   }
   ok(semiSpaceBytes() < 2.5 * limit, `${semiSpaceBytes()} bytes with a limit of ${limit}`);
 });
+
+const situations = {
+  "before the event loop runs": "",
+  "after a thread has started": `
+    for (let turn = 0; turn < 100; turn += 1) await setImmediate(new Array(10_000));
+    await once(new Worker("", { eval: true }), "exit");`,
+};
+for (const [name, prelude] of Object.entries(situations)) {
+  test(`the young generation does not grow beyond its limit ${name}`, () => {
+    // The test runner starts its own processes with a large young generation.
+    const script = `
+      import { once } from "node:events";
+      import { setImmediate } from "node:timers/promises";
+      import { Worker } from "node:worker_threads";
+      import { limitHeap, semiSpaceBytes } from "${new URL("./heap.js", import.meta.url)}";
+      limitHeap({ heapGrowthPercent: 100, semiSpaceBytes: 1 });
+      ${prelude}
+      const before = semiSpaceBytes();
+      Array.from({ length: 300_000 }, (_, n) => ({ list: [n] }));
+      process.stdout.write(String(Math.round(semiSpaceBytes() / before)));`;
+    equal(String(execFileSync(process.execPath, ["--input-type=module", "--eval", script])), "1");
+  });
+}
 
 test("the allocator is trimmed after the process has grown", async () => {
   let trims = 0;

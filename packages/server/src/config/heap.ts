@@ -1,4 +1,4 @@
-// Limits the memory that V8 and the allocator keep in a server's process.
+// Limits the memory that V8 and the allocator keep in a server or a long command.
 
 import { PerformanceObserver } from "node:perf_hooks";
 import { getHeapSpaceStatistics, setFlagsFromString } from "node:v8";
@@ -13,12 +13,13 @@ const trimStepBytes = 32 * 1024 * 1024;
  */
 export function limitHeap(plan: Pick<MemoryPlan, "heapGrowthPercent" | "semiSpaceBytes">): void {
   setFlagsFromString(`--heap-growing-percent=${plan.heapGrowthPercent}`);
-  let factor = 2;
-  afterCollections(() => {
-    const wanted = semiSpaceBytes() * 1.5 > plan.semiSpaceBytes ? 1 : 2;
-    if (wanted !== factor) setFlagsFromString(`--semi-space-growth-factor=${wanted}`);
-    factor = wanted;
-  });
+  const setGrowth = (factor: number) => setFlagsFromString(`--semi-space-growth-factor=${factor}`);
+  const adjust = () => setGrowth(semiSpaceBytes() * 1.5 > plan.semiSpaceBytes ? 1 : 2);
+  // Collections are reported through the event loop, which does not run while modules load.
+  setGrowth(1);
+  afterCollections(adjust);
+  // Node 20 resets the factor of the whole process whenever a thread starts.
+  process.on("worker", (worker) => worker.once("online", adjust));
 }
 
 /** Returns the capacity of one of the young generation's two halves. */
