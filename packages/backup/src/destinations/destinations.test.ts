@@ -26,6 +26,19 @@ destinationConformance("directory", async (t) =>
   createDirectoryDestination(join(await temporaryFolder(t), "new", "folder")),
 );
 
+test("a directory reads files of any size in bounded pieces", async (t) => {
+  const destination = createDirectoryDestination(await temporaryFolder(t));
+  const pieceBytes = 256 * 1024;
+  for (const bytes of [0, 1, pieceBytes, 2 * pieceBytes + 1]) {
+    const content = Buffer.alloc(bytes, "content");
+    await destination.write("file", content);
+    const pieces = [];
+    for await (const piece of (await destination.read("file")) ?? []) pieces.push(piece);
+    assert.deepEqual(Buffer.concat(pieces), content);
+    assert.equal(pieces.length, Math.ceil(bytes / pieceBytes));
+  }
+});
+
 test("only its owner can read a backup, and the leftovers of a killed one are removed", async (t) => {
   const folder = await temporaryFolder(t);
   await mkdir(join(folder, "lost+found"), { mode: 0o700 });

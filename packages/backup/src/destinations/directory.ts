@@ -47,9 +47,18 @@ export function createDirectoryDestination(directory: string): Destination {
     if (file === null) return null;
     return (async function* () {
       try {
-        yield* file.createReadStream({ highWaterMark: readBytes });
+        // A full-size buffer for each small blob would make V8 collect its whole heap all the time.
+        for (let { size: rest } = await file.stat(); rest > 0; ) {
+          const buffer = Buffer.allocUnsafeSlow(Math.min(rest, readBytes));
+          const { bytesRead } = await file.read(buffer, 0, buffer.length, null);
+          if (bytesRead === 0) return;
+          rest -= bytesRead;
+          yield buffer.subarray(0, bytesRead);
+        }
       } catch (error) {
         throw explain("read", path, error);
+      } finally {
+        await file.close();
       }
     })();
   }

@@ -3,6 +3,7 @@
 import { createBackup, describeMissingBlobs } from "@sampan/backup";
 import { errorMessage } from "@sampan/env";
 import { backupsPath, backupTextCharsMax } from "@sampan/registry/schema";
+import { limitHeap, planMemory } from "@sampan/server/config";
 import { checkBackupDestination, checkBlobOverlap } from "@sampan/server/config/backup";
 import { connect, type ServerOptions } from "../admin/client/server-client.ts";
 import { binarySize } from "../admin/client/sizes.ts";
@@ -33,6 +34,7 @@ export async function create(
   const { config, location, access } = await readTarget(terminal, text, options);
   const refusal = await checkBackupDestination(config, location);
   if (refusal !== null) throw new CommandFailure(refusal, 2);
+  limitHeap(planMemory(config));
   const server = await connect(terminal, options);
   // The report is for the registry's status page, so its failure does not fail the backup.
   const report = ({ error, warning }: { error?: string; warning?: string }) => {

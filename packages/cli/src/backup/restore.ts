@@ -1,6 +1,6 @@
 // `sampan backup restore`: writes a backup into an empty installation, without a running server.
 
-import { settingNames } from "@sampan/server/config";
+import { limitHeap, planMemory, settingNames, trimOnGrowth } from "@sampan/server/config";
 import { backupPassphraseSettingNames, backupS3SettingNames } from "@sampan/server/config/backup";
 import type { Command } from "commander";
 import { binarySize } from "../admin/client/sizes.ts";
@@ -79,8 +79,10 @@ async function runRestore(
     throw new CommandFailure("specify the new installation's data directory with --data", 2);
   }
   const source = await readAccess(config, parseLocation(location));
+  limitHeap(planMemory(config));
   const { createNodeEnv } = await import("@sampan/env/node");
-  const { restoreBackup } = await import("@sampan/server/roles/restore");
+  const { restoreBackup, trimAllocator } = await import("@sampan/server/roles/restore");
+  trimOnGrowth(() => void trimAllocator());
   const stream = terminal.logStream === null ? {} : { stream: terminal.logStream };
   const env = createNodeEnv({
     service: "restore",

@@ -1,6 +1,6 @@
 // `sampan store rebuild`: brings images back from the blob store, without a running server.
 
-import { limitHeap, planMemory, readRegistrySecrets } from "@sampan/server/config";
+import { limitHeap, planMemory, readRegistrySecrets, trimOnGrowth } from "@sampan/server/config";
 import type { OmissionReason, Rebuilt } from "@sampan/server/roles/rebuild";
 import type { Command } from "commander";
 import { confirm } from "../admin/client/results.ts";
@@ -52,7 +52,10 @@ async function runRebuild(terminal: Terminal, options: RebuildOptions): Promise<
   limitHeap(planMemory(config));
   if (config.data === null) throw new CommandFailure("specify the data directory with --data", 2);
   const { createNodeEnv } = await import("@sampan/env/node");
-  const { rebuildStore, hasLosses, omissionReasons } = await import("@sampan/server/roles/rebuild");
+  const { rebuildStore, hasLosses, omissionReasons, trimAllocator } = await import(
+    "@sampan/server/roles/rebuild"
+  );
+  trimOnGrowth(() => void trimAllocator());
   const stream = terminal.logStream === null ? {} : { stream: terminal.logStream };
   const env = createNodeEnv({
     service: "rebuild",

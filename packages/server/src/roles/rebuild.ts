@@ -27,6 +27,7 @@ import type { Records } from "../storage/records.ts";
 import { explainUnfinishedRestore } from "../storage/unfinished-restore.ts";
 import { prepareRecords } from "./registry-preparation.ts";
 
+export { trimAllocator } from "@sampan/kv/engine/rocksdb";
 export {
   hasLosses,
   type OmissionReason,

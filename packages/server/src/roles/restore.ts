@@ -40,6 +40,8 @@ import { holdsAnything } from "../storage/cluster-note.ts";
 import { openRecords } from "../storage/open-records.ts";
 import type { Records } from "../storage/records.ts";
 
+export { trimAllocator } from "@sampan/kv/engine/rocksdb";
+
 export interface RestoreRole {
   /** Locates the target's metadata store and blob store. */
   readonly config: Config;
