@@ -116,7 +116,7 @@ test("a node seeding hundreds of blobs is idle until a peer needs one", () => {
     seeks += actions.filter(({ type }) => type === "seek").length;
   }
   assert.ok(ticks < 100, `${ticks} ticks`);
-  assert.ok(seeks < 200 * 20, `${seeks} questions for neighbours`);
+  assert.equal(seeks, 0);
 
   const joined = { mayReceive: true, have: new PieceSet(pieces), ...near };
   const offers = mesh.step({ type: "joined", swarm: 7, peer: 1, ...joined }, hour);

@@ -6,7 +6,7 @@ import { FanOut } from "./fan-out.ts";
 import { onOffer, passHeld, respond, respondToAll } from "./held-offers.ts";
 import { idleUntil } from "./idle.ts";
 import type { Mesh, MeshAction, MeshEvent, MeshOptions, Ms, PeerNumber } from "./mesh.ts";
-import { ban, pruneNeighbours, removeNeighbour, seek } from "./neighbours.ts";
+import { ban, removeNeighbour, seek } from "./neighbours.ts";
 import { act, type NodeState } from "./node-state.ts";
 import {
   expireUploads,
@@ -130,7 +130,6 @@ function handleSwarm(state: NodeState, swarm: SwarmState, event: OfSwarm): void 
       if (swarm.neighbour(event.peer) !== null) return;
       swarm.join(event.peer, event);
       state.up.backoffUntil = 0;
-      pruneNeighbours(state, swarm);
       return;
     case "stored":
       stored(state, swarm, event);

@@ -43,7 +43,7 @@ export function onDemand({ now }: NodeState, swarm: SwarmState, demand: Demand):
     return;
   }
   swarm.progressAt = now;
-  swarm.seeking.nextAt = now;
+  swarm.seekAt = now;
   for (let piece = 0; piece < have.length; piece++) {
     if (demand.only && !demanded.has(piece)) wanted.delete(piece);
     else if (!demand.only) swarm.wantAgain(piece);

@@ -1,9 +1,8 @@
 // Idle detection. A node usually has only blobs that no reader or peer needs. It then sleeps until a
-// message arrives or the next search for neighbours is due.
+// message arrives.
 
 import { isUpToDate } from "./announcements.ts";
 import type { Ms } from "./mesh.ts";
-import { isSeeking } from "./neighbours.ts";
 import type { NodeState } from "./node-state.ts";
 import type { SwarmState } from "./swarm-state.ts";
 
@@ -11,12 +10,8 @@ import type { SwarmState } from "./swarm-state.ts";
 export function idleUntil(state: NodeState): Ms {
   const { up, now, swarms } = state;
   if (up.outgoing.length + up.offers > 0) return now;
-  let until = Number.POSITIVE_INFINITY;
-  for (const swarm of swarms.values()) {
-    if (!isIdle(state, swarm)) return now;
-    if (isSeeking(state, swarm)) until = Math.min(until, swarm.seeking.nextAt);
-  }
-  return until;
+  for (const swarm of swarms.values()) if (!isIdle(state, swarm)) return now;
+  return Number.POSITIVE_INFINITY;
 }
 
 /** True if nothing is left to download and no announcement is pending. */

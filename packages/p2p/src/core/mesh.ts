@@ -33,7 +33,7 @@ export interface MeshOptions {
   readonly superSeeds: boolean;
   /** Maximum pieces in flight to all neighbours together. */
   readonly sendingMax: number;
-  /** An agent seeks neighbours while it has under 1.5 times this many, and keeps at most twice. */
+  /** A swarm with this many neighbours is scheduled as a large one. With 0, none are sought. */
   readonly neighboursAim: number;
 }
 
@@ -152,7 +152,7 @@ export type MeshAction =
       readonly peers: readonly PeerNumber[];
       readonly pieces: readonly PieceIndex[];
     })
-  /** Request more neighbours from the supernode. */
+  /** The download needs neighbours. This repeats every second; see `Neighbourhood.need`. */
   | (About & { readonly type: "seek" })
   /** Drop this neighbour from this swarm in favour of a better one. */
   | (With & { readonly type: "drop" })

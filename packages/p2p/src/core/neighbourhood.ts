@@ -111,13 +111,13 @@ export class Neighbourhood<Node> {
     candidates: readonly Candidate<Node>[],
     now: Ms,
   ): NeighbourhoodAction<Node>[] {
-    const isNeeded = swarm !== null && this.#needs.has(swarm);
+    // If the blob is already complete, its members probably have the other layers too.
+    const isNeeded = swarm !== null && this.isDownloading;
     const wanted = isNeeded ? this.#linksWanted(swarm, now) : idleLinks - this.#links.size;
     this.#dialsPaidAt = Math.max(this.#dialsPaidAt, now);
-    const allowed = neighboursMax - Math.ceil((this.#dialsPaidAt - now) / dialEveryMs);
     const unknown = candidates.filter(({ node }) => !this.#links.has(node));
     const actions: NeighbourhoodAction<Node>[] = [];
-    for (const candidate of mostlyNear(unknown, Math.min(wanted, allowed))) {
+    for (const candidate of mostlyNear(unknown, Math.min(wanted, this.#dialsAllowed(now)))) {
       if (this.#links.has(candidate.node)) continue;
       if (isNeeded && this.#links.size === neighboursMax) {
         const worst = this.#leastUseful(now);
@@ -131,7 +131,8 @@ export class Neighbourhood<Node> {
       this.#dialsPaidAt += dialEveryMs;
       actions.push({ type: "dial", node: candidate.node });
     }
-    if (isNeeded) this.#settledAt = actions.length === 0 ? now : now + answerMs.supernode;
+    if (swarm !== null)
+      this.#settledAt = isNeeded && actions.length > 0 ? now + answerMs.supernode : now;
     return actions;
   }
 
@@ -227,6 +228,14 @@ export class Neighbourhood<Node> {
     return Math.max(common, this.#isRare(swarm, serving) ? dialsMax.rare : 0);
   }
 
+  /** The last dials are spent one at a time, so that every blob without a holder gets one. */
+  #dialsAllowed(now: Ms): number {
+    const left = neighboursMax - Math.ceil((this.#dialsPaidAt - now) / dialEveryMs);
+    const lacking = [...this.#needs.keys()].filter((swarm) => !this.#holders.has(swarm));
+    const reserved = Math.min(lacking.length, neighboursMax - servingMin);
+    return Math.max(left - reserved, Math.min(left, 1));
+  }
+
   /** The number of links that share a current or recent download, or were just dialed for one. */
   #serving(now: Ms): number {
     let count = 0;
@@ -237,7 +246,7 @@ export class Neighbourhood<Node> {
   /** In a small cluster, a blob that most neighbours share is not rare. */
   #isRare(swarm: SwarmNumber, serving: number): boolean {
     const holders = this.#holdersOf(swarm);
-    return holders < holdersMin && 2 * holders <= serving;
+    return this.#needs.has(swarm) && holders < holdersMin && 2 * holders <= serving;
   }
 
   /** Only the side that dialed closes an idle link, so no node takes away what another keeps. */

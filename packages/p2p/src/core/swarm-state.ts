@@ -116,8 +116,8 @@ export class SwarmState {
   readonly source = { allowed: 0, reading: 0, askedAt: 0, pausedUntil: 0 };
   /** The pieces that are being read from the source. */
   readonly atSource = new Set<PieceIndex>();
-  /** When to seek neighbours next, and how many there were at the last search. */
-  readonly seeking = { nextAt: 0, everyMs: 0, found: -1 };
+  /** When the next `seek` action is due. */
+  seekAt: Ms = 0;
   /** When the last piece arrived, from any origin. */
   progressAt: Ms;
   readonly #byPeer = new Map<PeerNumber, Neighbour>();

@@ -15,6 +15,8 @@ const defaultThresholds = { bytesPerMs: 25_000, downloadBytes: 512 * MiB, peerBy
 /** One more thread is allowed for each such speed, which is about half of what one can handle. */
 const threadBytesPerMs = 200_000;
 const threadsMax = 3;
+/** The links that a node opens in all. Data links get the places that control links leave. */
+const dialedMax = 64;
 /** A data link that delivers no piece for this long is idle or broken, and is closed. */
 export const dataLinkIdleMs = 10_000;
 /** The delay before a peer whose data link failed is dialed again. */
@@ -22,6 +24,8 @@ const redialMs = 60_000;
 
 export interface DataLinksDeps {
   readonly threads: ThreadOptions;
+  /** Returns the number of control links that this node has opened. */
+  readonly controlLinks: () => number;
   readonly ban: (peer: Peer, reason: string) => void;
   readonly onClosed: (link: DataLink) => void;
 }
@@ -84,6 +88,7 @@ export class DataLinks {
     if (load.bytesPerMs < least.bytesPerMs || load.downloadBytes < least.downloadBytes) return;
     if (peer.receivedBytes < least.peerBytes || !peer.link.supports("requests")) return;
     if (peer.link.address === "" || nowMs < (this.#redialAtMs.get(peer) ?? 0)) return;
+    if (this.#links.size + this.#deps.controlLinks() >= dialedMax) return;
     this.#redialAtMs.set(peer, nowMs + redialMs);
     try {
       this.#dial(peer, this.#pickThread(load));
@@ -94,8 +99,12 @@ export class DataLinks {
 
   sweep(): void {
     const oldestMs = this.#env.clock.monotonic() - dataLinkIdleMs;
+    let places = dialedMax - this.#deps.controlLinks();
     for (const [peer, { link, activeMs, isHealthy }] of this.#links) {
-      if (!peer.gone && activeMs >= oldestMs) continue;
+      if (!peer.gone && activeMs >= oldestMs && places > 0) {
+        places -= 1;
+        continue;
+      }
       link.close("idle");
       if (isHealthy) this.#redialAtMs.delete(peer);
     }

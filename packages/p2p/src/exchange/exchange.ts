@@ -116,8 +116,8 @@ export interface Membership {
   /** Returns the peers known to be in the swarm, with their bitfields. */
   neighbours(): Iterable<{ readonly link: Link; readonly have: PieceSet }>;
   /**
-   * Enters the swarm with these peers, dialing a few at a time if necessary. An unreachable peer is
-   * backed off, however often it is listed.
+   * Offers members of the swarm as neighbours. The node dials as many as it needs. An unreachable
+   * peer is backed off, however often it is listed.
    */
   addPeers(peers: readonly PeerAddress[]): void;
   /** @deprecated Use `addPeers`. */

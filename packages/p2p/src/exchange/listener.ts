@@ -36,6 +36,8 @@ export class Listener {
       requests.receiverOf(peer).handle(message);
     else if (message.type === "data-link-accepted") requests.dataLinks?.onAccepted(peer);
     else if (message.type === "enter") this.#deps.peers.entered(peer, message);
+    else if (message.type === "neighbours" && peer.link.role === "supernode")
+      this.#deps.peers.addPeers(null, message.peers);
     else if ("channel" in message) this.#aboutSwarm(peer, message);
     else this.#deps.others(peer.link, message);
   }

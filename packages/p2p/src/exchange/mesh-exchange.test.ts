@@ -276,19 +276,17 @@ test("a neighbour that does not answer is dialed again after a while only", () =
     assert.deepEqual(dials, [0, 1, 3, 7]);
   }));
 
-test("a link over which nothing is shared any more is closed", () =>
+test("a repeated enter gets no second response", () =>
   inCluster(17, async (cluster, world) => {
     const blob = cluster.blob(MiB);
     const agent = await cluster.agent();
-    await cluster.enter(agent, blob);
+    const membership = await cluster.enter(agent, blob);
     const puppet = await cluster.puppet(agent);
     enterAs(puppet, blob, {});
-    await world.env.clock.sleep(100_000);
-    assert.equal(puppet.types().includes("bye"), false);
-    puppet.link.send({ type: "leave", channel: 7 });
-    const before = world.nowMs();
-    assert.equal(await puppet.link.closed, "idle");
-    assert.equal(Math.round((world.nowMs() - before) / 10_000), 6);
+    enterAs(puppet, blob, {});
+    await world.env.clock.sleep(3_000);
+    assert.equal(puppet.types().filter((type) => type === "enter").length, 1);
+    assert.ok([...membership.neighbours()].some(({ link }) => link.node === puppet.node));
   }));
 
 test("a peer that sends unrequested data is disconnected", () =>

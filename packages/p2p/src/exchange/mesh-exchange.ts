@@ -55,6 +55,7 @@ class MeshExchange implements Exchange {
       buffers: this.#buffers,
       limit: new RateLimiter(clock, options.downloadRate),
       threads: options.threads,
+      controlLinks: () => this.#peers.dialedCount,
       dispatch,
       ban: (peer, reason) => this.#peers.ban(peer, reason),
     });
@@ -69,6 +70,7 @@ class MeshExchange implements Exchange {
       dispatch,
       zone: options.zone,
       swarms: this.#byDigest,
+      swarmsByNumber: this.#swarms,
       handle: (peer, message) => listener.handleMessage(peer, message),
       onSessionEnd: (session) => this.#onSessionEnd(session),
     });
@@ -104,6 +106,7 @@ class MeshExchange implements Exchange {
       this.#dispatch({ type: "demand", swarm: number, ...noPieces, only: true });
     this.#peers.announce(swarm);
     if (held.have.isFull) swarm.prove();
+    else if (blob.ticket !== null && !swarm.isOnDemand) this.#peers.links?.need(swarm);
     return swarm;
   }
 
@@ -153,6 +156,7 @@ class MeshExchange implements Exchange {
 
   #left(swarm: Swarm): void {
     this.#swarms.delete(swarm.number);
+    this.#peers.links?.done(swarm);
     for (const session of [...swarm.sessions.values()]) this.#peers.leave(session);
     this.#byDigest.delete(swarm.held.digest);
     this.#dispatch({ type: "close", swarm: swarm.number });
@@ -206,7 +210,7 @@ class MeshExchange implements Exchange {
         swarm.announce(action.peers, action.pieces);
         break;
       case "seek":
-        swarm.askSupernode({ type: "seek" });
+        this.#peers.links?.need(swarm);
         break;
       case "ask-source":
         swarm.askSupernode({ type: "ask-source", pieces: action.pieces });
@@ -215,6 +219,7 @@ class MeshExchange implements Exchange {
         swarm.readSource(action.first, action.count);
         break;
       case "complete":
+        this.#peers.links?.done(swarm);
         swarm.prove();
         break;
       default: {
@@ -227,6 +232,7 @@ class MeshExchange implements Exchange {
   #performWith(session: PeerSession, action: Extract<MeshAction, { readonly peer: number }>): void {
     const { link } = session.peer;
     const channel = session.swarm.number;
+    if (action.type === "take" || action.type === "send") this.#peers.links?.used(session);
     switch (action.type) {
       case "offer": {
         const { count } = action;

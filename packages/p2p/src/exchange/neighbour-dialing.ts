@@ -8,8 +8,6 @@ import type { Dialer, Link } from "../wire/link.ts";
 import type { NodeId, PeerAddress } from "../wire/messages.ts";
 
 const dialingMax = 8;
-/** Maximum queued addresses. Further ones are dropped; the mesh will seek neighbours again. */
-const queuedMax = 256;
 const dialMsMax = 5_000;
 const backoff = { firstMs: 1_000, maxMs: 60_000 };
 /** Maximum nodes in the backoff table. */
@@ -23,7 +21,8 @@ interface Failure {
 export interface DialingDeps {
   readonly dialer: Dialer;
   readonly dialed: (link: Link) => void;
-  readonly failed: (node: NodeId) => void;
+  /** Called after each dial, whatever its outcome. */
+  readonly ended: (node: NodeId) => void;
 }
 
 export class NeighbourDialing {
@@ -40,15 +39,19 @@ export class NeighbourDialing {
     this.#deps = deps;
   }
 
-  /** Returns false if the node is backed off, the queue is full, or dialing has stopped. */
-  dial(peer: PeerAddress): boolean {
-    const { node } = peer;
-    if (this.#dials.get(node) !== undefined) return true;
+  /** Returns false if the node is being dialed or is backed off. */
+  mayDial(node: NodeId): boolean {
+    if (this.#dials.get(node) !== undefined) return false;
     const failure = this.#failures.get(node);
-    const rests = failure !== undefined && failure.untilMs > this.#env.clock.monotonic();
-    if (rests || this.#slots.waiting >= queuedMax || this.#closing.signal.aborted) return false;
-    void this.#dials.run(node, () => this.#slots.run(1, () => this.#dial(peer)));
-    return true;
+    return failure === undefined || failure.untilMs <= this.#env.clock.monotonic();
+  }
+
+  /** The queue needs no limit of its own, because each dial counts as a neighbour. */
+  dial(peer: PeerAddress): void {
+    void this.#dials.run(peer.node, async () => {
+      await this.#slots.run(1, () => this.#dial(peer));
+      this.#deps.ended(peer.node);
+    });
   }
 
   close(): void {
@@ -69,7 +72,6 @@ export class NeighbourDialing {
       this.#failures.delete(node);
     } catch (error) {
       this.#failed(node);
-      this.#deps.failed(node);
       this.#env.log.debug("cannot connect to a peer", { address, error: errorMessage(error) });
     } finally {
       timer.cancel();

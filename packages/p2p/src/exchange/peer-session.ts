@@ -25,10 +25,6 @@ export class Peer {
   readonly claims = new Map<Channel, Claim>();
   /** Total pieces of all blobs in `claims`. */
   claimedPieces = 0;
-  /** The number of swarms that both nodes are in. */
-  shared = 0;
-  /** Monotonic time since which no swarm has been shared. */
-  idleSinceMs: number;
   gone = false;
   receivedBytes = 0;
   /** Receives the pieces that arrive on `link`. It is created with the first one. */
@@ -38,10 +34,9 @@ export class Peer {
   /** How the peer wants the piece that it requested last. The mesh decides before the next request. */
   lastRequest: Delivery = plainDelivery;
 
-  constructor(number: PeerNumber, link: Link, nowMs: number) {
+  constructor(number: PeerNumber, link: Link) {
     this.number = number;
     this.link = link;
-    this.idleSinceMs = nowMs;
   }
 }
 
@@ -94,6 +89,8 @@ export class PeerSession {
   mayReceive = false;
   /** True if the peer has been sent this node's pieces and gets further announcements. */
   informed = false;
+  /** Monotonic time since which neither side could receive a piece. */
+  unusedSinceMs: number | null = null;
   readonly uploads = new Map<PieceIndex, Upload>();
   /** Pieces whose signed hash the peer already has. */
   readonly knowsHash: PieceSet;

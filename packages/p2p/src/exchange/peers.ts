@@ -3,15 +3,15 @@
 import { assert, type Env } from "@sampan/env";
 import { BoundedCache } from "@sampan/env/cache";
 import { type Digest, pieceCount } from "@sampan/oci/model";
-import { type MeshEvent, type PeerNumber, PieceSet } from "../core/index.ts";
+import { type MeshEvent, type PeerNumber, PieceSet, type SwarmNumber } from "../core/index.ts";
 import { isFileId } from "../wire/file-id.ts";
 import type { Link } from "../wire/link.ts";
 import type { Message, MessageOf, NodeId, PeerAddress } from "../wire/messages.ts";
+import { AgentLinks, distance } from "./agent-links.ts";
 import { Announcer } from "./announcer.ts";
 import { Claims } from "./claims.ts";
 import type { ExchangeDeps } from "./exchange.ts";
 import type { Swarm } from "./membership.ts";
-import { NeighbourDialing } from "./neighbour-dialing.ts";
 import { type Claim, Peer, PeerSession, type Right } from "./peer-session.ts";
 import { ticketLeftMs } from "./ticket-time.ts";
 
@@ -19,8 +19,8 @@ import { ticketLeftMs } from "./ticket-time.ts";
 const claimsMax = 4_096;
 /** Maximum pieces across all of one peer's swarms. Each costs one bit. */
 const claimedPiecesMax = 4 * 1024 * 1024;
-/** A link between agents that share no swarm is closed after this time. */
-const idleMsMax = 60_000;
+/** A session between agents ends when neither could receive a piece for this long. */
+const unusedMsMax = 60_000;
 /** Close reason for a duplicate link. It is sent on the wire, and the other side matches on it. */
 export const linkedTwice = "twice";
 const banMs = 60_000;
@@ -32,6 +32,7 @@ const revokedMax = 1_000;
 export interface PeersDeps extends Pick<ExchangeDeps, "node" | "signer" | "verifier" | "dialer"> {
   readonly zone: string;
   readonly swarms: ReadonlyMap<Digest, Swarm>;
+  readonly swarmsByNumber: ReadonlyMap<SwarmNumber, Swarm>;
   readonly dispatch: (event: MeshEvent) => void;
   readonly handle: (peer: Peer, message: Message) => void;
   /** Cancels the session's transfers. */
@@ -39,15 +40,14 @@ export interface PeersDeps extends Pick<ExchangeDeps, "node" | "signer" | "verif
 }
 
 export class Peers {
+  /** Null on a supernode, which accepts every agent and dials none. */
+  readonly links: AgentLinks | null;
   readonly #env: Env;
   readonly #deps: PeersDeps;
-  readonly #dialing: NeighbourDialing;
   readonly #announcer: Announcer;
   readonly #claims = new Claims();
   readonly #peers = new Map<PeerNumber, Peer>();
   readonly #byNode = new Map<NodeId, Peer>();
-  /** Swarms to enter with a node once it is connected. */
-  readonly #pendingSwarms = new Map<NodeId, Set<Swarm>>();
   /** Monotonic time at which each ban ends. */
   readonly #banned = new BoundedCache<NodeId, number>({ max: bannedMax });
   /** Openings that this supernode revoked after a digest mismatch. */
@@ -62,11 +62,16 @@ export class Peers {
       swarms: deps.swarms,
       enter: (swarm, peer) => this.#enter(swarm, peer),
     });
-    this.#dialing = new NeighbourDialing(env, {
-      dialer: deps.dialer,
-      dialed: (link) => this.attach(link),
-      failed: (node) => this.#pendingSwarms.delete(node),
-    });
+    this.links =
+      deps.signer !== null
+        ? null
+        : new AgentLinks(env, {
+            ...deps,
+            peers: this.#byNode,
+            attach: (link) => this.attach(link),
+            enter: (swarm, peer) => this.#enter(swarm, peer),
+            close: (peer, reason) => this.#close(peer, reason),
+          });
   }
 
   attach(link: Link): void {
@@ -76,21 +81,18 @@ export class Peers {
       return;
     }
     this.#peersMade += 1;
-    const peer = new Peer(this.#peersMade, link, this.#env.clock.monotonic());
+    const peer = new Peer(this.#peersMade, link);
     const before = this.#byNode.get(link.node);
     this.#peers.set(peer.number, peer);
     this.#byNode.set(link.node, peer);
     if (before !== undefined) this.#close(before, linkedTwice);
     void link.closed.then((reason) => this.#gone(peer, reason));
+    this.links?.connected(peer);
     link.receive((message) => {
       if (!peer.gone) this.#deps.handle(peer, message);
     });
     this.#shareClock(link);
     if (link.role === "supernode") this.#announcer.connected(peer);
-    for (const swarm of this.#pendingSwarms.get(link.node) ?? []) {
-      if (this.#deps.swarms.get(swarm.held.digest) === swarm) this.#enter(swarm, peer);
-    }
-    this.#pendingSwarms.delete(link.node);
   }
 
   /** A data link grants nothing: it carries only what its node requests on the control link. */
@@ -135,19 +137,23 @@ export class Peers {
     this.#announcer.announce(swarm);
   }
 
-  addPeers(swarm: Swarm, addresses: readonly PeerAddress[]): void {
-    for (const address of addresses) {
-      const { node } = address;
-      if (node === this.#deps.node || this.#isBanned(node)) continue;
-      const peer = this.#byNode.get(node);
-      if (peer !== undefined) this.#enter(swarm, peer);
-      else if (this.#dialing.dial(address)) this.#enterOnConnect(swarm, node);
-    }
+  /** Offers members of a swarm, or any agents if it is null, as neighbours. */
+  addPeers(swarm: Swarm | null, addresses: readonly PeerAddress[]): void {
+    const others = addresses.filter(
+      ({ node }) => node !== this.#deps.node && !this.#isBanned(node),
+    );
+    this.links?.introduced(swarm, others);
+  }
+
+  /** The number of control links that this node has opened. */
+  get dialedCount(): number {
+    return [...this.#peers.values()].filter(({ link }) => link.dialed).length;
   }
 
   /** Handles a peer's `enter`. A repeated `enter` replaces the earlier one. */
   entered(peer: Peer, message: MessageOf<"enter">): void {
     const { channel, digest, bytes } = message;
+    const wasJoined = Boolean(this.#claims.find(peer, digest)?.session);
     for (const before of [peer.claims.get(channel), this.#claims.find(peer, digest)]) {
       if (before !== undefined) this.hasLeft(before);
     }
@@ -167,7 +173,10 @@ export class Peers {
     }
     const right = this.#rightOf(peer, digest, message.ticket);
     const claim = this.#claims.keep(peer, message, have, right);
-    if (swarm !== undefined) this.#join(swarm, claim);
+    if (swarm === undefined) return;
+    // The peer still has this node's `enter`. Two nodes that both answered again would never stop.
+    if (wasJoined) swarm.sessions.set(peer.number, new PeerSession(swarm, peer));
+    this.#join(swarm, claim);
   }
 
   /** Records a revoked opening on a supernode. See `SwarmDeps`. */
@@ -226,27 +235,26 @@ export class Peers {
     this.#close(peer, reason);
   }
 
-  /** Expires tickets and closes idle links. */
+  /** Expires tickets, unused sessions and idle links. */
   sweep(): void {
     const now = this.#env.clock.monotonic();
     for (const swarm of this.#deps.swarms.values()) {
       for (const session of swarm.sessions.values()) {
         // This node's own ticket may have changed too.
         if (session.claim !== null) this.#updateRight(session, session.claim);
+        if (this.links === null || isOfUse(swarm, session)) session.unusedSinceMs = null;
+        else if (session.unusedSinceMs === null) session.unusedSinceMs = now;
+        else if (now - session.unusedSinceMs > unusedMsMax) this.leave(session);
       }
     }
     this.#announcer.sweep();
-    for (const peer of this.#peers.values()) {
-      this.#shareClock(peer.link);
-      const isNeighbour = peer.link.role === "agent" && this.#deps.signer === null;
-      if (peer.shared > 0) peer.idleSinceMs = now;
-      else if (isNeighbour && now - peer.idleSinceMs > idleMsMax) this.#close(peer, "idle");
-    }
+    for (const peer of this.#peers.values()) this.#shareClock(peer.link);
+    this.links?.tick();
   }
 
   close(): void {
     this.#isClosed = true;
-    this.#dialing.close();
+    this.links?.close();
     for (const peer of [...this.#peers.values()]) this.#close(peer, "the node is shutting down");
   }
 
@@ -267,12 +275,6 @@ export class Peers {
   /** Agents have no use for each other's time. */
   #shareClock(link: Link): void {
     if (link.role === "supernode" || this.#deps.signer !== null) link.shareClock();
-  }
-
-  #enterOnConnect(swarm: Swarm, node: NodeId): void {
-    const swarms = this.#pendingSwarms.get(node);
-    if (swarms === undefined) this.#pendingSwarms.set(node, new Set([swarm]));
-    else swarms.add(swarm);
   }
 
   /** Sends an empty bitfield, because the peer's ticket has not been seen yet. */
@@ -298,7 +300,7 @@ export class Peers {
     const session = asked ?? new PeerSession(swarm, peer);
     session.claim = claim;
     claim.session = session;
-    peer.shared += 1;
+    this.links?.joined(session);
     if (this.#revoked.has(claim.right.opening)) {
       this.#sendRevocation(swarm, session);
       return;
@@ -390,7 +392,7 @@ export class Peers {
     this.#deps.onSessionEnd(session);
     if (claim === null) return;
     claim.session = null;
-    peer.shared -= 1;
+    this.links?.left(session);
     this.#deps.dispatch({ type: "left", swarm: swarm.number, peer: peer.number });
   }
 
@@ -399,7 +401,7 @@ export class Peers {
     this.#gone(peer, reason);
   }
 
-  /** Swarms of a duplicate link that closed are entered again on the other link, once it exists. */
+  /** Swarms of a duplicate link that closed are entered again on the other link. */
   #gone(peer: Peer, reason: string): void {
     if (peer.gone) return;
     peer.gone = true;
@@ -414,8 +416,8 @@ export class Peers {
       if (session === undefined) continue;
       this.#endSession(session);
       if (other !== undefined) this.#enter(swarm, other);
-      else if (reason === linkedTwice) this.#enterOnConnect(swarm, node);
     }
+    this.links?.disconnected(node);
     for (const claim of [...peer.claims.values()]) this.#claims.forget(claim);
   }
 }
@@ -433,9 +435,9 @@ function replaces(link: Link, before: Link, node: NodeId): boolean {
   return link.dialed === node < link.node;
 }
 
-/** Returns 0 for the same rack, 1 for the same zone, and 2 otherwise or if unknown. */
-function distance(zone: string, other: string): number {
-  if (zone === "" || other === "") return 2;
-  if (zone === other) return 0;
-  return zone.split("/")[0] === other.split("/")[0] ? 1 : 2;
+/** True if pieces may still flow in either direction. Sessions with supernodes always stay. */
+function isOfUse(swarm: Swarm, { peer, claim, mayReceive }: PeerSession): boolean {
+  if (peer.link.role === "supernode" || (mayReceive && !claim?.have.isFull)) return true;
+  // An on-demand download enters the swarm again at its next read.
+  return !swarm.held.have.isFull && (!swarm.isOnDemand || swarm.pendingPieces > 0);
 }

@@ -35,6 +35,8 @@ export interface PieceRequestsDeps {
   readonly limit: RateLimiter;
   readonly threads: ThreadOptions | undefined;
   readonly dispatch: (event: MeshEvent) => void;
+  /** See `DataLinksDeps`. */
+  readonly controlLinks: () => number;
   readonly ban: (peer: Peer, reason: string) => void;
 }
 
@@ -68,7 +70,10 @@ export class PieceRequests {
     this.#clock = env.clock;
     this.#deps = deps;
     const onClosed = (link: Receiver) => this.#abortAll(link);
-    this.dataLinks = threads === undefined ? null : new DataLinks(env, { threads, ban, onClosed });
+    this.dataLinks =
+      threads === undefined
+        ? null
+        : new DataLinks(env, { threads, ban, onClosed, controlLinks: deps.controlLinks });
   }
 
   /** Bytes requested but not yet stored. */

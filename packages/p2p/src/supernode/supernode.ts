@@ -42,6 +42,7 @@ import { type AgentPullStore, LostAgents } from "./status/lost-agents.ts";
 import type { LinkedNode, SupernodeActivity, SupernodeStatus } from "./status/status.ts";
 import { HeldLayers } from "./swarms/held-layers.ts";
 import { Holders } from "./swarms/holders.ts";
+import { Members } from "./swarms/members.ts";
 import { Swarms } from "./swarms/swarms.ts";
 
 export interface Supernode {
@@ -104,6 +105,7 @@ export function createSupernode(
   // Every request in flight adds a listener.
   setMaxListeners(0, ending.signal);
   const links = new Set<Link>();
+  const agents = new Members(env);
   const upstreams = (options.upstreams ?? []).slice(0, upstreamsMax);
   const relayBlock = createBlockRelay(env, deps.privateContent, links);
   const holders = new Holders(env, (digest) => exchange.claimants(digest));
@@ -130,6 +132,8 @@ export function createSupernode(
         if (holders.take(link, message) || starts.take(link, message)) return;
         if (message.type === "image-blocked") relayBlock(message);
         else if (message.type === "condition") activity.reported(link, message);
+        else if (message.type === "ask-neighbours")
+          link.send({ type: "neighbours", peers: agents.introduce(link) });
         else if (!preheat.take(link, message)) requests.handleMessage(link, message);
       },
       word: (membership, link, word) => swarms.handleMessage(membership, link, word),
@@ -190,10 +194,12 @@ export function createSupernode(
         return;
       }
       links.add(link);
+      if (link.supports("neighbours")) agents.add(link);
       activity.connected(link);
       lostAgents.connected(link);
       void link.closed.then((reason) => {
         links.delete(link);
+        agents.remove(link);
         activity.disconnected(link, reason);
         swarms.gone(link);
         holders.gone(link);

@@ -77,6 +77,7 @@ const signature = bytes(128);
 const pem = text(16 * 1024);
 const address = text(300);
 const zone = text(nameBytesMax);
+const peers = list(record<PeerAddress>({ node: nodeId, address, zone }), peersMax);
 
 const blobFields = {
   request,
@@ -172,11 +173,9 @@ const forms: Forms<ControlMessage> = {
   want: form(55, { channel, first: piece, count: u32, only: flag }),
 
   seek: form(50, { channel }),
-  peers: form(51, {
-    channel,
-    peers: list(record<PeerAddress>({ node: nodeId, address, zone }), peersMax),
-    rarest: pieces,
-  }),
+  peers: form(51, { channel, peers, rarest: pieces }),
+  "ask-neighbours": form(150, {}),
+  neighbours: form(151, { peers }),
   "ask-source": form(52, { channel, pieces: u32 }),
   "grant-source": form(53, { channel, pieces: u32 }),
   "swarm-waits": form(59, { channel }),

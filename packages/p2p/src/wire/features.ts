@@ -24,6 +24,8 @@ export const allFeatures = [
   ...codecs,
   /** One offer and one request for several consecutive pieces. */
   "runs",
+  /** A supernode introduces agents that share no blob. */
+  "neighbours",
   /** Preheat requests from a supernode to an agent. */
   "preheat",
   /** An agent asks a supernode for the pieces that a reader is waiting for. */

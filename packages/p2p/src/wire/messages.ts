@@ -309,6 +309,9 @@ export type Message =
 
   // Tracker messages between an agent and a supernode, about a swarm that both have entered.
   | { readonly type: "seek"; readonly channel: Channel }
+  /** An idle agent asks a supernode for other agents. It requires the feature `neighbours`. */
+  | { readonly type: "ask-neighbours" }
+  | { readonly type: "neighbours"; readonly peers: readonly PeerAddress[] }
   | {
       readonly type: "peers";
       readonly channel: Channel;

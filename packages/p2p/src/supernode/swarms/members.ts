@@ -6,7 +6,7 @@ import { Introductions, type MemberNumber } from "../../core/index.ts";
 import type { Link } from "../../wire/link.ts";
 import type { PeerAddress } from "../../wire/messages.ts";
 
-/** Peers per response, equal to an agent's target number of neighbours. */
+/** Peers per response, which is as many as an agent dials at once. */
 const introducedMax = 24;
 
 export class Members {
@@ -23,9 +23,14 @@ export class Members {
     return this.#numbers.size;
   }
 
+  /** True if there are too few members to fill a response. */
+  get isShort(): boolean {
+    return this.count <= introducedMax;
+  }
+
   /** Returns a fresh random selection of peers for a member. */
   introduce(to: Link): PeerAddress[] {
-    const found = this.#introductions.introduce(this.#add(to), introducedMax);
+    const found = this.#introductions.introduce(this.add(to), introducedMax);
     return found.flatMap((number) => {
       const link = this.#links.get(number);
       if (link === undefined || link.hello.address === "") return [];
@@ -50,12 +55,12 @@ export class Members {
     for (const { link } of present) {
       if (link.role !== "agent") continue;
       here.add(link);
-      this.#add(link);
+      this.add(link);
     }
     for (const link of [...this.#numbers.keys()]) if (!here.has(link)) this.remove(link);
   }
 
-  #add(link: Link): MemberNumber {
+  add(link: Link): MemberNumber {
     const known = this.#numbers.get(link);
     if (known !== undefined) return known;
     const number = this.#added;

@@ -273,6 +273,8 @@ export class Swarm {
   handleMessage(link: Link, trackerMessage: TrackerMessage): void {
     const now = this.#env.clock.monotonic();
     if (trackerMessage.type === "seek") {
+      // A node seeks for only one of its layers, so the others learn of it at the next sweep.
+      if (this.#members.isShort) this.refreshMembers();
       const peers = this.#members.introduce(link);
       // Members announce pieces only to ticket holders, so the supernode has no rarity data.
       this.membership.send(link, { type: "peers", peers, rarest: [] });

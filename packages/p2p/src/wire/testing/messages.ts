@@ -156,6 +156,8 @@ export const sampleMessages: { readonly [Type in MessageType]: MessageOf<Type> }
   "signed-digest": { type: "signed-digest", channel, signature: bytes },
   want: { type: "want", channel, first: piece, count: 2, only: true },
   seek: { type: "seek", channel },
+  "ask-neighbours": { type: "ask-neighbours" },
+  neighbours: { type: "neighbours", peers: [{ node, address: "[::1]:4005", zone: "a/1" }] },
   peers: {
     type: "peers",
     channel,
