@@ -25,6 +25,7 @@ import type { Source } from "../source/source.ts";
 import type { NodeCondition } from "../wire/condition-messages.ts";
 import type { Dialer, Link } from "../wire/link.ts";
 import { createAccess } from "./access/access.ts";
+import { withImageTickets } from "./access/image-tickets.ts";
 import { OfflineLogins } from "./access/offline-logins.ts";
 import { withSharedLayers } from "./access/shared-layers.ts";
 import { guardTokens } from "./access/token-routes.ts";
@@ -159,8 +160,9 @@ export function createAgent(env: Env, deps: AgentDeps, options: AgentOptions): A
   const ending = new AbortController();
   const logins = new OfflineLogins(env, { privateContent, supernodes }, ending.signal);
   const direct = withLoginVerdicts(env.clock, deps.source, privateContent.grants);
+  const byImage = withImageTickets(env, supernodes, ending.signal);
   const routes = logins.around(
-    guardTokens(env, { supernodes, source: direct }, options.upstreams ?? []),
+    guardTokens(env, { supernodes: byImage, source: direct }, options.upstreams ?? []),
   );
   const links = (): Link[] => supernodes.connections.flatMap(({ link }) => link ?? []);
   const swarmBytes = (): number => downloads.received().peer + downloads.received().supernode;

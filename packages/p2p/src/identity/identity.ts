@@ -51,6 +51,8 @@ export interface Ticket extends Trust {
 }
 
 export const ticketLifeMs = 60_000;
+/** A download renews its ticket at this age. */
+export const ticketRenewalMs = 40_000;
 
 /** The SHA-256 hashes of consecutive pieces, 32 bytes each. */
 export interface PieceHashes {

@@ -167,7 +167,7 @@ export function withPublicContent(
       return recordedBlob(records, wanted, {
         ask: (one) => source.find(one, signal),
         recall: ({ bytes, proved }) =>
-          proved || bytes <= inlineBytesMax ? { bytes, ranges: true } : null,
+          proved || bytes <= inlineBytesMax ? { bytes, ranges: true, isRecalled: true } : null,
       });
     },
     read: async (wanted, range, signal) => {

@@ -241,7 +241,7 @@ function referencesOf({ content, mediaType }: PublicRecord): string[] {
   return parts.map(({ digest }) => digest);
 }
 
-function accepts(accept: string, mediaType: string): boolean {
+export function accepts(accept: string, mediaType: string): boolean {
   const bare = (type: string): string => type.replace(/;.*/, "").trim().toLowerCase();
   const types = accept.split(",").map(bare);
   return accept === "" || types.includes("*/*") || types.includes(bare(mediaType));

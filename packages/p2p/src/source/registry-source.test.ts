@@ -432,5 +432,6 @@ for (const [name, registry, headers, pull] of pullCounting) {
     const wanted = { registry, repository: "a/b", credential: "", reference: "v1", accept: "" };
     const found = await source.manifest({ ...wanted, head: true, pulledAgoMs: 70 }, signal);
     equal(found.ok ? found.value.pull : found.error, pull);
+    equal(found.ok && found.value.coversBlobs === true, name.startsWith("Sampan"));
   });
 }

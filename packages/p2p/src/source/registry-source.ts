@@ -513,7 +513,9 @@ async function readManifest(
     const counted = pulledAgoMs === undefined ? {} : ({ pull: "counted" } as const);
     return ok({ ...counted, ...whole.value, content: null });
   }
-  return ok({ mediaType, digest, bytes, content: null, ...pullOf(response, digest) });
+  const found = { mediaType, digest, bytes, content: null, ...pullOf(response, digest) };
+  // Only Sampan returns this header.
+  return ok(response.header(pulledAgoHeader) === null ? found : { ...found, coversBlobs: true });
 }
 
 /** Returns the content's digest, checked against the reference or else the registry's header. */

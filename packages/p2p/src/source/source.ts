@@ -27,6 +27,8 @@ export interface FoundBlob {
   readonly ranges: boolean;
   /** True if the source offers `pieceHashes` for this blob. */
   readonly hasPieceHashes?: boolean;
+  /** True if the registry is down, and the response comes from the node's records. */
+  readonly isRecalled?: boolean;
 }
 
 export interface PieceHashesRequest {
@@ -42,6 +44,8 @@ export interface FoundManifest {
   readonly bytes: number;
   /** Null for a HEAD request. */
   readonly content: Uint8Array | null;
+  /** True if the registry is known to have one permission for manifests and blobs, as Sampan has. */
+  readonly coversBlobs?: boolean;
   /**
    * How the registry counts pulls. If absent, it counts a GET and ignores a HEAD.
    *

@@ -1,4 +1,4 @@
-// Supernode discovery. Supernodes share only this address list, which agents follow. A new one
+// Supernode discovery. Supernodes share this address list, which agents follow. A new one
 // needs the address of any other and is then soon known to all.
 //
 // A supernode announces only those that it has reached itself, so gossip cannot keep a dead one

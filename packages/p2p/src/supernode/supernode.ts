@@ -9,7 +9,7 @@
 //                                                    └─► source-fetch ─► source
 //
 // Agents announce their state again after a supernode restarts. Supernodes share only their
-// addresses (roster.ts), and agents assign blobs to them (core/rendezvous.ts).
+// addresses (roster.ts) and recent permissions. Agents assign blobs to them (core/rendezvous.ts).
 
 import { setMaxListeners } from "node:events";
 import type { Env } from "@sampan/env";
@@ -29,7 +29,9 @@ import type { Upstream } from "../source/registry-location.ts";
 import type { Source } from "../source/source.ts";
 import type { Dialer, Link } from "../wire/link.ts";
 import { type NodeId, upstreamsMax } from "../wire/messages.ts";
+import { ImagePermissions } from "./access/image-permissions.ts";
 import { createBlockRelay } from "./access/offline-logins.ts";
+import { Siblings } from "./access/siblings.ts";
 import type { OriginHooks } from "./fetch/source-fetch.ts";
 import { PreheatJobs } from "./preheat/jobs.ts";
 import { createSupernodeLoader } from "./preheat/loader.ts";
@@ -113,6 +115,8 @@ export function createSupernode(
   const activity = new Activity(env.clock);
   const lostAgents = new LostAgents(env.clock, deps.node, deps.agentPulls);
   const starts = new StartRecords(env, deps);
+  const siblings = new Siblings(env, deps, ending.signal);
+  const images = new ImagePermissions(env, { ...deps, siblings, upstreams }, ending.signal);
 
   const createTicket = (digest: Digest, node: NodeId, trust: Trust): Uint8Array => {
     const expiresMs = env.clock.now() + ticketLifeMs;
@@ -156,6 +160,7 @@ export function createSupernode(
       ...deps,
       swarms,
       heldLayers,
+      images,
       lostAgents,
       createTicket: (digest, link, trust) => createTicket(digest, link.node, trust),
     },
@@ -165,7 +170,10 @@ export function createSupernode(
   const tellOthers = (link: Link): void => {
     link.send({ type: "supernodes", addresses: roster.addresses });
   };
-  const changed = (): void => links.forEach(tellOthers);
+  const changed = (): void => {
+    links.forEach(tellOthers);
+    siblings.follow(roster.addresses);
+  };
   const roster = new Roster(env, { ...deps, changed }, options.supernodes, ending.signal);
 
   const loader = createSupernodeLoader(env, { ...deps, swarms, starts, files: requests.files });
@@ -190,7 +198,7 @@ export function createSupernode(
         return;
       }
       if (link.role === "supernode") {
-        roster.accept(link, (message) => worker.take(link, message));
+        roster.accept(link, (message) => images.take(link, message) || worker.take(link, message));
         return;
       }
       links.add(link);

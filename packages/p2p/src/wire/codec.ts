@@ -34,6 +34,7 @@ import {
   ticket,
 } from "./forms.ts";
 import { holderForms } from "./holder-messages.ts";
+import { imageForms } from "./image-messages.ts";
 import { loginForms } from "./login-messages.ts";
 import {
   frameBytesMax,
@@ -100,6 +101,7 @@ const manifestFields = {
 const forms: Forms<ControlMessage> = {
   ...conditionForms,
   ...fileForms,
+  ...imageForms,
   ...loginForms,
   ...referrersForms,
   ...holderForms,

@@ -32,6 +32,10 @@ export const allFeatures = [
   "want",
   /** `find-part` and `find-size`. An agent also says when it needs the whole of a layer. */
   "find-part",
+  /** An agent requests the tickets for an image's layers together. */
+  "find-image",
+  /** Supernodes send each other what a registry has allowed a login. */
+  "share-permissions",
   /** A supernode sends the hashes with which an agent verifies a range. */
   "piece-list",
   /** An agent marks the manifest requests of a preheat, which are not pulls. */

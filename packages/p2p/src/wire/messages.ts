@@ -13,6 +13,7 @@ import type { NodeId } from "./fields.ts";
 import type { FileMessage } from "./file-messages.ts";
 import type { RequestNumber } from "./forms.ts";
 import type { HolderMessage } from "./holder-messages.ts";
+import type { ImageMessage } from "./image-messages.ts";
 import type { LoginMessage } from "./login-messages.ts";
 import type { PreheatMessage } from "./preheat-messages.ts";
 import type { ReferrersMessage } from "./referrers-messages.ts";
@@ -82,6 +83,7 @@ export interface PeerAddress {
 export type Message =
   | ConditionMessage
   | FileMessage
+  | ImageMessage
   | LoginMessage
   | ReferrersMessage
   | HolderMessage

@@ -80,9 +80,9 @@ async function askSupernode(
 ): Promise<Result<Permission, Refusal> | null> {
   const answer = await supernodes.find(wanted, signal);
   if (answer === null || !answer.ok) return answer;
-  const { bytes, content, ticket } = answer.value;
+  const { bytes, content, issuedAt, ticket } = answer.value;
   if (wanted.isHead && content.length === 0) return ok({ bytes, ticket: null, content: null });
-  if (ticket.length > 0) return ok({ bytes, ticket, content: null });
+  if (ticket.length > 0) return ok({ bytes, ticket, issuedAt, content: null });
   if (content.length === 0 && bytes > inlineBytesMax) {
     return ok({ bytes, ticket: null, content: null, isInSegments: true });
   }

@@ -343,7 +343,8 @@ for (const authorization of ["", login]) {
       source.asked.length = 0;
       equal(await statusOf(a, "team/manifests/v1"), 200);
       await clock.sleep(10_000);
-      equal(source.asked.includes("find"), false);
+      // No layer is checked again, only the configuration of a private image.
+      equal(source.asked.filter((one) => one === "find").length, authorization === "" ? 0 : 1);
       await setDown(true);
       const statuses = layers.map(
         async ({ digest }) => (await statusOf(b, `team/blobs/${digest}`)) === 200,

@@ -3,12 +3,15 @@
 import { createHash } from "node:crypto";
 import type { Env } from "@sampan/env";
 import { BoundedCache } from "@sampan/env/cache";
+import type { Caller } from "../../source/source.ts";
 import type { BlobRequest } from "../../wire/messages.ts";
 
 export interface Permission {
   readonly bytes: number;
   /** The ticket to show to peers. Null if no supernode responded or the blob is in `content`. */
   readonly ticket: Uint8Array | null;
+  /** Monotonic time of a ticket that was requested in advance. */
+  readonly issuedAt?: number | undefined;
   /** The content of a small blob, or null if the blob must be downloaded. */
   readonly content: Uint8Array | null;
   /** True if the supernode has no room for the whole blob, and gives tickets only for segments. */
@@ -49,14 +52,14 @@ export class Permissions {
   }
 }
 
-/** Returns the cache key. The credential is hashed so that the cache holds no secrets. */
+/** Returns the cache key. */
 export function callerKey(wanted: BlobRequest): string {
-  const caller = createHash("sha256").update(wanted.credential).digest("base64");
   // A supernode grants a whole layer, a part and the size differently.
   const need = wanted.isHead ? "size" : wanted.isPart ? "part" : "whole";
-  return `${caller} ${need} ${blobName(wanted)}`;
+  return `${need} ${loginKey(wanted)}@${wanted.digest}`;
 }
 
-function blobName({ registry, repository, digest }: BlobRequest): string {
-  return `${registry}/${repository}@${digest}`;
+/** Names a client of a repository. The credential is hashed so that caches hold no secrets. */
+export function loginKey({ credential, registry, repository }: Caller): string {
+  return `${createHash("sha256").update(credential).digest("base64")} ${registry}/${repository}`;
 }

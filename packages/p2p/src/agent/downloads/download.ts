@@ -23,7 +23,7 @@ import {
 } from "../../core/blob-state.ts";
 import type { PieceIndex } from "../../core/index.ts";
 import type { Membership } from "../../exchange/exchange.ts";
-import { ticketLifeMs } from "../../identity/identity.ts";
+import { ticketRenewalMs } from "../../identity/identity.ts";
 import type { BlobRequest } from "../../wire/messages.ts";
 import type { PartialNotes } from "../ranges/partial-notes.ts";
 import { StallWatch, stallCheckMs } from "./stall-watch.ts";
@@ -262,8 +262,8 @@ export class Download {
       .finally(() => this.#proofWaiters.delete(waiter));
   }
 
-  takeTicket(ticket: Uint8Array): void {
-    const renewAtMs = this.#env.clock.monotonic() + (ticketLifeMs * 2) / 3;
+  takeTicket(ticket: Uint8Array, issuedAt: number = this.#env.clock.monotonic()): void {
+    const renewAtMs = issuedAt + ticketRenewalMs;
     this.dispatch({ type: "ticket", ticket, renewAtMs, hasSupernode: this.#owner.hasSupernode() });
   }
 

@@ -194,8 +194,8 @@ export class Downloads {
     (await this.#hold(download.membership.held, pieces)).release();
   }
 
-  takePermission(download: Download, { ticket, isInSegments }: Permission): void {
-    if (ticket !== null) download.takeTicket(ticket);
+  takePermission(download: Download, { ticket, isInSegments, issuedAt }: Permission): void {
+    if (ticket !== null) download.takeTicket(ticket, issuedAt);
     else if (isInSegments) download.dispatch({ type: "segments-offered" });
   }
 

@@ -19,6 +19,7 @@ import {
 /** A request before it is assigned a number. */
 export type SupernodeRequest =
   | Omit<MessageOf<"find" | "find-part" | "find-size">, "request">
+  | Omit<MessageOf<"find-image">, "request">
   | Omit<MessageOf<"login">, "request">
   | Omit<MessageOf<"referrers">, "request">
   | Omit<MessageOf<"find-file">, "request">
@@ -29,6 +30,7 @@ export type Reply = MessageOf<
   | "found"
   | "manifest-found"
   | "file-found"
+  | "image-found"
   | "segment-found"
   | "login-verdict"
   | "referrers-found"
@@ -268,6 +270,7 @@ function isReply(message: Message): message is Reply {
     "found",
     "manifest-found",
     "file-found",
+    "image-found",
     "segment-found",
     "login-verdict",
     "referrers-found",

@@ -17,6 +17,11 @@ type ReplyType = "found" | "manifest-found" | "file-found" | "segment-found" | "
 /** Null means that no supernode responded, so the caller must query the source. */
 export type Answer<Type extends ReplyType> = Result<MessageOf<Type>, Refusal> | null;
 
+export interface Found extends Omit<MessageOf<"found">, "type" | "request"> {
+  /** Monotonic time of a ticket that was requested in advance. */
+  readonly issuedAt?: number;
+}
+
 /** `isReported` is true if the supernode reports the pull to the registry. */
 type ManifestAnswer = Result<
   MessageOf<"manifest-found"> & { readonly isReported: boolean },
@@ -42,7 +47,9 @@ export interface Supernodes {
     wanted: Omit<MessageOf<"find-segment">, "type" | "request">,
     signal: AbortSignal,
   ): Promise<Answer<"segment-found">>;
-  find(wanted: BlobRequest, signal: AbortSignal): Promise<Answer<"found">>;
+  find(wanted: BlobRequest, signal: AbortSignal): Promise<Result<Found, Refusal> | null>;
+  /** Returns the supernode that gets a request about `subject` first, if any responds. */
+  ownerOf(subject: string): SupernodeConnection | undefined;
   /** A report of an earlier pull skips supernodes that would not pass it on. */
   manifest(wanted: ManifestRequest, signal: AbortSignal): Promise<ManifestAnswer>;
   /** Skips supernodes of releases that do not read referrers. */
@@ -155,6 +162,7 @@ export function createSupernodes(
       const query = { type: "referrers", ...wanted } as const;
       return ask(wanted.digest, { query, expected: "referrers-found", needs: "referrers" }, signal);
     },
+    ownerOf: (subject) => rankConnections(connections.all, subject)[0],
     opened,
     readsOtherHost: (link, registry) => upstreams.differs(link, registry),
     tokenHost: (registry) => upstreams.tokenHost(registry),

@@ -20,6 +20,10 @@ export class Callers {
     return this.#callers.find((caller) => !isDelayed(caller)) ?? this.latest;
   }
 
+  hasRegistry(registry: string): boolean {
+    return this.#callers.some((caller) => caller.registry === registry);
+  }
+
   add(caller: BlobRequest): void {
     this.#drop(caller);
     this.#callers = [caller, ...this.#callers].slice(0, callersMax);

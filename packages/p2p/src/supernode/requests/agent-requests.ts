@@ -21,6 +21,7 @@ import { askForReferrers } from "../../source/referrers.ts";
 import { declinedText } from "../../source/refusals.ts";
 import { isLoopbackName } from "../../source/registry-location.ts";
 import type { FoundBlob, Refusal, Source } from "../../source/source.ts";
+import type { FoundLayer } from "../../wire/image-messages.ts";
 import type { Link } from "../../wire/link.ts";
 import {
   type BlobRequest,
@@ -31,21 +32,18 @@ import {
   type NodeId,
 } from "../../wire/messages.ts";
 import { relayedReferrersBytesMax } from "../../wire/referrers-messages.ts";
+import type { ImagePermissions } from "../access/image-permissions.ts";
 import { Leases } from "../access/leases.ts";
 import { answerLogin } from "../access/offline-logins.ts";
 import { Permissions } from "../access/permissions.ts";
 import { FileRequests, type FileRequestsDeps } from "../files/file-requests.ts";
 import type { SegmentedFileDeps } from "../files/segmented-file.ts";
 import type { LostAgents } from "../status/lost-agents.ts";
+import type { Swarms } from "../swarms/swarms.ts";
+import { type AllowedBlob, Blobs } from "./blobs.ts";
 import { Manifests } from "./manifests.ts";
-import { ResponseCache } from "./response-cache.ts";
 import { SharedContents } from "./shared-contents.ts";
 
-/** TTL of a grant. Revoked access ends when the last ticket issued from it expires. */
-const yesMs = 60_000;
-/** TTL of a denial: long enough for a burst, short enough to find a blob pushed just after. */
-const noMs = 1_000;
-const blobsMax = 100_000;
 /** Maximum requests in flight per agent, across all its links. Further ones get a 503. */
 const requestsMax = 256;
 /** Keepalive interval. Several fit in the time after which an agent marks a supernode silent. */
@@ -59,6 +57,8 @@ const messageCharsMax = 1_000;
 export interface AgentRequestsDeps extends FileRequestsDeps, SegmentedFileDeps {
   readonly pieces: FileRequestsDeps["pieces"] & SegmentedFileDeps["pieces"];
   readonly source: Source;
+  readonly swarms: SegmentedFileDeps["swarms"] & Pick<Swarms, "admitIfOpen">;
+  readonly images: ImagePermissions;
   readonly lostAgents: LostAgents;
   readonly unsentPulls?: UnsentPulls | undefined;
   readonly privateContent?: PrivateContent | undefined;
@@ -66,13 +66,19 @@ export interface AgentRequestsDeps extends FileRequestsDeps, SegmentedFileDeps {
 }
 
 type AgentRequest =
-  | MessageOf<"find-file" | "find-segment" | "login" | "referrers">
+  | MessageOf<"find-file" | "find-image" | "find-segment" | "login" | "referrers">
   | BlobQuery
   | ManifestQuery;
 type BlobQuery = MessageOf<"find" | "find-part" | "find-size">;
 type ManifestQuery = MessageOf<"manifest" | "preheat-manifest">;
 type Reply = MessageOf<
-  "found" | "manifest-found" | "file-found" | "segment-found" | "login-verdict" | "referrers-found"
+  | "found"
+  | "manifest-found"
+  | "image-found"
+  | "file-found"
+  | "segment-found"
+  | "login-verdict"
+  | "referrers-found"
 >;
 
 const requestTypes: ReadonlySet<string> = new Set<AgentRequest["type"]>([
@@ -80,6 +86,7 @@ const requestTypes: ReadonlySet<string> = new Set<AgentRequest["type"]>([
   "find-part",
   "find-size",
   "find-file",
+  "find-image",
   "find-segment",
   "login",
   "manifest",
@@ -92,9 +99,8 @@ export class AgentRequests {
   readonly #env: Env;
   readonly #deps: AgentRequestsDeps;
   readonly #signal: AbortSignal;
-  readonly #permissions: Permissions;
   readonly #leases: Leases;
-  readonly #blobs: ResponseCache<Result<FoundBlob, Refusal>>;
+  readonly #blobs: Blobs;
   readonly #manifests: Manifests;
   readonly #small: SharedContents;
   readonly #open = new Map<NodeId, number>();
@@ -111,19 +117,14 @@ export class AgentRequests {
     this.#signal = signal;
     this.files = new FileRequests(env, deps, signal);
     this.#leases = new Leases(env, deps, signal);
-    this.#permissions = new Permissions(env, deps.source);
-    const lifeMs = (answer: Result<FoundBlob, Refusal>) => (answer.ok ? yesMs : noMs);
-    this.#blobs = new ResponseCache(env, { entriesMax: blobsMax, lifeMs });
+    const permissions = new Permissions(env, deps.source);
+    this.#blobs = new Blobs(env, { ...deps, permissions }, signal);
     const manifest: Source["manifest"] = (wanted, until) => {
       const identity = { id: deps.lostAgents.id, lostMs: deps.lostAgents.lostMs() };
       const cache = formatCacheIdentity(identity, env.clock.now());
       return deps.source.manifest({ ...wanted, cache }, until);
     };
-    this.#manifests = new Manifests(
-      env,
-      { ...deps, source: { manifest }, permissions: this.#permissions },
-      signal,
-    );
+    this.#manifests = new Manifests(env, { ...deps, source: { manifest }, permissions }, signal);
     this.#small = new SharedContents({ bytesMax: smallBytesMax });
     this.#answered = env.metrics.counter("sampan_supernode_questions_total", {
       help: "Requests from agents, by request type and result (yes, or an HTTP error status).",
@@ -223,14 +224,8 @@ export class AgentRequests {
       this.#deps.lostAgents.pulled(link);
       return await this.#fromSource(query, this.#manifest(query));
     }
-    const { source } = this.#deps;
-    const asking = this.#permissions.ask({
-      caller: query,
-      subject: query.digest,
-      answers: this.#blobs,
-      ask: (credential) => source.find({ ...query, credential }, this.#signal),
-    });
-    const found = await this.#fromSource(query, asking);
+    if (query.type === "find-image") return ok(await this.#image(link, query));
+    const found = await this.#fromSource(query, this.#blobs.find(query));
     if (!found.ok) return found;
     const { bytes } = found.value;
     const { request } = query;
@@ -246,6 +241,22 @@ export class AgentRequests {
     }
     const ticket = await this.#admit(link, query, found.value);
     return ticket.ok ? ok({ ...reply, ticket: ticket.value, content: new Uint8Array() }) : ticket;
+  }
+
+  /** Opens no swarm and starts no read, because the client may never request some of the layers. */
+  async #image(link: Link, query: MessageOf<"find-image">): Promise<Reply> {
+    const { credential, digests, registry, repository, request } = query;
+    const allowed = await this.#blobs.findCached({ credential, registry, repository }, digests);
+    const admit = async ({ bytes, digest, until }: AllowedBlob): Promise<FoundLayer[]> => {
+      const caller = { credential, digest, registry, repository };
+      if (this.#leases.isInSegments(caller, bytes)) return [];
+      const trust = await this.#deps.swarms.admitIfOpen(caller, bytes, link.node);
+      if (trust === null) return [];
+      this.#leases.grant(link.node, caller, bytes);
+      const validMs = Math.max(Math.floor(until - this.#env.clock.monotonic()), 0);
+      return [{ bytes, digest, ticket: this.#deps.createTicket(digest, link, trust), validMs }];
+    };
+    return { type: "image-found", request, layers: (await Promise.all(allowed.map(admit))).flat() };
   }
 
   /** Returns the ticket for a blob, which is empty if the agent must read it in segments. */

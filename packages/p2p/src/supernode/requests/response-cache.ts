@@ -14,6 +14,7 @@ interface Entry<Value> {
   /** Monotonic expiry time, or Infinity while the request is in flight. */
   untilMs: number;
   readonly answer: Promise<Value>;
+  received?: Value;
 }
 
 export class ResponseCache<Value> {
@@ -33,6 +34,11 @@ export class ResponseCache<Value> {
     return (this.#entries.get(key)?.untilMs ?? 0) > this.#env.clock.monotonic();
   }
 
+  /** Returns the cached response, but not one in flight. */
+  peek(key: string): Value | undefined {
+    return this.has(key) ? this.#entries.get(key)?.received : undefined;
+  }
+
   /**
    * Returns the cached response or calls `ask`. A failure reaches all waiters and is not cached.
    */
@@ -48,6 +54,7 @@ export class ResponseCache<Value> {
     this.#entries.set(key, entry);
     entry.answer.then(
       (answer) => {
+        entry.received = answer;
         entry.untilMs = entry.askedAt + this.#options.lifeMs(answer);
       },
       () => {

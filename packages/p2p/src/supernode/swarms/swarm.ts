@@ -240,6 +240,12 @@ export class Swarm {
     return true;
   }
 
+  /** Returns true if the whole blob is stored or being read, and the client's registry is accepted. */
+  isWholeFor({ registry }: BlobRequest): boolean {
+    const { fails, isWhole } = this.#sourceFetch;
+    return isWhole && !fails && this.#callers.hasRegistry(registry);
+  }
+
   /** Starts to read the whole blob, if it has not. Returns false if it does not fit in the cache. */
   async readAll(): Promise<boolean> {
     if (this.#sourceFetch.isWhole) return true;

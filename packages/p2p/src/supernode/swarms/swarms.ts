@@ -167,6 +167,14 @@ export class Swarms {
     return err(refusal(502, `${registry} did not prove that it has ${digest}`));
   }
 
+  /** Like `admit`, but returns null if that could open the swarm, or read or prove anything. */
+  async admitIfOpen(caller: BlobRequest, bytes: number, node: NodeId): Promise<Trust | null> {
+    const swarm = this.#open.get(caller.digest);
+    if (swarm?.membership.held.bytes !== bytes || !swarm.isWholeFor(caller)) return null;
+    const admitted = await this.admit(caller, bytes, { node });
+    return admitted.ok ? admitted.value : null;
+  }
+
   /** Opens a swarm and admits no client. Returns null if the cache has no space for it. */
   async open(digest: Digest, bytes: number, segment?: SegmentOptions): Promise<Swarm | null> {
     try {

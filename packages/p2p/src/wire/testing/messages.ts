@@ -11,6 +11,7 @@ const digest = parsed.value;
 const node = "00112233445566778899aabbccddeeff" as NodeId;
 const bytes = Uint8Array.of(1, 2, 3);
 const channel = 7;
+const allowed = { registry: "registry.example", login: "hash", digest, agoMs: 12, atMs: 2 ** 41 };
 const request = 4_000_000_000;
 const piece = 399;
 const authorization = { credential: "Bearer é\u{1f6a3}" };
@@ -84,6 +85,22 @@ export const sampleMessages: { readonly [Type in MessageType]: MessageOf<Type> }
     content: bytes,
   },
   referrers: { type: "referrers", request, ...image, digest, query: "last=a", ...authorization },
+  "find-image": { type: "find-image", request, ...image, ...authorization, digests: [digest] },
+  "image-found": {
+    type: "image-found",
+    request,
+    layers: [{ digest, bytes: 2 ** 33, ticket: bytes, validMs: 59_000 }],
+  },
+  "share-permissions": { type: "share-permissions" },
+  "manifest-allowed": {
+    type: "manifest-allowed",
+    ...allowed,
+    mediaType: "application/json",
+    bytes: 900,
+    isLimited: false,
+    coversBlobs: true,
+  },
+  "image-allowed": { type: "image-allowed", ...allowed, config: digest, layers: [digest] },
   "referrers-found": {
     type: "referrers-found",
     request,

@@ -1,0 +1,86 @@
+// The messages with which an image is requested and authorized as a whole (ADR 0011).
+
+import type { Digest } from "@sampan/oci/model";
+import { digest, flag, list, record, text, u32, u48 } from "./fields.ts";
+import {
+  credential,
+  type Forms,
+  form,
+  nameBytesMax,
+  type RequestNumber,
+  request,
+  ticket,
+} from "./forms.ts";
+
+/** Any further layers of an image are requested and authorized one by one. */
+export const imageLayersMax = 256;
+
+export interface FoundLayer {
+  readonly digest: Digest;
+  readonly bytes: number;
+  readonly ticket: Uint8Array;
+  /** The time left until the registry must be asked again. */
+  readonly validMs: number;
+}
+
+/** A registry's answer to one login about one manifest, which a supernode passes to the others. */
+export interface Allowed {
+  readonly registry: string;
+  /** A keyed hash of the credential, the repository and the host that has answered. */
+  readonly login: string;
+  readonly digest: Digest;
+  /** When the registry was asked, as an age and on the sender's wall clock. */
+  readonly agoMs: number;
+  readonly atMs: number;
+}
+
+export type ImageMessage =
+  /** Requests tickets for those of the layers that the supernode already distributes. */
+  | {
+      readonly type: "find-image";
+      readonly request: RequestNumber;
+      readonly registry: string;
+      readonly repository: string;
+      readonly credential: string;
+      readonly digests: readonly Digest[];
+    }
+  | {
+      readonly type: "image-found";
+      readonly request: RequestNumber;
+      readonly layers: readonly FoundLayer[];
+    }
+  /** Opens a link on which one supernode sends the next two messages to another. */
+  | { readonly type: "share-permissions" }
+  /** A tag has resolved to this manifest. The flags are those of `FoundManifest`. */
+  | (Allowed & {
+      readonly type: "manifest-allowed";
+      readonly mediaType: string;
+      readonly bytes: number;
+      readonly isLimited: boolean;
+      readonly coversBlobs: boolean;
+    })
+  /** The login may read those of the image's blobs that the repository has. */
+  | (Allowed & {
+      readonly type: "image-allowed";
+      readonly config: Digest;
+      readonly layers: readonly Digest[];
+    });
+
+const name = text(nameBytesMax);
+const digests = list(digest, imageLayersMax);
+const layer = record<FoundLayer>({ digest, bytes: u48, ticket, validMs: u32 });
+const allowed = { registry: name, login: name, digest, agoMs: u48, atMs: u48 };
+
+export const imageForms: Forms<ImageMessage> = {
+  "find-image": form(170, { request, registry: name, repository: name, credential, digests }),
+  "image-found": form(171, { request, layers: list(layer, imageLayersMax) }),
+  "share-permissions": form(172, {}),
+  "manifest-allowed": form(173, {
+    ...allowed,
+    mediaType: name,
+    bytes: u48,
+    isLimited: flag,
+    coversBlobs: flag,
+  }),
+  "image-allowed": form(174, { ...allowed, config: digest, layers: digests }),
+};
