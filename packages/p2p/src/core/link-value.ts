@@ -16,8 +16,8 @@ export interface NeighbourLink<Node> extends Candidate<Node> {
   openedAt: Ms;
   /** The swarms that both nodes are in. */
   readonly shared: Set<SwarmNumber>;
-  /** When it last left a swarm, or else when it opened. */
-  sharedAt: Ms;
+  /** When it last opened, left a swarm or carried a message outside one. */
+  activeAt: Ms;
   /** When it last shared a blob that this node was downloading. */
   neededAt: Ms;
   /** When a piece was last requested on it, by either side. */

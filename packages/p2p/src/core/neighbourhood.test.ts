@@ -188,7 +188,7 @@ test("every layer is found if each has other holders, and the links then settle"
   fleet.run(12);
   const found = new Set([...agent.links].flatMap(({ blobs }) => [...blobs]));
   assert.equal(found.size, image.length);
-  assert.ok(agent.dials <= 64, `${agent.dials} dials`);
+  assert.ok(agent.dials <= neighboursMax + 12, `${agent.dials} dials in 12 s`);
   fleet.run(60);
   const { dials } = agent;
   fleet.run(40);

@@ -122,9 +122,10 @@ export class Neighbourhood<Node> {
       if (isNeeded && this.#links.size === neighboursMax) {
         const worst = this.#leastUseful(now);
         if (worst === null) break;
-        // Two rare blobs must not take links from each other in turn.
-        const isAsRare = this.#fewestHolders(worst) <= this.#holdersOf(swarm) + 1;
-        if (isBusy(worst, now) && isAsRare) break;
+        // A rare blob gives up a link only for one that has no holder, and never its last.
+        const isFirstHolder = !this.#holders.has(swarm) && actions.length === 0;
+        const holdersKept = isFirstHolder ? 1 : holdersMin;
+        if (isBusy(worst, now) && this.#fewestHolders(worst) <= holdersKept) break;
         actions.push(this.#close(worst, "replaced"));
       }
       this.#add(candidate).neededAt = isNeeded ? now : never;
@@ -154,7 +155,7 @@ export class Neighbourhood<Node> {
     if (link.dialed && link.neededAt !== never) this.#settledAt = now + answerMs.neighbours;
     link.dialed = dialed;
     link.openedAt = now;
-    link.sharedAt = now;
+    link.activeAt = now;
     for (const swarm of this.#needs.keys()) actions.push({ type: "enter", node, swarm });
     return actions;
   }
@@ -187,7 +188,7 @@ export class Neighbourhood<Node> {
   left(node: Node, swarm: SwarmNumber, now: Ms): void {
     const link = this.#links.get(node);
     if (link === undefined || !link.shared.delete(swarm)) return;
-    link.sharedAt = now;
+    link.activeAt = now;
     this.#countHolder(swarm, -1);
   }
 
@@ -195,6 +196,12 @@ export class Neighbourhood<Node> {
   used(node: Node, now: Ms): void {
     const link = this.#links.get(node);
     if (link !== undefined) link.usedAt = now;
+  }
+
+  /** The neighbour has sent a message that concerns no swarm, so its link is not idle. */
+  heard(node: Node, now: Ms): void {
+    const link = this.#links.get(node);
+    if (link !== undefined) link.activeAt = now;
   }
 
   tick(now: Ms): NeighbourhoodAction<Node>[] {
@@ -252,7 +259,7 @@ export class Neighbourhood<Node> {
   /** Only the side that dialed closes an idle link, so no node takes away what another keeps. */
   #closeIdle(now: Ms): NeighbourhoodAction<Node>[] {
     const idle = [...this.#links.values()].filter(
-      ({ dialed, shared, sharedAt }) => dialed && shared.size === 0 && now - sharedAt > idleMsMax,
+      ({ dialed, shared, activeAt }) => dialed && shared.size === 0 && now - activeAt > idleMsMax,
     );
     const kept = mostlyNear(idle, idleLinks);
     return idle.filter((link) => !kept.includes(link)).map((link) => this.#close(link, "idle"));
@@ -284,7 +291,7 @@ export class Neighbourhood<Node> {
       dialed: true,
       openedAt: Number.POSITIVE_INFINITY,
       shared: new Set(),
-      sharedAt: Number.POSITIVE_INFINITY,
+      activeAt: Number.POSITIVE_INFINITY,
       neededAt: never,
       usedAt: never,
     };

@@ -83,6 +83,10 @@ export class AgentLinks {
     this.#neighbourhood.used(session.peer.link.node, this.#now);
   }
 
+  heard({ link }: Peer): void {
+    this.#neighbourhood.heard(link.node, this.#now);
+  }
+
   tick(): void {
     this.#perform(this.#neighbourhood.tick(this.#now));
     this.#setTimer();

@@ -39,7 +39,10 @@ export class Listener {
     else if (message.type === "neighbours" && peer.link.role === "supernode")
       this.#deps.peers.addPeers(null, message.peers);
     else if ("channel" in message) this.#aboutSwarm(peer, message);
-    else this.#deps.others(peer.link, message);
+    else {
+      this.#deps.peers.links?.heard(peer);
+      this.#deps.others(peer.link, message);
+    }
   }
 
   #aboutSwarm(peer: Peer, message: SwarmMessage): void {

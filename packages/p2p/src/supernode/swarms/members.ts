@@ -1,5 +1,5 @@
-// The tracker's member list for one swarm. Handling a member's message takes constant time; the
-// whole list is reconciled periodically.
+// The tracker's list of one swarm's members, or of all agents. Handling a member's message takes
+// constant time; a swarm's list is reconciled periodically.
 
 import type { Env } from "@sampan/env";
 import { Introductions, type MemberNumber } from "../../core/index.ts";
