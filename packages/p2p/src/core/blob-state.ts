@@ -6,7 +6,7 @@
 //
 // `verified` leads from each of these to `complete`, and `damaged` leads back.
 
-import assert from "node:assert/strict";
+import { assert } from "@sampan/env";
 import type { Ms } from "./mesh.ts";
 
 export type Phase =
@@ -45,6 +45,8 @@ export interface BlobState {
   readonly phase: Phase;
   readonly registries: Registries;
   readonly list: PieceList | null;
+  /** Since when the list has been waiting for a read of the whole layer, or null. */
+  readonly listDelayedAtMs: Ms | null;
   /** The registries that supplied pieces, and may be blamed for a digest mismatch. */
   readonly readFrom: ReadonlySet<string>;
   readonly readers: number;
@@ -67,6 +69,8 @@ export type BlobEvent =
   | { readonly type: "proof-failed" }
   | { readonly type: "source-read"; readonly registry: string }
   | { readonly type: "list"; readonly list: PieceList }
+  /** A supernode will have the list only after a read of the whole layer. */
+  | { readonly type: "list-delayed"; readonly nowMs: Ms }
   | { readonly type: "ticket-asked"; readonly nowMs: Ms; readonly retryMs: Ms }
   | {
       readonly type: "ticket";
@@ -80,7 +84,7 @@ export type BlobEvent =
   | { readonly type: "supernode-returned" }
   | { readonly type: "all-wanted" }
   /** Nothing but the digest can verify a range. */
-  | { readonly type: "digest-needed" }
+  | { readonly type: "digest-needed"; readonly nowMs: Ms }
   | { readonly type: "segments-offered" }
   | { readonly type: "segments-ended"; readonly hasFailed: boolean }
   | { readonly type: "verified" }
@@ -114,13 +118,16 @@ export interface StoredState {
   readonly list?: PieceList | null;
 }
 
+const pulling = { type: "downloading", purpose: "pull" } as const;
+
 export function initialState(isOnDemand: boolean, stored: StoredState, nowMs: Ms): BlobState {
   const accepted = new Set(stored.registries);
   const isMixed = stored.isMixed === true || accepted.size > 1;
   return {
-    phase: isOnDemand ? { type: "ranges" } : { type: "downloading", purpose: "pull" },
+    phase: isOnDemand ? { type: "ranges" } : pulling,
     registries: { accepted, proven: new Set(), isMixed, hasFailedProof: false },
     list: stored.list ?? null,
+    listDelayedAtMs: null,
     readFrom: new Set(),
     readers: 0,
     idleSinceMs: nowMs,
@@ -158,9 +165,11 @@ function transition(blob: BlobState, event: BlobEvent): Step {
     case "source-read":
       return to({ readFrom: new Set(blob.readFrom).add(event.registry) });
     case "list":
-      return isSameList(blob.list, event.list)
-        ? unchanged
-        : to({ list: event.list }, "wake-readers");
+      if (isSameList(blob.list, event.list)) return unchanged;
+      return to({ list: event.list, listDelayedAtMs: null }, "wake-readers");
+    case "list-delayed":
+      if (phase.type === "complete" || blob.listDelayedAtMs !== null) return unchanged;
+      return to({ listDelayedAtMs: event.nowMs }, "wake-readers");
     case "ticket-asked":
       return to({
         ticket: { ...ticket, askedAtMs: event.nowMs, renewAtMs: event.nowMs + event.retryMs },
@@ -179,15 +188,14 @@ function transition(blob: BlobState, event: BlobEvent): Step {
       return to({ isAlone: false, ticket: { ...ticket, renewAtMs: 0 } }, "limit-source");
     case "all-wanted":
       if (phase.type !== "ranges") return unchanged;
-      return to({ phase: { type: "downloading", purpose: "pull" } }, "want-all");
-    case "digest-needed":
-      if (phase.type === "ranges")
-        return to({ phase: { type: "downloading", purpose: "verify" } }, "want-all");
+      return to({ phase: pulling }, "want-all");
+    case "digest-needed": {
       if (phase.type === "complete") return unchanged;
-      return to(
-        phase.purpose === "pull" ? { phase: { ...phase, purpose: "verify" } } : {},
-        "want-all",
-      );
+      const whole = phase.type === "ranges" ? pulling : phase;
+      const purpose = whole.purpose === "repair" ? "repair" : "verify";
+      const listDelayedAtMs = blob.listDelayedAtMs ?? event.nowMs;
+      return to({ phase: { ...whole, purpose }, listDelayedAtMs }, "want-all");
+    }
     case "segments-offered":
       if (phase.type === "ranges" || phase.type === "complete" || isCopyingSegments(blob))
         return unchanged;
@@ -202,7 +210,11 @@ function transition(blob: BlobState, event: BlobEvent): Step {
         : to(ended, "stop-segments");
     }
     case "verified":
-      return to({ phase: { type: "complete" } }, "stop-segments", "wake-readers");
+      return to(
+        { phase: { type: "complete" }, listDelayedAtMs: null },
+        "stop-segments",
+        "wake-readers",
+      );
     case "damaged":
       if (phase.type !== "complete") return unchanged;
       return to({

@@ -327,7 +327,7 @@ export type Message =
   | { readonly type: "swarm-waits"; readonly channel: Channel }
   /** A client is waiting for a range. This and the next two require `piece-list`. */
   | { readonly type: "ask-list"; readonly channel: Channel }
-  /** The supernode has got nearer to the list. */
+  /** The list needs a read of the whole layer, which has begun or advanced. */
   | { readonly type: "list-pending"; readonly channel: Channel }
   /** The next part of the list. An empty list means that a signed hash suffices to verify a piece. */
   | {

@@ -1,8 +1,7 @@
 // One blob on this agent: downloaded once for all local readers, then seeded to peers. This class holds
 // the state of core/blob-state.ts, performs its actions, and reads the stored bytes.
 
-import assert from "node:assert/strict";
-import { type Env, errorCode, errorMessage, IoError } from "@sampan/env";
+import { assert, type Env, errorCode, errorMessage, IoError } from "@sampan/env";
 import { unlessAborted } from "@sampan/env/async";
 import {
   pieceBytes,
@@ -121,7 +120,7 @@ export class Download {
         membership.wantAll();
         break;
       case "show-ticket":
-        assert(this.#state.ticket.last !== null);
+        assert(this.#state.ticket.last !== null, "only a ticket that was taken is shown");
         membership.renew(this.#state.ticket.last);
         break;
       case "copy-segments":
@@ -196,6 +195,7 @@ export class Download {
 
   noteListStep(): void {
     this.#stalls.noteListStep();
+    this.dispatch({ type: "list-delayed", nowMs: this.#env.clock.monotonic() });
   }
 
   mayServe({ registry }: BlobRequest, isClosedRange: boolean): Verdict {

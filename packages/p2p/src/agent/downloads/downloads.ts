@@ -277,7 +277,7 @@ export class Downloads {
   /** Downloads the whole layer, so that its digest verifies a range. Throws IoError `disk-full`. */
   async verifyWhole(download: Download): Promise<void> {
     if (download.isPartial) await this.#reserve(download, "all");
-    download.dispatch({ type: "digest-needed" });
+    download.dispatch({ type: "digest-needed", nowMs: this.#env.clock.monotonic() });
   }
 
   /** With a supernode, back-to-source reads need its grant. Without one, they are unlimited. */

@@ -68,11 +68,13 @@ async function runTicks(env: Env, deps: UpkeepDeps, signal: AbortSignal): Promis
 }
 
 function isAbandoned(download: Download, now: number): boolean {
-  const { phase, readers } = download.state;
+  const { listDelayedAtMs, phase, readers } = download.state;
   if (phase.type === "complete" || readers > 0) return false;
   if (phase.type === "ranges") {
     const { held, pendingPieces } = download.membership;
-    return now - download.idleSince > lingerMs && (pendingPieces > 0 || held.have.count === 0);
+    // The pieces of ranges that were passed through arrive with the list.
+    const waitMs = listDelayedAtMs === null ? lingerMs : verifyingMs;
+    return now - download.idleSince > waitMs && (pendingPieces > 0 || held.have.count === 0);
   }
   if (phase.purpose === "verify") return now - download.idleSince > verifyingMs;
   const isNear = download.missingBytes <= download.bytes * finishShare;

@@ -4,10 +4,10 @@
 //
 // The last chunk of a whole blob is sent only after the digest is verified, so a response with
 // wrong content never completes. The client of a closed range cannot check the digest, so it gets
-// only verified bytes (ADR 0048).
+// verified bytes, or else what its own registry sends for that request (ADR 0048).
 
 import { createHash } from "node:crypto";
-import { type Env, errorCode, IoError } from "@sampan/env";
+import { assert, type Env, errorCode, IoError } from "@sampan/env";
 import { unlessAborted } from "@sampan/env/async";
 import {
   type ByteRange,
@@ -30,6 +30,7 @@ import { unproved } from "../downloads/admissions.ts";
 import type { Download } from "../downloads/download.ts";
 import type { Downloads } from "../downloads/downloads.ts";
 import type { Segments } from "../downloads/segments.ts";
+import { type Passage, passUntilProved } from "../ranges/pass-through.ts";
 import type { RawLayer } from "../ranges/piece-lists.ts";
 import { lazyRun, type RangeRead, runOf, verifyCached } from "../ranges/range-reads.ts";
 
@@ -76,6 +77,8 @@ const stallMs = 5_000;
  * all agents falling back at once would slow it further.
  */
 const supernodeStallMs = 15_000;
+/** A small layer is verified within this time, and its ranges then cost the registry no requests. */
+const passAfterMs = 100;
 /** Maximum consecutive source reads that return no data. */
 const vainReadsMax = 2;
 /** The blob was deleted during the read, so the rest would not match the bytes already sent. */
@@ -103,9 +106,10 @@ export async function* readBody(
   const segments: ReadRaw = (part, until) =>
     readSegments(env, deps, { ...request, range: part }, until);
   if (permission.isInSegments && isPart && !(await isCached(deps, wanted.digest))) {
-    return yield* checkIfClosed(deps, request, segments, signal);
+    return yield* checkIfClosed(env, deps, { request, read: segments, mayPass: true }, signal);
   }
   let position = range.start;
+  let mayPass = true;
   try {
     for await (const chunk of readStored(env, deps, request, signal)) {
       position += chunk.length;
@@ -116,7 +120,7 @@ export async function* readBody(
     if (signal.aborted || !(error instanceof IoError)) throw error;
     const hasSegments = permission.ticket !== null || permission.isInSegments;
     if (error.code === "disk-full" && position === range.start && hasSegments) {
-      const all = checkIfClosed(deps, request, segments, signal);
+      const all = checkIfClosed(env, deps, { request, read: segments, mayPass: true }, signal);
       const onMismatch = (): void => deps.segments.reportMismatch(wanted);
       return yield* isPart ? all : verifyRest(deps, request, { sent: 0, onMismatch }, all);
     }
@@ -132,31 +136,60 @@ export async function* readBody(
       );
       throw error;
     }
+    mayPass = !isMismatch;
     env.log.warn(fallbackMessage, fields);
   }
-  const direct: ReadRaw = (part, until) =>
-    readDirect(deps, { ...request, range: part }, part.start, until);
+  const direct = directLayer(deps, request).read;
   const unsent = { start: position, end: range.end };
   // The rest of a whole blob looks like a closed range, but the digest verifies it.
   const rest = isClosed(request)
-    ? checkIfClosed(deps, { ...request, range: unsent }, direct, signal)
+    ? checkIfClosed(
+        env,
+        deps,
+        { request: { ...request, range: unsent }, read: direct, mayPass },
+        signal,
+      )
     : direct(unsent, signal);
   yield* isPart ? rest : verifyRest(deps, request, { sent: position }, rest);
 }
 
+function directLayer(deps: BodyDeps, request: BodyRequest): RawLayer {
+  const read: ReadRaw = (range, signal) =>
+    readDirect(deps, { ...request, range }, range.start, signal);
+  return { wanted: request.wanted, bytes: request.permission.bytes, read };
+}
+
+interface OutsideRead {
+  readonly request: BodyRequest;
+  readonly read: ReadRaw;
+  /** False if the layer has turned out not to match its digest. */
+  readonly mayPass: boolean;
+}
+
 /** Reads a range from outside the layer's swarm. */
 async function* checkIfClosed(
-  { downloads }: BodyDeps,
-  request: BodyRequest,
-  read: ReadRaw,
+  env: Env,
+  deps: BodyDeps,
+  { mayPass, read, request }: OutsideRead,
   signal: AbortSignal,
 ): AsyncGenerator<Uint8Array> {
-  const { permission, range, wanted } = request;
+  const { lists } = deps.downloads;
+  const { range } = request;
   if (!isClosed(request)) return yield* read(range, signal);
-  const layer = { wanted, bytes: permission.bytes, read };
-  const hashes =
-    (await findList(downloads, request, signal)) ?? (await downloads.lists.compute(layer, signal));
-  yield* downloads.lists.read(layer, { hashes, range }, signal);
+  const direct = directLayer(deps, request);
+  const layer = { ...direct, read };
+  let hashes = await findList(deps.downloads, request, signal);
+  let { start } = range;
+  if (hashes === null) {
+    const prove: Passage["prove"] = async (passAfter, until) => {
+      if (mayPass) passAfter(lists.isComputing(request.wanted) ? 0 : passAfterMs);
+      hashes = await lists.compute(layer, until);
+    };
+    start = yield* passUntilProved(env, lists, { layer: direct, range, prove }, signal);
+  }
+  if (start === range.end) return;
+  assert(hashes !== null, "a range is passed through until there is a list");
+  yield* lists.read(layer, { hashes, range: { start, end: range.end } }, signal);
 }
 
 /** Returns null if the whole layer must be read. In an outage, other nodes may still supply it. */
@@ -176,17 +209,51 @@ async function findList(
   return found?.value ?? null;
 }
 
-/** Waits until a list or the digest can verify the range. Throws like `Download.read`. */
+interface StoredRead {
+  readonly download: Download;
+  readonly request: BodyRequest;
+}
+
+/** Passes a closed range through until its stored pieces can be verified. Returns the position reached. */
+function passThrough(
+  env: Env,
+  deps: BodyDeps,
+  { download, request }: StoredRead,
+  signal: AbortSignal,
+): AsyncGenerator<Uint8Array, number> {
+  const prove: Passage["prove"] = (passAfter, until) => {
+    const onWait = (): void => {
+      const { listDelayedAtMs } = download.state;
+      if (listDelayedAtMs !== null)
+        passAfter(listDelayedAtMs + passAfterMs - env.clock.monotonic());
+    };
+    return requireProof(deps, { download, request, onWait }, until);
+  };
+  return passUntilProved(
+    env,
+    deps.downloads.lists,
+    { layer: directLayer(deps, request), range: request.range, prove },
+    signal,
+  );
+}
+
+/**
+ * Waits until a list or the digest can verify the range. Throws like `Download.read`. It calls `onWait`
+ * only while the proof would go on without this reader.
+ */
 async function requireProof(
   { downloads, hasSupernode }: BodyDeps,
-  { download, request }: { readonly download: Download; readonly request: BodyRequest },
+  { download, onWait, request }: StoredRead & { onWait?(): void },
   signal: AbortSignal,
 ): Promise<void> {
   const { permission, wanted } = request;
   const isKnown = (): boolean => download.mayServe(wanted, true).type !== "wait";
   if (isKnown()) return;
-  const ask = (): boolean =>
-    permission.ticket !== null && hasSupernode() && download.membership.askList();
+  const ask = (): boolean => {
+    const isAsked = permission.ticket !== null && hasSupernode() && download.membership.askList();
+    if (isAsked) onWait?.();
+    return isAsked;
+  };
   await download
     .waitForProof(wanted, { goesOn: ask, stallMs: supernodeStallMs }, signal)
     .catch((error: unknown) => {
@@ -196,6 +263,7 @@ async function requireProof(
   await findList(downloads, request, signal);
   if (isKnown()) return;
   await downloads.verifyWhole(download);
+  onWait?.();
   // A fallback would read the whole layer again, so the longer timeout applies.
   await download.waitForProof(wanted, { goesOn: () => true, stallMs: supernodeStallMs }, signal);
 }
@@ -204,11 +272,7 @@ async function requireProof(
 async function requireServable(
   { clock }: Env,
   deps: BodyDeps,
-  {
-    download,
-    request,
-    range,
-  }: { readonly download: Download; readonly request: BodyRequest; readonly range: ByteRange },
+  { download, request, range }: StoredRead & { readonly range: ByteRange },
   signal: AbortSignal,
 ): Promise<void> {
   const { permission, wanted } = request;
@@ -335,13 +399,17 @@ async function* readStored(
   signal: AbortSignal,
 ): AsyncGenerator<Uint8Array> {
   const { downloads, hasSupernode } = deps;
-  const { permission, range, wanted } = request;
+  const { permission, wanted } = request;
+  let { range } = request;
   const download = await downloads.open(wanted, permission, request);
   const patienceMs = (): number => (hasSupernode() ? supernodeStallMs : stallMs);
   const isPart = isClosed(request);
   try {
+    if (download.mayServe(wanted, isPart).type === "wait") {
+      range = { ...range, start: yield* passThrough(env, deps, { download, request }, signal) };
+      if (range.start === range.end) return;
+    }
     const rangeBytes = range.end - range.start;
-    if (isPart) await requireProof(deps, { download, request }, signal);
     if (rangeBytes <= atOnceBytesMax && isPart) {
       await download.fetch(range, patienceMs(), signal);
       await requireServable(env, deps, { download, request, range }, signal);

@@ -19,12 +19,15 @@ function putBoth({ source }: VirtualCluster): void {
   source.putFalseBlob("evil/app", digest, Buffer.alloc(content.length));
 }
 
-/** The malicious registry hangs, so any bytes would be the owner's. */
+/** The malicious registry has only zeros, so any other bytes would be the owner's. */
 async function assertNoLeak({ world }: VirtualCluster, node: VirtualAgent): Promise<void> {
   const path = `/v2/evil/app/blobs/${digest}?ns=evil.example`;
+  const passed = await node.get(digest, { path, headers: { range: "bytes=100-199" } });
+  assert.deepEqual(passed.body, Buffer.alloc(100));
+  // The registry hangs for a longer range.
   const leaving = new AbortController();
   world.env.clock.timer(20_000, () => leaving.abort());
-  const headers = { range: "bytes=100-199" };
+  const headers = { range: "bytes=100-1999" };
   await assert.rejects(node.get(digest, { path, headers, signal: leaving.signal }), {
     name: "AbortError",
   });
@@ -90,7 +93,7 @@ test("a layer that is being assembled is not served for another registry", async
     const pulling = node.get(digest, { ...owner, signal: leaving.signal }).catch(() => null);
     await clock.sleep(2_000);
     other.release();
-    const layer = [...node.agent.downloads()].find(({ assembly }) => assembly !== null);
+    const layer = [...node.agent.downloads()].find(({ state }) => state.phase.type === "segments");
     assert.ok(layer?.membership.held.have.has(0));
     await assertNoLeak(cluster, node);
     assert.deepEqual([...(layer?.verifiedSources ?? [])], ["registry.example"]);

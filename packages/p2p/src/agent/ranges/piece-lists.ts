@@ -14,7 +14,7 @@ import {
   pieceRange,
 } from "@sampan/oci/model";
 import { isListed } from "../../exchange/signed-hashes.ts";
-import { pendingMsMax, type Refusal, type Source } from "../../source/source.ts";
+import { type FoundBlob, pendingMsMax, type Refusal, type Source } from "../../source/source.ts";
 import type { BlobRequest } from "../../wire/messages.ts";
 import { callerKey } from "../access/permissions.ts";
 
@@ -42,6 +42,8 @@ export class PieceLists {
   readonly #lists: BoundedCache<string, Known>;
   /** When the wait for each pending list ends. A client that hangs up and asks again continues it. */
   readonly #deadlines: BoundedCache<string, number>;
+  readonly #passable: BoundedCache<string, boolean>;
+  readonly #probing = new SingleFlight<string, boolean>();
   readonly #asking = new SingleFlight<string, Result<Uint8Array | null, Refusal>>();
   readonly #computing = new SingleFlight<string, Uint8Array>();
 
@@ -49,6 +51,7 @@ export class PieceLists {
     this.#clock = clock;
     this.#source = source;
     this.#deadlines = new BoundedCache<string, number>({ clock, max: listsMax });
+    this.#passable = new BoundedCache<string, boolean>({ clock, max: listsMax, ttlMs: rememberMs });
     this.#lists = new BoundedCache<string, Known>({
       clock,
       max: listBytesMax,
@@ -73,6 +76,7 @@ export class PieceLists {
     return await this.#asking.runUnlessAborted(callerKey(wanted), signal, async (until) => {
       const found = await this.#source.find(wanted, until);
       if (!found.ok) return found;
+      this.#notePassable(key, found.value);
       const isOffered = found.value.hasPieceHashes === true && found.value.bytes === bytes;
       for (; ; await this.#clock.sleep(askEveryMs, until)) {
         const hashes = isOffered
@@ -87,6 +91,26 @@ export class PieceLists {
     });
   }
 
+  /** Returns true if ranges of the layer may be passed through. Throws the source's errors. */
+  async isPassable(wanted: BlobRequest, signal: AbortSignal): Promise<boolean> {
+    const key = keyOf(wanted);
+    const probe = async (until: AbortSignal): Promise<boolean> => {
+      const found = await this.#source.find(wanted, until);
+      return found.ok && this.#notePassable(key, found.value);
+    };
+    return (
+      this.#passable.get(key) ??
+      (await this.#probing.runUnlessAborted(callerKey(wanted), signal, probe))
+    );
+  }
+
+  /** A registry with hashes needs no whole read, and one without ranges would send a copy for each range. */
+  #notePassable(key: string, { hasPieceHashes, ranges }: FoundBlob): boolean {
+    const isPassable = ranges && hasPieceHashes !== true;
+    this.#passable.set(key, isPassable);
+    return isPassable;
+  }
+
   #mayWait(key: string, bytes: number): boolean {
     const now = this.#clock.monotonic();
     const deadline = this.#deadlines.get(key);
@@ -94,6 +118,10 @@ export class PieceLists {
     const waitMs = pendingMsMax(bytes);
     this.#deadlines.set(key, now + waitMs, waitMs + rememberMs);
     return true;
+  }
+
+  isComputing(wanted: BlobRequest): boolean {
+    return this.#computing.get(keyOf(wanted)) !== undefined;
   }
 
   /** Streams the layer once for all callers. Throws IoError `digest-mismatch` if it does not match its digest. */

@@ -140,6 +140,7 @@ test("a range read continues from the registry if the supernode stops", async ()
     const supernode = cluster.supernode();
     const agent = cluster.agent("a");
     await read(agent, tail, size);
+    await clock.sleep(15_000);
     await supernode.stop();
     await read(agent, 5 * MiB, 5 * MiB + 100);
     equal(downloadOf(agent).receivedBytes, 2 * piece);

@@ -12,7 +12,7 @@ import { follow } from "../signals.ts";
 
 const MiB = 1024 * 1024;
 /** Once more than this fraction of a layer is needed, the rest is downloaded, and its digest checked. */
-const layerShareMax = 0.75;
+export const layerShareMax = 0.75;
 /** A smaller file is always downloaded whole, and a larger range downloads its file whole. */
 const largeBytes = 8 * MiB;
 /** The ranges of a file are usually the parts of a parallel download, so its limit is lower. */

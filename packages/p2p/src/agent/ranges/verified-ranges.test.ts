@@ -1,7 +1,9 @@
-// The client of a closed range cannot check the digest, so it must get only verified bytes.
+// The client of a closed range cannot check the digest, so it gets verified bytes, or else what its own
+// registry sends for that request.
 
 import { equal, ok } from "node:assert/strict";
 import { randomBytes } from "node:crypto";
+import { Readable } from "node:stream";
 import { test } from "node:test";
 import type { Clock } from "@sampan/env";
 import { computeDigest, pieceBytes } from "@sampan/oci/model";
@@ -51,6 +53,13 @@ function slowDown({ source }: VirtualCluster, clock: Clock, ms: number): void {
   };
 }
 
+/** Only a range that is passed through is smaller than a piece. */
+function replacePassedRanges({ source }: VirtualCluster, respond: typeof source.read): void {
+  const { read: readPieces } = source;
+  source.read = (wanted, range, signal) =>
+    (range.end - range.start < piece ? respond : readPieces)(wanted, range, signal);
+}
+
 const older = allFeatures.filter((name) => name !== "piece-list" && name !== "find-part");
 const setups: Record<string, (cluster: VirtualCluster) => VirtualAgent> = {
   "a supernode": (cluster) => {
@@ -76,22 +85,46 @@ const setups: Record<string, (cluster: VirtualCluster) => VirtualAgent> = {
 };
 
 for (const [name, setUp] of Object.entries(setups)) {
-  test(`with ${name}, no range gets a byte from a lying registry`, async () => {
-    for (const ranges of ["0-99", "-100", `0-9,${piece}-${piece + 9}`, `0-${size - 1}`]) {
-      await play(async (cluster, clock) => {
-        cluster.source.putFalseBlob("library/app", digest, lie);
-        slowDown(cluster, clock, 1_000);
-        const { body, status } = await ask(setUp(cluster), ranges);
+  test(`with ${name}, no range gets a byte from a registry that has lied`, () =>
+    play(async (cluster, clock) => {
+      cluster.source.putFalseBlob("library/app", digest, lie);
+      slowDown(cluster, clock, 1_000);
+      const agent = setUp(cluster);
+      for (const ranges of [`0-${size - 1}`, "0-99", "-100", `0-9,${piece}-${piece + 9}`]) {
+        const { body, status } = await ask(agent, ranges);
         equal(status, 502, ranges);
         ok(!body.includes("forged"));
-      });
-    }
-  });
+      }
+    }));
+
+  test(`with ${name}, ranges pass through until the layer is verified, and are not cached`, () =>
+    play(async (cluster, clock) => {
+      const { source } = cluster;
+      source.putBlob("library/app", content);
+      slowDown(cluster, clock, 60_000);
+      const agent = setUp(cluster);
+      await clock.sleep(1_000);
+      for (const index of [5, 6]) {
+        const before = clock.monotonic();
+        await read(agent, index);
+        ok(clock.monotonic() - before < 500, `${clock.monotonic() - before} simulated ms`);
+        await clock.sleep(15_000);
+      }
+      replacePassedRanges(cluster, async () => ({
+        ok: true,
+        value: Readable.from([lie.subarray(0, 100)]),
+      }));
+      ok((await ask(agent, "0-99")).body.includes("forged"));
+      await clock.sleep(60_000);
+      await read(agent, 0);
+      ok(source.sentBytes <= size + 4 * piece, `${source.sentBytes} bytes`);
+    }));
 
   test(`with ${name}, one slow read serves a client that hangs up every ten seconds`, () =>
     play(async (cluster, clock) => {
       cluster.source.putBlob("library/app", content);
       slowDown(cluster, clock, 60_000);
+      replacePassedRanges(cluster, () => new Promise(() => undefined));
       const agent = setUp(cluster);
       await readImpatiently(agent, clock);
       ok(cluster.source.sentBytes <= size + 2 * piece, `${cluster.source.sentBytes} bytes`);
@@ -140,10 +173,38 @@ test("a range of a complete layer with a damaged piece costs only that piece", (
     ok(cluster.source.sentBytes < 2 * size, `${cluster.source.sentBytes} bytes`);
   }));
 
-test("a range waits for the digest while a whole pull streams the same pieces", () =>
+test("a long range continues from the swarm once the layer is verified", () =>
+  play(async (cluster, clock) => {
+    const { source } = cluster;
+    const large = randomBytes(3 * MiB);
+    source.putBlob("library/app", large);
+    slowDown(cluster, clock, 1_000);
+    const { read: readPieces } = source;
+    let passing: AbortSignal | undefined;
+    async function* firstHalf(signal: AbortSignal): AsyncGenerator<Uint8Array> {
+      passing = signal;
+      yield large.subarray(1, MiB + 1);
+      await clock.sleep(3_600_000, signal);
+    }
+    source.read = async (wanted, range, signal) =>
+      range.start === 1
+        ? { ok: true, value: firstHalf(signal) }
+        : readPieces(wanted, range, signal);
+    cluster.supernode();
+    const headers = { range: `bytes=1-${2 * MiB}` };
+    const { body } = await cluster.agent("a").get(computeDigest(large), { headers });
+    ok(body.equals(large.subarray(1, 2 * MiB + 1)));
+    equal(passing?.aborted, true);
+  }));
+
+test("a range that the registry refuses gets none of the pieces that a whole pull streams", () =>
   play(async (cluster, clock) => {
     cluster.source.putFalseBlob("library/app", digest, lie);
     slowDown(cluster, clock, 4_000);
+    replacePassedRanges(cluster, async () => ({
+      ok: false,
+      error: { status: 403, challenge: null, message: "denied" },
+    }));
     cluster.supernode();
     const agent = cluster.agent("a");
     const pull = agent.get(digest).catch(() => null);

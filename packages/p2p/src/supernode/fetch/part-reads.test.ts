@@ -219,7 +219,8 @@ scenario("so it is if the restart interrupts the read", other, async (cluster, c
   const node = cluster.agent("a");
   const leaving = new AbortController();
   clock.timer(1_000, () => leaving.abort());
-  await rejects(node.get(digest, { headers: { range: "bytes=0-0" }, signal: leaving.signal }));
+  const headers = { range: `bytes=${size / 2}-${size / 2}` };
+  await rejects(node.get(digest, { headers, signal: leaving.signal }));
   await node.stop();
   await restart();
   source.read = readRight;

@@ -20,8 +20,12 @@ export class ListRequests {
   }
 
   add(link: Link): void {
+    const isFirst = !this.#asked.has(link);
     this.#asked.set(link, null);
     this.answer();
+    // The agent then passes ranges through. It counts this as progress, so a repeated request gets none.
+    if (isFirst && this.#asked.get(link) === null && !this.#check()?.isPrompt)
+      this.#membership.send(link, { type: "list-pending" });
   }
 
   remove(link: Link): void {
