@@ -12,6 +12,7 @@ import {
   play,
   type VirtualAgent,
   type VirtualCluster,
+  type VirtualSupernode,
 } from "../testing/virtual-cluster.ts";
 
 const repository = "library/app";
@@ -27,6 +28,7 @@ interface Setup {
 
 class Scene {
   readonly cluster: VirtualCluster;
+  readonly supernodes: readonly VirtualSupernode[];
   readonly config: Digest;
   readonly layers: Digest[];
   /** The index, if there is one, and the image's manifest. */
@@ -78,7 +80,7 @@ class Scene {
     const names = ["s1", "s2", "s3"].slice(0, supernodes);
     cluster.supernodes = names.map((name) => `${name}:8002`);
     const features = allFeatures.filter((feature) => feature !== without);
-    for (const name of names) cluster.supernode(name, cluster.supernodes, features);
+    this.supernodes = names.map((name) => cluster.supernode(name, cluster.supernodes, features));
   }
 
   push(tag: string, digests: readonly Digest[], urls?: string[]): Digest {
@@ -303,3 +305,22 @@ scenario(
     ok(source.sentBytes < 2 * layerBytes, `${source.sentBytes} bytes were read`);
   },
 );
+
+scenario("an unused ticket outlasts its swarm, but not a refusal", {}, async (scene, clock) => {
+  const { source } = scene.cluster;
+  const [lowest, closed, refused] = scene.layers as [Digest, Digest, Digest];
+  await (await scene.pull("first")).stop();
+  const agent = await scene.resolve("second");
+  deepEqual(await scene.read(agent, "second", [lowest]), [200]);
+  await clock.sleep(11_000);
+  ok(scene.supernodes[0]?.supernode.release(closed));
+  const { sentBytes } = source;
+  deepEqual(await scene.read(agent, "second", [closed]), [200]);
+  equal(agent.agent.received().source, 0);
+  ok(source.sentBytes - sentBytes < layerBytes);
+
+  scene.statusOf = () => 401;
+  for (const digest of [computeDigest(Buffer.from("another blob")), refused]) {
+    deepEqual(await scene.read(agent, "second", [digest]), [401]);
+  }
+});

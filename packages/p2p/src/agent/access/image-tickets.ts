@@ -108,7 +108,9 @@ export function withImageTickets(
     async find(wanted, signal) {
       const isWhole = !wanted.isHead && !wanted.isPart;
       const found = isWhole ? await unlessAborted(takeTicket(wanted), signal) : null;
-      return found === null ? await supernodes.find(wanted, signal) : ok(found);
+      const answer = found === null ? await supernodes.find(wanted, signal) : ok(found);
+      if (answer?.ok === false) pulls.delete(loginKey(wanted));
+      return answer;
     },
   };
 }
