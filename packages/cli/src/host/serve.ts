@@ -1,6 +1,6 @@
 // `sampan serve ROLE`: runs a single role, for service managers and containers.
 
-import { type SettingsTable, settings } from "@sampan/server/config";
+import { limitHeap, type SettingsTable, settings } from "@sampan/server/config";
 import type { Command } from "commander";
 import { CommandFailure } from "../failure.ts";
 import { runAgentProcess } from "../node/agent-process.ts";
@@ -112,7 +112,11 @@ const supernodeSettings = {
   logFormat: settings.logFormat,
 } satisfies SettingsTable;
 
+/** By default, V8 lets the heap grow to four times its live size while all agents reconnect. */
+const supernodeHeap = { heapGrowthPercent: 100, semiSpaceBytes: 16 * 1024 * 1024 };
+
 async function runSupernodeProcess(terminal: Terminal, options: SettingsOptions): Promise<void> {
+  limitHeap(supernodeHeap);
   const { config, warnings } = await resolveSettings(terminal, options);
   const env = await createProcessEnv(terminal, config, "supernode");
   for (const warning of warnings) env.log.warn(warning);

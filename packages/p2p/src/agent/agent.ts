@@ -135,6 +135,7 @@ export function createAgent(env: Env, deps: AgentDeps, options: AgentOptions): A
   const hasFileSupernode = (): boolean => supernodes.reachable || supernodes.mayRecover;
   const exchange = deps.exchange({
     others: (link, message) => {
+      if (message.type === "who-has" && link.role === "supernode") return sharing?.announce();
       if (heldReads.take(link, message) || remoteStarts.take(link, message)) return;
       if (
         !preheat.take(link, message) &&
@@ -215,6 +216,7 @@ export function createAgent(env: Env, deps: AgentDeps, options: AgentOptions): A
     deps.runtimeStore &&
     new Sharing(env, {
       store: deps.runtimeStore,
+      isTracker: (link, digest) => exchange.isTracker?.(link, digest) ?? true,
       links,
       release: (digest) => downloads.release(digest),
     });

@@ -1,13 +1,17 @@
 // Claims: the announcements that peers sent on entering swarms, indexed by link and by blob. A
-// supernode stores hundreds of thousands, one per agent and blob, so equal values are shared.
+// supernode records its idle seeders more compactly (seeders.ts).
 
 import type { Digest } from "@sampan/oci/model";
 import { type PeerNumber, PieceSet } from "../core/index.ts";
 import type { MessageOf } from "../wire/messages.ts";
-import type { Claim, Peer, Right } from "./peer-session.ts";
+import type { Claim, Peer } from "./peer-session.ts";
 
 /** How many full bitfields, one per piece count, are shared. Further claims get their own. */
 const fullSetsMax = 1_000;
+/** Maximum pieces across all of one peer's claims. Each costs one bit. */
+const claimedPiecesMax = 4 * 1024 * 1024;
+
+type Entered = Pick<MessageOf<"enter">, "bytes" | "channel" | "digest">;
 
 interface ClaimedBlob {
   readonly digest: Digest;
@@ -18,13 +22,35 @@ export class Claims {
   readonly #blobs = new Map<Digest, ClaimedBlob>();
   readonly #fullSets = new Map<number, PieceSet>();
 
-  /** Stores a claim. `have` is the peer's bitfield, already validated. */
-  keep(peer: Peer, enter: MessageOf<"enter">, have: PieceSet, right: Right): Claim {
+  *[Symbol.iterator](): Generator<Claim> {
+    for (const { byPeer } of this.#blobs.values()) yield* byPeer.values();
+  }
+
+  get size(): number {
+    return [...this.#blobs.values()].reduce((sum, { byPeer }) => sum + byPeer.size, 0);
+  }
+
+  hasRoom(peer: Peer, have: PieceSet): boolean {
+    return peer.claimedPieces + have.length <= claimedPiecesMax;
+  }
+
+  /** Stores a claim that grants nothing yet. `have` is the peer's bitfield, already validated. */
+  keep(peer: Peer, enter: Entered, have: PieceSet, opening: number): Claim {
     const { bytes, channel } = enter;
     const blob = this.#blob(enter.digest);
     const { digest } = blob;
     const pieces = have.isFull ? this.#fullSet(have.length) : have;
-    const claim: Claim = { peer, channel, digest, bytes, have: pieces, right, session: null };
+    const right = { opening, isSure: false, endsMs: 0 };
+    const claim: Claim = {
+      peer,
+      channel,
+      digest,
+      bytes,
+      have: pieces,
+      right,
+      uncheckedTicket: null,
+      session: null,
+    };
     peer.claims.set(channel, claim);
     peer.claimedPieces += have.length;
     blob.byPeer.set(peer.number, claim);

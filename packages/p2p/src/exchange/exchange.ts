@@ -14,8 +14,8 @@ import type { HashBatch } from "./signed-hashes.ts";
 export interface Exchange {
   /**
    * Takes over an inbound or outbound link. Piece messages are handled here, tracker messages go to
-   * `deps.word`, and all others to `deps.others`. Every current and future swarm is entered with a
-   * supernode automatically.
+   * `deps.word`, and all others to `deps.others`. Swarms are entered with supernodes
+   * automatically (announcer.ts).
    *
    * A peer that enters a swarm that this node is not in gets no response, whatever its ticket: a
    * supernode unaware of existing copies may have trusted a registry without proof. The peer's
@@ -30,6 +30,12 @@ export interface Exchange {
   isClaimed(digest: Digest): boolean;
   /** Returns the links of those peers. */
   claimants(digest: Digest): Link[];
+  /** On a supernode: counts those of them that only seed and are not among its neighbours. */
+  idleSeeders?(digest: Digest): number;
+  /** The number of swarms that peers have entered, summed over the peers. */
+  readonly announcements?: number;
+  /** On an agent: returns true if the supernode on the link records the seeders of the blob. */
+  isTracker?(link: Link, digest: Digest): boolean;
   /** Returns the current memberships, for debug pages and status. */
   memberships(): Iterable<Membership>;
   /** Runs timers until the signal aborts, then leaves all swarms and closes all links. */
@@ -50,6 +56,8 @@ export interface ExchangeDeps {
   readonly others: (link: Link, message: Message) => void;
   /** Handles a tracker message from a peer in a swarm that both nodes have entered. */
   readonly word: (membership: Membership, link: Link, word: TrackerMessage) => void;
+  /** Called when a peer becomes one of a swarm's `neighbours`, and when it ceases to be one. */
+  readonly onMember?: (membership: Membership, link: Link, isMember: boolean) => void;
   /**
    * Reads consecutive pieces from the source, after `allowSource`, and passes each to `fromSource`.
    * Pieces still missing when the promise settles are needed again. The signal aborts when the

@@ -32,6 +32,8 @@ export class Listener {
 
   handleMessage(peer: Peer, message: Message): void {
     const { requests } = this.#deps;
+    // The owner gets this message too, for the layers of the container runtime.
+    if (message.type === "who-has") this.#deps.peers.announcer.asked(peer.link, message.digest);
     if (message.type === "data" || message.type === "piece")
       requests.receiverOf(peer).handle(message);
     else if (message.type === "data-link-accepted") requests.dataLinks?.onAccepted(peer);
@@ -46,6 +48,11 @@ export class Listener {
   }
 
   #aboutSwarm(peer: Peer, message: SwarmMessage): void {
+    const { seeders } = this.#deps.peers;
+    if (!peer.claims.has(message.channel)) {
+      if (message.type === "leave") seeders?.index.takeByChannel(peer, message.channel);
+      else seeders?.wakeChannel(peer, message.channel);
+    }
     const claim = peer.claims.get(message.channel);
     // Messages can cross: one side has just left the swarm.
     if (claim === undefined) return;

@@ -46,8 +46,9 @@ export interface SwarmDeps extends Pick<ExchangeDeps, "verifier" | "signer" | "r
   readonly compressed: CompressedPieces;
   readonly reenter: (swarm: Swarm, sessions?: PeerSession[]) => void;
   readonly left: (swarm: Swarm) => void;
-  /** Revokes an opening after a digest mismatch. Peers that enter with it later get `void`. */
-  readonly revoke: (opening: number) => void;
+  /** Revokes its opening after a digest mismatch. Peers that enter with it later get `void`. */
+  readonly revoke: (swarm: Swarm) => void;
+  readonly announce: (swarm: Swarm) => void;
 }
 
 export class Swarm implements Membership, TransferHost {
@@ -60,6 +61,8 @@ export class Swarm implements Membership, TransferHost {
   readonly hashes: HashExchange;
   readonly writer: PieceWriter;
   ticket: Uint8Array | null;
+  /** Monotonic time at which `ticket` was set. */
+  ticketAt: number;
   /** The opening under which this node joined, or 0 if it only seeds. */
   opening: number;
   readonly #env: Env;
@@ -88,6 +91,7 @@ export class Swarm implements Membership, TransferHost {
     this.number = number;
     this.held = held;
     this.ticket = blob.ticket;
+    this.ticketAt = env.clock.monotonic();
     const { ticket } = blob;
     this.opening =
       blob.opening ?? (ticket === null || held.proved ? 0 : deps.verifier.openingOf(ticket));
@@ -164,6 +168,7 @@ export class Swarm implements Membership, TransferHost {
   renew(ticket: Uint8Array): void {
     const { isProvisional, opening } = this;
     this.ticket = ticket;
+    this.ticketAt = this.#env.clock.monotonic();
     if (this.#deps.signer === null) this.opening = this.#deps.verifier.openingOf(ticket);
     if (isProvisional && opening !== this.opening && this.signedHashes.length > 0) {
       this.verifier.distrust();
@@ -172,6 +177,7 @@ export class Swarm implements Membership, TransferHost {
     for (const { peer } of this.sessions.values()) {
       peer.link.send({ type: "ticket", channel: this.number, ticket });
     }
+    if (!this.#hasLeft) this.#deps.announce(this);
     // A supernode has ignored the requests if the last ticket had expired.
     this.#demands.repeat();
     if (this.isOnDemand) this.hashes.ask([...this.verifier.withheld]);
@@ -485,7 +491,7 @@ export class Swarm implements Membership, TransferHost {
 
   /** Revokes the hashes that this supernode signed for the blob. */
   #revoke(): void {
-    this.#deps.revoke(this.opening);
+    this.#deps.revoke(this);
     for (const { peer, claim } of this.sessions.values()) {
       if (claim !== null) peer.link.send({ type: "void", channel: this.number });
     }

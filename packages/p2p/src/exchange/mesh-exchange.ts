@@ -118,6 +118,18 @@ class MeshExchange implements Exchange {
     return this.#peers.claimants(digest);
   }
 
+  idleSeeders(digest: Digest): number {
+    return this.#peers.idleSeeders(digest);
+  }
+
+  get announcements(): number {
+    return this.#peers.announcements;
+  }
+
+  isTracker(link: Link, digest: Digest): boolean {
+    return this.#peers.announcer.isTracker(link, digest);
+  }
+
   memberships(): Iterable<Membership> {
     return this.#swarms.values();
   }
@@ -150,7 +162,8 @@ class MeshExchange implements Exchange {
       numberOf: (link) => this.#peers.numberOf(link),
       compressed: this.#compressed,
       left: (swarm) => this.#left(swarm),
-      revoke: (opening) => this.#peers.revoke(opening),
+      revoke: (swarm) => this.#peers.revoke(swarm),
+      announce: (swarm) => this.#peers.announcer.announce(swarm),
     };
   }
 

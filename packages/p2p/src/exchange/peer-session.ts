@@ -50,6 +50,8 @@ export interface Claim {
   /** The peer's bitfield. Complete peers share one instance, so never delete from it. */
   readonly have: PieceSet;
   right: Right;
+  /** A ticket that is verified only if a session starts. Until then, `right` grants nothing. */
+  uncheckedTicket: Uint8Array | null;
   /** Null while this node is not in the swarm. */
   session: PeerSession | null;
 }

@@ -13,12 +13,11 @@ import { Claims } from "./claims.ts";
 import type { ExchangeDeps } from "./exchange.ts";
 import type { Swarm } from "./membership.ts";
 import { type Claim, Peer, PeerSession, type Right } from "./peer-session.ts";
+import { Seeders } from "./seeders.ts";
 import { ticketLeftMs } from "./ticket-time.ts";
 
 /** Maximum swarms per peer. A peer that enters more is banned. */
 const claimsMax = 4_096;
-/** Maximum pieces across all of one peer's swarms. Each costs one bit. */
-const claimedPiecesMax = 4 * 1024 * 1024;
 /** A session between agents ends when neither could receive a piece for this long. */
 const unusedMsMax = 60_000;
 /** Close reason for a duplicate link. It is sent on the wire, and the other side matches on it. */
@@ -29,7 +28,8 @@ const bannedMax = 1_000;
 /** Maximum revoked openings. The oldest is evicted first. */
 const revokedMax = 1_000;
 
-export interface PeersDeps extends Pick<ExchangeDeps, "node" | "signer" | "verifier" | "dialer"> {
+export interface PeersDeps
+  extends Pick<ExchangeDeps, "node" | "signer" | "verifier" | "dialer" | "onMember"> {
   readonly zone: string;
   readonly swarms: ReadonlyMap<Digest, Swarm>;
   readonly swarmsByNumber: ReadonlyMap<SwarmNumber, Swarm>;
@@ -42,9 +42,11 @@ export interface PeersDeps extends Pick<ExchangeDeps, "node" | "signer" | "verif
 export class Peers {
   /** Null on a supernode, which accepts every agent and dials none. */
   readonly links: AgentLinks | null;
+  readonly announcer: Announcer;
+  /** Null on an agent. */
+  readonly seeders: Seeders | null;
   readonly #env: Env;
   readonly #deps: PeersDeps;
-  readonly #announcer: Announcer;
   readonly #claims = new Claims();
   readonly #peers = new Map<PeerNumber, Peer>();
   readonly #byNode = new Map<NodeId, Peer>();
@@ -58,9 +60,20 @@ export class Peers {
   constructor(env: Env, deps: PeersDeps) {
     this.#env = env;
     this.#deps = deps;
-    this.#announcer = new Announcer({
+    const leave = (session: PeerSession): void => this.leave(session);
+    this.seeders =
+      deps.signer &&
+      new Seeders(env.clock, {
+        swarms: deps.swarms,
+        claims: this.#claims,
+        isRevoked: (opening) => this.#revoked.has(opening),
+        join: (swarm, claim) => this.#join(swarm, claim),
+        leave,
+      });
+    this.announcer = new Announcer(env.clock, {
       swarms: deps.swarms,
       enter: (swarm, peer) => this.#enter(swarm, peer),
+      leave,
     });
     this.links =
       deps.signer !== null
@@ -92,7 +105,7 @@ export class Peers {
       if (!peer.gone) this.#deps.handle(peer, message);
     });
     this.#shareClock(link);
-    if (link.role === "supernode") this.#announcer.connected(peer);
+    if (link.role === "supernode") this.announcer.connected(peer);
   }
 
   /** A data link grants nothing: it carries only what its node requests on the control link. */
@@ -117,11 +130,21 @@ export class Peers {
   }
 
   isClaimed(digest: Digest): boolean {
-    return this.#claims.has(digest);
+    return this.#claims.has(digest) || this.idleSeeders(digest) > 0;
   }
 
   claimants(digest: Digest): Link[] {
-    return [...this.#claims.of(digest)].map(({ peer }) => peer.link);
+    const claiming = [...this.#claims.of(digest)].map(({ peer }) => peer);
+    const idle = this.seeders?.index.seeders(digest, Number.POSITIVE_INFINITY) ?? [];
+    return [...claiming, ...idle].map(({ link }) => link);
+  }
+
+  idleSeeders(digest: Digest): number {
+    return this.seeders?.index.seederCount(digest) ?? 0;
+  }
+
+  get announcements(): number {
+    return this.#claims.size + (this.seeders?.index.size ?? 0);
   }
 
   /** Returns the swarm of a session that has not ended. */
@@ -133,8 +156,9 @@ export class Peers {
 
   /** Announces a new swarm to the supernodes and to the peers that entered it earlier. */
   announce(swarm: Swarm): void {
-    for (const claim of this.#claims.of(swarm.held.digest)) this.#join(swarm, claim);
-    this.#announcer.announce(swarm);
+    for (const claim of [...this.#claims.of(swarm.held.digest)]) this.#join(swarm, claim);
+    this.seeders?.opened(swarm);
+    this.announcer.announce(swarm);
   }
 
   /** Offers members of a swarm, or any agents if it is null, as neighbours. */
@@ -157,8 +181,11 @@ export class Peers {
     for (const before of [peer.claims.get(channel), this.#claims.find(peer, digest)]) {
       if (before !== undefined) this.hasLeft(before);
     }
+    this.seeders?.index.takeByChannel(peer, channel);
+    this.seeders?.index.takeByBlob(peer, digest);
+    const entered = peer.claims.size + (this.seeders?.index.blobCount(peer) ?? 0);
     const have = PieceSet.fromBytes(message.have, pieceCount(bytes));
-    if (have === null || !hasRoom(peer, have)) {
+    if (have === null || entered >= claimsMax || !this.#claims.hasRoom(peer, have)) {
       this.ban(peer, have === null ? "sent an invalid bitfield" : "entered too many swarms");
       return;
     }
@@ -171,8 +198,10 @@ export class Peers {
       });
       return;
     }
-    const right = this.#rightOf(peer, digest, message.ticket);
-    const claim = this.#claims.keep(peer, message, have, right);
+    const opening = this.#deps.verifier.openingOf(message.ticket);
+    if (!wasJoined && have.count === 0 && this.seeders?.park(peer, message, opening)) return;
+    const claim = this.#claims.keep(peer, message, have, opening);
+    this.onTicket(claim, message.ticket);
     if (swarm === undefined) return;
     // The peer still has this node's `enter`. Two nodes that both answered again would never stop.
     if (wasJoined) swarm.sessions.set(peer.number, new PeerSession(swarm, peer));
@@ -180,11 +209,19 @@ export class Peers {
   }
 
   /** Records a revoked opening on a supernode. See `SwarmDeps`. */
-  revoke(opening: number): void {
-    this.#revoked.set(opening, true);
+  revoke(swarm: Swarm): void {
+    this.#revoked.set(swarm.opening, true);
+    this.seeders?.revoked(swarm);
   }
 
   onTicket(claim: Claim, ticket: Uint8Array): void {
+    // Agents enter a download with every supernode, and most of those never open its swarm.
+    if (this.seeders !== null && !this.#deps.swarms.has(claim.digest)) {
+      claim.right = { opening: this.#deps.verifier.openingOf(ticket), isSure: false, endsMs: 0 };
+      claim.uncheckedTicket = ticket;
+      return;
+    }
+    claim.uncheckedTicket = null;
     claim.right = this.#rightOf(claim.peer, claim.digest, ticket);
     if (claim.session !== null) this.#updateRight(claim.session, claim);
   }
@@ -247,7 +284,8 @@ export class Peers {
         else if (now - session.unusedSinceMs > unusedMsMax) this.leave(session);
       }
     }
-    this.#announcer.sweep();
+    this.announcer.sweep();
+    this.seeders?.sweep();
     for (const peer of this.#peers.values()) this.#shareClock(peer.link);
     this.links?.tick();
   }
@@ -296,6 +334,7 @@ export class Peers {
   /** Starts the session once both nodes are in the swarm, whichever entered first. */
   #join(swarm: Swarm, claim: Claim): void {
     const { peer } = claim;
+    if (claim.uncheckedTicket !== null) this.onTicket(claim, claim.uncheckedTicket);
     const asked = swarm.sessions.get(peer.number);
     const session = asked ?? new PeerSession(swarm, peer);
     session.claim = claim;
@@ -317,6 +356,7 @@ export class Peers {
       swarm.inform(session);
     }
     swarm.joined(session);
+    this.#deps.onMember?.(swarm, peer.link, true);
     this.#deps.dispatch({
       type: "joined",
       swarm: swarm.number,
@@ -327,6 +367,7 @@ export class Peers {
       takesRuns: peer.link.supports("runs"),
       distance: distance(this.#deps.zone, peer.link.hello.zone),
     });
+    if (session.mayReceive) this.seeders?.downloaderJoined(swarm, peer);
   }
 
   /** The peer missed the revocation while disconnected. This makes it discard its pieces. */
@@ -375,9 +416,7 @@ export class Peers {
     }
     const { clock } = this.#env;
     const isIssuer = this.#deps.signer !== null;
-    const aheadMs = isIssuer
-      ? [0]
-      : this.#announcer.supernodes.map(({ link }) => link.clockAheadMs);
+    const aheadMs = isIssuer ? [0] : this.announcer.supernodes.map(({ link }) => link.clockAheadMs);
     const leftMs = ticketLeftMs(checked.value.expiresMs - clock.now(), aheadMs);
     // Expired tickets are normal: a seeder still sends the one it downloaded with.
     if (leftMs === 0) return none;
@@ -392,6 +431,7 @@ export class Peers {
     this.#deps.onSessionEnd(session);
     if (claim === null) return;
     claim.session = null;
+    this.#deps.onMember?.(swarm, peer.link, false);
     this.links?.left(session);
     this.#deps.dispatch({ type: "left", swarm: swarm.number, peer: peer.number });
   }
@@ -408,7 +448,8 @@ export class Peers {
     peer.dataLink?.close(reason);
     const { node } = peer.link;
     this.#peers.delete(peer.number);
-    this.#announcer.disconnected(peer);
+    this.announcer.disconnected(peer);
+    this.seeders?.index.removeNode(peer);
     if (this.#byNode.get(node) === peer) this.#byNode.delete(node);
     const other = this.#byNode.get(node);
     for (const swarm of this.#deps.swarms.values()) {
@@ -420,10 +461,6 @@ export class Peers {
     this.links?.disconnected(node);
     for (const claim of [...peer.claims.values()]) this.#claims.forget(claim);
   }
-}
-
-function hasRoom({ claims, claimedPieces }: Peer, have: PieceSet): boolean {
-  return claims.size < claimsMax && claimedPieces + have.length <= claimedPiecesMax;
 }
 
 /**

@@ -15,9 +15,10 @@ export function ticketLeftMs(
   ownLeftMs: number,
   issuersAheadMs: readonly (number | null)[],
 ): number {
-  const plausible = (issuersAheadMs.length > 0 ? issuersAheadMs : [null]).flatMap((aheadMs) => {
+  let longestMs = 0;
+  for (const aheadMs of issuersAheadMs.length > 0 ? issuersAheadMs : [null]) {
     const leftMs = ownLeftMs + clockSkewMs - (aheadMs ?? 0);
-    return leftMs > 0 && (aheadMs === null || leftMs <= leftMsMax) ? leftMs : [];
-  });
-  return Math.max(0, ...plausible);
+    if (aheadMs === null || leftMs <= leftMsMax) longestMs = Math.max(longestMs, leftMs);
+  }
+  return longestMs;
 }

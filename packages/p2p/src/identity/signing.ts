@@ -40,6 +40,8 @@ const signatureBytes = 64;
 
 /** Size of the cache of valid signatures. Neighbours often send the same ones. */
 const rememberedMax = 4096;
+/** Issued tickets that have not come back. Beyond this, the oldest is verified like any other. */
+const issuedMax = 65_536;
 
 /** `key` is the Ed25519 private key as PEM. */
 export function createSigner(key: string): Signer {
@@ -75,9 +77,45 @@ export function createVerifier(key: string): Verifier {
     hashes: (hashes, signature) => good.has(hashesContent(hashesPrefix, hashes), signature),
     digest: (blob, signature) =>
       good.has(hashesContent(digestPrefix, { ...blob, first: 0 }), signature),
-    openingOf: (ticket) => readTicket(ticket.subarray(0, -signatureBytes))?.opening ?? 0,
+    openingOf: (ticket) =>
+      ticket.length === 0 ? 0 : (readTicket(ticket.subarray(0, -signatureBytes))?.opening ?? 0),
     isSure: (ticket) => readTicket(ticket.subarray(0, -signatureBytes))?.isSure === true,
   };
+}
+
+/** Reads a ticket's expiry without verifying it. Returns null if the ticket is too short. */
+export function ticketExpiresMs(ticket: Uint8Array): number | null {
+  if (ticket.length < expiresBytes) return null;
+  let expiresMs = 0;
+  for (let at = 0; at < expiresBytes; at++) expiresMs = expiresMs * 256 + (ticket[at] ?? 0);
+  return expiresMs;
+}
+
+interface Keys {
+  readonly signer: Signer;
+  readonly verifier: Verifier;
+}
+
+/**
+ * A supernode gets each ticket back when the node enters the swarm. The returned verifier recognizes
+ * the exact bytes that the returned signer has issued, which spares it the check of their signature.
+ */
+export function recognizingOwnTickets({ signer, verifier }: Keys): Keys {
+  const issued = new BoundedCache<string, Ticket>({ max: issuedMax });
+  const keyOf = (bytes: Uint8Array): string => Buffer.from(bytes).toString("latin1");
+  const issue: Signer["ticket"] = (ticket) => {
+    const bytes = signer.ticket(ticket);
+    issued.set(keyOf(bytes), ticket);
+    return bytes;
+  };
+  const check: Verifier["ticket"] = (bytes, expected, now) => {
+    const key = keyOf(bytes);
+    const own = issued.peek(key);
+    issued.delete(key);
+    const isValid = own !== undefined && faultOf(own, expected, now) === null;
+    return isValid ? ok(own) : verifier.ticket(bytes, expected, now);
+  };
+  return { signer: { ...signer, ticket: issue }, verifier: { ...verifier, ticket: check } };
 }
 
 function faultOf(

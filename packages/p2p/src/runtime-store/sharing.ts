@@ -1,4 +1,4 @@
-// Keeps an agent's view of the runtime's store current, and lists its layers to the supernodes.
+// Keeps an agent's view of the runtime's store current, and lists each layer to its supernode.
 // supernode/swarms/holders.ts is the other end.
 
 import type { Env } from "@sampan/env";
@@ -12,6 +12,8 @@ export interface SharingDeps {
   readonly store: RuntimeStore;
   /** The open links to supernodes. */
   readonly links: () => readonly Link[];
+  /** Returns true if that supernode records the holders of the layer. */
+  readonly isTracker: (link: Link, digest: Digest) => boolean;
   /** Stops seeding a blob. Returns false if a client is reading it. */
   readonly release: (digest: Digest) => boolean;
 }
@@ -46,9 +48,10 @@ export class Sharing {
   /** Sends each supernode the changes since its last list. */
   announce(): void {
     const now = this.#env.clock.monotonic();
-    const digests = new Set(this.#deps.store.digests());
+    const stored = [...this.#deps.store.digests()];
     for (const link of this.#deps.links()) {
       if (!link.supports("runtime-store")) continue;
+      const digests = new Set(stored.filter((digest) => this.#deps.isTracker(link, digest)));
       const before = this.#listed.get(link);
       const known = before !== undefined && now < before.until ? before : null;
       const added = [...digests].filter((digest) => !known?.digests.has(digest));

@@ -19,6 +19,7 @@ import type { Exchange } from "../exchange/exchange.ts";
 import { createExchange } from "../exchange/mesh-exchange.ts";
 import type { FileSource } from "../files/file-source.ts";
 import { type Signer, type Trust, ticketLifeMs, type Verifier } from "../identity/identity.ts";
+import { recognizingOwnTickets } from "../identity/signing.ts";
 import { isCacheFull } from "../pieces/disk-room.ts";
 import type { PieceStore } from "../pieces/piece-store.ts";
 import { runShrinking } from "../pieces/shrinking.ts";
@@ -45,6 +46,7 @@ import type { LinkedNode, SupernodeActivity, SupernodeStatus } from "./status/st
 import { HeldLayers } from "./swarms/held-layers.ts";
 import { Holders } from "./swarms/holders.ts";
 import { Members } from "./swarms/members.ts";
+import { SeederSearch } from "./swarms/seeder-search.ts";
 import { Swarms } from "./swarms/swarms.ts";
 
 export interface Supernode {
@@ -111,7 +113,9 @@ export function createSupernode(
   const upstreams = (options.upstreams ?? []).slice(0, upstreamsMax);
   const relayBlock = createBlockRelay(env, deps.privateContent, links);
   const holders = new Holders(env, (digest) => exchange.claimants(digest));
-  const heldLayers = new HeldLayers(env, holders);
+  const search = new SeederSearch(env.clock);
+  const heldLayers = new HeldLayers(env, holders, search);
+  const { signer, verifier } = recognizingOwnTickets(deps);
   const activity = new Activity(env.clock);
   const lostAgents = new LostAgents(env.clock, deps.node, deps.agentPulls);
   const starts = new StartRecords(env, deps);
@@ -120,12 +124,13 @@ export function createSupernode(
 
   const createTicket = (digest: Digest, node: NodeId, trust: Trust): Uint8Array => {
     const expiresMs = env.clock.now() + ticketLifeMs;
-    return deps.signer.ticket({ ...trust, digest, node, expiresMs });
+    return signer.ticket({ ...trust, digest, node, expiresMs });
   };
   const exchange: Exchange = createExchange(
     env,
     {
       ...deps,
+      verifier,
       mesh: createMesh({
         seed: env.random.int(2 ** 32),
         superSeeds: true,
@@ -135,12 +140,14 @@ export function createSupernode(
       others: (link, message) => {
         if (holders.take(link, message) || starts.take(link, message)) return;
         if (message.type === "image-blocked") relayBlock(message);
+        else if (message.type === "division") search.divided(link, message);
         else if (message.type === "condition") activity.reported(link, message);
         else if (message.type === "ask-neighbours")
           link.send({ type: "neighbours", peers: agents.introduce(link) });
         else if (!preheat.take(link, message)) requests.handleMessage(link, message);
       },
       word: (membership, link, word) => swarms.handleMessage(membership, link, word),
+      onMember: (membership, link, isMember) => swarms.onMember(membership, link, isMember),
       // source-fetch.ts reads the source in order, so the mesh never gets a grant.
       readSource: async () => undefined,
     },
@@ -150,6 +157,7 @@ export function createSupernode(
     ...deps,
     exchange,
     holders,
+    search,
     heldLayers,
     onReceived: (link, added) => activity.received(link, added),
     createTicket: (digest, trust) => createTicket(digest, deps.node, trust),
@@ -211,6 +219,7 @@ export function createSupernode(
         activity.disconnected(link, reason);
         swarms.gone(link);
         holders.gone(link);
+        search.gone(link);
         preheat.gone(link, reason);
       });
       exchange.attach(link);
@@ -232,6 +241,7 @@ export function createSupernode(
       return {
         node: deps.node,
         links: links.size,
+        announcements: swarms.announcements,
         supernodes: roster.addresses,
         unreachableSupernodes: roster.unreachable,
         cache,

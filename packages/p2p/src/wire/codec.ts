@@ -3,10 +3,12 @@
 
 import { assert } from "@sampan/env";
 import { conditionForms } from "./condition-messages.ts";
+import { divisionForms } from "./division-messages.ts";
 import { featureNameBytesMax, featuresMax } from "./features.ts";
 import {
   bytes,
   digest,
+  encodedOnce,
   FrameError,
   FrameReader,
   FrameWriter,
@@ -78,7 +80,7 @@ const signature = bytes(128);
 const pem = text(16 * 1024);
 const address = text(300);
 const zone = text(nameBytesMax);
-const peers = list(record<PeerAddress>({ node: nodeId, address, zone }), peersMax);
+const peers = list(encodedOnce(record<PeerAddress>({ node: nodeId, address, zone })), peersMax);
 
 const blobFields = {
   request,
@@ -100,6 +102,7 @@ const manifestFields = {
 
 const forms: Forms<ControlMessage> = {
   ...conditionForms,
+  ...divisionForms,
   ...fileForms,
   ...imageForms,
   ...loginForms,
@@ -205,7 +208,7 @@ assert(typesByNumber.size === Object.keys(forms).length, "two messages share a t
 
 export function encode(message: ControlMessage): Buffer {
   const { number, fields }: Form<object> = forms[message.type];
-  const writer = new FrameWriter(128);
+  const writer = new FrameWriter(256);
   writer.number(0, headBytes - 1);
   writer.number(number, 1);
   fields.write(writer, message);

@@ -62,6 +62,8 @@ export const allFeatures = [
   "source-waits",
   /** An agent lists the layers of its container runtime, and a supernode reads them. */
   "runtime-store",
+  /** An agent announces a blob only to the supernode that owns it, and to one that asks. */
+  "division",
   /** An agent reports its version and its problems to a supernode. */
   "condition",
   /** A node gets a new certificate with `rejoin`, and shows it on its open links. */

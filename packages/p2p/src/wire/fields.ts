@@ -5,6 +5,7 @@
 // fails. Fields with outside content, such as a client's header or a registry's message, therefore
 // either exceed their input's maximum size or use `truncatedText`.
 
+import { isUtf8 } from "node:buffer";
 import { assert } from "@sampan/env";
 import { type Digest, parseDigest } from "@sampan/oci/model";
 
@@ -82,6 +83,16 @@ export class FrameReader {
     return this.#buffer.subarray(start, start + bytes);
   }
 
+  /** Rejects invalid UTF-8, because replacement characters would make different inputs equal. */
+  text(bytes: number): string {
+    const start = this.#skip(bytes);
+    const decoded = this.#buffer.toString("utf8", start, this.#at);
+    if (decoded.includes("\ufffd") && !isUtf8(this.#buffer.subarray(start, this.#at))) {
+      throw new FrameError("a text field is not UTF-8");
+    }
+    return decoded;
+  }
+
   #skip(bytes: number): number {
     if (bytes > this.left) throw new FrameError("a field extends past the end of its frame");
     const start = this.#at;
@@ -101,7 +112,8 @@ function whole(bytes: number): Field<number> {
     bytesMax: bytes,
     write: (writer, value) => {
       const fits = Number.isInteger(value) && value >= 0 && value < below;
-      assert(fits, `${value} does not fit in ${bytes} bytes`);
+      // The message is built only on failure, because this runs for every number of every frame.
+      if (!fits) assert(fits, `${value} does not fit in ${bytes} bytes`);
       writer.number(value, bytes);
     },
     read: (reader) => reader.number(bytes),
@@ -144,7 +156,7 @@ export function text(bytesMax: number): Field<string> {
   return {
     bytesMax: raw.bytesMax,
     write: (writer, value) => raw.write(writer, Buffer.from(value)),
-    read: (reader) => utf8(reader.view(lengthOf(reader, bytesMax))),
+    read: (reader) => reader.text(lengthOf(reader, bytesMax)),
   };
 }
 
@@ -220,17 +232,25 @@ export function record<Value extends object>(fields: Fields<Value>): Field<Value
   };
 }
 
+/** Caches the encoding of each object, for immutable ones that are sent many times. */
+export function encodedOnce<Value extends object>(field: Field<Value>): Field<Value> {
+  const encodings = new WeakMap<Value, Uint8Array>();
+  const encode = (value: Value): Uint8Array => {
+    const writer = new FrameWriter(64);
+    field.write(writer, value);
+    // Copy, because a view would retain a pooled buffer.
+    const encoding = new Uint8Array(writer.finish());
+    encodings.set(value, encoding);
+    return encoding;
+  };
+  return {
+    ...field,
+    write: (writer, value) => writer.bytes(encodings.get(value) ?? encode(value)),
+  };
+}
+
 function lengthOf(reader: FrameReader, max: number): number {
   const length = reader.number(4);
   if (length > max) throw new FrameError(`field length ${length} exceeds the limit of ${max}`);
   return length;
-}
-
-function utf8(view: Buffer): string {
-  // Reject invalid UTF-8. Replacement characters would make different inputs equal.
-  const decoded = view.toString("utf8");
-  if (decoded.includes("\ufffd") && !Buffer.from(decoded).equals(view)) {
-    throw new FrameError("a text field is not UTF-8");
-  }
-  return decoded;
 }

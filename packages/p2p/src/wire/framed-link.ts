@@ -1,6 +1,7 @@
 // A link over any byte stream: the hello handshake, the send queue and keepalives. tls-link.ts and
 // link-server.ts run it over sockets, and memory-link.ts over in-memory streams.
 
+import { nextTick } from "node:process";
 import type { Duplex } from "node:stream";
 import { assert, type Env, errorMessage, IoError, type Timer } from "@sampan/env";
 import type { CertifiedNode } from "../identity/certificate.ts";
@@ -197,10 +198,12 @@ export class FramedLink implements Link {
     if (this.#gathers) return;
     this.#gathers = true;
     this.#stream.cork();
-    queueMicrotask(() => {
+    const flush = (): void => {
       this.#gathers = false;
       this.#stream.uncork();
-    });
+    };
+    // The next tick follows all pending promises, so the responses to one chunk share a write.
+    queueMicrotask(() => nextTick(flush));
   }
 
   async sendData(message: MessageOf<"data">): Promise<boolean> {

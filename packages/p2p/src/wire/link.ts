@@ -70,3 +70,8 @@ export interface LinkServer {
   readonly address: string;
   close(): Promise<void>;
 }
+
+/** The name by which agents rank a supernode. It is the same for all, and survives a restart. */
+export function rendezvousName({ hello, node }: Link): string {
+  return hello.address || node;
+}

@@ -6,7 +6,7 @@ import { unlessAborted } from "@sampan/env/async";
 import { rankByRendezvous } from "../../core/index.ts";
 import type { ManifestRequest, ReferrersRequest, Refusal } from "../../source/source.ts";
 import type { Feature } from "../../wire/features.ts";
-import type { Link } from "../../wire/link.ts";
+import { type Link, rendezvousName } from "../../wire/link.ts";
 import type { BlobRequest, Message, MessageOf } from "../../wire/messages.ts";
 import type { SupernodeConnection, SupernodeRequest } from "./connection.ts";
 import { SupernodeConnections, type SupernodeConnectionsDeps } from "./connections.ts";
@@ -231,7 +231,7 @@ function rankConnections(
   const answering = new Map<string, SupernodeConnection>();
   for (const connection of connections) {
     if (!connection.answers || connection.link === null) continue;
-    answering.set(connection.link.hello.address || connection.link.node, connection);
+    answering.set(rendezvousName(connection.link), connection);
   }
   const ranked = rankByRendezvous([...answering.keys()], subject);
   return ranked.flatMap((node) => answering.get(node) ?? []);

@@ -108,6 +108,7 @@ export class AgentRequests {
   readonly #traces = new WeakMap<Link, MessageOf<"trace">>();
   /** The requests that are waiting for their source. */
   readonly #atSource = new Set<AgentRequest>();
+  readonly #waitsDueAt = new WeakMap<Link, number>();
   readonly #answered;
 
   /** `signal` aborts when the supernode stops. */
@@ -151,7 +152,12 @@ export class AgentRequests {
   #holdOn(link: Link, query: AgentRequest): { cancel(): void } {
     const tell = (): void => {
       const isAtSource = this.#atSource.has(query) && link.supports("source-waits");
-      link.send({ type: isAtSource ? "request-waits" : "waits", request: query.request });
+      const now = this.#env.clock.monotonic();
+      // One `waits` serves all requests of a link, and an overloaded supernode has many.
+      if (isAtSource || now >= (this.#waitsDueAt.get(link) ?? 0)) {
+        this.#waitsDueAt.set(link, now + waitsMs / 2);
+        link.send({ type: isAtSource ? "request-waits" : "waits", request: query.request });
+      }
       timer = this.#env.clock.timer(waitsMs, tell);
     };
     let timer = this.#env.clock.timer(waitsMs, tell);

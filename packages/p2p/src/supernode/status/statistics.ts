@@ -29,6 +29,8 @@ const rateMsMin = 900;
 const downloadingMs = 15_000;
 /** Limit on the disconnected nodes whose last report is remembered. The oldest is dropped. */
 const departedMax = 1_000;
+/** Beyond this many members, the last report of one that leaves with the whole blob is dropped. */
+const detailedMax = 64;
 
 const origins = ["fromPeers", "fromSupernode", "fromSource"] as const;
 
@@ -45,8 +47,10 @@ export function addBytes(total: ByteCounts, added: ReceivedBytes): void {
 export class SwarmStatistics<Member> {
   readonly #bytes: number;
   readonly #members = new Map<Member, MemberStatistics>();
+  /** Members that left with the whole blob. There are too many to store their reports. */
+  readonly #retired = new Set<Member>();
   /** The last reports of disconnected nodes, by node ID. */
-  readonly #departed = new BoundedCache<string, Progress>({ max: departedMax });
+  readonly #departed = new BoundedCache<string, Progress | "retired">({ max: departedMax });
   readonly totals: ByteCounts = noBytes();
   /** The highest download and upload rates of any member, in bytes per millisecond. */
   readonly #best = { down: 0, up: 0 };
@@ -61,7 +65,7 @@ export class SwarmStatistics<Member> {
   note(member: Member, progress: Progress, now: number, node = ""): ReceivedBytes {
     const known = this.#members.get(member) ?? {
       sinceMs: now,
-      last: this.#countedBefore(node, progress),
+      last: this.#countedBefore(member, node, progress),
       lastMs: now,
       receivedMs: Number.NEGATIVE_INFINITY,
     };
@@ -88,7 +92,14 @@ export class SwarmStatistics<Member> {
     return added;
   }
 
+  /** Handles a member that has left the swarm and is still connected. */
+  retire(member: Member): void {
+    if (this.#members.size <= detailedMax) return;
+    if (this.hasReceivedAll(member) && this.#members.delete(member)) this.#retired.add(member);
+  }
+
   forget(member: Member, node = ""): void {
+    if (this.#retired.delete(member)) this.#departed.set(node, "retired");
     const known = this.#members.get(member);
     this.#members.delete(member);
     if (known === undefined) return;
@@ -96,9 +107,13 @@ export class SwarmStatistics<Member> {
   }
 
   /** A seeder that reconnects repeats the counts of its finished download. */
-  #countedBefore(node: string, progress: Progress): Progress {
-    const last = this.#departed.get(node) ?? nothing;
+  #countedBefore(member: Member, node: string, progress: Progress): Progress {
+    const last = this.#retired.delete(member) ? "retired" : (this.#departed.get(node) ?? nothing);
     this.#departed.delete(node);
+    // A seeder reports only when it has sent pieces. Any other report is of a new download.
+    if (last === "retired") {
+      return progress.sent > 0 && receivedBytes(progress) >= this.#bytes ? progress : nothing;
+    }
     return origins.every((origin) => progress[origin] === last[origin]) ? last : nothing;
   }
 

@@ -17,6 +17,7 @@ import { orDuringOutage } from "../../source/outage.ts";
 import type { Source } from "../../source/source.ts";
 import { holderLimits } from "../../wire/holder-messages.ts";
 import type { Holders, Layer, ReadHeld } from "./holders.ts";
+import type { SeederSearch } from "./seeder-search.ts";
 
 const blockBytes = holderLimits.readsMax * holderLimits.partBytesMax;
 /** The hashes of 1 TiB. Beyond that, the least recently read layer is verified again when needed. */
@@ -25,15 +26,17 @@ const hashesMax = 1024 ** 4 / blockBytes;
 export class HeldLayers {
   readonly #env: Env;
   readonly #holders: Pick<Holders, "fromAny">;
+  readonly #search: Pick<SeederSearch, "find">;
   readonly #verifying = new SingleFlight<string, Digest[] | null>();
   readonly #hashes = new BoundedCache<string, Digest[]>({
     max: hashesMax,
     sizeOf: ({ length }) => length,
   });
 
-  constructor(env: Env, holders: Pick<Holders, "fromAny">) {
+  constructor(env: Env, holders: Pick<Holders, "fromAny">, search: Pick<SeederSearch, "find">) {
     this.#env = env;
     this.#holders = holders;
+    this.#search = search;
   }
 
   /** Makes a layer's source fall back to the nodes, if the registry has proved that it has the layer. */
@@ -42,6 +45,7 @@ export class HeldLayers {
       orDuringOutage<AsyncIterable<Uint8Array>>(source.read(caller, range, signal), async () => {
         if (signal.aborted || source.hasProved?.(caller) !== true) return null;
         const layer = { digest: caller.digest, bytes };
+        await this.#search.find(layer.digest);
         const hashes = await this.#hashesOf(layer, signal);
         return hashes === null ? null : this.#blocks(layer, hashes, range, signal);
       });
@@ -73,6 +77,7 @@ export class HeldLayers {
         if (computeDigest(content) !== hashes[block.start / blockBytes]) throw mismatch();
         return content;
       };
+      await this.#search.find(layer.digest);
       const content = await this.#holders.fromAny(layer, readBlock, signal);
       if (content === null) throw new IoError("unreachable", "no node has the layer any longer");
       yield content.subarray(at - block.start, end - block.start);

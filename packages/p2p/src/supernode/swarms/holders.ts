@@ -92,6 +92,11 @@ export class Holders {
     for (const settle of holder.waiting.values()) settle(new Uint8Array());
   }
 
+  /** The recorded layers, summed over their holders. */
+  get size(): number {
+    return [...this.#byLink.values()].reduce((sum, { layers }) => sum + layers.size, 0);
+  }
+
   has(digest: Digest): boolean {
     return this.#available(digest).length > 0;
   }
@@ -151,11 +156,14 @@ export class Holders {
   /** Asks holders to seed a swarm that has few members, and waits briefly for them to enter. */
   async invite(membership: Membership): Promise<void> {
     const { held } = membership;
-    const members = new Set([...membership.neighbours()].map(({ link }) => link));
+    const members = new Set<Link>();
+    for (const { link } of membership.neighbours()) {
+      if (members.add(link).size >= seedersAim) return;
+    }
     const now = this.#env.clock.monotonic();
     const invited = this.#available(held.digest)
       .filter(({ layers, link }) => !members.has(link) && (layers.get(held.digest) ?? 0) <= now)
-      .slice(0, Math.max(seedersAim - members.size, 0));
+      .slice(0, seedersAim - members.size);
     const invitations = invited.map(async (holder) => {
       holder.layers.set(held.digest, now + inviteAgainMs);
       await this.#ask(holder, held, { start: 0, end: 1 }, inviteWaitMs).catch((error: unknown) => {

@@ -1,5 +1,4 @@
-// The tracker's list of one swarm's members, or of all agents. Handling a member's message takes
-// constant time; a swarm's list is reconciled periodically.
+// The tracker's list of one swarm's members, or of all agents.
 
 import type { Env } from "@sampan/env";
 import { Introductions, type MemberNumber } from "../../core/index.ts";
@@ -12,7 +11,7 @@ const introducedMax = 24;
 export class Members {
   readonly #introductions: Introductions;
   readonly #numbers = new Map<Link, MemberNumber>();
-  readonly #links = new Map<MemberNumber, Link>();
+  readonly #addresses = new Map<MemberNumber, PeerAddress>();
   #added = 0;
 
   constructor(env: Env) {
@@ -23,20 +22,10 @@ export class Members {
     return this.#numbers.size;
   }
 
-  /** True if there are too few members to fill a response. */
-  get isShort(): boolean {
-    return this.count <= introducedMax;
-  }
-
   /** Returns a fresh random selection of peers for a member. */
   introduce(to: Link): PeerAddress[] {
     const found = this.#introductions.introduce(this.add(to), introducedMax);
-    return found.flatMap((number) => {
-      const link = this.#links.get(number);
-      if (link === undefined || link.hello.address === "") return [];
-      const { address, zone } = link.hello;
-      return [{ node: link.node, address, zone }];
-    });
+    return found.map((number) => this.#addresses.get(number)).filter((peer) => peer !== undefined);
   }
 
   /** Returns false if the link was not a member. */
@@ -44,20 +33,9 @@ export class Members {
     const number = this.#numbers.get(link);
     if (number === undefined) return false;
     this.#numbers.delete(link);
-    this.#links.delete(number);
+    this.#addresses.delete(number);
     this.#introductions.remove(number);
     return true;
-  }
-
-  /** Reconciles the list with the exchange, which receives the `leave` messages. */
-  refresh(present: Iterable<{ readonly link: Link }>): void {
-    const here = new Set<Link>();
-    for (const { link } of present) {
-      if (link.role !== "agent") continue;
-      here.add(link);
-      this.add(link);
-    }
-    for (const link of [...this.#numbers.keys()]) if (!here.has(link)) this.remove(link);
   }
 
   add(link: Link): MemberNumber {
@@ -66,8 +44,18 @@ export class Members {
     const number = this.#added;
     this.#added += 1;
     this.#numbers.set(link, number);
-    this.#links.set(number, link);
+    if (link.hello.address !== "") this.#addresses.set(number, addressOf(link));
     this.#introductions.add(number, link.hello.zone);
     return number;
   }
+}
+
+/** All lists share one object for a node, so that the codec encodes it once. */
+const addresses = new WeakMap<Link, PeerAddress>();
+
+function addressOf(link: Link): PeerAddress {
+  const { address, zone } = link.hello;
+  const peer = addresses.get(link) ?? { node: link.node, address, zone };
+  addresses.set(link, peer);
+  return peer;
 }

@@ -55,6 +55,8 @@ export interface SwarmDeps {
   readonly opening: number;
   /** The opening in proven tickets. It is random, while an earlier swarm may have had `opening`. */
   readonly provenOpening: number;
+  /** Counts the nodes that seed the blob without being in `membership`. */
+  readonly idleSeeders: () => number;
   /** Called with the bytes that a member has received since its previous report. */
   readonly onReceived: (link: Link, added: ReceivedBytes) => void;
 }
@@ -119,6 +121,7 @@ export class Swarm {
     const soleSource = part?.soleSource;
     this.#possession = new PossessionCheck(env, { ...deps, askMembers, soleSource }, signal);
     this.#members = new Members(env);
+    for (const { link } of deps.membership.neighbours()) this.#members.add(link);
     this.#budget = new SourceBudget(held.have.length, now);
     this.#statistics = new SwarmStatistics(held.bytes);
     this.#openedAt = now;
@@ -195,7 +198,7 @@ export class Swarm {
   }
 
   get hasMembers(): boolean {
-    return this.#members.count > 0;
+    return this.#members.count + this.#deps.idleSeeders() > 0;
   }
 
   /** Monotonic time of the last admission. Downloaders renew before their tickets expire. */
@@ -279,8 +282,6 @@ export class Swarm {
   handleMessage(link: Link, trackerMessage: TrackerMessage): void {
     const now = this.#env.clock.monotonic();
     if (trackerMessage.type === "seek") {
-      // A node seeks for only one of its layers, so the others learn of it at the next sweep.
-      if (this.#members.isShort) this.refreshMembers();
       const peers = this.#members.introduce(link);
       // Members announce pieces only to ticket holders, so the supernode has no rarity data.
       this.membership.send(link, { type: "peers", peers, rarest: [] });
@@ -331,15 +332,17 @@ export class Swarm {
     this.#statistics.forget(link, link.node);
   }
 
-  /** Adds the nodes that only seed, which do not ask for peers, and removes those that have left. */
-  refreshMembers(): void {
-    this.#members.refresh(this.membership.neighbours());
+  onMember(link: Link, isMember: boolean): void {
+    if (isMember) this.#members.add(link);
+    else {
+      this.#members.remove(link);
+      this.#statistics.retire(link);
+    }
   }
 
   /** Runs periodic work. Returns the bytes read from the source and sent since the last call. */
   sweep(): { readonly read: number; readonly sent: number } {
     const { traffic } = this.membership;
-    this.refreshMembers();
     const now = this.#env.clock.monotonic();
     // Members stay for long after their readers, who would have renewed their tickets.
     if (now - this.#wantedAt > ticketLifeMs) this.#sourceFetch.wanted.clear();
@@ -377,7 +380,7 @@ export class Swarm {
       bytes: held.bytes,
       pieces: held.have.length,
       piecesHeld: held.have.count,
-      members: this.#members.count,
+      members: this.#members.count + this.#deps.idleSeeders(),
       downloading: inProgress.members,
       downloadingBytes: inProgress.bytes,
       startedMs: this.#startedMs,

@@ -18,6 +18,7 @@ import type { SwarmStatus } from "../status/status.ts";
 import type { HeldLayers } from "./held-layers.ts";
 import type { Holders } from "./holders.ts";
 import { isFromSource, noteSource, PartOpenings } from "./part-openings.ts";
+import type { SeederSearch } from "./seeder-search.ts";
 import { type CheckDeps, type PartDeps, Swarm, type SwarmDeps } from "./swarm.ts";
 
 /** If this many are active, further ones are rejected and their pulls go to the registry. */
@@ -46,8 +47,9 @@ export interface SwarmsDeps extends Pick<SwarmDeps, "onReceived" | "origin"> {
   readonly signer: Pick<Signer, "keyedHash">;
   readonly files?: FileSource;
   readonly pieces: PieceStore;
-  readonly exchange: Pick<Exchange, "enter" | "isClaimed">;
-  readonly holders: Pick<Holders, "has" | "copy" | "invite">;
+  readonly exchange: Pick<Exchange, "enter" | "isClaimed" | "idleSeeders" | "announcements">;
+  readonly search: Pick<SeederSearch, "find">;
+  readonly holders: Pick<Holders, "has" | "copy" | "invite" | "size">;
   readonly heldLayers: Pick<HeldLayers, "behind">;
   readonly createTicket: (digest: Digest, trust: Trust) => Uint8Array;
 }
@@ -118,6 +120,7 @@ export class Swarms {
         refusal(502, `digest mismatch: ${registry} recently served wrong content for ${digest}`),
       );
     }
+    await this.#deps.search.find(digest);
     let swarm: Swarm;
     try {
       swarm = await this.#opened(digest, bytes, { reader: part && { caller, found: part } });
@@ -154,8 +157,7 @@ export class Swarms {
         if (isWhole) this.#deps.source.markProved?.(caller);
       });
       if (this.#deps.holders.has(digest)) {
-        const inviting = this.#deps.holders.invite(swarm.membership);
-        const invited = inviting.then(() => swarm.refreshMembers());
+        const invited = this.#deps.holders.invite(swarm.membership);
         if (part === undefined) await invited;
       }
       return ok(swarm.trust);
@@ -196,6 +198,15 @@ export class Swarms {
     return this.#deps.exchange.isClaimed(digest) || this.#displaced.peek(digest) !== undefined;
   }
 
+  get announcements(): number {
+    return (this.#deps.exchange.announcements ?? 0) + this.#deps.holders.size;
+  }
+
+  /** Called when a node's session in a swarm starts or ends. */
+  onMember({ held }: Membership, link: Link, isMember: boolean): void {
+    this.#open.get(held.digest)?.onMember(link, isMember);
+  }
+
   handleMessage(membership: Membership, link: Link, trackerMessage: TrackerMessage): void {
     this.#open.get(membership.held.digest)?.handleMessage(link, trackerMessage);
   }
@@ -225,6 +236,9 @@ export class Swarms {
     const swarms = metrics.gauge("sampan_supernode_swarms", {
       help: "Open swarms, one for each blob being distributed.",
     });
+    const announcements = metrics.gauge("sampan_supernode_announcements", {
+      help: "Blobs that nodes have announced to this supernode, counted once for each node.",
+    });
     const moved = metrics.counter("sampan_supernode_bytes_total", {
       help: "Blob bytes by direction: read from upstream registries, or sent to nodes.",
       labels: ["way"],
@@ -244,6 +258,7 @@ export class Swarms {
         if (!this.#segments.get(swarm)?.isNeeded()) this.close(swarm);
       }
       swarms.set(this.#open.size);
+      announcements.set(this.announcements);
     }
     for (const swarm of [...this.#open.values()]) this.close(swarm);
   }
@@ -295,6 +310,7 @@ export class Swarms {
       opening,
       provenOpening,
       onReceived,
+      idleSeeders: () => exchange.idleSeeders?.(digest) ?? 0,
       origin: this.#deps.origin,
       // A copy waits for the read of its source, so it must not take that read's slot.
       reads: segment?.isCopy ? createReadPools(this.#env.clock) : this.#reads,

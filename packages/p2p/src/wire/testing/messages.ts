@@ -20,6 +20,8 @@ const image = { registry: "registry.example:5000", repository: "library/sampan" 
 export const sampleMessages: { readonly [Type in MessageType]: MessageOf<Type> } = {
   ...preheatSamples,
   condition: { type: "condition", version: "1.2.3", isCacheFull: true, isBypassing: false },
+  division: { type: "division", own: "s1:8002", others: ["s2:8002"] },
+  "who-has": { type: "who-has", digest },
   holds: { type: "holds", added: [digest], removed: [] },
   "read-held": { type: "read-held", request, digest, bytes: 9, start: 1, end: 4 },
   "held-part": { type: "held-part", request, content: bytes },
