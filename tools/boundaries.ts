@@ -146,7 +146,7 @@ export const areas: readonly Area[] = [
   },
   {
     path: "packages/p2p/src/core",
-    values: ["packages/oci/src/model", "packages/env/src/backoff.ts"],
+    values: ["packages/oci/src/model", "packages/env/src/backoff.ts", "packages/env/src/errors.ts"],
     why: pureNote,
   },
   ...p2pFolders,

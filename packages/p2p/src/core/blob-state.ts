@@ -6,7 +6,7 @@
 //
 // `verified` leads from each of these to `complete`, and `damaged` leads back.
 
-import { assert } from "@sampan/env";
+import { assert } from "@sampan/env/errors";
 import type { Ms } from "./mesh.ts";
 
 export type Phase =

@@ -7,7 +7,7 @@
 // 4. At the limit, a new link replaces the least useful one (link-value.ts).
 // 5. An idle node keeps a few links, so that agents stay connected without supernodes.
 
-import { assert } from "@sampan/env";
+import { assert } from "@sampan/env/errors";
 import {
   type Candidate,
   holdersMin,

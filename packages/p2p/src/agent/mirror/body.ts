@@ -268,7 +268,7 @@ async function requireProof(
   await download.waitForProof(wanted, { goesOn: () => true, stallMs: supernodeStallMs }, signal);
 }
 
-/** Resolves once the client may get these stored bytes. Throws IoError `unproved`, or like `Download.read`. */
+/** Resolves once the client may get these bytes. Throws IoError `unproved`, or like `Download.read`. */
 async function requireServable(
   { clock }: Env,
   deps: BodyDeps,

@@ -16,7 +16,7 @@ export interface Passage {
   /** Reads the client's registry with the client's credential. */
   readonly layer: RawLayer;
   readonly range: ByteRange;
-  /** Resolves when the range can be verified. It calls `passAfter` if that takes a read of the whole layer. */
+  /** Resolves when the range can be verified. It calls `passAfter` if that takes the whole layer. */
   prove(passAfter: (delayMs: number) => void, signal: AbortSignal): Promise<void>;
 }
 

@@ -104,7 +104,7 @@ export class PieceLists {
     );
   }
 
-  /** A registry with hashes needs no whole read, and one without ranges would send a copy for each range. */
+  /** A registry with hashes needs no whole read, and one without ranges sends a copy each time. */
   #notePassable(key: string, { hasPieceHashes, ranges }: FoundBlob): boolean {
     const isPassable = ranges && hasPieceHashes !== true;
     this.#passable.set(key, isPassable);
