@@ -49,6 +49,7 @@ export const slowTests = [
   "packages/kv/src/store/coprocessor/large-queries.test.ts",
   "packages/kv/src/store/replicas/replicas.test.ts",
   "packages/p2p/src/agent/downloads/segments.test.ts",
+  "packages/p2p/src/agent/standby/standby.test.ts",
   "packages/p2p/src/agent/supernodes/several-supernodes.test.ts",
   "packages/p2p/src/supernode/supernode.test.ts",
   "packages/registry/src/auth/first-start.test.ts",

@@ -43,6 +43,8 @@ import { createMirror, type HttpHandler } from "./mirror/mirror.ts";
 import { type PulledNameStore, PulledNames } from "./mirror/pulled-names.ts";
 import { createAgentLoader } from "./preheat/loader.ts";
 import { type ContainerRuntime, RuntimePulls } from "./preheat/runtime-pulls.ts";
+import type { KnownNodeStore } from "./standby/neighbours.ts";
+import { Standby } from "./standby/standby.ts";
 import { RemoteStarts } from "./starts/remote-starts.ts";
 import { Starts } from "./starts/starts.ts";
 import { ConditionReporter } from "./supernodes/condition.ts";
@@ -93,6 +95,8 @@ export interface AgentDeps {
   readonly keepSupernodes: ((addresses: readonly string[]) => void) | null;
   /** Stores the `upstreams` of the supernodes for the next start. */
   readonly upstreamLists?: UpstreamListStore | undefined;
+  /** Keeps the neighbours and the evicted nodes for the next start. */
+  readonly knownNodes?: KnownNodeStore | undefined;
   /** Keeps the unsent reports of pulls for the next start. */
   readonly unsentPulls?: UnsentPulls | undefined;
   /** Keeps the registries of pulled names for the next start. */
@@ -136,6 +140,7 @@ export function createAgent(env: Env, deps: AgentDeps, options: AgentOptions): A
   const exchange = deps.exchange({
     others: (link, message) => {
       if (message.type === "who-has" && link.role === "supernode") return sharing?.announce();
+      if (standby.take(link, message)) return;
       if (heldReads.take(link, message) || remoteStarts.take(link, message)) return;
       if (
         !preheat.take(link, message) &&
@@ -151,7 +156,7 @@ export function createAgent(env: Env, deps: AgentDeps, options: AgentOptions): A
       downloads.handleMessage(membership.held.digest, word);
       handleTrackerMessage(membership, word);
     },
-    readSource: (membership, pieces, signal) => downloads.readSource(membership, pieces, signal),
+    readSource: (membership, pieces, signal) => standby.readSource(membership, pieces, signal),
   });
   const publicContent =
     deps.publicContent ??
@@ -175,8 +180,10 @@ export function createAgent(env: Env, deps: AgentDeps, options: AgentOptions): A
     source,
     hasSupernode,
     hasFileSupernode,
+    staysWithNeighbours: (download) => standby.keeps(download),
     assemble: (download, signal) => void assemble(env, { downloads, segments }, download, signal),
   });
+  const standby: Standby = new Standby(env, { ...deps, downloads, exchange, supernodes, source });
   const access = createAccess(env, { ...routes, ...records, downloads, store });
   const { unsentPulls } = deps;
   const manifests = createManifests(env, { ...routes, ...records, unsentPulls }, ending.signal);
@@ -211,7 +218,7 @@ export function createAgent(env: Env, deps: AgentDeps, options: AgentOptions): A
   });
   const preheat = new PreheatWorker(env, loader);
   const offer = (digest: Digest): Promise<void> => downloads.offer(digest);
-  const heldReads = new HeldReads(env, { store, offer }, options.uploadRate ?? null);
+  const heldReads = new HeldReads(env, { store, offer, standby }, options.uploadRate ?? null);
   const sharing =
     deps.runtimeStore &&
     new Sharing(env, {
@@ -241,7 +248,8 @@ export function createAgent(env: Env, deps: AgentDeps, options: AgentOptions): A
         supernodes.run(signal),
         sharing?.run(signal),
         condition.run(signal),
-        runUpkeep(env, { downloads, store, access, segments, supernodes }, signal),
+        runUpkeep(env, { downloads, store, access, segments, supernodes, standby }, signal),
+        standby.run(signal),
       ]);
       grace?.cancel();
       ending.abort();

@@ -12,6 +12,7 @@ export type { Download } from "./downloads/download.ts";
 export type { HttpHandler } from "./mirror/mirror.ts";
 export { openPulledNames, type PulledNameStore } from "./mirror/pulled-names.ts";
 export type { ContainerRuntime } from "./preheat/runtime-pulls.ts";
+export type { KnownNodeStore, KnownNodes } from "./standby/neighbours.ts";
 export type {
   SupernodeConnection,
   /** @deprecated Use `SupernodeConnection`. */

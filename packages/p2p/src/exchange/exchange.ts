@@ -12,6 +12,8 @@ import type { TlsIdentity } from "../wire/tls-peer.ts";
 import type { HashBatch } from "./signed-hashes.ts";
 
 export interface Exchange {
+  /** This node's ID. */
+  readonly node?: NodeId;
   /**
    * Takes over an inbound or outbound link. Piece messages are handled here, tracker messages go to
    * `deps.word`, and all others to `deps.others`. Swarms are entered with supernodes
@@ -36,6 +38,8 @@ export interface Exchange {
   readonly announcements?: number;
   /** On an agent: returns true if the supernode on the link records the seeders of the blob. */
   isTracker?(link: Link, digest: Digest): boolean;
+  /** Returns the open links to agents. */
+  agentLinks?(): Link[];
   /** Returns the current memberships, for debug pages and status. */
   memberships(): Iterable<Membership>;
   /** Runs timers until the signal aborts, then leaves all swarms and closes all links. */
@@ -61,7 +65,7 @@ export interface ExchangeDeps {
   /**
    * Reads consecutive pieces from the source, after `allowSource`, and passes each to `fromSource`.
    * Pieces still missing when the promise settles are needed again. The signal aborts when the
-   * membership ends.
+   * membership ends. After IoError `superseded`, readers keep waiting for the swarm.
    */
   readonly readSource: (
     membership: Membership,
@@ -194,6 +198,8 @@ export interface Membership {
   fromSource(piece: PieceIndex, content: Uint8Array, isCopy?: boolean): Promise<void>;
   /** Bytes received, by origin, and bytes sent. */
   readonly traffic: Readonly<Record<PieceOrigin | "sent", number>>;
+  /** Adds bytes that have moved outside the exchange. */
+  count?(to: PieceOrigin | "sent", bytes: number): void;
   /** Resolves to true once the digest is verified, or to false on a mismatch or on leaving. */
   readonly complete: Promise<boolean>;
   /** On a supernode: revokes the signed hashes, deletes the blob and leaves the swarm. */

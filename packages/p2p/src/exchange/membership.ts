@@ -296,8 +296,9 @@ export class Swarm implements Membership, TransferHost {
     const read = this.#deps.readSource(this, { first, count }, signal).catch((error: unknown) => {
       const what = { digest: this.held.digest, first, error: errorMessage(error) };
       this.#env.log.info("back-to-source read failed", what);
+      return errorCode(error) === "superseded";
     });
-    void read.then(() => this.#sourceRead(first, count));
+    void read.then((isSuperseded) => this.#sourceRead(first, count, isSuperseded === true));
   }
 
   /** Sends a message to a supernode, or queues it until one joins the swarm. */
@@ -461,7 +462,7 @@ export class Swarm implements Membership, TransferHost {
     this.#deps.dispatch({ type: "urgent", swarm: this.number, piece });
   }
 
-  #sourceRead(first: PieceIndex, count: number): void {
+  #sourceRead(first: PieceIndex, count: number, isSuperseded: boolean): void {
     if (this.#hasLeft) return;
     const missing: PieceIndex[] = [];
     for (let piece = first; piece < first + count; piece++) {
@@ -469,6 +470,7 @@ export class Swarm implements Membership, TransferHost {
     }
     if (missing.length === 0) return;
     this.#deps.dispatch({ type: "source-failed", swarm: this.number, pieces: missing });
+    if (isSuperseded) return;
     for (const piece of missing) {
       if ([...this.neighbours()].some(({ have }) => have.has(piece))) continue;
       const message = `no peer has piece ${piece}, and reading it from the upstream registry failed`;

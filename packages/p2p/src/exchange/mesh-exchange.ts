@@ -9,6 +9,7 @@ import { BufferPool } from "../transfer/buffer-pool.ts";
 import { CompressedPieces } from "../transfer/compressed-pieces.ts";
 import { Sender } from "../transfer/sender.ts";
 import type { Link } from "../wire/link.ts";
+import type { NodeId } from "../wire/messages.ts";
 import { noPieces } from "./demands.ts";
 import type { Exchange, ExchangeDeps, ExchangeOptions, Membership, SwarmBlob } from "./exchange.ts";
 import { Listener } from "./listener.ts";
@@ -128,6 +129,14 @@ class MeshExchange implements Exchange {
 
   isTracker(link: Link, digest: Digest): boolean {
     return this.#peers.announcer.isTracker(link, digest);
+  }
+
+  get node(): NodeId {
+    return this.#deps.node;
+  }
+
+  agentLinks(): Link[] {
+    return this.#peers.agentLinks();
   }
 
   memberships(): Iterable<Membership> {

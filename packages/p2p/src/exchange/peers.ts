@@ -124,6 +124,10 @@ export class Peers {
     peer.link.send({ type: "data-link-accepted" });
   }
 
+  agentLinks(): Link[] {
+    return [...this.#byNode.values()].flatMap(({ link }) => (link.role === "agent" ? link : []));
+  }
+
   numberOf(link: Link): PeerNumber | null {
     const peer = this.#byNode.get(link.node);
     return peer?.link === link ? peer.number : null;

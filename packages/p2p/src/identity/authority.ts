@@ -41,6 +41,7 @@ export interface Cluster extends Registrar {
   identity(): NodeIdentity;
   /** Creates a token that admits any number of agents until it expires. */
   createToken(lifeMs: number): JoinToken;
+  readonly evicted?: ReadonlySet<NodeId>;
   /** Polls the eviction list and the join key until the signal aborts. `changed` is for the list. */
   followEvictions(changed: () => void, signal: AbortSignal): Promise<void>;
 }
@@ -271,6 +272,10 @@ class OpenCluster implements Cluster {
     }
     const refusal = this.refusal(node);
     return refusal === null ? ok(this.#joined(key)) : err(refusal);
+  }
+
+  get evicted(): ReadonlySet<NodeId> {
+    return this.#evicted;
   }
 
   refusal(node: NodeId): string | null {

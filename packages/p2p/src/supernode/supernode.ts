@@ -30,6 +30,7 @@ import type { Upstream } from "../source/registry-location.ts";
 import type { Source } from "../source/source.ts";
 import type { Dialer, Link } from "../wire/link.ts";
 import { type NodeId, upstreamsMax } from "../wire/messages.ts";
+import { createEvictionNotices } from "./access/eviction-notices.ts";
 import { ImagePermissions } from "./access/image-permissions.ts";
 import { createBlockRelay } from "./access/offline-logins.ts";
 import { Siblings } from "./access/siblings.ts";
@@ -74,6 +75,8 @@ export interface SupernodeDeps {
   /** The origin of files. Without it, the supernode distributes only blobs. */
   readonly files?: FileSource;
   readonly origin?: OriginHooks;
+  /** Returns the evicted nodes. */
+  readonly evicted?: () => Iterable<NodeId>;
   /** The grants and records of private images, which `source` keeps up to date. */
   readonly privateContent?: PrivateContent | undefined;
   /** Keeps the unsent reports of pulls for the next start. */
@@ -112,6 +115,7 @@ export function createSupernode(
   const agents = new Members(env);
   const upstreams = (options.upstreams ?? []).slice(0, upstreamsMax);
   const relayBlock = createBlockRelay(env, deps.privateContent, links);
+  const evictions = createEvictionNotices(env.clock, links, deps.evicted);
   const holders = new Holders(env, (digest) => exchange.claimants(digest));
   const search = new SeederSearch(env.clock);
   const heldLayers = new HeldLayers(env, holders, search);
@@ -224,6 +228,7 @@ export function createSupernode(
       });
       exchange.attach(link);
       tellOthers(link);
+      evictions.send(link);
       if (link.supports("upstreams")) link.send({ type: "upstreams", upstreams });
       const maxAgeMs = deps.privateContent?.grants.maxAgeMs ?? 0;
       if (link.supports("offline-logins")) link.send({ type: "login-max-age", maxAgeMs });
@@ -233,7 +238,13 @@ export function createSupernode(
       if (signal.aborted) end();
       signal.addEventListener("abort", end, { once: true });
       const shrinking = runShrinking(env, deps.pieces, (id) => swarms.releaseIdle(id), signal);
-      await Promise.all([exchange.run(signal), swarms.run(signal), roster.run(), shrinking]);
+      await Promise.all([
+        exchange.run(signal),
+        swarms.run(signal),
+        roster.run(),
+        evictions.run(signal),
+        shrinking,
+      ]);
     },
     status() {
       const { bytes, bytesMax } = deps.pieces.usage;

@@ -51,6 +51,7 @@ import {
 } from "./messages.ts";
 import { preheatForms } from "./preheat-messages.ts";
 import { referrersForms } from "./referrers-messages.ts";
+import { standbyForms } from "./standby-messages.ts";
 import { startForms } from "./start-messages.ts";
 
 /** Any message except `data`, whose content is sent without copying. */
@@ -109,6 +110,7 @@ const forms: Forms<ControlMessage> = {
   ...referrersForms,
   ...holderForms,
   ...preheatForms,
+  ...standbyForms,
   ...startForms,
   hello: form(1, { version: u16, name: truncatedText(nameBytesMax), address, zone }),
   bye: form(2, { reason: truncatedText(1024) }),

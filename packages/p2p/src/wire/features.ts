@@ -64,6 +64,8 @@ export const allFeatures = [
   "runtime-store",
   /** An agent announces a blob only to the supernode that owns it, and to one that asks. */
   "division",
+  /** Agents share layers while no supernode responds. */
+  "standby",
   /** An agent reports its version and its problems to a supernode. */
   "condition",
   /** A node gets a new certificate with `rejoin`, and shows it on its open links. */

@@ -18,6 +18,7 @@ import type { ImageMessage } from "./image-messages.ts";
 import type { LoginMessage } from "./login-messages.ts";
 import type { PreheatMessage } from "./preheat-messages.ts";
 import type { ReferrersMessage } from "./referrers-messages.ts";
+import type { StandbyMessage } from "./standby-messages.ts";
 import type { StartMessage } from "./start-messages.ts";
 
 export type { NodeId, RequestNumber };
@@ -89,6 +90,7 @@ export type Message =
   | ReferrersMessage
   | DivisionMessage
   | HolderMessage
+  | StandbyMessage
   | PreheatMessage
   | StartMessage
   /** The first message from each side. */

@@ -6,6 +6,7 @@ import { type Env, errorMessage, IoError } from "@sampan/env";
 import {
   type Agent,
   createAgent,
+  type KnownNodeStore,
   openPulledNames,
   RuntimeStore,
   type UpstreamListStore,
@@ -44,6 +45,7 @@ export interface AgentDeps {
   /** Saves a changed list of supernodes. Null if the list is fixed. */
   readonly keepSupernodes: ((addresses: readonly string[]) => void) | null;
   readonly upstreamLists?: UpstreamListStore;
+  readonly knownNodes?: KnownNodeStore;
   /** The piece cache's directory, created if it is missing. */
   readonly directory: string;
   readonly acceptsPreheat: boolean;
@@ -126,6 +128,7 @@ export async function openAgent(
       origin: originLimit.files(origin),
       keepSupernodes: parts.keepSupernodes,
       upstreamLists: parts.upstreamLists,
+      knownNodes: parts.knownNodes,
       exchange: (owner) => {
         const seed = env.random.int(2 ** 32);
         const mesh = createMesh({ seed, superSeeds: false, sendingMax, neighboursAim });

@@ -28,8 +28,8 @@ import {
   openSuccessors,
   standBy,
 } from "../agent/restart/handover.ts";
+import { knownNodesFile, openSavedState, upstreamListsFile } from "../agent/saved-state.ts";
 import { readSupernodeList, saveSupernodeList } from "../agent/supernode-list.ts";
-import { openUpstreamLists } from "../agent/supernode-upstreams.ts";
 import { viewOfAgent } from "../agent/swarm-view.ts";
 import { runWatchdog, watchdogDefaults } from "../agent/watchdog.ts";
 import { Closers } from "../closers.ts";
@@ -110,10 +110,11 @@ export async function runAgent(
     const keepSupernodes =
       config.supernodes === null ? supernodeListSaver(env, directory.path) : null;
     const parts = { config, member, supernodes, keepSupernodes, directory: directory.pieces };
-    const upstreamLists = await openUpstreamLists(env, directory.path, closers);
+    const upstreamLists = await openSavedState(env, directory.path, upstreamListsFile, closers);
+    const knownNodes = await openSavedState(env, directory.path, knownNodesFile, closers);
     const running = await openAgent(
       env,
-      { ...parts, upstreamLists, acceptsPreheat, version },
+      { ...parts, upstreamLists, knownNodes, acceptsPreheat, version },
       closers,
     );
 

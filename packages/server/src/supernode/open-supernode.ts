@@ -121,6 +121,7 @@ export async function openSupernode(
       unsentPulls,
       startFiles,
       agentPulls,
+      evicted: () => cluster.evicted ?? [],
       privateContent,
       origin: { ...createChunkRelease(), isThrottled: originLimit.isThrottled },
       files: originLimit.files(files),

@@ -20,7 +20,7 @@ import type { HeldBlob, PieceStore } from "../../pieces/piece-store.ts";
 import { cutIntoPieces } from "../../source/piece-cutter.ts";
 import type { Refusal, Source } from "../../source/source.ts";
 import { SourceDenylist } from "../../source/source-denylist.ts";
-import { isFileId } from "../../wire/file-id.ts";
+import { formatFileId, isFileId } from "../../wire/file-id.ts";
 import type { BlobRequest } from "../../wire/messages.ts";
 import type { Permission } from "../access/permissions.ts";
 import { PartialNotes, type PartialState, parseNotes } from "../ranges/partial-notes.ts";
@@ -37,6 +37,8 @@ export interface DownloadsDeps {
   readonly hasSupernode: () => boolean;
   /** Also counts an overloaded supernode, because every agent would read a whole file without it. */
   readonly hasFileSupernode?: () => boolean;
+  /** Returns true if neighbours finish a download that began without a supernode. */
+  readonly staysWithNeighbours: (download: Download) => boolean;
   /** Fills a download for which the supernode has only segments. */
   readonly assemble: (download: Download, signal: AbortSignal) => void;
 }
@@ -78,6 +80,15 @@ export class Downloads {
 
   [Symbol.iterator](): IterableIterator<Download> {
     return this.#all.values();
+  }
+
+  find(digest: Digest): Download | undefined {
+    return this.#all.get(digest);
+  }
+
+  /** Opens a cache entry that no request can name. Throws IoError `disk-full`. */
+  openScratch(bytes: number): Promise<HeldBlob> {
+    return this.#hold({ digest: formatFileId(this.#env.random.bytes(32)), bytes }, "all");
   }
 
   /**
@@ -195,6 +206,9 @@ export class Downloads {
   }
 
   takePermission(download: Download, { ticket, isInSegments, issuedAt }: Permission): void {
+    // Another client has made the supernode read the layer after all.
+    if (ticket !== null && this.#deps.hasSupernode() && this.#deps.staysWithNeighbours(download))
+      download.dispatch({ type: "supernode-returned" });
     if (ticket !== null) download.takeTicket(ticket, issuedAt);
     else if (isInSegments) download.dispatch({ type: "segments-offered" });
   }
@@ -284,7 +298,8 @@ export class Downloads {
   setHasSupernode(hasSupernode: boolean): void {
     for (const download of this.#all.values()) {
       if (!hasSupernode) this.#allowSourceIfAlone(download);
-      else download.dispatch({ type: "supernode-returned" });
+      else if (!this.#deps.staysWithNeighbours(download))
+        download.dispatch({ type: "supernode-returned" });
     }
   }
 

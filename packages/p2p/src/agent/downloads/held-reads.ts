@@ -1,5 +1,5 @@
-// Answers a supernode's reads of verified layers, from the cache or the container runtime's store.
-// supernode/swarms/holders.ts is the other end.
+// Answers reads of verified layers, from the cache or the container runtime's store.
+// supernode/swarms/holders.ts and agent/standby/layer-copy.ts are the other ends.
 
 import { type Env, errorMessage } from "@sampan/env";
 import { RateLimiter } from "@sampan/env/async";
@@ -8,11 +8,13 @@ import type { PieceStore } from "../../pieces/piece-store.ts";
 import { holderLimits } from "../../wire/holder-messages.ts";
 import type { Link } from "../../wire/link.ts";
 import type { Message, MessageOf } from "../../wire/messages.ts";
+import type { Standby } from "../standby/standby.ts";
 
 export interface HeldReadsDeps {
   readonly store: Pick<PieceStore, "find">;
   /** Starts to seed a blob. */
   readonly offer: (digest: Digest) => Promise<void>;
+  readonly standby: Pick<Standby, "admit">;
 }
 
 /** Further reads are refused. */
@@ -31,9 +33,9 @@ export class HeldReads {
     this.#limit = new RateLimiter(env.clock, uploadRate);
   }
 
-  /** Returns false unless the message is a supernode's read. A peer needs a ticket instead. */
+  /** Returns false unless the message is a read. */
   take(link: Link, message: Message): boolean {
-    if (message.type !== "read-held" || link.role !== "supernode") return false;
+    if (message.type !== "read-held") return false;
     void this.#answer(link, message);
     return true;
   }
@@ -41,8 +43,8 @@ export class HeldReads {
   async #answer(link: Link, query: MessageOf<"read-held">): Promise<void> {
     const { digest, request } = query;
     this.#reads += 1;
-    const content = await this.#read(query).catch((error: unknown) => {
-      this.#env.log.warn("cannot read a layer for a supernode", {
+    const content = await this.#read(link, query).catch((error: unknown) => {
+      this.#env.log.warn("cannot read a layer for another node", {
         digest,
         reason: errorMessage(error),
       });
@@ -52,9 +54,11 @@ export class HeldReads {
     link.send({ type: "held-part", request, content: content ?? new Uint8Array() });
   }
 
-  async #read({ bytes, digest, end, start }: MessageOf<"read-held">): Promise<Uint8Array | null> {
+  async #read(link: Link, query: MessageOf<"read-held">): Promise<Uint8Array | null> {
+    const { bytes, digest, end, start } = query;
     const isValid = start < end && end <= bytes && end - start <= holderLimits.partBytesMax;
     if (!isValid || this.#reads > readsMax) return null;
+    if (link.role !== "supernode" && !this.#deps.standby.admit(link, query)) return null;
     this.#limit.spend(end - start);
     const debtMs = this.#limit.debtMs();
     if (debtMs > 0) await this.#env.clock.sleep(debtMs);

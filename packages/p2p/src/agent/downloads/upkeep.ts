@@ -10,6 +10,7 @@ import { runShrinking } from "../../pieces/shrinking.ts";
 import { isFileId } from "../../wire/file-id.ts";
 import type { Access } from "../access/access.ts";
 import { verifyingMs } from "../ranges/piece-lists.ts";
+import type { Standby } from "../standby/standby.ts";
 import type { Supernodes } from "../supernodes/supernodes.ts";
 import type { Download } from "./download.ts";
 import { type Downloads, offeredMax } from "./downloads.ts";
@@ -17,6 +18,7 @@ import type { Segments } from "./segments.ts";
 
 export interface UpkeepDeps {
   readonly downloads: Downloads;
+  readonly standby: Pick<Standby, "keeps">;
   readonly store: Pick<PieceStore, "list" | "shrink">;
   readonly access: Pick<Access, "renew">;
   readonly segments: Pick<Segments, "renew">;
@@ -92,8 +94,12 @@ interface Seen {
  * A ticket is also due if a reader is stalled. The request detects a hung supernode, and the agent
  * then goes back to source immediately.
  */
-function isTicketDue({ supernodes }: UpkeepDeps, { download, moves }: Seen, now: number): boolean {
-  if (download.isComplete || !supernodes.reachable) return false;
+function isTicketDue(
+  { standby, supernodes }: UpkeepDeps,
+  { download, moves }: Seen,
+  now: number,
+): boolean {
+  if (download.isComplete || !supernodes.reachable || standby.keeps(download)) return false;
   if (download.isPartial && download.readers === 0) {
     // One more ticket is a proven one if the supernode has verified the digest since.
     const activeMs = download.membership.isProvisional ? ticketLifeMs : lingerMs;

@@ -2,7 +2,7 @@
 // requests. A supernode can hang with its link still open, so one that sends nothing during a
 // request is marked silent until its next message.
 
-import { assert, type Env, errorCode, errorMessage, inSpan } from "@sampan/env";
+import { assert, type Env, errorCode, errorMessage, inSpan, type Timer } from "@sampan/env";
 import { unlessAborted } from "@sampan/env/async";
 import { backoffMs } from "@sampan/env/backoff";
 import { linkedTwice } from "../../exchange/peers.ts";
@@ -74,6 +74,7 @@ export class SupernodeConnection {
   #silent = false;
   /** Monotonic time at which `#silent` last changed. */
   #silentSince = 0;
+  #relief: Timer | null = null;
   #lastRequest = 0;
   /** Resolves when the first dial has succeeded or failed. */
   readonly tried: Promise<void>;
@@ -133,8 +134,8 @@ export class SupernodeConnection {
   }
 
   /**
-   * Sends a request. Returns null if the link is down or the supernode is silent, and `late` if the
-   * supernode is alive but did not respond in time.
+   * Sends a request. Returns null if the link is down or the supernode is silent or overloaded, and
+   * `late` if it may still be waiting for its source.
    */
   async ask(query: SupernodeRequest, signal: AbortSignal): Promise<Reply | "late" | null> {
     const link = this.#link;
@@ -142,7 +143,7 @@ export class SupernodeConnection {
     this.#lastRequest = (this.#lastRequest + 1) % 2 ** 32;
     const request = this.#lastRequest;
     const reply = new Promise<Reply | null>((resolve) => this.#waiting.set(request, resolve));
-    const timeout = this.#watch(link, request);
+    const timeout = this.#watch(link, request, "registry" in query);
     const attributes = { "server.address": this.address };
     const span = this.#env.tracer?.startClient(`supernode ${query.type}`, attributes);
     if (span && link.supports("trace")) {
@@ -175,7 +176,7 @@ export class SupernodeConnection {
 
   /** Records that the supernode on `link` is alive. */
   hear(link: Link): void {
-    if (link !== this.#link) return;
+    if (link !== this.#link || this.#relief !== null) return;
     this.#setSilent(false);
   }
 
@@ -213,6 +214,8 @@ export class SupernodeConnection {
     const reason = explained(await link.closed);
     signal.removeEventListener("abort", close);
     this.#link = null;
+    this.#relief?.cancel();
+    this.#relief = null;
     for (const settle of this.#waiting.values()) settle(null);
     if (!signal.aborted) {
       this.#failure = reason;
@@ -228,6 +231,7 @@ export class SupernodeConnection {
   #watch(
     link: Link,
     request: RequestNumber,
+    isForImage: boolean,
   ): { readonly over: Promise<"late" | null>; cancel(): void } {
     const { clock } = this.#env;
     let settle: (outcome: "late" | null) => void = () => undefined;
@@ -244,15 +248,27 @@ export class SupernodeConnection {
       lastReceivedMs = link.lastReceivedMs;
       if (this.#atSource.delete(request))
         limitMs = Math.min(waitedMs + responseTimeoutMs, sourceWaitMs);
-      if (waitedMs >= limitMs) settle("late");
-      else if (quietMs < silentMs) timer = clock.timer(checkMs, check);
+      const isLate = waitedMs >= limitMs;
+      const mayBeAtSource = limitMs > responseTimeoutMs || !link.supports("source-waits");
+      if (isLate && (mayBeAtSource || !isForImage)) settle("late");
+      else if (!isLate && quietMs < silentMs) timer = clock.timer(checkMs, check);
       else {
+        if (isLate) this.#relieve(link);
+        if (link.supports("standby")) link.send({ type: "withdraw", request });
         this.#setSilent(true);
         settle(null);
       }
     };
     let timer = clock.timer(checkMs, check);
     return { over, cancel: () => timer.cancel() };
+  }
+
+  /** An overloaded supernode sends messages but no responses, so for a while it counts as silent anyway. */
+  #relieve(link: Link): void {
+    this.#relief ??= this.#env.clock.timer(overloadedMs, () => {
+      this.#relief = null;
+      this.hear(link);
+    });
   }
 
   #setSilent(silent: boolean): void {

@@ -178,8 +178,8 @@ test("a hung supernode is marked silent until its next message", async () => {
   });
 });
 
-test("a live supernode that waits for its source times out eventually", async () => {
-  await check(["s1"], async ({ env, find, network }) => {
+test("a supernode that sends messages but no response is left alone for a while", async () => {
+  await check(["s1"], async ({ env, find, network, supernodes }) => {
     const { links } = play(network, "s1", () => null);
     const waiting = find();
     for (let second = 0; second < 19; second++) {
@@ -189,9 +189,24 @@ test("a live supernode that waits for its source times out eventually", async ()
     }
     const asked = await Promise.race([waiting, env.clock.sleep(1).then(() => "still")]);
     equal(asked, "still");
-    const refused = await waiting;
-    equal(typeof refused, "string");
-    ok(String(refused).includes("still waiting for the upstream registry"));
+    equal(await waiting, "source");
+    links[0]?.send({ type: "waits", request: 1 });
+    await env.clock.sleep(14_000);
+    ok(!supernodes.reachable);
+    await env.clock.sleep(2_000);
+    ok(supernodes.reachable);
+  });
+});
+
+test("a live supernode that waits for its source times out eventually", async () => {
+  await check(["s1"], async ({ env, find, network }) => {
+    const { links } = play(network, "s1", () => null);
+    const waiting = find();
+    for (let second = 0; second < 250; second++) {
+      await env.clock.sleep(1_000);
+      links[0]?.send({ type: "request-waits", request: 1 });
+    }
+    ok(String(await waiting).includes("still waiting for the upstream registry"));
   });
 });
 

@@ -23,6 +23,7 @@ import type { Feature, MemoryNetwork, MemoryNode, NodeId } from "../../wire/inde
 import { type Agent, createAgent } from "../agent.ts";
 import type { PulledNameStore } from "../mirror/pulled-names.ts";
 import type { ContainerRuntime } from "../preheat/runtime-pulls.ts";
+import type { KnownNodeStore } from "../standby/neighbours.ts";
 import type { UpstreamListStore } from "../supernodes/upstreams.ts";
 
 export const MiB = 1024 * 1024;
@@ -31,6 +32,7 @@ export interface Cluster {
   readonly network: MemoryNetwork;
   readonly keys: ReturnType<typeof createKeys>;
   readonly source: Source;
+  readonly evicted?: ReadonlySet<NodeId>;
   /** The origin of files. */
   readonly files?: FileSource;
   /** What the nodes have saved for their next start, by name. */
@@ -46,6 +48,7 @@ export interface AgentSettings {
   readonly store: PieceStore;
   readonly runtimeStore?: RuntimeStore;
   readonly upstreamLists?: UpstreamListStore;
+  readonly knownNodes?: KnownNodeStore;
   readonly pulledNames?: PulledNameStore | undefined;
   readonly runtime?: ContainerRuntime | undefined;
 }
@@ -88,6 +91,7 @@ export function runAgent(
       runtime: settings.runtime,
       keepSupernodes: () => undefined,
       upstreamLists: settings.upstreamLists,
+      knownNodes: settings.knownNodes,
       pulledNames: settings.pulledNames,
       unsentPulls: unsentPullsOf(cluster, settings.name),
       exchange: (owner) => {
@@ -116,6 +120,7 @@ export function runSupernode(
     {
       node: self.node,
       ...cluster.keys,
+      evicted: () => cluster.evicted ?? [],
       source: sourceOf(env, cluster, name, privateContent),
       privateContent,
       unsentPulls: unsentPullsOf(cluster, name),

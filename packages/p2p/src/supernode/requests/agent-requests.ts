@@ -109,6 +109,10 @@ export class AgentRequests {
   /** The requests that are waiting for their source. */
   readonly #atSource = new Set<AgentRequest>();
   readonly #waitsDueAt = new WeakMap<Link, number>();
+  /** The open requests, by node and number. */
+  readonly #awaited = new Map<string, AgentRequest>();
+  /** The agent gets these blobs elsewhere. A response only shows that this supernode is back. */
+  readonly #withdrawn = new WeakSet<AgentRequest>();
   readonly #answered;
 
   /** `signal` aborts when the supernode stops. */
@@ -137,6 +141,10 @@ export class AgentRequests {
     if (message.type === "read-position") this.#leases.report(link.node, message);
     if (message.type === "digest-mismatch") this.#leases.revoke(link.node, message);
     if (message.type === "trace") this.#traces.set(link, message);
+    if (message.type === "withdraw") {
+      const query = this.#awaited.get(`${link.node} ${message.request}`);
+      if (query !== undefined) this.#withdrawn.add(query);
+    }
     if (!isRequest(message)) return;
     const open = this.#open.get(link.node) ?? 0;
     if (open >= requestsMax) {
@@ -172,6 +180,8 @@ export class AgentRequests {
   /** A failure is returned to the requesting agent and affects nothing else. */
   async #answer(link: Link, query: AgentRequest): Promise<void> {
     const holdingOn = this.#holdOn(link, query);
+    const key = `${link.node} ${query.request}`;
+    this.#awaited.set(key, query);
     try {
       const host = query.type === "find-file" ? hostOf(query.url) : query.registry;
       const reply =
@@ -193,6 +203,7 @@ export class AgentRequests {
       this.#refuse(link, query, { status, challenge: null, message: errorMessage(error) });
     } finally {
       holdingOn.cancel();
+      this.#awaited.delete(key);
       const open = this.#open.get(link.node) ?? 0;
       if (open > 1) this.#open.set(link.node, open - 1);
       else this.#open.delete(link.node);
@@ -236,7 +247,7 @@ export class AgentRequests {
     const { bytes } = found.value;
     const { request } = query;
     const reply = { type: "found", request, bytes } as const;
-    if (query.type === "find-size") {
+    if (query.type === "find-size" || this.#withdrawn.has(query)) {
       return ok({ ...reply, ticket: new Uint8Array(), content: new Uint8Array() });
     }
     if (bytes <= inlineBytesMax) {

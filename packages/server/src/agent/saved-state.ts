@@ -1,0 +1,76 @@
+// Stores what an agent needs if it starts while the supernodes are down.
+
+import { readFile } from "node:fs/promises";
+import { join } from "node:path";
+import { type Env, errorCode, errorMessage } from "@sampan/env";
+import type { KnownNodes, UpstreamLists } from "@sampan/p2p/agent";
+import type { Closers } from "../closers.ts";
+import { writeFileDurably } from "../data-directory/durable-file.ts";
+
+interface StateFile<Value> {
+  readonly name: string;
+  readonly description: string;
+  readonly empty: Value;
+  /** Throws if the parsed JSON has another shape. */
+  readonly check: (parsed: Value) => Value;
+}
+
+/** With these lists, the agent keeps a mirror's tokens away from the original registry. */
+export const upstreamListsFile: StateFile<UpstreamLists> = {
+  name: "supernode-upstreams.json",
+  description: "the supernodes' upstreams",
+  empty: [],
+  check: (lists) =>
+    lists.map(([name, upstreams]) => [
+      name,
+      upstreams.map(({ registry, host }) => ({ registry, host: host.toLowerCase() })),
+    ]),
+};
+
+export const knownNodesFile: StateFile<KnownNodes> = {
+  name: "known-nodes.json",
+  description: "the list of neighbours and evicted nodes",
+  empty: { neighbours: [], evictions: [] },
+  check: ({ neighbours, evictions }) => ({
+    neighbours: neighbours.map(({ node, address, zone }) => ({
+      node: text(node),
+      address: text(address),
+      zone: text(zone),
+    })),
+    evictions: evictions.map(({ supernode, nodes }) => ({ supernode, nodes: nodes.map(text) })),
+  }),
+};
+
+function text<Text extends string>(value: Text): Text {
+  if (typeof value !== "string") throw new Error(`expected a string, found ${typeof value}`);
+  return value;
+}
+
+/** A file that cannot be read or written is logged, and does not stop the agent. */
+export async function openSavedState<Value>(
+  env: Env,
+  directory: string,
+  file: StateFile<Value>,
+  closers: Closers,
+): Promise<{ readonly loaded: Value; save(value: Value): void }> {
+  const path = join(directory, file.name);
+  const warn = (error: unknown): void =>
+    env.log.warn(`cannot access ${file.description}`, { path, error: errorMessage(error) });
+  let loaded = file.empty;
+  try {
+    loaded = file.check(JSON.parse(await readFile(path, "utf8")));
+  } catch (error) {
+    if (errorCode(error) !== "ENOENT") warn(error);
+  }
+  let saved = JSON.stringify(loaded);
+  let saving = Promise.resolve();
+  closers.add(file.description, () => saving);
+  return {
+    loaded,
+    save(value) {
+      const json = JSON.stringify(value);
+      if (json !== saved) saving = saving.then(() => writeFileDurably(path, json)).catch(warn);
+      saved = json;
+    },
+  };
+}
