@@ -2,7 +2,7 @@
 // each node and cached blob, so an entry is not an object: it takes four array slots of its node. In
 // exchange, finding the seeders of a blob scans the nodes.
 
-import { assert } from "@sampan/env";
+import { assert } from "@sampan/env/errors";
 
 /** What is needed to answer a node's `enter` later. */
 export interface Seed<Name> {

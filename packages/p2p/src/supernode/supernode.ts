@@ -126,9 +126,9 @@ export function createSupernode(
   const siblings = new Siblings(env, deps, ending.signal);
   const images = new ImagePermissions(env, { ...deps, siblings, upstreams }, ending.signal);
 
-  const createTicket = (digest: Digest, node: NodeId, trust: Trust): Uint8Array => {
+  const createTicket = (digest: Digest, node: NodeId, { opening, isSure }: Trust): Uint8Array => {
     const expiresMs = env.clock.now() + ticketLifeMs;
-    return signer.ticket({ ...trust, digest, node, expiresMs });
+    return signer.ticket({ opening, isSure, digest, node, expiresMs });
   };
   const exchange: Exchange = createExchange(
     env,

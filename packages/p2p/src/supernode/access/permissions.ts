@@ -34,6 +34,8 @@ export const manifestAllowedMs = 3_000;
 /** A repository that denied anonymous access is not probed again for this long. */
 const closedMs = 60_000;
 const closedMax = 10_000;
+/** A longer cache key is hashed even if it has no secret. */
+const plainKeyCharsMax = 256;
 
 export class Permissions {
   readonly #env: Env;
@@ -95,11 +97,13 @@ export class Permissions {
     return since !== undefined && this.#env.clock.monotonic() - since < closedMs;
   }
 
-  /** The key is an HMAC, so the credential cannot be recovered from it. */
+  /** A key that covers a credential is an HMAC, so the credential cannot be recovered from it. */
   #keyOf({ registry, repository, credential }: Caller, subject: string, image?: string): string {
     const epoch = this.#source.epochOf?.(registry);
     const clients = image === undefined ? credential : { image };
     const text = JSON.stringify([clients, registry.toLowerCase(), repository, subject, epoch]);
+    const hasSecret = image === undefined && credential !== "";
+    if (!hasSecret && text.length <= plainKeyCharsMax) return text;
     return createHmac("sha256", this.#salt).update(text).digest("base64");
   }
 }

@@ -38,7 +38,7 @@ import {
 import { WindowDigest } from "./window-digest.ts";
 
 export interface SegmentedFileDeps {
-  readonly swarms: Pick<Swarms, "admit" | "open" | "get" | "close" | "isClaimed">;
+  readonly swarms: Pick<Swarms, "admit" | "open" | "get" | "has" | "close" | "isClaimed">;
   readonly pieces: Pick<PieceStore, "usage" | "list">;
   readonly source: Source;
   readonly heldLayers: Pick<HeldLayers, "behind">;
@@ -103,7 +103,7 @@ export class SegmentedFile {
   /** True if a layer passes in segments, or nodes still share those. The whole would cost a copy. */
   get isInSegments(): boolean {
     const { pieces, swarms } = this.#deps;
-    if (swarms.get(this.#id) !== undefined) return false;
+    if (swarms.has(this.#id)) return false;
     if (this.#size === null && this.#sharedSize(0) === undefined) return false;
     return !pieces.list().some(({ digest, proved }) => proved && digest === this.#id);
   }

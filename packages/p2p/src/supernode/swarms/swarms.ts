@@ -189,6 +189,11 @@ export class Swarms {
     }
   }
 
+  /** Returns true if the swarm is open or opening. */
+  has(digest: Digest): boolean {
+    return this.#opening.has(digest);
+  }
+
   get(digest: Digest): Swarm | undefined {
     return this.#open.get(digest);
   }
