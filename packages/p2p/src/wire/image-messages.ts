@@ -49,8 +49,10 @@ export type ImageMessage =
       readonly request: RequestNumber;
       readonly layers: readonly FoundLayer[];
     }
-  /** Opens a link on which one supernode sends the next two messages to another. */
+  /** Opens a link on which one supernode sends `manifest-allowed` and `image-allowed` to another. */
   | { readonly type: "share-permissions" }
+  /** Acknowledges one of them. */
+  | { readonly type: "permission-received" }
   /** A tag has resolved to this manifest. The flags are those of `FoundManifest`. */
   | (Allowed & {
       readonly type: "manifest-allowed";
@@ -83,4 +85,5 @@ export const imageForms: Forms<ImageMessage> = {
     coversBlobs: flag,
   }),
   "image-allowed": form(174, { ...allowed, config: digest, layers: digests }),
+  "permission-received": form(175, {}),
 };

@@ -39,6 +39,8 @@ class Scene {
   readonly sent: string[] = [];
   /** Returns the registry's status for a client with a token. */
   statusOf: (token: string, subject: string, registry: string) => number = () => 200;
+  /** Permissions travel more slowly than the requests of agents. */
+  sharingMs = 20;
   readonly publicBlobs = new Set<string>();
 
   constructor(
@@ -71,7 +73,8 @@ class Scene {
         const send = link.send.bind(link);
         link.send = (message) => {
           this.sent.push(message.type);
-          send(message);
+          if (!message.type.endsWith("-allowed")) send(message);
+          else cluster.world.env.clock.timer(this.sharingMs, () => send(message));
         };
         return link;
       },
@@ -324,3 +327,17 @@ scenario("an unused ticket outlasts its swarm, but not a refusal", {}, async (sc
     deepEqual(await scene.read(agent, "second", [digest]), [401]);
   }
 });
+
+scenario(
+  "a delayed permission neither stops a pull nor lasts longer",
+  { supernodes: 3 },
+  async (scene, clock) => {
+    scene.sharingMs = 50_000;
+    const agent = await scene.pull("revoked");
+    scene.statusOf = (token) => (token === "revoked" ? 401 : 200);
+    scene.sharingMs = 0;
+    await clock.sleep(60_000);
+    await scene.pull("other");
+    deepEqual(await scene.read(agent, "revoked"), [401]);
+  },
+);

@@ -82,7 +82,7 @@ export class ImagePermissions {
   }
 
   /** Records the registry's answer to this login about a tag. The client will request the digest next. */
-  addResolved(caller: Caller, found: Dated<FoundManifest>): void {
+  async addResolved(caller: Caller, found: Dated<FoundManifest>): Promise<void> {
     const { askedAt, bytes, coversBlobs = false, mediaType, pull } = found;
     const digest = parseDigest(found.digest);
     if (!digest.ok || bytes >= 2 ** 32 || Buffer.byteLength(mediaType) > nameBytesMax) return;
@@ -95,7 +95,7 @@ export class ImagePermissions {
       isLimited: pull === "limited",
       mediaType,
     };
-    this.#deps.siblings.send({
+    await this.#deps.siblings.send({
       type: "manifest-allowed",
       ...login,
       ...facts,
@@ -113,7 +113,7 @@ export class ImagePermissions {
     if (image === null) return;
     const login = this.#loginOf(caller);
     const pull = this.#keepPull(login, image);
-    if (found.coversBlobs) this.#allow(login, image, found.askedAt);
+    if (found.coversBlobs) await this.#allow(login, image, found.askedAt);
     // After a HEAD request, most clients find that they have the image.
     else if (found.content !== null) await this.#refresh(caller, pull, image, 0);
   }
@@ -154,6 +154,7 @@ export class ImagePermissions {
       const found = { askedAt, bytes, content: null, coversBlobs, digest, mediaType };
       this.#keepResolved(message, isLimited ? { ...found, pull: "limited" } : found);
     } else return false;
+    if (message.type !== "share-permissions") link.send({ type: "permission-received" });
     return true;
   }
 
@@ -182,18 +183,19 @@ export class ImagePermissions {
       this.#env.log.debug("cannot authorize an image", { registry, error: errorMessage(error) });
       return null;
     });
-    if (found?.ok && !found.value.isRecalled) this.#allow(this.#loginOf(caller), image, askedAt);
+    if (found?.ok && !found.value.isRecalled)
+      await this.#allow(this.#loginOf(caller), image, askedAt);
     else this.forget(caller);
   }
 
-  #allow(login: Login, image: Image, askedAt: number): void {
+  async #allow(login: Login, image: Image, askedAt: number): Promise<void> {
     // A refusal or a new epoch may have ended the pull during the check.
     const pull = this.#pulls
       .peek(this.#keyOf(login))
       ?.find(({ digest }) => digest === image.digest);
     if (pull === undefined || askedAt <= pull.askedAt) return;
     pull.askedAt = askedAt;
-    this.#deps.siblings.send({
+    await this.#deps.siblings.send({
       type: "image-allowed",
       ...login,
       ...image,

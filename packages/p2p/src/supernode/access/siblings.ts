@@ -1,8 +1,8 @@
-// Links to the other supernodes, on which this one passes on what registries have allowed. Nothing
-// waits for them: a supernode that misses a message asks the registry itself.
+// Links to the other supernodes, on which this one passes on what registries have allowed.
+// A supernode that misses a message asks the registry itself.
 
 import { type Env, errorMessage } from "@sampan/env";
-import { sleepUnlessAborted } from "@sampan/env/async";
+import { sleepUnlessAborted, waitAtMost } from "@sampan/env/async";
 import { isLoopbackName } from "../../source/registry-location.ts";
 import { dialInTime } from "../../wire/dial-in-time.ts";
 import type { Dialer, Link } from "../../wire/link.ts";
@@ -14,6 +14,16 @@ export interface SiblingsDeps {
   readonly dialer: Dialer;
 }
 
+/** A message that has not been acknowledged yet. */
+interface Pending {
+  readonly sentAt: number;
+  readonly resolve: () => void;
+}
+
+/** A supernode that takes longer to acknowledge is not waited for until it has caught up. */
+const acknowledgeMs = 1_000;
+/** Further messages are dropped. */
+const pendingMax = 16_384;
 const dialMs = 5_000;
 const redialMs = 5_000;
 
@@ -21,7 +31,8 @@ export class Siblings {
   readonly #env: Env;
   readonly #deps: SiblingsDeps;
   readonly #signal: AbortSignal;
-  readonly #outbound = new Set<Link>();
+  /** The pending messages of each link, the oldest first. */
+  readonly #outbound = new Map<Link, Pending[]>();
   /** The addresses for which `#maintain` is running. */
   readonly #maintained = new Set<string>();
   #addresses: readonly string[] = [];
@@ -35,7 +46,7 @@ export class Siblings {
 
   /** This node's position among the linked supernodes, from 0. */
   get rank(): number {
-    return [...this.#outbound].filter(({ node }) => node < this.#deps.node).length;
+    return [...this.#outbound.keys()].filter(({ node }) => node < this.#deps.node).length;
   }
 
   /** Sets the addresses of the other supernodes. */
@@ -45,12 +56,21 @@ export class Siblings {
       if (!this.#maintained.has(address)) void this.#maintain(address);
   }
 
-  send(message: MessageOf<"manifest-allowed" | "image-allowed">): void {
+  /** Waits for the acknowledgements, because the client's next request could overtake the message. */
+  async send(message: MessageOf<"manifest-allowed" | "image-allowed">): Promise<void> {
     // On another machine, a loopback name means another registry.
     const isLocal = isLoopbackName(message.registry);
-    for (const link of this.#outbound) {
-      if (!isLocal || isLoopbackName(link.address)) link.send(message);
+    const now = this.#env.clock.monotonic();
+    const acknowledged: Promise<void>[] = [];
+    for (const [link, pending] of this.#outbound) {
+      const isLate = now - (pending[0]?.sentAt ?? now) >= acknowledgeMs;
+      if (pending.length >= pendingMax || (isLocal && !isLoopbackName(link.address))) continue;
+      const received = new Promise<void>((resolve) => pending.push({ sentAt: now, resolve }));
+      if (!isLate) acknowledged.push(received);
+      link.send(message);
     }
+    if (acknowledged.length > 0)
+      await waitAtMost(this.#env, acknowledgeMs, Promise.all(acknowledged));
   }
 
   /** Resolves when the link has closed, and closes it if this supernode stops first. */
@@ -77,10 +97,13 @@ export class Siblings {
   async #connect(address: string): Promise<void> {
     const dial = { address, expected: { role: "supernode" }, ms: dialMs } as const;
     const link = await dialInTime(this.#env, this.#deps.dialer, dial, this.#signal);
-    link.receive(() => undefined);
+    const pending: Pending[] = [];
+    link.receive(({ type }) => {
+      if (type === "permission-received") pending.shift()?.resolve();
+    });
     if (!link.supports("share-permissions")) return link.close("permissions cannot be shared");
     link.send({ type: "share-permissions" });
-    this.#outbound.add(link);
+    this.#outbound.set(link, pending);
     await this.hold(link);
     this.#outbound.delete(link);
   }

@@ -114,7 +114,7 @@ export class Manifests {
       }
       const isOwn = credential !== "" && found.value.pull !== "recalled";
       const head = { ...found.value, askedAt, isOwn };
-      if (isOwn && !parseDigest(wanted.reference).ok) images.addResolved(request, head);
+      if (isOwn && !parseDigest(wanted.reference).ok) await images.addResolved(request, head);
       return ok(head);
     };
     const subject = `${wanted.reference} ${wanted.accept}`;

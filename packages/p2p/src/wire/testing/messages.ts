@@ -102,6 +102,7 @@ export const sampleMessages: { readonly [Type in MessageType]: MessageOf<Type> }
     layers: [{ digest, bytes: 2 ** 33, ticket: bytes, validMs: 59_000 }],
   },
   "share-permissions": { type: "share-permissions" },
+  "permission-received": { type: "permission-received" },
   "manifest-allowed": {
     type: "manifest-allowed",
     ...allowed,
