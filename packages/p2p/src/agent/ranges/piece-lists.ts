@@ -124,7 +124,7 @@ export class PieceLists {
     return this.#computing.get(keyOf(wanted)) !== undefined;
   }
 
-  /** Streams the layer once for all callers. Throws IoError `digest-mismatch` if it does not match its digest. */
+  /** Streams the layer once for all callers. Throws IoError `digest-mismatch` for wrong content. */
   compute(layer: RawLayer, signal: AbortSignal): Promise<Uint8Array> {
     const { bytes, wanted } = layer;
     const key = keyOf(wanted);
