@@ -13,7 +13,7 @@ import { rankByRendezvous } from "./rendezvous.ts";
  * or sending it to others. A `candidate` reads the registry unless it finds a better status.
  */
 export const stages = ["ready", "working", "candidate"] as const;
-export const pathMax = 12;
+const pathMax = 12;
 
 export interface LayerStatus<Node extends string> {
   readonly stage: (typeof stages)[number];

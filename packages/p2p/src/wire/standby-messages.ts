@@ -2,7 +2,6 @@
 // elect a reader for each layer and copy the layer from each other with `read-held`.
 
 import type { Digest } from "@sampan/oci/model";
-import { pathMax } from "../core/reader-election.ts";
 import { bytes, digest, flag, list, type NodeId, nodeId, text, u48 } from "./fields.ts";
 import { type Forms, form, nameBytesMax, type RequestNumber, request } from "./forms.ts";
 
@@ -38,6 +37,8 @@ export const evictedMax = 16_384;
 
 const layer = { request, registry: text(nameBytesMax), digest, bytes: u48 };
 const hash = bytes(32);
+/** This is above the limit in core/reader-election.ts, which a later release can therefore raise. */
+const pathMax = 32;
 
 export const standbyForms: Forms<StandbyMessage> = {
   evicted: form(180, { nodes: list(nodeId, evictedMax) }),

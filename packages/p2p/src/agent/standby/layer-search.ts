@@ -59,7 +59,7 @@ export class LayerSearch {
     this.#election = new ReaderElection(deps.node, elected, env.clock.monotonic());
   }
 
-  /** A supernode that returns would read the layer again, so neighbours finish what they began without one. */
+  /** A returning supernode would read the layer again, so neighbours finish what they began without one. */
   get outlastsOutage(): boolean {
     return this.#hasCompany && this.#download.membership.ticket === null;
   }
