@@ -27,6 +27,7 @@ import { benchKvWire } from "./kv/wire.ts";
 import { benchKvYcsb } from "./kv/ycsb.ts";
 import { benchLazy } from "./lazy/lazy.ts";
 import { benchFiles } from "./p2p/files.ts";
+import { benchFleet } from "./p2p/fleet/fleet.ts";
 import { benchIdleAgent } from "./p2p/idle.ts";
 import { benchImage } from "./p2p/image.ts";
 import { benchLargeFile } from "./p2p/large.ts";
@@ -70,6 +71,7 @@ const benches: Record<string, (options: BenchOptions) => Promise<Row[]>> = {
   management: benchManagement,
   p2p: benchSwarm,
   "p2p-files": benchFiles,
+  "p2p-fleet": benchFleet,
   "p2p-idle": benchIdleAgent,
   "p2p-image": benchImage,
   "p2p-large": benchLargeFile,
@@ -121,6 +123,8 @@ const usage = `usage: npm run bench -- NAME [--peers a,b] [--rounds N] [--json F
                  dragonfly, 0.2.0, 0.3.0 (--only pull, started or dfget;
                  SAMPAN_BENCH_LOGS=DIR keeps the logs)
   p2p-files      one file to 8 nodes, with and without compression (needs root); peers: curl
+  p2p-fleet      a supernode with four agents and --nodes N light nodes (5000): idle, in a roll-out and when
+                 all reconnect; up to 1,000 also beside a peer: 0.4.0 (default), none
   p2p-idle       memory and CPU time of an idle agent
   p2p-image      containerd pulls 15 layers of 300 MB in all over 1 Gbit/s (needs root), directly and
                  through new agents, compared with 0.3.0 (--only "4 nodes" or "1 node")
@@ -206,7 +210,7 @@ const name = positionals[0] ?? "";
 const bench = benches[name];
 const rounds = Number(values.rounds ?? (name === "production" || name === "lazy" ? 1 : 3));
 const swarm = {
-  nodes: Number(values.nodes ?? { lazy: 4, "p2p-files": 8 }[name] ?? 16),
+  nodes: Number(values.nodes ?? { lazy: 4, "p2p-files": 8, "p2p-fleet": 5_000 }[name] ?? 16),
   bytes:
     name === "p2p-large"
       ? Number(values.size ?? 1024) * 2 ** 20

@@ -2,19 +2,18 @@
 // latency when 1,000 agents request the same small blob simultaneously.
 
 import { randomBytes } from "node:crypto";
-import { existsSync, mkdirSync, mkdtempSync, rmSync } from "node:fs";
+import { existsSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { freeAddress } from "@sampan/env/testing/ports";
 import { parseDigest } from "@sampan/oci/model";
 import { type Child, launch } from "#harness/command";
-import { sampanProgram } from "../contenders/sampan.ts";
-import { type Running, startServer } from "../harness/process.ts";
+import type { Running } from "../harness/process.ts";
 import { type Row, row } from "../harness/result.ts";
 import { serveCounted } from "./counted-source.ts";
 import type { Ask, CrowdMessage } from "./crowd-nodes.ts";
-import { authorization, joinToken } from "./local-nodes.ts";
+import { authorization, joinToken, startSupernode } from "./local-nodes.ts";
 import { sha256 } from "./random-blob.ts";
 
 const nodes = 5_000;
@@ -58,25 +57,6 @@ export async function benchCrowd(rounds: number): Promise<Row[]> {
     await supernode?.stop();
     for (const folder of [directory, keys]) rmSync(folder, { recursive: true, force: true });
   }
-}
-
-async function startSupernode(directory: string, address: string): Promise<Running> {
-  const admin = await freeAddress();
-  mkdirSync(join(directory, "data"));
-  return await startServer({
-    name: "supernode",
-    file: process.execPath,
-    args: [sampanProgram, "serve", "supernode"],
-    directory,
-    env: {
-      SAMPAN_DATA: join(directory, "data"),
-      SAMPAN_SUPERNODE_LISTEN: address,
-      SAMPAN_ADMIN_LISTEN: admin,
-      SAMPAN_LOG_LEVEL: "warn",
-    },
-    url: `http://${admin}`,
-    readyPath: "/readyz",
-  });
 }
 
 interface Crowd {

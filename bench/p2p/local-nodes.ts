@@ -39,13 +39,41 @@ export async function startRegistry(directory: string): Promise<LocalRegistry> {
   }
 }
 
+/** Starts a supernode without a registry, or restarts it. Its data is in `directory`/data. */
+export async function startSupernode(
+  directory: string,
+  address: string,
+  program = sampanProgram,
+): Promise<Running> {
+  const admin = await freeAddress();
+  mkdirSync(join(directory, "data"), { recursive: true });
+  return await startServer({
+    name: "supernode",
+    file: process.execPath,
+    args: [program, "serve", "supernode"],
+    directory,
+    env: {
+      SAMPAN_DATA: join(directory, "data"),
+      SAMPAN_SUPERNODE_LISTEN: address,
+      SAMPAN_ADMIN_LISTEN: admin,
+      SAMPAN_LOG_LEVEL: "warn",
+    },
+    url: `http://${admin}`,
+    readyPath: "/readyz",
+  });
+}
+
 export function joinToken(data: string, program = sampanProgram): string {
   const args = [program, "supernode", "token", "--json"];
   return JSON.parse(runSync(process.execPath, args, { environment: { SAMPAN_DATA: data } })).token;
 }
 
 /** Joins the cluster or, if `cluster` is null, restarts with the data in `directory`. */
-export async function startAgent(directory: string, cluster: Cluster | null): Promise<Running> {
+export async function startAgent(
+  directory: string,
+  cluster: Cluster | null,
+  program = sampanProgram,
+): Promise<Running> {
   mkdirSync(directory, { recursive: true });
   const listen = await freeAddress();
   const joining = cluster === null ? null : [cluster.supernode, "--token", cluster.token];
@@ -53,10 +81,7 @@ export async function startAgent(directory: string, cluster: Cluster | null): Pr
     name: "agent",
     file: process.execPath,
     directory,
-    args: [
-      sampanProgram,
-      ...(joining === null ? ["serve", "agent"] : ["agent", "join", ...joining]),
-    ],
+    args: [program, ...(joining === null ? ["serve", "agent"] : ["agent", "join", ...joining])],
     env: {
       SAMPAN_DATA: join(directory, "data"),
       SAMPAN_LISTEN: listen,
