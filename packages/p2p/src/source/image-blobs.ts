@@ -1,7 +1,7 @@
 // The blobs that a client requests from a registry after an image's manifest.
 
 import { type Descriptor, parseManifest } from "@sampan/oci/model";
-import { imageLayersMax } from "../wire/image-messages.ts";
+import { imageLayersMax } from "../wire/messages.ts";
 import type { FoundManifest } from "./source.ts";
 
 export interface ImageBlobs {

@@ -21,6 +21,7 @@ import type { ReferrersMessage } from "./referrers-messages.ts";
 import type { StandbyMessage } from "./standby-messages.ts";
 import type { StartMessage } from "./start-messages.ts";
 
+export { imageLayersMax } from "./image-messages.ts";
 export type { NodeId, RequestNumber };
 
 /** Sent in the hello. A node closes the link if the peer's version differs. See features.ts. */
