@@ -4,10 +4,10 @@ import { announceOverdue, announceToAll } from "./announcements.ts";
 import { offerToAsking, onDemand, onPeerDemand } from "./demand.ts";
 import { FanOut } from "./fan-out.ts";
 import { onOffer, passHeld, respond, respondToAll } from "./held-offers.ts";
-import { idleUntil } from "./idle.ts";
+import { deactivateIdle, idleUntil } from "./idle.ts";
 import type { Mesh, MeshAction, MeshEvent, MeshOptions, Ms, PeerNumber } from "./mesh.ts";
-import { ban, removeNeighbour, seek } from "./neighbours.ts";
-import { act, type NodeState } from "./node-state.ts";
+import { addNeighbour, ban, removeNeighbour, seek } from "./neighbours.ts";
+import { act, activate, type NodeState } from "./node-state.ts";
 import {
   expireUploads,
   fillUplink,
@@ -41,33 +41,38 @@ const pausedMsMin = 250;
 const nothing: readonly MeshAction[] = [];
 
 export function createMesh(options: MeshOptions): Mesh {
-  const state = newState(options);
-  let sweepAt = 0;
+  return new NodeMesh(options);
+}
 
-  function step(event: MeshEvent, now: Ms): readonly MeshAction[] {
-    if (now - sweepAt > pausedMsMin) excludePause(state, now - sweepAt);
+class NodeMesh implements Mesh {
+  readonly #state: NodeState;
+  #sweepAt: Ms = 0;
+
+  constructor(options: MeshOptions) {
+    this.#state = newState(options);
+  }
+
+  readonly step = (event: MeshEvent, now: Ms): readonly MeshAction[] => {
+    const state = this.#state;
+    if (now - this.#sweepAt > pausedMsMin) excludePause(state, now - this.#sweepAt);
     state.now = now;
     handle(state, event);
     // The event may have ended an idle period.
-    if (sweepAt > now + sweepEveryMs) sweepAt = now;
-    const isDue = now >= sweepAt;
+    if (this.#sweepAt > now + sweepEveryMs) this.#sweepAt = now;
+    const isDue = now >= this.#sweepAt;
     if (isDue) sweep(state);
     fillUplink(state);
-    if (isDue) sweepAt = Math.max(now + sweepEveryMs, idleUntil(state));
+    if (isDue) this.#sweepAt = Math.max(now + sweepEveryMs, idleUntil(state));
     if (state.actions.length === 0) return nothing;
     const { actions } = state;
     state.actions = [];
     return actions;
-  }
-
-  return {
-    step,
-    get wakeAt() {
-      return state.swarms.size === 0
-        ? Number.POSITIVE_INFINITY
-        : Math.min(sweepAt, backoffEnd(state));
-    },
   };
+
+  get wakeAt(): Ms {
+    if (this.#state.swarms.size === 0) return Number.POSITIVE_INFINITY;
+    return Math.min(this.#sweepAt, backoffEnd(this.#state));
+  }
 }
 
 function newState(options: MeshOptions): NodeState {
@@ -75,6 +80,8 @@ function newState(options: MeshOptions): NodeState {
     options,
     random: new SeededRandom(options.seed),
     swarms: new Map(),
+    active: [],
+    credits: new Map(),
     up: {
       fanOut: new FanOut(),
       rate: new RecentRate(),
@@ -103,11 +110,14 @@ function handle(state: NodeState, event: MeshEvent): void {
   if (event.type === "tick") return;
   if (event.type === "open") {
     const { swarm: number, have, pieceBytes } = event;
-    state.swarms.set(number, new SwarmState({ number, have, pieceBytes, now: state.now }));
+    const opened = new SwarmState({ number, have, pieceBytes, now: state.now });
+    state.swarms.set(number, opened);
+    activate(state, opened);
     return;
   }
   const swarm = state.swarms.get(event.swarm);
   if (swarm === undefined) return;
+  activate(state, swarm);
   if ("peer" in event && event.type !== "joined") {
     const neighbour = swarm.neighbour(event.peer);
     if (neighbour !== null) handlePeer(state, neighbour, event);
@@ -125,10 +135,11 @@ function handleSwarm(state: NodeState, swarm: SwarmState, event: OfSwarm): void 
     case "close":
       for (const neighbour of [...swarm.neighbours]) removeNeighbour(state, neighbour);
       state.swarms.delete(swarm.number);
+      state.active.splice(state.active.indexOf(swarm), 1);
       return;
     case "joined":
       if (swarm.neighbour(event.peer) !== null) return;
-      swarm.join(event.peer, event);
+      addNeighbour(state, swarm, event);
       state.up.backoffUntil = 0;
       return;
     case "stored":
@@ -251,7 +262,7 @@ function excludePause({ swarms }: NodeState, pausedMs: Ms): void {
 
 /** Handles timeouts and other periodic work. */
 function sweep(state: NodeState): void {
-  for (const swarm of state.swarms.values()) {
+  for (const swarm of state.active) {
     expireRequests(state, swarm);
     respondToAll(state, swarm);
     passHeld(state, swarm);
@@ -260,4 +271,5 @@ function sweep(state: NodeState): void {
     if (!state.options.superSeeds) announceOverdue(state, swarm);
   }
   expireUploads(state);
+  deactivateIdle(state);
 }

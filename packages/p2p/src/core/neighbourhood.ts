@@ -25,9 +25,9 @@ export const neighboursMax = 56;
  * A downloading node seeks until this many links serve it. That is far enough below the limit that
  * a node whose link was replaced does not go and replace another.
  */
-const servingMin = 36;
+const servingMin = 26;
 /** Dials for one response. If all nodes start together, each accepts as many again. */
-const dialsMax = { common: 24, rare: 4 };
+const dialsMax = { common: 16, rare: 4 };
 /** A node can dial `neighboursMax` links at once, and then one more in each such interval. */
 const dialEveryMs = 1_000;
 /** Inbound links replace busy ones no more often than this. */

@@ -1,7 +1,8 @@
 // A swarm's neighbours: asks for them during a download, and bans peers that send corrupt pieces. A
 // slow peer is not banned, because it may have the only copy of a piece.
 
-import { act, type NodeState } from "./node-state.ts";
+import type { MeshEvent } from "./mesh.ts";
+import { act, activate, type NodeState } from "./node-state.ts";
 import { releaseUploads } from "./offers.ts";
 import { releaseRequests } from "./requests.ts";
 import type { Neighbour, SwarmState } from "./swarm-state.ts";
@@ -16,8 +17,22 @@ export function seek(state: NodeState, swarm: SwarmState): void {
   act(state, { type: "seek", swarm: swarm.number });
 }
 
+export function addNeighbour(
+  { credits }: NodeState,
+  swarm: SwarmState,
+  joined: Extract<MeshEvent, { readonly type: "joined" }>,
+): void {
+  const credit = credits.get(joined.peer) ?? { delivered: 0, swarms: 0 };
+  credit.swarms += 1;
+  credits.set(joined.peer, credit);
+  swarm.join(joined.peer, joined, credit);
+}
+
 export function removeNeighbour(state: NodeState, gone: Neighbour): void {
   gone.swarm.leave(gone);
+  activate(state, gone.swarm);
+  gone.credit.swarms -= 1;
+  if (gone.credit.swarms === 0) state.credits.delete(gone.peer);
   releaseRequests(state, gone);
   releaseUploads(state, gone);
 }

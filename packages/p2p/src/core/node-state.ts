@@ -2,11 +2,11 @@
 // the current step.
 
 import type { FanOut } from "./fan-out.ts";
-import type { MeshAction, MeshOptions, Ms, SwarmNumber } from "./mesh.ts";
+import type { MeshAction, MeshOptions, Ms, PeerNumber, SwarmNumber } from "./mesh.ts";
 import type { PieceIndex } from "./piece-set.ts";
 import type { SeededRandom } from "./random.ts";
 import type { RecentRate } from "./runs.ts";
-import type { Neighbour, SwarmState } from "./swarm-state.ts";
+import type { Credit, Neighbour, SwarmState } from "./swarm-state.ts";
 
 /** A piece that a neighbour has requested but not yet acknowledged. */
 export interface Upload {
@@ -27,6 +27,9 @@ export interface NodeState {
   readonly options: MeshOptions;
   readonly random: SeededRandom;
   readonly swarms: Map<SwarmNumber, SwarmState>;
+  /** The swarms that may need an offer or periodic work. The others, often hundreds, are skipped. */
+  active: SwarmState[];
+  readonly credits: Map<PeerNumber, Credit>;
   readonly up: Uplink;
   readonly down: Downlink;
   actions: MeshAction[];
@@ -57,6 +60,18 @@ export interface Downlink {
 
 export function act(state: NodeState, action: MeshAction): void {
   state.actions.push(action);
+}
+
+/** Makes the mesh look at a swarm and its neighbours again, because something in it has changed. */
+export function activate({ active }: NodeState, swarm: SwarmState): void {
+  swarm.offerAt = 0;
+  if (!swarm.isActive) active.push(swarm);
+  swarm.isActive = true;
+}
+
+/** Returns how long a piece of this swarm has recently taken to arrive, or 0 if that is unknown. */
+export function pieceMs({ down }: NodeState, { pieceBytes }: SwarmState): Ms {
+  return down.byteMs * pieceBytes;
 }
 
 export function hasManyNeighbours({ options }: NodeState, { neighbours }: SwarmState): boolean {

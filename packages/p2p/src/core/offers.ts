@@ -6,17 +6,31 @@ import { announce } from "./announcements.ts";
 import { hasUnmetDemand, piecesUnderWay } from "./demand.ts";
 import { flowsFor, flowsFull } from "./fan-out.ts";
 import type { Ms, PieceRun } from "./mesh.ts";
-import { act, type NodeState, type Uplink, type Upload } from "./node-state.ts";
+import {
+  act,
+  hasManyNeighbours,
+  type NodeState,
+  pieceMs,
+  type Uplink,
+  type Upload,
+} from "./node-state.ts";
 import { noPiece } from "./picker.ts";
 import type { PieceIndex } from "./piece-set.ts";
 import { countField, namedPieces, piecesOf } from "./runs.ts";
 import { chokedUntil, extendSeed, pauseEnd, pickToSeed, sampleHeadStart } from "./seeding.ts";
-import type { Neighbour, Offer, SwarmState } from "./swarm-state.ts";
+import {
+  type Neighbour,
+  noOffers,
+  type Offer,
+  type SwarmState,
+  withOffer,
+  withoutOldest,
+} from "./swarm-state.ts";
 
 /** A piece overtaken by this many later ones frees its slot, so slow peers cannot hold them all. */
 const overtakenMax = 8;
-/** Neighbours scanned for one offer. A supernode has thousands. */
-const scanMax = 32;
+/** Neighbours scanned for one offer. This covers all of an agent's; a supernode has thousands. */
+const scanMax = 72;
 /** Delay before scanning other neighbours if none of those scanned needs a piece. */
 const rescanMs = 10;
 /** Delay before checking again on a neighbour whose piece is on its way to another node. */
@@ -30,8 +44,10 @@ const inFlightPerZone = 4;
 /** Maximum outstanding offers per neighbour. */
 const offersEachMax = 4;
 /** In a larger swarm a piece makes many hops, and a run would lengthen each of them. */
-const runNeighboursMax = 24;
+const smallSwarmMax = 24;
 const passBackoff = { firstMs: 5, maxMs: 160 };
+/** The limit on the wait for a busy neighbour, however slow pieces are. */
+const busyMsMax = 1_000;
 /**
  * A neighbour that passes this often in a row without announcing pieces is probably complete (it
  * announces only to ticket holders). The backoff then continues with `seederBackoff`.
@@ -55,30 +71,28 @@ export function fillUplink(state: NodeState): void {
 
 /** Returns false if no neighbour needs an offer, and sets `backoffUntil` to the retry time. */
 function offerOne(state: NodeState): boolean {
-  const { up, swarms, options } = state;
+  const { up, active, options, now } = state;
   let backoffUntil = Number.POSITIVE_INFINITY;
-  let position = 0;
-  const turn = up.turn % swarms.size;
-  // A Map has no index, so iterate twice and use one full cycle starting at `turn`.
-  for (let round = 0; round < 2; round++) {
-    for (const swarm of swarms.values()) {
-      const isDue = position >= turn && position < turn + swarms.size;
-      position += 1;
-      if (!isDue || swarm.have.count === 0 || swarm.uploadSlots >= flowsOf(state, swarm)) continue;
-      if (options.superSeeds) sampleHeadStart(swarm, state.now);
-      const resumeAt = options.superSeeds ? pauseEnd(swarm, up.fanOut.width) : 0;
-      if (resumeAt > state.now) {
-        backoffUntil = Math.min(backoffUntil, resumeAt);
-        continue;
-      }
-      const found = pickReceiver(state, swarm);
-      if (typeof found !== "number") {
-        up.turn = position;
-        offer(state, found);
-        return true;
-      }
-      backoffUntil = Math.min(backoffUntil, found);
+  for (let look = 0; look < active.length; look++) {
+    const position = (up.turn + look) % active.length;
+    const swarm = active[position];
+    if (swarm === undefined) break;
+    if (swarm.offerAt > now) {
+      backoffUntil = Math.min(backoffUntil, swarm.offerAt);
+      continue;
     }
+    if (swarm.have.count === 0 || swarm.uploadSlots >= flowsOf(state, swarm)) continue;
+    if (options.superSeeds) sampleHeadStart(swarm, now);
+    const resumeAt = options.superSeeds ? pauseEnd(swarm, up.fanOut.width) : 0;
+    const found = resumeAt > now ? resumeAt : pickReceiver(state, swarm);
+    if (typeof found !== "number") {
+      up.turn = position + 1;
+      offer(state, found);
+      return true;
+    }
+    // A supernode's choice also depends on time and on its other swarms.
+    if (!options.superSeeds) swarm.offerAt = found;
+    backoffUntil = Math.min(backoffUntil, found);
   }
   up.backoffUntil = backoffUntil;
   return false;
@@ -106,7 +120,7 @@ function pickReceiver(state: NodeState, swarm: SwarmState): Neighbour | Ms {
     const one = neighbours[at];
     at = at + 1 === neighbours.length ? 0 : at + 1;
     if (one === undefined || one.isOnDemand || one.have.isFull || !takesOffers(one)) continue;
-    const readyAt = Math.max(one.backoffUntil, chokedUntil(one));
+    const readyAt = Math.max(one.backoffUntil, state.options.superSeeds ? chokedUntil(one) : 0);
     if (readyAt > state.now) {
       backoffUntil = Math.min(backoffUntil, readyAt);
       continue;
@@ -152,7 +166,9 @@ function needsOffer(one: Neighbour): boolean {
 }
 
 /** Limits offers to frequent passers: most neighbours seed the same hundreds of blobs. */
-function offersMaxFor({ passes }: Neighbour): number {
+function offersMaxFor({ passes, swarm, isOnDemand, outgoing }: Neighbour): number {
+  // In a large swarm most offers are passed, so only a current receiver gets several at once.
+  if (outgoing === 0 && !isOnDemand && swarm.neighbours.length > smallSwarmMax) return 1;
   return passes < passesMany ? offersEachMax : 1;
 }
 
@@ -171,13 +187,13 @@ function offer(state: NodeState, to: Neighbour): void {
   if (piece === null) announce(state, to);
   act(state, { type: "offer", swarm: swarm.number, peer, piece, ...countField(count) });
   if (to.offered.length === 0) to.offeredAt = state.now;
-  to.offered.push({ piece: named, count });
+  to.offered = withOffer(to.offered, { piece: named, count });
   swarm.uploadSlots += 1;
   state.up.offers += 1;
 }
 
 function runPiecesFor(state: NodeState, { takesRuns, isOnDemand, swarm }: Neighbour): number {
-  if (!takesRuns || isOnDemand || swarm.neighbours.length > runNeighboursMax) return 1;
+  if (!takesRuns || isOnDemand || swarm.neighbours.length > smallSwarmMax) return 1;
   return state.up.rate.runPieces(swarm.pieceBytes, state.now);
 }
 
@@ -221,7 +237,10 @@ export function onPass(state: NodeState, from: Neighbour): void {
   const waitMs = isSeeder
     ? backoffMs(seederBackoff, from.passes - passesMany)
     : backoffMs(passBackoff, from.passes);
-  from.backoffUntil = state.now + waitMs;
+  // The neighbour is busy, or is getting the same pieces elsewhere. Both last about as long as a piece.
+  const isLarge = hasManyNeighbours(state, from.swarm) && !from.isOnDemand;
+  const busyMs = isLarge ? Math.min(pieceMs(state, from.swarm), busyMsMax) : 0;
+  from.backoffUntil = state.now + Math.max(waitMs, busyMs);
   from.passes += 1;
 }
 
@@ -235,8 +254,9 @@ export function resetBackoff(state: NodeState, from: Neighbour): void {
 
 /** Closes and returns the oldest offer. Returns null if there was none. */
 function closeOffer(state: NodeState, from: Neighbour): Offer | null {
-  const oldest = from.offered.shift();
+  const oldest = from.offered[0];
   if (oldest === undefined) return null;
+  from.offered = withoutOldest(from.offered);
   from.offeredAt = state.now;
   if (!from.isUnresponsive) releaseOffers(state, from.swarm, 1);
   if (from.offered.length === 0) from.isUnresponsive = false;
@@ -293,7 +313,7 @@ export function releaseUploads(state: NodeState, gone: Neighbour): void {
   }
   swarm.unseeded.push(...offered.flatMap(namedPieces));
   if (!gone.isUnresponsive) releaseOffers(state, swarm, offered.length);
-  offered.length = 0;
+  gone.offered = noOffers;
 }
 
 function endUpload({ up }: NodeState, matches: (one: Upload) => boolean): Upload | null {
@@ -301,6 +321,7 @@ function endUpload({ up }: NodeState, matches: (one: Upload) => boolean): Upload
   const [found] = at < 0 ? [] : up.outgoing.splice(at, 1);
   if (found === undefined) return null;
   found.to.outgoing -= 1;
+  found.to.swarm.offerAt = 0;
   // Even if the slot was already free, the neighbour may now need another offer.
   up.backoffUntil = 0;
   freeSlot(up, found);
@@ -318,7 +339,8 @@ function freeSlot(up: Uplink, one: Upload): void {
 /** Times out offers and transfers, so that an unresponsive neighbour cannot hold a slot. */
 export function expireUploads(state: NodeState): void {
   const { up, now } = state;
-  for (const swarm of state.swarms.values()) {
+  for (const swarm of state.active) {
+    if (up.offers === 0 || swarm.uploadSlots === 0) continue;
     for (const one of swarm.neighbours) {
       if (one.offered.length === 0 || one.isUnresponsive || now - one.offeredAt < offerTimeoutMs)
         continue;

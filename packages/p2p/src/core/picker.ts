@@ -1,6 +1,6 @@
 // Piece selection for a receiver: pieces that a local reader needs, then rarest first.
 
-import type { PieceIndex } from "./piece-set.ts";
+import { bitOf, type PieceIndex } from "./piece-set.ts";
 import type { SeededRandom } from "./random.ts";
 import type { Neighbour, SwarmState } from "./swarm-state.ts";
 
@@ -24,13 +24,11 @@ export function pickPiece(swarm: SwarmState, from: Neighbour, random: SeededRand
   let best = noPiece;
   let bestRank = Number.POSITIVE_INFINITY;
   let equals = 1;
-  const bytes = (wanted.length + 7) >> 3;
-  for (let at = 0; at < bytes; at++) {
-    let common = wanted.byteAt(at) & from.have.byteAt(at);
+  for (let at = 0; at * 32 < wanted.length; at++) {
+    let common = wanted.wordAt(at) & from.have.wordAt(at);
     while (common !== 0) {
-      const bit = Math.clz32(common) - 24;
-      common &= ~(0x80 >> bit);
-      const piece = at * 8 + bit;
+      const piece = at * 32 + Math.clz32(common);
+      common &= ~bitOf(piece);
       const rank = (availability[piece] ?? 0) - (hinted[piece] ?? 0);
       if (rank > bestRank) continue;
       equals = rank === bestRank ? equals + 1 : 1;

@@ -15,7 +15,7 @@ test("a set counts each piece once, and only those that the blob has", () => {
 });
 
 test("a set of every length survives the wire, full and with a hole", () => {
-  for (let length = 0; length <= 17; length++) {
+  for (let length = 0; length <= 65; length++) {
     const full = PieceSet.full(length);
     assert.deepEqual([full.count, full.isFull, full.firstMissing()], [length, true, length]);
     assert.equal(PieceSet.fromBytes(full.toBytes(), length)?.count, length);
@@ -24,6 +24,13 @@ test("a set of every length survives the wire, full and with a hole", () => {
     const read = PieceSet.fromBytes(full.toBytes(), length);
     assert.deepEqual([read?.count, read?.firstMissing()], [length - 1, length - 1]);
   }
+});
+
+test("piece 0 is the highest bit of the first byte", () => {
+  const bytes = Uint8Array.of(0x80, 0x40, 0, 0x01, 0xa0);
+  const set = PieceSet.fromBytes(bytes, 35);
+  assert.deepEqual([...(set ?? [])], [0, 9, 31, 32, 34]);
+  assert.deepEqual(set?.copy().toBytes(), bytes);
 });
 
 test("bytes that no set of the length has are refused", () => {

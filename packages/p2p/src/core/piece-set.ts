@@ -7,18 +7,22 @@ export type PieceIndex = number;
 export class PieceSet {
   /** The number of pieces in the blob. */
   readonly length: number;
-  readonly #bits: Uint8Array;
+  /**
+   * Each word holds 32 pieces, the first in its highest bit. A node has a set for every neighbour
+   * and blob, and a typed array would add 200 bytes to each.
+   */
+  readonly #words: number[];
   #count = 0;
 
   constructor(length: number) {
     this.length = length;
-    this.#bits = new Uint8Array(Math.ceil(length / 8));
+    this.#words = new Array<number>(Math.ceil(length / 32)).fill(0);
   }
 
   static full(length: number): PieceSet {
     const set = new PieceSet(length);
-    set.#bits.fill(0xff);
-    if (length % 8 !== 0) set.#bits[set.#bits.length - 1] = (0xff00 >> (length % 8)) & 0xff;
+    set.#words.fill(-1);
+    if (length % 32 !== 0) set.#words[length >> 5] = ~(-1 >>> (length % 32));
     set.#count = length;
     return set;
   }
@@ -29,8 +33,10 @@ export class PieceSet {
     const spare = bytes.length * 8 - length;
     if (spare > 0 && ((bytes.at(-1) ?? 0) & ((1 << spare) - 1)) !== 0) return null;
     const set = new PieceSet(length);
-    set.#bits.set(bytes);
-    for (const byte of bytes) set.#count += ones(byte);
+    for (let at = 0; at < bytes.length; at++) {
+      set.#words[at >> 2] = set.wordAt(at >> 2) | ((bytes[at] ?? 0) << shiftOfByte(at));
+    }
+    for (const word of set.#words) set.#count += ones(word);
     return set;
   }
 
@@ -44,13 +50,13 @@ export class PieceSet {
   }
 
   has(piece: PieceIndex): boolean {
-    return ((this.#bits[piece >> 3] ?? 0) & (0x80 >> (piece & 7))) !== 0;
+    return (this.wordAt(piece >> 5) & bitOf(piece)) !== 0;
   }
 
   /** Returns true if the piece was added. An index out of range is ignored. */
   add(piece: PieceIndex): boolean {
     if (piece < 0 || piece >= this.length || this.has(piece)) return false;
-    this.#bits[piece >> 3] = (this.#bits[piece >> 3] ?? 0) | (0x80 >> (piece & 7));
+    this.#words[piece >> 5] = this.wordAt(piece >> 5) | bitOf(piece);
     this.#count++;
     return true;
   }
@@ -58,7 +64,7 @@ export class PieceSet {
   /** Returns true if the piece was in the set. */
   delete(piece: PieceIndex): boolean {
     if (!this.has(piece)) return false;
-    this.#bits[piece >> 3] = (this.#bits[piece >> 3] ?? 0) & ~(0x80 >> (piece & 7));
+    this.#words[piece >> 5] = this.wordAt(piece >> 5) & ~bitOf(piece);
     this.#count--;
     return true;
   }
@@ -70,39 +76,55 @@ export class PieceSet {
   }
 
   *[Symbol.iterator](): Generator<PieceIndex> {
+    if (this.#count === 0) return;
     for (let piece = 0; piece < this.length; piece++) if (this.has(piece)) yield piece;
   }
 
-  /** Returns eight bits at once, for fast set intersections. Returns 0 past the end. */
+  /** Returns 32 bits at once, for fast set intersections. Returns 0 past the end. */
+  wordAt(index: number): number {
+    return this.#words[index] ?? 0;
+  }
+
+  /** Returns a byte of the wire format, or 0 past the end. */
   byteAt(index: number): number {
-    return this.#bits[index] ?? 0;
+    return (this.wordAt(index >> 2) >>> shiftOfByte(index)) & 0xff;
   }
 
   /** Returns true if this set has more than `pieces` pieces that `other` lacks. */
   hasMoreThan(other: PieceSet, pieces = 0): boolean {
     if (this.#count > other.#count + pieces) return true;
     let lacking = 0;
-    for (let at = 0; at < this.#bits.length && lacking <= pieces; at++) {
-      lacking += ones(this.byteAt(at) & ~other.byteAt(at));
+    for (let at = 0; at < this.#words.length && lacking <= pieces; at++) {
+      lacking += ones(this.wordAt(at) & ~other.wordAt(at));
     }
     return lacking > pieces;
   }
 
   /** Returns a copy in wire format. */
   toBytes(): Uint8Array {
-    return this.#bits.slice();
+    return new Uint8Array(Math.ceil(this.length / 8)).map((_, at) => this.byteAt(at));
   }
 
   copy(): PieceSet {
     const set = new PieceSet(this.length);
-    set.#bits.set(this.#bits);
+    for (let at = 0; at < this.#words.length; at++) set.#words[at] = this.wordAt(at);
     set.#count = this.#count;
     return set;
   }
 }
 
-function ones(byte: number): number {
-  let count = 0;
-  for (let rest = byte; rest !== 0; rest &= rest - 1) count++;
-  return count;
+/** Returns the mask of a piece within its word. */
+export function bitOf(piece: PieceIndex): number {
+  return 1 << (31 - (piece & 31));
+}
+
+function shiftOfByte(index: number): number {
+  return 24 - 8 * (index & 3);
+}
+
+/** Counts the set bits (Warren, "Hacker's Delight", 5-1). */
+function ones(word: number): number {
+  const pairs = (word - ((word >>> 1) & 0x55555555)) | 0;
+  const nibbles = (pairs & 0x33333333) + ((pairs >>> 2) & 0x33333333);
+  return Math.imul((nibbles + (nibbles >>> 4)) & 0x0f0f0f0f, 0x01010101) >>> 24;
 }

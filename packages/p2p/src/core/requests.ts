@@ -6,7 +6,7 @@ import { announce } from "./announcements.ts";
 import { patienceMs, pickDemanded } from "./demand.ts";
 import { flowsFor, flowsFull } from "./fan-out.ts";
 import type { Ms, PieceRun } from "./mesh.ts";
-import { act, type NodeState } from "./node-state.ts";
+import { act, type NodeState, pieceMs } from "./node-state.ts";
 import { noPiece, pickPiece } from "./picker.ts";
 import type { PieceIndex } from "./piece-set.ts";
 import { countField } from "./runs.ts";
@@ -31,6 +31,8 @@ const snubBackoff = { firstMs: 1_000, maxMs: 64_000 };
 const firstCopiesMin = 2;
 /** In endgame mode, a piece is requested again after this multiple of the average time. */
 const duplicateFactor = 2;
+/** This many flows nearly fill a link. */
+const busyFlows = 4;
 
 export function request(state: NodeState, from: Neighbour, { first, count }: PieceRun): void {
   const { swarm, peer } = from;
@@ -79,8 +81,8 @@ export function isRunContinued(
   return find(piece)?.endsRun === false && find(piece + 1) !== undefined;
 }
 
-function earnedBy({ delivered, isSupernode }: Neighbour): number {
-  return delivered * trustPerPiece + (isSupernode ? 1 : 0);
+function earnedBy({ credit, isSupernode }: Neighbour): number {
+  return credit.delivered * trustPerPiece + (isSupernode ? 1 : 0);
 }
 
 /** Returns true if a download slot is free. */
@@ -109,7 +111,7 @@ export function pickOnDemand(state: NodeState, from: Neighbour, named: PieceInde
   const piece = pickDemanded(state, from, named);
   if (piece !== noPiece || named !== noPiece) return piece;
   const { swarm } = from;
-  const usualMs = state.down.byteMs * swarm.pieceBytes;
+  const usualMs = pieceMs(state, swarm);
   const since = state.now - Math.max(patienceMs(swarm), lateFactor * usualMs);
   const isComing = (sought: PieceIndex): boolean =>
     swarm.incoming.some(
@@ -126,6 +128,8 @@ export function pickOnDemand(state: NodeState, from: Neighbour, named: PieceInde
 function pickDuplicate(state: NodeState, from: Neighbour): PieceIndex {
   const { down, now } = state;
   const { incoming } = from.swarm;
+  // While other layers keep the link busy, a duplicate would only take bandwidth from them.
+  if (down.expected - from.swarm.downloadSlots >= busyFlows) return noPiece;
   const duplicateAfterMs = duplicateFactor * down.byteMs * from.swarm.pieceBytes;
   let best = noPiece;
   let oldest = now;
@@ -134,7 +138,8 @@ function pickDuplicate(state: NodeState, from: Neighbour): PieceIndex {
     const isComing = incoming.some(
       (one) =>
         one.piece === piece &&
-        (one.from === from || (one.from.delivered > 0 && now - one.requestedAt < duplicateAfterMs)),
+        (one.from === from ||
+          (one.from.credit.delivered > 0 && now - one.requestedAt < duplicateAfterMs)),
     );
     if (isComing) continue;
     best = piece;
@@ -159,7 +164,7 @@ export function onStored(
     const byteMs = (now - fromPeer.requestedAt) / swarm.pieceBytes;
     down.rate.add(swarm.pieceBytes, now);
     if (fromPeer.endsRun) down.byteMs += (byteMs - down.byteMs) / (down.byteMs === 0 ? 1 : 8);
-    fromPeer.from.delivered += 1;
+    fromPeer.from.credit.delivered += 1;
     fromPeer.from.failures = 0;
     fromPeer.from.snubbedUntil = 0;
   }
@@ -226,7 +231,7 @@ export function expireRequests(state: NodeState, swarm: SwarmState): void {
   for (const one of swarm.incoming) {
     if (one.isUnverified) continue;
     const waitedMs = now - one.requestedAt;
-    if (waitedMs > newPeerSlotMs && one.from.delivered === 0) freeSlot(state, one);
+    if (waitedMs > newPeerSlotMs && one.from.credit.delivered === 0) freeSlot(state, one);
     if (waitedMs < lateMs) continue;
     if (!one.isLate) {
       one.isLate = true;

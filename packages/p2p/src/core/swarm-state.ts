@@ -10,6 +10,24 @@ export interface Offer {
   readonly count: number;
 }
 
+/** Most neighbours have no offer. They share this list, because an emptied array keeps its memory. */
+export const noOffers: readonly Offer[] = [];
+
+export function withOffer(offers: readonly Offer[], offer: Offer): readonly Offer[] {
+  return offers.length === 0 ? [offer] : [...offers, offer];
+}
+
+export function withoutOldest(offers: readonly Offer[]): readonly Offer[] {
+  return offers.length <= 1 ? noOffers : offers.slice(1);
+}
+
+/** What a peer has earned in all swarms together, so that each layer need not test it again. */
+export interface Credit {
+  delivered: number;
+  /** The number of swarms in which the peer is a neighbour. */
+  swarms: number;
+}
+
 export interface Neighbour {
   readonly peer: PeerNumber;
   readonly swarm: SwarmState;
@@ -27,7 +45,7 @@ export interface Neighbour {
 
   // Upload state.
   /** Outstanding offers, oldest first. */
-  readonly offered: Offer[];
+  offered: readonly Offer[];
   offeredAt: Ms;
   /** True if its response is overdue, so that its offers no longer occupy slots. */
   isUnresponsive: boolean;
@@ -45,11 +63,11 @@ export interface Neighbour {
 
   // Download state.
   /** Its offers that await a response, oldest first. */
-  readonly held: Offer[];
+  held: readonly Offer[];
   heldSince: Ms;
   /** Pieces in flight from it. */
   incoming: number;
-  delivered: number;
+  readonly credit: Credit;
   /** True if it was left a piece and made no offer in time. Its next offer ends that. */
   isSlowToOffer: boolean;
   /** Consecutive failures to send a requested piece. */
@@ -101,6 +119,14 @@ export class SwarmState {
   unavailable: number;
   /** Upload slots used by this swarm's offers and transfers. */
   uploadSlots = 0;
+  /** The number of offers from all neighbours that await a response. */
+  heldOffers = 0;
+  /** No neighbour needs an offer before this time, unless the swarm changes. */
+  offerAt: Ms = 0;
+  /** True while it is in the node's `active` list. */
+  isActive = false;
+  /** When to look for overdue announcements next. */
+  announceAt: Ms = 0;
   /** Download slots used by this swarm. */
   downloadSlots = 0;
   /** The piece that a reader is waiting for, or -1. */
@@ -156,6 +182,7 @@ export class SwarmState {
     has: Pick<Neighbour, "have" | "mayReceive" | "isSupernode" | "distance"> & {
       readonly takesRuns?: boolean;
     },
+    credit: Credit,
   ): Neighbour {
     const neighbour: Neighbour = {
       peer,
@@ -168,7 +195,7 @@ export class SwarmState {
       position: this.neighbours.length,
       announced: this.acquired.length,
       announcedAt: 0,
-      offered: [],
+      offered: noOffers,
       offeredAt: 0,
       isUnresponsive: false,
       backoffUntil: 0,
@@ -177,10 +204,10 @@ export class SwarmState {
       isOnDemand: false,
       demanded: null,
       suppliedUntil: 0,
-      held: [],
+      held: noOffers,
       heldSince: 0,
       incoming: 0,
-      delivered: 0,
+      credit,
       isSlowToOffer: false,
       failures: 0,
       snubbedUntil: 0,
@@ -199,6 +226,7 @@ export class SwarmState {
       last.position = neighbour.position;
     }
     this.#byPeer.delete(neighbour.peer);
+    this.heldOffers -= neighbour.held.length;
     this.asking.delete(neighbour);
     for (const piece of neighbour.have) this.#changeAvailability(piece, -1);
   }
@@ -219,6 +247,7 @@ export class SwarmState {
     this.deferredAt.delete(piece);
     this.atSource.delete(piece);
     this.acquired.push(piece);
+    if (this.have.isFull) this.announceAt = 0;
     this.unseeded.push(piece);
     this.progressAt = now;
     return true;
