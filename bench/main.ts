@@ -132,7 +132,7 @@ const usage = `usage: npm run bench -- NAME [--peers a,b] [--rounds N] [--json F
                  and with Dragonfly if BENCH_DRAGONFLY is a folder with dfdaemon, dfget and scheduler;
                  peers: 0.2.0, 0.3.0, dragonfly, none (--only first, cached, link or pull)
   p2p-one        one blob of 1 GB to one node over 1 Gbit/s, compared with curl (needs root)
-  p2p-simulated  swarms of 1,000 to 10,000 nodes with faults, compared with the lower bound
+  p2p-simulated  swarms of 100 to 15,000 nodes with faults, compared with the lower bound
   p2p-small      1 KB through an agent; a supernode with 5,000 nodes, and 1,000 concurrent requests
   portal         time until the portal's lists show, on the data of management (needs chromium)
   production     two registries on PostgreSQL and SeaweedFS at a distance: requests, pushes, pulls, GC;

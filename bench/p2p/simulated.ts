@@ -2,8 +2,9 @@
 // (`npm run sim -- swarm`). Compares them with the lower bound and with Dragonfly's published
 // result.
 
+import { getHeapStatistics } from "node:v8";
 import { defaultSettings, noFaults, playSwarm, type SwarmSettings } from "@sampan/sim/swarm";
-import { type BenchOptions, type Row, row } from "../harness/result.ts";
+import { type BenchOptions, BenchRefusal, type Row, row } from "../harness/result.ts";
 
 interface Setting {
   readonly work: string;
@@ -17,10 +18,21 @@ const dragonflySeconds = 12;
 const dragonflyNodes = 7_000;
 /** Larger swarms run once, because they vary little and take minutes each. */
 const nodesOften = 1_000;
+/** The heap that the simulation needs for each node and layer. */
+const heapBytesEach = 35_000;
 
 const faulty = (faults: Partial<SwarmSettings["faults"]>) => ({
   settings: { faults: { ...noFaults, ...faults } },
 });
+
+/** Podman and CRI-O pull six layers at once. */
+const image = { bytes: 1e9, layers: 20, parallel: 6, supernodes: 5 };
+const imageWork = "5 supernodes, 1 GB in 20 layers, 6 at once";
+/** With the product's pieces, 15,000 nodes would take hours. Two small rows show the difference. */
+const coarse = { ...image, pieceBytes: 2 * 1024 * 1024 };
+const coarseWork = `${imageWork}, pieces of 2 MiB instead of 128 KiB`;
+/** Faster supernodes could supply 100 nodes without any peer. */
+const small = { nodes: 100, seedRate: 400 * Mbit };
 
 const settings: readonly Setting[] = [
   { work: "1,000 nodes", settings: {}, ratioMax: 1.15 },
@@ -42,11 +54,23 @@ const settings: readonly Setting[] = [
     settings: { nodes: dragonflyNodes, supernodes: 2, seedRate: 2_000 * Mbit },
     ratioMax: 1.2,
   },
+  { work: `100 nodes, ${imageWork}`, settings: { ...image, ...small }, ratioMax: 1.25 },
+  { work: `100 nodes, ${coarseWork}`, settings: { ...coarse, ...small }, ratioMax: 1.25 },
+  { work: `15,000 nodes, ${coarseWork}`, settings: { ...coarse, nodes: 15_000 }, ratioMax: 1.25 },
 ];
 
 export async function benchSimulatedSwarm({ only, rounds }: BenchOptions): Promise<Row[]> {
   const wanted = settings.filter(({ work }) => work.includes(only));
+  for (const setting of wanted) checkHeap(setting);
   return wanted.flatMap((setting) => rowsOf(setting, rounds));
+}
+
+function checkHeap({ work, settings: changed }: Setting): void {
+  const { nodes, layers } = { ...defaultSettings, ...changed };
+  const bytes = nodes * layers * heapBytesEach;
+  if (bytes <= getHeapStatistics().heap_size_limit) return;
+  const option = `--max-old-space-size=${Math.ceil(bytes / 2 ** 20)}`;
+  throw new BenchRefusal(`"${work}" needs a larger heap; set NODE_OPTIONS=${option}`);
 }
 
 function rowsOf({ work, settings: changed, ratioMax }: Setting, rounds: number): Row[] {

@@ -41,7 +41,7 @@ export function usage(): string {
     "",
     ...names,
     "  growth       stored bytes over years of churn; for its options, see growth --help",
-    "  swarm        P2P distribution of one blob; for its options, see swarm --help",
+    "  swarm        P2P distribution of an image; for its options, see swarm --help",
     "",
     "  --seed N         first seed (default: random)",
     `  --count N        number of seeds (default: 1 with --seed, otherwise ${countDefault})`,

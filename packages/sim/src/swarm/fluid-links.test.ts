@@ -2,8 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { EventWheel } from "./event-wheel.ts";
 import { FluidLinks } from "./fluid-links.ts";
-import type { PieceFlow } from "./network.ts";
-import { newFlow } from "./source.ts";
+import { newFlow, type PieceFlow } from "./network.ts";
 
 /** Takes each node's uplink and downlink in bytes per millisecond. Returns each flow's end time. */
 function run(
@@ -14,12 +13,13 @@ function run(
   const links = new FluidLinks<PieceFlow>((flow, at) => wheel.set(at, 0, 0, flow));
   for (const [up, down] of rates) links.addNode(up, down);
   const ends: number[] = [];
-  for (const [piece, [from, to, bytes]] of flows.entries()) {
-    links.start(newFlow(from, to, { piece, bytes }), 0);
+  for (const [swarm, [from, to, bytes]] of flows.entries()) {
+    const layer = { swarm, bytes, pieceBytes: bytes, pieces: 1, owner: 0 };
+    links.start(newFlow(from, to, layer, { first: 0, count: 1 }), 0);
   }
   while (wheel.next(1e6)) {
     const flow = wheel.payload;
-    if (flow !== null && links.ring(flow, wheel.now)) ends[flow.piece] = wheel.now;
+    if (flow !== null && links.ring(flow, wheel.now)) ends[flow.layer.swarm] = wheel.now;
   }
   return ends.map(Math.round);
 }

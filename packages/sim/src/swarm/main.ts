@@ -1,5 +1,5 @@
-// `npm run sim -- swarm`: simulates one swarm with the production mesh in every node. Exits with 1
-// if an agent did not get the correct blob and with 2 for a usage error.
+// `npm run sim -- swarm`: simulates one roll-out with the production mesh in every node. Exits with 1
+// if an agent did not get the correct image or had too many links, and with 2 for a usage error.
 
 import { writeFileSync } from "node:fs";
 import { parseSwarmCommand, swarmUsage } from "./options.ts";
@@ -36,10 +36,17 @@ function renderProgress({ now, complete, missing }: Progress): string {
   return `${seconds(now)}  ${complete} complete, ${missing} incomplete`;
 }
 
-export function renderOutcome({ nodes, slow }: SwarmSettings, outcome: Outcome): string {
+export function renderOutcome(
+  { nodes, slow, pieceBytes }: SwarmSettings,
+  outcome: Outcome,
+): string {
   const { boundMs, slowestMs, p50Ms, p99Ms } = outcome;
   const beside = (ms: number) => `${seconds(ms)}  ${(ms / boundMs).toFixed(3)} × the bound`;
   const rows: readonly (readonly [string, string])[] = [
+    [
+      "pieces",
+      pieceBytes ? `${pieceBytes} bytes, instead of the product's size` : "as in the product",
+    ],
     ["bound", seconds(boundMs)],
     ["slowest", beside(slowestMs)],
     ["p99", beside(p99Ms)],
@@ -49,6 +56,7 @@ export function renderOutcome({ nodes, slow }: SwarmSettings, outcome: Outcome):
       ? []
       : [["fast agents", `${outcome.fastRatio.toFixed(3)} × their link`] as const]),
     ["finished", `${outcome.finished} of ${nodes}, ${outcome.killed} killed`],
+    ["links", `at most ${outcome.linksMax} for an agent`],
     ["source", `${outcome.sourceCopies.toFixed(3)} copies`],
     ["cross-zone", `${outcome.farCopiesPerZone.toFixed(2)} copies into each zone`],
     ["fairness", `${outcome.fairness.toFixed(3)} (Jain, of bytes sent)`],

@@ -1,7 +1,13 @@
 // Parses the command line of `npm run sim -- swarm` into settings.
 
 import { parseArgs } from "node:util";
-import { defaultSettings, type SwarmFaults, type SwarmSettings } from "./settings.ts";
+import { pieceBytesMin } from "@sampan/oci/model";
+import {
+  defaultSettings,
+  measuredLayers,
+  type SwarmFaults,
+  type SwarmSettings,
+} from "./settings.ts";
 
 interface Option {
   readonly value: string;
@@ -10,8 +16,23 @@ interface Option {
 
 /** The help lists the options in this order. */
 const options = {
-  nodes: { value: "N", meaning: "number of agents that download the blob at once (1000)" },
-  size: { value: "SIZE", meaning: "size of the blob (200MB)" },
+  nodes: { value: "N", meaning: "number of agents that download the image at once (1000)" },
+  size: { value: "SIZE", meaning: "size of the image (200MB)" },
+  layers: { value: "N", meaning: "number of layers, all of the same size (1)" },
+  parallel: { value: "N", meaning: "number of layers that each runtime pulls at once (3)" },
+  "piece-size": {
+    value: "SIZE",
+    meaning: "replace the product's piece size, to shorten a large run; at least 64KiB",
+  },
+  "supernode-cpu": {
+    value: "MS",
+    meaning: `supernodes' CPU time for an agent and ${measuredLayers} layers (${defaultSettings.supernodeMs})`,
+  },
+  "handshake-cpu": {
+    value: "MS",
+    meaning: `CPU time of a handshake at each end (${defaultSettings.handshakeMs})`,
+  },
+  cold: { value: "", meaning: "connect to the supernodes when the pull begins, not before" },
   rate: { value: "RATE", meaning: "uplink and downlink rate of each agent (200Mbit)" },
   "seed-rate": { value: "RATE", meaning: "uplink rate of each supernode (4Gbit)" },
   "source-rate": {
@@ -20,10 +41,10 @@ const options = {
   },
   supernodes: {
     value: "K",
-    meaning: "number of supernodes, which split the blob between them (1)",
+    meaning: "number of supernodes, which divide the layers between them (1)",
   },
   zones: { value: "Z", meaning: "number of zones, each with 10 racks (1)" },
-  neighbours: { value: "N", meaning: "target number of neighbours per agent (24)" },
+  neighbours: { value: "N", meaning: "number of peers that a supernode introduces at once (24)" },
   slow: { value: "SHARE", meaning: "share of agents with a quarter of the rate" },
   kill: { value: "SHARE", meaning: "share of agents that are killed midway" },
   late: { value: "SHARE", meaning: "share of agents that join late" },
@@ -103,6 +124,12 @@ function settingsOf(given: Given): SwarmSettings {
     seed: read("seed", parseCount, base.seed),
     nodes: read("nodes", parseCount, base.nodes),
     bytes: read("size", parseSize, base.bytes),
+    layers: read("layers", parseCount, base.layers),
+    parallel: read("parallel", parseCount, base.parallel),
+    pieceBytes: read("piece-size", parsePieceSize, base.pieceBytes),
+    supernodeMs: read("supernode-cpu", parseMs, base.supernodeMs),
+    handshakeMs: read("handshake-cpu", parseMs, base.handshakeMs),
+    isCold: given.has("cold"),
     rate: read("rate", parseRate, base.rate),
     slow: share("slow"),
     supernodes: read("supernodes", parseCount, base.supernodes),
@@ -117,6 +144,15 @@ function settingsOf(given: Given): SwarmSettings {
 
 function parseCount(text: string): number | null {
   return /^[1-9]\d{0,6}$/.test(text) ? Number(text) : null;
+}
+
+function parseMs(text: string): number | null {
+  return /^\d{1,4}(\.\d+)?$/.test(text) ? Number(text) : null;
+}
+
+function parsePieceSize(text: string): number | null {
+  const bytes = parseSize(text) ?? 0;
+  return bytes >= pieceBytesMin ? Math.round(bytes) : null;
 }
 
 /** Accepts `30%` or `0.3`. The share must be below 1, so that some agents remain. */

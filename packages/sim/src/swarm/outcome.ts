@@ -2,8 +2,11 @@
 
 import type { Ms } from "@sampan/p2p/core";
 import type { SwarmSettings } from "./settings.ts";
-import { type SwarmNode, zoneOf } from "./swarm-node.ts";
+import type { SwarmNode } from "./swarm-node.ts";
 import type { SwarmWorld } from "./swarm-world.ts";
+
+/** The product promises this limit for any cluster and image. */
+const linksAllowed = 64;
 
 export interface Outcome {
   /** The lower bound max(F/us, F/d, N·F/(us+Σu)), from wire rates (Kumar and Ross 2006). */
@@ -22,7 +25,7 @@ export interface Outcome {
   readonly fastRatio: number;
   readonly finished: number;
   readonly killed: number;
-  /** The bytes that the source served, in copies of the blob. */
+  /** The bytes that the source served, in copies of the image. */
   readonly sourceCopies: number;
   /** The average number of copies that a zone received from agents in other zones. */
   readonly farCopiesPerZone: number;
@@ -32,6 +35,8 @@ export interface Outcome {
   readonly duplicates: number;
   /** The number of honest agents that another honest agent banned. */
   readonly wronglyBanned: number;
+  /** The most links that an agent had at once, including those to supernodes. */
+  readonly linksMax?: number;
   readonly problems: readonly string[];
 }
 
@@ -39,7 +44,7 @@ export interface Outcome {
 export function boundMs(settings: SwarmSettings, agents: readonly SwarmNode[]): Ms {
   const rates = agents.filter(({ nature }) => nature === "honest").map(({ rate }) => rate);
   const bits = settings.bytes * 8;
-  const seedRate = settings.seedRate * settings.supernodes;
+  const seedRate = settings.seedRate * Math.min(settings.supernodes, settings.layers ?? 1);
   const sum = rates.reduce((total, rate) => total + rate, 0);
   const slowest = rates.reduce((least, rate) => Math.min(least, rate), Number.POSITIVE_INFINITY);
   const seconds = Math.max(
@@ -57,9 +62,12 @@ export function outcomeOf(world: SwarmWorld, agents: readonly SwarmNode[], bound
   const slowest = times.at(-1) ?? 0;
   const { bytes } = world.settings;
   const received = living.length * bytes;
-  const zones = new Set(living.map(zoneOf)).size;
+  const zones = new Set(living.map(({ zoneName }) => zoneName)).size;
   const unfinished = living.length - times.length;
-  const missing = unfinished === 0 ? [] : [`${unfinished} agents did not get the whole blob`];
+  const missing = unfinished === 0 ? [] : [`${unfinished} agents did not get the whole image`];
+  const { most } = world.links;
+  const excess =
+    most <= linksAllowed ? [] : [`an agent had ${most} links; the limit is ${linksAllowed}`];
   return {
     boundMs: bound,
     slowestMs: slowest,
@@ -78,7 +86,8 @@ export function outcomeOf(world: SwarmWorld, agents: readonly SwarmNode[], bound
     fairness: jain(living.map(({ sentBytes }) => sentBytes)),
     duplicates: sumOf(living, ({ wastedBytes }) => wastedBytes) / Math.max(received, 1),
     wronglyBanned: bannedAmong(honest),
-    problems: [...world.problems, ...missing],
+    linksMax: most,
+    problems: [...world.problems, ...missing, ...excess],
   };
 }
 

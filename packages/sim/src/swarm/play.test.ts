@@ -39,6 +39,21 @@ test("without a supernode in the beginning agents read the source, and all get t
   assert.deepEqual(run(`${small} --supernode-away 0%-50%`).problems, []);
 });
 
+test("the layers of an image share one bounded set of links", () => {
+  const outcome = run("--nodes 80 --size 4MB --layers 20 --supernodes 5 --kill 10% --late 10%");
+  assert.deepEqual(outcome.problems, []);
+  assert.equal(outcome.sourceCopies, 1);
+  const { linksMax = 0 } = outcome;
+  assert.ok(linksMax > 24 && linksMax <= 64, `${linksMax} links`);
+});
+
+test("agents wait for the supernodes' CPU time, which several supernodes divide", () => {
+  const slowestMs = (more: string) => run(`--nodes 10 --size 2MB --layers 20 ${more}`).slowestMs;
+  assert.ok(slowestMs("--supernode-cpu 500") >= 5_000);
+  assert.ok(slowestMs("--supernode-cpu 500 --supernodes 5") < 4_000);
+  assert.ok(slowestMs("--handshake-cpu 50 --cold") > slowestMs("--handshake-cpu 0 --cold") + 400);
+});
+
 test("a run depends only on its seed", () => {
   const line = "--nodes 20 --size 10MB --kill 20% --seed";
   assert.deepEqual(run(`${line} 7`), run(`${line} 7`));
@@ -50,6 +65,8 @@ test("a usage error names the invalid argument", () => {
     "--nodes x",
     "--kill 100%",
     "--rate 5",
+    "--piece-size 1B",
+    "--supernode-cpu x",
     "--supernode-away 50%",
     "--x 1",
     "y",

@@ -1,9 +1,9 @@
-// Runs one swarm: creates the nodes, schedules the faults and returns the outcome.
+// Runs one roll-out: creates the nodes, schedules the faults and returns the outcome.
 
 import { createSimulatedRandom, type SimulatedRandom } from "@sampan/env/simulated";
 import type { Ms } from "@sampan/p2p/core";
 import { boundMs, type Outcome, outcomeOf } from "./outcome.ts";
-import type { SwarmSettings } from "./settings.ts";
+import { defaultSettings, type SwarmSettings } from "./settings.ts";
 import type { Nature, SwarmNode } from "./swarm-node.ts";
 import { SwarmWorld } from "./swarm-world.ts";
 
@@ -23,7 +23,7 @@ export function playSwarm(
   settings: SwarmSettings,
   onProgress: (progress: Progress) => void = () => undefined,
 ): Outcome {
-  const world = new SwarmWorld(settings);
+  const world = new SwarmWorld({ ...defaultSettings, ...settings });
   const random = createSimulatedRandom(settings.seed, "swarm");
   const supernodes = Array.from({ length: settings.supernodes }, () => world.addSupernode());
   const agents = agentsOf(settings, random).map((agent) => world.addAgent(agent));

@@ -5,7 +5,19 @@ import type { Ms } from "@sampan/p2p/core";
 export interface SwarmSettings {
   readonly seed: number;
   readonly nodes: number;
+  /** The size of the whole image. */
   readonly bytes: number;
+  readonly layers?: number;
+  /** The number of layers that a container runtime pulls at once. */
+  readonly parallel?: number;
+  /** Replaces the product's piece size, unless it is null. Fewer pieces are cheaper to simulate. */
+  readonly pieceBytes?: number | null;
+  /** The CPU time of all supernodes together, for one agent and `measuredLayers` layers. */
+  readonly supernodeMs?: Ms;
+  /** The CPU time of a handshake, at each end. */
+  readonly handshakeMs?: Ms;
+  /** True if agents connect to the supernodes when the pull begins, instead of before it. */
+  readonly isCold?: boolean;
   /** The uplink and downlink rate of each agent. */
   readonly rate: number;
   /** Share of the agents that have a quarter of the rate. */
@@ -20,6 +32,11 @@ export interface SwarmSettings {
   readonly faults: SwarmFaults;
   readonly costs: SwarmCosts;
 }
+
+export type FullSettings = Required<SwarmSettings>;
+
+/** The number of layers with which `npm run bench -- p2p-fleet` measures the supernodes. */
+export const measuredLayers = 20;
 
 /** Each share is a fraction of all agents. */
 export interface SwarmFaults {
@@ -44,7 +61,7 @@ export interface SwarmCosts {
   /** The share of the wire rate that remains after Ethernet, IP, TCP and TLS overhead. */
   readonly goodput: number;
   readonly roundTripMs: Ms;
-  /** The time to set up a link: TCP, mutual TLS and hello. */
+  /** The time to set up a link (TCP, mutual TLS and hello), apart from `handshakeMs`. */
   readonly connectMs: Ms;
   /** The data in a busy uplink's buffers, which delays control messages. */
   readonly queuedBytes: number;
@@ -76,10 +93,17 @@ export const noFaults: SwarmFaults = {
 const Mbit = 1e6;
 
 /** Dragonfly's published benchmark setup, except for the number of clients. */
-export const defaultSettings: SwarmSettings = {
+export const defaultSettings: FullSettings = {
   seed: 1,
   nodes: 1_000,
   bytes: 200e6,
+  layers: 1,
+  // This is the default of containerd and of Docker.
+  parallel: 3,
+  pieceBytes: null,
+  supernodeMs: 4,
+  handshakeMs: 3,
+  isCold: false,
   rate: 200 * Mbit,
   slow: 0,
   supernodes: 1,

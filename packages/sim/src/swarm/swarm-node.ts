@@ -1,6 +1,17 @@
 // One simulated node: the production mesh of an agent or supernode, and the node's actual state.
 
-import { createMesh, type Mesh, type Ms, PieceSet } from "@sampan/p2p/core";
+import {
+  createMesh,
+  type Mesh,
+  type Ms,
+  Neighbourhood,
+  PieceSet,
+  type SwarmNumber,
+} from "@sampan/p2p/core";
+import type { Layer } from "./image.ts";
+
+/** The limits on pieces in flight that real nodes have. */
+const sendingMax = { agent: 16, supernode: 64 };
 
 /** How an agent behaves when a peer requests a piece. */
 export type Nature = "honest" | "corrupt" | "liar" | "stalling";
@@ -11,16 +22,23 @@ export interface SwarmNode {
   readonly nature: Nature;
   /** `zone/rack`. */
   readonly zone: string;
+  /** The part of `zone` before the rack. */
+  readonly zoneName: string;
   /** The link's rate in bits per second. */
   readonly rate: number;
   readonly mesh: Mesh;
-  /** The verified pieces. */
-  readonly have: PieceSet;
-  readonly linked: Set<number>;
+  /** The verified pieces of each layer. */
+  readonly have: readonly PieceSet[];
+  /** The swarms that are open in the mesh. */
+  readonly open: Set<SwarmNumber>;
+  /** The number of layers that the runtime has requested. */
+  requested: number;
+  /** The production rule for an agent's links. It stays empty on a supernode. */
+  readonly neighbourhood: Neighbourhood<number>;
+  /** The swarms shared with each linked node. Both ends have the same array. */
+  readonly links: Map<number, SwarmNumber[]>;
   readonly banned: Set<number>;
   isUp: boolean;
-  /** The node's CPU is busy until this time. */
-  busyUntil: Ms;
   wakeAt: Ms;
   startedAt: Ms;
   /** Null while pieces are missing. */
@@ -39,7 +57,7 @@ export function newNode(at: {
   readonly zone: string;
   readonly rate: number;
   readonly seed: number;
-  readonly pieces: number;
+  readonly layers: readonly Layer[];
   readonly neighboursAim: number;
 }): SwarmNode {
   const { number, isSupernode, nature, zone, rate, neighboursAim } = at;
@@ -49,13 +67,23 @@ export function newNode(at: {
     isSupernode,
     nature,
     zone,
+    zoneName: zone.split("/")[0] ?? "",
     rate,
-    mesh: createMesh({ seed, superSeeds: isSupernode, sendingMax: 2_000, neighboursAim }),
-    have: nature === "honest" ? new PieceSet(at.pieces) : PieceSet.full(at.pieces),
-    linked: new Set(),
+    mesh: createMesh({
+      seed,
+      superSeeds: isSupernode,
+      sendingMax: isSupernode ? sendingMax.supernode : sendingMax.agent,
+      neighboursAim,
+    }),
+    have: at.layers.map(({ pieces }) =>
+      nature === "honest" ? new PieceSet(pieces) : PieceSet.full(pieces),
+    ),
+    open: new Set(),
+    requested: 0,
+    neighbourhood: new Neighbourhood(),
+    links: new Map(),
     banned: new Set(),
     isUp: false,
-    busyUntil: 0,
     wakeAt: Number.POSITIVE_INFINITY,
     startedAt: 0,
     completedAt: null,
@@ -69,9 +97,5 @@ export function newNode(at: {
 /** 0: same rack, 1: same zone, 2: elsewhere. */
 export function distanceOf(one: SwarmNode, other: SwarmNode): number {
   if (one.zone === other.zone) return 0;
-  return zoneOf(one) === zoneOf(other) ? 1 : 2;
-}
-
-export function zoneOf({ zone }: SwarmNode): string {
-  return zone.split("/")[0] ?? "";
+  return one.zoneName === other.zoneName ? 1 : 2;
 }
