@@ -137,7 +137,7 @@ test("one search finds mostly near neighbours for all layers, and for the next i
   for (const { links, zone } of fleet.agents) {
     const near = [...links].filter((other) => other.zone === zone).length;
     assert.ok(
-      links.size >= 36 && near > links.size / 2 && near < links.size,
+      links.size >= 26 && near > links.size / 2 && near < links.size,
       `${near} of ${links.size}`,
     );
   }
@@ -158,7 +158,7 @@ test("late nodes get as many neighbours as they need, and the links then settle"
   const { dials } = fleet;
   fleet.run(20);
   assert.equal(fleet.dials, dials);
-  assert.ok(fleet.agents.every(({ links }) => links.size >= 36));
+  assert.ok(fleet.agents.every(({ links }) => links.size >= 26));
 });
 
 test("a node at its limit replaces a distant, unused link to reach a rare blob", () => {

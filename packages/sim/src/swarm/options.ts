@@ -26,7 +26,7 @@ const options = {
   },
   "supernode-cpu": {
     value: "MS",
-    meaning: `supernodes' CPU time for an agent and ${measuredLayers} layers (${defaultSettings.supernodeMs})`,
+    meaning: `supernodes' CPU time per agent and ${measuredLayers} layers (${defaultSettings.supernodeMs})`,
   },
   "handshake-cpu": {
     value: "MS",
