@@ -113,7 +113,7 @@ const supernodeSettings = {
 } satisfies SettingsTable;
 
 /** By default, V8 lets the heap grow to four times its live size while all agents reconnect. */
-const supernodeHeap = { heapGrowthPercent: 100, semiSpaceBytes: 16 * 1024 * 1024 };
+const supernodeHeap = { heapGrowthPercent: 50, semiSpaceBytes: 16 * 1024 * 1024 };
 
 async function runSupernodeProcess(terminal: Terminal, options: SettingsOptions): Promise<void> {
   limitHeap(supernodeHeap);

@@ -150,7 +150,7 @@ test("a revocation reaches a parked node that has pieces of that opening", async
   });
 });
 
-test("a ticket of another node, or a changed one, grants nothing before or after the swarm opens", async () => {
+test("a borrowed or changed ticket grants nothing before or after the swarm opens", async () => {
   await play(async (cluster, clock) => {
     const digest = cluster.source.putBlob("library/app", content);
     cluster.supernode();

@@ -46,6 +46,13 @@ export class Decoder {
 
   /** Returns null if more data is needed. After a FrameError, the decoder is unusable. */
   next(): Message | null {
+    const message = this.#next();
+    // Each of a supernode's idle links would otherwise retain its last chunk.
+    if (message === null && this.#at === this.#chunk.length) this.push(nothing);
+    return message;
+  }
+
+  #next(): Message | null {
     if (this.#type === null && !this.#readHead()) return null;
     if (this.#type === "data") return this.#nextData();
     const body = this.#take(this.#bodyBytes);

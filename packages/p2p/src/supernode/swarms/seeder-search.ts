@@ -40,7 +40,7 @@ export class SeederSearch {
   divided(link: Link, division: Division): void {
     this.gone(link);
     const key = JSON.stringify([division.own, division.others]);
-    const group = this.#groups.get(key) ?? { key, division, agents: new Set() };
+    const group = this.#groups.get(key) ?? { key, division, agents: new Set<Link>() };
     group.agents.add(link);
     this.#groups.set(key, group);
     this.#byLink.set(link, group);
@@ -61,7 +61,7 @@ export class SeederSearch {
     if (known === undefined) this.#searches.set(digest, search);
     if (search.divisions < this.#divisions) {
       // A repeated search asks only the agents that have connected or changed their division since.
-      const agents = announcingElsewhere(this.#groups.values(), digest).filter(
+      const agents = announcingElsewhere<Link>(this.#groups.values(), digest).filter(
         (link) => (this.#dividedAt.get(link) ?? 0) > search.divisions,
       );
       search.divisions = this.#divisions;
