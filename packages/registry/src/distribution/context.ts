@@ -11,6 +11,7 @@ import type { BufferPool } from "./buffer-pool.ts";
 import type { ConcurrencyLimit, PerClientLimit } from "./concurrency-limit.ts";
 import type { DamageChecks } from "./damage-checks.ts";
 import type { DeletionGate } from "./deletion-gate.ts";
+import type { NoteLayerRead } from "./layer-reads.ts";
 import type { PieceHashing } from "./piece-hashing.ts";
 import type { ProjectCache } from "./project-cache.ts";
 import type { PullPolicy } from "./pull-policy.ts";
@@ -34,6 +35,8 @@ export interface DistributionContext {
   /** Null disables authentication and authorization. */
   readonly auth: DistributionAuth | null;
   readonly pulls: Pick<PullCounter, "note"> & Partial<Pick<PullCounter, "open">>;
+  /** If absent, a read does not count as use. */
+  readonly noteLayerRead?: NoteLayerRead;
   readonly pullPolicy: PullPolicy;
   readonly deletions: DeletionGate;
   /** If absent, a miss is a 404 in every project. */

@@ -19,6 +19,7 @@ import { createDeletionGate } from "./deletion-gate.ts";
 import { createDistribution, type Distribution } from "./distribution.ts";
 import { noteFailedPull } from "./failed-pulls.ts";
 import { createHttpEdge, type HttpEdge } from "./http/edge.ts";
+import { createLayerReads } from "./layer-reads.ts";
 import { createPullFor, type PullFor } from "./local/pulls.ts";
 import { createLocalRepositories } from "./local/repository.ts";
 import { PieceHashing } from "./piece-hashing.ts";
@@ -108,6 +109,7 @@ export function createDistributionServices(
     blobCache,
     auth: deps.auth,
     pulls: deps.pulls,
+    noteLayerRead: createLayerReads(env, deps),
     pullPolicy: deps.pullPolicy ?? { check: () => null },
     deletions: createDeletionGate(env, deps.store),
     findMissHandler: deps.findMissHandler,

@@ -11,6 +11,7 @@ import type {
   MissHandler,
   RepositoryRoute,
 } from "./context.ts";
+import { getBlob, isRangeRead } from "./endpoints/blobs.ts";
 import { getReferrers, indexOf } from "./endpoints/referrers.ts";
 import { failureReply, jsonReply, type Reply, tryAgainReply } from "./reply.ts";
 import type { Call } from "./request.ts";
@@ -34,6 +35,8 @@ async function handleDeleted(
   const { repository } = call;
   const project = projectOf(repository);
   if (route.needs === "pull" && project !== null && !(await context.findMissHandler?.(project))) {
+    // Running containers keep their layers.
+    if (route.handle === getBlob && isRangeRead(call)) return getBlob(context, call);
     // To a client, a 404 for referrers means that the registry lacks that API.
     return route.handle === getReferrers
       ? jsonReply(200, JSON.stringify(indexOf([])), [], mediaTypes.ociIndex)

@@ -6,6 +6,7 @@ import { Semaphore, SingleFlight } from "@sampan/env/async";
 import { BoundedCache } from "@sampan/env/cache";
 import type { Store } from "@sampan/kv/txn";
 import {
+  type Descriptor,
   type Digest,
   digestAlgorithm,
   digestHex,
@@ -42,6 +43,10 @@ const lazyAnnotations = [
   "containerd.io/snapshot/stargz/toc.digest",
   "io.github.containers.zstd-chunked.manifest-position",
 ];
+
+export function isLazyLayer({ annotations }: Pick<Descriptor, "annotations">): boolean {
+  return lazyAnnotations.some((name) => annotations[name] !== undefined);
+}
 
 export interface PieceHashingDeps {
   readonly store: Store;
@@ -95,7 +100,7 @@ export class PieceHashing {
   prepare(manifest: Manifest): void {
     if (manifest.type !== "image") return;
     for (const { annotations, digest, size } of manifest.layers) {
-      const isLazy = lazyAnnotations.some((name) => annotations[name] !== undefined);
+      const isLazy = isLazyLayer({ annotations });
       const hasRoom = this.#reads.waiting < queuedMax / 2;
       if (isLazy && hasRoom && hasPieceHashes(size)) void this.get(digest, "background");
     }

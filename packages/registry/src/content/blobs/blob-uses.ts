@@ -9,12 +9,15 @@ import { scanPages } from "../../meta/scan-pages.ts";
 import { oneSnapshot } from "../../meta/snapshot.ts";
 import { type BlobOf, isNamed } from "./blob-links.ts";
 import { decodeBlobLink } from "./blob-records.ts";
+import { hasLeases } from "./layer-leases.ts";
 
 export interface BlobUses {
   /** Repositories with a live link to the blob. */
   readonly linking: ReadonlySet<RepositoryName>;
   /** Repositories with a manifest that references the blob. */
   readonly naming: ReadonlySet<RepositoryName>;
+  /** True if a container may have the blob mounted (layer-leases.ts). */
+  readonly isLeased: boolean;
   /** True if the two sets are complete; false if there may be more references than were read. */
   readonly isWhole: boolean;
 }
@@ -30,13 +33,17 @@ export async function readBlobUses(
   digests: Iterable<Digest>,
 ): Promise<Map<Digest, BlobUses>> {
   const uses = new Map<Digest, BlobUses>();
+  // Without lazy pulls, this one scan saves another for each blob.
+  let anyLease: Promise<boolean> | undefined;
   await forEachConcurrently([...digests], scansAtOnce, async (digest) => {
-    uses.set(digest, await readUses(reader, digest));
+    anyLease ??= hasLeases(reader, null);
+    const [references, mayBeLeased] = await Promise.all([readReferences(reader, digest), anyLease]);
+    uses.set(digest, { ...references, isLeased: mayBeLeased && (await hasLeases(reader, digest)) });
   });
   return uses;
 }
 
-async function readUses(reader: Reader, digest: Digest): Promise<BlobUses> {
+async function readReferences(reader: Reader, digest: Digest): Promise<Omit<BlobUses, "isLeased">> {
   // References of the kinds `link` and `blob` are adjacent, so one scan reads both.
   const { start } = referencesRange(digest, "link", null);
   const { end } = referencesRange(digest, "blob", null);
@@ -61,15 +68,15 @@ export async function isNamedBy(reader: Reader, uses: BlobUses, of: BlobOf): Pro
 }
 
 /**
- * Returns true if any manifest references the blob, or a repository outside `without` has a live
- * link to it.
+ * Returns true if the blob has a lease, any manifest references it, or a repository outside `without`
+ * has a live link to it.
  */
 export async function isBlobNeeded(
   reader: Reader,
   uses: BlobUses,
   { digest, without }: { readonly digest: Digest; readonly without: ReadonlySet<RepositoryName> },
 ): Promise<boolean> {
-  if (uses.naming.size > 0) return true;
+  if (uses.naming.size > 0 || uses.isLeased) return true;
   for (const repository of uses.linking) if (!without.has(repository)) return true;
   if (uses.isWhole) return false;
   const named = referencesRange(digest, "blob", null);

@@ -2,6 +2,7 @@
 // hot path
 
 import { IoError } from "@sampan/env";
+import type { Reader } from "@sampan/kv/txn";
 import {
   type ByteRange,
   type Digest,
@@ -14,14 +15,17 @@ import {
   parseDigest,
   parseRanges,
   type RangesRequest,
+  uncountedHeader,
 } from "@sampan/oci/model";
 import type { BlobBody } from "../../blobs/blobs.ts";
 import { streamBlobBody } from "../../blobs/body-stream.ts";
 import {
+  type BlobOf,
   deleteBlob as deleteBlobRecord,
   type FoundBlob,
   findBlob,
 } from "../../content/blobs/blob-links.ts";
+import { findKeptLayer } from "../../features/lazy-pull/kept-layers.store.ts";
 import { openSnapshot, withSnapshot } from "../../meta/snapshot.ts";
 import type { DistributionContext } from "../context.ts";
 import {
@@ -54,16 +58,18 @@ export async function getBlob(
 ): Promise<Reply> {
   const digest = parseDigest(call.argument);
   if (!digest.ok) return failureReply(digest.error, { detail: { digest: call.argument } });
+  const of = { repository: call.repository, digest: digest.value };
+  const isRange = isRangeRead(call);
   const reader = await openSnapshot(context.store);
   let blob: FoundBlob | null;
   try {
-    blob = await findBlob(reader, call.repository, digest.value);
+    blob = await findServedBlob(reader, of, isRange);
   } finally {
     reader.release();
   }
   if (blob?.isDamaged === true) {
     await context.damage.recheck(digest.value);
-    blob = await withSnapshot(context.store, (it) => findBlob(it, call.repository, digest.value));
+    blob = await withSnapshot(context.store, (it) => findServedBlob(it, of, isRange));
   }
   if (blob === null) return unknownBlob(digest.value);
   // A client skips the upload after a 200, so a damaged blob must be reported as unknown.
@@ -82,6 +88,8 @@ export async function getBlob(
   if (blob.isDamaged === true && !(await isLeftToCache(context, blob))) {
     throw new IoError("corrupt", `the blob ${digest.value} is damaged; push it again`);
   }
+  if (isRange && headerOf(call.request, uncountedHeader) === null)
+    await context.noteLayerRead?.(of);
   const stored = { digest: digest.value, location: blob.location, bytes: blob.bytes };
   const reply = await blobReply(context, call, {
     digest: digest.value,
@@ -93,6 +101,19 @@ export async function getBlob(
     context.damage.noteDownload(clientAddress, digest.value, blob.bytes);
   }
   return offeringPieceHashes(call, blob, reply);
+}
+
+export function isRangeRead({ request }: Call): boolean {
+  return request.method === "GET" && request.headers.range !== undefined;
+}
+
+/**
+ * Only a range read, as a running container makes, finds the layers of deleted images. A HEAD must not,
+ * because a push would then skip the upload of a blob that its manifest cannot reference.
+ */
+function findServedBlob(reader: Reader, of: BlobOf, isRange: boolean): Promise<FoundBlob | null> {
+  const linked = findBlob(reader, of.repository, of.digest);
+  return isRange ? linked.then((blob) => blob ?? findKeptLayer(reader, of)) : linked;
 }
 
 function unknownBlob(digest: Digest): Reply {

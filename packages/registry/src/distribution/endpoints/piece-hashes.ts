@@ -3,6 +3,7 @@
 import { parseDigest, pieceHashesHeader } from "@sampan/oci/model";
 import { type FoundBlob, findBlob } from "../../content/blobs/blob-links.ts";
 import { hasPieceHashes } from "../../content/blobs/piece-hashes.ts";
+import { findKeptLayer } from "../../features/lazy-pull/kept-layers.store.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import type { DistributionContext } from "../context.ts";
 import { contentReply, emptyReply, failureReply, type Reply } from "../reply.ts";
@@ -15,8 +16,11 @@ export async function getPieceHashes(context: DistributionContext, call: Call): 
   const parsed = parseDigest(call.argument);
   if (!parsed.ok) return failureReply(parsed.error, { detail: { digest: call.argument } });
   const digest = parsed.value;
-  const blob = await withSnapshot(context.store, (reader) =>
-    findBlob(reader, call.repository, digest),
+  const { repository } = call;
+  const blob = await withSnapshot(
+    context.store,
+    async (reader) =>
+      (await findBlob(reader, repository, digest)) ?? findKeptLayer(reader, { repository, digest }),
   );
   if (blob === null) return failureReply("blob-unknown", { detail: { digest } });
   const { env, pieceHashing } = context;

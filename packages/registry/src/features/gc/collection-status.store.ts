@@ -46,7 +46,7 @@ async function count(
     // An entry of the recycle bin releases all its blobs, including those that are still in use.
     const uses = await readBlobUses(reader, digests);
     digests = [...uses]
-      .filter(([, use]) => use.isWhole && use.naming.size === 0)
+      .filter(([, use]) => use.isWhole && use.naming.size === 0 && !use.isLeased)
       .map(([digest]) => digest);
   }
   for (const value of await reader.getMany(digests.map(blobKey))) {

@@ -4,6 +4,7 @@ import { ok, type Result } from "@sampan/env";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
 import type { Digest } from "@sampan/oci/model";
 import { listBlobRepositories } from "../../../content/blobs/blob-links.ts";
+import { hasLeases, type LayerLease, revokeLeases } from "../../../content/blobs/layer-leases.ts";
 import type { ProjectName } from "../../../core/project-name.ts";
 import { createOutbox } from "../../../events/outbox.ts";
 import {
@@ -111,6 +112,12 @@ export async function purgeEntries(
   }
   const isPurged = (entry: TrashEntry) => entry.projectId === projectId && blobs.has(entry.digest);
   while (await removeUnlistedEntries(store, purge.nowMs, isPurged));
+  const revoked = await revokeLeases(
+    store,
+    (lease) => isLeasePurged(lease, filter, blobs),
+    purge.nowMs,
+  );
+  if (!revoked.ok) return revoked;
   const held: ApiHeldBlob[] = [];
   await withSnapshot(store, async (reader) => {
     for (const digest of [...blobs].slice(0, checkedBlobsMax)) {
@@ -120,6 +127,18 @@ export async function purgeEntries(
   });
   const complete = blobs.size <= checkedBlobsMax;
   return ok({ entries, held: held.slice(0, trashItemsMax), held_count: held.length, complete });
+}
+
+/** The purge of a whole project or repository also ends the leases that have outlived their entries. */
+function isLeasePurged(
+  lease: LayerLease,
+  filter: EntryFilter,
+  blobs: ReadonlySet<Digest>,
+): boolean {
+  const { projectId, path = lease.path, repositories, orChild: _, ...narrower } = filter;
+  if (lease.projectId !== projectId || lease.path !== path) return false;
+  if (blobs.has(lease.digest)) return true;
+  return repositories?.all !== false && Object.values(narrower).every((each) => each === undefined);
 }
 
 async function* pagedEntries(store: Store, filter: EntryFilter): AsyncGenerator<TrashEntry> {
@@ -164,6 +183,8 @@ async function findHolder(
   const kind = layer === undefined ? "content" : "blob";
   const any = layer ?? (await reader.scan(referencesRange(digest, kind, null), first))[0];
   if (any === undefined) {
+    // The lease is that of a deleted image of another repository.
+    if (await hasLeases(reader, digest)) return { ...unnamed, holder: "trash" };
     const linking = await listBlobRepositories(reader, digest, linksMax);
     const repository = linking.find((name) => name.startsWith(`${project.name}/`)) ?? null;
     return linking.length === 0 ? null : { ...unnamed, holder: "upload", repository };

@@ -71,7 +71,8 @@ async function stepsOf(reader: Reader, entry: EntryOf): Promise<PurgeStep[]> {
   const uses = await readBlobUses(reader, digests);
   const steps: PurgeStep[] = [];
   for (const digest of digests) {
-    if (uses.get(digest)?.linking.size !== 0) continue;
+    const use = uses.get(digest);
+    if (use?.linking.size !== 0 || use.isLeased) continue;
     const entries = await listSoleHolders(reader, digest, entry);
     if (entries.length === 0) continue;
     steps.push({ entries, bytes: (await locateBlobs(reader, [digest]))[0]?.bytes ?? 0 });

@@ -1,0 +1,118 @@
+// Leases on the layers that snapshotters have mounted (ADR 0047). A lease keeps the blob from garbage
+// collection, and lets its repository serve ranges of it, whatever becomes of the image.
+//
+//   featurePrefix("lazyPull", 6) layer:digest project:u32 path:text   the time of the last read
+//
+// The key has the project's ID, so a later project of the same name gets none of its layers.
+
+import { type Clock, ok, type Result } from "@sampan/env";
+import type { Entry, Key, Range, Reader, Store, Transaction } from "@sampan/kv/txn";
+import type { Digest } from "@sampan/oci/model";
+import { readAge } from "../../meta/ages/ages.ts";
+import { digestSegment, textSegment, u32Segment } from "../../meta/key-segments.ts";
+import { blobKey, bytes, featurePrefix, readFeatureKey, under } from "../../meta/keys.ts";
+import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
+import { decodeJson, encodeJson, readable } from "../../meta/record-bytes.ts";
+import { scanPages } from "../../meta/scan-pages.ts";
+import { snapshotPerRead } from "../../meta/snapshot.ts";
+import { addWork } from "../gc/work-queue.ts";
+
+export interface LayerLease {
+  readonly digest: Digest;
+  readonly projectId: number;
+  /** The repository's name without the project. */
+  readonly path: string;
+}
+
+/** A lease ends this long after the last read. */
+export const layerLeaseMs = 7 * 24 * 3_600_000;
+const recordVersion = 1;
+const leasesPage = 256;
+const prefix = featurePrefix("lazyPull", 6);
+
+export function leaseKey({ digest, projectId, path }: LayerLease): Key {
+  return bytes(prefix + digestSegment(digest) + u32Segment(projectId) + textSegment(path));
+}
+
+function leaseIn(key: Uint8Array): LayerLease {
+  const segments = readFeatureKey(key);
+  return { digest: segments.digest(), projectId: segments.u32(), path: segments.text() };
+}
+
+function leasesRange(digest: Digest | null): Range {
+  return under(digest === null ? prefix : prefix + digestSegment(digest));
+}
+
+/** Returns true if the blob has a lease or, for null, if any blob has. */
+export async function hasLeases(reader: Reader, digest: Digest | null): Promise<boolean> {
+  return (await reader.scan(leasesRange(digest), { limit: 1, keysOnly: true })).length > 0;
+}
+
+export async function putLease(
+  transaction: Transaction,
+  lease: LayerLease,
+  readMs: number,
+): Promise<void> {
+  const key = leaseKey(lease);
+  // The mark phase locks the blob too, so it cannot overlook a new lease.
+  if ((await transaction.get(key)) === null) await transaction.lock([blobKey(lease.digest)]);
+  transaction.put(key, encodeJson(recordVersion, { readMs }));
+}
+
+/** Ends the selected leases at once, for a purge. */
+export async function revokeLeases(
+  store: Store,
+  isRevoked: (lease: LayerLease) => boolean,
+  nowMs: number,
+): Promise<Result<null, CommitFailure>> {
+  for await (const page of scanPages(snapshotPerRead(store), leasesRange(null), {
+    limit: leasesPage,
+  })) {
+    const rows = page.filter(({ key }) => isRevoked(leaseIn(key)));
+    if (rows.length === 0) continue;
+    const ended = await runTransaction<null, never>(store, async (transaction) => {
+      endLeases(transaction, rows, { atMs: nowMs, isUrgent: true });
+      return ok(null);
+    });
+    if (!ended.ok) return ended;
+  }
+  return ok(null);
+}
+
+/** Ends the leases of the layers that are no longer read. The next call makes up for a failed commit. */
+export async function expireLeases(clock: Clock, store: Store, signal: AbortSignal): Promise<void> {
+  const paged = { limit: leasesPage, signal };
+  for await (const page of scanPages(snapshotPerRead(store), leasesRange(null), paged)) {
+    const due: Entry[] = [];
+    for (const row of page) {
+      const readMs = readMsIn(row.value);
+      if (readMs === null || (await readAge(clock, store, [readMs])) >= layerLeaseMs) due.push(row);
+    }
+    if (due.length === 0) continue;
+    await runTransaction<null, never>(store, async (transaction) => {
+      const current = await transaction.getMany(due.map(({ key }) => key));
+      const unrenewed = due.filter(
+        ({ value }, index) => readMsIn(current[index]) === readMsIn(value),
+      );
+      endLeases(transaction, unrenewed, { atMs: clock.now(), isUrgent: false });
+      return ok(null);
+    });
+  }
+}
+
+function readMsIn(value: Uint8Array | null | undefined): number | null {
+  return readable(value, (record) => decodeJson<{ readMs: number }>(record, recordVersion).readMs);
+}
+
+function endLeases(
+  transaction: Transaction,
+  rows: readonly Entry[],
+  work: { readonly atMs: number; readonly isUrgent: boolean },
+): void {
+  for (const { key } of rows) transaction.delete(key);
+  const digests = new Set(rows.map(({ key }) => leaseIn(key).digest));
+  addWork(transaction, "freed", {
+    ...work,
+    items: [...digests].map((digest) => ({ kind: "blob", digest })),
+  });
+}

@@ -1,0 +1,80 @@
+// Finds the layers that a repository keeps for running containers after their images are deleted: those in
+// its recycle bin, and those with a lease.
+
+import type { Reader } from "@sampan/kv/txn";
+import type { Digest } from "@sampan/oci/model";
+import type { BlobOf, FoundBlob } from "../../content/blobs/blob-links.ts";
+import { type LayerLease, leaseKey } from "../../content/blobs/layer-leases.ts";
+import { locateBlobs } from "../../content/manifests/batch-lookups.ts";
+import { projectOf } from "../../core/project-name.ts";
+import { readKey, referencesRange, under } from "../../meta/keys.ts";
+import { scanPages } from "../../meta/scan-pages.ts";
+import { oneSnapshot } from "../../meta/snapshot.ts";
+import { findProject } from "../projects/projects.store.ts";
+import {
+  byPath,
+  type EntryOf,
+  holderOf,
+  holdersPrefix,
+  indexKey,
+  pathOf,
+} from "../trash/entries/keys.store.ts";
+
+const holdsPage = 256;
+/** A search of the recycle bin covers this many of the project's latest deletions that have the layer. */
+const holdsMax = 16_384;
+
+export async function findKeptLayer(reader: Reader, of: BlobOf): Promise<FoundBlob | null> {
+  const [lease, [blob = null]] = await Promise.all([
+    leaseFor(reader, of),
+    locateBlobs(reader, [of.digest]),
+  ]);
+  if (lease === null || blob === null) return null;
+  const keeper = (await reader.get(leaseKey(lease))) ?? (await findDeletedImage(reader, lease));
+  return keeper === null ? null : blob;
+}
+
+/** Names the lease that the layer would have. A proxy cache has none, because it fetches a layer again. */
+export async function leaseFor(
+  reader: Reader,
+  { repository, digest }: BlobOf,
+): Promise<LayerLease | null> {
+  const name = projectOf(repository);
+  const project = name === null ? null : await findProject(reader, name);
+  if (project === null || project.registryId !== undefined) return null;
+  return { digest, projectId: project.id, path: pathOf(repository) };
+}
+
+/** Lists manifests of the repository that have the layer. */
+export async function listImagesWith(reader: Reader, of: BlobOf, limit: number): Promise<Digest[]> {
+  const rows = await reader.scan(referencesRange(of.digest, "blob", of.repository), {
+    limit,
+    keysOnly: true,
+  });
+  return rows.map(({ key }) => referenceIn(key).manifest);
+}
+
+/** Returns a manifest in the repository's recycle bin that has the layer. */
+export async function findDeletedImage(reader: Reader, of: LayerLease): Promise<Digest | null> {
+  const references = Buffer.from(referencesRange(of.digest, "blob", null).start).toString("latin1");
+  const range = under(references + holdersPrefix(of.projectId));
+  const newestFirst = { limit: holdsPage, keysOnly: true, reverse: true };
+  let searched = 0;
+  for await (const page of scanPages(oneSnapshot(reader), range, newestFirst)) {
+    const holds = page.map(({ key }) => referenceIn(key));
+    const ids = holds.map(({ repository }) => (holderOf(repository) as EntryOf).id);
+    const listed = await reader.getMany(ids.map((id) => indexKey(byPath(of), id)));
+    const own = holds.find((_, index) => listed[index] !== null);
+    if (own !== undefined) return own.manifest;
+    searched += page.length;
+    if (searched >= holdsMax) break;
+  }
+  return null;
+}
+
+function referenceIn(key: Uint8Array): { readonly repository: string; readonly manifest: Digest } {
+  const segments = readKey(key);
+  segments.digest();
+  segments.u8();
+  return { repository: segments.text(), manifest: segments.digest() };
+}
