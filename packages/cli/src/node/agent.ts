@@ -6,6 +6,7 @@ import { addCache } from "./cache.ts";
 import { addDoctor } from "./doctor/doctor.ts";
 import { addJoin } from "./join.ts";
 import { addSetup } from "./setup.ts";
+import { addWatchLayers } from "./stargz/watch.ts";
 
 export function addAgent(program: Command, terminal: Terminal): Command {
   const agent = program
@@ -18,6 +19,7 @@ export function addAgent(program: Command, terminal: Terminal): Command {
   addJoin(agent, terminal);
   addSetup(agent, terminal);
   addDoctor(agent, terminal);
+  addWatchLayers(agent, terminal);
   addCache(agent, terminal, "agent");
   return agent;
 }

@@ -2,6 +2,7 @@
 // the registry without an error, so a node on which containerd uses it must pass every step.
 
 import { stat } from "node:fs/promises";
+import { IoError } from "@sampan/env";
 import { CommandFailure } from "../../failure.ts";
 import type { SetupRequest } from "../container-runtime.ts";
 import { readContainerdConfig } from "../containerd/config.ts";
@@ -12,8 +13,10 @@ import {
   findSnapshotter,
   kubeletUses,
   readSnapshotterSettings,
+  type Snapshotter,
 } from "../stargz/host.ts";
 import { defaultUnit } from "../stargz/setup.ts";
+import { connectLazyNode, isWatched, watcherUnit } from "../stargz/watch.ts";
 
 interface Finding {
   readonly check: string;
@@ -68,7 +71,19 @@ async function findFaults(request: SetupRequest): Promise<Finding[]> {
   const impatience = checkRetries(settings);
   if (impatience !== null) add(false, impatience, `the file is ${config}`);
   const logins = loginSocketOf(settings, socket);
-  if ((await kubeletUses(request.root, logins)) === false) {
+  const usesLogins = await kubeletUses(request.root, logins);
+  if (!(await isWatched(snapshotter))) {
+    add(
+      usesLogins === null ? null : false,
+      "`sampan agent watch-layers` is not running, so private lazy images cannot start after a reboot, " +
+        "and the registry does not learn which layers are mounted",
+      unit === null
+        ? "run it as a service"
+        : `repeat the setup, then: systemctl daemon-reload && systemctl start ${watcherUnit}`,
+    );
+  }
+  if (problem === null) found.push(...(await checkLayers(request, snapshotter)));
+  if (usesLogins === false) {
     const remedy =
       logins === null
         ? `set enable_keychain = true in [cri_keychain] of ${config}`
@@ -80,6 +95,26 @@ async function findFaults(request: SetupRequest): Promise<Finding[]> {
     );
   }
   return found;
+}
+
+async function checkLayers(request: SetupRequest, snapshotter: Snapshotter): Promise<Finding[]> {
+  const { describeFault, findLayerFaults } = await import("@sampan/server/lazy-layers");
+  const node = await connectLazyNode(request, snapshotter);
+  const next =
+    "`sampan agent watch-layers` repairs this for pods, if their registry and pull secrets work";
+  const faults: string[] = [];
+  const unverified: Finding[] = [];
+  try {
+    const snapshots = await node.snapshots();
+    faults.push(...(await findLayerFaults(node, snapshots)).map(describeFault));
+    for (const { id, image, state } of snapshots.length === 0 ? [] : await node.containers()) {
+      if (state === "detached") faults.push(`container ${id} has lost the files of ${image}`);
+    }
+  } catch (error) {
+    if (!(error instanceof IoError)) throw error;
+    unverified.push({ check, good: null, says: `mounted layers not verified: ${error.message}` });
+  }
+  return [...faults.map((says) => ({ check, good: false, says, next })), ...unverified];
 }
 
 async function modifiedMs(path: string): Promise<number> {

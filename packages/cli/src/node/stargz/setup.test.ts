@@ -109,6 +109,14 @@ insecure = true
   match(text, /wrote .*stargz-snapshotter\.service\.d\/50-sampan\.conf\n/);
   match(text, /systemctl daemon-reload\n {2}systemctl restart stargz/);
   match(text, /Warning: containers get I\/O errors if the agent is down for 1 s/);
+  match(
+    await host.read(`etc/systemd/system/${unit}.d/50-sampan.conf`),
+    /^Wants=sampan-watch-layers/m,
+  );
+  match(
+    await host.read("etc/systemd/system/sampan-watch-layers.service"),
+    /^ExecStart=.* "watch-layers" /m,
+  );
   await host.configure("other.test");
   const settings = await host.settings(snapshotter);
   const hostsOf = (registry: string) => mirrorsOf(settings, registry).map((each) => each["host"]);
@@ -213,6 +221,9 @@ test("doctor finds a snapshotter that bypasses the agent", async (context) => {
   equal(good.code, 0, good.text);
   match(good.text, /ok {3}stargz .* a snapshotter request for r\.test reached the agent/);
   equal(host.script.calls.includes("Remove"), true);
+
+  await host.write({ "proc/8/cmdline": command("kubelet") });
+  match((await host.doctor()).text, /FAIL stargz .*watch-layers` is not running/);
 
   const other = await host.doctor("--registry", "other.test");
   match(

@@ -38,6 +38,7 @@ import {
   snapshotterProgram,
   unitsFolder,
 } from "./host.ts";
+import { planWatcher, watcherPath, watcherUnit } from "./watch.ts";
 
 export const stargz: ContainerRuntime = {
   programs: [snapshotterProgram],
@@ -62,7 +63,11 @@ export const stargz: ContainerRuntime = {
     const { settings } = new TomlEditor(own.path, await composeFile(own));
     return {
       // containerd comes last, so that an interrupted setup does not affect it.
-      files: [own, ...(unit === null ? [] : [planUnit(request, unit)]), containerdFile],
+      files: [
+        own,
+        ...(unit === null ? [] : [planWatcher(request, snapshotter), planUnit(request, unit)]),
+        containerdFile,
+      ],
       notes: setupNotes(request, snapshotter, settings),
     };
   },
@@ -74,7 +79,8 @@ export const stargz: ContainerRuntime = {
     const units = folders.flatMap((name) => /^(.*stargz.*\.service)\.d$/.exec(name)?.[1] ?? []);
     const chosen = units.filter((name) => name === unit || request.snapshotterConfig === undefined);
     const dropIns = chosen.map((name) => planUnit(request, name).path);
-    return [...files.map(({ path }) => path), ...dropIns, config];
+    const watcher = chosen.length > 0 ? [watcherPath(request)] : [];
+    return [...files.map(({ path }) => path), ...dropIns, ...watcher, config];
   },
   async planUndo(request) {
     const snapshotter = await findSnapshotter(request);
@@ -91,6 +97,7 @@ export const stargz: ContainerRuntime = {
     return [
       "Stop the containers that were started since the setup: after a restart, containerd cannot",
       "remove them, and those from lazily pulled images lose their files. Then run:",
+      `  systemctl stop ${watcherUnit}`,
       "  systemctl daemon-reload",
       `  systemctl restart containerd ${snapshotter.unit ?? defaultUnit}`,
     ];
@@ -151,6 +158,7 @@ function planUnit({ root }: SetupRequest, unit: string): FilePlan {
 # pulled image again, and waits for the agent before it uses the registry.
 [Unit]
 After=sampan-agent.service
+Wants=${watcherUnit}
 
 [Service]
 TimeoutStartSec=infinity
@@ -197,7 +205,7 @@ function setupNotes({ mirror }: SetupRequest, snapshotter: Snapshotter, settings
   const warnings = [
     checkRetries(settings) ?? [],
     unit === null
-      ? "no pod can start without the snapshotter; make sure that it starts at boot"
+      ? "no pod can start without the snapshotter; make sure that it and `sampan agent watch-layers` start at boot"
       : [],
   ].flat();
   return [

@@ -1,0 +1,178 @@
+// `sampan agent watch-layers` and its systemd service. It is no part of the agent, which has no right to use
+// the runtime's sockets, and which as a pod starts only after the snapshotter.
+
+import { once } from "node:events";
+import { rm } from "node:fs/promises";
+import { createConnection, createServer, type Server } from "node:net";
+import { dirname, join, resolve } from "node:path";
+import { type Env, errorMessage, IoError } from "@sampan/env";
+import { runPeriodically } from "@sampan/env/async";
+import type { LazyNode } from "@sampan/server/lazy-layers";
+import type { Command } from "commander";
+import { CommandFailure } from "../../failure.ts";
+import type { Terminal } from "../../terminal.ts";
+import type { FilePlan } from "../config-files/managed-file.ts";
+import type { SetupRequest } from "../container-runtime.ts";
+import { containerdSocket } from "../containerd/socket.ts";
+import { argumentsOfRunning, flagIn } from "../running-program.ts";
+import { loginSocketOf } from "./config.ts";
+import {
+  checkSnapshotter,
+  findSnapshotter,
+  readSnapshotterSettings,
+  type Snapshotter,
+  unitsFolder,
+} from "./host.ts";
+
+export const watcherUnit = "sampan-watch-layers.service";
+/** Each check pauses the snapshotter's background fetching for 5 s. */
+const intervalMs = 30_000;
+
+interface WatchOptions {
+  readonly config?: string;
+  readonly snapshotterConfig?: string;
+  readonly kubeconfig?: string;
+}
+
+export function addWatchLayers(agent: Command, terminal: Terminal): void {
+  agent
+    .command("watch-layers")
+    .summary("keep the layers of lazily pulled images usable")
+    .description(
+      "Check the layers of stargz-snapshotter every 30 s, so that the registry keeps them, and repair " +
+        "them after a reboot, a deletion or the rotation of a pull secret. It needs root. " +
+        "`agent setup stargz` installs it as a systemd service.",
+    )
+    .option("--config <FILE>", "containerd's configuration file, if it is not the default")
+    .option(
+      "--snapshotter-config <FILE>",
+      "the snapshotter's configuration file, if several are running",
+    )
+    .option(
+      "--kubeconfig <FILE>",
+      "for reading the pull secrets of this node's pods; default: the kubelet's",
+    )
+    .addHelpText("after", "\nExamples:\n  sudo sampan agent watch-layers")
+    .action((options: WatchOptions) => watch(terminal, options));
+}
+
+async function watch(terminal: Terminal, options: WatchOptions): Promise<void> {
+  const { environment, root = "/" } = terminal;
+  const { config = null, snapshotterConfig } = options;
+  const request = {
+    config,
+    snapshotterConfig,
+    environment,
+    root,
+    mirror: "",
+    registries: [],
+    user: false,
+  };
+  const snapshotter = await findSnapshotter(request);
+  const problem = await checkSnapshotter(request, snapshotter);
+  if (problem !== null) throw new CommandFailure(problem);
+  const { createNodeEnv } = await import("@sampan/env/node");
+  const stream = { write: terminal.err };
+  const env = createNodeEnv({
+    service: "watch-layers",
+    log: { level: "info", format: "pretty", stream },
+  });
+  const presence = await announce(snapshotter);
+  env.log.info("watching lazy layers", { snapshotter: snapshotter.socket });
+  const run = () =>
+    repair(env, request, snapshotter, options).catch((error: unknown) => {
+      if (!(error instanceof IoError || error instanceof CommandFailure)) throw error;
+      env.log.warn("cannot check the lazy layers", { reason: error.message });
+    });
+  await runPeriodically(env.clock, { intervalMs, run }, terminal.stopSignal()).finally(() =>
+    presence.close(),
+  );
+}
+
+async function repair(
+  env: Env,
+  request: SetupRequest,
+  snapshotter: Snapshotter,
+  options: WatchOptions,
+): Promise<void> {
+  const { readPullSecrets, repairLayers } = await import("@sampan/server/lazy-layers");
+  await repairLayers({
+    log: env.log,
+    node: await connectLazyNode(request, snapshotter),
+    async loginsOf(pod, repository) {
+      const [kubelet = []] = await argumentsOfRunning(request.root, "kubelet");
+      const kubeconfig = options.kubeconfig ?? flagIn(kubelet, ["--kubeconfig"]);
+      if (kubeconfig === null)
+        throw new IoError("not-found", "no kubelet is running; give --kubeconfig");
+      return await readPullSecrets(env, kubeconfig, pod, repository);
+    },
+  });
+}
+
+export async function connectLazyNode(
+  request: SetupRequest,
+  snapshotter: Snapshotter,
+): Promise<LazyNode> {
+  const { createLazyNode } = await import("@sampan/server/lazy-layers");
+  return createLazyNode({
+    containerd: await containerdSocket(request),
+    snapshotter: snapshotter.socket,
+    logins: loginSocketOf(await readSnapshotterSettings(snapshotter), snapshotter.socket),
+  });
+}
+
+/** The watcher listens here only to show that it is running. */
+const presenceSocket = ({ socket }: Snapshotter): string => join(dirname(socket), "sampan.sock");
+
+async function announce(snapshotter: Snapshotter): Promise<Server> {
+  if (await isWatched(snapshotter))
+    throw new CommandFailure(`another process is watching ${snapshotter.socket}`);
+  const path = presenceSocket(snapshotter);
+  const server = createServer((connection) => connection.destroy());
+  try {
+    await rm(path, { force: true });
+    await once(server.listen(path), "listening");
+  } catch (error) {
+    throw new CommandFailure(`cannot listen at ${path}: ${errorMessage(error)}`);
+  }
+  return server;
+}
+
+export async function isWatched(snapshotter: Snapshotter): Promise<boolean> {
+  const connection = createConnection(presenceSocket(snapshotter));
+  const isConnected = await once(connection, "connect").then(
+    () => true,
+    () => false,
+  );
+  connection.destroy();
+  return isConnected;
+}
+
+export const watcherPath = ({ root }: SetupRequest): string => join(root, unitsFolder, watcherUnit);
+
+/** The snapshotter's drop-in starts this service. */
+export function planWatcher(request: SetupRequest, { config, unit }: Snapshotter): FilePlan {
+  const words = [
+    ...[
+      process.execPath,
+      process.argv[1] ?? "",
+      "agent",
+      "watch-layers",
+      "--snapshotter-config",
+      config,
+    ],
+    ...(request.config === null ? [] : ["--config", resolve(request.config)]),
+  ];
+  const text = `# Added by "sampan agent setup stargz".
+[Unit]
+Description=Keeps the layers of lazily pulled images usable
+After=${unit} containerd.service
+
+[Service]
+ExecStart=${words.map((word) => JSON.stringify(word).replace(/[%$]/g, "$&$&")).join(" ")}
+Restart=always
+RestartSec=5
+`;
+  // Managed files have one character for each byte.
+  return { path: watcherPath(request), compose: () => Buffer.from(text).toString("latin1") };
+}
