@@ -9,10 +9,17 @@ import { run } from "../../harness/command.ts";
 import type { Login, TestLayout } from "./scenario.ts";
 import { busyboxProgram } from "./tools.ts";
 
+interface ImageOptions {
+  readonly size?: number;
+  readonly command?: readonly string[];
+  /** Layers to share with other images. */
+  readonly base?: readonly TestLayer[];
+}
+
 /** Writes an image with a layer that no other image has. */
 export async function createImage(
   folder: string,
-  { size = 1024, command = ["cat", "/id"] }: { size?: number; command?: readonly string[] } = {},
+  { size = 1024, command = ["cat", "/id"], base = [] }: ImageOptions = {},
 ): Promise<TestLayout> {
   const id = randomUUID();
   const unique = buildLayer([
@@ -21,7 +28,7 @@ export async function createImage(
   ]);
   const architecture = process.arch === "x64" ? "amd64" : process.arch;
   const platform = { architecture, os: "linux" };
-  const image = buildImage([await busyboxLayer(), unique], { command, platform });
+  const image = buildImage([await busyboxLayer(), ...base, unique], { command, platform });
   const path = join(folder, `image-${id}`);
   await writeLayout(path, { v1: image });
   return { source: `oci:${path}:v1`, digest: image.manifest.digest, id };

@@ -12,6 +12,7 @@ import { interruptions, launch } from "../../harness/command.ts";
 import { root } from "../../harness/root.ts";
 import { findWeed } from "../../s3/seaweedfs.ts";
 import { adviceFor, install, missingNeeds } from "../install.ts";
+import { stargzProgram } from "../lazy/stargz-node.ts";
 import type { Score } from "../suite.ts";
 import type { ClusterFiles } from "./cluster/layout.ts";
 import { clusterFiles } from "./cluster/layout.ts";
@@ -20,7 +21,7 @@ import { type BuiltImage, buildImage } from "./image.ts";
 import { releasedImageNeeds } from "./released-image.ts";
 import type { Job } from "./run-scenarios.ts";
 import { check, countFailure } from "./score.ts";
-import { clusterNeeds } from "./tools.ts";
+import { clusterNeeds, containerd2Needs } from "./tools.ts";
 
 const allScenarios = readdirSync(join(root, "test/clients/kubernetes/scenarios")).map((file) =>
   basename(file, ".ts"),
@@ -49,36 +50,50 @@ console.log(`${score.passed} passed, ${score.failed} failed, ${score.skipped} sk
 process.exitCode = score.failed === 0 ? 0 : 1;
 
 async function main(): Promise<void> {
-  const reason = whyNoCluster() ?? (await whyNoTools());
+  const scenarios = runnableScenarios();
+  if (scenarios.length === 0 && !options.keep) return;
+  const reason = whyNoCluster() ?? (await whyNoTools(scenarios));
   if (reason !== null) {
     if (options.require) throw new Error(reason);
     console.log(`skip kubernetes: ${reason}`);
     score.skipped++;
     return;
   }
-  const release =
-    options.scenarios.length === 0
-      ? null
-      : await check(score, "the Sampan image is built", () => buildImage());
+  const release = scenarios.every((name) => name === "lazy")
+    ? null
+    : await check(score, "the Sampan image is built", () => buildImage());
   if (options.cluster !== undefined) {
-    if (release !== null) await runScenarios(clusterFiles(options.cluster), release);
+    await runScenarios(clusterFiles(options.cluster), scenarios, release);
     return;
   }
   const { files, stop } = await check(score, "a cluster with two nodes starts", () =>
     startCluster(interrupted.signal),
   );
   try {
-    if (release !== null) await runScenarios(files, release);
+    await runScenarios(files, scenarios, release);
     if (options.keep) await keepUntilInterrupted(files);
   } finally {
     await stop();
   }
 }
 
-async function whyNoTools(): Promise<string | null> {
+/** No package has the snapshotter, so the suite cannot install it. */
+function runnableScenarios(): readonly string[] {
+  const { scenarios } = options;
+  if (!scenarios.includes("lazy") || existsSync(stargzProgram("containerd-stargz-grpc")))
+    return scenarios;
+  const advice = "set STARGZ_BIN to a folder with containerd-stargz-grpc";
+  if (options.require && scenarios !== allScenarios) throw new Error(advice);
+  console.log(`skip lazy: ${advice}`);
+  score.skipped++;
+  return scenarios.filter((name) => name !== "lazy");
+}
+
+async function whyNoTools(scenarios: readonly string[]): Promise<string | null> {
   const needs = [
     ...clusterNeeds,
-    ...(options.scenarios.includes("upgrade") ? releasedImageNeeds : []),
+    ...(scenarios.includes("lazy") ? containerd2Needs : []),
+    ...(scenarios.includes("upgrade") ? releasedImageNeeds : []),
   ];
   const isObtainable = missingNeeds(needs).every(
     (need) => !("prepare" in need) || need.whyUnavailable() === null,
@@ -93,12 +108,16 @@ async function whyNoTools(): Promise<string | null> {
   return `${missing.map((need) => need.command).join(", ")} not installed (${adviceFor(missing)})`;
 }
 
-async function runScenarios(files: ClusterFiles, release: BuiltImage): Promise<void> {
+async function runScenarios(
+  files: ClusterFiles,
+  scenarios: readonly string[],
+  release: BuiltImage | null,
+): Promise<void> {
   interrupted.signal.throwIfAborted();
   const job: Job = {
     clusterFolder: files.folder,
     release,
-    scenarios: options.scenarios,
+    scenarios,
     // Deleting a namespace takes time, and is needless if the cluster is removed next.
     keep: options.keep || options.cluster === undefined,
     scoreFile: join(files.folder, `score-${process.pid}.json`),

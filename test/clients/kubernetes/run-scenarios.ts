@@ -10,6 +10,7 @@ import type { Score } from "../suite.ts";
 import { issueServerCertificate } from "./cluster/certificates.ts";
 import type { NodeLayout } from "./cluster/layout.ts";
 import { bootstrap, busyboxImage, clusterFiles, nodes } from "./cluster/layout.ts";
+import { startLazyNode } from "./cluster/lazy-node.ts";
 import { runOnNode } from "./cluster/node.ts";
 import type { BuiltImage } from "./image.ts";
 import { createImage, pushImage, skopeo } from "./images.ts";
@@ -21,7 +22,8 @@ import { waitFor, waitTimeoutMs } from "./wait.ts";
 
 export interface Job {
   readonly clusterFolder: string;
-  readonly release: BuiltImage;
+  /** Null if no scenario installs the chart. */
+  readonly release: BuiltImage | null;
   readonly scenarios: readonly string[];
   /** Leaves the last scenario's namespace in place. */
   readonly keep: boolean;
@@ -34,17 +36,17 @@ const score: Score = { passed: 0, failed: 0, skipped: 0 };
 const timeout = `--timeout=${waitTimeoutMs / 1000}s`;
 // Several runs can share a cluster, so each has its own names.
 const runId = randomBytes(3).toString("hex");
-const image = { repository: `${bootstrap.host}/library/sampan-${runId}`, tag: job.release.version };
+const image = {
+  repository: `${bootstrap.host}/library/sampan-${runId}`,
+  tag: job.release?.version ?? "",
+};
 const charts = `oci://${bootstrap.host}/library/charts-${runId}`;
 const chart = `${charts}/sampan`;
 
 // The parent closes standard input to interrupt the run.
 process.stdin.on("close", () => process.exit(1)).resume();
 try {
-  await check(score, "the Sampan image is pushed to a Sampan", () =>
-    pushImage(`oci:${job.release.layout}`, `${image.repository}:${image.tag}`, bootstrap),
-  );
-  await check(score, "the packaged chart is pushed to oci:// in a Sampan", publishChart);
+  if (job.release !== null) await publish(job.release);
   for (const name of job.scenarios) await runScenario(name);
 } catch (error) {
   countFailure(score, "the scenarios run", error);
@@ -52,9 +54,14 @@ try {
 await writeFile(job.scoreFile, JSON.stringify(score));
 process.exit(0);
 
-async function publishChart(): Promise<void> {
+async function publish(release: BuiltImage): Promise<void> {
+  await check(score, "the Sampan image is pushed to a Sampan", () =>
+    pushImage(`oci:${release.layout}`, `${image.repository}:${image.tag}`, bootstrap),
+  );
   const login = [`--username=${bootstrap.username}`, `--password=${bootstrap.password}`];
-  await run("helm", ["push", job.release.chart, charts, ...login]);
+  await check(score, "the packaged chart is pushed to oci:// in a Sampan", () =>
+    run("helm", ["push", release.chart, charts, ...login]),
+  );
 }
 
 async function runScenario(name: string): Promise<void> {
@@ -120,6 +127,7 @@ function createCluster(scenario: string, atEnd: Cluster["atEnd"]): Cluster {
       const { certificate, key } = await issueServerCertificate(files, hosts);
       await kube.kubectl("create", "secret", "tls", name, `--cert=${certificate}`, `--key=${key}`);
     },
+    startLazyNode: () => startLazyNode(files, folder, atEnd),
     startS3: () => startS3(folder, atEnd),
   };
 }

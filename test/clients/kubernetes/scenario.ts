@@ -41,6 +41,8 @@ export interface Cluster extends Kubectl {
   createImage(options?: { readonly randomBytes?: number }): Promise<TestLayout>;
   /** Creates a `kubernetes.io/tls` Secret for DNS names and IP addresses, issued by `authority`. */
   createTlsSecret(name: string, hosts: readonly string[]): Promise<void>;
+  /** Boots a third node, with containerd 2 and stargz-snapshotter, until the scenario ends. */
+  startLazyNode(): Promise<LazyNode>;
   /** Starts SeaweedFS with one empty bucket, until the scenario ends. Pods and nodes reach it. */
   startS3(): Promise<S3Bucket>;
 }
@@ -67,6 +69,22 @@ export interface ClusterNode {
   readonly zone: string;
   /** Runs a command as root on the node, with the node's own /etc, /run, /var/lib and network. */
   run(command: string, ...args: string[]): Promise<string>;
+}
+
+export type LazyService = "stargz" | "containerd" | "kubelet" | "agent" | "watch-layers";
+
+export interface LazyNode extends ClusterNode {
+  sampan(...args: string[]): Promise<string>;
+  /** An enabled service runs, and starts again when it exits and at each boot. */
+  enable(...services: LazyService[]): Promise<void>;
+  disable(service: LazyService): Promise<void>;
+  /** Resolves when the old processes have exited. */
+  restart(...services: LazyService[]): Promise<void>;
+  log(service: LazyService): Promise<string>;
+  /** Kills every process, drops every mount and /run, and boots from the same disk. */
+  reboot(): Promise<void>;
+  /** Restarts the agent and its supernode, which then remember no permission. */
+  restartSwarm(): Promise<void>;
 }
 
 export interface Login {

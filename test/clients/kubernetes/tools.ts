@@ -3,7 +3,8 @@
 import { join } from "node:path";
 import { isInstalled, run } from "../../harness/command.ts";
 import { programFolder } from "../built-programs.ts";
-import type { Need, PreparedNeed } from "../client.ts";
+import type { BuiltNeed, Need, PreparedNeed } from "../client.ts";
+import { goEnvironment } from "../compilers.ts";
 import { machineNeeds } from "../own-machine.ts";
 import { authorityNeeds } from "../registry/authority.ts";
 
@@ -27,6 +28,17 @@ const kubernetesNeed: PreparedNeed = {
     await run("micromamba", ["create", "--yes", "--prefix", folder, ...channel, ...packages]);
   },
 };
+
+/** Debian has only containerd 1. */
+export const containerd2Needs: readonly BuiltNeed[] = ["containerd", "containerd-shim-runc-v2"].map(
+  (command) => ({
+    command,
+    language: "Go",
+    module: `github.com/containerd/containerd/v2/cmd/${command}`,
+    version: "v2.2.10",
+    goFlags: `${goEnvironment.GOFLAGS} -tags=no_btrfs,no_devmapper,no_zfs`,
+  }),
+);
 
 export const kubernetesPrograms = join(programFolder(kubernetesNeed), "bin");
 export const cniPlugins = "/usr/lib/cni";

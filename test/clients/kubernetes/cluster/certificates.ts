@@ -10,6 +10,7 @@ import type { ClusterFiles } from "./layout.ts";
 export async function issueServerCertificate(
   files: ClusterFiles,
   hosts: readonly string[],
+  subject = "/CN=server",
 ): Promise<{ certificate: string; key: string }> {
   const folder = await mkdtemp(join(files.certificates, "server-"));
   const certificate = join(folder, "tls.crt");
@@ -17,7 +18,7 @@ export async function issueServerCertificate(
   const names = hosts.map((host) => `${isIP(host) === 0 ? "DNS" : "IP"}:${host}`);
   const args = [
     ...["req", "-x509", "-config", "openssl.conf", "-CA", "root.pem", "-CAkey", "root.key"],
-    ...["-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-noenc", "-subj", "/CN=server"],
+    ...["-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-noenc", "-subj", subject],
     ...["-addext", `subjectAltName=${names.join(",")}`, "-out", certificate, "-keyout", key],
   ];
   await run("openssl", args, { directory: files.certificates });

@@ -23,6 +23,15 @@ export const nodes = [
   { name: "node-2", address: "192.168.77.12", zone: "zone-b", podRange: "10.244.2.0/24" },
 ] as const satisfies readonly NodeLayout[];
 
+/** It joins the cluster only for the scenario of lazy pulls. */
+export const lazyNode: NodeLayout = {
+  name: "node-3",
+  address: "192.168.77.13",
+  zone: "zone-a",
+  podRange: "10.244.3.0/24",
+};
+export const allNodes: readonly NodeLayout[] = [...nodes, lazyNode];
+
 export const bootstrapName = "bootstrap.test";
 export const bootstrap: Bootstrap = {
   host: bootstrapName,
@@ -37,7 +46,7 @@ export const busyboxImage = `${bootstrap.host}/library/busybox:v1`;
 export const hostsFile = [
   "127.0.0.1 localhost",
   `${controlAddress} ${bootstrapName}`,
-  ...nodes.map((node) => `${node.address} ${node.name}`),
+  ...allNodes.map((node) => `${node.address} ${node.name}`),
   "",
 ].join("\n");
 

@@ -26,16 +26,25 @@ const kubeletSysctls = {
   "kernel/keys/root_maxbytes": 25_000_000,
 };
 
-export async function startNode(
+/** Writes the node's files. `changes` adds or replaces some, such as the script `services`. */
+export async function installNode(
+  files: ClusterFiles,
+  node: NodeLayout,
+  changes: Readonly<Record<string, string>> = {},
+): Promise<void> {
+  const folder = files.node(node.name);
+  for (const [path, content] of Object.entries({ ...nodeFiles(files, node), ...changes })) {
+    await mkdir(dirname(join(folder, path)), { recursive: true });
+    await writeFile(join(folder, path), content);
+  }
+}
+
+export async function bootNode(
   files: ClusterFiles,
   node: NodeLayout,
   startPart: StartPart,
 ): Promise<void> {
   const folder = files.node(node.name);
-  for (const [path, content] of Object.entries(nodeFiles(files, node))) {
-    await mkdir(dirname(join(folder, path)), { recursive: true });
-    await writeFile(join(folder, path), content);
-  }
   const cgroups = await createCgroup(`${basename(files.folder)}-${node.name}`);
   const command = [
     ...["nsenter", `--net=/run/netns/${node.name}`],
@@ -62,7 +71,8 @@ export async function runOnNode(
 /** The directory `etc` becomes the upper layer of the node's /etc. */
 function nodeFiles(files: ClusterFiles, node: NodeLayout): Record<string, string> {
   return {
-    boot: bootScript(files, node),
+    boot: bootScript(node),
+    services: servicesScript(files, node),
     "etc/hosts": hostsFile,
     // As on a real node, the names of Services do not resolve.
     "etc/resolv.conf": "nameserver 127.0.0.1\n",
@@ -74,7 +84,7 @@ function nodeFiles(files: ClusterFiles, node: NodeLayout): Record<string, string
   };
 }
 
-function bootScript(files: ClusterFiles, node: NodeLayout): string {
+function bootScript(node: NodeLayout): string {
   const cgroupMounts = hierarchies().map(
     ({ options, mountPoint }) =>
       `mkdir ${mountPoint}; mount -t cgroup -o ${options} cgroup ${mountPoint}`,
@@ -85,10 +95,6 @@ function bootScript(files: ClusterFiles, node: NodeLayout): string {
       const file = `/run/${basename(name)}`;
       return `echo ${value} >${file}; mount --bind ${file} /proc/sys/${name}`;
     });
-  const kubelet = [
-    ...["kubelet", "--config=/etc/kubelet.json", `--kubeconfig=${files.kubeconfig}`],
-    ...[`--node-ip=${node.address}`, `--node-labels=topology.kubernetes.io/zone=${node.zone}`],
-  ];
   return `set -e
 echo ${node.name} >/proc/sys/kernel/hostname
 echo 1 >/proc/sys/net/ipv4/ip_forward
@@ -101,10 +107,22 @@ mount -t sysfs sysfs /sys
 mount -t tmpfs tmpfs /sys/fs/cgroup
 ${[...cgroupMounts, ...sysctlMounts].join("\n")}
 mount --make-rshared /
-containerd >/var/log/containerd.log 2>&1 &
+. ./services
+`;
+}
+
+export function kubeletCommand(node: NodeLayout, kubeconfig: string): string {
+  return shellWords([
+    ...["kubelet", "--config=/etc/kubelet.json", `--kubeconfig=${kubeconfig}`],
+    ...[`--node-ip=${node.address}`, `--node-labels=topology.kubernetes.io/zone=${node.zone}`],
+  ]);
+}
+
+function servicesScript(files: ClusterFiles, node: NodeLayout): string {
+  return `containerd >/var/log/containerd.log 2>&1 &
 kube-proxy --config=/etc/kube-proxy.json >/var/log/kube-proxy.log 2>&1 &
 until [ -S /run/containerd/containerd.sock ]; do sleep 0.1; done
-${shellWords(kubelet)}
+${kubeletCommand(node, files.kubeconfig)}
 exit
 `;
 }

@@ -11,7 +11,7 @@ import { waitFor } from "../wait.ts";
 import type { StartPart } from "./control-plane.ts";
 import { startControlPlane } from "./control-plane.ts";
 import * as layout from "./layout.ts";
-import { startNode } from "./node.ts";
+import { bootNode, installNode } from "./node.ts";
 import { createStorageClass, provisionVolumes } from "./volumes.ts";
 
 const { bootstrap, controlAddress, nodes } = layout;
@@ -28,7 +28,10 @@ const startPart: StartPart = (name, command, args) => {
 try {
   await createNetwork();
   const [api] = await Promise.all([startControlPlane(files, startPart), startBootstrapRegistry()]);
-  for (const node of nodes) await startNode(files, node, startPart);
+  for (const node of nodes) {
+    await installNode(files, node);
+    await bootNode(files, node, startPart);
+  }
   await createStorageClass(api);
   await waitFor("the nodes to accept pods", async () => {
     const { items } = await api<{ items: { spec: { taints?: unknown } }[] }>("/api/v1/nodes");
@@ -53,7 +56,7 @@ async function createNetwork(): Promise<void> {
   await ip("link set lo up");
   await ip("link add switch up type bridge");
   await ip(`address add ${controlAddress}/24 dev switch`);
-  for (const { name, address, podRange } of nodes) {
+  for (const { name, address, podRange } of layout.allNodes) {
     await ip(`netns add ${name}`);
     await ip(`link add ${name} up master switch type veth peer name eth0 netns ${name}`);
     await ip(`route add ${podRange} via ${address}`);
@@ -62,7 +65,7 @@ async function createNetwork(): Promise<void> {
     await onNode("link set eth0 up");
     await onNode(`address add ${address}/24 dev eth0`);
     await onNode(`route add default via ${controlAddress}`);
-    for (const other of nodes) {
+    for (const other of layout.allNodes) {
       if (other.name !== name) await onNode(`route add ${other.podRange} via ${other.address}`);
     }
   }

@@ -5,14 +5,14 @@
 import { once } from "node:events";
 import { mkdir, mkdtemp, realpath, rm, writeFile } from "node:fs/promises";
 import { homedir, tmpdir } from "node:os";
-import { basename, dirname, join } from "node:path";
+import { basename, dirname, join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { launch } from "../../../harness/command.ts";
 import { issueCertificate } from "../../registry/authority.ts";
 import { kubernetesPrograms } from "../tools.ts";
 import { hierarchies, removeCgroup } from "./cgroups.ts";
 import type { ClusterFiles } from "./layout.ts";
-import { bootstrapName, clusterFiles, controlAddress, hostsFile, nodes } from "./layout.ts";
+import { allNodes, bootstrapName, clusterFiles, controlAddress, hostsFile } from "./layout.ts";
 import { namespacesOf, ownProcesses, shellWords } from "./namespaces.ts";
 
 export interface RunningCluster {
@@ -44,7 +44,7 @@ export async function startCluster(signal: AbortSignal): Promise<RunningCluster>
   let stopProcesses = async (): Promise<void> => {};
   const stop = async (): Promise<void> => {
     await stopProcesses();
-    for (const node of nodes) await removeCgroup(`${basename(folder)}-${node.name}`);
+    for (const node of allNodes) await removeCgroup(`${basename(folder)}-${node.name}`);
     await rm(folder, { recursive: true, force: true });
   };
   try {
@@ -98,6 +98,7 @@ function cleanEnvironment(files: ClusterFiles): string[] {
     KUBECONFIG: files.kubeconfig,
     SSL_CERT_FILE: files.authority,
     NODE_EXTRA_CA_CERTS: files.authority,
+    STARGZ_BIN: process.env["STARGZ_BIN"] ? resolve(process.env["STARGZ_BIN"]) : "",
     SAMPAN_ADVISORY_FEED: "off",
   };
   return ["env", "-i", ...Object.entries(environment).map(([name, value]) => `${name}=${value}`)];
