@@ -19,6 +19,8 @@ import { bootNode, installNode, kubeletCommand, runOnNode } from "./node.ts";
 const { name } = lazyNode;
 const snapshotterSocket = "/run/containerd-stargz-grpc/containerd-stargz-grpc.sock";
 const supernodeAddress = `${controlAddress}:18002`;
+/** The error of a command that fails then has all that it printed. */
+const withOneOutput = ["sh", "-c", 'exec "$@" 2>&1', "sh"];
 
 export async function startLazyNode(
   files: ClusterFiles,
@@ -62,7 +64,14 @@ export async function startLazyNode(
     run: onNode,
     restart,
     sampan: (...args) =>
-      onNode("env", `PATH=${searchPath()}`, process.execPath, sampanProgram(), ...args),
+      onNode(
+        "env",
+        `PATH=${searchPath()}`,
+        ...withOneOutput,
+        process.execPath,
+        sampanProgram(),
+        ...args,
+      ),
     enable: async (...services) =>
       void (await onNode("touch", ...services.map((each) => `/etc/${each}.on`))),
     async disable(service) {
@@ -107,7 +116,8 @@ touch /run/booted
 supervise stargz ${shellWords([stargzProgram("containerd-stargz-grpc")])}
 until [ -S ${snapshotterSocket} ]; do sleep 0.1; done
 supervise containerd containerd
-supervise kubelet ${kubeletCommand(lazyNode, "/etc/kubelet.conf")} --image-service-endpoint=unix://${snapshotterSocket}
+supervise kubelet ${kubeletCommand(lazyNode, "/etc/kubelet.conf")} \\
+  --image-service-endpoint=unix://${snapshotterSocket}
 supervise agent agent
 supervise watch-layers ${sampan} agent watch-layers
 while [ -e /run/booted ]; do sleep 1; done

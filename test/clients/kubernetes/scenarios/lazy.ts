@@ -79,10 +79,7 @@ export const scenario: Scenario = async (cluster) => {
     const before = await reconnections();
     await setSecret("refresh", `${project}+ci`);
     await node.restartSwarm();
-    await waitFor(
-      "three layers to get the secret",
-      async () => (await reconnections()) >= before + 3,
-    );
+    await waitFor("the base to get the secret", async () => (await reconnections()) > before);
     await readNewFile();
     assert.equal(await restarts(), 0);
   });

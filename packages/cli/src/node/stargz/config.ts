@@ -72,6 +72,14 @@ export function mirrorsOf(settings: Table, registry: string): Table[] {
   return Array.isArray(mirrors) ? mirrors.map((entry) => tableAt(entry)) : [];
 }
 
+/** Returns the `host:port` of the agent through which the snapshotter reads the registry, if any. */
+export function agentOf(settings: Table, registry: string): string | null {
+  const isAgent = (entry: Table) =>
+    entry["insecure"] === true && isAgentEntry(entry, registry, String(entry["host"]));
+  const host = mirrorsOf(settings, registry).find(isAgent)?.["host"];
+  return typeof host === "string" && URL.canParse(`http://${host}`) ? host : null;
+}
+
 export function listedRegistries(settings: Table): string[] {
   return Object.keys(tableAt(settings, "resolver", "host"));
 }

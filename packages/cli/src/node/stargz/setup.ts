@@ -205,7 +205,7 @@ function setupNotes({ mirror }: SetupRequest, snapshotter: Snapshotter, settings
   const warnings = [
     checkRetries(settings) ?? [],
     unit === null
-      ? "no pod can start without the snapshotter; make sure that it and `sampan agent watch-layers` start at boot"
+      ? "no pod can start without the snapshotter; start it and `sampan agent watch-layers` at boot"
       : [],
   ].flat();
   return [

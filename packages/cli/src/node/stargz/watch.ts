@@ -5,9 +5,9 @@ import { once } from "node:events";
 import { rm } from "node:fs/promises";
 import { createConnection, createServer, type Server } from "node:net";
 import { dirname, join, resolve } from "node:path";
-import { type Env, errorMessage, IoError } from "@sampan/env";
+import { errorMessage, IoError } from "@sampan/env";
 import { runPeriodically } from "@sampan/env/async";
-import type { LazyNode } from "@sampan/server/lazy-layers";
+import type { LazyNode, ReportDeps } from "@sampan/server/lazy-layers";
 import type { Command } from "commander";
 import { CommandFailure } from "../../failure.ts";
 import type { Terminal } from "../../terminal.ts";
@@ -15,7 +15,7 @@ import type { FilePlan } from "../config-files/managed-file.ts";
 import type { SetupRequest } from "../container-runtime.ts";
 import { containerdSocket } from "../containerd/socket.ts";
 import { argumentsOfRunning, flagIn } from "../running-program.ts";
-import { loginSocketOf } from "./config.ts";
+import { agentOf, loginSocketOf } from "./config.ts";
 import {
   checkSnapshotter,
   findSnapshotter,
@@ -77,36 +77,37 @@ async function watch(terminal: Terminal, options: WatchOptions): Promise<void> {
     service: "watch-layers",
     log: { level: "info", format: "pretty", stream },
   });
-  const presence = await announce(snapshotter);
-  env.log.info("watching lazy layers", { snapshotter: snapshotter.socket });
-  const run = () =>
-    repair(env, request, snapshotter, options).catch((error: unknown) => {
+  const { createUseReports, readPullSecrets, repairLayers } = await import(
+    "@sampan/server/lazy-layers"
+  );
+  const reportUse = createUseReports(env);
+  const loginsOf: ReportDeps["loginsOf"] = async (pod, repository) =>
+    readPullSecrets(env, options.kubeconfig ?? (await findKubeconfig(root)), pod, repository);
+  const run = async (): Promise<void> => {
+    try {
+      const deps = { log: env.log, node: await connectLazyNode(request, snapshotter), loginsOf };
+      await repairLayers(deps);
+      const settings = await readSnapshotterSettings(snapshotter);
+      await reportUse({ ...deps, agentOf: (registry) => agentOf(settings, registry) });
+    } catch (error) {
       if (!(error instanceof IoError || error instanceof CommandFailure)) throw error;
       env.log.warn("cannot check the lazy layers", { reason: error.message });
-    });
-  await runPeriodically(env.clock, { intervalMs, run }, terminal.stopSignal()).finally(() =>
-    presence.close(),
-  );
+    }
+  };
+  const presence = await announce(snapshotter);
+  env.log.info("watching lazy layers", { snapshotter: snapshotter.socket });
+  try {
+    await runPeriodically(env.clock, { intervalMs, run }, terminal.stopSignal());
+  } finally {
+    presence.close();
+  }
 }
 
-async function repair(
-  env: Env,
-  request: SetupRequest,
-  snapshotter: Snapshotter,
-  options: WatchOptions,
-): Promise<void> {
-  const { readPullSecrets, repairLayers } = await import("@sampan/server/lazy-layers");
-  await repairLayers({
-    log: env.log,
-    node: await connectLazyNode(request, snapshotter),
-    async loginsOf(pod, repository) {
-      const [kubelet = []] = await argumentsOfRunning(request.root, "kubelet");
-      const kubeconfig = options.kubeconfig ?? flagIn(kubelet, ["--kubeconfig"]);
-      if (kubeconfig === null)
-        throw new IoError("not-found", "no kubelet is running; give --kubeconfig");
-      return await readPullSecrets(env, kubeconfig, pod, repository);
-    },
-  });
+async function findKubeconfig(root: string): Promise<string> {
+  const [kubelet = []] = await argumentsOfRunning(root, "kubelet");
+  const path = flagIn(kubelet, ["--kubeconfig"]);
+  if (path === null) throw new IoError("not-found", "no kubelet is running; give --kubeconfig");
+  return path;
 }
 
 export async function connectLazyNode(

@@ -1,7 +1,7 @@
 // Finds the lazy layers from which no container could start.
 
 import { forEachConcurrently } from "@sampan/env/async";
-import type { Availability, LazyNode, Snapshot } from "./lazy-node.ts";
+import { type Availability, keyOf, type LazyNode, type Snapshot } from "./lazy-node.ts";
 
 export interface LayerFault {
   /** The layers below it are available. Those above it cannot be checked. */
@@ -47,7 +47,7 @@ export async function findLayerFaults(
   });
   return [...faults].map(([layer, availability]) => {
     const above = snapshots.filter((each) => layersOf(each).includes(layer));
-    const dependants = new Set(above.map(({ name }) => name.slice(name.lastIndexOf("/") + 1)));
+    const dependants = new Set(above.map(keyOf));
     return { layer, availability, dependants };
   });
 }

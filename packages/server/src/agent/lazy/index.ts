@@ -4,3 +4,4 @@ export { describeFault, findLayerFaults } from "./faults.ts";
 export { createLazyNode, type LazyNode } from "./lazy-node.ts";
 export { readPullSecrets } from "./pull-secrets.ts";
 export { repairLayers } from "./repair.ts";
+export { createUseReports, type ReportDeps } from "./use-reports.ts";

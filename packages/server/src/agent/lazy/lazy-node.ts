@@ -8,11 +8,22 @@ import { createImageService } from "../cri.ts";
 import { call, encode, encodeField, Message } from "../grpc.ts";
 
 export interface Snapshot {
-  /** It ends with a layer's chain ID or a container's ID. */
   readonly name: string;
   readonly parent: string;
   /** The image whose repository and login the snapshotter uses. Null unless this is a lazy layer. */
   readonly source: string | null;
+  /** The layer's blob, if the kubelet has pulled it. */
+  readonly digest?: string | undefined;
+}
+
+/** Returns a layer's chain ID or a container's ID. */
+export function keyOf({ name }: Snapshot): string {
+  return name.slice(name.lastIndexOf("/") + 1);
+}
+
+/** Returns `REGISTRY/REPOSITORY` of an image name. */
+export function repositoryOf(image: string): string {
+  return image.replace(/(:[^/@]+)?(@.*)?$/, "");
 }
 
 export interface Image {
@@ -107,6 +118,7 @@ export function createLazyNode(sockets: LazySockets): LazyNode {
           name: info.text(1),
           parent: info.text(2),
           source: labels.has(lazyLabel) ? source : null,
+          digest: labels.get("containerd.io/snapshot/cri.layer-digest"),
         };
       });
     },

@@ -16,6 +16,7 @@ import type {
   Pod,
   Snapshot,
 } from "./lazy-node.ts";
+import { repositoryOf } from "./lazy-node.ts";
 
 export interface RepairDeps {
   readonly node: LazyNode;
@@ -44,6 +45,7 @@ export async function repairLayers(deps: RepairDeps): Promise<void> {
     log.warn("cannot repair a lazy image", { reason: error.message });
     return false;
   };
+  if ((await node.snapshots()).every(({ source }) => source === null)) return;
   await stopDetached(deps).catch(skip);
   const tried = new Set<string>();
   for (let round = 0, hasProgress = true; hasProgress && round < roundsMax; round++) {
@@ -141,7 +143,7 @@ async function sourcesFromSecrets(
   let isComplete = true;
   for (const { pod, image } of containers) {
     if (pod === null) continue;
-    const repository = image.replace(/(:[^/@]+)?(@.*)?$/, "");
+    const repository = repositoryOf(image);
     try {
       for (const login of await loginsOf(pod, repository)) {
         // No manifest has this digest, so nothing is pulled and no image's own login is replaced.
