@@ -27,7 +27,7 @@ export function repositoryOf(image: string): string {
 }
 
 export interface Image {
-  readonly id: string;
+  /** One of them may be its ID, which names no repository. */
   readonly names: readonly string[];
   readonly chainId: string;
   /** False if no registry is known to have it. */
@@ -84,6 +84,7 @@ export interface LazySockets {
 }
 
 const snapshotService = "containerd.services.snapshots.v1.Snapshots";
+const imageService = "containerd.services.images.v1.Images";
 const pluginName = "stargz";
 const lazyLabel = "containerd.io/snapshot/remote";
 const sourceLabel = "containerd.io/snapshot/cri.image-ref";
@@ -150,8 +151,15 @@ export function createLazyNode(sockets: LazySockets): LazyNode {
     async removeFiles({ id }) {
       await containerd(`${snapshotService}/Remove`, encode(pluginName, id)).catch(ignoreMissing);
     },
-    async removeImage({ id }) {
-      await containerd("runtime.v1.ImageService/RemoveImage", encode(encode(id)));
+    async removeImage({ names }) {
+      for (const name of names) {
+        // DeleteImageRequest { name = 1, sync = 2 }, which waits for garbage collection.
+        const request = Buffer.concat([
+          encode(name),
+          Buffer.of(2 << 3, name === names.at(-1) ? 1 : 0),
+        ]);
+        await containerd(`${imageService}/Delete`, request).catch(ignoreMissing);
+      }
     },
   };
 }
@@ -177,26 +185,30 @@ async function checkLayer(snapshotter: Send, { name }: Snapshot): Promise<Availa
   }
 }
 
+/** CRI's own list lacks all earlier images if containerd has started before the snapshotter. */
 async function listImages(containerd: Send): Promise<Image[]> {
-  const images: Image[] = [];
-  // Image { id = 1, repo_tags = 2, repo_digests = 3 }
-  for (const image of (await containerd("runtime.v1.ImageService/ListImages")).messages(1)) {
-    const [id, digests] = [image.text(1), image.texts(3)];
-    // ImageStatusRequest { image = 1, verbose = 2 }, ImageStatusResponse { info = 2 }
-    const request = Buffer.concat([encode(encode(id)), Buffer.of(2 << 3, 1)]);
-    const info = (await containerd("runtime.v1.ImageService/ImageStatus", request))
-      .map(2)
-      .get("info");
-    const [, chainId] = /"chainID":"([^"]+)"/.exec(info ?? "") ?? [];
-    if (chainId === undefined) continue;
-    images.push({
-      id,
-      chainId,
-      names: [...image.texts(2), ...digests],
-      isPulled: digests.length > 0,
-    });
+  const namesByDigest = new Map<string, string[]>();
+  // Image { name = 1, target = 3 { digest = 2 } }
+  for (const image of (await containerd(`${imageService}/List`)).messages(1)) {
+    const digest = image.messages(3)[0]?.text(2) ?? "";
+    namesByDigest.set(digest, [...(namesByDigest.get(digest) ?? []), image.text(1)]);
   }
-  return images;
+  // Info { digest = 1, labels = 5 }
+  const content = (await containerd("containerd.services.content.v1.Content/List")).messages(1);
+  const labels = new Map(content.map((info) => [info.text(1), [...info.map(5)]]));
+  const valuesOf = (digest: string, prefix: string): string[] =>
+    (labels.get(digest) ?? []).flatMap(([name, value]) => (name.startsWith(prefix) ? value : []));
+  return [...namesByDigest].flatMap(([digest, names]) => {
+    // The labels for garbage collection lead from an index through a manifest and a config to a snapshot.
+    const reached = new Set([digest]);
+    for (const each of reached) {
+      for (const child of valuesOf(each, "containerd.io/gc.ref.content.")) reached.add(child);
+    }
+    const isPulled = valuesOf(digest, "containerd.io/distribution.source.").length > 0;
+    return [...reached]
+      .flatMap((each) => valuesOf(each, `containerd.io/gc.ref.snapshot.${pluginName}`))
+      .map((chainId) => ({ names, chainId, isPulled }));
+  });
 }
 
 const criStates = { created: 0, exited: 2, sandboxNotReady: 1 };

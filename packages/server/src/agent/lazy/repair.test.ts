@@ -45,8 +45,8 @@ async function repair(given: Case): Promise<string[]> {
         source: sources.get(name) ?? null,
       })),
     images: async () => [
-      { id: "app", names: [app], chainId: "top", isPulled },
-      { id: "plain", names: ["r.test/plain:1"], chainId: "plain", isPulled: true },
+      { names: [app], chainId: "top", isPulled },
+      { names: ["r.test/plain:1"], chainId: "plain", isPulled: true },
     ],
     containers: async () => [{ id: "c", image: app, pod, isSandbox: false, state }],
     check: async ({ name }) =>
@@ -62,7 +62,8 @@ async function repair(given: Case): Promise<string[]> {
       done.push("stop");
     },
     removeFiles: async () => void done.push("remove files"),
-    removeImage: async ({ id }) => void done.push(`remove ${id}`),
+    removeImage: async ({ names }) =>
+      void done.push(names.includes(app) ? "remove app" : "remove another image"),
   };
   await repairLayers({
     node,

@@ -82,7 +82,9 @@ async function repairLayer(deps: RepairDeps, fault: LayerFault): Promise<boolean
     (await node.containers()).filter(({ id }) => dependants.has(id));
   const images = (await node.images()).filter(({ chainId }) => dependants.has(chainId));
   const secrets = await sourcesFromSecrets(deps, await listContainers());
-  const names = images.flatMap((image) => image.names).filter((name) => name !== layer.source);
+  const names = images
+    .flatMap((image) => image.names)
+    .filter((name) => name.includes("/") && name !== layer.source);
   const availability = await trySources(node, layer, [
     ...secrets.sources,
     ...names.map((name) => ({ name })),
