@@ -158,11 +158,8 @@ export function createAgent(env: Env, deps: AgentDeps, options: AgentOptions): A
     },
     readSource: (membership, pieces, signal) => standby.readSource(membership, pieces, signal),
   });
-  const publicContent =
-    deps.publicContent ??
-    new PublicContent(env.clock, null, { maxAgeMs: 3_600_000, tagMaxAgeMs: null });
-  const privateContent = deps.privateContent ?? new PrivateContent(env, null, { maxAgeMs: null });
-  const records = { publicContent, privateContent };
+  const records = recordsOf(env, deps);
+  const { privateContent } = records;
   const ending = new AbortController();
   const logins = new OfflineLogins(env, { privateContent, supernodes }, ending.signal);
   const direct = withLoginVerdicts(env.clock, deps.source, privateContent.grants);
@@ -263,6 +260,18 @@ export function createAgent(env: Env, deps: AgentDeps, options: AgentOptions): A
     received: () => downloads.received(),
     condition: () => condition.current(),
   };
+}
+
+/** Records that the caller does not provide are kept in memory. */
+function recordsOf(
+  env: Env,
+  deps: AgentDeps,
+): { publicContent: PublicContent; privateContent: PrivateContent } {
+  const publicContent =
+    deps.publicContent ??
+    new PublicContent(env.clock, null, { maxAgeMs: 3_600_000, tagMaxAgeMs: null });
+  const privateContent = deps.privateContent ?? new PrivateContent(env, null, { maxAgeMs: null });
+  return { publicContent, privateContent };
 }
 
 /** Applies a supernode's message about a swarm. */

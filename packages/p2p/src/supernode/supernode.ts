@@ -126,10 +126,8 @@ export function createSupernode(
   const siblings = new Siblings(env, deps, ending.signal);
   const images = new ImagePermissions(env, { ...deps, siblings, upstreams }, ending.signal);
 
-  const createTicket = (digest: Digest, node: NodeId, { opening, isSure }: Trust): Uint8Array => {
-    const expiresMs = env.clock.now() + ticketLifeMs;
-    return signer.ticket({ opening, isSure, digest, node, expiresMs });
-  };
+  const createTicket = (digest: Digest, node: NodeId, { opening, isSure }: Trust): Uint8Array =>
+    signer.ticket({ opening, isSure, digest, node, expiresMs: env.clock.now() + ticketLifeMs });
   const exchange: Exchange = createExchange(
     env,
     {
@@ -229,9 +227,7 @@ export function createSupernode(
       exchange.attach(link);
       tellOthers(link);
       evictions.send(link);
-      if (link.supports("upstreams")) link.send({ type: "upstreams", upstreams });
-      const maxAgeMs = deps.privateContent?.grants.maxAgeMs ?? 0;
-      if (link.supports("offline-logins")) link.send({ type: "login-max-age", maxAgeMs });
+      sendSettings(link, deps, upstreams);
     },
     async run(signal) {
       const end = (): void => ending.abort(signal.reason);
@@ -246,24 +242,37 @@ export function createSupernode(
         shrinking,
       ]);
     },
-    status() {
-      const { bytes, bytesMax } = deps.pieces.usage;
-      const cache = { bytes, bytesMax, blobs: deps.pieces.list().length };
-      return {
-        node: deps.node,
-        links: links.size,
-        announcements: swarms.announcements,
-        supernodes: roster.addresses,
-        unreachableSupernodes: roster.unreachable,
-        cache,
-        isCacheFull: isCacheFull(deps.pieces.usage),
-        swarms: swarms.status(),
-      };
-    },
+    status: () => statusOf(deps, links, swarms, roster),
     activity: () => activity.status(),
     release: (digest) => swarms.release(digest),
     nodes() {
       return [...links].map(({ node, hello: { address, name } }) => ({ node, name, address }));
     },
+  };
+}
+
+function sendSettings(link: Link, deps: SupernodeDeps, upstreams: readonly Upstream[]): void {
+  if (link.supports("upstreams")) link.send({ type: "upstreams", upstreams });
+  const maxAgeMs = deps.privateContent?.grants.maxAgeMs ?? 0;
+  if (link.supports("offline-logins")) link.send({ type: "login-max-age", maxAgeMs });
+}
+
+function statusOf(
+  deps: SupernodeDeps,
+  links: ReadonlySet<Link>,
+  swarms: Swarms,
+  roster: Roster,
+): SupernodeStatus {
+  const { bytes, bytesMax } = deps.pieces.usage;
+  const cache = { bytes, bytesMax, blobs: deps.pieces.list().length };
+  return {
+    node: deps.node,
+    links: links.size,
+    announcements: swarms.announcements,
+    supernodes: roster.addresses,
+    unreachableSupernodes: roster.unreachable,
+    cache,
+    isCacheFull: isCacheFull(deps.pieces.usage),
+    swarms: swarms.status(),
   };
 }
