@@ -8,6 +8,7 @@ import { type TestContext, test } from "node:test";
 import { main } from "../../main.ts";
 import { createDirectory } from "../../testing/running-server.ts";
 import { createTestTerminal } from "../../testing/terminal.ts";
+import { readTables } from "./registries-conf.ts";
 import { podman } from "./setup.ts";
 
 const registry = "r.example:5000";
@@ -89,4 +90,27 @@ test("--config names the main file, which must exist", async (context) => {
   match((await setup(...config)).text, /my\.conf: it does not exist/);
   await write("my.conf", wildcardBlock);
   match((await setup(...config)).text, /my\.conf blocks \*\.example/);
+});
+
+test("other ports of a mirrored host bypass the agent and keep their own rules", async (context) => {
+  const { check, dropIn, folder, setup, write } = await createHost(context);
+  const mirrorsOf = async (...ports: number[]) => {
+    const tables = await readTables([dropIn]);
+    return ports.map(
+      (port) => tables.find(({ prefix }) => prefix === `r.example:${port}`)?.mirrors.length,
+    );
+  };
+  await write("registries.conf", '[[registry]]\nlocation = "r.example:8443"\nblocked = true');
+  await mkdir(join(folder, "certs.d", "r.example:7001"), { recursive: true });
+  await setup("--registry", "r.example");
+  deepEqual(await mirrorsOf(5000, 443, 7001, 8443), [1, 0, 0, undefined]);
+  equal(await check(), null);
+
+  await write("auth.json", '{"auths":{"r.example:7002":{},"other.example:7003":{}}}');
+  match((await check()) ?? "", /makes pulls from r\.example:7002 fail/);
+  await setup();
+  equal(await check(), null);
+  await write("auth.json", "{}");
+  await setup("--registry", "r.example:7001");
+  deepEqual(await mirrorsOf(443, 7001, 7002, 7003), [0, 1, 0, undefined]);
 });

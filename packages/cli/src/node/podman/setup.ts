@@ -8,7 +8,9 @@ import { CommandFailure } from "../../failure.ts";
 import { homeDirectory } from "../../home.ts";
 import { type FilePlan, readWritten } from "../config-files/managed-file.ts";
 import type { ContainerRuntime, SetupRequest } from "../container-runtime.ts";
+import { findUsedPorts, withUsualPorts } from "./other-ports.ts";
 import {
+  covers,
   dropInsOf,
   findTable,
   parseTables,
@@ -25,8 +27,10 @@ export const podman: ContainerRuntime = {
   async plan(request) {
     const path = dropIn(request);
     // Adding a registry must not remove those of earlier runs.
-    const earlier = (await readTables([path])).map(({ prefix }) => prefix);
-    const others = await Promise.all((await affectedConfigs(request)).map(readOtherTables));
+    const written = await readTables([path]);
+    const earlier = written.filter(({ mirrors }) => mirrors.length > 0).map(({ prefix }) => prefix);
+    const configs = await affectedConfigs(request);
+    const others = await Promise.all(configs.map(readOtherTables));
     const free: string[] = [];
     const skipped: string[] = [];
     for (const registry of new Set([...earlier, ...request.registries])) {
@@ -34,11 +38,21 @@ export const podman: ContainerRuntime = {
       if (reason === null) free.push(registry);
       else skipped.push(`Skipped ${registry}: ${reason}`);
     }
+    const candidates = new Set([
+      ...written.map(({ prefix }) => prefix),
+      ...request.registries,
+      ...free.flatMap(withUsualPorts),
+      ...(await findUsedPorts(request, withoutOwn(configs.flat()))),
+    ]);
+    const direct = [...candidates]
+      .filter((name) => !free.includes(name) && free.some((host) => covers(host, name)))
+      .filter((name) => others.every((tables) => findTable(tables, name) === undefined))
+      .sort();
     // An earlier drop-in is rewritten even if nothing remains, because it may hide a block.
     const isUnused = free.length === 0 && earlier.length === 0;
     const files: FilePlan[] = isUnused
       ? []
-      : [{ path, compose: () => registriesConf(free, request.mirror) }];
+      : [{ path, compose: () => registriesConf(free, request.mirror, direct) }];
     const notes = isUnused
       ? skipped
       : [...usageNotes(request, free), ...skipped.flatMap((note) => ["", note])];
@@ -62,6 +76,12 @@ export const podman: ContainerRuntime = {
       const hidden = findTable(others, table.prefix);
       if (hidden !== undefined) {
         return `${table.file} overrides the table for ${hidden.prefix} in ${hidden.file}`;
+      }
+    }
+    for (const name of await findUsedPorts(request, withoutOwn(files))) {
+      const table = findTable(tables, name);
+      if (table !== undefined && table.prefix !== name && basename(table.file) === fileName) {
+        return `the table for ${table.prefix} in ${table.file} makes pulls from ${name} fail`;
       }
     }
     const usesAgent = (registry: string): boolean =>
@@ -90,7 +110,11 @@ insecure = true
 `;
 }
 
-export function registriesConf(registries: readonly string[], mirror: string): string {
+export function registriesConf(
+  registries: readonly string[],
+  mirror: string,
+  direct: readonly string[],
+): string {
   const tables = registries.map((registry) => {
     return `[[registry]]\nlocation = "${registry}"\n\n${mirrorTable(registry, mirror)}`;
   });
@@ -99,6 +123,8 @@ export function registriesConf(registries: readonly string[], mirror: string): s
       "this node.",
     '# To remove it, run "sampan agent setup podman --undo".\n',
     ...tables,
+    ...(direct.length > 0 ? ["# Other ports of these hosts do not use the agent."] : []),
+    ...direct.map((registry) => `[[registry]]\nlocation = "${registry}"\n`),
   ].join("\n");
   // An invalid drop-in would make every pull fail.
   parseTables(fileName, text);
@@ -174,7 +200,11 @@ async function affectedConfigs(request: SetupRequest): Promise<string[][]> {
 }
 
 async function readOtherTables(files: readonly string[]): Promise<RegistryTable[]> {
-  return await readTables(files.filter((file) => basename(file) !== fileName));
+  return await readTables(withoutOwn(files));
+}
+
+function withoutOwn(files: readonly string[]): string[] {
+  return files.filter((file) => basename(file) !== fileName);
 }
 
 /** Returns null if a table for the registry changes nothing but the route of its pulls. */
@@ -231,8 +261,7 @@ function usageNotes(request: SetupRequest, registries: readonly string[]): strin
   return [
     `With this, podman, buildah and skopeo use the agent for ${registries.join(", ")}.`,
     "For CRI-O, run: systemctl reload crio. Add more registries with --registry.",
-    "If you also pull from one of these hosts on another port, add that HOST:PORT too, or those",
-    "pulls fail.",
+    "To pull from a port of these hosts that the file does not list, add that HOST:PORT.",
     "These tools do not send a registry's login to a mirror, so private images still come from the",
     "upstream registry unless you also log in to the agent:",
     `  podman login --tls-verify=false ${mirrorOf(first, request.mirror)}`,
