@@ -87,3 +87,15 @@ export function createBandwidthLimiter(env: Env, bytesPerSecond: number): Bandwi
   return new RateLimiter(env.clock, bytesPerSecond);
 }
 export { systemCas } from "./connections/tls-settings.ts";
+export {
+  type BlobBody,
+  describeWebPage,
+  dropBody,
+  hasManifestShape,
+  hasPageMediaType,
+  isRegistryMediaType,
+  namesDigest,
+  openBlobBody,
+  statedLength,
+  webPageBytesMax,
+} from "./distribution/web-pages.ts";

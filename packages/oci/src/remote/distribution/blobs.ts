@@ -9,6 +9,14 @@ import type { RepositoryEndpoint } from "../requests/endpoint.ts";
 import { repositoryScope, repositoryUrl } from "../requests/endpoint.ts";
 import type { RemoteFailure } from "../requests/failure.ts";
 import { isTransferFault, retryDelayMs } from "../requests/retries.ts";
+import {
+  describeWebPage,
+  dropBody,
+  hasPageMediaType,
+  namesDigest,
+  openBlobBody,
+  webPageBytesMax,
+} from "./web-pages.ts";
 
 export interface GetBlobOptions {
   readonly range?: ByteRange;
@@ -47,7 +55,16 @@ export async function headBlob(
   });
   if (!answer.ok) return answer;
   answer.value.discard();
-  return ok(contentLength(answer.value));
+  const size = contentLength(answer.value);
+  if (!mayBePage(answer.value, digest) || size > webPageBytesMax) return ok(size);
+  const whole = await requestBlob(endpoint, { digest, size, ...(signal && { signal }) }, null);
+  if (!whole.ok) return whole;
+  whole.value.discard();
+  return ok(whole.value.bytes);
+}
+
+function mayBePage(response: HttpResponse, digest: Digest): boolean {
+  return hasPageMediaType(response) && !namesDigest(response, digest);
 }
 
 /**
@@ -105,8 +122,15 @@ async function requestBlob(
     return ok({ ...partOf(response, range), discard });
   }
   const bytes = contentLength(response, size);
-  if (range === null) return ok({ bytes, stream: response.stream(), discard });
-  return ok({ ...cut(response, { range, bytes }), discard });
+  if (!mayBePage(response, digest)) return ok({ ...cut(response.stream(), bytes, range), discard });
+  const body = await openBlobBody(response, digest, webPageBytesMax);
+  if (body === null) {
+    throw new IoError(
+      "protocol",
+      describeWebPage(endpoint.registry.host, `the blob with digest ${digest}`),
+    );
+  }
+  return ok({ ...cut(body.stream, bytes, range), discard: () => void dropBody(body.stream) });
 }
 
 interface Download {
@@ -209,11 +233,13 @@ function partOf(response: HttpResponse, range: ByteRange): RemoteBlob {
 
 /** Extracts the range if the registry ignored the Range header. */
 function cut(
-  response: HttpResponse,
-  { range, bytes }: { readonly range: ByteRange; readonly bytes: number },
+  stream: AsyncIterable<Uint8Array>,
+  bytes: number,
+  range: ByteRange | null,
 ): RemoteBlob {
+  if (range === null) return { bytes, stream };
   const end = Math.min(range.end, bytes);
-  return { bytes: Math.max(end - range.start, 0), stream: slice(response.stream(), range) };
+  return { bytes: Math.max(end - range.start, 0), stream: slice(stream, range) };
 }
 
 async function* slice(

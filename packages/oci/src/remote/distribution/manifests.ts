@@ -30,6 +30,7 @@ import type { RepositoryEndpoint } from "../requests/endpoint.ts";
 import { repositoryScope, repositoryUrl } from "../requests/endpoint.ts";
 import type { RemoteFailure } from "../requests/failure.ts";
 import type { TagWriteOptions, WriteState } from "../tag-versions.ts";
+import { describeWebPage, hasManifestShape, hasPageMediaType } from "./web-pages.ts";
 
 export interface ManifestContent {
   readonly mediaType: string;
@@ -69,6 +70,9 @@ export async function getManifest(
       `digest mismatch: manifest ${formatReference(reference)} is not ${given}`,
     );
   }
+  if (given === null && !hasManifestShape(bytes)) {
+    throw new IoError("protocol", describeWebPage(endpoint.registry.host, "a manifest"));
+  }
   const digest = given ?? computeDigest(bytes);
   return ok({
     digest,
@@ -87,6 +91,11 @@ export async function headManifest(
   if (!answer.ok) return answer;
   answer.value.discard();
   const digest = digestHeader(answer.value);
+  if (digest === null && hasPageMediaType(answer.value)) {
+    // Only the body shows whether this is a manifest or a web page.
+    const whole = await getManifest(endpoint, reference, read.signal);
+    if (!whole.ok) return whole;
+  }
   const length = answer.value.header("content-length");
   return ok({
     mediaType: mediaTypeHeader(answer.value),
