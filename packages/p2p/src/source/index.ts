@@ -29,6 +29,7 @@ export type {
   /** @deprecated Use `ManifestRequest`. */
   ManifestRequest as WantedManifest,
   Refusal,
+  RefusalCause,
   Source,
 } from "./source.ts";
 export {

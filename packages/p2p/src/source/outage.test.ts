@@ -2,10 +2,11 @@ import { equal } from "node:assert/strict";
 import { test } from "node:test";
 import { err } from "@sampan/env";
 import { orDuringOutage } from "./outage.ts";
+import { refusalFromWire } from "./wire-refusals.ts";
 
 test("records are not used if the supernode declines while the registry may be up", async () => {
   const recalls = async (message: string) => {
-    const answer = Promise.resolve(err({ status: 503, challenge: null, message }));
+    const answer = Promise.resolve(err(refusalFromWire({ status: 503, challenge: "", message })));
     return (await orDuringOutage(answer, () => "recorded")).ok;
   };
   equal(await recalls("a.example is unreachable"), true);

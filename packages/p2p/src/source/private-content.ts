@@ -76,6 +76,11 @@ export class PrivateContent {
     return this.#records.has(caller, reference);
   }
 
+  /** Returns the digest that is recorded for a tag. Checks no grant. */
+  digestOfTag(caller: Caller, tag: string): Digest | undefined {
+    return this.#records.digestOfTag(caller, tag);
+  }
+
   hasContent(digest: Digest): boolean {
     return this.#records.hasContent(digest);
   }

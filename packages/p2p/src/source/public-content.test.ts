@@ -48,7 +48,10 @@ test("a refusal deletes what it may apply to", () => {
     [404, "", "v1", ["shared", "other"]],
     [404, "", "unknown", all],
     [412, "", "digest", ["shared", "other"]],
-    [412, "Bearer good", "unknown", []],
+    [412, "Bearer good", "unknown", all],
+    [412, "", "v1", ["shared", "other"]],
+    [410, "", "v1", ["shared", "other"]],
+    [451, "", "v1", ["shared", "other"]],
     [429, "", "v1", all],
     [503, "", "v1", all],
   ] as const;

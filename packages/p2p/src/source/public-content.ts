@@ -8,7 +8,7 @@ import { type Digest, parseDigest, parseManifest } from "@sampan/oci/model";
 import type { BlobRequest } from "../wire/messages.ts";
 import type { RecordStore } from "./record-files.ts";
 import { elapsedSince, mayDelete, needsRestamp } from "./record-times.ts";
-import { isDefinite } from "./refusals.ts";
+import { isDefinite, isDenial } from "./refusals.ts";
 import { canonicalName } from "./registry-location.ts";
 import type { Caller, FoundManifest, ManifestRequest, Refusal } from "./source.ts";
 
@@ -128,6 +128,10 @@ export class PublicContent {
     });
   }
 
+  digestOfTag(caller: Caller, tag: string): Digest | undefined {
+    return this.#get(caller, "tag", tag)?.digest;
+  }
+
   /** Returns true if the record of any repository has this content. */
   hasContent(digest: Digest): boolean {
     for (const record of this.#records.values()) {
@@ -143,13 +147,10 @@ export class PublicContent {
     if (!isDefinite(refusal) || (status === 401 && caller.credential !== "")) return;
     const repository = canonicalName(caller);
     const isTag = !parseDigest(reference).ok;
-    const isDenied = status === 401 || status === 403;
-    const isPrivate = isDenied && caller.credential === "";
-    // A pull policy that denies a tag does not reveal the digest, and the tag may have moved.
-    const isAnyImage = isTag && !isDenied && status !== 404;
+    const isPrivate = isDenial(refusal) && caller.credential === "";
     const records = [...this.#records.values()].filter((one) => one.repository === repository);
-    const digest = isTag ? this.#get(caller, "tag", reference)?.digest : reference;
-    if (isPrivate || isAnyImage) for (const record of records) this.#delete(record);
+    const digest = isTag ? this.digestOfTag(caller, reference) : reference;
+    if (isPrivate) for (const record of records) this.#delete(record);
     else if (digest !== undefined) this.#deleteImage(records, digest);
   }
 

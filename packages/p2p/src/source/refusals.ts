@@ -1,61 +1,68 @@
-// Classifies refusals. Only a definite one withdraws cached content; any other is an outage, unless
-// a node has declined the request itself. Pure.
-//
-// A refusal reaches an agent as a status and a message, so the texts here must not change.
+// What a source's response means. Only `Denied` and `Gone` withdraw cached content, and only after an
+// `Outage` may a node respond from its records. Pure.
 
-import type { Refusal } from "./source.ts";
+import type { Result } from "@sampan/env";
+import type { Refusal, RefusalCause } from "./source.ts";
 
-/** With these texts, the status comes from a node itself, and the registry may well be up. */
-export const declinedText = {
-  notAllowed: "is not in the list of allowed registries",
-  elsewhere: "pull from it directly",
-  busy: "too many requests: this node already has",
-  tooLarge: "the manifest is too large to relay",
-  differentHosts: "give both the same --upstreams",
-} as const;
+type Caused<Cause extends RefusalCause> = Refusal & { readonly cause: Cause };
 
-const declinedTexts: readonly string[] = [
-  ...Object.values(declinedText),
-  // The same in release 0.1.0.
-  "is not among the registries that are read here",
-  "the node has to ask it itself",
-  "questions open already",
-  "ask the registry itself",
-];
+/** The registry does not let this client read the repository. */
+type Denied = Caused<"denied" | "wrong-login">;
+/** The registry does not have the content, or serves it to no client. */
+type Gone = Caused<"not-found" | "blocked">;
+/** The registry has not decided: it has failed, or another host has responded in its place. */
+type Outage = Caused<"outage" | "unconfirmed">;
+/** A node has refused the request itself, and the registry may well be up. */
+type Declined = Caused<"declined" | "too-large">;
 
-/** With these texts, a service on the way has failed. The client still gets the original status. */
-export const failedText = {
-  tokenService: "the token service is unavailable",
-  intermediary: "from a proxy or a redirect target",
-} as const;
+export type SourceFailure = Denied | Gone | Outage | Declined;
+export type SourceResponse<Content> = Result<Content, SourceFailure>;
 
-/** With this text, the login itself is wrong, whichever repository it asks for. */
-export const wrongLoginText = "the token service has refused the login";
-/** With this text, only the body of a GET can show whether the refusal is the registry's. */
-export const unconfirmedText = "to a HEAD request";
+const kinds: Readonly<Record<RefusalCause, "denied" | "gone" | "outage" | "declined">> = {
+  denied: "denied",
+  "wrong-login": "denied",
+  "not-found": "gone",
+  blocked: "gone",
+  outage: "outage",
+  unconfirmed: "outage",
+  declined: "declined",
+  "too-large": "declined",
+};
 
-/** The client may not read the repository. */
-const deniedStatuses: readonly number[] = [401, 403];
-/** Nobody may read the image: it is deleted for good, or blocked by a pull policy or by law. */
-const blockedStatuses: readonly number[] = [410, 412, 451];
-const definiteStatuses: readonly number[] = [...deniedStatuses, 404, ...blockedStatuses];
-
-/** Returns true if the registry itself has said no. */
-export function isDefinite(refusal: Refusal): boolean {
-  const isFailure = Object.values(failedText).some((text) => refusal.message.includes(text));
-  return hasDefiniteStatus(refusal) && !isFailure && !isDeclined(refusal);
+export function sourceFailure(cause: RefusalCause, status: number, message: string): SourceFailure {
+  return { cause, status, challenge: null, message };
 }
 
-export function hasDefiniteStatus({ status }: Pick<Refusal, "status">): boolean {
-  return definiteStatuses.includes(status);
+export function isCause(text: string): text is RefusalCause {
+  return Object.hasOwn(kinds, text);
+}
+
+/** Returns the meaning of a status that comes from the registry itself. */
+export function causeOfStatus(status: number): RefusalCause {
+  if (status === 401 || status === 403) return "denied";
+  if (status === 404) return "not-found";
+  return status === 410 || status === 412 || status === 451 ? "blocked" : "outage";
+}
+
+export function causeOf({ cause, status }: Refusal): RefusalCause {
+  return cause ?? causeOfStatus(status);
+}
+
+/** Returns true if the registry itself has refused. */
+export function isDefinite(refusal: Refusal): boolean {
+  return isDenial(refusal) || kinds[causeOf(refusal)] === "gone";
 }
 
 export function isDenial(refusal: Refusal): boolean {
-  return deniedStatuses.includes(refusal.status) && isDefinite(refusal);
+  return kinds[causeOf(refusal)] === "denied";
+}
+
+export function isOutage(refusal: Refusal): boolean {
+  return kinds[causeOf(refusal)] === "outage";
 }
 
 export function isWrongLogin(refusal: Refusal): boolean {
-  return isDenial(refusal) && refusal.message.includes(wrongLoginText);
+  return causeOf(refusal) === "wrong-login";
 }
 
 /** Returns true if either the image is blocked or deleted, or the client has lost its access. */
@@ -64,17 +71,9 @@ export function isHidden(refusal: Refusal): boolean {
 }
 
 export function isUnconfirmed(refusal: Refusal): boolean {
-  return !isDefinite(refusal) && refusal.message.includes(unconfirmedText);
+  return causeOf(refusal) === "unconfirmed";
 }
 
 export function isBlock(refusal: Refusal): boolean {
-  return blockedStatuses.includes(refusal.status) && isDefinite(refusal);
-}
-
-export function isOutage(refusal: Refusal): boolean {
-  return !isDefinite(refusal) && !isDeclined(refusal);
-}
-
-function isDeclined({ message }: Refusal): boolean {
-  return declinedTexts.some((text) => message.includes(text));
+  return causeOf(refusal) === "blocked";
 }

@@ -126,11 +126,12 @@ test("a name and password are exchanged for a registry token", async (context) =
 });
 
 test("a response with the wrong range is an error", async (context) => {
+  const digest = computeDigest(Buffer.from("0123456789"));
   const answers: [number, Record<string, string>, string][] = [
     [206, { "content-range": "bytes 1-4/10" }, "1234"],
     [206, { "content-range": "bytes 0-9/10" }, "0123456789"],
     [206, {}, "0123"],
-    [200, { "content-length": "3" }, "012"],
+    [200, { "content-length": "3", "docker-content-digest": digest }, "012"],
     [206, { "content-range": "bytes 0-3/10", "transfer-encoding": "chunked" }, "01"],
   ];
   for (const [status, headers, body] of answers) {
@@ -322,6 +323,7 @@ test("the size of a chunked blob comes from HEAD, or else from one full read", a
     const methods: (string | undefined)[] = [];
     const registry = await serve(context, (request, response) => {
       methods.push(request.method);
+      response.setHeader("docker-content-digest", computeDigest(content));
       if (request.method === "HEAD") response.writeHead(status, headers);
       else response.write(content);
       response.end();
@@ -343,6 +345,7 @@ test("the size of a chunked blob comes from HEAD, or else from one full read", a
 
 test("a blob of unstated size is measured only if it matches its digest", async (context) => {
   const registry = await serve(context, (request, response) => {
+    response.setHeader("docker-content-digest", request.url?.split("/").at(-1) ?? "");
     if (request.headers.range === undefined) response.write("content");
     else response.writeHead(206, { "content-range": "bytes 0-0/*" }).write("c");
     response.end();

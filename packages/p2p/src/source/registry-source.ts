@@ -1,22 +1,16 @@
 // An upstream registry as a source. Every request uses the client's own credential, and the
 // registry's response is passed on. Supernodes use it, as do agents when they go back to source.
 
-import { type Env, err, IoError, ok, type Result } from "@sampan/env";
+import { type Env, err, IoError, ok } from "@sampan/env";
 import { BoundedCache } from "@sampan/env/cache";
 import {
   cacheHeader,
   computeDigest,
-  createDigester,
   digestAlgorithm,
   manifestBytesMax,
   mediaTypes,
-  parseContentRange,
   parseDigest,
-  parseErrorBody,
   parseReference,
-  pieceHashesBytes,
-  pieceHashesHeader,
-  pieceHashesPath,
   pulledAgoHeader,
   uncountedHeaders,
 } from "@sampan/oci/model";
@@ -24,25 +18,22 @@ import {
   createHttpClient,
   type HttpClient,
   type HttpResponse,
+  hasManifestShape,
+  hasPageMediaType,
+  isRegistryMediaType,
   pullOf,
   RetryAfter,
   sendFollowing,
+  statedLength,
   withAnnouncedWaits,
 } from "@sampan/oci/remote";
-import type { BlobRequest } from "../wire/messages.ts";
 import { withCircuitBreaker } from "./circuit-breaker.ts";
 import { isForbiddenAddress } from "./forbidden-addresses.ts";
 import { statusAndWait } from "./http-refusal.ts";
 import { withPatience } from "./patience.ts";
 import { readReferrersPage, referrersQueryOf } from "./referrers.ts";
-import {
-  declinedText,
-  failedText,
-  hasDefiniteStatus,
-  isDefinite,
-  unconfirmedText,
-  wrongLoginText,
-} from "./refusals.ts";
+import { isDefinite, type SourceResponse, sourceFailure } from "./refusals.ts";
+import { blobPath, find, read, readPieceHashes } from "./registry-blobs.ts";
 import {
   isDockerHub,
   isListed,
@@ -54,21 +45,20 @@ import {
   upstreamOf,
 } from "./registry-location.ts";
 import {
+  type Ask,
+  protocol,
+  readRefusal,
+  tokenRefusal,
+  webPageOutage,
+} from "./registry-responses.ts";
+import {
   createRegistryTokens,
   isBearerToken,
   type RegistryTokens,
   readLogin,
-  type TokenFailure,
   type TokenRequest,
 } from "./registry-tokens.ts";
-import type {
-  FoundBlob,
-  FoundManifest,
-  ManifestRequest,
-  PieceHashesRequest,
-  Refusal,
-  Source,
-} from "./source.ts";
+import type { FoundManifest, ManifestRequest, Source } from "./source.ts";
 
 export interface RegistrySourceOptions extends LocationOptions {
   /** Allowed registries, as `host` or `host:port`. Null allows all. */
@@ -98,28 +88,9 @@ export interface RegistrySource extends Source {
   close(): void;
 }
 
-/** Maximum size of an error body that is parsed for its message. */
-const refusalBytesMax = 64 * 1024;
-const messageCharsMax = 1_000;
-/** Maximum size of a blob that is read only to measure it. */
-const measuredBytesMax = 16 * 1024 ** 3;
 /** Maximum cached sizes of measured blobs. */
 const measuredMax = 10_000;
 const harborService = /\bservice="harbor-registry"/;
-
-interface RegistryRequest {
-  readonly method: "GET" | "HEAD";
-  readonly of: Pick<BlobRequest, "registry" | "repository" | "credential">;
-  /** The path after the repository, such as `blobs/sha256:…`. */
-  readonly path: string;
-  readonly query?: string;
-  readonly headers?: Readonly<Record<string, string>>;
-  readonly signal: AbortSignal;
-  /** Sees every response, including redirects. */
-  readonly onResponse?: (response: HttpResponse) => void;
-}
-
-type Ask = (question: RegistryRequest) => Promise<Result<HttpResponse, Refusal>>;
 
 /** Creates the source. Client-supplied names are untrusted; see forbidden-addresses.ts. */
 export function createRegistrySource(env: Env, options: RegistrySourceOptions): RegistrySource {
@@ -159,10 +130,14 @@ export function createRegistrySource(env: Env, options: RegistrySourceOptions): 
     const upstream = upstreamOf(of, options.upstreams ?? []);
     const location = locationOf(upstream, options);
     if (location === null)
-      return err(refusal(400, `invalid repository name: ${of.registry}/${of.repository}`));
+      return err(
+        sourceFailure("declined", 400, `invalid repository name: ${of.registry}/${of.repository}`),
+      );
     for (const name of [of.registry, upstream.registry]) {
       if (options.registries !== null && !isListed(name, options.registries)) {
-        return err(refusal(502, `${name} ${declinedText.notAllowed}`));
+        return err(
+          sourceFailure("declined", 502, `${name} is not in the list of allowed registries`),
+        );
       }
     }
     const url = urlOf(location, path, of.registry);
@@ -189,7 +164,7 @@ export function createRegistrySource(env: Env, options: RegistrySourceOptions): 
 
   return {
     find: (wanted, signal) => find(ask, measured, wanted, signal),
-    read: (wanted, range, signal) => read(ask, { wanted, range, signal }),
+    read: (wanted, range, signal) => read(ask, measured, { wanted, range, signal }),
     pieceHashes: (wanted, request, signal) => readPieceHashes(ask, wanted, request, signal),
     isDelayed: (wanted) => {
       const location = locationOf(upstreamOf(wanted, options.upstreams ?? []), options);
@@ -225,7 +200,7 @@ export function createRegistrySource(env: Env, options: RegistrySourceOptions): 
       const asked = await ask({ method: "GET", of: wanted, ...page, headers, signal });
       if (!asked.ok) return asked;
       if (asked.value.status !== 200) return err(await readRefusal(asked.value));
-      return ok(await readReferrersPage(asked.value, wanted));
+      return await readReferrersPage(asked.value, wanted);
     },
     close: () => http.close(),
   };
@@ -241,12 +216,12 @@ async function askWithToken(
   tokens: RegistryTokens,
   request: TokenRequest,
   send: Send,
-): Promise<Result<HttpResponse, Refusal>> {
+): Promise<SourceResponse<HttpResponse>> {
   const known = await tokens.known(request);
   const sent = known.ok ? known.value : null;
   // A login without a token goes out anonymously, and a refusal of that says nothing about the login.
   const failure = known.ok || request.login === null ? null : known.error;
-  const denial = failure?.refused ? tokenRefusal(failure, refusal(401, "")) : null;
+  const denial = failure?.refused ? tokenRefusal(failure, sourceFailure("denied", 401, "")) : null;
   let first: HttpResponse;
   try {
     first = await send(sent);
@@ -259,7 +234,10 @@ async function askWithToken(
     if (failure === null || first.status < 400 || first.status === 416) return ok(first);
     if (denial === null && first.status !== 403 && first.status !== 404) return ok(first);
     first.discard();
-    return err(denial ?? tokenRefusal(failure, { ...refusal(502, ""), ...statusAndWait(first) }));
+    return err(
+      denial ??
+        tokenRefusal(failure, { ...sourceFailure("outage", 502, ""), ...statusAndWait(first) }),
+    );
   }
   const challenge = first.header("www-authenticate");
   const faultOfToken = /\s*,\s*error(_description)?="[^"]*"/g;
@@ -277,14 +255,6 @@ async function askWithToken(
   if (!isDenied) return ok(second);
   const denied = await readRefusal(second);
   return err(isDefinite(denied) ? refused : denied);
-}
-
-/** Returns the registry's refusal with the token service's reason. */
-function tokenRefusal({ message, refused }: TokenFailure, given: Refusal): Refusal {
-  if (refused === "repository")
-    return { ...given, message: given.message || "the token service has denied access" };
-  const reason = refused === "login" ? wrongLoginText : failedText.tokenService;
-  return { ...given, message: `${reason}: ${message}`.slice(0, messageCharsMax) };
 }
 
 function observed(http: HttpClient, onResponse: (response: HttpResponse) => void): HttpClient {
@@ -309,173 +279,14 @@ function allAt(http: HttpClient, at: URL): HttpClient {
   };
 }
 
-/**
- * Requests one byte instead of using HEAD: storage redirects are often signed for GET only, and the
- * response shows both the size and whether ranges work.
- */
-async function find(
-  ask: Ask,
-  measured: BoundedCache<string, number>,
-  wanted: BlobRequest,
-  signal: AbortSignal,
-): Promise<Result<FoundBlob, Refusal>> {
-  const request = { of: wanted, path: blobPath(wanted), headers: { range: "bytes=0-0" }, signal };
-  let offer = {};
-  // A registry that redirects to its object store has the header on the redirect.
-  const onResponse = (response: HttpResponse): void => {
-    if (response.header(pieceHashesHeader) === "sha256") offer = { hasPieceHashes: true };
-  };
-  const asked = await ask({ ...request, method: "GET", onResponse });
-  if (!asked.ok) return asked;
-  const response = asked.value;
-  const range = response.header("content-range") ?? "";
-  if (response.status === 206) {
-    response.discard();
-    const found = parseContentRange(range);
-    if (found.ok && found.value.size !== null) {
-      return ok({ bytes: found.value.size, ranges: true, ...offer });
-    }
-    if (!found.ok) throw protocol(wanted, `invalid Content-Range ${JSON.stringify(range)}`);
-    const size = await findSize(ask, measured, wanted, signal);
-    return size.ok ? ok({ bytes: size.value, ranges: true }) : size;
-  }
-  // The first byte does not exist, so the blob is empty.
-  if (response.status === 416 && /^bytes \*\/0$/i.test(range)) {
-    response.discard();
-    return ok({ bytes: 0, ranges: false });
-  }
-  if (response.status !== 200) return err(await readRefusal(response));
-  const bytes = lengthOf(response);
-  void cut(response);
-  const size = bytes === null ? await findSize(ask, measured, wanted, signal) : ok(bytes);
-  return size.ok ? ok({ bytes: size.value, ranges: false }) : size;
-}
-
-/**
- * Returns the size of a blob whose GET response states none. If HEAD does not state it either, the
- * blob is read once, and its size is cached in `measured`. The client must already be authorized.
- */
-async function findSize(
-  ask: Ask,
-  measured: BoundedCache<string, number>,
-  wanted: BlobRequest,
-  signal: AbortSignal,
-): Promise<Result<number, Refusal>> {
-  const key = `${wanted.registry.toLowerCase()} ${wanted.digest}`;
-  const known = measured.get(key);
-  if (known !== undefined) return ok(known);
-  const request = { of: wanted, path: blobPath(wanted), signal };
-  const head = await ask({ ...request, method: "HEAD" });
-  if (head.ok) {
-    head.value.discard();
-    // A length of 0 may describe the empty body of the HEAD response instead of the blob.
-    const stated = head.value.status === 200 ? (lengthOf(head.value) ?? 0) : 0;
-    if (stated > 0) return ok(stated);
-  }
-  const whole = await ask({ ...request, method: "GET" });
-  if (!whole.ok) return whole;
-  if (whole.value.status !== 200) return err(await readRefusal(whole.value));
-  const bytes = await measure(whole.value, wanted);
-  measured.set(key, bytes);
-  return ok(bytes);
-}
-
-/** Counts the bytes of a body. Without a stated length, only the digest shows that it is complete. */
-async function measure(response: HttpResponse, wanted: BlobRequest): Promise<number> {
-  const digester = createDigester(digestAlgorithm(wanted.digest));
-  let bytes = 0;
-  for await (const chunk of response.stream()) {
-    bytes += chunk.length;
-    if (bytes > measuredBytesMax) {
-      throw protocol(wanted, `no Content-Length for a blob of more than ${measuredBytesMax} bytes`);
-    }
-    digester.update(chunk);
-  }
-  const digest = digester.finish();
-  if (digest === wanted.digest) return bytes;
-  throw protocol(wanted, `the blob has digest ${digest}, expected ${wanted.digest}`);
-}
-
-interface Reading {
-  readonly wanted: BlobRequest;
-  readonly range: { readonly start: number; readonly end: number };
-  readonly signal: AbortSignal;
-}
-
-async function read(
-  ask: Ask,
-  { wanted, range, signal }: Reading,
-): Promise<Result<AsyncIterable<Uint8Array>, Refusal>> {
-  const { start, end } = range;
-  if (start === end) return ok(nothing());
-  const headers = { range: `bytes=${start}-${end - 1}` };
-  const asked = await ask({ method: "GET", of: wanted, path: blobPath(wanted), headers, signal });
-  if (!asked.ok) return asked;
-  const response = asked.value;
-  if (response.status === 200) {
-    const bytes = lengthOf(response);
-    if (bytes === null || bytes >= end) return ok(slice(response, wanted, { start, end }));
-    void cut(response);
-    throw protocol(wanted, `${bytes} bytes, but at least ${end} were expected`);
-  }
-  if (response.status !== 206) return err(await readRefusal(response));
-  const text = response.header("content-range") ?? "";
-  const given = parseContentRange(text);
-  if (given.ok && given.value.start === start && given.value.end === end) {
-    return ok(slice(response, wanted, { start: 0, end: end - start }));
-  }
-  void cut(response);
-  throw protocol(
-    wanted,
-    `Content-Range ${JSON.stringify(text)} for requested bytes ${start} to ${end}`,
-  );
-}
-
-/** Yields bytes [start, end) of the body without waiting for the rest. */
-async function* slice(
-  response: HttpResponse,
-  wanted: BlobRequest,
-  { start, end }: Reading["range"],
-): AsyncGenerator<Uint8Array> {
-  let at = 0;
-  for await (const chunk of response.stream()) {
-    const from = Math.max(start - at, 0);
-    const part = chunk.subarray(from, end - at);
-    at += chunk.length;
-    if (from < chunk.length && part.length > 0) yield part;
-    if (at >= end) return;
-  }
-  throw protocol(wanted, `the body ended ${end - at} bytes early`);
-}
-
-async function* nothing(): AsyncGenerator<Uint8Array> {}
-
-async function readPieceHashes(
-  ask: Ask,
-  wanted: BlobRequest,
-  { bytes, onlyStored }: PieceHashesRequest,
-  signal: AbortSignal,
-): Promise<Uint8Array | "pending" | null> {
-  const headers = onlyStored === true ? { "cache-control": "only-if-cached" } : {};
-  const path = pieceHashesPath(wanted.digest);
-  const asked = await ask({ method: "GET", of: wanted, path, headers, signal });
-  if (!asked.ok) return null;
-  const response = asked.value;
-  const expected = pieceHashesBytes(bytes);
-  if (response.status === 200 && lengthOf(response) === expected) {
-    return await response.bytes(expected);
-  }
-  void cut(response);
-  return [202, 429, 503].includes(response.status) ? "pending" : null;
-}
-
 async function readManifest(
   ask: Ask,
   wanted: ManifestRequest,
   signal: AbortSignal,
-): Promise<Result<FoundManifest, Refusal>> {
+): Promise<SourceResponse<FoundManifest>> {
   const { reference, head, accept, isPreheat, pulledAgoMs, cache } = wanted;
-  if (!parseReference(reference).ok) return err(refusal(400, "invalid manifest tag or digest"));
+  if (!parseReference(reference).ok)
+    return err(sourceFailure("declined", 400, "invalid manifest tag or digest"));
   const asked = await ask({
     method: head ? "HEAD" : "GET",
     of: wanted,
@@ -500,14 +311,18 @@ async function readManifest(
   const mediaType = response.header("content-type") ?? "";
   if (!head) {
     const content = await response.bytes(manifestBytesMax);
-    const digest = digestOf(wanted, response.header("docker-content-digest"), content);
+    const stated = response.header("docker-content-digest");
+    const digest = digestOf(wanted, stated, content);
+    const isVerified =
+      digest === reference || (digest === stated && isRegistryMediaType(mediaType));
+    if (!isVerified && !hasManifestShape(content)) return webPageOutage(wanted, "a manifest");
     return ok({ mediaType, digest, bytes: content.length, content, ...pullOf(response, digest) });
   }
   response.discard();
   const digest = response.header("docker-content-digest");
-  const bytes = lengthOf(response);
-  // Some registries omit these headers on HEAD, but clients need both.
-  if (digest === null || bytes === null || !parseDigest(digest).ok) {
+  const bytes = statedLength(response);
+  // Some registries omit these headers on HEAD, but clients need both. Only a body reveals a web page.
+  if (digest === null || bytes === null || !parseDigest(digest).ok || hasPageMediaType(response)) {
     const whole = await readManifest(ask, { ...wanted, head: false }, signal);
     if (!whole.ok) return whole;
     const counted = pulledAgoMs === undefined ? {} : ({ pull: "counted" } as const);
@@ -527,49 +342,4 @@ function digestOf(wanted: ManifestRequest, header: string | null, content: Uint8
     throw protocol(wanted, `the manifest has digest ${digest}, expected ${said.value}`);
   }
   return digest;
-}
-
-/** Drops a possibly long body. Leaving the stream early closes the connection. */
-async function cut(response: HttpResponse): Promise<void> {
-  try {
-    for await (const _ of response.stream()) return;
-  } catch {
-    // The connection is already broken.
-  }
-}
-
-function lengthOf(response: HttpResponse): number | null {
-  const text = response.header("content-length") ?? "";
-  return /^\d{1,15}$/.test(text) ? Number(text) : null;
-}
-
-/**
- * A refusal is the registry's only if it has a registry's header or error body. Any other may come from a
- * proxy, a gateway, a CDN or an object store.
- */
-async function readRefusal(response: HttpResponse, isHead = false): Promise<Refusal> {
-  const { status } = response;
-  const challenge = response.header("www-authenticate");
-  const body = Buffer.from(await response.bytes(refusalBytesMax)).toString("utf8");
-  const said = parseErrorBody(body).map(({ code, message }) => `${code}: ${message}`);
-  const hasHeader =
-    challenge !== null || response.header("docker-distribution-api-version") !== null;
-  const plain =
-    hasDefiniteStatus(response) && !hasHeader
-      ? `HTTP ${status}${isHead ? ` ${unconfirmedText}` : ""}, possibly ${failedText.intermediary}`
-      : `the registry returned HTTP ${status}`;
-  const message = said.join("; ") || plain;
-  return { ...statusAndWait(response), challenge, message: message.slice(0, messageCharsMax) };
-}
-
-function refusal(status: number, message: string): Refusal {
-  return { status, challenge: null, message };
-}
-
-function blobPath({ digest }: BlobRequest): string {
-  return `blobs/${digest}`;
-}
-
-function protocol(of: Pick<BlobRequest, "registry" | "repository">, what: string): IoError {
-  return new IoError("protocol", `invalid response from ${of.registry}/${of.repository}: ${what}`);
 }

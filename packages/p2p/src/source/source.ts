@@ -4,12 +4,29 @@
 import type { Result } from "@sampan/env";
 import type { BlobRequest } from "../wire/messages.ts";
 
+/** The names are part of the protocol between nodes. refusals.ts groups them by their effect. */
+export type RefusalCause =
+  | "denied"
+  /** The login itself is wrong, whichever repository it asks for. */
+  | "wrong-login"
+  | "not-found"
+  /** The image is deleted for good, or blocked by a pull policy or by law. */
+  | "blocked"
+  | "outage"
+  /** Only the body of a GET can show whether this response to a HEAD is the registry's. */
+  | "unconfirmed"
+  | "declined"
+  /** The content does not fit in a message between nodes. */
+  | "too-large";
+
 /**
  * An error response from the source, passed to the client unchanged. A 401 includes the source's
  * challenge, so that the client can fetch a token.
  */
 export interface Refusal {
   readonly status: number;
+  /** If absent, the status has the meaning that it has from a registry. */
+  readonly cause?: RefusalCause;
   /** The WWW-Authenticate header, or null. */
   readonly challenge: string | null;
   /** A one-line message for the user. It contains no secrets. */

@@ -58,6 +58,8 @@ export const allFeatures = [
   "offline-logins",
   /** A supernode passes on the wait that a source announces. */
   "delayed",
+  /** The message `refused` ends with its cause. */
+  "refusal-cause",
   /** A supernode says when it is waiting for a source, so that agents wait too. */
   "source-waits",
   /** An agent lists the layers of its container runtime, and a supernode reads them. */

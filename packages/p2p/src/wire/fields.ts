@@ -213,6 +213,17 @@ export function list<Item>(item: Field<Item>, itemsMax: number): Field<readonly 
   };
 }
 
+/** A message's last field, which the sender omits unless the receiver has announced its feature. */
+export function trailing<Value>(field: Field<Value>): Field<Value | undefined> {
+  return {
+    bytesMax: field.bytesMax,
+    write: (writer, value) => {
+      if (value !== undefined) field.write(writer, value);
+    },
+    read: (reader) => (reader.left > 0 ? field.read(reader) : undefined),
+  };
+}
+
 export type Fields<Value> = { readonly [Name in keyof Value]: Field<Value[Name]> };
 
 /** An object whose fields are encoded in declaration order. */
@@ -226,7 +237,10 @@ export function record<Value extends object>(fields: Fields<Value>): Field<Value
     },
     read: (reader) => {
       const values: Record<string, unknown> = {};
-      for (const [name, field] of rows) values[name] = field.read(reader);
+      for (const [name, field] of rows) {
+        const value = field.read(reader);
+        if (value !== undefined) values[name] = value;
+      }
       return values as Value;
     },
   };

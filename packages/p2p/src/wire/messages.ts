@@ -190,6 +190,8 @@ export type Message =
       /** The source's WWW-Authenticate header, or empty. */
       readonly challenge: string;
       readonly message: string;
+      /** A `RefusalCause`. Requires the feature `refusal-cause`. */
+      readonly cause?: string | undefined;
     }
   /** Replaces `refused` if the source announces a wait. It needs the feature of the same name. */
   | {

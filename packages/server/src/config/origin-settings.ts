@@ -27,7 +27,7 @@ export const originSettings = {
       "the registry's last response for it. For private images, see `offlineLoginMaxAge`.",
   }),
   offlineTagMaxAge: setting(maxAge, {
-    default: "off",
+    default: "7d",
     description:
       "How long to use a tag's last known digest while its registry is down. With `off`, only " +
       "pulls by digest succeed. `offlineMaxAge` applies too.",

@@ -175,7 +175,7 @@ test("public images outlast an outage and a restart, until they are refused", as
 
   await cluster.supernode();
   const empty = await cluster.agent("b");
-  deepEqual(await empty(), [503, 200, 200, 200]);
+  deepEqual(await empty(), [200, 200, 200, 200]);
   deepEqual(await empty("private"), [503, 503, 503, 503]);
 });
 

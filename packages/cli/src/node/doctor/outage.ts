@@ -56,9 +56,7 @@ export function checkOfflineLogins({ offlineLoginMaxAgeMs: own, supernodes }: No
       check,
       good: true,
       says,
-      next:
-        `a login revoked during the outage keeps working for up to ${age}; ` +
-        "tags of public images need --offline-tag-max-age",
+      next: `a login revoked during the outage keeps working for up to ${age}`,
     },
   ];
 }

@@ -5,9 +5,9 @@ import { createHash, randomBytes } from "node:crypto";
 import { test } from "node:test";
 import { type Clock, err, IoError } from "@sampan/env";
 import { computeDigest, type Digest } from "@sampan/oci/model";
-import { PrivateContent } from "../../source/index.ts";
+import { PrivateContent, type Refusal } from "../../source/index.ts";
 import type { RecordStore } from "../../source/record-files.ts";
-import { failedText, unconfirmedText, wrongLoginText } from "../../source/refusals.ts";
+import { sourceFailure } from "../../source/refusals.ts";
 import { get } from "../testing/node.ts";
 import { runSupernode } from "../testing/parts.ts";
 import {
@@ -34,7 +34,7 @@ interface Scene {
   /** Makes the registry refuse one request for a manifest, and returns the status that the client gets. */
   refuse(
     agent: VirtualAgent,
-    refusal: { status: number; message: string },
+    refusal: Omit<Refusal, "challenge">,
     path?: string,
     authorization?: string,
   ): Promise<number>;
@@ -183,16 +183,23 @@ test("supernodes that were down learn of a refusal when they return", () =>
     deepEqual(await pull(b), [502]);
   }));
 
-test("a pull policy's refusal withdraws the image from every node", () =>
+test("a pull policy's refusal of a tag withdraws only its image, from every node", () =>
   playOutage(async ({ agents: [a, b], cluster: { source }, pull, setDown }) => {
-    deepEqual([await pull(a), await pull(b)], [[200], [200]]);
+    source.putManifest(repository, "v2", Buffer.from("{ }"));
+    const digest = computeDigest(Buffer.from("{}"));
+    const statusOf = async (reference: string): Promise<number> =>
+      (await b.manifest(reference, { headers: { authorization: login } })).status;
+    deepEqual([await pull(a), await statusOf(digest), await statusOf("v2")], [[200], 200, 200]);
     await setDown(false);
     const { manifest } = source;
     source.manifest = async () => err({ status: 412, challenge: null, message: "vulnerable" });
     equal((await a.manifest("v1", { headers: { authorization: login } })).status, 412);
     source.manifest = manifest;
     await setDown(true);
-    deepEqual(await pull(b), [502]);
+    deepEqual(
+      [await statusOf("v1"), await statusOf(digest), await statusOf("v2")],
+      [502, 502, 200],
+    );
   }));
 
 test("a runtime is sent to the agent's token service, also during an outage", () =>
@@ -214,14 +221,14 @@ test("a runtime is sent to the agent's token service, also during an outage", ()
     }
   }));
 
-for (const [message, expected] of [
-  [wrongLoginText, 502],
-  ["no access to this repository", 200],
+for (const [cause, expected] of [
+  ["wrong-login", 502],
+  ["denied", 200],
 ] as const) {
-  test(`after "${message}" for another repository, a pull in an outage gets ${expected}`, () =>
+  test(`after "${cause}" for another repository, a pull in an outage gets ${expected}`, () =>
     playOutage(async ({ agents: [a, b], cluster, pull, refuse, setDown }) => {
       deepEqual([await pull(a), await pull(b)], [[200], [200]]);
-      equal(await refuse(a, { status: 401, message }, "other/manifests/v1"), 401);
+      equal(await refuse(a, { status: 401, cause, message: "no" }, "other/manifests/v1"), 401);
       await a.stop();
       await setDown(true);
       deepEqual([await pull(b), await pull(cluster.agent("c"))], [[expected], [expected]]);
@@ -262,13 +269,12 @@ test("an agent confirms a bare 404 through a supernode that has no record", () =
     cluster.supernode();
     const agent = cluster.agent("a");
     equal((await agent.manifest(digest)).status, 200);
-    const bare = `${unconfirmedText}, ${failedText.intermediary}`;
     for (const [ofGet, expected] of [
-      [failedText.intermediary, 200],
-      ["MANIFEST_UNKNOWN: deleted", 404],
+      ["outage", 200],
+      ["not-found", 404],
     ] as const) {
       source.manifest = async ({ head }) =>
-        err({ status: 404, challenge: null, message: head ? bare : ofGet });
+        err(sourceFailure(head ? "unconfirmed" : ofGet, 404, "no"));
       await clock.sleep(uncachedMs);
       equal((await agent.manifest(digest, { method: "HEAD" })).status, expected);
     }

@@ -85,7 +85,13 @@ export class OfflineLogins {
       async (wanted: Wanted, signal: AbortSignal): Promise<Reply> => {
         const reply = await this.#send(wanted, () => ask(wanted, signal), signal);
         const answer: Answer = reply;
-        if (answer?.ok === false && isBlock(answer.error)) this.#reportBlock(wanted, answer.error);
+        if (answer?.ok === false && isBlock(answer.error)) {
+          // A node that has pulled the image by its digest has no record of the tag.
+          const digest = this.#deps.privateContent.digestOfTag(wanted, referenceOf(wanted));
+          if (digest !== undefined)
+            this.#reportBlock({ ...wanted, reference: digest }, answer.error);
+          this.#reportBlock(wanted, answer.error);
+        }
         return reply;
       };
     return {

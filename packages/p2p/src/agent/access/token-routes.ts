@@ -10,7 +10,7 @@
 import { type Env, err, ok, type Result } from "@sampan/env";
 import { BoundedCache } from "@sampan/env/cache";
 import { askForReferrers } from "../../source/referrers.ts";
-import { declinedText } from "../../source/refusals.ts";
+import { sourceFailure } from "../../source/refusals.ts";
 import { type Upstream, upstreamHost } from "../../source/registry-location.ts";
 import { isBearerToken } from "../../source/registry-tokens.ts";
 import type { Refusal, Source } from "../../source/source.ts";
@@ -83,9 +83,9 @@ export function guardTokens(
     else if (note(route, registry, issuer)) return withholds ? await ask(wanted) : answer;
     const message =
       `cannot authorize a pull from ${registry}: the agent and the supernode read it from ` +
-      `different hosts; ${declinedText.differentHosts}`;
+      "different hosts; give both the same --upstreams";
     env.log.warn(message);
-    return err({ status: 403, challenge: null, message });
+    return err(sourceFailure("declined", 403, message));
   };
 
   return {

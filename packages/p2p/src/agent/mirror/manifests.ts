@@ -5,9 +5,11 @@
 import { type Env, IoError, ok, type Result } from "@sampan/env";
 import { SingleFlight } from "@sampan/env/async";
 import { parseDigest, verifyDigest } from "@sampan/oci/model";
+import { hasManifestShape, isRegistryMediaType } from "@sampan/oci/remote";
 import { type Records, recordedManifest } from "../../source/outage.ts";
 import { createOutageNotices } from "../../source/outage-notices.ts";
 import { isCountedPull, PullReports, type UnsentPulls } from "../../source/pull-reports.ts";
+import { webPageOutage } from "../../source/registry-responses.ts";
 import type { FoundManifest, ManifestRequest, Refusal, Source } from "../../source/source.ts";
 import type { Supernodes } from "../supernodes/supernodes.ts";
 
@@ -45,15 +47,21 @@ export function createManifests(env: Env, deps: ManifestsDeps, stopped: AbortSig
 }
 
 async function ask(
-  { source, supernodes }: ManifestsDeps,
+  deps: ManifestsDeps,
   wanted: ManifestRequest,
   signal: AbortSignal,
 ): Promise<Result<FoundManifest, Refusal>> {
-  const answer = await supernodes.manifest(wanted, signal);
-  if (answer === null) return await source.manifest(wanted, signal);
+  const answer = await deps.supernodes.manifest(wanted, signal);
+  if (answer === null) return await deps.source.manifest(wanted, signal);
   if (!answer.ok) return answer;
   const { bytes, digest, mediaType, isReported } = answer.value;
   const pull = isReported ? "counted" : "unreported";
+  // A supernode before 0.5.0 relays a web page as a tag's manifest.
+  const mayBePage = digest !== wanted.reference && !isRegistryMediaType(mediaType);
+  if (wanted.head && mayBePage) {
+    const whole = await ask(deps, { ...wanted, head: false, isPreheat: true }, signal);
+    return whole.ok ? ok({ ...whole.value, content: null, pull }) : whole;
+  }
   if (wanted.head) return ok({ bytes, digest, mediaType, content: null, pull });
   // Copy the content, so that the result does not depend on the frame's buffer.
   const content = Uint8Array.from(answer.value.content);
@@ -65,5 +73,6 @@ async function ask(
       `digest mismatch: the manifest sent by the supernode does not match ${digest}`,
     );
   }
+  if (mayBePage && !hasManifestShape(content)) return webPageOutage(wanted, "a manifest");
   return ok({ bytes, digest, mediaType, content, pull });
 }

@@ -16,6 +16,7 @@ import { connectTo, play, type VirtualCluster } from "../testing/virtual-cluster
 
 const digest = computeDigest(Buffer.from("subject"));
 const path = `/v2/team/app/referrers/${digest}`;
+const emptyList = '{"schemaVersion":2,"manifests":[]}';
 const env = createNodeEnv({ service: "test", log: { level: "error", format: "json" } });
 
 /** Returns the URL of an agent that reads `registry.example` from a project of the listener's registry. */
@@ -46,7 +47,9 @@ test("the filter and the pages work at the agent's address", async (context) => 
     const link = `<http://127.0.0.1:1/v2/hub/x?artifactType=a%2Fb%2Bc&last=1&ns=x>; rel="next"`;
     const isFirst = !request.url?.includes("last=");
     const more = isFirst ? { link, "oci-filters-applied": "artifactType" } : {};
-    response.writeHead(200, { "content-type": mediaTypes.ociIndex, ...more }).end(`${isFirst}`);
+    response
+      .writeHead(200, { "content-type": mediaTypes.ociIndex, ...more })
+      .end(isFirst ? emptyList : `${emptyList}\n`);
   });
   for (const [start, ns] of [
     [path, "&ns=registry.example"],
@@ -62,7 +65,7 @@ test("the filter and the pages work at the agent's address", async (context) => 
     const { body, headers } = await get(url + next);
     deepEqual(
       [`${body}`, headers["link"], headers["oci-filters-applied"]],
-      ["false", undefined, undefined],
+      [`${emptyList}\n`, undefined, undefined],
     );
     const upstream = `/v2/hub/team/app/referrers/${digest}?artifactType=a%2Fb%2Bc`;
     deepEqual(asked.splice(0), [upstream, `${upstream}&last=1`]);
@@ -80,11 +83,12 @@ test("a 404 and a challenge are passed on, and a list that would be cut short fa
   respond = ({ headers }, response) =>
     void response
       .writeHead(headers.authorization === "Basic bWU6c2VjcmV0" ? 200 : 401, challenge)
-      .end();
+      .end(emptyList);
   equal((await get(url)).headers["www-authenticate"], challenge["www-authenticate"]);
   equal((await get(url, { headers: { authorization: "Basic bWU6c2VjcmV0" } })).status, 200);
 
-  respond = (_, response) => void response.writeHead(200, { link: '</page/2>; rel="next"' }).end();
+  respond = (_, response) =>
+    void response.writeHead(200, { link: '</page/2>; rel="next"' }).end(emptyList);
   equal((await get(url)).status, 502);
   respond = (_, response) => void response.end(Buffer.alloc(manifestBytesMax + 1));
   equal((await get(url)).status, 502);

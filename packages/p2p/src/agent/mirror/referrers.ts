@@ -4,7 +4,6 @@
 
 import { ok, type Result } from "@sampan/env";
 import { askForReferrers } from "../../source/referrers.ts";
-import { declinedText } from "../../source/refusals.ts";
 import type { FoundReferrers, ReferrersRequest, Refusal } from "../../source/source.ts";
 import { credentialOf } from "../access/logins.ts";
 import type { Routes } from "../access/token-routes.ts";
@@ -41,7 +40,7 @@ async function find(
   signal: AbortSignal,
 ): Promise<Result<FoundReferrers, Refusal>> {
   const answer = await supernodes.referrers(wanted, signal);
-  if (answer === null || (!answer.ok && answer.error.message.includes(declinedText.tooLarge))) {
+  if (answer === null || (!answer.ok && answer.error.cause === "too-large")) {
     return await askForReferrers(source, wanted, signal);
   }
   // Copy the content, so that the result does not depend on the frame's buffer.

@@ -5,6 +5,7 @@ import { type Env, err, ok, type Result } from "@sampan/env";
 import { unlessAborted } from "@sampan/env/async";
 import { rankByRendezvous } from "../../core/index.ts";
 import type { ManifestRequest, ReferrersRequest, Refusal } from "../../source/source.ts";
+import { refusalFromWire } from "../../source/wire-refusals.ts";
 import type { Feature } from "../../wire/features.ts";
 import { type Link, rendezvousName } from "../../wire/link.ts";
 import type { BlobRequest, Message, MessageOf } from "../../wire/messages.ts";
@@ -113,7 +114,7 @@ export function createSupernodes(
         const { message, retryAfterMs, status } = reply;
         return err({ status, challenge: null, message, retryAfterMs });
       }
-      if (reply?.type === "refused") return err(refusalOf(reply));
+      if (reply?.type === "refused") return err(refusalFromWire(reply));
       if (reply?.type !== about.expected) continue;
       about.onAnswer?.(link);
       return ok(reply as MessageOf<Type>);
@@ -242,7 +243,3 @@ const lateRefusal: Refusal = {
   challenge: null,
   message: "timeout: the supernode is still waiting for the upstream registry",
 };
-
-function refusalOf({ status, challenge, message }: MessageOf<"refused">): Refusal {
-  return { status, challenge: challenge === "" ? null : challenge, message };
-}

@@ -18,9 +18,10 @@ import type { Trust } from "../../identity/identity.ts";
 import type { PrivateContent } from "../../source/private-content.ts";
 import type { UnsentPulls } from "../../source/pull-reports.ts";
 import { askForReferrers } from "../../source/referrers.ts";
-import { declinedText } from "../../source/refusals.ts";
+import { sourceFailure } from "../../source/refusals.ts";
 import { isLoopbackName } from "../../source/registry-location.ts";
 import type { FoundBlob, Refusal, Source } from "../../source/source.ts";
+import { refusalToWire } from "../../source/wire-refusals.ts";
 import type { FoundLayer } from "../../wire/image-messages.ts";
 import type { Link } from "../../wire/link.ts";
 import {
@@ -148,8 +149,8 @@ export class AgentRequests {
     if (!isRequest(message)) return;
     const open = this.#open.get(link.node) ?? 0;
     if (open >= requestsMax) {
-      const busy = `${declinedText.busy} ${requestsMax} in flight`;
-      this.#refuse(link, message, { status: 503, challenge: null, message: busy });
+      const busy = `too many requests: this node already has ${requestsMax} in flight`;
+      this.#refuse(link, message, sourceFailure("declined", 503, busy));
       return;
     }
     this.#open.set(link.node, open + 1);
@@ -355,8 +356,8 @@ export class AgentRequests {
     if (!digest.ok)
       throw new IoError("protocol", `${query.registry} returned no valid manifest digest`);
     if ((content?.length ?? 0) > manifestBytesMax) {
-      const large = `${declinedText.tooLarge} (${bytes} bytes); pull it from the upstream registry`;
-      return err({ status: 502, challenge: null, message: large });
+      const large = `the manifest is too large to relay (${bytes} bytes); pull it from the upstream registry`;
+      return err(sourceFailure("too-large", 502, large));
     }
     return ok({
       type: "manifest-found",
@@ -376,21 +377,20 @@ export class AgentRequests {
     if (length <= relayedReferrersBytesMax) {
       return ok({ type: "referrers-found", request: query.request, ...found.value });
     }
-    return err({
-      status: 502,
-      challenge: null,
-      message: `${declinedText.tooLarge} (${length} bytes)`,
-    });
+    return err(sourceFailure("too-large", 502, `the list is too large to relay (${length} bytes)`));
   }
 
   #refuse(link: Link, { request, type }: AgentRequest, refusal: Refusal): void {
     this.#answered.add(1, { about: type, answer: String(refusal.status) });
     const { retryAfterMs, status } = refusal;
-    const reply = { request, status, message: refusal.message.slice(0, messageCharsMax) };
+    const message = refusal.message.slice(0, messageCharsMax);
     const challenge = (refusal.challenge ?? "").slice(0, challengeCharsMax);
     if (retryAfterMs !== undefined && link.supports("delayed")) {
-      link.send({ type: "delayed", ...reply, retryAfterMs });
-    } else link.send({ type: "refused", ...reply, challenge });
+      link.send({ type: "delayed", request, status, message, retryAfterMs });
+    } else {
+      const refused = refusalToWire(link, { ...refusal, challenge, message });
+      link.send({ type: "refused", request, ...refused });
+    }
   }
 }
 
@@ -411,6 +411,6 @@ function hostOf(url: string): string {
 }
 
 function elsewhere(registry: string): Refusal {
-  const message = `the supernode cannot reach ${registry} on the agent's machine; ${declinedText.elsewhere}`;
-  return { status: 502, challenge: null, message };
+  const message = `the supernode cannot reach ${registry} on the agent's machine; pull from it directly`;
+  return sourceFailure("declined", 502, message);
 }
