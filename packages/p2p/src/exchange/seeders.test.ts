@@ -178,3 +178,21 @@ test("a borrowed or changed ticket grants nothing before or after the swarm open
     deepEqual(offered, [true, false, true, false, false]);
   });
 });
+
+for (const hangs of [false, true]) {
+  test(`a first pull waits for members without pieces only if one hangs (${hangs})`, async () => {
+    await play(async (cluster, clock) => {
+      const digest = cluster.source.putBlob("library/app", content);
+      cluster.supernode();
+      for (const member of await connectMany(cluster, digest, 3)) member.enter();
+      const downloader = await connect(cluster, digest, 0);
+      await clock.sleep(3_000);
+      if (hangs) cluster.network.hang("n2:1");
+      const found = downloader.find();
+      await clock.sleep(500);
+      equal(downloader.ticket === noTicket, hangs);
+      await found;
+      ok(downloader.ticket !== noTicket);
+    });
+  });
+}

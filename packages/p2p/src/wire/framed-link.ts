@@ -89,6 +89,9 @@ export class FramedLink implements Link {
   /** True if the peer was active since the timer was set. */
   #wasActive = false;
   #pinged = false;
+  /** The highest numbers sent and echoed. Keepalives use 0. */
+  #lastPing = 0;
+  #lastPong = 0;
   #gathers = false;
   /** Settles when the `data` frame in flight has been written. */
   #part: Promise<boolean> | null = null;
@@ -138,6 +141,12 @@ export class FramedLink implements Link {
   shareClock(): void {
     const nowMs = this.supports("clock") ? this.#clocks.takeReading() : null;
     if (nowMs !== null) this.send({ type: "clock", nowMs });
+  }
+
+  ping(): () => boolean {
+    const number = ++this.#lastPing;
+    this.send({ type: "ping", number });
+    return () => this.#lastPong >= number;
   }
 
   get queuedBytes(): number {
@@ -278,10 +287,11 @@ export class FramedLink implements Link {
     } else if (message.type === "features") this.#onFeatures(message);
     else if (this.#hello === null) this.#onHello(message);
     else if (message.type === "ping") this.send({ type: "pong", number: message.number });
+    else if (message.type === "pong") this.#lastPong = Math.max(this.#lastPong, message.number);
     else if (message.type === "clock") this.#clocks.received(message.nowMs);
     else if (message.type === "certificate") this.#onCertificate(message);
     else if (message.type === "renew" && this.#renew !== null) this.#renew(message);
-    else if (message.type !== "pong") this.#handle?.(message);
+    else this.#handle?.(message);
   }
 
   #onCertificate({ certificate }: MessageOf<"certificate">): void {

@@ -38,6 +38,8 @@ export interface Link {
    * from `handle` is a bug and ends the process.
    */
   receive(handle: (message: Message) => void): void;
+  /** Sends a ping. The result tells whether the peer has answered it, and thus read all earlier messages. */
+  ping?(): () => boolean;
   /** Sends the reason to the peer and closes the link. Idempotent. */
   close(reason: string): void;
   /** Resolves with the reason once the connection is closed. Never rejects. */

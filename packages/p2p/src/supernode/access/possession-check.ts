@@ -112,10 +112,13 @@ export class PossessionCheck {
     const { askMembers, membership } = this.#deps;
     const { have } = membership.held;
     askMembers();
+    // A member without pieces announces nothing, so only the ping shows that it has seen the ticket.
+    const pings = new Map([...membership.neighbours()].map(({ link }) => [link, link.ping?.()]));
     for (let waitedMs = 0; waitedMs < firstPieceMs && have.count === 0; waitedMs += pollMs) {
       await this.#env.clock.sleep(pollMs, this.#signal).catch(() => undefined);
-      const areAllEmpty = [...membership.neighbours()].every((member) => member.have.count === 0);
-      if (areAllEmpty && waitedMs >= haveMs) return false;
+      const members = [...membership.neighbours()];
+      if (members.some((member) => member.have.count > 0)) continue;
+      if (waitedMs >= haveMs || members.every(({ link }) => pings.get(link)?.())) return false;
     }
     return have.count > 0;
   }
