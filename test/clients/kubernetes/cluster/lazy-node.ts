@@ -1,6 +1,7 @@
 // A node for lazy pulls, with containerd 2, stargz-snapshotter and an agent. A shell script stands in for
 // systemd. The kubelet has only a node's permissions.
 
+import { existsSync } from "node:fs";
 import { readFile, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { type Daemon, run, startDaemon } from "../../../harness/command.ts";
@@ -41,13 +42,16 @@ export async function startLazyNode(
       "no_background_fetch = true\n[blob]\nvalid_interval = 1\n",
   });
   const onNode = (...command: string[]) => runOnNode(files, name, command);
+  // The node runs while this file exists.
+  const power = join(files.node(name), "power");
   let machine: Daemon | undefined;
   const boot = async (): Promise<void> => {
     await bootNode(files, lazyNode, (_, command, args) => {
       machine = startDaemon(command, args, { logFile: files.log(name) });
       return machine;
     });
-    await waitFor("the node to boot", () => onNode("ls", "/run/booted"));
+    // A command that entered the namespaces too early would become their first process.
+    await waitFor("the node to boot", () => existsSync(power));
   };
   const restart = async (...services: LazyService[]): Promise<void> => {
     const pids = `$(cat ${services.map((each) => `/run/${each}.pid`).join(" ")})`;
@@ -80,7 +84,7 @@ export async function startLazyNode(
     },
     log: (service) => readFile(join(files.node(name), "log", `${service}.log`), "utf8"),
     async reboot() {
-      await onNode("rm", "/run/booted");
+      await rm(power);
       await waitFor("the node to stop", () => machine?.isRunning() === false);
       await boot();
     },
@@ -112,7 +116,7 @@ agent() {
   [ ! -d $SAMPAN_DATA ] || exec ${sampan} serve agent
   exec ${sampan} agent join ${supernodeAddress} --token ${shellWords([token])}
 }
-touch /run/booted
+touch power
 supervise stargz ${shellWords([stargzProgram("containerd-stargz-grpc")])}
 until [ -S ${snapshotterSocket} ]; do sleep 0.1; done
 supervise containerd containerd
@@ -120,7 +124,7 @@ supervise kubelet ${kubeletCommand(lazyNode, "/etc/kubelet.conf")} \\
   --image-service-endpoint=unix://${snapshotterSocket}
 supervise agent agent
 supervise watch-layers ${sampan} agent watch-layers
-while [ -e /run/booted ]; do sleep 1; done
+while [ -e power ]; do sleep 1; done
 `;
 }
 
