@@ -29,8 +29,7 @@ export interface Allowed {
   /** A keyed hash of the credential, the repository and the host that has answered. */
   readonly login: string;
   readonly digest: Digest;
-  /** When the registry was asked, as an age and on the sender's wall clock. */
-  readonly agoMs: number;
+  /** When the registry was asked, at the earliest, on the receiver's monotonic clock. */
   readonly atMs: number;
 }
 
@@ -53,6 +52,8 @@ export type ImageMessage =
   | { readonly type: "share-permissions" }
   /** Acknowledges one of them. */
   | { readonly type: "permission-received" }
+  /** The receiver's monotonic time, which it sends at intervals. */
+  | { readonly type: "receiver-time"; readonly nowMs: number }
   /** A tag has resolved to this manifest. The flags are those of `FoundManifest`. */
   | (Allowed & {
       readonly type: "manifest-allowed";
@@ -71,7 +72,7 @@ export type ImageMessage =
 const name = text(nameBytesMax);
 const digests = list(digest, imageLayersMax);
 const layer = record<FoundLayer>({ digest, bytes: u48, ticket, validMs: u32 });
-const allowed = { registry: name, login: name, digest, agoMs: u48, atMs: u48 };
+const allowed = { registry: name, login: name, digest, atMs: u48 };
 
 export const imageForms: Forms<ImageMessage> = {
   "find-image": form(170, { request, registry: name, repository: name, credential, digests }),
@@ -86,4 +87,5 @@ export const imageForms: Forms<ImageMessage> = {
   }),
   "image-allowed": form(174, { ...allowed, config: digest, layers: digests }),
   "permission-received": form(175, {}),
+  "receiver-time": form(176, { nowMs: u48 }),
 };

@@ -2,7 +2,7 @@
 // elect a reader for each layer and copy the layer from each other with `read-held`.
 
 import type { Digest } from "@sampan/oci/model";
-import { bytes, digest, flag, list, type NodeId, nodeId, text, u48 } from "./fields.ts";
+import { bytes, digest, flag, list, type NodeId, nodeId, record, text, u48 } from "./fields.ts";
 import { type Forms, form, nameBytesMax, type RequestNumber, request } from "./forms.ts";
 
 /** A layer as the requester's registry describes it. */
@@ -12,6 +12,7 @@ export interface LayerName {
   readonly bytes: number;
 }
 
+type Asker = { readonly node: NodeId; readonly address: string; readonly zone: string };
 type Numbered = { readonly request: RequestNumber };
 
 export type StandbyMessage =
@@ -26,6 +27,8 @@ export type StandbyMessage =
       readonly stage: string;
       readonly path: readonly NodeId[];
       readonly progress: number;
+      /** With an empty stage: other neighbours that have asked for the layer. */
+      readonly askers: readonly Asker[];
     })
   | ({ readonly type: "ask-challenge" } & Numbered & LayerName)
   /** The seed is empty if the agent cannot send the layer now. */
@@ -34,8 +37,10 @@ export type StandbyMessage =
   | ({ readonly type: "access-verdict"; readonly isGranted: boolean } & Numbered);
 
 export const evictedMax = 16_384;
+export const askersMax = 2;
 
 const layer = { request, registry: text(nameBytesMax), digest, bytes: u48 };
+const asker = record<Asker>({ node: nodeId, address: text(300), zone: text(nameBytesMax) });
 const hash = bytes(32);
 /** This is above the limit in core/reader-election.ts, which a later release can therefore raise. */
 const pathMax = 32;
@@ -48,6 +53,7 @@ export const standbyForms: Forms<StandbyMessage> = {
     stage: text(16),
     path: list(nodeId, pathMax),
     progress: u48,
+    askers: list(asker, askersMax),
   }),
   "ask-challenge": form(183, layer),
   "layer-challenge": form(184, { request, seed: hash }),

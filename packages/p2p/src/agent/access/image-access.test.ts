@@ -24,6 +24,8 @@ interface Setup {
   readonly without?: Feature;
   readonly isSampan?: boolean;
   readonly hasIndex?: boolean;
+  /** The two bytes of the configuration. */
+  readonly config?: string;
 }
 
 class Scene {
@@ -45,11 +47,11 @@ class Scene {
 
   constructor(
     cluster: VirtualCluster,
-    { hasIndex, isSampan = false, supernodes = 1, without }: Setup,
+    { config = "v1", hasIndex, isSampan = false, supernodes = 1, without }: Setup,
   ) {
     this.cluster = cluster;
     const { network, source } = cluster;
-    this.config = source.putBlob(repository, Buffer.from("{}"));
+    this.config = source.putBlob(repository, Buffer.from(config));
     this.layers = [1, 2, 3, 4].map((fill) =>
       source.putBlob(repository, Buffer.alloc(layerBytes, fill)),
     );
@@ -329,15 +331,29 @@ scenario("an unused ticket outlasts its swarm, but not a refusal", {}, async (sc
 });
 
 scenario(
-  "a delayed permission neither stops a pull nor lasts longer",
+  "a delayed permission neither stops a pull nor lasts longer, whatever the wall clocks say",
   { supernodes: 3 },
   async (scene, clock) => {
     scene.sharingMs = 50_000;
     const agent = await scene.pull("revoked");
+    for (const name of ["s1", "s2", "s3"]) scene.cluster.jumpWallClock(name, -50_000);
     scene.statusOf = (token) => (token === "revoked" ? 401 : 200);
     scene.sharingMs = 0;
     await clock.sleep(60_000);
     await scene.pull("other");
     deepEqual(await scene.read(agent, "revoked"), [401]);
+  },
+);
+
+scenario(
+  "the empty configuration, which other artifacts share, renews no permission",
+  { config: "{}" },
+  async (scene, clock) => {
+    const agent = await scene.resolve("revoked");
+    scene.statusOf = (token, subject) =>
+      token === "revoked" && subject !== scene.config ? 403 : 200;
+    await clock.sleep(60_000);
+    await scene.pull("other");
+    deepEqual(await scene.read(agent, "revoked", scene.layers), [403]);
   },
 );

@@ -20,7 +20,7 @@ import {
   type StoredState,
   step,
 } from "../../core/blob-state.ts";
-import type { PieceIndex } from "../../core/index.ts";
+import type { PieceIndex, PieceRun } from "../../core/index.ts";
 import type { Membership } from "../../exchange/exchange.ts";
 import { ticketRenewalMs } from "../../identity/identity.ts";
 import type { BlobRequest } from "../../wire/messages.ts";
@@ -33,6 +33,11 @@ const repairsMax = 3;
 export interface ReadRange {
   readonly start: number;
   readonly end: number;
+}
+
+/** A reader waits for the first of these pieces, and needs the others next. */
+interface Awaited extends PieceRun {
+  readonly isClosedRange: boolean;
 }
 
 export interface DownloadOwner {
@@ -56,6 +61,7 @@ export class Download {
   readonly #env: Env;
   readonly #owner: DownloadOwner;
   readonly #stalls: StallWatch;
+  readonly #awaited = new Set<Awaited>();
   #state: BlobState;
   /** This has a credential, so it is no part of the state. */
   #wanted: BlobRequest | null = null;
@@ -157,6 +163,11 @@ export class Download {
 
   get readers(): number {
     return this.#state.readers;
+  }
+
+  /** The longest wait comes first. */
+  get awaited(): Iterable<Awaited> {
+    return this.#awaited;
   }
 
   /** The monotonic time at which the last read ended. */
@@ -267,11 +278,13 @@ export class Download {
     this.dispatch({ type: "ticket", ticket, renewAtMs, hasSupernode: this.#owner.hasSupernode() });
   }
 
-  /** Waits until all pieces of a range are stored. Throws like `read`. */
+  /** Waits until all pieces of a closed range are stored. Throws like `read`. */
   async fetch({ start, end }: ReadRange, stallMs: number, signal: AbortSignal): Promise<void> {
     const { bytes, have } = this.membership.held;
-    for (let piece = pieceIndexAt(bytes, start); piece <= pieceIndexAt(bytes, end - 1); piece++) {
-      if (!have.has(piece)) await this.#wait(piece, stallMs, signal);
+    const last = pieceIndexAt(bytes, end - 1);
+    for (let first = pieceIndexAt(bytes, start); first <= last; first++) {
+      if (have.has(first)) continue;
+      await this.#wait({ first, count: last - first + 1, isClosedRange: true }, stallMs, signal);
     }
   }
 
@@ -288,7 +301,8 @@ export class Download {
     const { held } = this.membership;
     const piece = pieceIndexAt(held.bytes, range.start);
     for (let repairs = 0; ; repairs++) {
-      if (!held.have.has(piece)) await this.#wait(piece, given.stallMs, signal);
+      if (!held.have.has(piece))
+        await this.#wait({ first: piece, count: 1, isClosedRange: false }, given.stallMs, signal);
       const end = this.#readyEnd(piece, Math.min(range.end, range.start + given.into.length));
       try {
         return await held.read(range.start, end, given.into);
@@ -313,12 +327,11 @@ export class Download {
     return Math.min(pieceRange(bytes, last).end, end);
   }
 
-  #wait(piece: PieceIndex, stallMs: number, signal: AbortSignal): Promise<void> {
-    return this.#stalls.unlessStalled(
-      (until) => this.membership.wait(piece, until),
-      stallMs,
-      signal,
-    );
+  #wait(run: Awaited, stallMs: number, signal: AbortSignal): Promise<void> {
+    this.#awaited.add(run);
+    return this.#stalls
+      .unlessStalled((until) => this.membership.wait(run.first, until), stallMs, signal)
+      .finally(() => this.#awaited.delete(run));
   }
 
   /** @deprecated Use `verifiedSources`. */

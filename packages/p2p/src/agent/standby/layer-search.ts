@@ -4,11 +4,12 @@
 import { assert, type Env, errorCode, errorMessage, IoError, withAnySignal } from "@sampan/env";
 import { sleepUnlessAborted, unlessAborted } from "@sampan/env/async";
 import { type ByteRange, pieceBytes } from "@sampan/oci/model";
+import type { PieceRun } from "../../core/index.ts";
 import { type LayerStatus, type Pace, ReaderElection, stages } from "../../core/reader-election.ts";
 import type { PieceStore } from "../../pieces/piece-store.ts";
 import type { Source } from "../../source/source.ts";
 import type { Link } from "../../wire/link.ts";
-import type { BlobRequest, NodeId } from "../../wire/messages.ts";
+import type { BlobRequest, MessageOf, NodeId } from "../../wire/messages.ts";
 import type { LayerName } from "../../wire/standby-messages.ts";
 import type { Download } from "../downloads/download.ts";
 import type { Supernodes } from "../supernodes/supernodes.ts";
@@ -25,13 +26,19 @@ export interface LayerSearchDeps extends LayerCopyDeps {
   readonly supernodes: Pick<Supernodes, "reachable" | "mayRecover">;
 }
 
+/** Null if the neighbour has not responded. */
+type StatusReply = MessageOf<"layer-status"> | null;
+
 /** The pause between rounds is a share of the time waited, within these limits. */
 const roundPause = { share: 0.05, minMs: 100, maxMs: 500 };
-/** A node without links waits this long for former neighbours. */
+/** The wait for links to former neighbours, or to nodes that neighbours have named. */
 const dialMs = 500;
 /** A supernode that has paused within a layer will read the rest anyway, so it gets this long. */
 const resumeMs = 5_000;
 const checkMs = 500;
+const rangeCheckMs = 100;
+/** A search dials at most this many of the nodes that its neighbours name. */
+const introducedMax = 4;
 const probe = { firstMs: 2_000, everyMs: 20_000 };
 /** One piece can arrive much faster than a whole image would, so no more is expected of a node. */
 const nodeBytesPerMsMax = 20_000;
@@ -42,6 +49,7 @@ export class LayerSearch {
   readonly #download: Download;
   readonly #name: LayerName;
   readonly #election: ReaderElection<NodeId>;
+  readonly #introduced = new Set<NodeId>();
   #copy: { readonly from: NodeId; readonly stop: AbortController; bytes: number } | null = null;
   #probedBytesPerMs: number | null = null;
   #hasRanges = false;
@@ -82,7 +90,12 @@ export class LayerSearch {
   async run(signal: AbortSignal): Promise<void> {
     const ended = new AbortController();
     await withAnySignal([signal, ended.signal], (until) =>
-      Promise.race([this.#elect(until), this.#watch(until), this.#probe(until)]).finally(() => {
+      Promise.race([
+        this.#elect(until),
+        this.#watch(until),
+        this.#probe(until),
+        this.#supplyRanges(until),
+      ]).finally(() => {
         this.#stage = "ended";
         ended.abort();
       }),
@@ -103,7 +116,14 @@ export class LayerSearch {
     while (!this.#download.membership.held.have.isFull) {
       const { links } = neighbours;
       if (links.length === 0) return;
-      const statuses = (await Promise.all(links.map((link) => this.#askStatus(link)))).flat();
+      const replies = await Promise.all(
+        links.map((link) => this.#deps.requests.ask(link, "ask-layer", this.#name)),
+      );
+      const statuses = links.flatMap((link, index) => statusOf(link, replies[index] ?? null));
+      if (statuses.every(({ stage }) => stage === "candidate") && this.#dialAskers(replies)) {
+        await clock.sleep(dialMs, signal);
+        continue;
+      }
       this.#hasCompany ||= statuses.length > 0;
       if (this.#hasCompany && !(await this.#canProve(signal))) return;
       const decision = this.#election.round(statuses, this.#pace());
@@ -140,7 +160,7 @@ export class LayerSearch {
   }
 
   /**
-   * Reads the next piece from the registry now and then. This tells a slow neighbour from a slow registry,
+   * Now and then, reads the piece that a client waits for. This tells a slow neighbour from a slow registry,
    * and feeds the container runtime, which cancels a pull that receives nothing.
    */
   async #probe(signal: AbortSignal): Promise<void> {
@@ -149,14 +169,29 @@ export class LayerSearch {
     await clock.sleep(probe.firstMs, signal);
     while (!have.isFull) {
       const startedAt = clock.monotonic();
-      const run = { first: have.firstMissing(), count: 1 };
-      // A registry that is failing is no reason to give up on the neighbours.
-      await this.#deps.downloads
-        .readSource(this.#download.membership, run, signal)
-        .catch(() => undefined);
-      this.#probedBytesPerMs = pieceBytes(bytes) / (clock.monotonic() - startedAt);
+      const awaited = [...this.#download.awaited].find(({ first }) => !have.has(first));
+      const first = awaited?.first ?? have.firstMissing();
+      if (await this.#readRegistry({ first, count: 1 }, signal))
+        this.#probedBytesPerMs = pieceBytes(bytes) / (clock.monotonic() - startedAt);
       await clock.sleep(probe.everyMs, signal);
     }
+  }
+
+  /** Reads closed ranges from the registry, because a running container cannot wait for the whole layer. */
+  async #supplyRanges(signal: AbortSignal): Promise<void> {
+    while (!signal.aborted) {
+      const runs = [...this.#download.awaited].filter(({ isClosedRange }) => isClosedRange);
+      const outcomes = await Promise.all(runs.map((run) => this.#readRegistry(run, signal)));
+      await this.#env.clock.sleep(outcomes.includes(false) ? probe.firstMs : rangeCheckMs, signal);
+    }
+  }
+
+  /** Returns false if the registry fails, which is no reason to give up on the neighbours. */
+  #readRegistry(run: PieceRun, signal: AbortSignal): Promise<boolean> {
+    return this.#deps.downloads.readSource(this.#download.membership, run, signal).then(
+      () => true,
+      () => false,
+    );
   }
 
   /** The latest client request. Its credential goes only to the registry. */
@@ -174,11 +209,18 @@ export class LayerSearch {
     return { now: this.#env.clock.monotonic(), ownBytesPerMs };
   }
 
-  async #askStatus(link: Link): Promise<LayerStatus<NodeId>[]> {
-    const status = await this.#deps.requests.ask(link, "ask-layer", this.#name);
-    const stage = stages.find((one) => one === status?.stage);
-    if (status === null || stage === undefined || status.path.at(-1) !== link.node) return [];
-    return [{ stage, path: status.path, progress: status.progress }];
+  /** Dials other nodes that have asked the neighbours for the layer. Returns false if none is new. */
+  #dialAskers(replies: readonly StatusReply[]): boolean {
+    const { neighbours } = this.#deps;
+    const known = new Set([...this.#introduced, ...neighbours.links.map(({ node }) => node)]);
+    const named = replies.flatMap((reply) => reply?.askers ?? []);
+    const askers = [...new Map(named.map((asker) => [asker.node, asker])).values()]
+      .filter(({ node }) => !known.has(node) && neighbours.accepts(node))
+      .slice(0, introducedMax - this.#introduced.size);
+    if (askers.length === 0) return false;
+    for (const { node } of askers) this.#introduced.add(node);
+    this.#download.membership.addPeers(askers);
+    return true;
   }
 
   /** A registry without range requests would send several copies of the layer for one proof. */
@@ -236,4 +278,11 @@ export class LayerSearch {
     for await (const chunk of read.value) chunks.push(Buffer.from(chunk));
     return Buffer.concat(chunks);
   }
+}
+
+/** Returns the reply's status, unless it has none or an invalid one. */
+function statusOf({ node }: Link, reply: StatusReply): LayerStatus<NodeId>[] {
+  const stage = stages.find((one) => one === reply?.stage);
+  if (reply === null || stage === undefined || reply.path.at(-1) !== node) return [];
+  return [{ stage, path: reply.path, progress: reply.progress }];
 }

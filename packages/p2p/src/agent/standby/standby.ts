@@ -11,6 +11,7 @@ import { type Env, errorMessage, IoError } from "@sampan/env";
 import { piecesOf } from "../../core/runs.ts";
 import type { ExchangeDeps } from "../../exchange/exchange.ts";
 import type { HeldBlob } from "../../pieces/piece-store.ts";
+import { isLoopbackName } from "../../source/registry-location.ts";
 import { isFileId } from "../../wire/file-id.ts";
 import type { Link } from "../../wire/link.ts";
 import { inlineBytesMax, type Message, type MessageOf, type NodeId } from "../../wire/messages.ts";
@@ -20,6 +21,7 @@ import { LayerGrants } from "./layer-grants.ts";
 import { LayerSearch, type LayerSearchDeps } from "./layer-search.ts";
 import { NeighbourRequests } from "./neighbour-requests.ts";
 import { Neighbours, type NeighboursDeps } from "./neighbours.ts";
+import { RecentAskers } from "./recent-askers.ts";
 
 export type StandbyDeps = NeighboursDeps &
   Omit<LayerSearchDeps, "node" | "neighbours" | "requests">;
@@ -34,6 +36,7 @@ export class Standby {
   readonly #deps: StandbyDeps & LayerSearchDeps;
   readonly #searches = new WeakMap<HeldBlob, RunningSearch>();
   readonly #grants = new WeakMap<HeldBlob, LayerGrants>();
+  readonly #askers: RecentAskers;
 
   constructor(env: Env, deps: StandbyDeps) {
     this.#env = env;
@@ -41,6 +44,7 @@ export class Standby {
     const { node = "" as NodeId } = deps.exchange;
     const requests = new NeighbourRequests(env.clock);
     this.#deps = { ...deps, node, requests, neighbours: new Neighbours(env.clock, deps) };
+    this.#askers = new RecentAskers(env.clock, this.#deps.neighbours);
   }
 
   run(signal: AbortSignal): Promise<void> {
@@ -113,7 +117,10 @@ export class Standby {
           ? this.#grantsOf(held)?.statusFor(link.node)
           : held && this.#searches.get(held)?.search.report();
         const { stage = "", path = [], progress = 0 } = status ?? {};
-        link.send({ type: "layer-status", request: message.request, stage, path, progress });
+        const isBystander = !status && this.#mayAsk(link, message);
+        const askers = isBystander ? this.#askers.introduce(link, message) : [];
+        const { request } = message;
+        link.send({ type: "layer-status", request, stage, path, progress, askers });
         return true;
       }
       case "ask-challenge": {
@@ -139,13 +146,20 @@ export class Standby {
     link.send({ type: "access-verdict", request: message.request, isGranted });
   }
 
-  /** A client of another registry can neither delay this registry's clients nor try to guess a proof. */
-  #heldFor({ node }: Link, { bytes, digest, registry }: LayerName): HeldBlob | null {
-    const download = this.#deps.downloads.find(digest);
-    if (download?.bytes !== bytes || !this.#deps.neighbours.accepts(node)) return null;
-    // After a restart, the registry of a cached layer is unknown.
-    const { membership, verifiedSources } = download;
-    return verifiedSources.size === 0 || verifiedSources.has(registry) ? membership.held : null;
+  /**
+   * A client of another registry can neither delay this registry's clients nor try to guess a proof. After a
+   * restart, the registry of a cached layer is unknown until a local client has read it.
+   */
+  #heldFor(link: Link, name: LayerName): HeldBlob | null {
+    const download = this.#deps.downloads.find(name.digest);
+    if (download?.bytes !== name.bytes || !this.#mayAsk(link, name)) return null;
+    return download.verifiedSources.has(name.registry) ? download.membership.held : null;
+  }
+
+  /** On another machine, a loopback name means another registry. */
+  #mayAsk({ address, node }: Link, { registry }: LayerName): boolean {
+    const isSameRegistry = !isLoopbackName(registry) || isLoopbackName(address);
+    return isSameRegistry && this.#deps.neighbours.accepts(node);
   }
 
   #grantsOf(held: HeldBlob | null): LayerGrants | null {

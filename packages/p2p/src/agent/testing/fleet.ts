@@ -2,7 +2,7 @@
 
 import { type Clock, ok } from "@sampan/env";
 import type { Digest } from "@sampan/oci/model";
-import { createMemoryPieces } from "../../pieces/index.ts";
+import { createMemoryPieces, type MemoryPieces } from "../../pieces/index.ts";
 import type { Source } from "../../source/index.ts";
 import type { ControlMessage } from "../../wire/codec.ts";
 import { allFeatures, type Feature } from "../../wire/features.ts";
@@ -27,6 +27,7 @@ export class FleetNode {
   readonly #cluster: VirtualCluster;
   #running: Partial<ReturnType<typeof runAgent>> = {};
   #known: KnownNodes = { neighbours: [], evictions: [] };
+  #store: MemoryPieces | undefined;
   #pause: Promise<void> | null = null;
 
   constructor(cluster: VirtualCluster, name: string) {
@@ -44,9 +45,11 @@ export class FleetNode {
     this.#running = runSupernode(this.#cluster.world.env, { ...this.#parts(), evicted }, settings);
   }
 
-  startAgent(): void {
+  startAgent({ keepsCache = false } = {}): void {
     const { supernodes, world } = this.#cluster;
-    const store = createMemoryPieces(world.env, { bytesMax: this.cacheBytes });
+    const kept = keepsCache ? this.#store?.restart() : undefined;
+    const store = kept ?? createMemoryPieces(world.env, { bytesMax: this.cacheBytes });
+    this.#store = store;
     const save = (known: KnownNodes): void => {
       this.#known = known;
     };

@@ -9,7 +9,7 @@ import { createHmac } from "node:crypto";
 import { type Env, errorMessage } from "@sampan/env";
 import { sleepUnlessAborted, waitAtMost } from "@sampan/env/async";
 import { BoundedCache } from "@sampan/env/cache";
-import { type Digest, parseDigest } from "@sampan/oci/model";
+import { computeDigest, type Digest, parseDigest } from "@sampan/oci/model";
 import type { Signer } from "../../identity/identity.ts";
 import { imageBlobsOf } from "../../source/image-blobs.ts";
 import { type Upstream, upstreamHost } from "../../source/registry-location.ts";
@@ -24,7 +24,7 @@ import type { Siblings } from "./siblings.ts";
 export interface ImagePermissionsDeps {
   readonly source: Pick<Source, "find" | "epochOf">;
   readonly signer: Pick<Signer, "keyedHash">;
-  readonly siblings: Pick<Siblings, "hold" | "rank" | "send">;
+  readonly siblings: Pick<Siblings, "accept" | "rank" | "send">;
   readonly upstreams: readonly Upstream[];
 }
 
@@ -55,6 +55,8 @@ const checkMs = 5_000;
 /** A permission expires on all supernodes at once. They take turns, so that the first one renews it. */
 const turnMs = 100;
 const turnsMax = 4;
+/** Many artifacts have one of these configurations, so access to it does not renew a permission. */
+const emptyConfigs = ["", "{}"].map((content) => computeDigest(Buffer.from(content)));
 
 export class ImagePermissions {
   readonly #env: Env;
@@ -99,7 +101,7 @@ export class ImagePermissions {
       type: "manifest-allowed",
       ...login,
       ...facts,
-      ...this.#dateOf(askedAt),
+      atMs: askedAt,
     });
   }
 
@@ -124,12 +126,8 @@ export class ImagePermissions {
     for (const pull of this.#pulls.get(this.#keyOf(this.#loginOf(caller))) ?? []) {
       const image = this.#images.get(`${caller.registry} ${pull.digest}`);
       if (image === undefined || !(image.config === blob || image.layers.includes(blob))) continue;
-      await this.#refresh(
-        caller,
-        pull,
-        image,
-        Math.min(this.#deps.siblings.rank, turnsMax) * turnMs,
-      );
+      const delayMs = Math.min(this.#deps.siblings.rank, turnsMax) * turnMs;
+      if (!emptyConfigs.includes(image.config)) await this.#refresh(caller, pull, image, delayMs);
       return this.#isFresh(pull) ? { ...image, askedAt: pull.askedAt } : null;
     }
     return null;
@@ -143,7 +141,7 @@ export class ImagePermissions {
   /** Handles a message. Returns false if it is not another supernode's about permissions. */
   take(link: Link, message: Message): boolean {
     if (link.role !== "supernode") return false;
-    if (message.type === "share-permissions") void this.#deps.siblings.hold(link);
+    if (message.type === "share-permissions") void this.#deps.siblings.accept(link);
     else if (message.type === "image-allowed") {
       const { config, digest, layers } = message;
       const pull = this.#keepPull(message, { config, digest, layers });
@@ -199,7 +197,7 @@ export class ImagePermissions {
       type: "image-allowed",
       ...login,
       ...image,
-      ...this.#dateOf(askedAt),
+      atMs: askedAt,
     });
   }
 
@@ -223,15 +221,8 @@ export class ImagePermissions {
     return this.#env.clock.monotonic() - askedAt < blobAllowedMs;
   }
 
-  #dateOf(askedAt: number): Pick<Allowed, "agoMs" | "atMs"> {
-    const agoMs = Math.ceil(this.#env.clock.monotonic() - askedAt);
-    return { agoMs, atMs: Math.max(Math.floor(this.#env.clock.now()) - agoMs, 0) };
-  }
-
-  /** The age omits the message's delay, and the wall clocks may differ, so the older result counts. */
-  #askedAtOf({ agoMs, atMs }: Allowed): number {
-    const { clock } = this.#env;
-    return clock.monotonic() - Math.max(agoMs, clock.now() - atMs);
+  #askedAtOf({ atMs }: Allowed): number {
+    return Math.min(atMs, this.#env.clock.monotonic());
   }
 
   /** Supernodes that read a registry from different hosts get different hashes, and share nothing. */

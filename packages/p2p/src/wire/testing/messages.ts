@@ -11,7 +11,7 @@ const digest = parsed.value;
 const node = "00112233445566778899aabbccddeeff" as NodeId;
 const bytes = Uint8Array.of(1, 2, 3);
 const channel = 7;
-const allowed = { registry: "registry.example", login: "hash", digest, agoMs: 12, atMs: 2 ** 41 };
+const allowed = { registry: "registry.example", login: "hash", digest, atMs: 2 ** 41 };
 const request = 4_000_000_000;
 const piece = 399;
 const authorization = { credential: "Bearer é\u{1f6a3}" };
@@ -28,7 +28,14 @@ export const sampleMessages: { readonly [Type in MessageType]: MessageOf<Type> }
   evicted: { type: "evicted", nodes: [node] },
   withdraw: { type: "withdraw", request },
   "ask-layer": { type: "ask-layer", request, registry: "ghcr.io", digest, bytes: 9 },
-  "layer-status": { type: "layer-status", request, stage: "working", path: [node], progress: 4 },
+  "layer-status": {
+    type: "layer-status",
+    request,
+    stage: "working",
+    path: [node],
+    progress: 4,
+    askers: [{ node, address: "node:4005", zone: "a" }],
+  },
   "ask-challenge": { type: "ask-challenge", request, registry: "ghcr.io", digest, bytes: 9 },
   "layer-challenge": { type: "layer-challenge", request, seed: bytes },
   "prove-access": { type: "prove-access", request, registry: "", digest, bytes: 9, proof: bytes },
@@ -102,6 +109,7 @@ export const sampleMessages: { readonly [Type in MessageType]: MessageOf<Type> }
     layers: [{ digest, bytes: 2 ** 33, ticket: bytes, validMs: 59_000 }],
   },
   "share-permissions": { type: "share-permissions" },
+  "receiver-time": { type: "receiver-time", nowMs: 2 ** 41 },
   "permission-received": { type: "permission-received" },
   "manifest-allowed": {
     type: "manifest-allowed",
