@@ -149,6 +149,20 @@ function scenario(
 const count = (items: readonly string[], wanted: string) =>
   items.filter((item) => item === wanted).length;
 
+scenario(
+  "in a roll-out, a node asks once for layers that nobody has read yet",
+  {},
+  async (scene) => {
+    const [lowest, upper] = [scene.layers.slice(0, 1), scene.layers.slice(1)];
+    for (let number = 1; number < 16; number++)
+      await scene.read(await scene.resolve(`n${number}`), `n${number}`, lowest);
+    const last = await scene.resolve("last");
+    scene.sent.length = 0;
+    for (const layers of [lowest, upper]) deepEqual(await scene.read(last, "last", layers), [200]);
+    deepEqual([count(scene.sent, "find-image"), count(scene.sent, "find")], [1, 0]);
+  },
+);
+
 const costs: readonly [string, Setup, number][] = [
   ["Sampan", { isSampan: true }, 1],
   ["another registry", {}, 2],

@@ -1,6 +1,6 @@
 // Gets the tickets for an image's layers with one request to each supernode, when the client requests
-// the first of them whole. A supernode reads nothing for that request, because the client may have a
-// layer or read it lazily. So it omits the layers that no node has requested, and those get a `find`.
+// the first of them whole. The client may have a layer or read it lazily, so outside a roll-out a supernode
+// omits the layers that no node has requested. Those get a `find`.
 
 import { type Env, ok } from "@sampan/env";
 import { unlessAborted } from "@sampan/env/async";

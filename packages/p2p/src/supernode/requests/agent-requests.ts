@@ -43,6 +43,7 @@ import type { LostAgents } from "../status/lost-agents.ts";
 import type { Swarms } from "../swarms/swarms.ts";
 import { type AllowedBlob, Blobs } from "./blobs.ts";
 import { Manifests } from "./manifests.ts";
+import { RollOuts } from "./roll-outs.ts";
 import { SharedContents } from "./shared-contents.ts";
 
 /** Maximum requests in flight per agent, across all its links. Further ones get a 503. */
@@ -102,6 +103,7 @@ export class AgentRequests {
   readonly #signal: AbortSignal;
   readonly #leases: Leases;
   readonly #blobs: Blobs;
+  readonly #rollOuts: RollOuts;
   readonly #manifests: Manifests;
   readonly #small: SharedContents;
   readonly #open = new Map<NodeId, number>();
@@ -125,6 +127,7 @@ export class AgentRequests {
     this.#leases = new Leases(env, deps, signal);
     const permissions = new Permissions(env, deps.source);
     this.#blobs = new Blobs(env, { ...deps, permissions }, signal);
+    this.#rollOuts = new RollOuts(env, { ...deps, blobs: this.#blobs });
     const manifest: Source["manifest"] = (wanted, until) => {
       const identity = { id: deps.lostAgents.id, lostMs: deps.lostAgents.lostMs() };
       const cache = formatCacheIdentity(identity, env.clock.now());
@@ -261,9 +264,10 @@ export class AgentRequests {
     return ticket.ok ? ok({ ...reply, ticket: ticket.value, content: new Uint8Array() }) : ticket;
   }
 
-  /** Opens no swarm and starts no read, because the client may never request some of the layers. */
+  /** Starts no read outside a roll-out, because the client may never request some of the layers. */
   async #image(link: Link, query: MessageOf<"find-image">): Promise<Reply> {
     const { credential, digests, registry, repository, request } = query;
+    await this.#rollOuts.add(link.node, query);
     const allowed = await this.#blobs.findCached({ credential, registry, repository }, digests);
     const admit = async ({ bytes, digest, until }: AllowedBlob): Promise<FoundLayer[]> => {
       const caller = { credential, digest, registry, repository };
