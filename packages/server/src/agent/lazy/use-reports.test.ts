@@ -37,7 +37,7 @@ test("the layers of running pods are reported under their own names at intervals
   };
   let nowMs = 0;
   const report = createUseReports({
-    clock: { monotonic: () => nowMs, timer: (...given) => env.clock.timer(...given) },
+    clock: { ...env.clock, monotonic: () => nowMs, timer: (...given) => env.clock.timer(...given) },
   });
   const request = "HEAD /v2/team/app/blobs/sha256:1?ns=r.test";
   for (const expected of [[request], [], [request]]) {

@@ -1,7 +1,7 @@
 // Tells the registry which lazy layers running pods have. The snapshotter never asks for a layer that it has
 // fetched in full, yet it needs the layer and its image again after a reboot.
 
-import { type Clock, IoError } from "@sampan/env";
+import { type Env, IoError } from "@sampan/env";
 import { BoundedCache } from "@sampan/env/cache";
 import { createHttpClient } from "@sampan/oci/remote";
 import { keyOf, type Pod, repositoryOf } from "./lazy-node.ts";
@@ -13,9 +13,7 @@ export interface ReportDeps extends Omit<RepairDeps, "node"> {
   readonly agentOf: (registry: string) => string | null;
 }
 
-interface ReportEnv {
-  readonly clock: Pick<Clock, "monotonic" | "timer">;
-}
+type ReportEnv = Pick<Env, "clock">;
 
 interface Use {
   readonly pod: Pod;
