@@ -1,14 +1,13 @@
 // Converts refusals to and from the message `refused`. Nodes without the feature `refusal-cause` express
 // a cause as a phrase in the text. No other file depends on the wording of a refusal.
 
-import type { Link } from "../wire/link.ts";
 import type { MessageOf } from "../wire/messages.ts";
 import { causeOf, causeOfStatus, isCause, type SourceFailure } from "./refusals.ts";
 import type { Refusal, RefusalCause } from "./source.ts";
 
 type Refused = Omit<MessageOf<"refused">, "type" | "request">;
 
-/** The phrases of releases 0.1 to 0.4. The first match decides, and a cause is written as its first phrase. */
+/** The phrases of releases 0.1 to 0.4. For reading and for writing, the first match decides. */
 const phrases: readonly (readonly [RefusalCause, string])[] = [
   ["too-large", "the manifest is too large to relay"],
   ["declined", "pull from it directly"],
@@ -35,7 +34,10 @@ export function refusalFromWire(refused: Refused): SourceFailure {
   };
 }
 
-export function refusalToWire(link: Pick<Link, "supports">, refusal: Refusal): Refused {
+export function refusalToWire(
+  link: { supports(feature: "refusal-cause"): boolean },
+  refusal: Refusal,
+): Refused {
   const { status, message } = refusal;
   const refused = { status, challenge: refusal.challenge ?? "", message };
   const cause = causeOf(refusal);
