@@ -188,11 +188,39 @@ test("every layer is found if each has other holders, and the links then settle"
   fleet.run(12);
   const found = new Set([...agent.links].flatMap(({ blobs }) => [...blobs]));
   assert.equal(found.size, image.length);
-  assert.ok(agent.dials <= neighboursMax + 12, `${agent.dials} dials in 12 s`);
   fleet.run(60);
   const { dials } = agent;
   fleet.run(40);
   assert.equal(agent.dials, dials);
+  assert.ok(dials <= neighboursMax, `${dials} dials`);
+});
+
+test("a long pull of many rare layers has a fixed number of dials, and the next pull has its own", () => {
+  const fleet = new Fleet();
+  for (const at of upTo(240)) fleet.hold(fleet.add([]), at % 40);
+  fleet.run(1);
+  const agent = fleet.add([]);
+  const finds = (layer: number): boolean => {
+    fleet.pull(agent, [layer]);
+    fleet.run(2);
+    return [...agent.links].some(({ blobs }) => blobs.has(layer));
+  };
+  assert.ok(upTo(39).map(finds).slice(0, image.length).every(Boolean));
+  assert.ok(agent.dials <= neighboursMax, `${agent.dials} dials`);
+  fleet.pull(agent, []);
+  fleet.run(5);
+  assert.ok(finds(39));
+});
+
+test("a pull replaces the neighbours that it loses, however many", () => {
+  const rule = new Neighbourhood<number>();
+  for (const node of upTo(2 * neighboursMax)) {
+    const now = node * 1_000;
+    rule.need(0, now);
+    assert.deepEqual(rule.introduced(0, [{ node, distance: 0 }], now), [{ type: "dial", node }]);
+    rule.linked({ node, distance: 0 }, true, now);
+    rule.unlinked(node, now);
+  }
 });
 
 test("idle agents keep a few links, which connect all zones", () => {

@@ -30,6 +30,13 @@ const servingMin = 26;
 const dialsMax = { common: 16, rare: 4 };
 /** A node can dial `neighboursMax` links at once, and then one more in each such interval. */
 const dialEveryMs = 1_000;
+/**
+ * The dials of one pull, not counting links that fail. The reserved ones go singly to blobs without a
+ * holder. After them, a blob comes from the supernode or over inbound links.
+ */
+const pullDials = { max: neighboursMax, reserved: 22 };
+/** On a node that never stops downloading, a new blob begins a new pull after this time. */
+const pullMsMax = 300_000;
 /** Inbound links replace busy ones no more often than this. */
 const replaceEveryMs = 1_000;
 /** An idle node seeks this many links, and keeps as many of those that it dialed. */
@@ -76,6 +83,7 @@ export class Neighbourhood<Node> {
   #replacedAt: Ms = never;
   /** The time by which the past dials are paid for, at one in `dialEveryMs`. */
   #dialsPaidAt: Ms = never;
+  #pull = { beganAt: never, dialed: new Set<NeighbourLink<Node>>() };
 
   /** While this is true, call `tick` every 100 ms. Otherwise once a second is enough. */
   get isDownloading(): boolean {
@@ -85,8 +93,10 @@ export class Neighbourhood<Node> {
   /** The node is downloading this blob. The mesh repeats that with its `seek` action. */
   need(swarm: SwarmNumber, now: Ms): NeighbourhoodAction<Node>[] {
     const answeredAt = now + answerMs.neighbours;
-    if (now - this.#neededAt > needMs) {
-      // A new pull begins. It waits for the neighbours only if they could be enough.
+    const isPullOld = !this.#needs.has(swarm) && now - this.#pull.beganAt > pullMsMax;
+    if (now - this.#neededAt > needMs || isPullOld) {
+      this.#pull = { beganAt: now, dialed: new Set() };
+      // A new pull waits for the neighbours only if they could be enough.
       this.#commonSearch = searchAt(this.#links.size < servingMin ? now : answeredAt);
     }
     this.#neededAt = now;
@@ -115,9 +125,10 @@ export class Neighbourhood<Node> {
     const isNeeded = swarm !== null && this.isDownloading;
     const wanted = isNeeded ? this.#linksWanted(swarm, now) : idleLinks - this.#links.size;
     this.#dialsPaidAt = Math.max(this.#dialsPaidAt, now);
+    const allowed = neighboursMax - Math.ceil((this.#dialsPaidAt - now) / dialEveryMs);
     const unknown = candidates.filter(({ node }) => !this.#links.has(node));
     const actions: NeighbourhoodAction<Node>[] = [];
-    for (const candidate of mostlyNear(unknown, Math.min(wanted, this.#dialsAllowed(now)))) {
+    for (const candidate of mostlyNear(unknown, Math.min(wanted, allowed))) {
       if (this.#links.has(candidate.node)) continue;
       if (isNeeded && this.#links.size === neighboursMax) {
         const worst = this.#leastUseful(now);
@@ -128,7 +139,11 @@ export class Neighbourhood<Node> {
         if (isBusy(worst, now) && this.#fewestHolders(worst) <= holdersKept) break;
         actions.push(this.#close(worst, "replaced"));
       }
-      this.#add(candidate).neededAt = isNeeded ? now : never;
+      const link = this.#add(candidate);
+      if (isNeeded) {
+        link.neededAt = now;
+        this.#pull.dialed.add(link);
+      }
       this.#dialsPaidAt += dialEveryMs;
       actions.push({ type: "dial", node: candidate.node });
     }
@@ -166,6 +181,7 @@ export class Neighbourhood<Node> {
     if (link === undefined) return;
     this.#remove(link);
     // Unreachable nodes must not use up the dials.
+    this.#pull.dialed.delete(link);
     if (!isOpen(link)) this.#dialsPaidAt -= dialEveryMs;
     else if (now - link.openedAt > stableMs) this.#idleSearch = searchAt(now);
   }
@@ -220,6 +236,7 @@ export class Neighbourhood<Node> {
     const isShort = serving < servingMin && now >= this.#commonSearch.nextAt;
     const [first] = [...this.#needs]
       .filter(([swarm, { nextAt }]) => isShort || (now >= nextAt && this.#isRare(swarm, serving)))
+      .filter(([swarm]) => this.#dialsLeftInPull(swarm) > 0)
       .sort(([, a], [, b]) => a.nextAt - b.nextAt);
     if (first === undefined) return [];
     const [swarm, need] = first;
@@ -232,15 +249,13 @@ export class Neighbourhood<Node> {
   #linksWanted(swarm: SwarmNumber, now: Ms): number {
     const serving = this.#serving(now);
     const common = Math.min(servingMin - serving, dialsMax.common);
-    return Math.max(common, this.#isRare(swarm, serving) ? dialsMax.rare : 0);
+    const wanted = Math.max(common, this.#isRare(swarm, serving) ? dialsMax.rare : 0);
+    return Math.min(wanted, this.#dialsLeftInPull(swarm));
   }
 
-  /** The last dials are spent one at a time, so that every blob without a holder gets one. */
-  #dialsAllowed(now: Ms): number {
-    const left = neighboursMax - Math.ceil((this.#dialsPaidAt - now) / dialEveryMs);
-    const lacking = [...this.#needs.keys()].filter((swarm) => !this.#holders.has(swarm));
-    const reserved = Math.min(lacking.length, neighboursMax - servingMin);
-    return Math.max(left - reserved, Math.min(left, 1));
+  #dialsLeftInPull(swarm: SwarmNumber): number {
+    const left = pullDials.max - this.#pull.dialed.size;
+    return Math.max(left - pullDials.reserved, this.#holders.has(swarm) ? 0 : Math.min(left, 1));
   }
 
   /** The number of links that share a current or recent download, or were just dialed for one. */
