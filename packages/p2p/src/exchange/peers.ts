@@ -160,7 +160,9 @@ export class Peers {
 
   /** Announces a new swarm to the supernodes and to the peers that entered it earlier. */
   announce(swarm: Swarm): void {
-    for (const claim of [...this.#claims.of(swarm.held.digest)]) this.#join(swarm, claim);
+    for (const claim of [...this.#claims.of(swarm.held.digest)]) {
+      if (claim.bytes === swarm.held.bytes) this.#join(swarm, claim);
+    }
     this.seeders?.opened(swarm);
     this.announcer.announce(swarm);
   }
@@ -399,6 +401,7 @@ export class Peers {
       peer: peer.number,
       mayReceive,
     });
+    if (mayReceive) this.seeders?.downloaderJoined(swarm, peer);
   }
 
   /** A ticket issued without proof of possession is valid only within the same opening. */

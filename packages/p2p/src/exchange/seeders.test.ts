@@ -27,6 +27,8 @@ async function connect(cluster: VirtualCluster, digest: Digest, number: number, 
     node,
     ticket: noTicket,
     hasSession: false,
+    /** Announced at the start of each session. */
+    pieces: [] as number[],
     received: [] as Message[],
     enter: () =>
       link.send({
@@ -45,6 +47,8 @@ async function connect(cluster: VirtualCluster, digest: Digest, number: number, 
   };
   link.receive((message) => {
     light.received.push(message);
+    if (message.type === "enter" && light.pieces.length > 0)
+      link.send({ type: "have", channel: 1, pieces: light.pieces });
     if (message.type === "found") light.ticket = message.ticket;
     if (message.type === "enter" || message.type === "leave")
       light.hasSession = message.type === "enter";
@@ -196,3 +200,59 @@ for (const hangs of [false, true]) {
     });
   });
 }
+
+test("a stalled supernode tries each parked seeder once, and keeps the one with a missing piece", async () => {
+  await play(async (cluster, clock) => {
+    const { source } = cluster;
+    const digest = source.putBlob("library/app", content);
+    const { read } = source;
+    source.read = (...request) => clock.sleep(20_000).then(() => read(...request));
+    cluster.supernode();
+    const downloader = await connect(cluster, digest, 0);
+    await downloader.find();
+    downloader.enter();
+    const seeders = await connectMany(cluster, digest, 270);
+    const needed = seeders[265];
+    ok(needed !== undefined);
+    needed.pieces = [3];
+    for (const seeder of seeders) seeder.enter();
+    await clock.sleep(6_000);
+    ok(needed.hasSession);
+    const leaves = (): number =>
+      seeders.flatMap(({ received }) => received).filter(({ type }) => type === "leave").length;
+    const before = leaves();
+    await clock.sleep(4_000);
+    equal(leaves(), before);
+  });
+});
+
+test("a parked node that starts to download wakes the seeder in its rack", async () => {
+  await play(async (cluster, clock) => {
+    const digest = cluster.source.putBlob("library/app", content);
+    cluster.supernode();
+    const reader = await connect(cluster, digest, 0, "z/rack30");
+    await reader.find();
+    const { ticket } = reader;
+    reader.ticket = noTicket;
+    const seeders = await connectMany(cluster, digest, 30);
+    for (const node of [...seeders, reader]) node.enter();
+    await clock.sleep(2_000);
+    deepEqual([reader.hasSession, seeders[29]?.hasSession], [false, false]);
+    reader.link.send({ type: "ticket", channel: 1, ticket });
+    await clock.sleep(100);
+    deepEqual([reader.hasSession, seeders[29]?.hasSession], [true, true]);
+  });
+});
+
+test("a node that entered with another size gets no session when the swarm opens", async () => {
+  await play(async (cluster) => {
+    const digest = cluster.source.putBlob("library/app", content);
+    cluster.supernode();
+    const misled = await connect(cluster, digest, 1);
+    const have = PieceSet.full(1).toBytes();
+    misled.link.send({ type: "enter", channel: 1, digest, bytes: 9, ticket: noTicket, have });
+    const downloader = await connect(cluster, digest, 0);
+    await downloader.find();
+    deepEqual([misled.hasSession, downloader.ticket === noTicket], [false, false]);
+  });
+});

@@ -20,6 +20,8 @@ const awakeMin = 24;
 const awakeWhileFetching = 256;
 /** Each downloader wakes this many more, the nearest first. */
 const awakePerDownloader = 2;
+/** A sweep wakes this many more if the supernode has got no piece since the last one. */
+const triedPerSweep = 64;
 /** The sessions that one sweep ends. The tickets of a roll-out expire together. */
 const dismissalsMax = 2_000;
 /** The interval between searches for claims to park, in swarms that are closed here. */
@@ -33,10 +35,19 @@ export interface SeedersDeps {
   readonly leave: (session: PeerSession) => void;
 }
 
+/** A swarm whose downloaders are waiting for pieces that the supernode lacks. */
+interface Fetch {
+  /** The supernode's pieces at the last sweep. */
+  readonly pieces: number;
+  /** The parked seeders that have yet to be woken. Null before the first stall. */
+  untried: Peer[] | null;
+}
+
 export class Seeders {
   readonly index = new SeedIndex<Peer, Digest>();
   readonly #clock: Clock;
   readonly #deps: SeedersDeps;
+  readonly #fetches = new WeakMap<Swarm, Fetch>();
   #parkAt = 0;
 
   constructor(clock: Clock, deps: SeedersDeps) {
@@ -84,19 +95,35 @@ export class Seeders {
       const idle = [...swarm.sessions.values()].filter(
         ({ claim }) => claim !== null && claim.right.endsMs <= now,
       );
+      const downloaders = swarm.sessions.size - idle.length;
       const aim = awakeAim(swarm);
       if (idle.length < aim) this.#wakeSome(swarm, aim - idle.length);
-      const surplus = idle.length - aim - awakePerDownloader * (swarm.sessions.size - idle.length);
-      if (surplus <= 0 || dismissals === 0) continue;
-      idle.sort((a, b) => (a.claim?.have.count ?? 0) - (b.claim?.have.count ?? 0));
-      for (const session of idle.slice(0, Math.min(surplus, dismissals))) {
-        this.#deps.leave(session);
-        dismissals -= 1;
+      const surplus = Math.min(idle.length - aim - awakePerDownloader * downloaders, dismissals);
+      if (surplus > 0) {
+        for (const session of leastUsefulFirst(idle).slice(0, surplus)) this.#deps.leave(session);
+        dismissals -= surplus;
       }
+      if (downloaders > 0 && isFetching(swarm)) this.#tryOthersIfStalled(swarm);
+      else this.#fetches.delete(swarm);
     }
     if (now < this.#parkAt) return;
     this.#parkAt = now + parkEveryMs;
     this.#parkExpired();
+  }
+
+  /** A parked seeder may have the only copy of a piece, and shows its pieces only in a session. */
+  #tryOthersIfStalled(swarm: Swarm): void {
+    const { digest, have } = swarm.held;
+    const fetch = this.#fetches.get(swarm);
+    if (fetch?.pieces !== have.count) {
+      this.#fetches.set(swarm, { pieces: have.count, untried: fetch?.untried ?? null });
+      return;
+    }
+    if (this.index.seederCount(digest) === 0) return;
+    fetch.untried ??= this.index.seeders(digest, Number.POSITIVE_INFINITY);
+    for (const peer of fetch.untried.splice(0, triedPerSweep)) {
+      this.#wake(peer, this.index.takeByBlob(peer, digest));
+    }
   }
 
   #parkExpired(): void {
@@ -135,6 +162,19 @@ export class Seeders {
   }
 }
 
-function awakeAim({ held, isOnDemand }: Swarm): number {
-  return held.proved || held.have.isFull || isOnDemand ? awakeMin : awakeWhileFetching;
+function isFetching({ held, isOnDemand }: Swarm): boolean {
+  return !held.proved && !held.have.isFull && !isOnDemand;
+}
+
+function awakeAim(swarm: Swarm): number {
+  return isFetching(swarm) ? awakeWhileFetching : awakeMin;
+}
+
+/** One piece that the supernode lacks is worth more than all those that it has. */
+function leastUsefulFirst(sessions: readonly PeerSession[]): PeerSession[] {
+  const worth = ({ claim, swarm: { held } }: PeerSession): number => {
+    if (claim === null) return 0;
+    return claim.have.count + (claim.have.hasMoreThan(held.have) ? held.have.length : 0);
+  };
+  return sessions.toSorted((a, b) => worth(a) - worth(b));
 }
