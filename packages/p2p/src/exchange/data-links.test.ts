@@ -16,7 +16,8 @@ import { createTestCluster } from "../identity/testing/test-cluster.ts";
 import { openFilePieces } from "../pieces/files.ts";
 import type { ThreadCommand, ThreadEvent } from "../transfer/thread-messages.ts";
 import { createDialer } from "../wire/tls-link.ts";
-import { dataLinkIdleMs } from "./data-links.ts";
+import { DataLinks, dataLinkIdleMs } from "./data-links.ts";
+import { Peer } from "./peer-session.ts";
 import { startTlsNode, type TlsNodeDeps } from "./testing/tls-node.ts";
 
 const content = Buffer.from(randomBytes(600_000).toString("hex"));
@@ -181,4 +182,41 @@ test("an agent relays a piece in the compressed form that it received", async (c
   assert.equal(mock.callCount(), 1);
   const sent = /outcome="compressed"\} (\d+)/.exec(await real.renderMetrics());
   assert.ok(Number(sent?.[1]) >= 2 * pieceRange(content.length, 0).end);
+});
+
+test("data links take only the places that control links leave", async (context) => {
+  const { env, keys, supernode } = await startSwarm(context);
+  const identity = await keys.agent();
+  const introduction = () => ({ name: "agent", address: "", zone: "" });
+  const link = await createDialer(env, () => identity, introduction).dial(
+    supernode.address,
+    {},
+    signal,
+  );
+  const peer = new Peer(1, link);
+  const counts = { control: 64, dialed: 0 };
+  const identify = () => {
+    counts.dialed += 1;
+    return identity;
+  };
+  const links = new DataLinks(env, {
+    threads: { identity: identify, thresholds },
+    controlLinks: () => counts.control,
+    ban: (_, reason) => assert.fail(reason),
+    onClosed: () => undefined,
+  });
+  context.after(() => links.close());
+  link.receive(({ type }) => type === "data-link-accepted" && links.onAccepted(peer));
+  const load = { bytesPerMs: 1, downloadBytes: 1 };
+  links.onPiece(peer, load);
+  assert.equal(counts.dialed, 0);
+
+  counts.control = 63;
+  links.onPiece(peer, load);
+  while (links.forRequest(peer) === null) await env.clock.sleep(5);
+  links.sweep();
+  assert.notEqual(links.forRequest(peer), null);
+  counts.control = 64;
+  links.sweep();
+  assert.equal(links.forRequest(peer), null);
 });

@@ -10,6 +10,7 @@ import { computeDigest, digestHex, pieceRange } from "@sampan/oci/model";
 import { get } from "../agent/testing/node.ts";
 import { MiB, runAgent, runSupernode } from "../agent/testing/parts.ts";
 import { connectTo } from "../agent/testing/virtual-cluster.ts";
+import { rankByRendezvous } from "../core/index.ts";
 import { createKeys } from "../exchange/testing/keys.ts";
 import { createMemoryPieces } from "../pieces/index.ts";
 import { createMemorySource } from "../source/index.ts";
@@ -215,3 +216,29 @@ for (const [room, cacheBytes] of Object.entries({ room: 8 * MiB, "no room": 0 })
     assert.equal(cache.usage.bytes, 0);
   });
 }
+
+test("a runtime's layer is listed only to its owner, and another supernode finds it", async (context) => {
+  const { env, store } = await setUp(context);
+  await store.scan(keep);
+  const source = createMemorySource();
+  source.putBlob("app", content);
+  const cluster = { network: createMemoryNetwork(env), keys: createKeys(), source };
+  const supernodes = rankByRendezvous(["s1:8002", "s2:8002"], digest);
+  const running = supernodes.map((address) =>
+    runSupernode(newEnv(), cluster, { name: address.slice(0, 2), others: [] }),
+  );
+  const holder = runAgent(env, cluster, { name: "a", supernodes, store, runtimeStore: store });
+  const empty = createMemoryPieces(env, { bytesMax: 8 * MiB });
+  const peer = runAgent(newEnv(), cluster, {
+    name: "b",
+    supernodes: supernodes.slice(1),
+    store: empty,
+  });
+  context.after(() => Promise.all([holder, peer, ...running].map((node) => node.stop())));
+  const listed = () => running.map(({ supernode }) => supernode.status().announcements).join();
+  while (running[1]?.supernode.status().links !== 2) await env.clock.sleep(5);
+  while (listed() !== "1,0") await env.clock.sleep(5);
+  const url = `http://agent/v2/app/blobs/${digest}?ns=registry.example`;
+  assert.ok((await get(url, connectTo(peer.agent))).body.equals(content));
+  assert.equal(source.sentBytes, 8 * 1024);
+});
