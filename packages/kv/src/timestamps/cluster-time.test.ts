@@ -100,3 +100,25 @@ for (const lateMs of [year / 12, year, newNode().realMs()]) {
     near(time.earliestMs(), realMs());
   });
 }
+
+for (const restMs of [0, hour]) {
+  test(`a right clock waits a day when the others come within ${restMs / hour} hours of it`, async () => {
+    const { open, pass, realMs, runBriefly } = newNode();
+    let time = await open();
+    async function agreeFor(hours: number, lateMs: number): Promise<void> {
+      for (let passed = 0; passed < hours; passed += 1) {
+        await pass(hour);
+        time.agree(realMs() - lateMs);
+      }
+    }
+    await agreeFor(47, year);
+    await agreeFor(1, restMs);
+    near(time.nowMs(), realMs() - restMs);
+    await runBriefly(time);
+    time = await open();
+    await agreeFor(22, restMs);
+    near(time.earliestMs(), realMs() - year);
+    await agreeFor(2, restMs);
+    near(time.earliestMs(), realMs() - restMs);
+  });
+}

@@ -58,9 +58,17 @@ export class ClusterTime {
     return time;
   }
 
-  /** Records the time that the stores agree on at this moment. */
+  /**
+   * Records the time that the stores agree on at this moment. The lead of this node's clock counts as a
+   * new leap, so it stays in doubt for a day after a restart, or after the others have caught up.
+   */
   agree(timeMs: number): void {
     this.#agreed = { timeMs, monotonicMs: this.#clock.monotonic() };
+    const { leaps, seenMs: toMs } = this.#own.history();
+    const byMs = toMs - timeMs;
+    if (byMs <= skewMsMax) return;
+    const lead = { toMs, byMs, heldMs: 0, isAtStart: false };
+    this.#own.amend({ leaps: [...oldestPart(leaps, totalLeapMs(leaps) - byMs), lead] });
   }
 
   /** Returns null if there has been no agreement for a day. */
@@ -109,22 +117,13 @@ export class ClusterTime {
 
   async #save(): Promise<void> {
     const batch = createWriteBatch();
-    batch.put("raft", this.#key, Buffer.from(JSON.stringify(this.#historyToSave())));
+    batch.put("raft", this.#key, Buffer.from(JSON.stringify(this.#history())));
     try {
       await this.#engine.write(batch, { sync: false });
     } catch (error) {
       // With an older history, the next run only seems to have been off for longer.
       if (!(error instanceof IoError)) throw error;
     }
-  }
-
-  /** A clock that is ahead of the agreed time is in doubt in the next run, however long it has held. */
-  #historyToSave(): ClockHistory {
-    const history = this.#history();
-    const toMs = history.seenMs;
-    const byMs = toMs - (this.agreedMs() ?? toMs);
-    if (byMs <= skewMsMax) return history;
-    return { ...history, leaps: [{ toMs, byMs, heldMs: 0, isAtStart: false }] };
   }
 
   #history(): ClockHistory {
@@ -142,6 +141,12 @@ export class ClusterTime {
     const ageMs = this.#clock.monotonic() - reading.monotonicMs;
     return ageMs < ageMsMax ? Math.floor(reading.timeMs + ageMs) : null;
   }
+}
+
+/** Merges the first `byMs` of the leaps into one, which is as young as its latest part. */
+function oldestPart(leaps: readonly Leap[], byMs: number): Leap[] {
+  const last = leaps.find((_, at) => totalLeapMs(leaps.slice(0, at + 1)) >= byMs - skewMsMax);
+  return last === undefined || byMs <= skewMsMax ? [] : [{ ...last, byMs }];
 }
 
 function isLeftOut({ byMs, isAtStart }: Leap): boolean {
