@@ -23,12 +23,12 @@ const scannedMax = 2_000;
 const askedMax = 20;
 
 interface Evidence {
-  /** Entries outside the users' base cannot be found, so their absence proves nothing. */
   readonly baseDn: string;
   readonly profile: ExternalProfile;
   /** Returns the account of the profile, if it has one. */
   findOwn(): Promise<ExternalUser | null>;
-  recheck(user: ExternalUser): ReturnType<LoginProvider["recheck"]>;
+  /** Searches from `dn` instead of the users' base, if it is given. */
+  recheck(user: ExternalUser, dn?: string): ReturnType<LoginProvider["recheck"]>;
 }
 
 /** Returns "undecided" only if the directory stops answering. */
@@ -40,30 +40,27 @@ export async function judgeDirectory(
 ): Promise<Verdict> {
   const byTop = compareTopEntries(known, seen);
   if (byTop !== "undecided") return byTop;
-  const hadIds = known.entries.some(({ dn = baseDn }) => isInScope(baseDn, dn, "sub"));
-  const looksUnchanged = !hadIds && hasSameServers(known, seen);
+  const looksUnchanged = known.entries.length === 0 && hasSameServers(known, seen);
   const own = await findOwn();
   if (own !== null && isConfirmedBy(known, own)) {
     if (isProof(own, profile) || (looksUnchanged && !canProve(own))) return "same";
   }
-  const accounts = await accountsToAsk(store, known, baseDn);
+  const accounts = await accountsToAsk(store, known);
   for (const account of accounts) {
-    const found = await recheck(account);
-    if (found.status === "unavailable") return "undecided";
+    const { dn = baseDn } = knownIdentity(account.external);
+    const isInBase = isInScope(dn, baseDn, "sub");
+    const found = await recheck(account, isInBase ? undefined : dn);
+    // Another directory may refuse a search under an earlier base for ever.
+    if (found.status === "unavailable" && isInBase) return "undecided";
     if (found.status === "active" && isProof(account, found.profile)) return "same";
   }
   return accounts.length === 0 && looksUnchanged ? "same" : "other";
 }
 
 /** Removed accounts are included, because rechecks against another directory remove them all. */
-async function accountsToAsk(
-  store: Store,
-  known: KnownDirectory,
-  baseDn: string,
-): Promise<ExternalUser[]> {
+async function accountsToAsk(store: Store, known: KnownDirectory): Promise<ExternalUser[]> {
   const accounts: ExternalUser[] = [];
   for await (const user of scanExternalUsers(store, "ldap")) {
-    if (!isInScope(knownIdentity(user.external).dn ?? baseDn, baseDn, "sub")) continue;
     if (isConfirmedBy(known, user) && accounts.push(user) === scannedMax) break;
   }
   const rank = ({ external }: ExternalUser) => (external.removed ? 0 : external.confirmedMs);

@@ -235,7 +235,14 @@ function answerOf(
         profile,
         baseDn: current.configuration.ldap_base_dn,
         findOwn: () => withSnapshot(store, (reader) => findAccount(reader, id, profile)),
-        recheck: (user) => current.provider.recheck(current.configuration, user),
+        recheck: (user, dn) =>
+          current.provider.recheck(
+            {
+              ...current.configuration,
+              ...(dn && { ldap_base_dn: dn, ldap_scope: 0, ldap_filter: "" }),
+            },
+            user,
+          ),
       }),
   };
 }

@@ -33,9 +33,7 @@ export function hasSameServers({ servers }: KnownDirectory, seen: SeenDirectory)
 export function compareTopEntries(known: KnownDirectory, seen: SeenDirectory): Verdict {
   const names = namesOf(known.entries);
   if (namesOf(seen.entries).some((name) => names.includes(name))) return "same";
-  if (withSameDn(known, seen).length > 0) return "other";
-  const isOtherBase = names.length > 0 && seen.entries.length > 0;
-  return isOtherBase && hasSameServers(known, seen) ? "same" : "undecided";
+  return withSameDn(known, seen).length > 0 ? "other" : "undecided";
 }
 
 /** Returns the issuer name for the groups of a directory that is being replaced. */

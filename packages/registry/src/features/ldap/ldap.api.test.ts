@@ -417,6 +417,13 @@ for (const [before, after, change, hasRoles] of [
   ["a/a", "a/a", "release and URL", true],
   ["a/a", "b/b", "release", false],
   ["a/a", "/", "release", false],
+  ["a/a", "a/a", "base", true],
+  ["/a", "/a", "base", true],
+  ["/", "/", "base", true],
+  ["a/a", "b/b", "base", false],
+  ["a/a", "/", "base", false],
+  ["/a", "/b", "base", false],
+  ["a/a", "b/b", "base, with the old one gone,", false],
 ] as const) {
   const outcome = hasRoles ? "keeps its roles" : "needs confirmation";
   check(`directory ${after} after ${before} and a change of ${change} ${outcome}`, (api) => {
@@ -425,11 +432,15 @@ for (const [before, after, change, hasRoles] of [
     const respond: Respond = (socket, id, request) => {
       const [top, prefix] = shown.split("/");
       const cn = ["anna", "bert", "cleo"].find((name) => request.includes(name));
+      const dn = request.includes("dc=y") ? "dc=y" : "dc=x";
+      if (cn === "anna" && shown === after && change.includes("gone"))
+        return void socket.write(result(id, 0x65, 32));
+      if (cn === "anna" && dn === "dc=y") return nothing(socket, id, request);
       if (cn !== undefined) {
         const ids = prefix ? { entryUUID: prefix + cn } : {};
-        socket.write(entry(id, `cn=${cn},dc=x`, { cn, memberOf: ops, ...ids }));
+        socket.write(entry(id, `cn=${cn},${dn}`, { cn, memberOf: ops, ...ids }));
       } else if (request.includes(ops)) socket.write(entry(id, ops, { cn: "ops" }));
-      else if (top) socket.write(entry(id, "dc=x", { entryUUID: top }));
+      else if (top) socket.write(entry(id, dn, { entryUUID: top + dn }));
       nothing(socket, id, request);
     };
     async function expectRoles(user: string, expected: boolean) {
@@ -445,6 +456,8 @@ for (const [before, after, change, hasRoles] of [
         if (change.includes("release"))
           await api.store.transact(async (at) => putSetting(at, "ldap-directory", { entries: [] }));
         if (change.includes("URL")) await configure(api, second.url);
+        if (change.includes("base"))
+          await configure(api, first.url, { ldap_base_dn: "dc=y", ldap_group_base_dn: "dc=x" });
         shown = after;
         await api.pass(1);
         for (const user of ["bert", "bert", "cleo"]) await expectRoles(user, hasRoles);
