@@ -14,7 +14,7 @@ import { watchStores } from "../../features/lost-commits/index.ts";
 import { install } from "../../features/system/installation.store.ts";
 import { HashPool } from "./hash-pool.ts";
 import { UploadSessions } from "./sessions.ts";
-import { createSweep, type Sweep } from "./sweep.ts";
+import { createSweep, listIdleUploads, type Sweep } from "./sweep.ts";
 
 const hourMs = 60 * 60_000;
 const uploadExpiryMs = 24 * hourMs;
@@ -190,3 +190,24 @@ for (const [name, end] of Object.entries(endsOfKeeping)) {
     },
   );
 }
+
+check(
+  "an upload from before the start counts as room only if its bytes would go",
+  async (scene) => {
+    const { env } = scene.world;
+    await begin(scene);
+    await env.clock.sleep(hourMs);
+    const stores = watchStores(env, scene);
+    for (const [freeBytes, expected] of [
+      [8, 0],
+      [1, 1],
+    ]) {
+      Object.assign(scene.blobs, { space: async () => ({ totalBytes: 100, freeBytes }) });
+      let removed = 0;
+      for await (const each of listIdleUploads(env, stores, { signal: never }))
+        if (await each.remove()) removed += 1;
+      assert.equal(removed, expected);
+    }
+    assert.deepEqual(await scene.blobs.list(null, 9), []);
+  },
+);

@@ -14,7 +14,7 @@ import type { Reclaimable } from "../../features/storage/reclaimable.ts";
 import { readAge } from "../../meta/ages/ages.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import type { UploadSessions } from "./sessions.ts";
-import { discardIdle, statUpload } from "./upload-files.ts";
+import { discardIdle, keepsBytes, statUpload } from "./upload-files.ts";
 
 export interface SweepOptions {
   /** An upload that receives no data for this long is discarded. */
@@ -82,21 +82,19 @@ export function createSweep(env: Env, deps: SweepDeps, options: SweepOptions): S
   };
 }
 
-/** Lists the uploads that have received no data for `expiryMs`. */
+/** Lists the uploads that have received no data for `expiryMs`, or else those that can make room. */
 export async function* listIdleUploads(
   env: Env,
   deps: Pick<SweepDeps, "store" | "blobs">,
-  {
-    expiryMs = fullDiskExpiryMs,
-    signal,
-  }: { readonly expiryMs?: number; readonly signal: AbortSignal },
+  { expiryMs, signal }: { readonly expiryMs?: number; readonly signal: AbortSignal },
 ): AsyncGenerator<Reclaimable> {
   async function remove(upload: Upload): Promise<boolean> {
     const isGone = await discardIdle(env, deps, upload);
     if (isGone) env.log.info("deleted an expired upload", { repository: upload.repository });
     return isGone;
   }
-  const isExpired = async (ms: number) => (await readAge(env.clock, deps.store, [ms])) > expiryMs;
+  const isExpired = async (ms: number) =>
+    (await readAge(env.clock, deps.store, [ms])) > (expiryMs ?? fullDiskExpiryMs);
   const beforeMs = Number.POSITIVE_INFINITY;
   let after: string | null = null;
   while (!signal.aborted) {
@@ -108,8 +106,10 @@ export async function* listIdleUploads(
       if (!(await isExpired(upload.startedMs))) continue;
       const stat = await statUpload(deps.blobs, upload);
       if (stat !== null && !(await isExpired(stat.modifiedMs))) continue;
-      if (!(await predatesLoss(env.clock, deps, upload.location)))
-        yield { bytes: stat?.bytes ?? 0, remove: () => remove(upload) };
+      if (await predatesLoss(env.clock, deps, upload.location)) continue;
+      // Removing it now would free nothing, and hide its bytes from this list when the disk is fuller.
+      if (expiryMs === undefined && (await keepsBytes(deps, upload))) continue;
+      yield { bytes: stat?.bytes ?? 0, remove: () => remove(upload) };
     }
     after = page.next;
     if (after === null) return;

@@ -131,13 +131,17 @@ export async function tryDiscard(env: Env, deps: DiscardDeps, upload: Upload): P
   }
 }
 
+export async function keepsBytes({ blobs }: DiscardDeps, upload: Upload): Promise<boolean> {
+  return upload.staged === undefined && (await blobs.mayBeAcknowledged?.(upload.location)) === true;
+}
+
 /**
  * Discards an upload whose client has gone. If that client may have finished it, only the record is
  * deleted, and the sweep treats the bytes like any other orphan.
  */
 export async function discardIdle(env: Env, deps: DiscardDeps, upload: Upload): Promise<boolean> {
-  const { repository, id, location, staged } = upload;
-  if (staged === undefined && (await deps.blobs.mayBeAcknowledged?.(location))) {
+  const { repository, id } = upload;
+  if (await keepsBytes(deps, upload)) {
     return (await deleteUpload(deps.store, { repository, id })).ok;
   }
   return await tryDiscard(env, deps, upload);
