@@ -74,9 +74,11 @@ export function itemsIn<Item>({ body, text }: ApiResponse, api: Api, path: strin
   throw new Error(`${api.url}/api/v2.0${path} is not a list`);
 }
 
-/** Yields the items of a paged list. `path` may have a query. */
+/** Yields the items of a paged list. `path` may have a query, also with a page size. */
 export async function* items<Item>(api: Api, path: string): AsyncGenerator<Item> {
-  const first = `${path}${path.includes("?") ? "&" : "?"}page_size=${pageSize}`;
+  const first = /[?&]page_size=/.test(path)
+    ? path
+    : `${path}${path.includes("?") ? "&" : "?"}page_size=${pageSize}`;
   for (let page = 1; page <= pagesMax; page += 1) {
     const response = await call(api, "GET", `${first}&page=${page}`);
     yield* itemsIn<Item>(response, api, path);

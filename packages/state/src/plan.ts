@@ -207,6 +207,7 @@ function planningOf(
     minimums: hasMinimums ? (values.get(minimums.metadata.name) as Project["metadata"]) : undefined,
     facts: options.facts ?? { caller: null, projectsWithImages: [] },
     hasImages: (name?: string) => (name === undefined ? withImages.size > 0 : withImages.has(name)),
+    hasProject: (name: string) => stored.has(subjectOf(project, [name])),
     prune: options.prune === true && !isUnseen(entry),
     isNewRegistry,
   };

@@ -2,8 +2,9 @@
 
 import { deepEqual, doesNotMatch, equal } from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { type Sampan, startAdminSession } from "../testing/admin-session.ts";
+import { pushImage, type Sampan, startAdminSession } from "../testing/admin-session.ts";
 import { startEndpoint } from "../testing/endpoint.ts";
+import { password } from "../testing/running-server.ts";
 
 const secret = "First-secret-1";
 const unchanged = /^no changes\n$/;
@@ -224,4 +225,38 @@ projects:
     await sampan(`project release ${name}`);
   doesNotMatch(await sampan("export"), /reserved_names/);
   await sampan("apply -f -", /VIRTUAL/, { input: "reserved_names: {members: all}", code: 2 });
+});
+
+test("no upstream answers for deleted names in a rebuilt registry", async (context) => {
+  const old = await startAdminSession(context);
+  const { sampan, url } = await startAdminSession(context);
+  await old.sampan("apply -f -", /applied/, {
+    input: `registries: [{name: up, url: "${old.url}"}]
+projects:
+  - {name: first, proxy_cache: up}
+  - {name: second, proxy_cache: up}
+  - {name: team}
+  - {name: all, virtual_members: [team, second]}
+  - {name: caches, virtual_members: [first, second]}`,
+  });
+  for (const name of ["library/app", "library/other", "team/library/app"])
+    await pushImage(old.url, name, "v1");
+  await old.sampan("repo delete team/library/app --yes");
+  await old.sampan("project delete first --yes");
+  const input = await old.sampan("export");
+  await old.sampan("apply -f -", unchanged, { input });
+  await sampan("apply -f -", /applied/, { input });
+  const headers = { authorization: `Basic ${btoa(`admin:${password}`)}` };
+  const pull = async (name: string) =>
+    (await fetch(`${url}/v2/${name}/manifests/v1`, { method: "HEAD", headers })).status;
+  equal(await pull("all/library/other"), 200);
+  equal(await pull("all/library/app"), 404);
+  equal(await pull("caches/library/other"), 404);
+
+  await sampan("apply -f -", unchanged, { input: "reserved_names: {local: [first, library]}" });
+  await sampan("project create first");
+  await sampan("apply -f -", unchanged, { input });
+  await sampan("project release team/library/app");
+  equal(await pull("all/library/app"), 200);
+  await sampan("apply -f -", unchanged, { input: "reserved_names: {local: team}" });
 });

@@ -71,6 +71,8 @@ export interface Planning<T> {
   readonly isNewRegistry: boolean;
   /** Without a name, returns true if any project has images. */
   hasImages(project?: string): boolean;
+  /** Returns true if the server has the project before the plan runs. */
+  hasProject?(name: string): boolean;
 }
 
 export interface Update<T> {

@@ -1,6 +1,6 @@
 // The names that deletions leave behind. A document only adds to them, so an older one releases nothing.
 
-import { call, listIfSupported } from "../api.ts";
+import { type Api, call, listIfSupported, mapConcurrently } from "../api.ts";
 import { byName, type Kind } from "./kind.ts";
 import { hasRolesAndLimits } from "./roles.ts";
 
@@ -15,23 +15,47 @@ function namesBy(namesOf: (kind: string) => string[]): Names {
   return names;
 }
 
+async function readNames(api: Api): Promise<Names> {
+  const all = await listIfSupported<{ kind: string; name: string }>(
+    api,
+    "/reserved-names?page_size=25000",
+  );
+  return namesBy((kind) => all.filter((each) => each.kind === kind).map(byName));
+}
+
+function without(names: readonly string[], others: readonly string[] = []): string[] {
+  const excluded = new Set(others);
+  return names.filter((name) => !excluded.has(name));
+}
+
 export const reservedNames: Kind<Names> = {
   name: "reserved names",
   at: ["reserved_names"],
   implied: () => ({}),
-  merge: (wanted, { before = {} }) =>
-    namesBy((kind) => [...(before[kind] ?? []), ...(wanted[kind] ?? [])]),
+  // The server lists a name under its stronger kind only, and leaves an existing project's name alone.
+  merge(wanted, { before = {}, hasProject }) {
+    const both = (kind: string) => [...(before[kind] ?? []), ...(wanted[kind] ?? [])];
+    const isFree = (name: string) => name !== "library" && !hasProject?.(name);
+    const merged: Names = {
+      deleted: without(both("deleted"), both("members")),
+      members: both("members"),
+      local: without(both("local"), both("routed")).filter(isFree),
+      routed: both("routed").filter(isFree),
+    };
+    return namesBy((kind) => merged[kind] ?? []);
+  },
   reset: ({ before = {} }) => before,
   async read(scope) {
     if (!(await hasRolesAndLimits(scope))) return [];
-    const all = await listIfSupported<{ kind: string; name: string }>(scope.api, "/reserved-names");
-    const value = namesBy((kind) => all.filter((each) => each.kind === kind).map(byName));
-    return all.length === 0 ? [] : [{ id: 0, value }];
+    const value = await readNames(scope.api);
+    return Object.keys(value).length === 0 ? [] : [{ id: 0, value }];
   },
   async create({ api }, value) {
+    const stored = await readNames(api);
     for (const [kind, names] of Object.entries(value)) {
-      for (const name of names)
+      await mapConcurrently(without(names, stored[kind]), async (name) => {
         await call(api, "PUT", `/reserved-names?kind=${kind}&name=${encodeURIComponent(name)}`);
+      });
     }
   },
 };

@@ -25,12 +25,21 @@ const reservation = {
   properties: { kind: { type: "string", enum: reservationKinds }, ...nameQuery.properties },
 } as const;
 
+/** Each page reads all names, and there is one for every deleted repository. */
+const largePages = {
+  ...listQuery,
+  properties: {
+    ...listQuery.properties,
+    page_size: { ...listQuery.properties.page_size, maximum: 25_000 },
+  },
+} as const;
+
 export const reservedNameRoutes: readonly Route[] = [
   {
     ...common,
     operation: "sampanListReservedNames",
     method: "GET",
-    schema: { query: listQuery, reply: arrayOf(reservation) },
+    schema: { query: largePages, reply: arrayOf(reservation) },
     handle: list,
   },
   {

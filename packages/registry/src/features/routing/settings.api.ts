@@ -16,7 +16,7 @@ import { addressOf } from "../registries/registry-type.core.ts";
 import { findRemoteRegistry } from "../registries/remote-registries.store.ts";
 import { parseMirrorHost } from "./hosts.core.ts";
 import type { MirrorExists } from "./names.store.ts";
-import { findMembers, hasSharedName } from "./sources.store.ts";
+import { findAnsweringMembers, hasSharedName } from "./sources.store.ts";
 
 /** Omits the members that the caller cannot pull from. */
 export async function apiRouting(reader: Reader, project: Project, identity: Identity) {
@@ -24,7 +24,7 @@ export async function apiRouting(reader: Reader, project: Project, identity: Ide
   if (await hasSharedName(reader, project)) return { shared_name: true };
   if (project.virtualOf === undefined) return {};
   const names: string[] = [];
-  for (const member of await findMembers(reader, project)) {
+  for (const member of await findAnsweringMembers(reader, project)) {
     const { none } = await allowedRepositories(reader, identity, member, "repository:pull");
     if (!none || administersProjects(identity)) names.push(member.name);
   }

@@ -115,6 +115,21 @@ export async function findMembers(reader: Reader, { virtualOf = [] }: Project): 
   return members.filter((member) => member !== null);
 }
 
+/** Also omits the caches after a deleted one, which would answer for its names in a copy of the list. */
+export async function findAnsweringMembers(
+  reader: Reader,
+  { virtualOf = [] }: Project,
+): Promise<Project[]> {
+  const members: Project[] = [];
+  let isBlocked = false;
+  for (const { id, name } of virtualOf) {
+    const member = await findProjectById(reader, id);
+    if (member === null) isBlocked ||= await isDeletedCache(reader, name);
+    else if (!isBlocked || isOrdinary(member)) members.push(member);
+  }
+  return members;
+}
+
 export interface Member {
   readonly name: ProjectName;
   /** A member that was deleted, or removed from the list, keeps its names but does not answer. */
