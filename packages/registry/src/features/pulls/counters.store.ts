@@ -4,6 +4,7 @@
 
 import { ok, type Result } from "@sampan/env";
 import type { Key, Reader, Store, Transaction } from "@sampan/kv/txn";
+import { mayBeBehindReplica, noteLostVersions } from "../../content/tags/tag-versions.ts";
 import { forgetSightings } from "../../meta/ages/ages.ts";
 import { allManifestsRange } from "../../meta/keys.ts";
 import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
@@ -105,12 +106,23 @@ export function checkIn(
       if (some.length === 0) await putLoss(transaction, { untilMs: 0, reason: "", isCrash: false });
       else reason = "the previous release did not count pulls through agents and proxy caches";
     }
+    if (given.writesBefore === null) await allowForLostPushes(transaction, given.nowMs);
     const isCrash = given.dropped === null && given.writesBefore === null;
     if (reason !== null) await putLoss(transaction, { untilMs: given.nowMs, reason, isCrash });
     if (given.isLast) transaction.delete(key);
     else transaction.put(key, encodeJson(version, given.record));
     return ok(reason);
   });
+}
+
+/**
+ * A record that exists at a start may be a crashed registry's. The store may then have lost its last
+ * pushes unnoticed, although they reached a replica (docs/adr/0050-lost-commits.md).
+ */
+async function allowForLostPushes(transaction: Transaction, nowMs: number): Promise<void> {
+  const records = await transaction.scan(countersRange(), { limit: 1, keysOnly: true });
+  if (records.length > 0 && !(await mayBeBehindReplica(transaction, nowMs)))
+    noteLostVersions(transaction, nowMs);
 }
 
 function lossShownBy(stored: CounterRecord | null, given: CheckIn): string | null {
