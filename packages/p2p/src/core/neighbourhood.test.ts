@@ -209,6 +209,9 @@ test("a long pull of many rare layers has a fixed number of dials, and the next 
   assert.ok(agent.dials <= neighboursMax, `${agent.dials} dials`);
   fleet.pull(agent, []);
   fleet.run(5);
+  assert.ok(!finds(39));
+  fleet.pull(agent, []);
+  fleet.run(11);
   assert.ok(finds(39));
 });
 

@@ -94,9 +94,11 @@ export class Neighbourhood<Node> {
   need(swarm: SwarmNumber, now: Ms): NeighbourhoodAction<Node>[] {
     const answeredAt = now + answerMs.neighbours;
     const isPullOld = !this.#needs.has(swarm) && now - this.#pull.beganAt > pullMsMax;
-    if (now - this.#neededAt > needMs || isPullOld) {
+    if (now - this.#neededAt > recentMs || isPullOld) {
       this.#pull = { beganAt: now, dialed: new Set() };
-      // A new pull waits for the neighbours only if they could be enough.
+    }
+    if (now - this.#neededAt > needMs) {
+      // After a pause, the search waits for the neighbours only if they could be enough.
       this.#commonSearch = searchAt(this.#links.size < servingMin ? now : answeredAt);
     }
     this.#neededAt = now;
