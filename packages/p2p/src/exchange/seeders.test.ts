@@ -201,7 +201,7 @@ for (const hangs of [false, true]) {
   });
 }
 
-test("a stalled supernode tries each parked seeder once, and keeps the one with a missing piece", async () => {
+test("a stalled supernode tries each parked seeder once, and keeps one with a missing piece", async () => {
   await play(async (cluster, clock) => {
     const { source } = cluster;
     const digest = source.putBlob("library/app", content);
@@ -254,5 +254,22 @@ test("a node that entered with another size gets no session when the swarm opens
     const downloader = await connect(cluster, digest, 0);
     await downloader.find();
     deepEqual([misled.hasSession, downloader.ticket === noTicket], [false, false]);
+  });
+});
+
+test("members get one unproven ticket, however many nodes are admitted", async () => {
+  await play(async (cluster, clock) => {
+    const { keys, source } = cluster;
+    const digest = source.putBlob("library/app", content);
+    const { read } = source;
+    source.read = (...request) => clock.sleep(5_000).then(() => read(...request));
+    cluster.supernode();
+    const member = await connect(cluster, digest, 0);
+    member.enter();
+    await Promise.all((await connectMany(cluster, digest, 5)).map((node) => node.find()));
+    const areSure = member.received.flatMap((one) =>
+      one.type === "ticket" ? keys.verifier.isSure(one.ticket) : [],
+    );
+    deepEqual(areSure, [true, false]);
   });
 });

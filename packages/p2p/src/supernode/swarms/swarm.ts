@@ -230,7 +230,7 @@ export class Swarm {
     if (node !== undefined) this.#expected.set(node, this.#env.clock.monotonic() + enterMs);
     const hasBlob = await this.#possession.has(caller);
     if (!hasBlob) return false;
-    if (!this.#possession.isSure && this.#ticketDueAt > 0) {
+    if (!this.#possession.isSure && this.membership.trust.isSure) {
       // Pieces from members would now reach this client, so send them an unproven ticket.
       this.#ticketDueAt = 0;
       this.#askMembers();
