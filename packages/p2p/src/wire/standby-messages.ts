@@ -12,7 +12,7 @@ export interface LayerName {
   readonly bytes: number;
 }
 
-type Asker = { readonly node: NodeId; readonly address: string; readonly zone: string };
+type Requester = { readonly node: NodeId; readonly address: string; readonly zone: string };
 type Numbered = { readonly request: RequestNumber };
 
 export type StandbyMessage =
@@ -28,7 +28,7 @@ export type StandbyMessage =
       readonly path: readonly NodeId[];
       readonly progress: number;
       /** With an empty stage: other neighbours that have asked for the layer. */
-      readonly askers: readonly Asker[];
+      readonly requesters: readonly Requester[];
     })
   | ({ readonly type: "ask-challenge" } & Numbered & LayerName)
   /** The seed is empty if the agent cannot send the layer now. */
@@ -37,10 +37,10 @@ export type StandbyMessage =
   | ({ readonly type: "access-verdict"; readonly isGranted: boolean } & Numbered);
 
 export const evictedMax = 16_384;
-export const askersMax = 2;
+export const requestersMax = 2;
 
 const layer = { request, registry: text(nameBytesMax), digest, bytes: u48 };
-const asker = record<Asker>({ node: nodeId, address: text(300), zone: text(nameBytesMax) });
+const requester = record<Requester>({ node: nodeId, address: text(300), zone: text(nameBytesMax) });
 const hash = bytes(32);
 /** This is above the limit in core/reader-election.ts, which a later release can therefore raise. */
 const pathMax = 32;
@@ -53,7 +53,7 @@ export const standbyForms: Forms<StandbyMessage> = {
     stage: text(16),
     path: list(nodeId, pathMax),
     progress: u48,
-    askers: list(asker, askersMax),
+    requesters: list(requester, requestersMax),
   }),
   "ask-challenge": form(183, layer),
   "layer-challenge": form(184, { request, seed: hash }),

@@ -135,9 +135,14 @@ async function joinWith(context: TestContext, world: World): Promise<Node> {
       mesh: createMesh({ seed: 1, superSeeds: false, sendingMax: 16, neighboursAim: 24 }),
       others: (_, message) => {
         if (
-          !["supernodes", "upstreams", "waits", "request-waits", "login-max-age"].includes(
-            message.type,
-          )
+          ![
+            "supernodes",
+            "upstreams",
+            "waits",
+            "request-waits",
+            "login-max-age",
+            "evicted",
+          ].includes(message.type)
         )
           replies.shift()?.(message);
       },

@@ -120,7 +120,7 @@ export class LayerSearch {
         links.map((link) => this.#deps.requests.ask(link, "ask-layer", this.#name)),
       );
       const statuses = links.flatMap((link, index) => statusOf(link, replies[index] ?? null));
-      if (statuses.every(({ stage }) => stage === "candidate") && this.#dialAskers(replies)) {
+      if (statuses.every(({ stage }) => stage === "candidate") && this.#dialRequesters(replies)) {
         await clock.sleep(dialMs, signal);
         continue;
       }
@@ -210,16 +210,16 @@ export class LayerSearch {
   }
 
   /** Dials other nodes that have asked the neighbours for the layer. Returns false if none is new. */
-  #dialAskers(replies: readonly StatusReply[]): boolean {
+  #dialRequesters(replies: readonly StatusReply[]): boolean {
     const { neighbours } = this.#deps;
     const known = new Set([...this.#introduced, ...neighbours.links.map(({ node }) => node)]);
-    const named = replies.flatMap((reply) => reply?.askers ?? []);
-    const askers = [...new Map(named.map((asker) => [asker.node, asker])).values()]
+    const named = replies.flatMap((reply) => reply?.requesters ?? []);
+    const requesters = [...new Map(named.map((requester) => [requester.node, requester])).values()]
       .filter(({ node }) => !known.has(node) && neighbours.accepts(node))
       .slice(0, introducedMax - this.#introduced.size);
-    if (askers.length === 0) return false;
-    for (const { node } of askers) this.#introduced.add(node);
-    this.#download.membership.addPeers(askers);
+    if (requesters.length === 0) return false;
+    for (const { node } of requesters) this.#introduced.add(node);
+    this.#download.membership.addPeers(requesters);
     return true;
   }
 

@@ -21,7 +21,7 @@ import { LayerGrants } from "./layer-grants.ts";
 import { LayerSearch, type LayerSearchDeps } from "./layer-search.ts";
 import { NeighbourRequests } from "./neighbour-requests.ts";
 import { Neighbours, type NeighboursDeps } from "./neighbours.ts";
-import { RecentAskers } from "./recent-askers.ts";
+import { RecentRequesters } from "./recent-requesters.ts";
 
 export type StandbyDeps = NeighboursDeps &
   Omit<LayerSearchDeps, "node" | "neighbours" | "requests">;
@@ -36,7 +36,7 @@ export class Standby {
   readonly #deps: StandbyDeps & LayerSearchDeps;
   readonly #searches = new WeakMap<HeldBlob, RunningSearch>();
   readonly #grants = new WeakMap<HeldBlob, LayerGrants>();
-  readonly #askers: RecentAskers;
+  readonly #requesters: RecentRequesters;
 
   constructor(env: Env, deps: StandbyDeps) {
     this.#env = env;
@@ -44,7 +44,7 @@ export class Standby {
     const { node = "" as NodeId } = deps.exchange;
     const requests = new NeighbourRequests(env.clock);
     this.#deps = { ...deps, node, requests, neighbours: new Neighbours(env.clock, deps) };
-    this.#askers = new RecentAskers(env.clock, this.#deps.neighbours);
+    this.#requesters = new RecentRequesters(env.clock, this.#deps.neighbours);
   }
 
   run(signal: AbortSignal): Promise<void> {
@@ -118,9 +118,9 @@ export class Standby {
           : held && this.#searches.get(held)?.search.report();
         const { stage = "", path = [], progress = 0 } = status ?? {};
         const isBystander = !status && this.#mayAsk(link, message);
-        const askers = isBystander ? this.#askers.introduce(link, message) : [];
+        const requesters = isBystander ? this.#requesters.introduce(link, message) : [];
         const { request } = message;
-        link.send({ type: "layer-status", request, stage, path, progress, askers });
+        link.send({ type: "layer-status", request, stage, path, progress, requesters });
         return true;
       }
       case "ask-challenge": {

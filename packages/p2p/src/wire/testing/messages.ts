@@ -34,7 +34,7 @@ export const sampleMessages: { readonly [Type in MessageType]: MessageOf<Type> }
     stage: "working",
     path: [node],
     progress: 4,
-    askers: [{ node, address: "node:4005", zone: "a" }],
+    requesters: [{ node, address: "node:4005", zone: "a" }],
   },
   "ask-challenge": { type: "ask-challenge", request, registry: "ghcr.io", digest, bytes: 9 },
   "layer-challenge": { type: "layer-challenge", request, seed: bytes },

@@ -5,32 +5,32 @@ import type { Clock } from "@sampan/env";
 import { BoundedCache } from "@sampan/env/cache";
 import type { Link } from "../../wire/link.ts";
 import type { NodeId, PeerAddress } from "../../wire/messages.ts";
-import { askersMax, type LayerName } from "../../wire/standby-messages.ts";
+import { requestersMax, type LayerName } from "../../wire/standby-messages.ts";
 import type { Neighbours } from "./neighbours.ts";
 
 /** Beyond this, the layer that was least recently asked for is forgotten. */
 const layersMax = 1_024;
 const rememberMs = 3_600_000;
 
-export class RecentAskers {
+export class RecentRequesters {
   readonly #neighbours: Neighbours;
-  /** The earliest askers of each layer, which are the likeliest to have it. */
-  readonly #askers: BoundedCache<string, readonly NodeId[]>;
+  /** The earliest requesters of each layer, which are the likeliest to have it. */
+  readonly #requesters: BoundedCache<string, readonly NodeId[]>;
 
   constructor(clock: Clock, neighbours: Neighbours) {
     this.#neighbours = neighbours;
-    this.#askers = new BoundedCache({ max: layersMax, clock, ttlMs: rememberMs });
+    this.#requesters = new BoundedCache({ max: layersMax, clock, ttlMs: rememberMs });
   }
 
-  /** Records the asker, and returns the others that are still neighbours. */
-  introduce(asker: Link, { bytes, digest, registry }: LayerName): PeerAddress[] {
+  /** Records the requester, and returns the others that are still neighbours. */
+  introduce(requester: Link, { bytes, digest, registry }: LayerName): PeerAddress[] {
     const key = `${digest} ${bytes} ${registry}`;
-    const known = this.#askers.get(key) ?? [];
+    const known = this.#requesters.get(key) ?? [];
     const links = this.#neighbours.links.filter(({ node }) => known.includes(node));
-    const nodes = new Set([...links, asker].map(({ node }) => node));
-    this.#askers.set(key, [...nodes].slice(0, askersMax));
+    const nodes = new Set([...links, requester].map(({ node }) => node));
+    this.#requesters.set(key, [...nodes].slice(0, requestersMax));
     return links.flatMap(({ node, hello: { address, zone } }) =>
-      node === asker.node || address === "" ? [] : { node, address, zone },
+      node === requester.node || address === "" ? [] : { node, address, zone },
     );
   }
 }
