@@ -13947,7 +13947,7 @@ paths:
           required: false
           schema:
             default: 10
-            maximum: 100
+            maximum: 25000
             type: integer
       responses:
         2XX:
