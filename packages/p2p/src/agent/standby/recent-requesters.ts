@@ -5,7 +5,7 @@ import type { Clock } from "@sampan/env";
 import { BoundedCache } from "@sampan/env/cache";
 import type { Link } from "../../wire/link.ts";
 import type { NodeId, PeerAddress } from "../../wire/messages.ts";
-import { requestersMax, type LayerName } from "../../wire/standby-messages.ts";
+import { type LayerName, requestersMax } from "../../wire/standby-messages.ts";
 import type { Neighbours } from "./neighbours.ts";
 
 /** Beyond this, the layer that was least recently asked for is forgotten. */
