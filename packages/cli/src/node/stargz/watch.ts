@@ -77,18 +77,25 @@ async function watch(terminal: Terminal, options: WatchOptions): Promise<void> {
     service: "watch-layers",
     log: { level: "info", format: "pretty", stream },
   });
-  const { createUseReports, readPullSecrets, repairLayers } = await import(
+  const { createAskAgent, createLayerRepair, createUseReports, readPullSecrets } = await import(
     "@sampan/server/lazy-layers"
   );
+  const repairLayers = createLayerRepair();
   const reportUse = createUseReports(env);
   const loginsOf: ReportDeps["loginsOf"] = async (pod, repository) =>
     readPullSecrets(env, options.kubeconfig ?? (await findKubeconfig(root)), pod, repository);
   const run = async (): Promise<void> => {
     try {
-      const deps = { log: env.log, node: await connectLazyNode(request, snapshotter), loginsOf };
-      await repairLayers(deps);
       const settings = await readSnapshotterSettings(snapshotter);
-      await reportUse({ ...deps, agentOf: (registry) => agentOf(settings, registry) });
+      const askAgent = createAskAgent(env, (registry) => agentOf(settings, registry));
+      const deps = {
+        log: env.log,
+        node: await connectLazyNode(request, snapshotter),
+        loginsOf,
+        askAgent,
+      };
+      await repairLayers(deps);
+      await reportUse(deps);
     } catch (error) {
       if (!(error instanceof IoError || error instanceof CommandFailure)) throw error;
       env.log.warn("cannot check the lazy layers", { reason: error.message });

@@ -1,7 +1,8 @@
 // Checks and repairs the layers that stargz-snapshotter has mounted (ADR 0047).
 
+export { createAskAgent } from "./agent-requests.ts";
 export { describeFault, findLayerFaults } from "./faults.ts";
 export { createLazyNode, type LazyNode } from "./lazy-node.ts";
 export { readPullSecrets } from "./pull-secrets.ts";
-export { repairLayers } from "./repair.ts";
+export { createLayerRepair } from "./repair.ts";
 export { createUseReports, type ReportDeps } from "./use-reports.ts";

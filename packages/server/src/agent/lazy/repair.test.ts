@@ -4,7 +4,7 @@ import { deepEqual } from "node:assert/strict";
 import { test } from "node:test";
 import { IoError } from "@sampan/env";
 import type { Availability, Container, LazyNode } from "./lazy-node.ts";
-import { repairLayers } from "./repair.ts";
+import { createLayerRepair, type RepairDeps } from "./repair.ts";
 
 interface Case {
   readonly state: Container["state"];
@@ -15,17 +15,25 @@ interface Case {
   readonly secrets?: readonly string[] | null;
   readonly isPulled?: boolean;
   readonly pod?: null;
+  readonly container?: Partial<Container>;
+  /** The agent's response for a manifest, or null if the agent is down. */
+  readonly status?: number | null;
+  readonly passes?: number;
+  /** Returns an availability that overrides the model's, given the repair's requests so far. */
+  readonly onCheck?: (requests: readonly string[]) => Availability | undefined;
 }
 
 const [old, app] = ["r.test:5000/team/old:1", "r.test:5000/team/app:1"];
 
 /** Returns what was stopped or removed, and then what each layer is read with. */
-async function repair(given: Case): Promise<string[]> {
+async function repair(given: Case, requests: string[] = []): Promise<string[]> {
   const {
     works,
     otherwise = "broken",
     secrets = [],
     isPulled = true,
+    status = 200,
+    passes = 1,
     pod = { namespace: "n", name: "p" },
   } = given;
   let { state } = given;
@@ -48,15 +56,21 @@ async function repair(given: Case): Promise<string[]> {
       { names: [app], chainId: "top", isPulled },
       { names: ["r.test/plain:1"], chainId: "plain", isPulled: true },
     ],
-    containers: async () => [{ id: "c", image: app, pod, isSandbox: false, state }],
+    containers: async () => [
+      { id: "c", image: app, pod, isSandbox: false, state, ...given.container },
+    ],
     check: async ({ name }) =>
-      access()
+      given.onCheck?.(requests) ??
+      (access()
         .slice(0, name === "base" ? 1 : 2)
         .every((each) => each === works)
         ? "available"
-        : otherwise,
+        : otherwise),
     setSource: async ({ name }, image) => void sources.set(name, image),
-    setLogin: async (image, { password }) => void passwords.set(image, password),
+    async setLogin(image, { password }) {
+      deepEqual(passwords.get(image) ?? password, password, "another layer may use this login");
+      passwords.set(image, password);
+    },
     async stop() {
       state = "stopped";
       done.push("stop");
@@ -65,18 +79,27 @@ async function repair(given: Case): Promise<string[]> {
     removeImage: async ({ names }) =>
       void done.push(names.includes(app) ? "remove app" : "remove another image"),
   };
-  await repairLayers({
+  const deps: RepairDeps = {
+    async askAgent({ path }) {
+      requests.push(path);
+      if (status === null) throw new IoError("unreachable", "connection refused");
+      return status;
+    },
     node,
     log: { info() {}, warn() {} },
     async loginsOf(_, repository) {
       deepEqual(repository, "r.test:5000/team/app");
+      requests.push("secrets");
       if (secrets === null) throw new IoError("unreachable", "no response");
       return secrets.map((password) => ({ username: "ci", password }));
     },
-  });
+  };
+  const repairLayers = createLayerRepair();
+  for (let pass = 0; pass < passes; pass++) await repairLayers(deps);
   return [...done, ...access()];
 }
 
+const removal = ["remove files", "remove app"];
 const cases: Record<string, readonly [Case, readonly string[]]> = {
   "a healthy node is left alone": [{ state: "stopped", otherwise: "available" }, [old, app]],
   "the base of a deleted image is read under another name": [
@@ -102,14 +125,75 @@ const cases: Record<string, readonly [Case, readonly string[]]> = {
   ],
   "a running pod waits for the Kubernetes API": [{ state: "running", secrets: null }, [old, app]],
   "a running pod without secrets pulls at its next start": [
-    { state: "running" },
+    { state: "running", status: 401 },
     ["remove app", old, app],
   ],
   "an image and a container that are not the kubelet's stay": [
     { state: "detached", pod: null, isPulled: false },
     [old, app],
   ],
+  "a container without its files runs on in an outage": [
+    { state: "detached", status: 502 },
+    [old, app],
+  ],
+  "it also runs on if its image is deleted": [{ state: "detached", status: 404 }, [old, app]],
+  "it also runs on if its secret is wrong": [
+    { state: "detached", status: 401, secrets: ["bad"] },
+    [old, app],
+  ],
+  "it is replaced if its layers are mounted again": [
+    { state: "detached", otherwise: "available", status: 502 },
+    ["stop", old, app],
+  ],
+  "a sandbox whose layers are mounted again keeps its pod": [
+    { state: "detached", otherwise: "available", container: { isSandbox: true } },
+    [old, app],
+  ],
+  "an outage that fails at once removes nothing": [
+    { state: "stopped", status: 503, passes: 20 },
+    [old, app],
+  ],
+  "a running pod keeps an image that is deleted": [{ state: "running", status: 404 }, [old, app]],
+  "a restart of the agent removes nothing": [
+    { state: "stopped", status: null, passes: 4 },
+    [old, app],
+  ],
+  "a node recovers without its agent": [
+    { state: "stopped", status: null, passes: 5 },
+    [...removal, old, app],
+  ],
+  "a fault that has passed removes nothing": [
+    {
+      state: "stopped",
+      onCheck: (sent) => (sent.includes("manifests/1") ? "available" : undefined),
+    },
+    [old, app],
+  ],
+  "removals that do not help are paused": [
+    { state: "stopped", passes: 100 },
+    [...removal, ...removal, ...removal, old, app],
+  ],
+  "no secret is used for an image's ID": [
+    { state: "running", works: "new", secrets: ["new"], container: { image: "sha256:1" } },
+    [old, app],
+  ],
+  "a failed search leaves the layer with its source": [
+    {
+      state: "running",
+      onCheck(sent) {
+        if (sent.length > 0) throw new IoError("refused", "no space left on device");
+        return undefined;
+      },
+    },
+    [old, app],
+  ],
 };
+
+test("an outage causes few requests to the Kubernetes API", async () => {
+  const requests: string[] = [];
+  await repair({ state: "running", otherwise: "silent", passes: 20 }, requests);
+  deepEqual(requests, ["secrets", "secrets"]);
+});
 
 for (const [name, [given, expected]] of Object.entries(cases)) {
   test(name, async () => deepEqual(await repair(given), expected));

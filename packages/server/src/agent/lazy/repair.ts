@@ -3,9 +3,13 @@
 // stargz-snapshotter reads a layer under the name and the login of the first image that had it, and keeps
 // that login only in memory. The kubelet does not pull an image that the node has. So a deleted repository,
 // a rotated secret or a reboot would stop every image with that layer for good.
+//
+// Stopping and removing cannot be undone, and the snapshotter's error does not tell a lost mount from a
+// passing refusal. Both therefore depend on what the registry says about a new pull.
 
-import { createHash } from "node:crypto";
+import { createHmac, randomBytes } from "node:crypto";
 import { IoError, type Log } from "@sampan/env";
+import { type AskAgent, findPullOutlook, type PullOutlook } from "./agent-requests.ts";
 import { describeFault, findLayerFaults, type LayerFault } from "./faults.ts";
 import type {
   Availability,
@@ -23,6 +27,7 @@ export interface RepairDeps {
   readonly log: Pick<Log, "info" | "warn">;
   /** Returns the logins for `REGISTRY/REPOSITORY` in the pod's pull secrets. Throws an IoError. */
   readonly loginsOf: (pod: Pod, repository: string) => Promise<Login[]>;
+  readonly askAgent: AskAgent;
 }
 
 /** An image name under which the snapshotter may be able to read a layer. */
@@ -31,13 +36,36 @@ interface Source {
   readonly login?: Login;
 }
 
+/** Kept from pass to pass while a layer has a fault. */
+interface History {
+  passes: number;
+  removals: number;
+}
+
 /** A round reaches one more layer of each image, and overlayfs allows about this many. */
 const roundsMax = 128;
 /** The search for a source ends after this many have not responded. */
 const silencesMax = 4;
 
-/** Its checks also show the registry which layers are still mounted. */
-export async function repairLayers(deps: RepairDeps): Promise<void> {
+/** A pass takes 30 s. In an outage, all nodes would otherwise ask the Kubernetes API in each one. */
+const passesPerSilentSearch = 10;
+/** Without an agent to ask, a fault must last this long. */
+const unknownPassesMax = 4;
+/** After a day the registry may never return, and its layers must not block other images for good. */
+const outagePassesMax = 2_880;
+/** If this many removals have not helped, something else holds the layer, and further ones are hourly. */
+const promptRemovalsMax = 3;
+const passesPerLateRemoval = 120;
+/** A source's name reaches logs, so it must not allow guesses of its password. */
+const namingKey = randomBytes(32);
+
+/** Returns a function for one pass. Its checks also show the registry which layers are still mounted. */
+export function createLayerRepair(): (deps: RepairDeps) => Promise<void> {
+  const histories = new Map<string, History>();
+  return (deps) => repairLayers(deps, histories);
+}
+
+async function repairLayers(deps: RepairDeps, histories: Map<string, History>): Promise<void> {
   const { node, log } = deps;
   /** A failure must not keep the other containers and layers from their repair. */
   const skip = (error: unknown): false => {
@@ -45,24 +73,39 @@ export async function repairLayers(deps: RepairDeps): Promise<void> {
     log.warn("cannot repair a lazy image", { reason: error.message });
     return false;
   };
-  if ((await node.snapshots()).every(({ source }) => source === null)) return;
-  await stopDetached(deps).catch(skip);
+  if ((await node.snapshots()).every(({ source }) => source === null)) {
+    histories.clear();
+    return;
+  }
   const tried = new Set<string>();
+  let faults: LayerFault[] = [];
   for (let round = 0, hasProgress = true; hasProgress && round < roundsMax; round++) {
     hasProgress = false;
-    for (const fault of await findLayerFaults(node, await node.snapshots())) {
-      if (tried.has(fault.layer.name)) continue;
-      tried.add(fault.layer.name);
-      if (await repairLayer(deps, fault).catch(skip)) hasProgress = true;
+    faults = await findLayerFaults(node, await node.snapshots());
+    for (const fault of faults) {
+      const { name } = fault.layer;
+      if (tried.has(name)) continue;
+      tried.add(name);
+      const history = histories.get(name) ?? { passes: 0, removals: 0 };
+      histories.set(name, history);
+      if (await repairLayer(deps, fault, history).catch(skip)) hasProgress = true;
+      history.passes++;
     }
   }
+  for (const name of histories.keys()) if (!tried.has(name)) histories.delete(name);
+  // A sandbox reads no files, and stopping it would stop the healthy containers of its pod.
+  const restartable = (await node.containers()).filter(
+    ({ id, isSandbox }) => !isSandbox && !faults.some(({ dependants }) => dependants.has(id)),
+  );
+  await stopDetached(deps, restartable).catch(skip);
 }
 
 /** Nothing can give such a container its files back. The kubelet replaces it. */
-async function stopDetached({ node, log }: RepairDeps): Promise<void> {
-  const detached = (await node.containers()).filter(
-    ({ state, pod }) => state === "detached" && pod !== null,
-  );
+async function stopDetached(
+  { node, log }: RepairDeps,
+  containers: readonly Container[],
+): Promise<void> {
+  const detached = containers.filter(({ state, pod }) => state === "detached" && pod !== null);
   await Promise.all(
     detached.map(async (container) => {
       await node.stop(container);
@@ -75,19 +118,23 @@ async function stopDetached({ node, log }: RepairDeps): Promise<void> {
 }
 
 /** Returns true if the layer is available again. */
-async function repairLayer(deps: RepairDeps, fault: LayerFault): Promise<boolean> {
+async function repairLayer(
+  deps: RepairDeps,
+  fault: LayerFault,
+  history: History,
+): Promise<boolean> {
   const { node, log } = deps;
   const { layer, dependants } = fault;
+  if (fault.availability === "silent" && history.passes % passesPerSilentSearch !== 0) return false;
   const listContainers = async () =>
     (await node.containers()).filter(({ id }) => dependants.has(id));
   const images = (await node.images()).filter(({ chainId }) => dependants.has(chainId));
-  const secrets = await sourcesFromSecrets(deps, await listContainers());
-  const names = images
-    .flatMap((image) => image.names)
-    .filter((name) => name.includes("/") && name !== layer.source);
+  const users = await listContainers();
+  const secrets = await sourcesFromSecrets(deps, users);
+  const names = images.flatMap((image) => image.names).filter(namesRepository);
   const availability = await trySources(node, layer, [
     ...secrets.sources,
-    ...names.map((name) => ({ name })),
+    ...names.filter((name) => name !== layer.source).map((name) => ({ name })),
   ]);
   if (availability === "available") {
     log.info("reconnected a lazy layer", { image: layer.source });
@@ -96,17 +143,60 @@ async function repairLayer(deps: RepairDeps, fault: LayerFault): Promise<boolean
   log.warn(describeFault(fault));
   // An outage ends by itself, and no image could be pulled meanwhile.
   if (fault.availability === "silent" || availability === "silent") return false;
+  if (history.removals >= promptRemovalsMax && history.passes % passesPerLateRemoval !== 0)
+    return false;
 
+  const outlooks = await findOutlooks(
+    deps,
+    [...names, ...users.map(({ image }) => image)],
+    secrets.sources,
+  );
+  const mayNeedLogin =
+    (outlooks.has("needs-login") && secrets.isComplete) ||
+    (outlooks.has("unknown") && history.passes >= unknownPassesMax);
+  const mayPull = outlooks.has("served") || mayNeedLogin;
+  const isUndecided =
+    outlooks.has("unknown") || (outlooks.has("outage") && history.passes < outagePassesMax);
+  if (!mayPull && isUndecided) return false;
+  // The fault may have passed during these requests.
+  if ((await node.check(layer)) !== "broken") return false;
+
+  // A container without its files may still serve from memory, which is better than no container.
+  if (mayPull) await stopDetached(deps, users);
   const containers = await listContainers();
-  if (containers.every(({ state }) => state === "stopped")) {
-    // containerd drops the layer once nothing uses it, and the next pull mounts it again.
-    for (const container of containers) await node.removeFiles(container);
-    await removeImages(deps, images);
-  } else if (secrets.isComplete && secrets.sources.length === 0) {
-    // The login is from a credential provider, so only a pull by the kubelet can bring a new one.
-    await removeImages(deps, images);
-  }
+  const isUnused = containers.every(({ state }) => state === "stopped");
+  // Only a pull by the kubelet can bring a new login from a credential provider.
+  const needsProvider = mayNeedLogin && secrets.isComplete && secrets.sources.length === 0;
+  if (!isUnused && !needsProvider) return false;
+  // containerd drops the layer once nothing uses it, and the next pull mounts it again.
+  if (isUnused) for (const container of containers) await node.removeFiles(container);
+  await removeImages(deps, images);
+  if (images.some(({ isPulled }) => isPulled)) history.removals++;
   return false;
+}
+
+/** The runtime would look for an image's ID on Docker Hub. */
+function namesRepository(image: string): boolean {
+  return image.includes("/");
+}
+
+async function findOutlooks(
+  { askAgent }: RepairDeps,
+  images: readonly string[],
+  sources: readonly Source[],
+): Promise<Set<PullOutlook>> {
+  const outlooks = new Set<PullOutlook>();
+  for (const image of new Set(images.filter(namesRepository))) {
+    const own = sources.filter(({ name }) => repositoryOf(name) === repositoryOf(image));
+    outlooks.add(
+      await findPullOutlook(
+        askAgent,
+        image,
+        own.flatMap(({ login }) => login ?? []),
+      ),
+    );
+  }
+  return outlooks;
 }
 
 async function removeImages({ node, log }: RepairDeps, images: readonly Image[]): Promise<void> {
@@ -125,14 +215,19 @@ async function trySources(
   sources: readonly Source[],
 ): Promise<Availability> {
   let silences = 0;
-  for (const { name, login } of sources) {
-    if (login !== undefined) await node.setLogin(name, login);
-    await node.setSource(layer, name);
-    const availability = await node.check(layer);
-    if (availability === "available") return availability;
-    if (availability === "silent" && ++silences === silencesMax) break;
+  let availability: Availability | undefined;
+  try {
+    for (const { name, login } of sources) {
+      if (login !== undefined) await node.setLogin(name, login);
+      await node.setSource(layer, name);
+      availability = await node.check(layer);
+      if (availability === "available") return availability;
+      if (availability === "silent" && ++silences === silencesMax) break;
+    }
+  } finally {
+    if (availability !== "available" && sources.length > 0 && layer.source !== null)
+      await node.setSource(layer, layer.source);
   }
-  if (sources.length > 0 && layer.source !== null) await node.setSource(layer, layer.source);
   return silences > 0 ? "silent" : "broken";
 }
 
@@ -144,16 +239,17 @@ async function sourcesFromSecrets(
   const sources = new Map<string, Source>();
   let isComplete = true;
   for (const { pod, image } of containers) {
-    if (pod === null) continue;
+    if (pod === null || !namesRepository(image)) continue;
     const repository = repositoryOf(image);
     try {
       for (const login of await loginsOf(pod, repository)) {
-        // No manifest has this digest, so nothing is pulled and no image's own login is replaced.
-        const hash = createHash("sha256")
-          .update(`${pod.namespace} ${login.username}`)
+        // No manifest has this digest, so nothing is pulled. Each login has a name of its own, so a stale
+        // one never replaces the one with which another layer is read.
+        const hash = createHmac("sha256", namingKey)
+          .update(`${login.username}:${login.password}`)
           .digest("hex");
         const name = `${repository}@sha256:${hash}`;
-        sources.set(`${name} ${login.password}`, { name, login });
+        sources.set(name, { name, login });
       }
     } catch (error) {
       if (!(error instanceof IoError)) throw error;

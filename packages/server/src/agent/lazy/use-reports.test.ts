@@ -4,6 +4,7 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { test } from "node:test";
 import { createNodeEnv } from "@sampan/env/node";
+import { createAskAgent } from "./agent-requests.ts";
 import { createUseReports, type ReportDeps, reportIntervalMs } from "./use-reports.ts";
 
 test("the layers of running pods are reported under their own names at intervals", async (context) => {
@@ -24,8 +25,9 @@ test("the layers of running pods are reported under their own names at intervals
   ] as const;
   const deps: ReportDeps = {
     log: { info() {}, warn: (message) => fail(message) },
-    agentOf: (registry) =>
+    askAgent: createAskAgent(env, (registry) =>
       registry === "r.test" ? `127.0.0.1:${(agent.address() as AddressInfo).port}` : null,
+    ),
     loginsOf: async () => ["stale", "secret"].map((password) => ({ username: "ci", password })),
     node: {
       containers: async () => [...containers],

@@ -3,17 +3,12 @@
 
 import { type Env, IoError } from "@sampan/env";
 import { BoundedCache } from "@sampan/env/cache";
-import { createHttpClient } from "@sampan/oci/remote";
-import { keyOf, type Pod, repositoryOf } from "./lazy-node.ts";
+import { keyOf, type Login, type Pod, repositoryOf } from "./lazy-node.ts";
 import type { RepairDeps } from "./repair.ts";
 
 export interface ReportDeps extends Omit<RepairDeps, "node"> {
   readonly node: Pick<RepairDeps["node"], "snapshots" | "containers">;
-  /** Returns the `host:port` of the agent through which the snapshotter reads this registry, if any. */
-  readonly agentOf: (registry: string) => string | null;
 }
-
-type ReportEnv = Pick<Env, "clock">;
 
 interface Use {
   readonly pod: Pod;
@@ -24,10 +19,9 @@ interface Use {
 /** A lease lasts for a week, so a failed report can wait for the next one. */
 export const reportIntervalMs = 6 * 3_600_000;
 const reportedMax = 4_096;
-const stallMs = 10_000;
 
 /** Returns a function that reports the layers that are due. */
-export function createUseReports(env: ReportEnv): (deps: ReportDeps) => Promise<void> {
+export function createUseReports(env: Pick<Env, "clock">): (deps: ReportDeps) => Promise<void> {
   const reported = new BoundedCache<string, true>({
     max: reportedMax,
     clock: env.clock,
@@ -47,7 +41,7 @@ export function createUseReports(env: ReportEnv): (deps: ReportDeps) => Promise<
         reported.set(`${repository}@${at.digest}`, true);
         due.push(at.digest);
       }
-      await report(env, deps, { pod, repository, layers: due }).catch((error: unknown) => {
+      await report(deps, { pod, repository, layers: due }).catch((error: unknown) => {
         if (!(error instanceof IoError)) throw error;
         deps.log.warn("cannot report the use of an image", { image, reason: error.message });
       });
@@ -56,35 +50,16 @@ export function createUseReports(env: ReportEnv): (deps: ReportDeps) => Promise<
 }
 
 /** The agent authorizes a HEAD with a range read from the registry, and downloads nothing. */
-async function report(
-  env: ReportEnv,
-  deps: ReportDeps,
-  { pod, repository, layers }: Use,
-): Promise<void> {
-  const [registry = "", ...path] = repository.split("/");
-  const agent = deps.agentOf(registry);
-  if (agent === null || layers.length === 0) return;
-  const http = createHttpClient(env, { stallMs, connectionsMax: 1 });
-  const sendAll = async (headers: Record<string, string>): Promise<boolean> => {
-    for (const digest of layers) {
-      const url = new URL(`http://${agent}/v2/${path.join("/")}/blobs/${digest}?ns=${registry}`);
-      const response = await http.send({ method: "HEAD", url, headers, repeatable: true });
-      response.discard();
-      if (response.status !== 200) return false;
-    }
-    return true;
+async function report(deps: ReportDeps, { pod, repository, layers }: Use): Promise<void> {
+  let read: Promise<Login[]> | undefined;
+  const logins = () => {
+    read ??= deps.loginsOf(pod, repository);
+    return read;
   };
-  try {
-    if (await sendAll({})) return;
-    for (const { username, password } of await deps.loginsOf(pod, repository)) {
-      const authorization = `Basic ${Buffer.from(`${username}:${password}`).toString("base64")}`;
-      if (await sendAll({ authorization })) return;
-    }
-  } finally {
-    http.close();
+  const refusals: string[] = [];
+  for (const digest of layers) {
+    const status = await deps.askAgent({ repository, path: `blobs/${digest}`, logins });
+    if (status !== null && status !== 200) refusals.push(`HTTP ${status} for ${digest}`);
   }
-  throw new IoError(
-    "refused",
-    `${registry} does not serve its layers with any of the pod's pull secrets`,
-  );
+  if (refusals.length > 0) throw new IoError("refused", refusals.join(", "));
 }
