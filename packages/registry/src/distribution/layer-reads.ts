@@ -2,6 +2,7 @@
 // layer, sets that image's pull time. A shared layer does not tell which of its images is running.
 
 import { type Env, errorMessage, ok } from "@sampan/env";
+import { waitAtMost } from "@sampan/env/async";
 import { BoundedCache } from "@sampan/env/cache";
 import type { Reader, Store } from "@sampan/kv/txn";
 import { type Digest, parseManifest } from "@sampan/oci/model";
@@ -16,16 +17,19 @@ import {
   listImagesWith,
 } from "../features/lazy-pull/kept-layers.store.ts";
 import type { PullCounter } from "../features/pulls/pulls.job.ts";
-import { isStoreFailure, runTransaction } from "../meta/outcome.ts";
+import { runTransaction } from "../meta/outcome.ts";
 import { withSnapshot } from "../meta/snapshot.ts";
 import { isLazyLayer } from "./piece-hashing.ts";
 
 /** A failure is only logged. Hot path: returns null if the layer was noted recently. */
-export type NoteLayerRead = (of: BlobOf) => Promise<void> | null;
+export type NoteLayerRead = (of: BlobOf) => Promise<unknown> | null;
 
 /** A process notes each layer at most once in this time. */
 export const notedMs = 10 * 60_000;
 const notedMax = 16_384;
+/** A store that is full or cannot commit must not slow down every read. */
+const waitMsMax = 1_000;
+const retryMs = 30_000;
 
 interface LayerUse {
   readonly lease: LayerLease | null;
@@ -38,8 +42,9 @@ export function createLayerReads(
   { store, pulls }: { readonly store: Store; readonly pulls: Pick<PullCounter, "note"> },
 ): NoteLayerRead {
   const noted = new BoundedCache<string, true>({ max: notedMax, clock: env.clock, ttlMs: notedMs });
+  const tried = new BoundedCache<string, true>({ max: notedMax, clock: env.clock, ttlMs: retryMs });
 
-  /** Returns false if the next read should try again. */
+  /** Returns false if a later read should try again. */
   async function note(of: BlobOf): Promise<boolean> {
     const use = await withSnapshot(store, (reader) => findUse(reader, of));
     if (use === null) return true;
@@ -57,20 +62,20 @@ export function createLayerReads(
 
   return (of) => {
     const name = `${of.repository}@${of.digest}`;
-    if (noted.has(name)) return null;
-    noted.set(name, true);
-    return note(of).then(
+    if (noted.has(name) || tried.has(name)) return null;
+    tried.set(name, true);
+    const noting = note(of).then(
       (isDone) => {
-        if (!isDone) noted.delete(name);
+        if (isDone) noted.set(name, true);
       },
       (error: unknown) => {
-        if (!isStoreFailure(error)) throw error;
         env.log.warn("cannot record the use of a layer", {
           layer: name,
           error: errorMessage(error),
         });
       },
     );
+    return waitAtMost(env, waitMsMax, noting);
   };
 }
 

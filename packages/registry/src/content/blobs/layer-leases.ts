@@ -1,7 +1,7 @@
 // Leases on the layers that snapshotters have mounted (ADR 0047). A lease keeps the blob from garbage
 // collection, and lets its repository serve ranges of it, whatever becomes of the image.
 //
-//   featurePrefix("lazyPull", 6) layer:digest project:u32 path:text   the time of the last read
+//   featurePrefix("lazyPull", 6) layer:digest project:u32 path:text   LeaseRecord
 //
 // The key has the project's ID, so a later project of the same name gets none of its layers.
 
@@ -24,8 +24,19 @@ export interface LayerLease {
   readonly path: string;
 }
 
-/** A lease ends this long after the last read. */
+interface LeaseRecord {
+  readonly readMs: number;
+  /** When a sweep found the lease unused. */
+  readonly noticeMs?: number;
+}
+
+/** A lease ends at least this long after the last read. */
 export const layerLeaseMs = 7 * 24 * 3_600_000;
+/**
+ * No lease is renewed in read-only mode, in an outage or in a backup. So one that looks unused first gets
+ * this much notice, in which every node reports its layers again.
+ */
+export const leaseNoticeMs = 12 * 3_600_000;
 const recordVersion = 1;
 const leasesPage = 256;
 const prefix = featurePrefix("lazyPull", 6);
@@ -59,6 +70,17 @@ export async function putLease(
   transaction.put(key, encodeJson(recordVersion, { readMs }));
 }
 
+export async function listLeasedLayers(store: Store, projectId: number): Promise<Set<Digest>> {
+  const layers = new Set<Digest>();
+  const paged = { limit: leasesPage, keysOnly: true };
+  for await (const page of scanPages(snapshotPerRead(store), leasesRange(null), paged)) {
+    for (const lease of page.map(({ key }) => leaseIn(key))) {
+      if (lease.projectId === projectId) layers.add(lease.digest);
+    }
+  }
+  return layers;
+}
+
 /** Ends the selected leases at once, for a purge. */
 export async function revokeLeases(
   store: Store,
@@ -85,23 +107,33 @@ export async function expireLeases(clock: Clock, store: Store, signal: AbortSign
   for await (const page of scanPages(snapshotPerRead(store), leasesRange(null), paged)) {
     const due: Entry[] = [];
     for (const row of page) {
-      const readMs = readMsIn(row.value);
-      if (readMs === null || (await readAge(clock, store, [readMs])) >= layerLeaseMs) due.push(row);
+      const { readMs, noticeMs } = recordIn(row.value);
+      const ageMs = await readAge(clock, store, [noticeMs ?? readMs]);
+      if (ageMs >= (noticeMs === undefined ? layerLeaseMs - leaseNoticeMs : leaseNoticeMs))
+        due.push(row);
     }
     if (due.length === 0) continue;
     await runTransaction<null, never>(store, async (transaction) => {
       const current = await transaction.getMany(due.map(({ key }) => key));
-      const unrenewed = due.filter(
-        ({ value }, index) => readMsIn(current[index]) === readMsIn(value),
-      );
-      endLeases(transaction, unrenewed, { atMs: clock.now(), isUrgent: false });
+      const ended: Entry[] = [];
+      for (const [index, row] of due.entries()) {
+        const value = current[index];
+        if (!value || Buffer.compare(value, row.value) !== 0) continue;
+        const { readMs, noticeMs } = recordIn(value);
+        if (noticeMs !== undefined) ended.push(row);
+        else transaction.put(row.key, encodeJson(recordVersion, { readMs, noticeMs: clock.now() }));
+      }
+      if (ended.length > 0) endLeases(transaction, ended, { atMs: clock.now(), isUrgent: false });
       return ok(null);
     });
   }
 }
 
-function readMsIn(value: Uint8Array | null | undefined): number | null {
-  return readable(value, (record) => decodeJson<{ readMs: number }>(record, recordVersion).readMs);
+/** A damaged record counts as unused. */
+function recordIn(value: Uint8Array): LeaseRecord {
+  return (
+    readable(value, (record) => decodeJson<LeaseRecord>(record, recordVersion)) ?? { readMs: 0 }
+  );
 }
 
 function endLeases(

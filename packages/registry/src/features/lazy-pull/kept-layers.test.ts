@@ -1,9 +1,18 @@
 // What a running container can still read after its image is deleted.
 
 import assert from "node:assert/strict";
+import { EventEmitter } from "node:events";
+import { mock } from "node:test";
 import { computeDigest } from "@sampan/oci/model";
 import { locateBlob } from "../../content/blobs/blob-links.ts";
-import { expireLeases, layerLeaseMs, putLease } from "../../content/blobs/layer-leases.ts";
+import {
+  expireLeases,
+  layerLeaseMs,
+  leaseNoticeMs,
+  putLease,
+} from "../../content/blobs/layer-leases.ts";
+import type { ProjectName } from "../../core/project-name.ts";
+import { createLayerReads } from "../../distribution/layer-reads.ts";
 import {
   manifestOf,
   ociManifest,
@@ -14,6 +23,7 @@ import { app } from "../../management/testing/content.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { collect } from "../../meta/testing/deletion-world.ts";
 import { manifestPullKey } from "../pulls/pull-keys.store.ts";
+import { checkedBlobsMax, purgeEntries } from "../trash/entries/purge.store.ts";
 import { saveTrashSettings } from "../trash/period/period.store.ts";
 import { turnOn } from "../trash/testing/restore-world.ts";
 import { gateTest } from "../vulnerability-policy/testing/gate-world.ts";
@@ -115,8 +125,9 @@ worldTest(
     const { digest } = await push(world, imageOf("one", [base, own, plain]));
     assert.deepEqual([await read(world, base), await read(world, plain)], [206, 206]);
     await world.expect(202, "DELETE", `/v2/${app}/manifests/${digest}`);
-    const collectNow = async () => {
-      await expireLeases(env.clock, store, new AbortController().signal);
+    const collectNow = async (laterMs = 0) => {
+      const clock = Object.create(env.clock, { now: { value: () => env.clock.now() + laterMs } });
+      await expireLeases(clock, store, new AbortController().signal);
       await collect({ calm: store, read: (body) => withSnapshot(store, body) });
       return await Promise.all([base, own, plain].map((layer) => read(world, layer)));
     };
@@ -126,7 +137,10 @@ worldTest(
     await store.transact((transaction) =>
       putLease(transaction, lease, env.clock.now() - layerLeaseMs - 1),
     );
-    assert.deepEqual(await collectNow(), [404, 404, 404]);
+    // As after a week in read-only mode, nodes first get the time to renew it.
+    assert.deepEqual(await collectNow(), [206, 404, 404]);
+    assert.deepEqual(await collectNow(), [206, 404, 404]);
+    assert.deepEqual(await collectNow(leaseNoticeMs), [404, 404, 404]);
     assert.equal(await withSnapshot(store, (reader) => locateBlob(reader, base.digest)), null);
     await world.check();
   },
@@ -150,3 +164,40 @@ worldTest(
     );
   },
 );
+
+worldTest("a purge of more blobs than it reports on still ends their leases", {}, async (world) => {
+  await turnOn(world.store);
+  const { digest } = await push(world, imageOf("one", [base]));
+  assert.equal(await read(world, base), 206);
+  await world.expect(202, "DELETE", `/v2/${app}/manifests/${digest}`);
+  const blobs = Array.from(
+    { length: checkedBlobsMax + 1 },
+    (_, index) => contentOf(`${index}`).digest,
+  );
+  const purge = {
+    project: "library" as ProjectName,
+    actor: "admin",
+    nowMs: world.env.clock.now(),
+    blobs,
+  };
+  assert.ok((await purgeEntries(world.store, { projectId: 1, digest }, purge)).ok);
+  assert.equal(await read(world, base), 404);
+});
+
+worldTest("reads go on while the store cannot commit a lease", {}, async (world) => {
+  await push(world, imageOf("one", [base]));
+  const hung = new EventEmitter();
+  const transact = mock.method(
+    world.store,
+    "transact",
+    () => new Promise<never>(() => hung.emit("commit")),
+  );
+  const clock = Object.create(world.env.clock, {
+    timer: { value: (_: number, fire: () => void) => void hung.once("commit", fire) },
+  });
+  const note = createLayerReads({ ...world.env, clock }, world);
+  const layer = { repository: app, digest: base.digest };
+  await note(layer);
+  transact.mock.restore();
+  assert.equal(note(layer), null);
+});

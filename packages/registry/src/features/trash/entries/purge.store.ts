@@ -4,7 +4,12 @@ import { ok, type Result } from "@sampan/env";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
 import type { Digest } from "@sampan/oci/model";
 import { listBlobRepositories } from "../../../content/blobs/blob-links.ts";
-import { hasLeases, type LayerLease, revokeLeases } from "../../../content/blobs/layer-leases.ts";
+import {
+  hasLeases,
+  type LayerLease,
+  listLeasedLayers,
+  revokeLeases,
+} from "../../../content/blobs/layer-leases.ts";
 import type { ProjectName } from "../../../core/project-name.ts";
 import { createOutbox } from "../../../events/outbox.ts";
 import {
@@ -100,11 +105,14 @@ export async function purgeEntries(
 ): Promise<Result<ApiPurged, CommitFailure>> {
   const { projectId } = filter;
   const blobs = new Set([...(purge.blobs ?? []), ...(purge.manifests ?? [])]);
+  const leased = await listLeasedLayers(store, projectId);
   let entries = 0;
   for await (const entry of entriesToPurge(store, filter, purge)) {
     await eachMember(store, entry, (member) => {
-      if (blobs.size > checkedBlobsMax) return;
-      for (const blob of [...member.blobs, member.digest]) blobs.add(blob);
+      // The limit is for the report. A lease must end however large the purge is.
+      const isFull = blobs.size > checkedBlobsMax;
+      for (const blob of [...member.blobs, member.digest])
+        if (!isFull || leased.has(blob)) blobs.add(blob);
     });
     const removed = await purgeEntry(store, entry, purge);
     if (!removed.ok) return removed;
