@@ -7,8 +7,11 @@ import { join } from "node:path";
 import { homeDirectory } from "../../home.ts";
 import type { SetupRequest } from "../container-runtime.ts";
 
-/** The ports of HTTPS and of the usual set-ups of GitLab, distribution, Nexus and Artifactory. */
-const usualPorts = [443, 4567, 5000, 5001, 5005, 5050, 8080, 8081, 8082, 8083, 8443];
+/**
+ * The ports of the usual set-ups of GitLab, distribution, Nexus and Artifactory. 443 is left out: it is the
+ * same registry as HOST, so its table would be a way around a later block of HOST.
+ */
+const usualPorts = [4567, 5000, 5001, 5005, 5050, 8080, 8081, 8082, 8083, 8443];
 const hostsWithOnePort = ["docker.io", "ghcr.io", "quay.io", "registry.k8s.io"];
 /** Larger files, and further entries of a directory, are not searched. */
 const fileBytesMax = 32 * 1024 * 1024;
@@ -16,10 +19,8 @@ const entriesMax = 1_000;
 const hostAndPort = /(?<![\w.-])[\w.-]{1,253}:\d{1,5}(?![\w.-])/g;
 
 export function withUsualPorts(registry: string): string[] {
-  if (/:\d+$/.test(registry)) return [];
-  return (hostsWithOnePort.includes(registry) ? [443] : usualPorts).map(
-    (port) => `${registry}:${port}`,
-  );
+  if (/:\d+$/.test(registry) || hostsWithOnePort.includes(registry)) return [];
+  return usualPorts.map((port) => `${registry}:${port}`);
 }
 
 /** Returns each HOST:PORT in the tools' logins, certificates, images and units, and in `configFiles`. */

@@ -103,7 +103,7 @@ test("other ports of a mirrored host bypass the agent and keep their own rules",
   await write("registries.conf", '[[registry]]\nlocation = "r.example:8443"\nblocked = true');
   await mkdir(join(folder, "certs.d", "r.example:7001"), { recursive: true });
   await setup("--registry", "r.example");
-  deepEqual(await mirrorsOf(5000, 443, 7001, 8443), [1, 0, 0, undefined]);
+  deepEqual(await mirrorsOf(5000, 5001, 7001, 8443, 443), [1, 0, 0, undefined, undefined]);
   equal(await check(), null);
 
   await write("auth.json", '{"auths":{"r.example:7002":{},"other.example:7003":{}}}');
@@ -112,5 +112,10 @@ test("other ports of a mirrored host bypass the agent and keep their own rules",
   equal(await check(), null);
   await write("auth.json", "{}");
   await setup("--registry", "r.example:7001");
-  deepEqual(await mirrorsOf(443, 7001, 7002, 7003), [0, 1, 0, undefined]);
+  deepEqual(await mirrorsOf(5001, 7001, 7002, 7003), [0, 1, 0, undefined]);
+
+  await write("registries.conf", '[[registry]]\nlocation = "r.example:5001"\nblocked = true');
+  match((await check()) ?? "", /overrides the table for r\.example:5001/);
+  await setup();
+  deepEqual(await mirrorsOf(5001), [undefined]);
 });
