@@ -144,6 +144,8 @@ export interface Membership {
   readonly isProvisional: boolean;
   /** The array grows, or is replaced if the hashes are dropped. */
   readonly signedHashes: readonly HashBatch[];
+  /** True if peers have sent pieces, but no signed hash to check any of them. */
+  readonly lacksHashes?: boolean;
   /** Sets a new ticket and sends it to the neighbours. */
   renew(ticket: Uint8Array): void;
   /** Returns true if this node's own ticket grants the stored pieces. */

@@ -165,6 +165,10 @@ export class Swarm implements Membership, TransferHost {
     return this.verifier.batches;
   }
 
+  get lacksHashes(): boolean {
+    return this.signedHashes.length === 0 && this.writer.waiting.length > 0;
+  }
+
   renew(ticket: Uint8Array): void {
     const { isProvisional, opening } = this;
     this.ticket = ticket;

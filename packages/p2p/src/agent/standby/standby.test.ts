@@ -77,6 +77,36 @@ test("nodes go back to a supernode that resumes its layer after a short pause", 
     ok(!fleet.agents.some(sentContent));
   }));
 
+for (const [who, index] of [
+  ["a node that has it", 0],
+  ["another node", 2],
+] as const) {
+  test(`after an outage, ${who} does not wait for the missing hashes of a layer`, () =>
+    outage(3, async (fleet) => {
+      await pull(fleet, fleet.agents.slice(0, 2));
+      fleet.supernode.startSupernode(fleet.evicted);
+      await fleet.clock.sleep(70_000);
+      const start = fleet.clock.monotonic();
+      await pull(fleet, fleet.agents.slice(index, index + 1));
+      const waitedMs = fleet.clock.monotonic() - start;
+      ok(waitedMs < 1_000, `the pull took ${waitedMs} ms of simulated time`);
+    }));
+}
+
+test("a new supernode takes a layer from the nodes if only one still has its hashes", () =>
+  playFleet(4, async (fleet) => {
+    await pull(fleet, fleet.agents.slice(0, 3), longLayer);
+    await fleet.supernode.stop();
+    for (const agent of fleet.agents.slice(0, 2)) {
+      await agent.stop();
+      agent.startAgent({ keepsCache: true });
+    }
+    fleet.supernode.startSupernode(fleet.evicted);
+    await fleet.clock.sleep(70_000);
+    await pull(fleet, fleet.agents.slice(3), longLayer);
+    atMost(fleet, 1.2, longLayer.length);
+  }));
+
 test("ten nodes share three layers long after the supernode has died", () =>
   outage(10, async (fleet) => {
     await fleet.clock.sleep(120_000);

@@ -115,9 +115,13 @@ export class PossessionCheck {
     // A member without pieces announces nothing, so only the ping shows that it has seen the ticket.
     const pings = new Map([...membership.neighbours()].map(({ link }) => [link, link.ping?.()]));
     for (let waitedMs = 0; waitedMs < firstPieceMs && have.count === 0; waitedMs += pollMs) {
+      // Members have no hashes after a restart, or if they got the blob without a supernode. Once
+      // such a piece has arrived, the other members get one more poll to send hashes.
+      const lackedHashes = membership.lacksHashes;
       await this.#env.clock.sleep(pollMs, this.#signal).catch(() => undefined);
       const members = [...membership.neighbours()];
-      if (members.some((member) => member.have.count > 0)) continue;
+      const isFutile = lackedHashes && membership.lacksHashes;
+      if (!isFutile && members.some((member) => member.have.count > 0)) continue;
       if (waitedMs >= haveMs || members.every(({ link }) => pings.get(link)?.())) return false;
     }
     return have.count > 0;
