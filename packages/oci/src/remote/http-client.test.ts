@@ -180,3 +180,24 @@ test("the S3 client reports every fault of a read and of a write", async () => {
     }),
   ]);
 });
+
+test("a request succeeds if the server has closed every idle connection", async (t) => {
+  const client = createHttpClient(patient, { ...limits, connectionsMax: 4 });
+  t.after(() => client.close());
+  let resets = 0;
+  const answerOnce = (socket: Socket): void => {
+    socket.write("HTTP/1.1 200 OK\r\ncontent-length: 2\r\n\r\nok");
+    socket.once("data", () => {
+      resets += 1;
+      socket.destroy();
+    });
+  };
+  await answering(answerOnce, async (url) => {
+    const get = () =>
+      client.send({ method: "GET", url: new URL(url), headers: {}, repeatable: true });
+    for (const response of await Promise.all([get(), get(), get(), get()])) await response.bytes(2);
+    await new Promise(setImmediate);
+    assert.equal((await get()).status, 200);
+    assert.equal(resets, 4);
+  });
+});

@@ -191,19 +191,21 @@ export function createHttpClient(env: HttpEnv, options: HttpClientOptions): Http
       const { url } = request;
       if (options.mayReach !== undefined) checkLiteral(url, options.mayReach);
       const route = mayUseProxy(url) ? await proxyRoute(url) : directRoute(url);
-      try {
-        return await attempt(request, route);
-      } catch (error) {
-        // A server may close an idle connection just as it is reused. That is indistinguishable
-        // from other resets, so only idempotent requests are retried.
-        if (error instanceof StaleConnection && request.repeatable) {
-          return await attempt(request, route).catch(rethrow(request, route));
+      for (let retries = 0; ; retries++) {
+        try {
+          return await attempt(request, route);
+        } catch (error) {
+          // A server may close an idle connection just as it is reused. That is indistinguishable
+          // from other resets, so only idempotent requests are retried. After a pause of this process,
+          // every connection in the pool may be closed.
+          const mayRetry = request.repeatable && retries < options.connectionsMax;
+          if (error instanceof StaleConnection && mayRetry) continue;
+          if (options.lenient && request.repeatable && repairableCodes.includes(errorCode(error))) {
+            const last = { ...request, headers: { ...request.headers, connection: "close" } };
+            return await attempt(last, route, true).catch(rethrow(request, route));
+          }
+          return rethrow(request, route)(error);
         }
-        if (options.lenient && request.repeatable && repairableCodes.includes(errorCode(error))) {
-          const last = { ...request, headers: { ...request.headers, connection: "close" } };
-          return await attempt(last, route, true).catch(rethrow(request, route));
-        }
-        return rethrow(request, route)(error);
       }
     }),
     close: () => {
