@@ -34,7 +34,7 @@ export const overviewVerb: Verb = verb({
       downloads: `${totals.active_downloads} in progress`,
       "from peers": binarySize(totals.received_bytes.from_peers),
       "from supernodes": binarySize(totals.received_bytes.from_supernode),
-      "from the origin": binarySize(totals.received_bytes.from_source),
+      "from the origin, directly": binarySize(totals.received_bytes.from_source),
     };
     printObject(call, {
       title: "P2P network",

@@ -28,6 +28,9 @@ export interface TrialTarget {
   readonly image: string;
 }
 
+/** The registry has refused the login or the image, which says nothing against the agent. */
+export class PullRefused extends CommandFailure {}
+
 /** Throws the error returned by the mirror or its upstream registry. */
 export async function tryPull(terminal: Terminal, target: TrialTarget): Promise<TrialPull> {
   const { remoteRepository, close, wanted } = await openImage(terminal, target, "registry");
@@ -123,5 +126,7 @@ function accepted<Value>(
   answer: { ok: true; value: Value } | { ok: false; error: RemoteFailure },
 ): Value {
   if (answer.ok) return answer.value;
-  throw new CommandFailure(answer.error.message);
+  const { code, message } = answer.error;
+  const isRefused = code === "unauthorized" || code === "denied" || code === "not-found";
+  throw isRefused ? new PullRefused(message) : new CommandFailure(message);
 }

@@ -130,10 +130,31 @@ test("each failure has its cause and the next step, and the exit code is 1", asy
     out,
     /^FAIL agent {7}no response at 127\.0\.0\.1:2\n {17}start it with: sampan agent join SUPERNODE/,
   );
-  match(out, /\nFAIL supernode {3}s1\.example:8002 is unreachable\n {17}images are pulled from/);
+  match(
+    out,
+    /\nFAIL supernode {3}s1\.example:8002 is unreachable\n {17}images are pulled from neighbours/,
+  );
   match(out, /\nFAIL podman .*\n {17}sudo sampan agent setup podman --mirror 127\.0\.0\.1:2\n$/);
   const json = await sampan("doctor", "podman", "--admin", host, "--json");
   deepEqual([json.code, JSON.parse(json.out).good], [1, false]);
+});
+
+test("with a second supernode, pulls are not said to go to the registry", async (context) => {
+  const supernodes = [
+    { address: "s1.example:8002", reachable: false },
+    { address: "s2.example:8002", reachable: true },
+  ];
+  const status = { node: "01", certificateUntil: "2999-01-01T00:00:00Z", supernodes };
+  const { doctor } = await setUpPodman(context, { reachable: true, pages: { "/status": status } });
+  match((await doctor()).out, /s1\.example:8002 is unreachable\n +pulls use the other supernodes/);
+});
+
+test("a missing login or image is not blamed on the agent", async (context) => {
+  const { doctor } = await setUpPodman(context, { reachable: true, isPrivate: true });
+  for (const name of ["other.example/team/app:1", "r.example:5000/team/app:2"]) {
+    const { out } = await doctor("--image", name);
+    match(out, /\nFAIL pull .*\n +check the image's name, and this user's docker or podman login/);
+  }
 });
 
 test("an evicted node is reported with the command to undo it", async (context) => {

@@ -109,7 +109,7 @@ export async function checkCluster({ admin }: DoctorOptions): Promise<Line[]> {
     const agent = (await queryAdminPort(admin, "/status")) as AgentStatus;
     return [
       checkCertificate(agent),
-      ...agent.supernodes.map(checkSupernode),
+      ...agent.supernodes.map((supernode) => checkSupernode(supernode, agent)),
       ...checkDisk(agent),
       ...checkOfflineLogins(agent),
     ];
@@ -185,10 +185,13 @@ function checkCertificate({ certificateUntil, node }: AgentStatus): Line {
   };
 }
 
-function checkSupernode(supernode: SupernodeConnection): Line {
+function checkSupernode(supernode: SupernodeConnection, { supernodes }: AgentStatus): Line {
   const { address, evicted = false, failure = null, reachable } = supernode;
   if (reachable) return { check: "supernode", good: true, says: `${address} is reachable` };
-  const meanwhile = "images are pulled from their upstream registries for now";
+  const fallback = evicted ? "their upstream registries" : "neighbours and upstream registries";
+  const meanwhile = supernodes.some((other) => other.reachable)
+    ? "pulls use the other supernodes for now"
+    : `images are pulled from ${fallback} for now`;
   if (evicted) {
     return { check: "supernode", good: false, says: `${address}: ${failure}`, next: meanwhile };
   }
@@ -351,7 +354,7 @@ export async function checkPull(
   image: string,
   { admin, mirror }: DoctorOptions,
 ): Promise<Line> {
-  const { tryPull } = await import("../../artifact/trial-pull.ts");
+  const { PullRefused, tryPull } = await import("../../artifact/trial-pull.ts");
   const received = async (): Promise<AgentStatus["receivedBytes"] | null> => {
     return await queryAdminPort(admin, "/status").then(
       (answer) => (answer as AgentStatus).receivedBytes,
@@ -371,7 +374,10 @@ export async function checkPull(
   } catch (error) {
     // The image name is invalid, so no pull was attempted.
     if (!(error instanceof CommandFailure) || error.exitCode === 2) throw error;
-    const next = "container runtimes will fall back to the upstream registry; see the agent's log";
+    const next =
+      error instanceof PullRefused
+        ? `check the image's name, and this user's docker or podman login for ${registryOf(image)}`
+        : "container runtimes will fall back to the upstream registry; see the agent's log";
     return { check: "pull", good: false, says: error.message, next };
   }
 }
