@@ -34,6 +34,8 @@ export const allFeatures = [
   "find-part",
   /** An agent requests the tickets for an image's layers together. */
   "find-image",
+  /** A supernode says that a pull is waiting for its turn. */
+  "pull-queue",
   /** Supernodes send each other what a registry has allowed a login. */
   "share-permissions",
   /** A supernode sends the hashes with which an agent verifies a range. */

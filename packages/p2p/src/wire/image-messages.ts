@@ -15,6 +15,9 @@ import {
 /** Any further layers of an image are requested and authorized one by one. */
 export const imageLayersMax = 256;
 
+/** The time from a `request-queued` to the next keepalive. */
+export const queuedNoticeMs = 10_000;
+
 export interface FoundLayer {
   readonly digest: Digest;
   readonly bytes: number;
@@ -34,6 +37,8 @@ export interface Allowed {
 }
 
 export type ImageMessage =
+  /** Like `request-waits`, but rarer, because thousands wait. It needs the feature `pull-queue`. */
+  | { readonly type: "request-queued"; readonly request: RequestNumber }
   /** Requests tickets for those of the layers that the supernode already distributes. */
   | {
       readonly type: "find-image";
@@ -88,4 +93,5 @@ export const imageForms: Forms<ImageMessage> = {
   "image-allowed": form(174, { ...allowed, config: digest, layers: digests }),
   "permission-received": form(175, {}),
   "receiver-time": form(176, { nowMs: u48 }),
+  "request-queued": form(177, { request }),
 };

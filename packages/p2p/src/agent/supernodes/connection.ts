@@ -67,8 +67,8 @@ export class SupernodeConnection {
   readonly #env: Env;
   readonly #deps: SupernodeConnectionDeps;
   readonly #waiting = new Map<RequestNumber, (reply: Reply | null) => void>();
-  /** The open requests for which a `request-waits` has arrived since their last check. */
-  readonly #atSource = new Set<RequestNumber>();
+  /** The open requests with a keepalive of their own since their last check, and the pause it announced. */
+  readonly #atSource = new Map<RequestNumber, number>();
   #link: Link | null = null;
   #failure: string | null = null;
   #silent = false;
@@ -164,8 +164,9 @@ export class SupernodeConnection {
     if (link !== this.#link) return false;
     this.hear(link);
     if (message.type === "waits") return true;
-    if (message.type === "request-waits") {
-      if (this.#waiting.has(message.request)) this.#atSource.add(message.request);
+    if (message.type === "request-waits" || message.type === "request-queued") {
+      const pauseMs = message.type === "request-queued" ? queuedNoticeMs : 0;
+      if (this.#waiting.has(message.request)) this.#atSource.set(message.request, pauseMs);
       return true;
     }
     if (!isReply(message)) return false;
@@ -242,16 +243,18 @@ export class SupernodeConnection {
     let waitedMs = 0;
     let limitMs = responseTimeoutMs;
     let quietMs = 0;
+    let pauseMs = 0;
     const check = (): void => {
       waitedMs += checkMs;
       quietMs = link.lastReceivedMs === lastReceivedMs ? quietMs + checkMs : 0;
       lastReceivedMs = link.lastReceivedMs;
+      pauseMs = this.#atSource.get(request) ?? pauseMs;
       if (this.#atSource.delete(request))
         limitMs = Math.min(waitedMs + responseTimeoutMs, sourceWaitMs);
       const isLate = waitedMs >= limitMs;
       const mayBeAtSource = limitMs > responseTimeoutMs || !link.supports("source-waits");
       if (isLate && (mayBeAtSource || !isForImage)) settle("late");
-      else if (!isLate && quietMs < silentMs) timer = clock.timer(checkMs, check);
+      else if (!isLate && quietMs < pauseMs + silentMs) timer = clock.timer(checkMs, check);
       else {
         if (isLate) this.#relieve(link);
         if (link.supports("standby")) link.send({ type: "withdraw", request });

@@ -22,7 +22,7 @@ import { sourceFailure } from "../../source/refusals.ts";
 import { isLoopbackName } from "../../source/registry-location.ts";
 import type { FoundBlob, Refusal, Source } from "../../source/source.ts";
 import { refusalToWire } from "../../source/wire-refusals.ts";
-import type { FoundLayer } from "../../wire/image-messages.ts";
+import { type FoundLayer, queuedNoticeMs } from "../../wire/image-messages.ts";
 import type { Link } from "../../wire/link.ts";
 import {
   type BlobRequest,
@@ -43,6 +43,7 @@ import type { LostAgents } from "../status/lost-agents.ts";
 import type { Swarms } from "../swarms/swarms.ts";
 import { type AllowedBlob, Blobs } from "./blobs.ts";
 import { Manifests } from "./manifests.ts";
+import { PullQueue } from "./pull-queue.ts";
 import { RollOuts } from "./roll-outs.ts";
 import { SharedContents } from "./shared-contents.ts";
 
@@ -103,6 +104,9 @@ export class AgentRequests {
   readonly #signal: AbortSignal;
   readonly #leases: Leases;
   readonly #blobs: Blobs;
+  readonly #queue: PullQueue;
+  /** The requests that are waiting in it. */
+  readonly #queued = new WeakSet<AgentRequest>();
   readonly #rollOuts: RollOuts;
   readonly #manifests: Manifests;
   readonly #small: SharedContents;
@@ -127,6 +131,7 @@ export class AgentRequests {
     this.#leases = new Leases(env, deps, signal);
     const permissions = new Permissions(env, deps.source);
     this.#blobs = new Blobs(env, { ...deps, permissions }, signal);
+    this.#queue = new PullQueue(env.clock);
     this.#rollOuts = new RollOuts(env, { ...deps, blobs: this.#blobs });
     const manifest: Source["manifest"] = (wanted, until) => {
       const identity = { id: deps.lostAgents.id, lostMs: deps.lostAgents.lostMs() };
@@ -163,6 +168,11 @@ export class AgentRequests {
   /** Sends `waits` every second until the response, so that the agent does not fail over. */
   #holdOn(link: Link, query: AgentRequest): { cancel(): void } {
     const tell = (): void => {
+      if (this.#queued.has(query) && link.supports("pull-queue")) {
+        link.send({ type: "request-queued", request: query.request });
+        timer = this.#env.clock.timer(queuedNoticeMs, tell);
+        return;
+      }
       const isAtSource = this.#atSource.has(query) && link.supports("source-waits");
       const now = this.#env.clock.monotonic();
       // One `waits` serves all requests of a link, and an overloaded supernode has many.
@@ -243,7 +253,12 @@ export class AgentRequests {
     if (query.type === "referrers") return await this.#fromSource(query, this.#referrers(query));
     if (query.type === "manifest" || query.type === "preheat-manifest") {
       this.#deps.lostAgents.pulled(link);
-      return await this.#fromSource(query, this.#manifest(query));
+      this.#queued.add(query);
+      const reply = this.#queue.run(link.node, query, () => {
+        this.#queued.delete(query);
+        return this.#manifest(query);
+      });
+      return await this.#fromSource(query, reply);
     }
     if (query.type === "find-image") return ok(await this.#image(link, query));
     const found = await this.#fromSource(query, this.#blobs.find(query));

@@ -131,6 +131,7 @@ export const sampleMessages: { readonly [Type in MessageType]: MessageOf<Type> }
   refused: { type: "refused", request, status: 401, challenge: 'Bearer realm="x"', message: "no" },
   delayed: { type: "delayed", request, status: 429, retryAfterMs: 55_000, message: "later" },
   waits: { type: "waits", request },
+  "request-queued": { type: "request-queued", request },
   "request-waits": { type: "request-waits", request },
   enter: { type: "enter", channel, digest, bytes: 1, ticket: bytes, have: bytes },
   ticket: { type: "ticket", channel, ticket: bytes },
