@@ -18,6 +18,7 @@ import { type Descriptor, type Image, layersAtOnce, manifestType } from "./regis
 
 export type Layer = Pick<Descriptor, "digest" | "size">;
 
+const keepalives = ["waits", "request-waits", "request-queued"];
 const noTicket = new Uint8Array(0);
 const announcedPerSecond = 128;
 const attemptsMax = 20;
@@ -85,7 +86,8 @@ export class LightNode {
     const { registry, repository, layers } = image;
     const caller = { registry, repository, credential: `Bearer ${this.#hello.name}`, request: 0 };
     const manifest = { ...caller, type: "manifest", accept: manifestType } as const;
-    await this.#ask({ ...manifest, reference: image.tag, head: true });
+    const resolved = await this.#ask({ ...manifest, reference: image.tag, head: true });
+    if (resolved?.type !== "manifest-found") return false;
     const found = await this.#ask({ ...manifest, reference: image.digest, head: false });
     if (found?.type !== "manifest-found") return false;
     const find = async ({ digest }: Layer): Promise<Uint8Array | undefined> => {
@@ -134,7 +136,7 @@ export class LightNode {
     link.receive((message) => {
       if (message.type === "enter") digests.set(message.channel, message.digest);
       else if (message.type === "peers") this.#waiting.get(ownChannel(message.channel))?.(message);
-      else if ("request" in message && !message.type.endsWith("waits"))
+      else if ("request" in message && !keepalives.includes(message.type))
         this.#waiting.get(message.request)?.(message);
     });
     void link.closed.then(() => {

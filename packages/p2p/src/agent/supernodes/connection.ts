@@ -8,6 +8,7 @@ import { backoffMs } from "@sampan/env/backoff";
 import { linkedTwice } from "../../exchange/peers.ts";
 import { isEviction } from "../../identity/evictions.ts";
 import { dialInTime } from "../../wire/dial-in-time.ts";
+import { queuedNoticeMs } from "../../wire/image-messages.ts";
 import type { Dialer, Link } from "../../wire/link.ts";
 import {
   type Message,
