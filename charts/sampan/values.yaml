@@ -359,11 +359,11 @@ p2p:
       storageClass: ""
     # More settings by their names in the configuration reference, such as `sources`.
     settings: {}
-    # Requests and limits of the container.
+    # Requests and limits of the container. These suit 1,000 nodes; add 200Mi for each further 1,000. A roll-out uses a whole core.
     resources:
       requests:
-        cpu: 100m
-        memory: 128Mi
+        cpu: 250m
+        memory: 384Mi
     # Annotations of the pods.
     podAnnotations: {}
     # More labels of the pods.
