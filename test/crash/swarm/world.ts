@@ -74,6 +74,12 @@ export async function createWorld(
     };
     const count = agentsMin + random.int(agentsSpread);
     await Promise.all(Array.from({ length: count }, () => addAgent()));
+    // An agent is ready without a supernode, and would then read a copy of its own.
+    for (const { status } of agents)
+      await waitFor(
+        "a link to the supernode",
+        async () => (await status()).supernodes[0]?.reachable,
+      );
     const parts = { blobs, registry, agents, findings: [], notes: [], excused: new Set<Agent>() };
     const world = { ...parts, folder, random, supernode, undeliverable: new Set<Blob>(), addAgent };
     return { ...world, ...createPullers(world), atEnd: (work) => void closers.push(work), close };
