@@ -3,7 +3,7 @@
 
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Env } from "@sampan/env";
-import { forEachConcurrently } from "@sampan/env/async";
+import { forEachConcurrently, Semaphore } from "@sampan/env/async";
 import { type Digest, pieceCount } from "@sampan/oci/model";
 import { PieceSet } from "@sampan/p2p/core";
 import type { ClusterMember } from "@sampan/p2p/identity";
@@ -22,6 +22,8 @@ const keepalives = ["waits", "request-waits", "request-queued"];
 const noTicket = new Uint8Array(0);
 const announcedPerSecond = 128;
 const attemptsMax = 20;
+/** All nodes share one thread, which cannot finish thousands of handshakes before their timeout. */
+const handshakes = new Semaphore(250);
 
 export class LightNode {
   readonly #env: Env;
@@ -66,7 +68,8 @@ export class LightNode {
     for (let failures = 0; failures < attemptsMax; failures += 1) {
       await sleep(this.#env.random.int(Math.min(1_000 * 2 ** failures, 30_000)));
       const { signal } = new AbortController();
-      const link = await dialer.dial(address, { role: "supernode" }, signal).catch(() => null);
+      const dial = () => dialer.dial(address, { role: "supernode" }, signal);
+      const link = await handshakes.run(1, dial).catch(() => null);
       if (link === null) continue;
       this.#attach(link);
       for (const [index, layer] of cached.entries()) {

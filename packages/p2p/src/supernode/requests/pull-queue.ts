@@ -1,5 +1,5 @@
-// Lets pulls begin at the rate at which the supernode and their registry can serve them. If thousands began at
-// once, their requests would time out together, and a healthy registry would count as down.
+// Lets pulls begin at the rate at which the supernode and their registry can serve them. If thousands began
+// at once, their requests would time out together, and a healthy registry would count as down.
 
 import type { Clock } from "@sampan/env";
 import { Semaphore } from "@sampan/env/async";
