@@ -58,6 +58,8 @@ const eveningMs = 3_000;
 const collectionPhases = 2;
 const collectionPhaseMs = 1_000;
 const emptyingPhasesMax = 12;
+/** A registry keeps the uploads that a crash interrupted, in case it has lost their commit. */
+const crashRemainsKeptMs = 30 * 24 * hourMs;
 /** One night is shorter than the rule about pulls, and two are longer. */
 const nightMsMin = 13 * hourMs;
 const nightMsMax = 21 * hourMs;
@@ -159,7 +161,11 @@ async function checkBins(env: Env, parts: UndoParts, undo: UndoWorkload): Promis
     await clock.sleep(collectionPhaseMs);
     const remains = (await Promise.all(sites.map((site) => site.findRemains()))).flat();
     if (remains.length === 0) return operations.add(`no bytes left after ${emptiedBy}`);
-    if (phase === emptyingPhasesMax) return problem(remains.join("; "));
+    if (phase < emptyingPhasesMax) continue;
+    // Only bytes without a record may stay longer.
+    const hasRecords = (await Promise.all(sites.map((site) => site.hasRecords()))).includes(true);
+    if (hasRecords || phase === 2 * emptyingPhasesMax) return problem(remains.join("; "));
+    if (phase === emptyingPhasesMax) await topology.suspend(crashRemainsKeptMs);
   }
 }
 

@@ -2,6 +2,7 @@
 // everything is deleted and the bin is empty.
 
 import type { Env } from "@sampan/env";
+import { listStored } from "@sampan/registry/meta";
 import { brokenInvariants } from "@sampan/registry/meta/invariants";
 import type { ApiRestored, ApiTrashEntry } from "@sampan/registry/schema";
 import type { Count } from "../../count.ts";
@@ -67,6 +68,13 @@ export class BinChecks {
 
   async purgeAll(): Promise<void> {
     await this.#admin.send("DELETE", `${binPath}?all=true`);
+  }
+
+  async hasRecords(): Promise<boolean> {
+    const records = await this.#site.read((reader) =>
+      listStored(reader, { after: null, limit: 1 }),
+    );
+    return records?.length !== 0 || (await this.#admin.listBin()).length > 0;
   }
 
   /** Returns a problem if the site still stores something. */
