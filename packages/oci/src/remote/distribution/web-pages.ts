@@ -20,7 +20,7 @@ export function isRegistryMediaType(contentType: string): boolean {
 /** Returns true if the response has a type that is unusual for a registry or its object store. */
 export function hasPageMediaType(response: HttpResponse): boolean {
   const type = bareMediaType(response.header("content-type") ?? "");
-  return type !== "" && !isRegistryMediaType(type) && !/(octet-stream|gzip|tar|zstd)$/.test(type);
+  return type !== "" && !/^application\/vnd\.|(octet-stream|gzip|tar|zstd)$/.test(type);
 }
 
 export function namesDigest(response: HttpResponse, digest: Digest): boolean {
