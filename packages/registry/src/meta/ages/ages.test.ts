@@ -15,7 +15,7 @@ import {
 import { saveTrashSettings } from "../../features/trash/period/period.store.ts";
 import { expireTrash } from "../../features/trash/space/expiry.ts";
 import { type MetaWorld, repository, testImage, value, withMeta } from "../testing/meta-world.ts";
-import { cutoffMs } from "./ages.ts";
+import { Ages, cutoffMs } from "./ages.ts";
 import { compact, covers, sightingsMax } from "./sightings.core.ts";
 
 const hourMs = dayMs / 24;
@@ -166,4 +166,14 @@ test("merged sightings are bounded, and make no time older", () => {
   assert.ok(merged.length <= sightingsMax);
   for (const { startMs, atMs } of all)
     assert.ok((merged.find((each) => covers(each, startMs))?.atMs ?? -1) >= atMs);
+});
+
+test("a time after the last saved reading of a clock that was ahead does not displace itself", () => {
+  const [nowMs, seenMs] = [Date.UTC(2027, 0), Date.UTC(2028, 0)];
+  const clock = { now: () => nowMs, monotonic: () => 0 } as Env["clock"];
+  trustedTime(clock).resume({ seenMs, leaps: [], corrections: [] });
+  const ages = new Ages(clock);
+  const [first, second] = [seenMs + 1_000, seenMs + 59_000];
+  assert.ok(ages.earliestMs(first) < ages.earliestMs(second));
+  assert.ok(ages.earliestMs(second) <= ages.latestMs(second));
 });

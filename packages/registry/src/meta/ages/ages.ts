@@ -53,7 +53,8 @@ export class Ages {
   /** Returns when the time was written, at the earliest, or 0 if that is unknown. */
   earliestMs(storedMs: number): number {
     const backMs = setbacksOf(this.#clock, storedMs).map(({ endMs, atMs }) => endMs - atMs);
-    if (backMs.length > 0) return Math.max(storedMs - Math.max(...backMs), 0);
+    // The clock may have run on after its last saved reading, so its error may be larger than the step.
+    if (backMs.length > 0) return Math.max(storedMs - Math.max(...backMs) - skewMsMax, 0);
     const wasFuture = (this.#findSeenMs(storedMs) ?? storedMs) < storedMs;
     return wasFuture || isFuture(this.#clock, storedMs) ? 0 : storedMs;
   }
