@@ -81,7 +81,10 @@ test("every kind is created, exported to another server, updated and pruned", as
     await each("apply -f - --prune --yes", /delete project shop/, { input: empty });
     // Pruning the last signer must not admit every key, so its withdrawal stays.
     const withdrawn = empty.replace(/^signers: \[\]\n/m, "$&withdrawn_trust: [cosign]\n");
-    equal(await each("export"), withdrawn);
+    // So do the names of the deleted projects, for which no upstream may answer.
+    const deleted = each === sampan ? "library, shop" : "shop";
+    const reserved = `reserved_names:\n  deleted: [${deleted}]\n  local: [shop]\n  routed: ["2024"]\n`;
+    equal(await each("export"), withdrawn.replace(/^overrides: \[\]\n/m, `$&${reserved}`));
   }
 });
 
