@@ -125,6 +125,10 @@ export function directoryChecks(site: Site): Check[] {
           ]);
           match((await ping({ ldap_base_dn: other })).message, /referrals are not followed/);
           expectStatus(await as("gone")(me), 401);
+          // Nothing shows that this domain is the earlier directory, so it starts without roles.
+          expectStatus(await as("jane")("GET /projects/team-a"), 403);
+          for (const dn of [windowsGroupDn, groupDn("admins")])
+            await site.sampan("group", "adopt", dn);
           await Promise.all(["jane", "john"].map((name) => checkWindowsUser(site, name)));
         }),
     },
