@@ -150,7 +150,7 @@ const count = (items: readonly string[], wanted: string) =>
   items.filter((item) => item === wanted).length;
 
 scenario(
-  "in a roll-out, a node asks once for layers that nobody has read yet",
+  "in a roll-out, a node asks once for layers that no node has read yet",
   {},
   async (scene) => {
     const [lowest, upper] = [scene.layers.slice(0, 1), scene.layers.slice(1)];
