@@ -17,6 +17,14 @@ test("the young generation stops growing at its limit while objects survive", as
   ok(semiSpaceBytes() < 2.5 * limit, `${semiSpaceBytes()} bytes with a limit of ${limit}`);
 });
 
+test("a second limit adds no listener to the process", () => {
+  const plan = { heapGrowthPercent: 100, semiSpaceBytes: 4 * MiB };
+  limitHeap(plan);
+  const listeners = process.listenerCount("worker");
+  limitHeap(plan);
+  equal(process.listenerCount("worker"), listeners);
+});
+
 const situations = {
   "before the event loop runs": "",
   "after a thread has started": `

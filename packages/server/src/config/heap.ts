@@ -7,19 +7,31 @@ import type { MemoryPlan } from "./memory.ts";
 /** The allocator is trimmed whenever the process has grown by this much. */
 const trimStepBytes = 32 * 1024 * 1024;
 
+/** V8's flags apply to the whole process, so the latest limit replaces any earlier one. */
+let semiSpaceBytesMax: number | null = null;
+
 /**
  * Node 24 lets the young generation grow to 128 MiB, and accepts a limit only on its command line. So
  * this switches the growth off at the limit, and on again after V8 has shrunk it.
  */
 export function limitHeap(plan: Pick<MemoryPlan, "heapGrowthPercent" | "semiSpaceBytes">): void {
   setFlagsFromString(`--heap-growing-percent=${plan.heapGrowthPercent}`);
-  const setGrowth = (factor: number) => setFlagsFromString(`--semi-space-growth-factor=${factor}`);
-  const adjust = () => setGrowth(semiSpaceBytes() * 1.5 > plan.semiSpaceBytes ? 1 : 2);
   // Collections are reported through the event loop, which does not run while modules load.
   setGrowth(1);
-  afterCollections(adjust);
+  const isWatching = semiSpaceBytesMax !== null;
+  semiSpaceBytesMax = plan.semiSpaceBytes;
+  if (isWatching) return;
+  afterCollections(adjustGrowth);
   // Node 20 resets the factor of the whole process whenever a thread starts.
-  process.on("worker", (worker) => worker.once("online", adjust));
+  process.on("worker", (worker) => worker.once("online", adjustGrowth));
+}
+
+function adjustGrowth(): void {
+  setGrowth(semiSpaceBytesMax !== null && semiSpaceBytes() * 1.5 > semiSpaceBytesMax ? 1 : 2);
+}
+
+function setGrowth(factor: number): void {
+  setFlagsFromString(`--semi-space-growth-factor=${factor}`);
 }
 
 /** Returns the capacity of one of the young generation's two halves. */
